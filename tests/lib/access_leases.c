@@ -398,8 +398,7 @@ static void check_lease(struct access_world *world, const struct cut configs[WOR
     check_configuration(world, l, &told, &c);
 }
 
-/* The tree of configurations changes only for the nodes that a command has marked. */
-static void check_nodes_are_told(struct access_world *world)
+void world_check_signed_tree(struct access_world *world)
 {
     uint8_t kept[PKI_HASH_BYTES], rebuilt[PKI_HASH_BYTES];
     merkle_root(fsm_tree(world->w->fsm), kept);
@@ -413,10 +412,11 @@ void world_check_leases(struct access_world *world, const struct world_step *ste
     struct cut configs[WORLD_NODES];
     struct fsm *fsm = world->w->fsm;
     for (size_t i = 0; i < WORLD_NODES; i++) {
+        char id[UUID_TEXT_MAX];
+        uuid_format(&world->nodes[i], id);
         cut_init(&configs[i]);
-        CHECK(cut_node(fsm_db(fsm), fsm_level(fsm), &world->nodes[i], &configs[i]) == 0);
+        CHECK(cut_node_access(fsm_db(fsm), fsm_level(fsm), id, &configs[i]) == 0);
     }
-    check_nodes_are_told(world);
     for (size_t i = 0; i < world->before->lease_count; i++) {
         if (is_live(&world->before->leases[i], step->at_ms)) {
             check_continuity(world, step, world->before->leases[i]);

@@ -133,6 +133,8 @@ void world_show_case(struct access_world *world, const struct drawn_case *c);
 /* access_leases.c: updates what the facts know about each lease's past. Call it after every step. */
 void world_follow_leases(struct access_world *world);
 void world_check_leases(struct access_world *world, const struct world_step *step);
+/* Finds a node whose configuration a command has changed without marking the node. */
+void world_check_signed_tree(struct access_world *world);
 void world_check_lease_issue(struct access_world *world, const struct world_device *device,
                              size_t resource);
 

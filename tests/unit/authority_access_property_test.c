@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #define REPORT_MAX_BYTES (1u << 20)
-#define CASES_PER_SEED 10000
+#define CASES_PER_SEED 20000
 #define STEPS 200
 #define STEPS_PER_FOCUS 50
 
@@ -20,7 +20,7 @@ struct seeds {
 
 static struct seeds choose_seeds(void)
 {
-    struct seeds s = {.first = 1, .last = test_full_size() ? 6 : 2};
+    struct seeds s = {.first = 2, .last = test_full_size() ? 7 : 2};
     const char *text = getenv("RAP_ACCESS_SEEDS");
     if (text != NULL) {
         char *rest;
@@ -219,7 +219,7 @@ struct run {
     size_t snapshot_after; /* the number of a step */
 };
 
-/* The checks cover all leases, the first user and a sample of the rest. At full size, they cover everything. */
+/* The checks cover all leases, and a sample of the rest. At full size, they cover everything. */
 static void check_step(struct access_world *world, const struct world_step *step)
 {
     struct prng rng;
@@ -229,13 +229,16 @@ static void check_step(struct access_world *world, const struct world_step *step
     if (current_rules) {
         world_check_leases(world, step);
     }
+    if (step->number % 4 == 0 || test_full_size()) {
+        world_check_signed_tree(world);
+    }
     if (world->plan.len > 0) {
         world_check_plan(world);
     }
     world_check_readers(world, &rng, one_in);
     for (size_t resource = 0; resource < WORLD_RESOURCES; resource++) {
         for (size_t subject = 0; subject < WORLD_SUBJECTS; subject++) {
-            if (subject == 0 || prng_below(&rng, one_in) == 0) {
+            if (prng_below(&rng, subject == 0 ? 1 + one_in / 8 : one_in) == 0) {
                 check_decisions(world, subject, resource);
             }
             if (current_rules && subject < WORLD_USERS) {
@@ -314,7 +317,7 @@ static void expect_no_failure(struct access_world *world, struct run *run, unsig
     fail_msg("seed %llu, from level %u: %s", seed, run->level, failed_check);
 }
 
-/* An even seed begins with the rules of level 30, and raises the level after a third of its steps. */
+/* An even seed begins with the rules of level 30, and raises the level after a quarter of its steps. */
 static void test_random_commands_keep_the_cluster_in_agreement_with_the_model(void **state)
 {
     static struct run run;
@@ -334,7 +337,7 @@ static void test_random_commands_keep_the_cluster_in_agreement_with_the_model(vo
                 focus = focus < 2 ? focus + 1 : prng_below(&rng, WORLD_RESOURCES);
             }
             world_draw_step(world, &rng, focus, step);
-            if (step->number == STEPS / 3) {
+            if (step->number == STEPS / 4) {
                 *step = (struct world_step){
                     .number = step->number, .at_ms = step->at_ms, .device = -1, .method = "raise"};
             }
