@@ -1,7 +1,7 @@
 /* A delegated administrator never obtains, restores or approves more access than they could grant. */
 #include "authority/nouns/identity/delegation.h"
 
-#include "authority/nouns/access/grants/candidates.h"
+#include "authority/nouns/access/grants/listing.h"
 #include "authority/nouns/access/rule_set.h"
 #include "authority/state/fsm_person.h"
 #include "authority/state/privileges.h"

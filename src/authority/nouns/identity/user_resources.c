@@ -1,6 +1,6 @@
 #include "authority/nouns/identity/user_resources.h"
 
-#include "authority/nouns/access/grants/candidates.h"
+#include "authority/nouns/access/grants/listing.h"
 #include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/summary.h"
 #include "authority/state/fsm_impl.h"

@@ -1,6 +1,6 @@
 /* The access reviews: a user's resources (`rap user show`) and a resource's users (`rap grant who`). Each has one row for each grant,
  * with the grant's state on a device that has no limits. */
-#include "authority/nouns/access/grants/candidates.h"
+#include "authority/nouns/access/grants/listing.h"
 #include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/summary.h"
 #include "authority/state/rows.h"
