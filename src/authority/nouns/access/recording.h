@@ -24,8 +24,6 @@ int fsm_recording_mark_end(struct fsm_ctx *x, const char *session_id);
 int recording_retention(struct db *db, int64_t *ret_ms);
 /* Applies a recording_report with `expired`: permits and audits the deletion of the files. */
 int fsm_recording_delete(struct fsm_ctx *x, const struct recording_report *b);
-/* At the raise to level 30, the SSH leases that are recorded change in the configurations of both ends. */
-int fsm_recordings_upgrade(struct fsm_ctx *x);
 
 /* --- recording_status.c --- */
 /* Applies a session_report of the event SESSION_RECORDING. The caller has checked that the serving node is the actor. */

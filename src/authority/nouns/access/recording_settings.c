@@ -203,21 +203,3 @@ int fsm_recording_delete(struct fsm_ctx *x, const struct recording_report *b)
     fsm_json_fini(&j);
     return rc;
 }
-
-int fsm_recordings_upgrade(struct fsm_ctx *x)
-{
-    struct node_ids resources = {0};
-    int rc = node_ids_read(
-        db_prepare(x->db, "SELECT DISTINCT r.id FROM service_channel_leases l JOIN access_grants g"
-                          " ON g.id = l.grant_id JOIN organization_resources r ON r.id ="
-                          " l.resource_id WHERE g.record IS NOT NULL AND r.protocol = 'ssh'"
-                          " ORDER BY r.id"),
-        "id", &resources);
-    x->telling = true;
-    for (size_t i = 0; rc == 0 && i < resources.count; i++) {
-        rc = fsm_leases_resource(x, resources.id[i]);
-    }
-    x->telling = false;
-    node_ids_fini(&resources);
-    return rc;
-}

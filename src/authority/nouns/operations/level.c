@@ -2,7 +2,7 @@
 #include "authority/nouns/access/lease_terms.h"
 #include "authority/nouns/access/requests/request_rules.h"
 #include "authority/state/command.h"
-#include "authority/nouns/access/recording.h"
+#include "authority/nouns/access/level_30/level_30.h"
 #include "authority/nouns/deployment/workload_consent.h"
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/node_config/told.h"

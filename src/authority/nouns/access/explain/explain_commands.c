@@ -1,7 +1,7 @@
 /* The commands that would change a verdict. The evaluator checks each change of a grant before it is suggested. */
 #include "authority/nouns/access/explain/explain_impl.h"
 
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/coverage.h"
 
 #define TEAMS_TRIED_MAX 50
 
@@ -187,8 +187,7 @@ static int suggest_team(struct command_list *l)
     int rc;
     struct db_stmt *st = fsm_select(
         e->db,
-        "SELECT DISTINCT t.id, t.name FROM organization_resources r CROSS JOIN access_grants g "
-        "ON " FSM_GRANT_COVERS
+        "SELECT DISTINCT t.id, t.name FROM " COVERAGE_PAIRS
         " JOIN teams t ON t.id = g.subject_id WHERE r.id = ? AND t.idp_id IS NULL"
         " AND t.peer_id IS NULL ORDER BY t.name LIMIT ?",
         e->resource_id);

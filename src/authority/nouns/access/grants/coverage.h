@@ -1,11 +1,56 @@
-/* SQL for the lists that follow from which grants cover a resource. They give no access, because each connection needs a lease. So
- * they ignore schedules, approval and recording, and a grant that would be refused is listed too.
- *
- * Node configurations and the results of commands contain these lists. A change therefore needs a new schema level. */
+/* SQL that finds which grants cover which resource, for whom. tools/check_tree keeps the FSM_ macros within grants/ and level_30/.
+ * Replicas run these statements, so a change needs a new schema level. */
 #ifndef RAP_AUTHORITY_NOUN_COVERAGE_H
 #define RAP_AUTHORITY_NOUN_COVERAGE_H
 
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/resource_labels.h"
+
+/* SQL: whether grant g covers resource r. The forms that end in _29 ignore labels. They are for level 29, and for site-to-site
+ * grants, which cannot have labels. */
+#define FSM_GRANT_COVERS_(more)                                                               \
+    "(g.resource_id = r.id OR (g.pattern IS NOT NULL AND g.organization_id ="                  \
+    " r.organization_id AND r.name GLOB g.pattern" more "))"
+#define FSM_GRANT_COVERS_29 FSM_GRANT_COVERS_("")
+#define FSM_GRANT_COVERS \
+    FSM_GRANT_COVERS_(" AND (g.selector IS NULL OR " SQL_LABELS_MATCH("r.labels", "g.selector") ")")
+/* SQL for a FROM: the subjects w whose grants a user has, which are the user and the user's teams. */
+#define FSM_SUBJECTS_OF_USER(user)                                                              \
+    "(SELECT 'user' AS kind, " user " AS id UNION ALL SELECT 'team', team_id FROM team_members" \
+    " WHERE user_id = " user ") w"
+/* SQL: grant g belongs to subject w. */
+#define FSM_GRANT_OF_SUBJECT "g.subject_kind = w.kind AND g.subject_id = w.id"
+/* SQL for a FROM: the grants g that a user or the user's teams have for a resource r. */
+#define FSM_GRANTS_OF_USER_(user, covers)                                     \
+    FSM_SUBJECTS_OF_USER(user) " JOIN access_grants g ON " FSM_GRANT_OF_SUBJECT \
+    " JOIN organization_resources r ON " covers
+#define FSM_GRANTS_OF_USER(user) FSM_GRANTS_OF_USER_(user, FSM_GRANT_COVERS)
+/* As FSM_GRANTS_OF_USER, if the statement considers only the resources whose IDs the query `resources` gives. It skips the user's
+ * grants for other single resources, of which a team can have thousands. */
+#define FSM_GRANTS_OF_USER_FOR_(user, resources, covers)                                       \
+    FSM_SUBJECTS_OF_USER(user) " CROSS JOIN access_grants g ON " FSM_GRANT_MAY_COVER(resources) \
+    " JOIN organization_resources r ON " covers
+#define FSM_GRANT_MAY_COVER(resources)                                                          \
+    FSM_GRANT_OF_SUBJECT " AND g.resource_id IN (" resources " UNION"                            \
+    " ALL SELECT p.resource_id FROM access_grants p WHERE p.subject_kind = w.kind AND"           \
+    " p.subject_id = w.id AND p.pattern IS NOT NULL)"
+#define FSM_GRANTS_OF_USER_FOR(user, resources) \
+    FSM_GRANTS_OF_USER_FOR_(user, resources, FSM_GRANT_COVERS)
+/* SQL for a FROM: the subjects w whose grants a node has, which are the node, its group, and the subnets that it may route. */
+#define FSM_SUBJECTS_OF_NODE(node)                                                         \
+    "(SELECT 'node' AS kind, " node " AS id UNION ALL SELECT 'group', group_id FROM"       \
+    " cluster_memberships WHERE node_id = " node " UNION ALL SELECT 'network', v.id FROM"  \
+    " egress_pool_members m JOIN organization_resources v ON v.egress_pool_id = m.pool_id" \
+    " WHERE m.node_id = " node ") w"
+
+/* SQL: the account that a person gets on a host when no grant names one, which is the person's own login. A person whom
+ * a provider named has none, because people may choose their name at a provider. Neither has a guest, whose login has a
+ * colon. `user` is an expression that gives the person's id. */
+#define OWN_SSH_LOGIN(user)                                                                    \
+    "(SELECT nullif(login, 'root') FROM admin_users WHERE id = " user " AND id NOT IN (SELECT" \
+    " user_id FROM idp_people WHERE joined = 0) AND instr(login, ':') = 0)"
+
+/* --- Lists that follow from coverage alone. They give no access, because each connection needs a lease. So they ignore schedules,
+ * approval and recording, and a grant that would be refused is listed too. --- */
 
 /* For a FROM: each grant g with each resource r that it covers. */
 #define COVERAGE_PAIRS "access_grants g JOIN organization_resources r ON " FSM_GRANT_COVERS

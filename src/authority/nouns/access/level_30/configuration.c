@@ -1,8 +1,7 @@
 /* The terms of a lease in a node's configuration. */
 #include "authority/nouns/access/level_30/level_30.h"
 
-#include "authority/nouns/access/grants/grant.h"
-#include "authority/nouns/access/lease_terms.h"
+#include "authority/nouns/access/level_30/level_30_impl.h"
 #include "wire/access_rules.h"
 #include "wire/workspace_batch.h"
 

@@ -27,5 +27,7 @@ int level_30_tell_ssh_nodes_of_member(struct fsm_ctx *x, const struct told_row *
 int level_30_tell_gateways_of_grant(struct fsm_ctx *x, const struct told_row *row);
 int level_30_tell_gateways_of_user(struct fsm_ctx *x, const struct told_row *row);
 int level_30_tell_gateways_of_node(struct fsm_ctx *x, const struct told_row *row);
+/* At the raise to level 30, the SSH leases that are recorded change in the configurations of both ends. */
+int fsm_recordings_upgrade(struct fsm_ctx *x);
 
 #endif

@@ -1,5 +1,5 @@
 /* Finds the grant under which a lease is issued. */
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/level_30/level_30_impl.h"
 #include "authority/nouns/identity/wireguard/wireguard.h"
 #include "wire/grant_hours.h"
 
@@ -42,19 +42,13 @@ static bool prefers_longest(const struct fsm_ctx *x, struct db_stmt *row)
            db_col_int(row, "approval") == 0 && strcmp(db_col_text(row, "record"), "must") != 0;
 }
 
-struct db_stmt *fsm_grants_ranked(struct fsm_ctx *x, const char *user_id, const char *node_id,
-                                  const char *resource_id)
+static struct db_stmt *select_ranked(struct fsm_ctx *x, const char *user_id, const char *node_id,
+                                     const char *resource_id)
 {
     struct db_stmt *st = db_prepare(x->db, sql_find(x->v->level, user_id != NULL));
     db_bind_text(st, user_id != NULL ? user_id : node_id);
     db_bind_text(st, resource_id);
     return st;
-}
-
-int fsm_grant_find(struct fsm_ctx *x, const char *user_id, const char *node_id,
-                   const char *resource_id, struct grant_found *ret, const char **ret_why)
-{
-    return fsm_grant_find_by_id(x, NULL, user_id, node_id, resource_id, ret, ret_why);
 }
 
 int fsm_grant_find_by_id(struct fsm_ctx *x, const char *grant_id, const char *user_id,
@@ -78,8 +72,7 @@ int fsm_grant_find_for_device(struct fsm_ctx *x, const struct grant_lookup *sear
     if (wireguard < 0) {
         return wireguard;
     }
-    struct db_stmt *st = fsm_grants_ranked(x, search->user_id, search->node_id,
-                                           search->resource_id);
+    struct db_stmt *st = select_ranked(x, search->user_id, search->node_id, search->resource_id);
     while ((rc = db_step(st)) == 1) {
         int64_t ends = db_col_int(st, "expires_at");
         int64_t session_ms = db_col_int(st, "max_session_ms");

@@ -1,5 +1,5 @@
 /* Access requests at level 30: a request has one grant, and each change of a grant, user, team or resource reviews all requests. */
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/level_30/level_30_impl.h"
 #include "authority/nouns/access/level_30/level_30.h"
 #include "authority/nouns/access/requests/access_request_impl.h"
 #include "authority/state/fsm_person.h"
@@ -9,7 +9,7 @@
 /* SQL: the longest access that an approval under grant g gives. */
 #define SQL_APPROVAL_MAX_MS "coalesce(nullif(g.max_session_ms, 0), 28800000)"
 _Static_assert(LEASE_LIFE_MS == 28800000, "SQL_APPROVAL_MAX_MS must match");
-/* SQL: the Unix accounts that grant g opens on resource r, or NULL. A self-service resource opens none. Needs grants/grant.h. */
+/* SQL: the Unix accounts that grant g opens on resource r, or NULL. A self-service resource opens none. Needs level_30/level_30_impl.h. */
 #define SQL_GRANT_ACCOUNTS(user) \
     "CASE WHEN r.protocol = 'ssh' AND r.self_service IS NOT 1 THEN nullif(coalesce(g.ssh_logins, " OWN_SSH_LOGIN(user) "), 'none') END"
 /* SQL: the same for the lease with this id, which may be NULL. A lease of a WireGuard device opens no account. */

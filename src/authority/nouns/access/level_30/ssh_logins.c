@@ -1,7 +1,5 @@
 /* As whom a host lets in who holds a lease: the users that its grants name. */
-#include "authority/nouns/access/grants/grant.h"
-
-#include "authority/nouns/access/lease_terms.h"
+#include "authority/nouns/access/level_30/level_30_impl.h"
 
 #define OF_LEASE_(column) "(SELECT " column " FROM service_channel_leases WHERE id = ?1)"
 #define BESIDE_LEASE                                                                              \

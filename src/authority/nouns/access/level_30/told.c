@@ -1,6 +1,7 @@
 /* Up to level 30, a configuration reads all grants of a lease's holder. These functions find the nodes that a changed row affects. */
 #include "authority/nouns/access/level_30/level_30.h"
 
+#include "authority/nouns/access/lease.h"
 #include "authority/nouns/node_config/peers.h"
 
 static bool applies(const struct fsm_ctx *x)
@@ -55,6 +56,24 @@ int level_30_tell_ssh_nodes_of_grant(struct fsm_ctx *x, const struct told_row *r
         rc = tell_ssh_nodes_of_user(x, all.id[i]);
     }
     node_ids_fini(&all);
+    return rc;
+}
+
+int fsm_recordings_upgrade(struct fsm_ctx *x)
+{
+    struct node_ids resources = {0};
+    int rc = node_ids_read(
+        db_prepare(x->db, "SELECT DISTINCT r.id FROM service_channel_leases l JOIN access_grants g"
+                          " ON g.id = l.grant_id JOIN organization_resources r ON r.id ="
+                          " l.resource_id WHERE g.record IS NOT NULL AND r.protocol = 'ssh'"
+                          " ORDER BY r.id"),
+        "id", &resources);
+    x->telling = true;
+    for (size_t i = 0; rc == 0 && i < resources.count; i++) {
+        rc = fsm_leases_resource(x, resources.id[i]);
+    }
+    x->telling = false;
+    node_ids_fini(&resources);
     return rc;
 }
 
