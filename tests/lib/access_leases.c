@@ -105,16 +105,15 @@ void world_check_lease_issue(struct access_world *world, const struct world_devi
     const enum access_verdict verdict = active                           ? ACCESS_ALLOW
                                         : rc == 0 || rc == -ERR_APPROVAL ? ACCESS_REQUEST
                                                                          : ACCESS_DENY;
-    WORLD_EXPECT(world, verdict == m.decision.verdict,
+    WORLD_EXPECT(world, &c, verdict == m.decision.verdict,
                  "%s asks for a lease on %s, and gets verdict %d: %s", device->name,
                  f->resources[resource].full_name, (int)verdict, fsm_doc_text(world->w, "detail"));
     if (rc == 0 && verdict == m.decision.verdict) {
         const char *grant_id = fsm_doc_text(world->w, "grant_id");
-        WORLD_EXPECT(world, strcmp(grant_id, m.decision.decisive->grant->id) == 0,
+        WORLD_EXPECT(world, &c, strcmp(grant_id, m.decision.decisive->grant->id) == 0,
                      "%s gets a lease on %s under grant %s", device->name,
                      f->resources[resource].full_name, grant_id);
     }
-    world_show_case(world, &c);
 }
 
 /* --- the end of a lease --- */
@@ -148,7 +147,7 @@ static void check_continuity(struct access_world *world, const struct world_step
     decide_lease(world->facts, &old, step->at_ms, &c, &after);
     if (moved || is_step(step, "access.revoke", old.id) ||
         exceeds_approval(find_own_grant(&after, &old), &old.approved)) {
-        WORLD_EXPECT(world, l == NULL || l->approved_until_ms <= step->at_ms,
+        WORLD_EXPECT(world, &c, l == NULL || l->approved_until_ms <= step->at_ms,
                      "lease %s keeps its approval", old.id);
         old.approved_until_ms = 0;
         decide_lease(world->facts, &old, step->at_ms, &c, &after);
@@ -158,24 +157,23 @@ static void check_continuity(struct access_world *world, const struct world_step
                                   next->record == RECORD_MUST && own != NULL &&
                                   own->record != RECORD_MUST;
     if (next == NULL || starts_recording || is_revoked_by(world, step, &old)) {
-        WORLD_EXPECT(world, l == NULL, "lease %s of %s continues", old.id, old.device->name);
+        WORLD_EXPECT(world, &c, l == NULL, "lease %s of %s continues", old.id, old.device->name);
     } else if (l == NULL) {
-        WORLD_EXPECT(world, l != NULL, "lease %s of %s has ended, although a grant covers it",
+        WORLD_EXPECT(world, &c, l != NULL, "lease %s of %s has ended, although a grant covers it",
                      old.id, old.device->name);
     } else if (l->expires_at_ms == old.expires_at_ms &&
                after.decision.until_ms > l->expires_at_ms) {
-        WORLD_EXPECT(world,
+        WORLD_EXPECT(world, &c,
                      old.has_full_lifetime || after.decision.until_ms <= before.decision.until_ms,
                      "lease %s of %s still ends in %lld ms", old.id, old.device->name,
                      (long long)(l->expires_at_ms - step->at_ms));
     }
     if (is_step(step, "grant.create", NULL) || is_step(step, "team.add", NULL) ||
         is_step(step, "access.approve", NULL)) {
-        WORLD_EXPECT(world,
+        WORLD_EXPECT(world, &c,
                      l != NULL && (l->expires_at_ms >= old.expires_at_ms || l->has_full_lifetime),
                      "a further grant ends lease %s of %s", old.id, old.device->name);
     }
-    world_show_case(world, &c);
 }
 
 /* --- the configurations --- */
@@ -311,18 +309,17 @@ static void check_configuration_at(struct access_world *world, const struct worl
     read_listed_grants(&t->serving, at_ms, &listed);
     read_older_fields(t, at_ms, &older);
     const struct allowances *node = t->serving.grants.count > 0 ? &listed : &older;
-    WORLD_EXPECT(world, model.count > 0, "in %lld ms, no grant allows lease %s of %s", in_ms, l->id,
-                 l->device->name);
-    WORLD_EXPECT(world, allows_all(&model, node),
+    WORLD_EXPECT(world, c, model.count > 0, "in %lld ms, no grant allows lease %s of %s", in_ms,
+                 l->id, l->device->name);
+    WORLD_EXPECT(world, c, allows_all(&model, node),
                  "in %lld ms, the node allows more under lease %s of %s", in_ms, l->id,
                  l->device->name);
-    WORLD_EXPECT(world, allows_all(node, &model),
+    WORLD_EXPECT(world, c, allows_all(node, &model),
                  "in %lld ms, the node allows less under lease %s of %s", in_ms, l->id,
                  l->device->name);
-    WORLD_EXPECT(world, allows_all(&model, &older),
+    WORLD_EXPECT(world, c, allows_all(&model, &older),
                  "in %lld ms, an older node allows more under lease %s of %s", in_ms, l->id,
                  l->device->name);
-    world_show_case(world, c);
 }
 
 /* What the grants allow changes only at an expiry or on the hour. */
@@ -382,18 +379,17 @@ static void check_lease(struct access_world *world, const struct cut configs[WOR
     struct drawn_case c;
     struct model_answer m;
     const size_t ends = find_told_lease(configs, l, &told);
-    WORLD_EXPECT(world, ends == (l->pending ? 0 : 2), "%zu ends know lease %s", ends, l->id);
+    WORLD_EXPECT(world, NULL, ends == (l->pending ? 0 : 2), "%zu ends know lease %s", ends, l->id);
     if (!is_live(l, world->w->now_ms)) {
         return;
     }
     decide_lease(world->facts, l, world->w->now_ms, &c, &m);
-    WORLD_EXPECT(world, told.serving.expires_at_ms == l->expires_at_ms,
+    WORLD_EXPECT(world, &c, told.serving.expires_at_ms == l->expires_at_ms,
                  "the node has another end for lease %s", l->id);
     if (old == NULL || old->expires_at_ms != l->expires_at_ms) {
-        WORLD_EXPECT(world, l->expires_at_ms == m.decision.until_ms,
+        WORLD_EXPECT(world, &c, l->expires_at_ms == m.decision.until_ms,
                      "lease %s of %s ends in %lld ms", l->id, l->device->name,
                      (long long)(l->expires_at_ms - world->w->now_ms));
-        world_show_case(world, &c);
     }
     check_configuration(world, l, &told, &c);
 }
@@ -403,7 +399,7 @@ void world_check_signed_tree(struct access_world *world)
     uint8_t kept[PKI_HASH_BYTES], rebuilt[PKI_HASH_BYTES];
     merkle_root(fsm_tree(world->w->fsm), kept);
     fsm_witness_rebuilt(world->w->fsm, rebuilt);
-    WORLD_EXPECT(world, memcmp(kept, rebuilt, sizeof kept) == 0,
+    WORLD_EXPECT(world, NULL, memcmp(kept, rebuilt, sizeof kept) == 0,
                  "a node keeps an outdated configuration");
 }
 

@@ -59,7 +59,7 @@ static bool has_all_lines(struct buf *all, struct buf *wanted)
 static void end_comparison(struct comparison *x, const char *reader, const char *about)
 {
     if (x->actual.len != x->expected.len || !has_all_lines(&x->actual, &x->expected)) {
-        world_fail(x->world, reader, "%s of %s has:%s\nThe model has:%s", reader, about,
+        world_fail(x->world, NULL, reader, "%s of %s has:%s\nThe model has:%s", reader, about,
                    buf_cstr(&x->actual), buf_cstr(&x->expected));
     }
     buf_fini(&x->expected);
@@ -434,7 +434,7 @@ static void check_policy_tests(struct access_world *world, int64_t at_ms)
     int rc = policy_attempt_plan(world->w, buf_cstr(&x->answer),
                                  (struct policy_options){.prune = false}, &a);
     rc = rc != 0 ? rc : policy_attempt_preview(world->w, &a);
-    WORLD_EXPECT(world, rc == 0, "a policy with only tests is refused: %s", a.em.text);
+    WORLD_EXPECT(world, NULL, rc == 0, "a policy with only tests is refused: %s", a.em.text);
     for (struct items rows = open_items(buf_blob(&a.preview), "failed_tests"); next_item(&rows);) {
         const char *test = strchr(buf_cstr(&x->answer), '{');
         for (int64_t skipped = 0; skipped < mp_find_int(rows.value, "test"); skipped++) {
@@ -509,11 +509,11 @@ static void check_change(struct comparison *x, size_t subject, size_t resource)
         sum_up_access(x, &sums[i]);
         mp_find_str(change, i == 0 ? "before" : "after", shown, sizeof shown);
         const char *verdict = verdict_words[x->model.decision.verdict];
-        WORLD_EXPECT(world, change.len == 0 || strncmp(shown, verdict, strlen(verdict)) == 0,
+        WORLD_EXPECT(world, &x->c, change.len == 0 || strncmp(shown, verdict, strlen(verdict)) == 0,
                      "the plan shows %s for %s and %s, and not %s", shown, s->name, r->full_name,
                      verdict);
     }
-    WORLD_EXPECT(world, change.len > 0 || blob_equal(buf_blob(&sums[0]), buf_blob(&sums[1])),
+    WORLD_EXPECT(world, &x->c, change.len > 0 || blob_equal(buf_blob(&sums[0]), buf_blob(&sums[1])),
                  "the plan hides that the access of %s to %s changes from \"%s\" to \"%s\"",
                  s->name, r->full_name, buf_cstr(&sums[0]), buf_cstr(&sums[1]));
     buf_fini(&sums[0]);

@@ -569,15 +569,16 @@ int world_apply(struct access_world *world, const struct world_step *step)
         (void)apply_to(world, &world->replica, step);
         fsm_digest_hex(world->w->fsm, digest);
         fsm_digest_hex(world->replica.fsm, digest_of_replica);
-        WORLD_EXPECT(world, strcmp(digest, digest_of_replica) == 0,
+        WORLD_EXPECT(world, NULL, strcmp(digest, digest_of_replica) == 0,
                      "the restored replica has another digest");
     }
     return rc;
 }
 
-void world_fail(struct access_world *world, const char *check, const char *fmt, ...)
+void world_fail(struct access_world *world, const struct drawn_case *c, const char *check,
+                const char *fmt, ...)
 {
-    char text[1024];
+    char text[8192];
     va_list args;
     if (world->failed_check != NULL) {
         return;
@@ -586,13 +587,8 @@ void world_fail(struct access_world *world, const char *check, const char *fmt, 
     (void)vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
     world->failed_check = check;
-    buf_add_str(&world->failure, text);
-}
-
-void world_show_case(struct access_world *world, const struct drawn_case *c)
-{
-    if (world->failed_check != NULL && strchr(buf_cstr(&world->failure), '\n') == NULL) {
-        buf_add_str(&world->failure, "\n");
+    buf_addf(&world->failure, "%s\n", text);
+    if (c != NULL) {
         access_case_describe(&c->facts, &c->question, &world->failure);
     }
 }

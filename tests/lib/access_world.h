@@ -122,13 +122,11 @@ void world_draw_step(struct access_world *world, struct prng *rng, size_t focus,
 
 /* --- the checks --- */
 
-/* Records the first failure. */
-#define WORLD_EXPECT(world, condition, ...) \
-    ((condition) ? (void)0 : world_fail(world, #condition, __VA_ARGS__))
-void world_fail(struct access_world *world, const char *check, const char *fmt, ...)
-    PRINTF_LIKE(3, 4);
-/* Adds the case to the report of the failure, if one has just been recorded. */
-void world_show_case(struct access_world *world, const struct drawn_case *c);
+/* Records the first failure, with the case unless `c` is NULL. */
+#define WORLD_EXPECT(world, c, condition, ...) \
+    ((condition) ? (void)0 : world_fail(world, c, #condition, __VA_ARGS__))
+void world_fail(struct access_world *world, const struct drawn_case *c, const char *check,
+                const char *fmt, ...) PRINTF_LIKE(4, 5);
 
 /* access_leases.c: updates what the facts know about each lease's past. Call it after every step. */
 void world_follow_leases(struct access_world *world);

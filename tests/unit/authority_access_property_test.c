@@ -177,8 +177,8 @@ static void check_decisions(struct access_world *world, size_t subject, size_t r
         assert_int_equal(access_evaluate(fsm_db(world->w->fsm), &pair, &c.question, &result), 0);
         model_decide(&c.facts, &c.question, &model);
         const char *difference = access_decisions_differ(&result.decision, &model.decision);
-        WORLD_EXPECT(world, difference == NULL, "%s and %s: %s", s->name, r->full_name, difference);
-        world_show_case(world, &c);
+        WORLD_EXPECT(world, &c, difference == NULL, "%s and %s: %s", s->name, r->full_name,
+                     difference);
         access_result_fini(&result);
     }
 }
@@ -206,10 +206,9 @@ static void check_temporary_grants(struct access_world *world, size_t user, size
                        p->grant->excludes_wireguard >= parent->grant->excludes_wireguard &&
                        (rules[0] == '\0' || strcmp(rules, p->grant->access_rules) == 0);
         }
-        WORLD_EXPECT(world, founded, "temporary grant %s allows more than its parent %s",
+        WORLD_EXPECT(world, &c, founded, "temporary grant %s allows more than its parent %s",
                      p->grant->id, parent_id);
     }
-    world_show_case(world, &c);
 }
 
 struct run {
@@ -219,7 +218,8 @@ struct run {
     size_t snapshot_after; /* the number of a step */
 };
 
-/* The checks cover all leases, and a sample of the rest. At full size, they cover everything. */
+/* The frozen rules of level 30 differ from the model, so leases are checked from level 31.
+ * The checks cover all leases, and a sample of the rest. At full size, they cover everything. */
 static void check_step(struct access_world *world, const struct world_step *step)
 {
     struct prng rng;
@@ -229,7 +229,7 @@ static void check_step(struct access_world *world, const struct world_step *step
     if (current_rules) {
         world_check_leases(world, step);
     }
-    if (step->number % 4 == 0 || test_full_size()) {
+    if (current_rules && (step->number % 4 == 0 || test_full_size())) {
         world_check_signed_tree(world);
     }
     if (world->plan.len > 0) {
@@ -312,7 +312,7 @@ static void expect_no_failure(struct access_world *world, struct run *run, unsig
                       s->device < 0 ? "root" : world->devices[s->device].name, s->method, s->id,
                       s->json);
     }
-    (void)fprintf(stderr, "%s\n", buf_cstr(&world->failure));
+    (void)fputs(buf_cstr(&world->failure), stderr);
     world_free(world);
     fail_msg("seed %llu, from level %u: %s", seed, run->level, failed_check);
 }
