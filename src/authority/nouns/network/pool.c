@@ -179,7 +179,7 @@ static int end_local_approvals(struct fsm_ctx *x, const char *pool_id)
     }
     struct db_stmt *st = fsm_select(x->db,
                                     "SELECT id FROM organization_resources r WHERE egress_pool_id ="
-                                    " ? AND " SQL_TARGET_IS_LOCAL,
+                                    " ? AND " SQL_TARGET_IS_LOCAL " ORDER BY id",
                                     pool_id);
     return access_requests_end_for_resources(x, st, "pool_node_added");
 }

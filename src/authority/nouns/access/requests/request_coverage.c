@@ -212,18 +212,19 @@ int request_review(struct fsm_ctx *x, const char *id, const char *cause)
 
 /* --- the requests that a change affects --- */
 
-#define OPEN_REQUESTS_WHERE "SELECT q.id FROM access_requests q WHERE +q.ended_at IS NULL AND "
-#define REQUESTS_OF_USER OPEN_REQUESTS_WHERE "q.user_id = ?1"
-#define REQUESTS_OF_RESOURCE \
-    "SELECT q.id FROM access_requests q WHERE q.ended_at IS NULL AND q.resource_id = ?1"
+#define REQUESTS_WHERE(condition) \
+    "SELECT q.id FROM access_requests q WHERE " condition " ORDER BY +q.id"
+#define REQUESTS_OF_USER REQUESTS_WHERE("+q.ended_at IS NULL AND q.user_id = ?1")
+#define IS_FOR_RESOURCE "q.ended_at IS NULL AND q.resource_id = ?1"
+#define REQUESTS_OF_RESOURCE REQUESTS_WHERE(IS_FOR_RESOURCE)
 /* ?1 is the grant's resource or pattern, and ?2 its user or team. A grant for nodes has no ?2. */
 #define REQUESTS_OF_SINGLE_GRANT                                                                  \
-    REQUESTS_OF_RESOURCE " AND (+q.user_id IS ?2 OR EXISTS (SELECT 1 FROM team_members WHERE"     \
-                         " team_id = ?2 AND user_id = q.user_id))"
+    REQUESTS_WHERE(IS_FOR_RESOURCE " AND (+q.user_id IS ?2 OR EXISTS (SELECT 1 FROM"         \
+                                        " team_members WHERE team_id = ?2 AND user_id = q.user_id))")
 #define REQUESTS_OF_PATTERN_GRANT                                                                \
     "SELECT q.id FROM (SELECT ?2 AS id UNION ALL SELECT user_id FROM team_members WHERE team_id"  \
     " = ?2) u CROSS JOIN access_requests q ON q.user_id IS u.id WHERE +q.ended_at IS NULL AND"    \
-    " q.resource_name GLOB ?1"
+    " q.resource_name GLOB ?1 ORDER BY +q.id"
 
 /* A request that several changes affect ends with the cause that comes first here. */
 static const struct request_input {
@@ -300,8 +301,7 @@ int requests_review(struct fsm_ctx *x, struct told_mark since)
 int requests_review_all(struct fsm_ctx *x)
 {
     struct node_ids all = {0};
-    int rc = node_ids_read(
-        db_prepare(x->db, "SELECT id FROM access_requests WHERE " SQL_REQUEST_IS_OPEN), "id", &all);
+    int rc = node_ids_read(db_prepare(x->db, REQUESTS_WHERE(SQL_REQUEST_IS_OPEN)), "id", &all);
     rc = rc != 0 ? rc : review_each(x, &all, "grant_changed");
     node_ids_fini(&all);
     return rc;
