@@ -78,26 +78,36 @@ static int find_address(struct fsm_ctx *x, const struct session_report *r, const
 }
 
 /* In the order of preference: the temporary grant of an access request that allows the account, or that the lease stands on if there
- * is no account; the approval of the lease; and its event, for a report that arrives after the lease has ended. */
+ * is no account; the approval of the lease; and its event, for a report that arrives after the lease has ended.
+ *
+ * From level 31 (?5), an approval takes part in a lease beside other grants. A temporary grant without accounts then counts under any
+ * lease, and the approval of a lease does not count for the keyless account (?6) of another grant. */
+#define LEASE_APPROVAL_HAS_ACCOUNT                                                                \
+    "NOT EXISTS (SELECT 1 FROM access_requests WHERE id = ?1 AND NOT instr(',' ||"                \
+    " coalesce(account, '') || ',', ',' || ?6 || ','))"
 #define APPROVER                                                                                  \
     "SELECT g.created_by_user_id AS actor, 0 AS rank, g.id FROM admin_users u JOIN access_grants" \
     " g ON g.subject_kind = 'user' AND g.subject_id = u.id AND g.resource_id = ?3 WHERE u.login"  \
     " = ?2 AND g.parent_grant_id IS NOT NULL AND CASE WHEN ?4 IS NULL THEN g.id = (SELECT"        \
-    " grant_id FROM service_channel_leases WHERE id = ?1) ELSE instr(',' || g.ssh_logins || ','," \
-    " ',' || ?4 || ',') END"                                                                      \
-    " UNION ALL SELECT CASE WHEN g.approval THEN l.approved_by_user_id END, 1, l.id FROM"         \
-    " service_channel_leases l JOIN access_grants g ON g.id = l.grant_id WHERE l.id = ?1"         \
+    " grant_id FROM service_channel_leases WHERE id = ?1) OR (?5 AND g.ssh_logins = 'none') ELSE" \
+    " instr(',' || g.ssh_logins || ',', ',' || ?4 || ',') END"                                    \
+    " UNION ALL SELECT CASE WHEN g.approval AND " LEASE_APPROVAL_HAS_ACCOUNT " THEN"              \
+    " l.approved_by_user_id END, 1, l.id FROM service_channel_leases l JOIN access_grants g ON"   \
+    " g.id = l.grant_id WHERE l.id = ?1"                                                          \
     " UNION ALL SELECT actor_id, 2, id FROM cluster_audit_events WHERE subject_id = ?1 AND"       \
-    " event_type = 'lease_approved' ORDER BY 2, 3 LIMIT 1"
+    " event_type = 'lease_approved' AND " LEASE_APPROVAL_HAS_ACCOUNT " ORDER BY 2, 3 LIMIT 1"
 
 static int find_approver(struct fsm_ctx *x, const struct session_report *r, const char *lease_id,
                          struct session_context *c)
 {
     char resource_id[UUID_TEXT_MAX];
+    const bool grants_add_up = x->v->level >= LEVEL_31;
     struct db_stmt *st = fsm_select(x->db, APPROVER, lease_id);
     db_bind_opt(st, r->login);
     db_bind_text(st, fsm_id(&r->resource_id, resource_id));
     db_bind_opt(st, r->account);
+    db_bind_int(st, grants_add_up);
+    db_bind_opt(st, grants_add_up && r->event == SESSION_SSH_ALLOWED ? r->account : blob_str(""));
     const int rc = db_step(st);
     if (rc == 1) {
         const char *actor = db_col_text(st, "actor");
