@@ -12,6 +12,7 @@ struct stored_terms {
     bool records_all;
 };
 
+/* The request has the end of an approval that the device's login has cut short, or that a correction of the clock has moved. */
 static int load_stored(struct fsm_ctx *x, const struct lease_row *lease, struct stored_terms *ret)
 {
     *ret = (struct stored_terms){.record = RECORD_MUST, .records_all = true};
@@ -21,9 +22,11 @@ static int load_stored(struct fsm_ctx *x, const struct lease_row *lease, struct 
     struct db_stmt *st = fsm_select(
         x->db,
         "SELECT terms, grant_ends_at, CASE WHEN approved_by_user_id IS NOT NULL THEN"
-        " coalesce(grant_ends_at, expires_at) END AS approved_until FROM service_channel_leases"
-        " WHERE id = ?",
+        " min(coalesce(grant_ends_at, l.expires_at), coalesce(q.expires_at, ?2)) END AS"
+        " approved_until FROM service_channel_leases l LEFT JOIN access_requests q ON q.id = l.id"
+        " WHERE l.id = ?1",
         lease->id);
+    db_bind_int(st, ACCESS_NEVER);
     const int rc = db_step(st);
     if (rc == 1) {
         *ret = (struct stored_terms){

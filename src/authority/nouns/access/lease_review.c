@@ -32,6 +32,7 @@ static const struct input {
     {"egress_pool_members", " pool_id node_id ", "node_id", OF_NODE, "left_network"},
     {"cluster_memberships", " group_id ", "node_id", OF_NODE, "left_group"},
     {"cluster_authorities", " status ", "node_id", ENTERING_AT, "authority_changed"},
+    {"cluster_clock", " set_at ", "cluster_id", LEASES "WHERE ?1 IS NOT NULL", "clock_set_back"},
 };
 
 /* A name or a reviewers' team decides nothing about a lease. */
