@@ -150,7 +150,7 @@ int lease_offer(struct fsm_ctx *x, const struct lease_row *lease, struct lease_o
         make_offer(&r, &q, &stored, ret);
     }
     if (rc == 0 && r.decision.verdict == ACCESS_ALLOW) {
-        lease_terms_encode(&r.facts, &r.decision, ret);
+        lease_terms_encode(&r.facts, q.device.kind, &r.decision, ret);
         rc = replace_for_older_node(x, lease, &stored, ret);
     }
     access_result_fini(&r);
@@ -177,7 +177,7 @@ int lease_offer_approved(struct fsm_ctx *x, const struct lease_row *lease, int64
     const struct grant_part *own = rc == 0 ? part_of_lease(&r.decision, lease) : NULL;
     if (own != NULL && own->state == GRANT_CHOSEN) {
         make_offer(&r, &q, &(struct stored_terms){.record = RECORD_MUST}, ret);
-        lease_terms_encode(&r.facts, &r.decision, ret);
+        lease_terms_encode(&r.facts, q.device.kind, &r.decision, ret);
     } else {
         *ret = (struct lease_offer){.refusal = own != NULL && own->state == GRANT_OUTSIDE_HOURS
                                                    ? LEASE_OUTSIDE_HOURS
@@ -200,7 +200,7 @@ static bool ends_by(int64_t ends_ms, int64_t limit_ms)
 }
 
 /* A change renews a lease only if the lease needs another grant, or was due to end with its own. Other leases are not rewritten. */
-static int update_lease(struct fsm_ctx *x, const struct lease_row *lease,
+static int update_lease(struct fsm_ctx *x, const struct lease_row *lease, enum device_kind device,
                         const struct stored_terms *stored, const struct access_result *r,
                         struct lease_offer *offer)
 {
@@ -212,7 +212,7 @@ static int update_lease(struct fsm_ctx *x, const struct lease_row *lease,
     if (!renews && offer->until_ms > lease->expires_at_ms) {
         offer->until_ms = lease->expires_at_ms;
     }
-    lease_terms_encode(&r->facts, &r->decision, offer);
+    lease_terms_encode(&r->facts, device, &r->decision, offer);
     const int rc = replace_for_older_node(x, lease, stored, offer);
     if (rc != 0 || offer->replaces) {
         return rc;
@@ -239,7 +239,7 @@ int lease_decide_again(struct fsm_ctx *x, const struct lease_row *lease)
     } else if (rc == 0) {
         make_offer(&r, &q, &stored, &offer);
         continues = r.decision.verdict == ACCESS_ALLOW && !offer.replaces;
-        rc = continues ? update_lease(x, lease, &stored, &r, &offer) : 0;
+        rc = continues ? update_lease(x, lease, q.device.kind, &stored, &r, &offer) : 0;
         continues = continues && !offer.replaces;
     }
     access_result_fini(&r);

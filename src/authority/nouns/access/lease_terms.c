@@ -177,8 +177,8 @@ bool lease_terms_list_account(const struct access_decision *d, const char *accou
 
 /* --- the column --- */
 
-void lease_terms_encode(const struct access_case *c, const struct access_decision *d,
-                        struct lease_offer *offer)
+void lease_terms_encode(const struct access_case *c, enum device_kind device,
+                        const struct access_decision *d, struct lease_offer *offer)
 {
     struct members m;
     struct ssh_logins logins = {.until_ms = 0};
@@ -187,6 +187,9 @@ void lease_terms_encode(const struct access_case *c, const struct access_decisio
     struct buf grants, out;
     find_members(d, offer->until_ms, &m);
     limit_all_sessions(&m, &max_session_ms, &record);
+    if (device == DEVICE_BROWSER && d->chosen->record == RECORD_TRY) {
+        record = RECORD_TRY; /* The authority records, and continues after a failure. */
+    }
     list_accounts(&m, max_session_ms, record, &logins);
     struct lease_terms t = {.record = d->chosen->record,
                             .ssh_record = c->resource.kind == RESOURCE_SSH ? record : RECORD_OFF,

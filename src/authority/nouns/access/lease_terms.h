@@ -25,8 +25,8 @@ void ssh_logins_add(struct ssh_logins *all, size_t room, const char *accounts, i
 void ssh_logins_add_end(struct ssh_logins *all, const char *accounts, int64_t ends_ms);
 
 /* Encodes the decision for a lease that ends at offer->until_ms. */
-void lease_terms_encode(const struct access_case *c, const struct access_decision *d,
-                        struct lease_offer *offer);
+void lease_terms_encode(const struct access_case *c, enum device_kind device,
+                        const struct access_decision *d, struct lease_offer *offer);
 /* Whether a node that cannot read the list of grants gets this account. The decision must have a chosen grant. */
 bool lease_terms_list_account(const struct access_decision *d, const char *account);
 /* The recording mode of the chosen grant. A lease from level 30 has no terms yet, and its sessions satisfy its grant. */
