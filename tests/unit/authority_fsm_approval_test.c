@@ -2,6 +2,8 @@
 #include "lib/fsm_request.h"
 
 #include "authority/nouns/access/requests/access_request.h"
+#include "authority/state/fsm_cut.h"
+#include "wire/messages/access_msg.h"
 
 #include <setjmp.h>
 
@@ -552,6 +554,75 @@ static void test_a_change_reviews_only_the_requests_that_it_can_affect(void **st
     expect_status(s, "cancelled resource_labelled");
 }
 
+/* Another version of SQLite can return the rows of a statement without ORDER BY in another order. */
+static void test_requests_end_in_the_same_order_on_every_replica(void **state)
+{
+    static const char *const changes[][3] = {{"team.remove", "dev", "{\"user\":\"bob\"}"},
+                                             {"grant.set", "all", "{\"login\":\"other\"}"},
+                                             {"grant.set", "one", "{\"login\":\"other\"}"},
+                                             {"pool.add", "farm", "{\"node\":\"other\"}"}};
+    static const char *const requests[][2] = {
+        {"db2", "root"}, {"db3", "root"}, {"db2", "ops"}, {"db2", "dba"}};
+    struct scene *s = *state;
+    char order[2][512], json[128];
+    for (size_t i = 0; i < 2 * ARRAY_SIZE(changes); i++) {
+        scene_fini(s);
+        scene_init(s, fsm_levels());
+        fsm_request_must(&s->w, "pool.create", "", "{\"name\":\"farm\"}");
+        fsm_request_must(&s->w, "pool.add", "farm", "{\"node\":\"host\"}");
+        for (int n = 2; n <= 3; n++) {
+            fsm_request_must(&s->w, "resource.create", "",
+                             "{\"name\":\"db%d\",\"protocol\":\"ssh\",\"pool\":\"farm\"}", n);
+        }
+        grant(s, "all", "db*", "\"login\":\"root\",\"approval\":true");
+        grant(s, "one", "db2", "\"login\":\"ops,dba\",\"approval\":true");
+        for (size_t k = 0; k < ARRAY_SIZE(requests); k++) {
+            (void)snprintf(json, sizeof json,
+                           "{\"resource\":\"%s\",\"login\":\"%s\",\"reason\":\"r\"}",
+                           requests[k][0], requests[k][1]);
+            request(s, json);
+        }
+        struct db *db = fsm_db(s->w.fsm);
+        assert_int_equal(db_exec(db,
+                                 i % 2 == 0 ? "PRAGMA reverse_unordered_selects = OFF"
+                                            : "PRAGMA reverse_unordered_selects = ON",
+                                 NULL),
+                         0);
+        fsm_request_must(&s->w, changes[i / 2][0], changes[i / 2][1], "%s", changes[i / 2][2]);
+        struct db_stmt *st = db_prepare(
+            db, "SELECT group_concat(what) FROM (SELECT json_extract(details, '$.resource',"
+                " '$.account') AS what FROM cluster_audit_events WHERE event_type ="
+                " 'access_request_cancelled' ORDER BY seq LIMIT 10)");
+        assert_int_equal(fsm_one_text(st, order[i % 2], sizeof order[0]), 1);
+        assert_non_null(strstr(order[i % 2], "],["));
+        assert_string_equal(order[0], order[i % 2]);
+    }
+}
+
+/* A node of release 0.2.0 leaves the recording to the authority, which would continue after a failure. */
+static void test_an_older_node_opens_no_recorded_account_in_a_browser_that_only_tries(void **state)
+{
+    struct scene *s = *state;
+    struct fsm_fake host;
+    struct config_lease lease;
+    struct mp_reader r;
+    struct cut config;
+    grant(s, "dev", "db1", "\"login\":\"dev\",\"record\":\"try\"");
+    grant(s, "root", "db1", "\"login\":\"root\",\"record\":\"must\",\"reviewers\":\"sre\"");
+    request(s, HOUR_OF_ROOT);
+    fsm_must(&s->w, decide(s, &s->ana, "access.approve"));
+    fsm_must(&s->w, fsm_request_lease(&s->w, &s->bob, "db1"));
+    fsm_fake(2, &host);
+    cut_init(&config);
+    assert_int_equal(cut_node(fsm_db(s->w.fsm), fsm_level(s->w.fsm), &host.id, &config), 0);
+    mp_reader_init(&r, config.body.leases.raw);
+    assert_int_equal(msg_decode(&config_lease_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &lease),
+                     0);
+    assert_true(blob_equal(lease.ssh_logins, blob_str("dev")));
+    assert_int_equal(lease.grants.count, 2);
+    cut_fini(&config);
+}
+
 #define SCENE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -573,6 +644,8 @@ int main(void)
         SCENE_TEST(test_only_usable_grants_are_eligible),
         SCENE_TEST(test_a_self_service_resource_is_within_its_administrators_limits),
         SCENE_TEST(test_a_change_reviews_only_the_requests_that_it_can_affect),
+        SCENE_TEST(test_requests_end_in_the_same_order_on_every_replica),
+        SCENE_TEST(test_an_older_node_opens_no_recorded_account_in_a_browser_that_only_tries),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

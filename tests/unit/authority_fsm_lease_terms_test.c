@@ -262,6 +262,94 @@ static void test_the_upgrade_gives_open_leases_the_displaced_accounts(void **sta
     assert_int_equal(minutes_of_lease(s), 8 * 60);
 }
 
+static void set_time_back(struct scene *s, int64_t by_ms)
+{
+    s->w->now_ms -= by_ms;
+    s->opened_ms -= by_ms;
+    fsm_as_leader(s->w, CMD_CLOCK_SET, &(struct clock_set){.to_ms = s->w->now_ms});
+}
+
+static void test_a_corrected_clock_does_not_prolong_an_approval(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "root", "'login':'root','approval':true");
+    s->w->now_ms += 24 * FSM_HOUR;
+    open_session(s);
+    run(s, "access.approve", s->lease_id, "{'for':'10m'}");
+    set_time_back(s, 24 * FSM_HOUR);
+    s->w->now_ms += 6 * MINUTE_MS;
+    fsm_must(s->w, fsm_request_lease(s->w, &s->ana, "db"));
+    assert_int_equal(minutes_of_lease(s), 10);
+}
+
+static void test_a_corrected_clock_decides_the_leases_again(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "dev", "'login':'dev'");
+    grant(s, "root", "'login':'root','hours':'22:00-23:00'");
+    grant(s, "ops", "'login':'ops','for':'1h'");
+    s->w->now_ms += 2 * FSM_HOUR;
+    open_session(s);
+    set_time_back(s, 2 * FSM_HOUR - MINUTE_MS);
+    assert_string_equal(accounts_after(s, 0), "dev,ops");
+}
+
+/* Returns the approver in the audit event of a report by the serving node. */
+static const char *approver_of(struct scene *s, uint32_t session, const char *resource,
+                               const char *account)
+{
+    char host[UUID_TEXT_MAX];
+    struct fsm_fake laptop;
+    fsm_fake(1, &laptop);
+    struct session_report r = {.session_id = fsm_fake_id(25, session),
+                               .event = SESSION_OPENED,
+                               .egress_node_id = s->host,
+                               .entry_node_id = laptop.id,
+                               .resource_name = blob_str(resource),
+                               .login = blob_str("ana"),
+                               .device_key = blob_of(s->ana.public_key, PKI_KEY_BYTES),
+                               .opened_at_ms = s->w->now_ms};
+    assert_int_equal(uuid_parse(s->lease_id, &r.lease_id), 0);
+    r.resource_id = served(s).resource_id;
+    for (int reports = account == NULL ? 1 : 2; reports > 0; reports--) {
+        struct cmd c = fsm_envelope(s->w, CMD_SESSION_REPORT);
+        c.actor_kind = blob_str(ACTOR_NODE);
+        c.actor_id = blob_str(fsm_id(&s->host, host));
+        fsm_must(s->w, fsm_do_cmd(s->w, c, &r));
+        r.event = SESSION_SSH_ALLOWED;
+        r.account = blob_str(account == NULL ? "" : account);
+    }
+    struct db_stmt *st = db_prepare(
+        fsm_db(s->w->fsm), "SELECT coalesce(json_extract(details, '$.approved_by'), 'none')"
+                           " FROM cluster_audit_events ORDER BY seq DESC LIMIT 1");
+    assert_int_equal(fsm_one_text(st, s->text, sizeof s->text), 1);
+    return s->text;
+}
+
+static void test_only_an_approved_account_has_an_approver(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "root", "'login':'root','approval':true");
+    open_session(s);
+    run(s, "lease.approve", s->lease_id, "{}");
+    grant(s, "dev", "'login':'dev'");
+    assert_string_not_equal(approver_of(s, 1, "db", "root"), "none");
+    assert_string_equal(approver_of(s, 2, "db", "dev"), "none");
+}
+
+static void test_a_session_that_an_approval_adds_to_has_an_approver(void **state)
+{
+    struct scene *s = *state;
+    run(s, "resource.set", "db", "{'protocol':'vnc'}");
+    grant(s, "short", "'max_session':'10m'");
+    grant(s, "long", "'approval':true");
+    open_session(s);
+    assert_string_equal(approver_of(s, 1, "db", NULL), "none");
+    request_and_approve(s, "{'resource':'db','reason':'migration'}");
+    assert_string_equal(grant_of_lease(s), "short");
+    assert_string_not_equal(approver_of(s, 2, "db", NULL), "none");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -274,6 +362,10 @@ int main(void)
         TEST(test_an_older_node_gets_a_new_lease_for_an_approved_recorded_account),
         TEST(test_an_approved_recorded_account_leaves_other_sessions_open),
         TEST(test_a_further_grant_does_not_take_an_approval_away),
+        TEST(test_a_corrected_clock_does_not_prolong_an_approval),
+        TEST(test_a_corrected_clock_decides_the_leases_again),
+        TEST(test_only_an_approved_account_has_an_approver),
+        TEST(test_a_session_that_an_approval_adds_to_has_an_approver),
         cmocka_unit_test_setup_teardown(test_the_upgrade_gives_open_leases_the_displaced_accounts,
                                         setup_30, teardown),
     };
