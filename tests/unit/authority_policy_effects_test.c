@@ -53,6 +53,23 @@ static void test_a_label_that_changes_in_resource_and_grant_keeps_the_lease(void
     assert_int_equal(leases(w), 0);
 }
 
+static void test_a_preview_reports_the_sessions_that_the_plan_closes(void **state)
+{
+    struct fsm_world *w = platform_with_lease(state, BOX("test") BY_LABEL("test"));
+    struct policy_attempt a;
+    assert_int_equal(db_exec(fsm_db(w->fsm),
+                             "INSERT INTO access_sessions (id, cluster_id, lease_id, resource_id,"
+                             " resource_name, login, entry_node_id, egress_node_id, opened_at,"
+                             " bytes_in, bytes_out) SELECT id, cluster_id, id, resource_id, '', '',"
+                             " entry_node_id, entry_node_id, 1, 0, 0 FROM service_channel_leases",
+                             &ERRMSG_INIT),
+                     0);
+    fsm_must(w, policy_attempt_plan(w, BOX("prod") BY_LABEL("test"), POLICY_FORCE, &a));
+    fsm_must(w, policy_attempt_preview(w, &a));
+    assert_int_equal(mp_find_int(buf_blob(&a.preview), "closed_sessions"), 1);
+    policy_attempt_fini(&a);
+}
+
 static void test_only_a_recorded_lease_moves_to_a_grant_that_requires_recording(void **state)
 {
     struct fsm_world *w = platform_with_lease(state, BOX("test") RECORDED("first"));
@@ -146,6 +163,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         FSM_TEST_RAISED(test_a_label_that_changes_in_resource_and_grant_keeps_the_lease),
+        FSM_TEST_RAISED(test_a_preview_reports_the_sessions_that_the_plan_closes),
         FSM_TEST_RAISED(test_only_a_recorded_lease_moves_to_a_grant_that_requires_recording),
         FSM_TEST_RAISED(test_the_adoption_of_a_grant_costs_one_audit_event),
         FSM_TEST_RAISED(test_a_plan_does_not_remove_reviewers_as_a_side_effect),

@@ -160,6 +160,8 @@ static int open_scratch(uint8_t *bytes, size_t len, const struct fsm_vars *vars,
         *ret = xcalloc(1, sizeof **ret);
         (*ret)->db = db;
         (*ret)->vars = *vars;
+        (*ret)->recording = true; /* The changed rows determine which leases a plan ends. */
+        fsm_track_attach(*ret);
     }
     return rc;
 }
