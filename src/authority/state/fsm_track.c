@@ -2,7 +2,7 @@
  * digest is made of and the mirror is fed from. A record is
  *     op, name length, table name, four bytes of row length, row (msgpack array in column order)
  * with the new row for 'I' and 'U' and the old one for 'D'. */
-#include "authority/state/fsm_change.h"
+#include "authority/state/fsm_impl.h"
 
 #define RECORD_HEAD 2
 
@@ -205,30 +205,6 @@ bool fsm_change_next(struct blob *changes, struct fsm_change *ret)
     CHECK(used <= changes->len);
     *changes = blob_of(p + used, changes->len - used);
     return true;
-}
-
-struct mp_reader fsm_change_column(struct fsm *f, const struct fsm_change *c, const char *column)
-{
-    const struct fsm_table *t = fsm_track_table(f, c->table);
-    struct blob value = blob_of(NULL, 0);
-    struct mp_reader r;
-    mp_reader_init(&r, c->row);
-    const uint32_t count = mp_get_array(&r, (uint32_t)t->columns_count);
-    for (uint32_t i = 0; i < count && value.len == 0; i++) {
-        const struct blob next = mp_skip(&r);
-        value = strcmp(t->columns[i], column) == 0 ? next : value;
-    }
-    mp_reader_init(&r, value);
-    return r;
-}
-
-const char *fsm_change_id(struct fsm *f, const struct fsm_change *c, const char *column,
-                          char ret[UUID_TEXT_MAX])
-{
-    struct mp_reader r = fsm_change_column(f, c, column);
-    const struct blob id = mp_get_str(&r, UUID_TEXT_MAX - 1);
-    text_copy(ret, UUID_TEXT_MAX, r.err == 0 ? id : blob_str(""));
-    return ret;
 }
 
 void fsm_track_emit(struct fsm *f)

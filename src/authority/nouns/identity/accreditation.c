@@ -43,28 +43,18 @@ static int end_outgrown_accreditations(struct fsm_ctx *x)
     return rc;
 }
 
-static bool may_add_privilege(struct blob changes)
+static int changes_privileges(void *data, const struct told_row *row, const struct told_row *other)
 {
-    static const char *const tables[] = {"access_grants", "admin_role_bindings", "team_members"};
-    struct fsm_change c;
-    while (fsm_change_next(&changes, &c)) {
-        for (size_t i = 0; c.op != 'D' && i < ARRAY_SIZE(tables); i++) {
-            if (blob_equal(c.table, blob_str(tables[i]))) {
-                return true;
-            }
-        }
-    }
-    return false;
+    (void)data;
+    return told_is_of(row, "admin_role_bindings") || told_is_of(row, "team_members") ||
+           told_differs(row, other, "access_grants", " reviewers_team_id ");
 }
 
-int accreditations_reconcile(struct fsm_ctx *x, size_t changes_from)
+int accreditations_reconcile(struct fsm_ctx *x, struct told_mark since)
 {
-    const struct buf *changes = &x->f->changes;
-    if (x->v->level < LEVEL_31 || changes->len <= changes_from ||
-        !may_add_privilege(blob_of(changes->data + changes_from, changes->len - changes_from))) {
-        return 0;
-    }
-    return end_outgrown_accreditations(x);
+    return x->v->level >= LEVEL_31 && told_each_change(x->f, since, changes_privileges, NULL) == 1
+               ? end_outgrown_accreditations(x)
+               : 0;
 }
 
 /* An organization's administrator could accredit any device of a member. The state does not say who did, so the accreditation of a

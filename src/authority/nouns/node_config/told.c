@@ -66,6 +66,18 @@ bool told_is_null(const struct told_row *v, const char *column)
     return value.len == 0 || mp_peek(&r) == MP_NIL;
 }
 
+uint64_t told_number(const struct told_row *v, const char *column)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, cell(v, column));
+    return mp_get_u64(&r);
+}
+
+bool told_is_of(const struct told_row *v, const char *table)
+{
+    return strcmp(v->table->name, table) == 0;
+}
+
 static int tell_each(struct fsm_ctx *x, const char *sql, const char *id)
 {
     struct db_stmt *st = db_prepare(x->db, sql);
@@ -453,7 +465,7 @@ bool told_differs(const struct told_row *old, const struct told_row *new, const 
 {
     char word[80];
     const struct fsm_table *t = new->table;
-    if (strcmp(table, t->name) != 0) {
+    if (!told_is_of(new, table)) {
         return false;
     }
     for (int i = 0; i < t->columns_count; i++) {
@@ -631,8 +643,8 @@ static int finish_command(struct fsm_ctx *x, size_t changes_from, size_t before_
 {
     const struct told_mark since = {.changes = changes_from, .before = before_from};
     int rc = access_review(x, since);
-    rc = rc != 0 ? rc : accreditations_reconcile(x, changes_from);
-    return rc != 0 ? rc : fsm_peering_users_follow(x, changes_from);
+    rc = rc != 0 ? rc : accreditations_reconcile(x, since);
+    return rc != 0 ? rc : fsm_peering_users_follow(x, since);
 }
 
 const struct fsm_telling fsm_telling = {.cut_node = cut_node,

@@ -15,8 +15,10 @@ struct told_row;
 /* The text of a column of the changed row; "" for NULL. */
 const char *told_text(const struct told_row *v, const char *column, char ret[TOLD_TEXT_MAX + 1]);
 bool told_is_null(const struct told_row *v, const char *column);
+uint64_t told_number(const struct told_row *v, const char *column);
+bool told_is_of(const struct told_row *v, const char *table);
 
-/* Whether the two versions belong to this table, and differ in one of the columns. Each column stands between spaces. */
+/* Whether the two versions belong to this table, and differ in one of the columns. The columns have the form " a b ". */
 bool told_differs(const struct told_row *old, const struct told_row *new, const char *table,
                   const char *columns);
 
@@ -26,7 +28,7 @@ struct told_mark {
 };
 struct told_mark told_mark(const struct fsm *f);
 /* Visits each version of each row that has changed since the mark, together with its other version, which can be empty. The visitor must
- * not write to the state. */
+ * not write to the state. A result other than 0 ends the walk and is returned. The walk skips the changes before a raise of the level. */
 typedef int (*told_visit)(void *data, const struct told_row *row, const struct told_row *other);
 int told_each_change(struct fsm *f, struct told_mark since, told_visit visit, void *data);
 

@@ -74,6 +74,7 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     struct errmsg em = ERRMSG_INIT;
     /* The replica stops instead of refusing the command: the rest of such a log would be applied at the wrong level. */
     int rc = fsm_level_check(b->level, &em);
+    rc = rc != 0 ? rc : fsm_peering_lists_update(x->f); /* for earlier commands of this entry */
     rc = rc != 0 ? rc : fsm_tell(x->f, &x->config_changed);
     rc = rc != 0 ? rc : fsm_schema_raise(x, (unsigned)b->level, &em);
     if (rc != 0) {
@@ -112,18 +113,12 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
         rc = fsm_settled_time_begin(x);
         rc = rc != 0 ? rc : accreditations_upgrade(x);
-    }
-    if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
-        rc = workload_consent_upgrade(x);
+        rc = rc != 0 ? rc : workload_consent_upgrade(x);
         rc = rc != 0 ? rc : fsm_peering_users_upgrade(x);
-    }
-    if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
-        rc = fsm_tell_release_keys(x);
+        rc = rc != 0 ? rc : fsm_tell_release_keys(x);
         rc = rc != 0 ? rc : requests_review_all(x);
         rc = rc != 0 ? rc : leases_upgrade(x);
-    }
-    if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
-        rc = fsm_idp_confirmations_upgrade(x);
+        rc = rc != 0 ? rc : fsm_idp_confirmations_upgrade(x);
     }
     if (rc != 0) {
         return rc;

@@ -3,7 +3,7 @@
 #include "authority/nouns/peering/peer.h"
 
 #include "authority/nouns/membership/api_address.h"
-#include "authority/state/fsm_change.h"
+#include "authority/nouns/node_config/told.h"
 #include "wire/node_msg.h"
 
 int peering_list_encode(struct db *db, const struct peering *p, struct blob shard_hashes,
@@ -155,22 +155,19 @@ static struct outdated_list *outdate(struct outdated_lists *lists, const char *p
     return ret;
 }
 
-static void outdate_changed(struct fsm *f, struct outdated_lists *lists)
+static int outdate_changed(void *lists, const struct told_row *row, const struct told_row *other)
 {
-    char id[UUID_TEXT_MAX];
-    struct blob changes = buf_blob(&f->changes);
-    struct fsm_change c;
-    while (fsm_change_next(&changes, &c)) {
-        if (blob_equal(c.table, blob_str("cluster_peers"))) {
-            (void)outdate(lists, fsm_change_id(f, &c, "id", id));
-        } else if (blob_equal(c.table, blob_str("cluster_peer_teams"))) {
-            (void)outdate(lists, fsm_change_id(f, &c, "peer_id", id));
-        } else if (blob_equal(c.table, blob_str("cluster_peer_users"))) {
-            struct mp_reader shard = fsm_change_column(f, &c, "shard");
-            outdate(lists, fsm_change_id(f, &c, "peer_id", id))
-                ->shards[mp_get_u64(&shard) % PEER_SHARDS] = true;
-        }
+    char id[TOLD_TEXT_MAX + 1];
+    (void)other;
+    if (told_is_of(row, "cluster_peers")) {
+        (void)outdate(lists, told_text(row, "id", id));
+    } else if (told_is_of(row, "cluster_peer_teams")) {
+        (void)outdate(lists, told_text(row, "peer_id", id));
+    } else if (told_is_of(row, "cluster_peer_users")) {
+        struct outdated_list *list = outdate(lists, told_text(row, "peer_id", id));
+        list->shards[told_number(row, "shard") % PEER_SHARDS] = true;
     }
+    return 0;
 }
 
 /* All lists have the same addresses, so one list shows whether they are current. A cluster without a host gets "". */
@@ -199,8 +196,8 @@ int fsm_peering_lists_update(struct fsm *f)
     if (f->vars.level < LEVEL_31) {
         return fsm_peering_lists_update_30(f);
     }
-    outdate_changed(f, &lists);
-    int rc = read_own_addresses(f, addresses, &moved);
+    int rc = told_each_change(f, (struct told_mark){0}, outdate_changed, &lists);
+    rc = rc != 0 ? rc : read_own_addresses(f, addresses, &moved);
     rc = rc != 0 || !moved ? rc : peering_ids(f->db, &ids);
     for (size_t i = 0; i < ids.count; i++) {
         (void)outdate(&lists, ids.id[i]);

@@ -8,7 +8,7 @@
  * has changed. */
 #include "authority/nouns/peering/peer.h"
 
-#include "authority/state/fsm_change.h"
+#include "authority/nouns/node_config/told.h"
 
 #define SHARD_ENTRIES_MAX_BYTES (PEER_SHARD_MAX - 5) /* without the array's header */
 /* An entry grows by up to 2 bytes with its teams, and by up to 8 with each expiry. Newcomers leave room for that. */
@@ -484,12 +484,9 @@ static int follow_teams(struct roster *r)
 int fsm_peering_users_upgrade(struct fsm_ctx *x)
 {
     struct node_ids peers = {0};
-    int rc = fsm_peering_lists_update_30(x->f); /* for earlier commands of this entry */
-    rc = rc != 0 ? rc
-                 : node_ids_read(
-                       db_prepare(x->db,
-                                  "SELECT id FROM cluster_peers WHERE side = 'home' ORDER BY id"),
-                       "id", &peers);
+    int rc = node_ids_read(
+        db_prepare(x->db, "SELECT id FROM cluster_peers WHERE side = 'home' ORDER BY id"), "id",
+        &peers);
     for (size_t i = 0; rc == 0 && i < peers.count; i++) {
         struct roster r;
         rc = roster_open(x, peers.id[i], &r);
@@ -566,50 +563,46 @@ static void sort_and_deduplicate(struct node_ids *ids)
     ids->count = kept;
 }
 
-static void find_changed(struct fsm *f, struct blob changes, struct node_ids *peers,
-                         struct node_ids *users)
+struct changed_ids {
+    struct node_ids peers, users;
+};
+
+static int note_changed_ids(void *data, const struct told_row *row, const struct told_row *other)
 {
-    char id[UUID_TEXT_MAX];
-    struct fsm_change c;
-    while (fsm_change_next(&changes, &c)) {
-        if (blob_equal(c.table, blob_str("cluster_peer_teams"))) {
-            node_ids_add(peers, fsm_change_id(f, &c, "peer_id", id));
-        } else if (blob_equal(c.table, blob_str("admin_users"))) {
-            node_ids_add(users, fsm_change_id(f, &c, "id", id));
-        } else if (blob_equal(c.table, blob_str("team_members")) ||
-                   (blob_equal(c.table, blob_str("admin_devices")) &&
-                    fsm_change_id(f, &c, "gateway_node_id", id)[0] == '\0')) {
-            node_ids_add(users, fsm_change_id(f, &c, "user_id", id));
-        }
+    struct changed_ids *changed = data;
+    char id[TOLD_TEXT_MAX + 1];
+    (void)other;
+    if (told_is_of(row, "cluster_peer_teams")) {
+        node_ids_add(&changed->peers, told_text(row, "peer_id", id));
+    } else if (told_is_of(row, "admin_users")) {
+        node_ids_add(&changed->users, told_text(row, "id", id));
+    } else if (told_is_of(row, "team_members") ||
+               (told_is_of(row, "admin_devices") && told_is_null(row, "gateway_node_id"))) {
+        node_ids_add(&changed->users, told_text(row, "user_id", id));
     }
-    sort_and_deduplicate(peers);
-    sort_and_deduplicate(users);
+    return 0;
 }
 
-int fsm_peering_users_follow(struct fsm_ctx *x, size_t changes_from)
+int fsm_peering_users_follow(struct fsm_ctx *x, struct told_mark since)
 {
-    const struct buf *changes = &x->f->changes;
-    struct node_ids peers = {0}, users = {0};
+    struct changed_ids changed = {0};
     struct rosters rosters = {0};
-    if (x->v->level < LEVEL_31 || changes->err != 0 || changes->len <= changes_from) {
-        return 0;
-    }
-    find_changed(x->f, blob_of(changes->data + changes_from, changes->len - changes_from), &peers,
-                 &users);
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < peers.count; i++) {
+    int rc = x->v->level < LEVEL_31 ? 0 : told_each_change(x->f, since, note_changed_ids, &changed);
+    sort_and_deduplicate(&changed.peers);
+    sort_and_deduplicate(&changed.users);
+    for (size_t i = 0; rc == 0 && i < changed.peers.count; i++) {
         struct roster *r;
-        rc = roster_of(x, &rosters, peers.id[i], &r);
+        rc = roster_of(x, &rosters, changed.peers.id[i], &r);
         rc = rc != 0 ? rc : follow_teams(r);
     }
-    for (size_t i = 0; rc == 0 && i < users.count; i++) {
-        rc = follow_user(x, &rosters, users.id[i]);
+    for (size_t i = 0; rc == 0 && i < changed.users.count; i++) {
+        rc = follow_user(x, &rosters, changed.users.id[i]);
     }
     for (size_t i = 0; rc == 0 && i < rosters.count; i++) {
         rc = roster_finish(&rosters.all[i]);
     }
     free(rosters.all);
-    node_ids_fini(&peers);
-    node_ids_fini(&users);
+    node_ids_fini(&changed.peers);
+    node_ids_fini(&changed.users);
     return rc;
 }

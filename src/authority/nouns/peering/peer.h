@@ -10,6 +10,7 @@
 #ifndef RAP_AUTHORITY_NOUN_PEER_H
 #define RAP_AUTHORITY_NOUN_PEER_H
 
+#include "authority/nouns/node_config/told.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 #include "pki/peering.h"
@@ -101,10 +102,10 @@ const char *peering_host_silence(const struct peering *p, int64_t now_ms);
 #define PEER_LONG_AGO_MS 1 /* the expiry of the devices of a disabled user */
 
 /* Makes the rows of cluster_peer_users follow the row changes of a command, and warns the caller about an overflow. */
-int fsm_peering_users_follow(struct fsm_ctx *x, size_t changes_from);
+int fsm_peering_users_follow(struct fsm_ctx *x, struct told_mark since);
 /* Creates these rows from the lists of level 30. */
 int fsm_peering_users_upgrade(struct fsm_ctx *x);
-/* Updates the stored lists. The engine calls this after the last command of each entry. */
+/* Updates the stored lists. The engine calls this after the last command of each entry, and so does a raise of the level. */
 int fsm_peering_lists_update(struct fsm *f);
 int fsm_peering_list_store(struct fsm *f, const struct peering *p, struct blob list);
 /* Appends a peer_list. */
