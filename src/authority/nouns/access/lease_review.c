@@ -1,10 +1,47 @@
-/* Finds the leases that a changed row or the passing of time can affect, and decides them again. No command revokes by itself, so a
- * new command cannot forget to. */
+/* Finds the requests and leases that a changed row or the passing of time can affect, and decides them again. No command revokes by
+ * itself, so a new command cannot forget to. */
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/lease_terms.h"
+#include "authority/nouns/access/requests/request_rules.h"
 #include "base/text.h"
 
 #include <stdlib.h>
+
+/* Columns that the evaluator reads. A request or lease that several changes affect ends with the reason of the first input. */
+struct input {
+    const char *table, *columns;
+    const char *key;    /* the statement gets the value of this column; NULL for grants */
+    const char *select; /* the column id */
+    const char *reason;
+    const char *select_by_pattern; /* replaces `select` for a grant that has a pattern */
+};
+
+/* For a grant, ?1 is its resource or pattern, and ?2 its user or team. A grant for nodes has no ?2. */
+#define HELD_BY_SUBJECT(user) \
+    " AND (+" user " IS ?2 OR EXISTS (SELECT 1 FROM team_members WHERE team_id = ?2 AND user_id = " user "))"
+#define USERS_OF_SUBJECT "(SELECT ?2 AS id UNION ALL SELECT user_id FROM team_members WHERE team_id = ?2) u"
+#define GRANT_INPUTS                                                                            \
+    " subject_id resource_id organization_id pattern selector expires_at max_session_ms hours" \
+    " approval ssh_logins record clipboard access_rules wireguard "
+
+#define REQUESTS_OF_USER "SELECT id FROM access_requests WHERE +ended_at IS NULL AND user_id = ?1"
+#define REQUESTS_OF_RESOURCE "SELECT id FROM access_requests q WHERE ended_at IS NULL AND resource_id = ?1"
+#define REQUESTS_OF_PATTERN                                                                        \
+    "SELECT q.id FROM " USERS_OF_SUBJECT " CROSS JOIN access_requests q ON q.user_id IS u.id WHERE" \
+    " +q.ended_at IS NULL AND q.resource_name GLOB ?1"
+
+/* clang-format off */
+static const struct input request_inputs[] = {
+    {"admin_users", " login status ", "id", REQUESTS_OF_USER, "user_changed", NULL},
+    {"idp_people", " user_id joined ", "user_id", REQUESTS_OF_USER, "user_changed", NULL},
+    {"team_members", " team_id user_id ", "user_id", REQUESTS_OF_USER, "left_team", NULL},
+    {"organization_resources", " labels ", "id", REQUESTS_OF_RESOURCE, "resource_labelled", NULL},
+    {"organization_resources", " record ", "id", REQUESTS_OF_RESOURCE, "resource_changed", NULL},
+    {"access_grants", GRANT_INPUTS "reviewers_team_id ", NULL, REQUESTS_OF_RESOURCE HELD_BY_SUBJECT("q.user_id"),
+     "grant_changed", REQUESTS_OF_PATTERN},
+    {0},
+};
+/* clang-format on */
 
 #define LEASES "SELECT l.id FROM service_channel_leases l "
 #define OF_USER LEASES "WHERE l.user_id = ?1"
@@ -13,130 +50,116 @@
 #define OF_NODE ENTERING_AT " AND l.user_id IS NULL"
 #define OF_POOL_MEMBERS \
     LEASES "JOIN egress_pool_members m ON m.node_id = l.entry_node_id WHERE m.pool_id = ?1 AND +l.user_id IS NULL"
+#define OF_PATTERN                                                                                   \
+    "SELECT l.id FROM " USERS_OF_SUBJECT " CROSS JOIN service_channel_leases l ON l.user_id IS u.id" \
+    " CROSS JOIN organization_resources r ON r.id = l.resource_id WHERE r.name GLOB ?1"
 
-/* The inputs of the evaluator, except for grants. */
-static const struct input {
-    const char *table, *columns;
-    const char *key, *leases; /* the statement gets the value of this column */
-    const char *reason;       /* for a lease that ends */
-} inputs[] = {
-    {"team_members", " team_id user_id ", "user_id", OF_USER, "left_team"},
-    {"admin_users", " login status ", "id", OF_USER, "user_changed"},
-    {"idp_people", " user_id joined ", "user_id", OF_USER, "user_changed"},
-    {"admin_devices", " organization_id expires_at ", "user_id", OF_USER, "device_changed"},
-    {"organization_resources", " labels ", "id", OF_RESOURCE, "resource_labelled"},
-    {"organization_resources", " organization_id name protocol record self_service ", "id",
-     OF_RESOURCE, "resource_changed"},
-    {"organization_resources", " egress_pool_id ", "egress_pool_id", OF_POOL_MEMBERS,
-     "left_network"},
-    {"egress_pool_members", " pool_id node_id ", "node_id", OF_NODE, "left_network"},
-    {"cluster_memberships", " group_id ", "node_id", OF_NODE, "left_group"},
-    {"cluster_authorities", " status ", "node_id", ENTERING_AT, "authority_changed"},
-    {"cluster_clock", " set_at ", "cluster_id", LEASES "WHERE ?1 IS NOT NULL", "clock_set_back"},
+/* clang-format off */
+static const struct input lease_inputs[] = {
+    {"team_members", " team_id user_id ", "user_id", OF_USER, "left_team", NULL},
+    {"admin_users", " login status ", "id", OF_USER, "user_changed", NULL},
+    {"idp_people", " user_id joined ", "user_id", OF_USER, "user_changed", NULL},
+    {"admin_devices", " organization_id expires_at ", "user_id", OF_USER, "device_changed", NULL},
+    {"organization_resources", " labels ", "id", OF_RESOURCE, "resource_labelled", NULL},
+    {"organization_resources", " organization_id name protocol record self_service ", "id", OF_RESOURCE,
+     "resource_changed", NULL},
+    {"organization_resources", " egress_pool_id ", "egress_pool_id", OF_POOL_MEMBERS, "left_network", NULL},
+    {"egress_pool_members", " pool_id node_id ", "node_id", OF_NODE, "left_network", NULL},
+    {"cluster_memberships", " group_id ", "node_id", OF_NODE, "left_group", NULL},
+    {"cluster_authorities", " status ", "node_id", ENTERING_AT, "authority_changed", NULL},
+    {"cluster_clock", " set_at ", "cluster_id", LEASES "WHERE ?1 IS NOT NULL", "clock_set_back", NULL},
+    {"access_grants", GRANT_INPUTS, NULL, OF_RESOURCE HELD_BY_SUBJECT("l.user_id"), "grant_changed", OF_PATTERN},
+    {0},
 };
-
-/* A name or a reviewers' team decides nothing about a lease. */
-#define GRANT_INPUTS                                                                            \
-    " subject_id resource_id organization_id pattern selector expires_at max_session_ms hours" \
-    " approval ssh_logins record clipboard access_rules wireguard "
+/* clang-format on */
 
 struct affected {
     struct db *db;
-    struct affected_lease {
+    const struct input *inputs;
+    struct affected_row {
         char id[UUID_TEXT_MAX];
-        const char *reason;
-        size_t position;
-    } *leases;
+        const struct input *input;
+    } *rows;
     size_t count, capacity;
 };
 
 static int compare_affected(const void *a, const void *b)
 {
-    const struct affected_lease *x = a, *y = b;
+    const struct affected_row *x = a, *y = b;
     const int order = strcmp(x->id, y->id);
-    return order != 0 ? order : (x->position > y->position) - (x->position < y->position);
+    return order != 0 ? order : (x->input > y->input) - (x->input < y->input);
 }
 
-/* Keeps the first reason for each lease. */
+/* Also sorts the rows, so that all replicas audit in the same order, whatever their query plans. */
 static void remove_repeats(struct affected *all)
 {
     size_t kept = 0;
     if (all->count > 1) {
-        qsort(all->leases, all->count, sizeof *all->leases, compare_affected);
+        qsort(all->rows, all->count, sizeof *all->rows, compare_affected);
     }
     for (size_t i = 0; i < all->count; i++) {
-        if (kept == 0 || strcmp(all->leases[kept - 1].id, all->leases[i].id) != 0) {
-            all->leases[kept] = all->leases[i];
-            all->leases[kept++].position = 0;
+        if (kept == 0 || strcmp(all->rows[kept - 1].id, all->rows[i].id) != 0) {
+            all->rows[kept++] = all->rows[i];
         }
     }
     all->count = kept;
 }
 
-/* Takes over the statement. */
-static int add_leases(struct affected *all, struct db_stmt *st, const char *reason)
+static int add_affected(struct affected *all, const struct input *in, const struct told_row *row)
 {
+    char kind[TOLD_TEXT_MAX + 1], subject[TOLD_TEXT_MAX + 1], key[TOLD_TEXT_MAX + 1];
+    const bool of_grant = in->key == NULL, by_pattern = of_grant && !told_is_null(row, "pattern");
+    const char *column = by_pattern ? "pattern" : of_grant ? "resource_id" : in->key;
+    struct db_stmt *st = fsm_select(all->db, by_pattern ? in->select_by_pattern : in->select,
+                                    told_text(row, column, key));
     int rc;
+    if (of_grant) {
+        (void)told_text(row, "subject_kind", kind);
+        const bool for_users = strcmp(kind, "user") == 0 || strcmp(kind, "team") == 0;
+        db_bind_text(st, for_users ? told_text(row, "subject_id", subject) : NULL);
+    }
     while ((rc = db_step(st)) == 1) {
         if (all->count == all->capacity) {
             remove_repeats(all);
             all->capacity = 2 * all->count + 64;
-            all->leases = xrealloc(all->leases, all->capacity * sizeof *all->leases);
+            all->rows = xrealloc(all->rows, all->capacity * sizeof *all->rows);
         }
-        struct affected_lease *lease = &all->leases[all->count++];
-        *lease = (struct affected_lease){.reason = reason, .position = all->count};
-        text_copy(lease->id, sizeof lease->id, blob_str(db_col_text(st, "id")));
+        struct affected_row *added = &all->rows[all->count++];
+        added->input = in;
+        text_copy(added->id, sizeof added->id, blob_str(db_col_text(st, "id")));
     }
     db_done(st);
     return rc;
 }
 
-/* ?1 is the grant's resource or pattern, and ?2 its user or team. A grant for nodes has no ?2. */
-#define OF_SINGLE_GRANT                                                                         \
-    OF_RESOURCE " AND (+l.user_id IS ?2 OR EXISTS (SELECT 1 FROM team_members WHERE team_id = ?2" \
-                " AND user_id = l.user_id))"
-#define OF_PATTERN_GRANT                                                                       \
-    "SELECT l.id FROM (SELECT ?2 AS id UNION ALL SELECT user_id FROM team_members WHERE team_id" \
-    " = ?2) u CROSS JOIN service_channel_leases l ON l.user_id IS u.id CROSS JOIN"               \
-    " organization_resources r ON r.id = l.resource_id WHERE r.name GLOB ?1"
-
-static int add_leases_of_grant(struct affected *all, const struct told_row *grant)
-{
-    char kind[TOLD_TEXT_MAX + 1], subject[TOLD_TEXT_MAX + 1], target[TOLD_TEXT_MAX + 1];
-    const bool single = told_is_null(grant, "pattern");
-    (void)told_text(grant, "subject_kind", kind);
-    const bool for_users = strcmp(kind, "user") == 0 || strcmp(kind, "team") == 0;
-    struct db_stmt *st = fsm_select(all->db, single ? OF_SINGLE_GRANT : OF_PATTERN_GRANT,
-                                    told_text(grant, single ? "resource_id" : "pattern", target));
-    db_bind_text(st, for_users ? told_text(grant, "subject_id", subject) : NULL);
-    return add_leases(all, st, "grant_changed");
-}
-
-static int add_leases_of_row(void *data, const struct told_row *row, const struct told_row *other)
+static int add_affected_by_row(void *data, const struct told_row *row, const struct told_row *other)
 {
     struct affected *all = data;
-    char key[TOLD_TEXT_MAX + 1];
-    int rc = told_differs(row, other, "access_grants", GRANT_INPUTS) ? add_leases_of_grant(all, row)
-                                                                     : 0;
-    for (const struct input *in = inputs; rc == 0 && in < inputs + ARRAY_SIZE(inputs); in++) {
-        if (told_differs(row, other, in->table, in->columns)) {
-            rc = add_leases(all, fsm_select(all->db, in->leases, told_text(row, in->key, key)),
-                            in->reason);
-        }
+    int rc = 0;
+    for (const struct input *in = all->inputs; rc == 0 && in->table != NULL; in++) {
+        rc = told_differs(row, other, in->table, in->columns) ? add_affected(all, in, row) : 0;
     }
     return rc;
 }
 
-int leases_review(struct fsm_ctx *x, struct told_mark since)
+static int review_affected(struct fsm_ctx *x, struct told_mark since, const struct input *inputs,
+                           int (*review)(struct fsm_ctx *x, const char *id, const char *reason))
 {
-    struct affected all = {.db = x->db};
-    int rc = told_each_change(x->f, since, add_leases_of_row, &all);
+    struct affected all = {.db = x->db, .inputs = inputs};
+    int rc = told_each_change(x->f, since, add_affected_by_row, &all);
     remove_repeats(&all);
     for (size_t i = 0; rc == 0 && i < all.count; i++) {
-        rc = fsm_lease_lost(x, all.leases[i].id, all.leases[i].reason);
+        rc = review(x, all.rows[i].id, all.rows[i].input->reason);
     }
-    free(all.leases);
+    free(all.rows);
     return rc;
+}
+
+/* Requests come first, because the end of a request deletes its temporary grant. */
+int access_review_changes(struct fsm_ctx *x, struct told_mark since)
+{
+    const int rc = review_affected(x, since, request_inputs, request_review);
+    return rc != 0 ? rc : review_affected(x, since, lease_inputs, fsm_lease_lost);
 }
 
 static struct db_stmt *select_outlasting(struct db *db, int64_t now_ms, int64_t limit)

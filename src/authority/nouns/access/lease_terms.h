@@ -45,7 +45,7 @@ int leases_end_approvals(struct fsm_ctx *x, struct db_stmt *ids, const char *rea
 
 /* --- lease_review.c --- */
 
-int leases_review(struct fsm_ctx *x, struct told_mark since);
+int access_review_changes(struct fsm_ctx *x, struct told_mark since);
 /* Moves the leases that have outlasted their grant to the next one. */
 int leases_follow_grants(struct fsm_ctx *x);
 bool leases_outlast_grants(struct db *db, int64_t now_ms);

@@ -14,11 +14,10 @@ static const struct access_rule_set released = {
     .end_approvals = fsm_leases_end,
     .cut_lease = level_30_cut_lease,
     .revoke = level_30_revoke,
+    .review = level_30_review_requests,
     .request_terms = level_30_request_terms,
     .insert_lease_request = level_30_insert_lease_request,
     .choose_parent = level_30_choose_parent,
-    .review_requests = level_30_review_requests,
-    .review_all_requests = level_30_review_all_requests,
     .requests_lose_grant = access_requests_end,
     .could_grant_lease = level_30_could_grant_lease,
     .could_grant_user = level_30_could_grant_user,
@@ -30,12 +29,10 @@ static const struct access_rule_set current = {
     .keep_lease = lease_decide_again,
     .end_approvals = leases_end_approvals,
     .cut_lease = lease_terms_cut,
-    .review_leases = leases_review,
+    .review = access_review_changes,
     .request_terms = request_find_terms,
     .insert_lease_request = request_insert_for_lease,
     .choose_parent = request_choose_parent,
-    .review_requests = requests_review,
-    .review_all_requests = requests_review_all,
     .requests_lose_grant = requests_lose_grant,
     .could_grant_lease = delegation_could_grant_lease,
     .could_grant_user = delegation_could_grant_user,
@@ -54,12 +51,10 @@ int access_revoke(struct fsm_ctx *x, const struct revocation *r)
 
 int access_review(struct fsm_ctx *x, struct told_mark since)
 {
-    const struct access_rule_set *rules = access_rule_set(x->v->level);
-    const int rc = rules->review_requests(x, since);
-    return rc != 0 || rules->review_leases == NULL ? rc : rules->review_leases(x, since);
+    return access_rule_set(x->v->level)->review(x, since);
 }
 
 int access_review_plan(struct fsm_ctx *x, struct told_mark since)
 {
-    return access_rule_set(x->v->level)->review_leases == NULL ? 0 : access_review(x, since);
+    return access_rule_set(x->v->level)->revoke != NULL ? 0 : access_review(x, since);
 }

@@ -94,9 +94,9 @@ struct access_rule_set {
     int (*end_approvals)(struct fsm_ctx *x, struct db_stmt *ids, const char *reason);
     /* Fills in max_session_ms, record, ssh_record, clipboard_shut, the accounts and the grants. Returns 1 if the lease has access rules. */
     int (*cut_lease)(const struct lease_cut *c, struct config_lease *ret);
-    /* One of these two is NULL. Level 30 revokes in each command, and the evaluator once, from the rows that have changed. */
+    /* NULL from level 31, where `review` also decides the leases again. */
     int (*revoke)(struct fsm_ctx *x, const struct revocation *r);
-    int (*review_leases)(struct fsm_ctx *x, struct told_mark since);
+    int (*review)(struct fsm_ctx *x, struct told_mark since);
 
     /* Access requests. */
     /* Finds the grant and the terms of a user's new request, or refuses. */
@@ -105,9 +105,6 @@ struct access_rule_set {
     int (*insert_lease_request)(struct fsm_ctx *x, const char *lease_id);
     /* Returns 1 if the caller can approve the request under a grant that is valid now. That grant becomes the request's. */
     int (*choose_parent)(struct fsm_ctx *x, const struct request_row *r, int64_t *ret_ends_ms);
-    /* Ends the requests that the changed rows no longer allow. */
-    int (*review_requests)(struct fsm_ctx *x, struct told_mark since);
-    int (*review_all_requests)(struct fsm_ctx *x);
     /* The grant of the requests in the statement's column id is gone. Takes over the statement. */
     int (*requests_lose_grant)(struct fsm_ctx *x, struct db_stmt *ids, const char *cause);
     /* Whether the caller, an organization administrator, could grant what the pending lease opens, or all that the user has. */
@@ -120,7 +117,7 @@ const struct access_rule_set *access_rule_set(unsigned level);
 int access_revoke(struct fsm_ctx *x, const struct revocation *r);
 /* After each command that succeeds: ends the requests and leases that its changes no longer allow. */
 int access_review(struct fsm_ctx *x, struct told_mark since);
-/* The same at the end of a plan, which counts the audit events and reports the closed sessions. */
+/* From level 31, the same at the end of a plan, whose limit includes the resulting audit events. */
 int access_review_plan(struct fsm_ctx *x, struct told_mark since);
 
 #endif

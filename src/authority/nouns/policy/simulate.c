@@ -172,11 +172,11 @@ static void simulation_fini(struct simulation *s)
 /* An error is explained in s->refusal. */
 static int run_plan(struct simulation *s)
 {
+    const struct told_mark start = told_mark(s->x.f);
     int rc = policy_plan_run(&s->x, &s->run);
     if (rc == 0) {
         s->run.change = POLICY_NONE;
-        /* as the engine does after the command */
-        rc = access_rule_set(s->x.v->level)->review_all_requests(&s->x);
+        rc = access_review(&s->x, start); /* as the engine does after the command */
     }
     if (rc == 0) {
         rc = access_state_init(&s->after, &s->x);

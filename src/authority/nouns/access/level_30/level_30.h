@@ -17,7 +17,6 @@ int level_30_request_terms(struct fsm_ctx *x, const struct access_request_create
 int level_30_insert_lease_request(struct fsm_ctx *x, const char *lease_id);
 int level_30_choose_parent(struct fsm_ctx *x, const struct request_row *r, int64_t *ret_ends_ms);
 int level_30_review_requests(struct fsm_ctx *x, struct told_mark since);
-int level_30_review_all_requests(struct fsm_ctx *x);
 int level_30_could_grant_lease(struct fsm_ctx *x, const char *lease_id, bool *ret);
 int level_30_could_grant_user(struct fsm_ctx *x, const char *user_id, bool *ret);
 

@@ -9,7 +9,7 @@
 /* SQL: the longest access that an approval under grant g gives. */
 #define SQL_APPROVAL_MAX_MS "coalesce(nullif(g.max_session_ms, 0), 28800000)"
 _Static_assert(LEASE_LIFE_MS == 28800000, "SQL_APPROVAL_MAX_MS must match");
-/* SQL: the Unix accounts that grant g opens on resource r, or NULL. A self-service resource opens none. Needs level_30/level_30_impl.h. */
+/* SQL: the Unix accounts that grant g opens on resource r, or NULL. A self-service resource opens none. */
 #define SQL_GRANT_ACCOUNTS(user) \
     "CASE WHEN r.protocol = 'ssh' AND r.self_service IS NOT 1 THEN nullif(coalesce(g.ssh_logins, " OWN_SSH_LOGIN(user) "), 'none') END"
 /* SQL: the same for the lease with this id, which may be NULL. A lease of a WireGuard device opens no account. */
@@ -187,7 +187,7 @@ static bool may_affect_coverage(struct blob changes)
     return false;
 }
 
-int level_30_review_all_requests(struct fsm_ctx *x)
+static int end_uncovered_requests(struct fsm_ctx *x)
 {
     struct node_ids disabled = {0}, left_team = {0}, uncovered = {0};
     int rc;
@@ -226,7 +226,7 @@ int level_30_review_requests(struct fsm_ctx *x, struct told_mark since)
         !may_affect_coverage(blob_of(changes->data + changes_from, changes->len - changes_from))) {
         return 0;
     }
-    return level_30_review_all_requests(x);
+    return end_uncovered_requests(x);
 }
 
 /* --- the limits of an organization administrator --- */

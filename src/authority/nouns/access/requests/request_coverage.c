@@ -1,4 +1,4 @@
-/* Finds the open requests that a changed row can affect, and decides them again. */
+/* Decides an open request again. */
 #include "authority/nouns/access/requests/request_rules.h"
 
 #include "authority/nouns/access/grants/candidates.h"
@@ -210,73 +210,7 @@ int request_review(struct fsm_ctx *x, const char *id, const char *cause)
                : access_requests_end(x, fsm_select(x->db, "SELECT ? AS id", id), end_cause);
 }
 
-/* --- the requests that a change affects --- */
-
-#define REQUESTS_WHERE(condition) \
-    "SELECT q.id FROM access_requests q WHERE " condition " ORDER BY +q.id"
-#define REQUESTS_OF_USER REQUESTS_WHERE("+q.ended_at IS NULL AND q.user_id = ?1")
-#define IS_FOR_RESOURCE "q.ended_at IS NULL AND q.resource_id = ?1"
-#define REQUESTS_OF_RESOURCE REQUESTS_WHERE(IS_FOR_RESOURCE)
-/* ?1 is the grant's resource or pattern, and ?2 its user or team. A grant for nodes has no ?2. */
-#define REQUESTS_OF_SINGLE_GRANT                                                                  \
-    REQUESTS_WHERE(IS_FOR_RESOURCE " AND (+q.user_id IS ?2 OR EXISTS (SELECT 1 FROM"         \
-                                        " team_members WHERE team_id = ?2 AND user_id = q.user_id))")
-#define REQUESTS_OF_PATTERN_GRANT                                                                \
-    "SELECT q.id FROM (SELECT ?2 AS id UNION ALL SELECT user_id FROM team_members WHERE team_id"  \
-    " = ?2) u CROSS JOIN access_requests q ON q.user_id IS u.id WHERE +q.ended_at IS NULL AND"    \
-    " q.resource_name GLOB ?1 ORDER BY +q.id"
-
-/* A request that several changes affect ends with the cause that comes first here. */
-static const struct request_input {
-    const char *table, *columns;
-    const char *key, *requests; /* the statement gets the value of this column; NULL for grants */
-    const char *cause;
-} request_inputs[] = {
-    {"admin_users", " login status ", "id", REQUESTS_OF_USER, "user_changed"},
-    {"idp_people", " user_id joined ", "user_id", REQUESTS_OF_USER, "user_changed"},
-    {"team_members", " team_id user_id ", "user_id", REQUESTS_OF_USER, "left_team"},
-    {"organization_resources", " labels ", "id", REQUESTS_OF_RESOURCE, "resource_labelled"},
-    {"organization_resources", " record ", "id", REQUESTS_OF_RESOURCE, "resource_changed"},
-    {"access_grants",
-     " resource_id organization_id pattern selector expires_at max_session_ms hours approval"
-     " ssh_logins record clipboard access_rules wireguard reviewers_team_id ",
-     NULL, NULL, "grant_changed"},
-};
-
-struct affected_requests {
-    struct db *db;
-    struct node_ids by_input[ARRAY_SIZE(request_inputs)];
-};
-
-static int add_requests_of_grant(struct db *db, const struct told_row *grant, struct node_ids *ids)
-{
-    char kind[TOLD_TEXT_MAX + 1], subject[TOLD_TEXT_MAX + 1], text[TOLD_TEXT_MAX + 1];
-    const bool single = told_is_null(grant, "pattern");
-    (void)told_text(grant, "subject_kind", kind);
-    const bool for_users = strcmp(kind, "user") == 0 || strcmp(kind, "team") == 0;
-    struct db_stmt *st = fsm_select(db,
-                                    single ? REQUESTS_OF_SINGLE_GRANT : REQUESTS_OF_PATTERN_GRANT,
-                                    told_text(grant, single ? "resource_id" : "pattern", text));
-    db_bind_text(st, for_users ? told_text(grant, "subject_id", subject) : NULL);
-    return node_ids_read(st, "id", ids);
-}
-
-static int add_requests_of_row(void *data, const struct told_row *row, const struct told_row *other)
-{
-    struct affected_requests *all = data;
-    char key[TOLD_TEXT_MAX + 1];
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(request_inputs); i++) {
-        const struct request_input *in = &request_inputs[i];
-        if (told_differs(row, other, in->table, in->columns)) {
-            rc = in->key == NULL ? add_requests_of_grant(all->db, row, &all->by_input[i])
-                                 : node_ids_read(fsm_select(all->db, in->requests,
-                                                            told_text(row, in->key, key)),
-                                                 "id", &all->by_input[i]);
-        }
-    }
-    return rc;
-}
+/* --- several requests --- */
 
 static int review_each(struct fsm_ctx *x, const struct node_ids *ids, const char *cause)
 {
@@ -287,21 +221,13 @@ static int review_each(struct fsm_ctx *x, const struct node_ids *ids, const char
     return rc;
 }
 
-int requests_review(struct fsm_ctx *x, struct told_mark since)
-{
-    struct affected_requests all = {.db = x->db};
-    int rc = told_each_change(x->f, since, add_requests_of_row, &all);
-    for (size_t i = 0; i < ARRAY_SIZE(request_inputs); i++) {
-        rc = rc != 0 ? rc : review_each(x, &all.by_input[i], request_inputs[i].cause);
-        node_ids_fini(&all.by_input[i]);
-    }
-    return rc;
-}
-
 int requests_review_all(struct fsm_ctx *x)
 {
     struct node_ids all = {0};
-    int rc = node_ids_read(db_prepare(x->db, REQUESTS_WHERE(SQL_REQUEST_IS_OPEN)), "id", &all);
+    int rc = node_ids_read(db_prepare(x->db,
+                                      "SELECT id FROM access_requests WHERE " SQL_REQUEST_IS_OPEN
+                                      " ORDER BY id"),
+                           "id", &all);
     rc = rc != 0 ? rc : review_each(x, &all, "grant_changed");
     node_ids_fini(&all);
     return rc;

@@ -21,7 +21,7 @@ bool grant_allows_request(const struct grant_part *p, const char *accounts, int6
 
 /* Decides an open request again. Stores its grant, reviewers and terms, or ends it with this cause. */
 int request_review(struct fsm_ctx *x, const char *id, const char *cause);
-int requests_review(struct fsm_ctx *x, struct told_mark since);
+/* For the raise to level 31. */
 int requests_review_all(struct fsm_ctx *x);
 int requests_lose_grant(struct fsm_ctx *x, struct db_stmt *ids, const char *cause);
 
