@@ -385,7 +385,8 @@ static void test_an_account_beyond_the_room_of_the_answer_can_be_used(void **sta
 {
     struct world *w = *state;
     char many[SSH_LOGINS_MAX_BYTES + 1] = "";
-    for (char name[] = "aa"; account_list_add(many, blob_str(name)); name[1]++) {
+    for (char name[] = "aa"; account_list_add(many, SSH_LOGINS_MAX_BYTES, blob_str(name));
+         name[1]++) {
         name[0] = (char)(name[0] + (name[1] == 'z'));
         name[1] = name[1] == 'z' ? 'a' : name[1];
     }

@@ -2,44 +2,6 @@
 
 #include "wire/grant_hours.h"
 
-/* --- lists of accounts --- */
-
-bool account_list_next(struct blob *rest, struct blob *ret)
-{
-    if (rest->len == 0) {
-        return false;
-    }
-    const uint8_t *comma = memchr(rest->data, ',', rest->len);
-    *ret = blob_of(rest->data, comma == NULL ? rest->len : (size_t)(comma - rest->data));
-    const size_t used = ret->len + (comma != NULL);
-    *rest = blob_of(rest->data + used, rest->len - used);
-    return true;
-}
-
-bool account_list_has(struct blob list, struct blob account)
-{
-    for (struct blob other; account.len > 0 && account_list_next(&list, &other);) {
-        if (blob_equal(other, account)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool account_list_add(char list[SSH_LOGINS_MAX_BYTES + 1], struct blob account)
-{
-    const size_t len = strlen(list);
-    if (account.len == 0 || account_list_has(blob_of(list, len), account)) {
-        return true;
-    }
-    if (len + (len > 0) + account.len > SSH_LOGINS_MAX_BYTES) {
-        return false;
-    }
-    (void)snprintf(list + len, SSH_LOGINS_MAX_BYTES + 1 - len, "%s%.*s", len > 0 ? "," : "",
-                   (int)account.len, (const char *)account.data);
-    return true;
-}
-
 /* --- one grant --- */
 
 enum lease_cover lease_grant_cover(const struct lease_grant *grant, const struct lease_use *use,
@@ -138,12 +100,12 @@ void lease_grants_accounts(struct mp_list grants, const struct lease_use *use, i
     const struct lease_use session = {.opened_at_ms = use->opened_at_ms, .record = use->record};
     ret[0] = '\0';
     if (lease_grants_cover(grants, use, now_ms, now_ms) == COVER_APPLIES) {
-        (void)account_list_add(ret, use->account);
+        (void)account_list_add(ret, SSH_LOGINS_MAX_BYTES, use->account);
     }
     for (struct lease_grant grant; lease_grants_next(&grants, &grant);) {
         const bool applies = lease_grant_cover(&grant, &session, now_ms) == COVER_APPLIES;
         for (struct blob account; applies && account_list_next(&grant.ssh_logins, &account);) {
-            (void)account_list_add(ret, account);
+            (void)account_list_add(ret, SSH_LOGINS_MAX_BYTES, account);
         }
     }
 }

@@ -2,7 +2,7 @@
 #ifndef RAP_AGENT_ACCESS_LEASE_GRANTS_H
 #define RAP_AGENT_ACCESS_LEASE_GRANTS_H
 
-#include "wire/messages/access_msg.h"
+#include "wire/messages/ssh_login.h"
 
 /* A session, or one SSH account in it. */
 struct lease_use {
@@ -37,12 +37,5 @@ enum access_record lease_ssh_record(const struct config_lease *lease, const stru
 /* Lists the accounts of the grants that apply, as far as they fit. use->account is always listed if it can be used. */
 void lease_grants_accounts(struct mp_list grants, const struct lease_use *use, int64_t now_ms,
                            char ret[SSH_LOGINS_MAX_BYTES + 1]);
-
-/* Lists of accounts have the form "dev,root". */
-bool account_list_has(struct blob list, struct blob account);
-/* Returns false if the list lacks the account and has no room for it. */
-bool account_list_add(char list[SSH_LOGINS_MAX_BYTES + 1], struct blob account);
-/* Removes the next account from `rest`. */
-bool account_list_next(struct blob *rest, struct blob *ret);
 
 #endif

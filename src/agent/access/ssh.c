@@ -35,7 +35,7 @@ static struct blob remaining_logins(struct blob after, struct blob ends, int64_t
          entry = strtok_r(NULL, ",", &rest)) {
         const size_t len = strcspn(entry, "=");
         if (entry[len] == '=' && strtoll(entry + len + 1, NULL, 10) > now_ms) {
-            (void)account_list_add(memory, blob_of(entry, len));
+            (void)account_list_add(memory, SSH_LOGINS_MAX_BYTES, blob_of(entry, len));
         }
     }
     return blob_str(memory);
@@ -105,7 +105,7 @@ enum lease_cover ssh_server_cover(const struct stream *st, const struct lease_li
 static bool note_login(struct stream *st, struct blob login)
 {
     return (st->ssh_login[0] == '\0' || blob_equal(login, blob_str(st->ssh_login))) &&
-           account_list_add(st->ssh_logins, login);
+           account_list_add(st->ssh_logins, sizeof st->ssh_logins - 1, login);
 }
 
 /* Whether sshd may still be authenticating this stream. */
@@ -119,9 +119,8 @@ static bool is_logging_in(const struct stream *st)
 static void note_denial(const struct stream *st, struct blob login)
 {
     char *denied = st->session->denied_accounts;
-    const size_t len = strlen(denied), size = sizeof st->session->denied_accounts;
-    if (!account_list_has(blob_str(denied), login) && len + 1 + login.len < size) {
-        (void)snprintf(denied + len, size - len, "%.*s,", (int)login.len, (const char *)login.data);
+    if (!account_list_has(blob_str(denied), login) &&
+        account_list_add(denied, sizeof st->session->denied_accounts - 1, login)) {
         egress_audit_login(st, login, false);
     }
 }

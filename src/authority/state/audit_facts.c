@@ -5,6 +5,7 @@
 #include "base/net/addr.h"
 #include "base/text.h"
 #include "wire/cmd.h"
+#include "wire/messages/ssh_login.h"
 
 #include <strings.h>
 
@@ -261,18 +262,6 @@ bool audit_filter_has_resource(const struct audit_filter *f, struct blob organiz
             sqlite3_strglob(name, wanted) == 0);
 }
 
-static bool has_account(const char *accounts, const char *account)
-{
-    while (*accounts != '\0') {
-        const size_t len = strcspn(accounts, ",");
-        if (equals(blob_of(accounts, len), account)) {
-            return true;
-        }
-        accounts += len + (accounts[len] == ',');
-    }
-    return false;
-}
-
 static bool contains(struct blob text, const char *word)
 {
     const size_t len = strlen(word);
@@ -307,6 +296,7 @@ bool audit_filter_matches(const struct audit_filter *f, const struct audit_row *
             strcasecmp(facts.target_user, f->user) == 0) &&
            (f->resource[0] == '\0' ||
             audit_filter_has_resource(f, row->organization_id, facts.resource)) &&
-           (f->account[0] == '\0' || has_account(facts.account, f->account) ||
+           (f->account[0] == '\0' ||
+            account_list_has(blob_str(facts.account), blob_str(f->account)) ||
             strcmp(facts.account_claimed, f->account) == 0);
 }

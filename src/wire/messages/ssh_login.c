@@ -1,5 +1,7 @@
 #include "wire/messages/ssh_login.h"
 
+#include <stdio.h>
+
 bool ssh_login_is_valid(struct blob login)
 {
     static const char letters[] =
@@ -28,4 +30,59 @@ void access_request_set_ssh_login(struct access_request *rq, struct blob login)
 struct blob access_request_ssh_login(const struct access_request *rq)
 {
     return rq->ssh_login_long.len > 0 ? rq->ssh_login_long : rq->ssh_login;
+}
+
+/* --- lists of accounts --- */
+
+bool account_list_next(struct blob *rest, struct blob *ret)
+{
+    if (rest->len == 0) {
+        return false;
+    }
+    const uint8_t *comma = memchr(rest->data, ',', rest->len);
+    *ret = blob_of(rest->data, comma == NULL ? rest->len : (size_t)(comma - rest->data));
+    const size_t used = ret->len + (comma != NULL);
+    *rest = blob_of(rest->data + used, rest->len - used);
+    return true;
+}
+
+bool account_list_has(struct blob list, struct blob account)
+{
+    for (struct blob other; account.len > 0 && account_list_next(&list, &other);) {
+        if (blob_equal(other, account)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool account_list_add(char *list, size_t room, struct blob account)
+{
+    const size_t len = strlen(list);
+    if (account.len == 0 || account_list_has(blob_of(list, len), account)) {
+        return true;
+    }
+    if (len + (len > 0) + account.len > room) {
+        return false;
+    }
+    (void)snprintf(list + len, room + 1 - len, "%s%.*s", len > 0 ? "," : "", (int)account.len,
+                   (const char *)account.data);
+    return true;
+}
+
+bool accounts_include(const char *allowed, const char *wanted)
+{
+    for (struct blob rest = blob_str(wanted), account; account_list_next(&rest, &account);) {
+        if (!account_list_has(blob_str(allowed), account)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void accounts_add(char *list, size_t room, const char *more)
+{
+    for (struct blob rest = blob_str(more), account; account_list_next(&rest, &account);) {
+        (void)account_list_add(list, room, account);
+    }
 }

@@ -12,4 +12,16 @@ bool ssh_login_is_valid(struct blob login);
 void access_request_set_ssh_login(struct access_request *rq, struct blob login);
 struct blob access_request_ssh_login(const struct access_request *rq);
 
+/* --- lists of the form "dev,root" --- */
+
+/* Removes the next account from `rest`. */
+bool account_list_next(struct blob *rest, struct blob *ret);
+bool account_list_has(struct blob list, struct blob account);
+/* Returns false if the list lacks the account and has no room for it. The list has room + 1 bytes. */
+bool account_list_add(char *list, size_t room, struct blob account);
+/* Every list includes the empty one. */
+bool accounts_include(const char *allowed, const char *wanted);
+/* Adds each account of `more` that fits. */
+void accounts_add(char *list, size_t room, const char *more);
+
 #endif

@@ -7,6 +7,7 @@
 #include "base/os/terminal.h"
 #include "base/quantity.h"
 #include "wire/cmd.h"
+#include "wire/messages/ssh_login.h"
 
 #include <time.h>
 
@@ -197,15 +198,6 @@ int access_wait(struct cli *c, struct buf *doc)
 
 /* --- before a connection --- */
 
-static bool lists_account(const char *accounts, const char *account)
-{
-    char *list = xasprintf(",%s,", accounts), *item = xasprintf(",%s,", account);
-    const bool found = strstr(list, item) != NULL;
-    free(list);
-    free(item);
-    return found;
-}
-
 /* Reads the first page of a list, and starts a reader at its items. Returns their number, which is 0 after an error. */
 static uint32_t read_items(struct cli *c, const char *list, const char *resource, struct buf *doc,
                            struct mp_reader *ret)
@@ -233,7 +225,7 @@ static enum eligibility list_eligibility(struct cli *c, const struct access_need
          n > 0 && found != ELIGIBLE_ACCOUNT; n--) {
         char accounts[SSH_LOGINS_MAX_BYTES + 1];
         mp_find_str(mp_skip(&items), "accounts", accounts, sizeof accounts);
-        found = need->account[0] != '\0' && lists_account(accounts, need->account)
+        found = need->account[0] != '\0' && accounts_include(accounts, need->account)
                     ? ELIGIBLE_ACCOUNT
                     : ELIGIBLE_RESOURCE;
     }
@@ -273,7 +265,7 @@ static void find_own_request(struct cli *c, const char *resource, const char *ac
         const struct blob item = mp_skip(&items);
         struct request_view r;
         read_request(item, &r);
-        if ((account == NULL || lists_account(r.account, account)) &&
+        if ((account == NULL || accounts_include(r.account, account)) &&
             (ret->len == 0 || strcmp(r.status, "pending") == 0)) {
             buf_clear(ret);
             buf_add(ret, item.data, item.len);

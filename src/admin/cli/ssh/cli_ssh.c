@@ -243,15 +243,7 @@ void ssh_put_proxy_command(const struct ssh_way *w, const char *resource, const 
 
 static bool has_login(const char *logins, const char *login)
 {
-    size_t len = strlen(login);
-    for (const char *p = logins; *p != '\0';) {
-        size_t n = strcspn(p, ",");
-        if (n == len && strncmp(p, login, len) == 0) {
-            return len > 0;
-        }
-        p += n + (p[n] == ',');
-    }
-    return false;
+    return account_list_has(blob_str(logins), blob_str(login));
 }
 
 /* Whom ssh would ask for by its own configuration, and by what was typed. "": it does not say. */

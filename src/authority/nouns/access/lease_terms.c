@@ -132,12 +132,11 @@ void ssh_logins_add_end(struct ssh_logins *all, const char *accounts, int64_t en
 {
     /* Both lists together are no longer than one may be, so that the lease's share of a configuration does not grow. */
     const size_t room = SSH_LOGINS_MAX_BYTES - strlen(all->after);
-    for (const char *from = accounts; *from != '\0';) {
+    for (struct blob rest = blob_str(accounts), account; account_list_next(&rest, &account);) {
         char entry[SSH_LOGINS_MAX_BYTES + 24];
-        const size_t len = strcspn(from, ",");
-        (void)snprintf(entry, sizeof entry, "%.*s=%lld", (int)len, from, (long long)ends_ms);
+        (void)snprintf(entry, sizeof entry, "%.*s=%lld", (int)account.len,
+                       (const char *)account.data, (long long)ends_ms);
         accounts_add(all->ends, room, entry);
-        from += len + (from[len] != '\0');
     }
 }
 

@@ -74,13 +74,11 @@ static int evaluate_subject(const struct access_state *s, enum policy_kind kind,
 /* Appends the accounts as a set. Users with the same terms share a line of the plan, so their own accounts get one name. */
 static void put_accounts(const char *accounts, const char *own_account, struct buf *out)
 {
-    while (*accounts != '\0') {
-        const struct blob account = blob_of(accounts, strcspn(accounts, ","));
+    for (struct blob rest = blob_str(accounts), account; account_list_next(&rest, &account);) {
         const struct blob shown = blob_equal(account, blob_str(own_account))
                                       ? blob_str(ACCOUNT_OF_MEMBER)
                                       : account;
         buf_addf(out, "%.*s\n", (int)shown.len, (const char *)shown.data);
-        accounts += account.len + (accounts[account.len] == ',');
     }
 }
 

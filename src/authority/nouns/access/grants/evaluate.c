@@ -2,7 +2,6 @@
 
 #include "wire/grant_hours.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 /* Of an encoded lease_grant, without its texts. */
@@ -11,43 +10,6 @@
 static int64_t earlier(int64_t a, int64_t b)
 {
     return a < b ? a : b;
-}
-
-/* --- lists of accounts --- */
-
-static bool has_account(const char *list, const char *account, size_t len)
-{
-    while (*list != '\0') {
-        const size_t other_len = strcspn(list, ",");
-        if (other_len == len && memcmp(list, account, len) == 0) {
-            return true;
-        }
-        list += other_len + (list[other_len] == ',');
-    }
-    return false;
-}
-
-bool accounts_include(const char *allowed, const char *wanted)
-{
-    while (*wanted != '\0') {
-        const size_t len = strcspn(wanted, ",");
-        if (!has_account(allowed, wanted, len)) {
-            return false;
-        }
-        wanted += len + (wanted[len] == ',');
-    }
-    return true;
-}
-
-void accounts_add(char *all, size_t room, const char *more)
-{
-    while (*more != '\0') {
-        const size_t len = strcspn(more, ","), at = strlen(all);
-        if (!has_account(all, more, len) && at + (at > 0) + len <= room) {
-            (void)snprintf(all + at, room + 1 - at, "%s%.*s", at > 0 ? "," : "", (int)len, more);
-        }
-        more += len + (more[len] == ',');
-    }
 }
 
 /* --- each grant on its own --- */

@@ -6,7 +6,7 @@
 #define RAP_AUTHORITY_NOUN_EVALUATE_H
 
 #include "base/id.h"
-#include "wire/messages/access_msg.h"
+#include "wire/messages/ssh_login.h"
 
 #define ACCESS_NEVER INT64_MAX
 
@@ -69,8 +69,8 @@ struct access_question {
     struct access_device device;
     int64_t now_ms;
     bool ignore_hours; /* as if every schedule were open */
-    const char *
-        account; /* NULL or "": the resource itself. Of a list "dev,root", one grant must open all. */
+    /* NULL or "": the resource itself. Of a list "dev,root", one grant must open all. */
+    const char *account;
     /* The grant of an existing lease or request, or NULL. It is preferred for as long as it applies. */
     const char *held_grant_id;
     int64_t approved_until_ms; /* the held grant needs no further approval before this time */
@@ -124,8 +124,8 @@ struct access_decision {
     const struct grant_part *decisive;
     /* The grant of the lease, whatever the account. NULL if there can be no active lease. */
     const struct grant_part *chosen;
-    int64_t
-        until_ms; /* with `chosen`: the end of a lease that is issued now, which other grants can extend */
+    /* With `chosen`: the end of a lease that is issued now, which other grants can extend. */
+    int64_t until_ms;
     struct grant_part *parts; /* one for each grant, the most permissive first */
     size_t count;
 };
@@ -142,10 +142,5 @@ bool access_requires_new_lease(const struct access_device *device, enum access_r
                                enum access_record to);
 /* The longest that a lease or an approval lasts under this grant. */
 int64_t grant_lease_life_ms(const struct access_grant *g);
-
-/* Lists of accounts have the form "dev,root". Every list includes the empty one. */
-bool accounts_include(const char *allowed, const char *wanted);
-/* Appends the accounts that `all` lacks, except those that would make it longer than `room`. `all` has room + 1 bytes. */
-void accounts_add(char *all, size_t room, const char *more);
 
 #endif
