@@ -111,7 +111,7 @@ static void make_offer(const struct access_result *r, const struct access_questi
     if (d->verdict == ACCESS_ALLOW) {
         ret->until_ms = d->until_ms;
         ret->approved = d->chosen->grant->approval;
-        ret->grant_ends_ms = d->chosen->ends_ms == ACCESS_NEVER ? 0 : d->chosen->ends_ms;
+        ret->grant_ends_ms = zero_if_never(d->chosen->ends_ms);
         ret->replaces = access_requires_new_lease(&q->device, stored->record, d->chosen->record);
     }
 }

@@ -37,11 +37,6 @@ static void find_members(const struct access_decision *d, int64_t until_ms, stru
     }
 }
 
-static int64_t zero_if_never(int64_t ms)
-{
-    return ms == ACCESS_NEVER ? 0 : ms;
-}
-
 /* Until when a grant applies for certain, if a node does not evaluate schedules. */
 static int64_t certain_until(const struct members *m, size_t i)
 {

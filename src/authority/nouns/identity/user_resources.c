@@ -19,11 +19,6 @@ struct page {
     char cursor[RESOURCES_CURSOR_MAX + 1]; /* the last row */
 };
 
-static void put_optional(struct mp_writer *w, struct mp_doc *d, const char *key, const char *text)
-{
-    mp_doc_str(w, d, key, text[0] == '\0' ? NULL : text);
-}
-
 static void put_decision(const struct access_entry *e, struct mp_writer *w, struct mp_doc *d)
 {
     const struct access_decision *decision = &e->decision;
@@ -33,15 +28,15 @@ static void put_decision(const struct access_entry *e, struct mp_writer *w, stru
     access_sum_accounts(decision, &accounts);
     mp_doc_str(w, d, "verdict", access_verdict_name(decision->verdict));
     mp_doc_str(w, d, "state", grant_state_name(decision->decisive->state));
-    mp_doc_time(w, d, "expires_at", g->expires_at_ms == ACCESS_NEVER ? 0 : g->expires_at_ms);
-    put_optional(w, d, "hours", g->hours);
+    mp_doc_time(w, d, "expires_at", zero_if_never(g->expires_at_ms));
+    access_put_text(w, d, "hours", g->hours);
     mp_doc_bool(w, d, "approval", g->approval);
-    mp_doc_int(w, d, "max_session_ms", g->max_session_ms == ACCESS_NEVER ? 0 : g->max_session_ms);
-    put_optional(w, d, "ssh_logins",
-                 decision->verdict == ACCESS_ALLOW     ? accounts.allowed
-                 : decision->verdict == ACCESS_REQUEST ? accounts.requestable
-                                                       : decision->decisive->accounts);
-    put_optional(w, d, "requestable_accounts", accounts.requestable);
+    mp_doc_int(w, d, "max_session_ms", zero_if_never(g->max_session_ms));
+    access_put_text(w, d, "ssh_logins",
+                    decision->verdict == ACCESS_ALLOW     ? accounts.allowed
+                    : decision->verdict == ACCESS_REQUEST ? accounts.requestable
+                                                          : decision->decisive->accounts);
+    access_put_text(w, d, "requestable_accounts", accounts.requestable);
     buf_init(&rules, RULES_LISTED_MAX_BYTES);
     if (e->facts.resource.kind == RESOURCE_SUBNET) {
         access_sum_rules(decision, &rules);
@@ -107,10 +102,10 @@ static int put_resource(void *data, const struct access_entry *e)
         mp_doc_begin(w, &d);
         mp_doc_str(w, &d, "id", r->id);
         mp_doc_str(w, &d, "name", e->name);
-        put_optional(w, &d, "organization_id", r->organization);
+        access_put_text(w, &d, "organization_id", r->organization);
         mp_doc_str(w, &d, "protocol", e->protocol);
         put_decision(e, w, &d);
-        put_optional(w, &d, "purpose", db_col_text(st, "purpose"));
+        access_put_text(w, &d, "purpose", db_col_text(st, "purpose"));
         put_labels(db_col_text(st, "labels"), w, &d);
         mp_doc_int(w, &d, "open", db_col_int(st, "open"));
         put_address(e, blob_str(db_col_text(st, "target_ref")), w, &d);

@@ -11,16 +11,6 @@
 /* Schedules that alternate would otherwise be followed without end. */
 #define END_STEPS_MAX 64
 
-static const char *or_null(const char *text)
-{
-    return text[0] == '\0' ? NULL : text;
-}
-
-static void put_time(struct mp_writer *w, struct mp_doc *d, const char *key, int64_t ms)
-{
-    mp_doc_time(w, d, key, ms == ACCESS_NEVER ? 0 : ms);
-}
-
 /* --- the question --- */
 
 static int read_arguments(struct explanation *e, char ret_resource[RESOURCE_TEXT_MAX + 2],
@@ -201,7 +191,7 @@ static void put_decision(const struct explanation *e, const struct access_device
     mp_doc_str(w, d, "verdict", access_verdict_name(decision->verdict));
     mp_doc_str(w, d, "reason", reason_name(decision));
     mp_doc_str(w, d, "detail", detail);
-    mp_doc_str(w, d, "accounts", or_null(accounts.allowed));
+    access_put_text(w, d, "accounts", accounts.allowed);
     free(detail);
 }
 
@@ -229,7 +219,6 @@ static int64_t find_end(const struct explanation *e)
 
 static int put_grant(const struct explanation *e, const struct grant_part *p, struct mp_writer *w)
 {
-    static const char *const records[] = {[RECORD_TRY] = "try", [RECORD_MUST] = "must"};
     static const char *const texts[] = {"name",      "source",   "source_name", "selected_by",
                                         "reviewers", "hours",    "max_session", "access_rules",
                                         "clipboard", "wireguard"};
@@ -251,16 +240,16 @@ static int put_grant(const struct explanation *e, const struct grant_part *p, st
     mp_doc_begin(w, &d);
     mp_doc_str(w, &d, "id", p->grant->id);
     for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(texts); i++) {
-        mp_doc_str(w, &d, texts[i], or_null(db_col_text(st, texts[i])));
+        access_put_text(w, &d, texts[i], db_col_text(st, texts[i]));
     }
     db_done(st);
     const bool disabled = e->result.facts.subject.disabled;
     mp_doc_str(w, &d, "state", disabled ? "user_disabled" : grant_state_name(p->state));
     mp_doc_str(w, &d, "detail",
                disabled ? "is not used, because the user is disabled" : describe_state(p->state));
-    mp_doc_str(w, &d, "accounts", or_null(p->accounts));
-    mp_doc_str(w, &d, "record", records[p->record]);
-    put_time(w, &d, "expires_at", p->expires_at_ms);
+    access_put_text(w, &d, "accounts", p->accounts);
+    mp_doc_str(w, &d, "record", access_record_name(p->record));
+    mp_doc_time(w, &d, "expires_at", zero_if_never(p->expires_at_ms));
     mp_doc_end(w, &d);
     return rc < 0 ? rc : 0;
 }
@@ -374,10 +363,10 @@ static int put_answer(const struct explanation *e, struct mp_writer *w)
     mp_doc_str(w, &d, "resource_verdict", access_verdict_name(of_resource));
     mp_doc_str(w, &d, "login", login);
     mp_doc_str(w, &d, "resource", e->resource);
-    mp_doc_str(w, &d, "resource_id", or_null(e->resource_id));
-    mp_doc_str(w, &d, "account", or_null(e->account));
-    put_time(w, &d, "at", e->question.now_ms);
-    put_time(w, &d, "until", decision->verdict == ACCESS_ALLOW ? find_end(e) : ACCESS_NEVER);
+    access_put_text(w, &d, "resource_id", e->resource_id);
+    access_put_text(w, &d, "account", e->account);
+    mp_doc_time(w, &d, "at", e->question.now_ms);
+    mp_doc_time(w, &d, "until", decision->verdict == ACCESS_ALLOW ? zero_if_never(find_end(e)) : 0);
     mp_doc_int(w, &d, "grant_count", (int64_t)decision->count);
     mp_doc_key(w, &d, "grants");
     int rc = put_grants(e, w);

@@ -9,6 +9,11 @@
 #include "wire/messages/ssh_login.h"
 
 #define ACCESS_NEVER INT64_MAX
+/* Columns, messages and answers have 0 for ACCESS_NEVER. */
+static inline int64_t zero_if_never(int64_t ms)
+{
+    return ms == ACCESS_NEVER ? 0 : ms;
+}
 
 /* --- the facts --- */
 

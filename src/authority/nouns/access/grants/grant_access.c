@@ -21,16 +21,9 @@ struct review {
     uint32_t count, limit;
 };
 
-static void put_if_set(struct mp_writer *w, struct mp_doc *d, const char *key, const char *text)
-{
-    mp_doc_str(w, d, key, text[0] == '\0' ? NULL : text);
-}
-
 static void put_terms(const struct access_entry *e, const struct grant_part *p, struct mp_writer *w,
                       struct mp_doc *d)
 {
-    static const char *const modes[] = {
-        [RECORD_OFF] = NULL, [RECORD_TRY] = "try", [RECORD_MUST] = "must"};
     const struct access_grant *g = p->grant;
     const bool disabled = e->facts.subject.disabled;
     mp_doc_bool(w, d, "applies", !disabled && grant_applies(p));
@@ -39,12 +32,12 @@ static void put_terms(const struct access_entry *e, const struct grant_part *p, 
                e->facts.resource.kind != RESOURCE_SSH ? NULL
                : p->accounts[0] == '\0'               ? "none"
                                                       : p->accounts);
-    mp_doc_str(w, d, "record", modes[p->record]);
+    mp_doc_str(w, d, "record", access_record_name(p->record));
     mp_doc_bool(w, d, "approval", g->approval);
-    mp_doc_time(w, d, "expires_at", g->expires_at_ms == ACCESS_NEVER ? 0 : g->expires_at_ms);
-    put_if_set(w, d, "hours", g->hours);
-    mp_doc_int(w, d, "max_session_ms", g->max_session_ms == ACCESS_NEVER ? 0 : g->max_session_ms);
-    put_if_set(w, d, "access_rules", g->access_rules);
+    mp_doc_time(w, d, "expires_at", zero_if_never(g->expires_at_ms));
+    access_put_text(w, d, "hours", g->hours);
+    mp_doc_int(w, d, "max_session_ms", zero_if_never(g->max_session_ms));
+    access_put_text(w, d, "access_rules", g->access_rules);
     mp_doc_str(w, d, "wireguard", g->excludes_wireguard ? "deny" : NULL);
     mp_doc_str(w, d, "grant_id", g->id);
 }
@@ -57,12 +50,12 @@ static void put_review_row(const struct review *r, const struct access_entry *e,
     mp_doc_begin(w, &d);
     if (r->of_user) {
         mp_doc_str(w, &d, "resource_name", e->name);
-        put_if_set(w, &d, "organization_id", e->facts.resource.organization);
+        access_put_text(w, &d, "organization_id", e->facts.resource.organization);
         mp_doc_str(w, &d, "protocol", e->protocol);
         mp_doc_str(w, &d, "source", g->part->grant->temporary ? "request" : g->subject_kind);
-        put_if_set(w, &d, "selected_by", g->selected_by);
-        put_if_set(w, &d, "grant_name", g->name);
-        put_if_set(w, &d, "max_session", g->max_session);
+        access_put_text(w, &d, "selected_by", g->selected_by);
+        access_put_text(w, &d, "grant_name", g->name);
+        access_put_text(w, &d, "max_session", g->max_session);
         mp_doc_str(w, &d, "position", r->position);
     } else {
         mp_doc_str(w, &d, "login", e->name);
@@ -75,8 +68,8 @@ static void put_review_row(const struct review *r, const struct access_entry *e,
                    g->selected_by[0] != '\0' ? g->selected_by : r->resource_name);
     }
     mp_doc_str(w, &d, "resource_id", e->facts.resource.id);
-    put_if_set(w, &d, "user_id", e->user_id);
-    put_if_set(w, &d, "team_name", g->team_name);
+    access_put_text(w, &d, "user_id", e->user_id);
+    access_put_text(w, &d, "team_name", g->team_name);
     put_terms(e, g->part, w, &d);
     mp_doc_end(w, &d);
 }

@@ -36,6 +36,16 @@ const char *grant_state_name(enum grant_state state)
     return "expired";
 }
 
+const char *access_record_name(enum access_record record)
+{
+    return record == RECORD_MUST ? "must" : record == RECORD_TRY ? "try" : NULL;
+}
+
+void access_put_text(struct mp_writer *w, struct mp_doc *d, const char *key, const char *text)
+{
+    mp_doc_str(w, d, key, text[0] == '\0' ? NULL : text);
+}
+
 bool access_is_offered(const struct access_decision *d)
 {
     return d->reason == ACCESS_BY_GRANT && d->decisive->state != GRANT_EXPIRED;

@@ -8,6 +8,10 @@
 /* These names are part of the API. */
 const char *access_verdict_name(enum access_verdict verdict);
 const char *grant_state_name(enum grant_state state);
+const char *access_record_name(enum access_record record); /* NULL for RECORD_OFF */
+
+/* Writes null for "". */
+void access_put_text(struct mp_writer *w, struct mp_doc *d, const char *key, const char *text);
 
 /* Whether the subject's own lists have the resource: a grant has not expired, and the device may use the organization. */
 bool access_is_offered(const struct access_decision *d);
