@@ -172,7 +172,7 @@ static void test_a_command_shows_the_details_of_its_method(void **state)
 {
     (void)state;
     assert_int_equal(rap("help grant create"), 0);
-    contains(o.out, "most permissive");
+    contains(o.out, "Grants add up");
 }
 
 static void test_a_missing_subcommand_lists_all_subcommands(void **state)

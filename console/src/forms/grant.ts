@@ -62,7 +62,7 @@ function conditionEffects(input: Input, covered: Resource[]): string[] {
     input.text("wireguard") === "deny" && "WireGuard devices cannot use the grant.",
     input.text("to") !== "" && `Only ${list(input.items("to"))} can be reached.`,
     input.text("for") === "" ? "The grant does not expire." : `The grant expires after ${input.text("for")}.`,
-    "If several grants match a user and a resource, the most permissive grant applies.");
+    "Grants add up, so this grant does not restrict a user’s other grants.");
 }
 
 /** The resources that the form's target covers now. */

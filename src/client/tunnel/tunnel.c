@@ -291,8 +291,8 @@ static void send_request(struct talk *k)
                                                                   : RECORDER_THERE,
                                 .recording_id = t->recording,
                                 .egress_node_id = k->was_open ? k->egress : t->cfg.egress};
-    if (k->number == RENEWAL &&
-        k->reads_end) { /* `resume` keeps the node from requesting a lease */
+    if (k->number == RENEWAL && k->reads_end) {
+        /* `resume` keeps the node from requesting a lease. */
         rq.verb = ACCESS_OPEN;
         rq.look = rq.lease_only = rq.resume = true;
     }

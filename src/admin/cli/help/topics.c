@@ -105,15 +105,14 @@ const struct help_topic help_topics[] = {
          "A grant allows a user, a team or a host to use a resource. Without a grant, all access is denied. A grant "
          "can expire, follow a schedule, require approval, or require session recording. `rap grant set` changes a "
          "grant. With --label, a grant covers every resource that has those labels.\n\n"
-         "When several grants match the same user and resource, the most permissive one applies. For example, an "
-         "unrestricted team grant overrides the approval that the user's own grant requires. Run `rap grant who` "
-         "after you add a restriction.\n\n"
-         "A grant for a subnet or an exit node allows all addresses and ports, unless --to restricts it. The access "
-         "rules of a user's grants add up.\n\n"
+         "Grants add up: a user may do whatever one of their grants allows. For example, an unrestricted team grant "
+         "overrides the approval that the user's own grant requires. Run `rap grant who` after you add a "
+         "restriction, and `rap access explain` to see why access is allowed or denied.\n\n"
+         "A grant for a subnet or an exit node allows all addresses and ports, unless --to restricts it.\n\n"
          "With --reviewers or --approval, the user requests access with a reason and a duration, and waits. A member "
          "of the reviewers' team or an administrator approves or denies the access request. An approval creates a "
          "temporary grant.\n\n"
-         "Deleting a grant closes the sessions that depend on it. Like every revocation, this takes seconds on a node "
+         "Deleting a grant closes the sessions that no other grant allows. Like every revocation, this takes seconds on a node "
          "that can reach an authority. If neither end of a session can, the session continues until its lease expires.",
      .terms_label = "Terms",
      .terms = access_objects,

@@ -7,8 +7,8 @@ struct account_check {
     const struct policy_objects *current;
     const struct policy_options *options;
     struct policy_diff *diff;
-    bool *
-        settled; /* by the index in current: the user is known to the policy, or is already reported */
+    /* By the index in current: the user is known to the policy, or is already reported. */
+    bool *settled;
 };
 
 /* An authority of release 0.2.0 reports only that a user is an SSO user without roles. */

@@ -98,7 +98,7 @@ static enum lease_refusal refusal_of(const struct access_result *r)
     return LEASE_NO_GRANT;
 }
 
-/* Leaves the terms to the caller, who may still change until_ms. */
+/* Leaves the terms to the caller, which may still change until_ms. */
 static void make_offer(const struct access_result *r, const struct access_question *q,
                        const struct stored_terms *stored, struct lease_offer *ret)
 {

@@ -63,7 +63,7 @@ static bool is_restricted(const struct members *m)
     return has_rules;
 }
 
-/* Without accounts and access rules, the lease's end and one session limit usually say it all. */
+/* Without accounts and access rules, the lease's end and one session limit are usually sufficient. */
 static bool needs_list(const struct members *m, enum resource_kind kind, int64_t max_session_ms)
 {
     bool needed = kind == RESOURCE_SSH && m->count > 1;

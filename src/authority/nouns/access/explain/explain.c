@@ -62,8 +62,8 @@ static int load_approval(const struct explanation *e, const char *device_id,
 }
 
 /* A user can renew a login that is still valid, and can change from the client to the browser, so neither limits the answer. */
-static int ask_for_device(const struct explanation *e, const char *device_id,
-                          struct access_question *ret, char ret_grant_id[UUID_TEXT_MAX])
+static int question_for_device(const struct explanation *e, const char *device_id,
+                               struct access_question *ret, char ret_grant_id[UUID_TEXT_MAX])
 {
     *ret = (struct access_question){.now_ms = e->question.now_ms, .account = e->account};
     const int rc = access_device_load(e->db, device_id, "", &ret->device);
@@ -89,7 +89,7 @@ static int load_device(struct explanation *e)
                                      fsm_hex(e->query->device_key, key)),
                           id, sizeof id);
     }
-    return rc == 1 ? ask_for_device(e, id, &e->question, e->approved_grant_id) : rc;
+    return rc == 1 ? question_for_device(e, id, &e->question, e->approved_grant_id) : rc;
 }
 
 /* --- decisions in words --- */
@@ -293,7 +293,7 @@ static int put_device(const struct explanation *e, const char *id, struct mp_wri
     struct access_question q;
     struct access_decision decision;
     struct mp_doc d;
-    int rc = ask_for_device(e, id, &q, grant_id);
+    int rc = question_for_device(e, id, &q, grant_id);
     rc = rc != 0 ? rc : name_device(e, id, name);
     if (rc != 0) {
         return rc;

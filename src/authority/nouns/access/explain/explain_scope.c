@@ -1,4 +1,4 @@
-/* Who may ask about which subject and resource. */
+/* The subjects and resources for which a caller may get an explanation. */
 #include "authority/nouns/access/explain/explain_impl.h"
 
 #include "authority/nouns/access/grants/summary.h"

@@ -8,7 +8,7 @@
 
 enum subject_kind {
     SUBJECT_USER, /* has the user's own grants and those of the user's teams */
-    SUBJECT_TEAM, /* stands for a member who has no other grant */
+    SUBJECT_TEAM, /* represents a member who has no other grant */
     SUBJECT_NODE, /* has the node's own grants, and those of its group and of the subnets that it routes */
 };
 /* The own account of SUBJECT_TEAM. */

@@ -1,4 +1,4 @@
-/* SQL that finds which grants cover which resource, for whom. tools/check_tree keeps the FSM_ macros within grants/ and level_30/.
+/* SQL that finds the grants of a subject that cover a resource. tools/access_rule.py lists the files that may use the FSM_ macros.
  * Replicas run these statements, so a change needs a new schema level. */
 #ifndef RAP_AUTHORITY_NOUN_COVERAGE_H
 #define RAP_AUTHORITY_NOUN_COVERAGE_H
@@ -42,9 +42,8 @@
     " egress_pool_members m JOIN organization_resources v ON v.egress_pool_id = m.pool_id" \
     " WHERE m.node_id = " node ") w"
 
-/* SQL: the account that a person gets on a host when no grant names one, which is the person's own login. A person whom
- * a provider named has none, because people may choose their name at a provider. Neither has a guest, whose login has a
- * colon. `user` is an expression that gives the person's id. */
+/* SQL: the account that a grant without --login opens, which is the user's own login. A user whom an SSO login created has none,
+ * because users may choose their name at a provider. Nor has a guest, whose login has a colon. `user` is an expression for a user ID. */
 #define OWN_SSH_LOGIN(user)                                                                    \
     "(SELECT nullif(login, 'root') FROM admin_users WHERE id = " user " AND id NOT IN (SELECT" \
     " user_id FROM idp_people WHERE joined = 0) AND instr(login, ':') = 0)"

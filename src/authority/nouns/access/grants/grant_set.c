@@ -224,7 +224,8 @@ static int merge_target(struct fsm_ctx *x, struct edit *e)
     return 0;
 }
 
-/* An organization administrator may edit only a grant that they could have created. */
+/* An organization administrator may edit only a grant that they could have created. Their SSH grants always store --login none, also
+ * for a self-service resource. */
 static int check_editable(struct fsm_ctx *x, const struct edit *e)
 {
     if (db_col_text(e->row, "parent_grant_id")[0] != '\0') {
@@ -244,7 +245,7 @@ static int check_editable(struct fsm_ctx *x, const struct edit *e)
                           "cannot change the target of a site-to-site grant; create another grant");
     }
     if (x->person.delegated && (e->retargeted || e->changes->name.len > 0 || e->unset[TERM_NAME] ||
-                                db_col_int(e->row, "opens_account") != 0 ||
+                                db_col_int(e->row, "lacks_login_none") != 0 ||
                                 !blob_equal(e->grant.subject_kind, blob_str("user")))) {
         return fsm_refuse(x, -ERR_DENIED, WHY_NEW(grant_edit_requires_cluster_admin),
                           "only a cluster administrator can change the name or target of a grant, "
@@ -338,7 +339,7 @@ int fsm_grant_set(struct fsm_ctx *x, const struct grant_set *b)
     e.row = fsm_select(
         x->db,
         "SELECT g.*, coalesce(g.organization_id, r.organization_id) AS organization, r.protocol IS"
-        " 'ssh' AND g.ssh_logins IS NOT 'none' AS opens_account FROM access_grants g LEFT JOIN"
+        " 'ssh' AND g.ssh_logins IS NOT 'none' AS lacks_login_none FROM access_grants g LEFT JOIN"
         " organization_resources r ON r.id = g.resource_id WHERE g.id = ?",
         fsm_id(&b->grant_id, id));
     buf_init(&e.labels, CMD_BODY_MAX);

@@ -4,7 +4,7 @@
 #include "wire/grant_hours.h"
 
 #define COLUMNS_ "SELECT g.id, g.expires_at, g.max_session_ms, coalesce(g.hours, '') AS hours, g.approval"
-/* ?1 who, ?2 the resource. One is enough: the one that says least against it. */
+/* ?1 is the user or node, and ?2 the resource. The most permissive grant comes first. */
 #define FIND_(grants) FIND_ORDERED_(grants, "", "")
 /* A temporary grant comes last, so that a lease outlasts it and only loses its account. A recorded one adds no account to an
  * unrecorded lease, and comes first. */

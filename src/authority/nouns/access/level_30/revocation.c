@@ -41,7 +41,7 @@ static int review_lease(struct fsm_ctx *x, const struct revocation *edit, const 
     }
     const bool unrecorded = !edit->had_must_record; /* the open sessions may have no recording */
     if (covered == 1 && own.approval && edit->had_approval && !(own.must_record && unrecorded)) {
-        return shorten_lease(x, id, own.until_ms); /* the approval stands, but is not extended */
+        return shorten_lease(x, id, own.until_ms); /* the approval remains, but is not extended */
     }
     return rc == 1 && best.must_record && unrecorded ? fsm_lease_end(x, id, reason)
                                                      : fsm_lease_lost(x, id, reason);

@@ -1,4 +1,4 @@
-/* As whom a host lets in who holds a lease: the users that its grants name. */
+/* The SSH accounts of a lease. */
 #include "authority/nouns/access/level_30/level_30_impl.h"
 
 #define OF_LEASE_(column) "(SELECT " column " FROM service_channel_leases WHERE id = ?1)"
@@ -6,7 +6,7 @@
     "r.id = " OF_LEASE_("resource_id") " AND g.approval = 0 AND g.max_session_ms = 0 AND g.hours" \
     " IS NULL AND g.id <> " OF_LEASE_("grant_id") " AND (g.record IS NULL OR (SELECT record FROM" \
     " access_grants WHERE id = " OF_LEASE_("grant_id") ") IN (g.record, 'must'))"
-/* The grant that the lease is by, and those that say nothing against it, such as that it has to be recorded. */
+/* The lease's own grant, and the other grants that have no approval, schedule, session limit or stricter recording. */
 #define LOGINS_OF_LEASE(covers)                                                                  \
     "SELECT coalesce(g.ssh_logins, " OWN_SSH_LOGIN("l.user_id") ", 'none') AS logins,"            \
     " g.ssh_logins IS NOT NULL AS named, 1 AS own, g.id AS id, NULL AS ends_at,"                   \
