@@ -1,0 +1,98 @@
+"""Finds C code other than the evaluator that decides access from grants.
+
+The check reads text, so it catches an accidental second implementation and not a disguised one.
+docs/internals/decisions/0175-one-evaluator-decides-access.md has the reasons."""
+
+import re
+from collections.abc import Iterator
+
+ADVICE = "only access_decide in grants/evaluate.c decides access"
+NOUNS = "src/authority/nouns/"
+
+
+def in_nouns(*paths: str) -> tuple[str, ...]:
+    """Each result is a prefix of the paths that it selects."""
+    return tuple(NOUNS + path for path in paths)
+
+
+FROZEN = in_nouns("access/level_30/")
+SEARCHERS = in_nouns("access/grants/coverage.h", "access/grants/candidates.c", "access/grants/listing.c")
+
+CODE_RULES = [  # pattern, the files that may contain it
+    # The search for the grants that cover a resource.
+    (r"\bFSM_(GRANT_(COVERS|MAY_COVER|OF_SUBJECT)|GRANTS_OF|SUBJECTS_OF)\w*", SEARCHERS),
+    (r"\bGLOB (\w+\.)?pattern\b|\bglob\(\w+\.pattern\b", SEARCHERS),
+    (r"\bcandidates_(read|load)_\w+", SEARCHERS + in_nouns("access/grants/candidates_impl.h")),
+    # Coverage alone gives no access. These files make lists from it.
+    (r"\bCOVERAGE_[A-Z_]+\b", SEARCHERS + in_nouns(
+        "access/explain/explain_commands.c", "access/web_identity.c", "identity/wireguard/wireguard_find.c",
+        "network/vpn_join.c", "node_config/cut_vpn.c", "node_config/cut_wireguard.c", "policy/access_changes.c")),
+    # A schedule at a time.
+    (r"\bgrant_hours(_joined)?\s*\(", in_nouns("access/grants/evaluate.c", "access/grants/grant_terms.c") + (
+        "src/wire/grant_hours.", "src/agent/access/lease_grants.c")),
+    # The terms of a loaded grant. Other code reads the decision, and the grant's part in it.
+    (r"\bstruct access_grant\b|\bfacts(\.|->)grants\b|->grant->(?!(id|subject_id|reviewers_team_id)\b)\w+",
+     SEARCHERS + in_nouns(
+         "access/grants/candidates", "access/grants/evaluate.", "access/grants/grant_access.c", "access/grants/summary.c",
+         "access/explain/", "access/lease_offer.c", "access/lease_terms.c", "access/requests/access_request_eligible.c",
+         "access/requests/request_coverage.c", "access/requests/request_terms.c", "identity/user_resources.c")),
+]
+
+# They store, measure or display terms.
+TERM_COPIERS = ("src/authority/state/tenant_view.c",) + in_nouns(
+    "access/explain/explain.c", "access/grants/candidates", "access/grants/grant.c", "access/grants/grant_rules.c",
+    "access/grants/grant_set.c", "access/grants/schema_view.c", "access/lease_room.c",
+    "access/requests/access_request_review.c", "access/requests/request_coverage.c", "access/workspace.c",
+    "identity/panel.c", "policy/access.c", "policy/export.c")
+EXEMPT_SQL = {NOUNS + path: text for path, text in {  # file -> a text in the statements that are not checked
+    "access/grants/candidates.c": "g.approval AND r.id",  # finds the grants that require approval
+    "access/grants/coverage.h": "",  # lists that give no access
+    "access/grants/grant.c": "expires_at <= ?",  # deletes expired grants
+    "access/grants/grant.h": "g.max_session_ms",  # formats the session limit
+    "access/grants/grant_set.c": "AS lacks_login_none",  # limits the edits of an organization administrator
+    "access/grants/grant_terms.c": "SELECT 1 FROM access_grants WHERE subject_kind",  # refuses a duplicate
+    "access/session_context.c": "g.approval",  # names the approver of a session
+}.items()}
+
+STRING = re.compile(r'"(?:\\.|[^"\\\n])*"(?:[\s\\]*"(?:\\.|[^"\\\n])*")*')  # with the literals that continue it
+GRANT_TERMS = "approval|hours|ssh_logins|max_session_ms|clipboard|access_rules"
+SHARED_TERMS = "expires_at|record|wireguard"  # Other tables have these columns too.
+
+
+def term_pattern(sql: str, file_reads_grants: bool) -> str:
+    """Matches the columns of a grant's terms in this piece of SQL."""
+    aliases = "|".join(["g", "access_grants", *re.findall(r"\baccess_grants (?:AS )?([a-z]\w*)", sql)])
+    only_grants = re.findall(r"\b(?:FROM|JOIN|UPDATE) (\w+)", sql) == ["access_grants"]
+    terms = [rf"(?:{aliases})\.(?:{GRANT_TERMS}|{SHARED_TERMS})"]
+    terms += [rf"(?:\w+\.)?(?:{GRANT_TERMS})"] * file_reads_grants + [f"(?:{SHARED_TERMS})"] * only_grants
+    return rf"\b(?:{'|'.join(terms)})\b"
+
+
+def check_sql(path: str, sql: str, file_reads_grants: bool) -> re.Match[str] | None:
+    term = term_pattern(sql, file_reads_grants)
+    patterns = [rf"(?:\b(?:WHERE|AND|OR|NOT|WHEN|ON|HAVING)|\b(?:iif|min|max)\()(?:[ (]|coalesce|ifnull)*{term}",
+                rf"\bORDER BY\b[^;)]*?{term}",
+                rf"(?<!SET )(?<!, ){term} ?(?:[<>=]|!=|IS\b|IN\b)",
+                # The grants of one subject for one resource.
+                r"\baccess_grants\b(?=.*subject_id (?:=|IN))(?=.*resource_id (?:=|IN))"]
+    if not path.startswith(TERM_COPIERS):
+        patterns += [rf'"{term}"', rf"\bSELECT\b[^;]*?{term}", rf"(?=\w+\.){term}"]
+    return re.search("|".join(patterns), sql)
+
+
+def check(path: str, code: str) -> Iterator[tuple[int, str]]:
+    """Yields the position and the text of each problem. The code has no comments."""
+    if path.startswith(FROZEN):
+        return
+    for pattern, allowed in CODE_RULES:
+        for match in re.finditer(pattern, code) if not path.startswith(allowed) else ():
+            yield match.start(), f"{match.group()}: {ADVICE}"
+    if not path.startswith("src/authority/"):
+        return
+    file_reads_grants = re.search(r"\b(access_grants|COVERAGE_[A-Z_]+)\b", code) is not None
+    for literal in STRING.finditer(code):
+        sql = re.sub(r""" " [\s\\]* " | '[^']*' """, "", literal.group(), flags=re.X)
+        exempt = path in EXEMPT_SQL and EXEMPT_SQL[path] in sql
+        found = (file_reads_grants or "g." in sql) and not exempt and check_sql(path, sql, file_reads_grants)
+        if found:
+            yield literal.start(), f"{found.group()[-40:]}: {ADVICE}"
