@@ -2,7 +2,7 @@
  * that makes keys, tokens or devices up. */
 #include "lib/fsm_company.h"
 
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/coverage.h"
 
 static void test_a_sign_in_lasts_longer_by_the_provider_s_word(void **state)
 {

@@ -4,7 +4,7 @@
 #include "lib/test_size.h"
 
 #include "authority/maintenance/alerts.h"
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/coverage.h"
 
 #include <setjmp.h>
 
