@@ -312,6 +312,8 @@ static struct lease_accounts read_lease_accounts(struct fsm_world *w, const char
             text_copy(accounts.now, sizeof accounts.now, lease.ssh_logins);
             text_copy(accounts.lasting, sizeof accounts.lasting,
                       lease.ssh_logins_ms == 0 ? lease.ssh_logins : lease.ssh_logins_after);
+            text_copy(accounts.ends, sizeof accounts.ends, lease.ssh_login_ends);
+            accounts.until_ms = lease.ssh_logins_ms;
             text_copy(accounts.all, sizeof accounts.all, lease.ssh_logins);
             add_accounts_of_grants(&lease.grants, &accounts);
         }

@@ -39,6 +39,8 @@ void effective_access_fini(struct effective_access *all);
 /* The accounts "dev,root" that an active lease opens on a serving node of any release: now, and for as long as the lease lasts. */
 struct lease_accounts {
     char now[SSH_LOGINS_MAX_BYTES + 1], lasting[SSH_LOGINS_MAX_BYTES + 1];
+    char ends[SSH_LOGINS_MAX_BYTES + 1]; /* as ssh_login_ends */
+    int64_t until_ms;                    /* as ssh_logins_ms */
     char all[1024]; /* includes those with conditions, which only a current node opens */
 };
 struct lease_accounts lease_accounts(struct fsm_world *w, const char *lease_id);

@@ -1,8 +1,9 @@
 /* Step-up authentication and the MFA policy, as every authority applies them. */
+#include "lib/effective_access.h"
 #include "lib/fsm_request.h"
 #include "lib/soft_provider.h"
 
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/state/fsm_impl.h"
 #include "authority/state/provider.h"
 #include "authority/state/step_up.h"
 #include "pki/step_up_key.h"
@@ -571,18 +572,16 @@ static void test_each_ssh_account_of_a_lease_has_its_own_end(void **state)
 {
     struct fsm_world *w = *state;
     struct admin ana;
-    struct ssh_logins logins;
     char want[64];
     create_ssh_user(w, &ana);
     grant_ana(w, "web1", "dev", "");
     grant_ana(w, "web*", "ops", ",\"for\":\"1h\"");
     grant_ana(w, "w*", "root", ",\"for\":\"1m\"");
     fsm_must(w, fsm_request_lease(w, &ana, "web1"));
-    assert_int_equal(
-        fsm_ssh_logins(fsm_db(w->fsm), fsm_level(w->fsm), fsm_doc_text(w, "id"), &logins), 0);
+    const struct lease_accounts logins = lease_accounts(w, fsm_doc_text(w, "id"));
     (void)snprintf(want, sizeof want, "ops=%lld", (long long)(w->now_ms + FSM_HOUR));
     assert_int_equal(logins.until_ms, w->now_ms + MINUTE);
-    assert_string_equal(logins.after, "dev");
+    assert_string_equal(logins.lasting, "dev");
     assert_string_equal(logins.ends, want);
     pki_key_free(ana.key);
 }
