@@ -1,11 +1,12 @@
 """`rap access explain` agrees with real connections, and the commands that it prints can be pasted."""
 
 import shlex
+import shutil
 
 from access_tests import offer
 from lib import DENIED, OK, expect, release_program, run_rap, wait_until
 from peering_tests import start_cluster
-from services import Person
+from services import Person, make_key
 from ssh_server_tests import Host
 
 
@@ -24,11 +25,15 @@ def test_explain_agrees_with_ssh_and_its_commands_give_access(env):
     def ssh(account):
         return bob.rap("ssh", f"{account}@db1", "-o", "BatchMode=yes", "id -un")
 
-    expect(ssh("dev").rc != OK, "no shell without a grant")
+    refused = ssh("dev")
+    expect(refused.rc != OK and "`rap access explain bob db1`" in refused.err, "the refusal points to the command", refused)
     a1.ok(*explain("dev", "deny")[0])
     expect(explain("dev", "allow") == [] and ssh("dev").out == "dev\n", "the printed command opens the account")
-    refused = ssh("ops")
-    expect(refused.rc != OK and "`rap access explain ops@db1`" in refused.err, "the refusal points to the command", refused)
+    expect(explain("ops", "deny") and ssh("ops").rc != OK, "no shell for another account")
+    own_key = make_key(f"{bob.home}/own")
+    shutil.copy(f"{own_key}.pub", f"{host.dir}/ops/.ssh/authorized_keys")
+    with_key = bob.rap("ssh", "ops@db1", "-i", own_key, "-o", "BatchMode=yes", "id -un")
+    expect((with_key.out, with_key.err) == ("ops\n", ""), "a login with a personal key prints no notice", with_key)
 
     a1.ok("grant", "create", "--user", "bob", "--resource", "db1", "--login", "ops", "--approval", "--name", "on-call")
     bob.ok(env.client, *explain("ops", "request")[0], "--no-wait")

@@ -186,7 +186,7 @@ def test_directory_accounts_get_keyless_ssh(env):
     for whom, name in (("web1", short), (f"{short}@web1", short), (f"{long}@web1", long)):
         expect((r := ssh(ana, whom)).out == f"{name}\n", f"rap ssh {whom}", r, host.log()[-1000:])
     r = ssh(ana, f"{other}@web1")
-    expect(r.rc == 255 and f"rap access explain {other}@web1" in r.err, "an account outside the list is refused, with a hint", r)
+    expect(r.rc == 255 and "Permission denied" in r.err, "an account outside the list is refused", r)
     owner = Person(env, other, c.a1).log_in(c.a1, "web1")
     expect((r := ssh(owner, "web1")).out == f"{other}\n", "a long user name is the default account", r)
     for logins, limit in (("x" * 65, "64"), (",".join([long] * 4), "128")):

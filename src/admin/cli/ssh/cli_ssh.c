@@ -380,13 +380,6 @@ static void choose_user(struct cli *c, const struct use *u, const struct there *
         buf_add_str(&ret->key, "IdentityFile=\"");
         ssh_put_path(&ret->key, file, true);
         buf_add_str(&ret->key, "\"");
-    } else if (user[0] != '\0') {
-        /* ssh replaces this process, so the note cannot follow its refusal. */
-        const char *mark = strchr(user, '\\') == NULL ? "" : "'";
-        cli_note(c,
-                 "keyless SSH covers %s, but not %s; if the host refuses the login, run `rap "
-                 "access explain %s%s@%s%s`",
-                 t->logins, user, mark, user, t->key_name, mark);
     }
 }
 
