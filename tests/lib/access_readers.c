@@ -129,7 +129,9 @@ static const char *name_state(const struct comparison *x, const struct grant_par
 
 /* --- `rap user show` and `rap grant who` --- */
 
-static void expect_review_rows(struct comparison *x, size_t user, size_t resource)
+/* `unnamed` stands for the accounts of an SSH grant without --login, if the user has no account of their own. */
+static void expect_review_rows(struct comparison *x, size_t user, size_t resource,
+                               const char *unnamed)
 {
     static const char *const modes[] = {"", "try", "must"};
     load_case(x, user, resource);
@@ -137,10 +139,13 @@ static void expect_review_rows(struct comparison *x, size_t user, size_t resourc
     const bool disabled = x->c.facts.subject.disabled,
                ssh = x->c.facts.resource.kind == RESOURCE_SSH;
     for (const struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
+        const char *no_account = p->grant->ssh_logins[0] != '\0' || x->c.facts.resource.self_service
+                                     ? "none"
+                                     : unnamed;
         buf_addf(&x->expected, "\n%s %s %s %s %s %s %s\n", x->world->facts->subjects[user].id,
                  x->c.facts.resource.id, p->grant->id, name_state(x, p),
                  !disabled && p->state <= GRANT_REDUNDANT ? "yes" : "",
-                 ssh && p->accounts[0] == '\0' ? "none" : p->accounts, modes[p->record]);
+                 ssh && p->accounts[0] == '\0' ? no_account : p->accounts, modes[p->record]);
     }
 }
 
@@ -170,7 +175,7 @@ static void check_user_show(struct access_world *world, size_t user, uint32_t pa
 {
     struct comparison *x = begin_comparison(world);
     for (size_t resource = 0; resource < WORLD_RESOURCES; resource++) {
-        expect_review_rows(x, user, resource);
+        expect_review_rows(x, user, resource, "none");
     }
     read_review(x, "user_access", world->facts->subjects[user].id, page_rows);
     end_comparison(x, "user show", world->facts->subjects[user].name);
@@ -180,7 +185,7 @@ static void check_grant_who(struct access_world *world, size_t resource, uint32_
 {
     struct comparison *x = begin_comparison(world);
     for (size_t user = 0; user < WORLD_USERS; user++) {
-        expect_review_rows(x, user, resource);
+        expect_review_rows(x, user, resource, "");
     }
     read_review(x, "who", world->facts->resources[resource].terms.id, page_rows);
     end_comparison(x, "grant who", world->facts->resources[resource].full_name);

@@ -21,17 +21,28 @@ struct review {
     uint32_t count, limit;
 };
 
-static void put_terms(const struct access_entry *e, const struct grant_part *p, struct mp_writer *w,
-                      struct mp_doc *d)
+/* For a grant without --login whose subject has no account, `rap grant who` has null and `rap user show` has "none". */
+static const char *shown_accounts(const struct review *r, const struct access_resource *resource,
+                                  const struct grant_part *p)
 {
+    if (resource->kind != RESOURCE_SSH) {
+        return NULL;
+    }
+    if (p->accounts[0] != '\0') {
+        return p->accounts;
+    }
+    return r->of_user || resource->self_service || p->grant->ssh_logins[0] != '\0' ? "none" : NULL;
+}
+
+static void put_terms(const struct review *r, const struct access_entry *e,
+                      const struct grant_part *p, struct mp_doc *d)
+{
+    struct mp_writer *w = r->w;
     const struct access_grant *g = p->grant;
     const bool disabled = e->facts.subject.disabled;
     mp_doc_bool(w, d, "applies", !disabled && grant_applies(p));
     mp_doc_str(w, d, "state", disabled ? "user_disabled" : grant_state_name(p->state));
-    mp_doc_str(w, d, "ssh_logins",
-               e->facts.resource.kind != RESOURCE_SSH ? NULL
-               : p->accounts[0] == '\0'               ? "none"
-                                                      : p->accounts);
+    mp_doc_str(w, d, "ssh_logins", shown_accounts(r, &e->facts.resource, p));
     mp_doc_str(w, d, "record", access_record_name(p->record));
     mp_doc_bool(w, d, "approval", g->approval);
     mp_doc_time(w, d, "expires_at", zero_if_never(g->expires_at_ms));
@@ -70,7 +81,7 @@ static void put_review_row(const struct review *r, const struct access_entry *e,
     mp_doc_str(w, &d, "resource_id", e->facts.resource.id);
     access_put_text(w, &d, "user_id", e->user_id);
     access_put_text(w, &d, "team_name", g->team_name);
-    put_terms(e, g->part, w, &d);
+    put_terms(r, e, g->part, &d);
     mp_doc_end(w, &d);
 }
 
