@@ -119,6 +119,27 @@ int quantity_parse_size(const char *text, uint64_t *ret_bytes)
     return 0;
 }
 
+int quantity_parse_time(const char *text, int64_t *ret_wall_ms)
+{
+    const size_t offset_len = sizeof "+00:00" - 1;
+    const size_t len = strlen(text);
+    const char *sign = len > offset_len ? text + len - offset_len : "";
+    if (*sign != '+' && *sign != '-') {
+        return clock_parse(text, ret_wall_ms);
+    }
+    char local[64];
+    char offset[CLOCK_TEXT_MAX];
+    int64_t local_ms = 0;
+    int64_t offset_ms = 0;
+    (void)snprintf(local, sizeof local, "%.*sZ", (int)(sign - text), text);
+    (void)snprintf(offset, sizeof offset, "1970-01-01T%.5s:00Z", sign + 1);
+    if (clock_parse(local, &local_ms) != 0 || clock_parse(offset, &offset_ms) != 0) {
+        return -ERR_INVALID;
+    }
+    *ret_wall_ms = *sign == '+' ? local_ms - offset_ms : local_ms + offset_ms;
+    return 0;
+}
+
 void quantity_format_duration(int64_t ms, char out[QUANTITY_TEXT_MAX])
 {
     size_t i = 0;

@@ -163,28 +163,6 @@ static int read_cursor(struct blob args, struct workload_log_ask *ask, struct er
     return 0;
 }
 
-/* Parses RFC 3339, with Z or with an offset such as +09:00. */
-static bool parse_time(const char *text, int64_t *ret_ms)
-{
-    const size_t offset_len = sizeof "+00:00" - 1;
-    const size_t len = strlen(text);
-    const char *sign = len > offset_len ? text + len - offset_len : "";
-    if (*sign != '+' && *sign != '-') {
-        return clock_parse(text, ret_ms) == 0;
-    }
-    char local[64];
-    char offset[CLOCK_TEXT_MAX];
-    int64_t local_ms = 0;
-    int64_t offset_ms = 0;
-    (void)snprintf(local, sizeof local, "%.*sZ", (int)(sign - text), text);
-    (void)snprintf(offset, sizeof offset, "1970-01-01T%.5s:00Z", sign + 1);
-    if (clock_parse(local, &local_ms) != 0 || clock_parse(offset, &offset_ms) != 0) {
-        return false;
-    }
-    *ret_ms = *sign == '+' ? local_ms - offset_ms : local_ms + offset_ms;
-    return true;
-}
-
 static int read_since(struct blob args, struct workload_log_ask *ask, struct errmsg *em)
 {
     char text[64];
@@ -195,7 +173,7 @@ static int read_since(struct blob args, struct workload_log_ask *ask, struct err
     }
     if (quantity_parse_duration(text, &ms) == 0) {
         ms = clock_wall_ms() - ms;
-    } else if (!parse_time(text, &ms)) {
+    } else if (quantity_parse_time(text, &ms) != 0) {
         return errmsg_set(em, -ERR_INVALID,
                           "since must be a duration such as 10m, or an RFC 3339 time such as "
                           "2026-01-31T12:00:00Z");

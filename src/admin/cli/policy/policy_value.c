@@ -64,24 +64,6 @@ static int read_line(const struct yaml_file *f, const char *key, const struct ya
     return 0;
 }
 
-/* Replaces a final +HH:MM or -HH:MM with Z, and returns the offset from UTC. */
-static int64_t cut_zone_ms(char *text)
-{
-    const size_t len = strlen(text);
-    char *zone = len > 6 ? text + len - 6 : text + len;
-    if ((zone[0] != '+' && zone[0] != '-') || strspn(zone + 1, "0123456789") != 2 ||
-        zone[3] != ':' || strspn(zone + 4, "0123456789") != 2) {
-        return 0;
-    }
-    const int64_t hours = strtol(zone + 1, NULL, 10), minutes = strtol(zone + 4, NULL, 10);
-    if (hours > 23 || minutes > 59) {
-        return 0;
-    }
-    const int64_t ms = ((hours * 60) + minutes) * 60000 * (zone[0] == '-' ? -1 : 1);
-    memcpy(zone, "Z", 2);
-    return ms;
-}
-
 int policy_time_read(const struct yaml_file *f, const struct yaml_entry *e, int64_t *ret_ms)
 {
     char text[TEXT_MAX_BYTES + 1] = "";
@@ -89,17 +71,15 @@ int policy_time_read(const struct yaml_file *f, const struct yaml_entry *e, int6
     if (rc != 0) {
         return rc;
     }
-    const int64_t zone_ms = cut_zone_ms(text);
     if (strlen(text) > 10 && text[10] == ' ') { /* as YAML libraries write a timestamp */
         text[10] = 'T';
     }
-    if (clock_parse(text, ret_ms) != 0 || *ret_ms <= zone_ms) {
+    if (quantity_parse_time(text, ret_ms) != 0 || *ret_ms <= 0) {
         return yaml_wrong(f, e->line,
                           "%s must be a date with a time and a time zone, such as "
                           "2027-03-31T18:00:00Z or 2027-03-31T20:00:00+02:00",
                           e->key);
     }
-    *ret_ms -= zone_ms;
     return 0;
 }
 
