@@ -3168,7 +3168,7 @@ paths:
       resource"}, {name: user, in: query, schema: {type: string}, description: "The user, or node:NAME (default: the
       caller, on the calling device)"}, {name: account, in: query, schema: {type: string}, description: "A Unix
       account for keyless SSH"}, {name: at, in: query, schema: {type: string}, description: "Evaluate the current
-      grants at this time in UTC, such as 2027-03-31T18:00:00Z"}, {$ref: '#/components/parameters/stale'},
+      grants at this time, such as 2027-03-31T20:00:00+02:00"}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/explanation'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/access-requests/{id}/approve:

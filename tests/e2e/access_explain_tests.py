@@ -1,5 +1,6 @@
 """`rap access explain` agrees with real connections, and the commands that it prints can be pasted."""
 
+import re
 import shlex
 import shutil
 
@@ -45,6 +46,9 @@ def test_explain_agrees_with_ssh_and_its_commands_give_access(env):
     shown = run_rap(a1.rap, "access", "explain", "bob", "CORP\\bob@hq@db1", "--data-dir", a1.dir).out
     expect(shown.startswith("allow: bob can use CORP\\bob@hq@db1\n") and "  on-call (user) requires an approved" in shown,
            "an administrator reads the verdict and the grants", shown)
+    earlier = bob.rap("access", "explain", "db1", "--at", "2020-01-03T23:00:00+02:00").out
+    expect(" at 2020-01-03T21:00:00" in earlier and "`rap audit list`" in earlier, "a past time gets a notice", earlier)
+    expect(re.search(r"^  [0-9a-f]{8} \(user\) applies$", earlier, re.M), "a grant without a name has its short id", earlier)
     expect(bob.rap("access", "explain", "alice", "db1").rc == DENIED, "a user cannot ask about others")
 
 

@@ -274,6 +274,17 @@ static void test_access_lasts_while_grants_follow_each_other(void **state)
     assert_memory_equal(field(s, "until"), "2026-05-29T23:00:00", 19);
 }
 
+static void test_a_question_may_have_a_utc_offset_and_upper_case(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "user", "ana", "web1", "\"hours\":\"fri 22:00-06:00 +02:00\"");
+    EXPECT("allow", "granted", .user = "ana", .resource = "web1",
+           .at = "2026-05-30T05:59:59+02:00");
+    assert_memory_equal(field(s, "at"), "2026-05-30T03:59:59", 19);
+    EXPECT("deny", "outside_hours", .caller = &s->ana, .user = "Ana", .resource = "WEB1",
+           .at = "2026-05-29T23:00:00-05:00");
+}
+
 static void test_grants_that_a_lease_cannot_use_say_why(void **state)
 {
     struct scene *s = *state;
@@ -643,6 +654,9 @@ static void test_bad_questions_are_refused(void **state)
         {.user = "ana", .resource = "web1", .account = "a,b"},
         {.user = "ana", .resource = "db1", .account = "root"},
         {.user = "ana", .resource = "web1", .at = "tomorrow"},
+        {.user = "ana", .resource = "web1", .at = "2026-05-29T12:00:00+24:00"},
+        {.user = "ana", .resource = "web1", .at = "2026-05-29T12:00:00Z+02:00"},
+        {.user = "ana", .resource = "web1", .at = "1970-01-01T01:00:00+02:00"},
     };
     for (size_t i = 0; i < ARRAY_SIZE(questions); i++) {
         assert_int_equal(try_explain(s, questions[i]), -ERR_INVALID);
@@ -657,6 +671,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_grants_add_up_and_each_has_a_state),
         TEST(test_access_lasts_while_grants_follow_each_other),
+        TEST(test_a_question_may_have_a_utc_offset_and_upper_case),
         TEST(test_grants_that_a_lease_cannot_use_say_why),
         TEST(test_the_printed_commands_change_the_verdict),
         TEST(test_a_team_is_suggested_but_its_grant_is_not_widened),

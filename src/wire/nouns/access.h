@@ -82,7 +82,7 @@ CALL(access, explain, INDEX, READ, SELF, "GET", "/v1/access-explanation", 200,
         FILTER("resource", NULL, "The resource", .required = true),
         FILTER("user", NULL, "The user, or node:NAME (default: the caller, on the calling device)"),
         FILTER("account", NULL, "A Unix account for keyless SSH"),
-        FILTER("at", "TIME", "Evaluate the current grants at this time in UTC, such as 2027-03-31T18:00:00Z")},
+        FILTER("at", "TIME", "Evaluate the current grants at this time, such as 2027-03-31T20:00:00+02:00")},
     .details = "The verdict is allow, request or deny. The answer also lists each grant that covers the resource, known "
         "problems of the serving node, the user's devices that get another verdict, and the command that would change "
         "the verdict. The exit code is 0 for every verdict.\n\n"

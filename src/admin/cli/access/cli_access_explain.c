@@ -2,6 +2,8 @@
 #include "admin/cli/access/cli_access_request.h"
 
 #include "admin/cli/cli_util.h"
+#include "base/clock.h"
+#include "base/quantity.h"
 #include "wire/method.h"
 
 #define LINE_MAX_BYTES 4096
@@ -51,6 +53,13 @@ static void print_field(struct report *r, const char *prefix, struct blob doc, c
     }
 }
 
+static bool asks_about_the_past(const struct cli *c)
+{
+    const char *at = cli_get(c, "at");
+    int64_t at_ms;
+    return at != NULL && quantity_parse_time(at, &at_ms) == 0 && at_ms < clock_wall_ms();
+}
+
 static void print_verdict(struct report *r, struct blob doc)
 {
     const bool allowed = has_value(doc, "verdict", "allow");
@@ -72,6 +81,9 @@ static void print_verdict(struct report *r, struct blob doc)
         out_line(r->c,
                  "The connection is allowed, so the host may still accept a key or password.");
     }
+    if (asks_about_the_past(r->c)) {
+        out_line(r->c, "This uses the current grants. Run `rap audit list` to see past access.");
+    }
 }
 
 static void print_grant(struct report *r, struct blob grant)
@@ -82,8 +94,9 @@ static void print_grant(struct report *r, struct blob grant)
         {"accounts", "accounts "},   {"access_rules", "only to "},    {"hours", "schedule "},
         {"expires_at", "expires "},  {"max_session", "max session "}, {"record", "record "},
         {"clipboard", "clipboard "}, {"wireguard", "wireguard "},     {"reviewers", "reviewers "}};
-    if (!add_field(r, "  ", grant, "name")) {
-        add_field(r, "  ", grant, "id");
+    buf_add_str(&r->line, "  ");
+    if (!add_field(r, "", grant, "name")) {
+        out_cell(mp_find(grant, "id"), r->c->wide ? OUT_TEXT : OUT_ID, 0, &r->line);
     }
     add_field(r, has_value(grant, "source", "request") ? " (approved " : " (", grant, "source");
     add_field(r, " ", grant, "source_name");

@@ -3,7 +3,7 @@
 
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/grants/summary.h"
-#include "base/clock.h"
+#include "base/quantity.h"
 #include "base/text.h"
 #include "wire/messages/ssh_login.h"
 
@@ -33,9 +33,11 @@ static int read_arguments(struct explanation *e, char ret_resource[RESOURCE_TEXT
     }
     text_copy(e->account, sizeof e->account, blob_str(account));
     e->question = (struct access_question){.now_ms = e->query->now_ms, .account = e->account};
-    if (at[0] != '\0' && (clock_parse(at, &e->question.now_ms) != 0 || e->question.now_ms <= 0)) {
+    if (at[0] != '\0' &&
+        (quantity_parse_time(at, &e->question.now_ms) != 0 || e->question.now_ms <= 0)) {
         return errmsg_set(em, -ERR_INVALID,
-                          "--at must be a time in UTC, such as 2027-03-31T18:00:00Z");
+                          "--at must be a date with a time and a time zone, such as "
+                          "2027-03-31T18:00:00Z or 2027-03-31T20:00:00+02:00");
     }
     return 0;
 }

@@ -7,6 +7,8 @@
 #include "base/text.h"
 #include "wire/right.h"
 
+#include <strings.h>
+
 #define NODE_PREFIX "node:"
 
 int explain_view_begin(const struct explanation *e, struct tenant_view *view)
@@ -146,7 +148,7 @@ int explain_find(struct explanation *e, const char *user, const char *resource, 
     if (rc != 0) {
         return rc;
     }
-    e->about_caller = user[0] == '\0' || strcmp(user, e->caller.login) == 0 ||
+    e->about_caller = user[0] == '\0' || strcasecmp(user, e->caller.login) == 0 ||
                       strcmp(user, e->caller.user) == 0;
     if (e->about_caller && e->caller.user[0] == '\0') {
         return errmsg_set(em, -ERR_INVALID,
