@@ -563,8 +563,10 @@ static void test_an_approval_takes_its_terms_from_the_requested_grant(void **sta
     (void)snprintf(lease, sizeof lease, "%s", fsm_doc_text(w, "id"));
     grant_ana(w, "web*", "deploy", "");
     fsm_request_must(w, "lease.approve", lease, "{}");
-    assert_int_equal(fsm_count(w, "SELECT expires_at FROM service_channel_leases"),
-                     w->now_ms + 5 * MINUTE);
+    const struct lease_accounts accounts = lease_accounts(w, lease);
+    assert_string_equal(accounts.now, "root,deploy");
+    assert_int_equal(accounts.until_ms, w->now_ms + 5 * MINUTE);
+    assert_string_equal(accounts.lasting, "deploy");
     pki_key_free(ana.key);
 }
 
