@@ -3,7 +3,6 @@
 #include "authority/nouns/peering/peer.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/grants/grant.h"
-#include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/identity/team.h"
 #include "authority/nouns/identity/user.h"

@@ -3,7 +3,6 @@
 #include "authority/state/command.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/held.h"
-#include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/references.h"

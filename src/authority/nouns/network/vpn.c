@@ -3,7 +3,6 @@
  * When one may begin, and has to stop, is no matter of the log: vpn/tenure.h, node_api/vpn_serve.c. */
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/access/grants/grant.h"
-#include "authority/nouns/access/lease.h"
 #include "authority/nouns/identity/organization.h"
 #include "authority/nouns/network/vpn_sql.h"
 #include "authority/nouns/node_config/peers.h"

@@ -1,7 +1,7 @@
 /* The status changes of an access request, with their audit events. */
 #include "authority/nouns/access/requests/access_request_impl.h"
 
-#include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/rule_set.h"
 
 /* The user's login, or the actor id of a caller on the local socket. */
 static struct blob caller_name(const struct fsm_ctx *x)

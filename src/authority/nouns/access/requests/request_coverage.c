@@ -3,7 +3,6 @@
 
 #include "authority/nouns/access/grants/candidates.h"
 #include "authority/nouns/access/requests/access_request_impl.h"
-#include "base/text.h"
 #include "wire/access_rules.h"
 
 /* One request under review. */
