@@ -350,6 +350,15 @@ static void test_a_session_that_an_approval_adds_to_has_an_approver(void **state
     assert_string_not_equal(approver_of(s, 2, "db", NULL), "none");
 }
 
+static void test_an_open_lease_follows_the_recording_of_its_resource(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "a", "'login':'dev'");
+    open_session(s);
+    run(s, "resource.set", "db", "{'record':'try'}");
+    assert_int_equal(served(s).ssh_record, RECORD_TRY);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -361,6 +370,7 @@ int main(void)
         TEST(test_an_older_node_gets_the_strictest_terms_of_successive_grants),
         TEST(test_an_older_node_gets_a_new_lease_for_an_approved_recorded_account),
         TEST(test_an_approved_recorded_account_leaves_other_sessions_open),
+        TEST(test_an_open_lease_follows_the_recording_of_its_resource),
         TEST(test_a_further_grant_does_not_take_an_approval_away),
         TEST(test_a_corrected_clock_does_not_prolong_an_approval),
         TEST(test_a_corrected_clock_decides_the_leases_again),
