@@ -562,6 +562,9 @@ int told_each_change(struct fsm *f, struct told_mark since, told_visit visit, vo
     struct blob before = rest_of(&f->before, told_all ? f->told_before : since.before);
     struct fsm_change c;
     int rc = 0;
+    if (f->changes.err != 0 || f->before.err != 0) {
+        return 0; /* The last record is incomplete, and the engine fails the entry. */
+    }
     while (rc == 0 && fsm_change_next(&changes, &c)) {
         const struct fsm_table *t = fsm_track_table(f, c.table);
         const struct told_row row = {.table = t, .row = c.row};
