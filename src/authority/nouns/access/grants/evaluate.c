@@ -30,9 +30,12 @@ static const char *accounts_of(const struct access_case *c, const struct access_
 
 static enum access_record record_of(const struct access_resource *r, const struct access_grant *g)
 {
-    const enum access_record stricter = g->record > r->record ? g->record : r->record;
+    if (g->record == RECORD_MUST || r->record == RECORD_MUST) {
+        return RECORD_MUST;
+    }
     const bool recordable = r->kind == RESOURCE_SSH || r->kind == RESOURCE_DESKTOP;
-    return recordable || stricter == RECORD_MUST ? stricter : RECORD_OFF;
+    return recordable && (g->record == RECORD_TRY || r->record == RECORD_TRY) ? RECORD_TRY
+                                                                              : RECORD_OFF;
 }
 
 /* When the grant stops applying, if it applies at at_ms. Otherwise the result is not after at_ms. */
