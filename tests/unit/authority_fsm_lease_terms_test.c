@@ -359,6 +359,84 @@ static void test_an_open_lease_follows_the_recording_of_its_resource(void **stat
     assert_int_equal(served(s).ssh_record, RECORD_TRY);
 }
 
+/* Deletes the grants unnoticed, so that every lease and request that the change causes to be reviewed ends. Returns what is left. */
+static const char *left_after(struct scene *s, const char *unnoticed, const char *change)
+{
+    struct fsm *f = s->w->fsm;
+    struct fsm_vars vars = f->vars;
+    struct fsm_ctx x = {.f = f,
+                        .db = f->db,
+                        .v = &vars,
+                        .cmd = &(struct cmd){.kind = CMD_LEASE_EXPIRE},
+                        .now_ms = s->w->now_ms,
+                        .cluster_id = vars.cluster_id,
+                        .actor_kind = blob_str(ACTOR_SYSTEM)};
+    assert_int_equal(db_begin(f->db), 0);
+    assert_int_equal(db_exec(f->db, "DELETE FROM access_grants", NULL), 0);
+    assert_int_equal(db_exec(f->db, unnoticed, NULL), 0);
+    buf_clear(&f->changes);
+    buf_clear(&f->before);
+    fsm_told_all(f);
+    f->recording = true;
+    assert_int_equal(db_exec(f->db, change, NULL), 0);
+    f->recording = false;
+    assert_int_equal(access_review(&x, (struct told_mark){0}), 0);
+    struct db_stmt *st = db_prepare(
+        f->db, "SELECT trim(iif(EXISTS (SELECT 1 FROM service_channel_leases), 'lease', '') || iif("
+               "EXISTS (SELECT 1 FROM access_requests WHERE ended_at IS NULL), ' request', ''))");
+    assert_int_equal(fsm_one_text(st, s->text, sizeof s->text), 1);
+    db_rollback(f->db);
+    return s->text;
+}
+
+#define LAPTOP "(SELECT id FROM nodes WHERE name = 'laptop')"
+#define OF_NODE "UPDATE service_channel_leases SET user_id = NULL, device_id = NULL;"
+#define JOIN_POOL "INSERT INTO egress_pool_members (pool_id, node_id, cluster_id, added_at) VALUES ('p', " LAPTOP ", '', 0);"
+
+static void test_each_input_of_the_evaluator_causes_a_review(void **state)
+{
+    static const struct {
+        const char *unnoticed, *change, *left;
+    } cases[] = {
+        {"", "UPDATE admin_users SET updated_at = 1", "lease request"},
+        {"", "UPDATE admin_users SET login = 'ann' WHERE login = 'ana'", ""},
+        {"", "UPDATE admin_users SET status = 'disabled'", ""},
+        {"",
+         "INSERT INTO idp_people (idp_id, subject, user_id, cluster_id) SELECT '', id, id, '' FROM "
+         "admin_users",
+         ""},
+        {"",
+         "INSERT INTO team_members (team_id, user_id, cluster_id, added_at) SELECT '', id, '', 0 "
+         "FROM admin_users",
+         ""},
+        {"", "UPDATE admin_devices SET organization_id = 'acme'", "request"},
+        {"", "UPDATE admin_devices SET expires_at = 1", "request"},
+        {"", "UPDATE organization_resources SET purpose = 'orders'", "lease request"},
+        {"", "UPDATE organization_resources SET labels = 'env=prod'", ""},
+        {"", "UPDATE organization_resources SET record = 'try'", ""},
+        {"", "UPDATE organization_resources SET self_service = 1", "request"},
+        {"UPDATE service_channel_leases SET entry_node_id = (SELECT node_id FROM "
+         "cluster_authorities)",
+         "UPDATE cluster_authorities SET status = 'removed'", "request"},
+        {OF_NODE, "UPDATE cluster_memberships SET group_id = 'g' WHERE node_id = " LAPTOP,
+         "request"},
+        {OF_NODE, JOIN_POOL, "request"},
+        {OF_NODE JOIN_POOL,
+         "UPDATE organization_resources SET node_id = NULL, egress_pool_id = 'p'", "request"},
+    };
+    struct scene *s = *state;
+    grant(s, "dev", "'login':'dev'");
+    grant(s, "root", "'login':'root','approval':true");
+    open_session(s);
+    run_as(s, &s->ana, "access.request", "", "{'resource':'db','reason':'incident'}");
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const char *left = left_after(s, cases[i].unnoticed, cases[i].change);
+        if (strcmp(left, cases[i].left) != 0) {
+            fail_msg("%s: left \"%s\" instead of \"%s\"", cases[i].change, left, cases[i].left);
+        }
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -374,6 +452,7 @@ int main(void)
         TEST(test_a_further_grant_does_not_take_an_approval_away),
         TEST(test_a_corrected_clock_does_not_prolong_an_approval),
         TEST(test_a_corrected_clock_decides_the_leases_again),
+        TEST(test_each_input_of_the_evaluator_causes_a_review),
         TEST(test_only_an_approved_account_has_an_approver),
         TEST(test_a_session_that_an_approval_adds_to_has_an_approver),
         cmocka_unit_test_setup_teardown(test_the_upgrade_gives_open_leases_the_displaced_accounts,
