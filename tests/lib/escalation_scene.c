@@ -127,7 +127,7 @@ static void request_access(struct fsm_world *w, const struct admin *user, const 
                    "{\"resource\":\"%s\",\"reason\":\"incident\",\"login\":\"%s\"}", resource,
                    account);
     fsm_must(w, fsm_request(w, user, "access.request", "", json));
-    (void)snprintf(ret_id, UUID_TEXT_MAX, "%s", fsm_doc_text(w, "id"));
+    text_copy(ret_id, UUID_TEXT_MAX, blob_str(fsm_doc_text(w, "id")));
 }
 
 void scene_create_access_requests(struct fsm_world *w, const struct admin *attacker, bool reviews)
