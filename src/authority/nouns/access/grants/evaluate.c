@@ -18,14 +18,14 @@ static int64_t earlier(int64_t a, int64_t b)
  * limited to an organization therefore opens none. Nor does a WireGuard device, whose gateway could put its own SSH key into the
  * request. */
 static const char *accounts_of(const struct access_case *c, const struct access_device *device,
-                               const struct access_grant *g)
+                               const struct access_grant *g, const char *own_account)
 {
     if (c->resource.kind != RESOURCE_SSH || c->resource.self_service ||
         device->organization[0] != '\0' || device->kind == DEVICE_WIREGUARD ||
         strcmp(g->ssh_logins, "none") == 0) {
         return "";
     }
-    return g->ssh_logins[0] != '\0' ? g->ssh_logins : c->subject.own_account;
+    return g->ssh_logins[0] != '\0' ? g->ssh_logins : own_account;
 }
 
 static enum access_record record_of(const struct access_resource *r, const struct access_grant *g)
@@ -96,12 +96,12 @@ int64_t grant_lease_life_ms(const struct access_grant *g)
 }
 
 static struct grant_part part_of(const struct access_case *c, const struct access_question *q,
-                                 const struct access_grant *g)
+                                 const struct access_grant *g, const char *own_account)
 {
     const bool approved = g->approval && is_held(q, g) && q->approved_until_ms > q->now_ms;
     struct grant_part p = {
         .grant = g,
-        .accounts = accounts_of(c, &q->device, g),
+        .accounts = accounts_of(c, &q->device, g, own_account),
         .record = record_of(&c->resource, g),
         .clipboard_shut = c->resource.kind == RESOURCE_DESKTOP ? g->clipboard_shut : 0,
         .expires_at_ms = g->expires_at_ms};
@@ -328,9 +328,10 @@ void access_decide(const struct access_case *c, const struct access_question *q,
     *ret = (struct access_decision){.verdict = ACCESS_DENY,
                                     .reason = check_subject(c, q),
                                     .parts = xcalloc(c->count + 1, sizeof *ret->parts),
-                                    .count = c->count};
+                                    .count = c->count,
+                                    .own_account = xstrdup(c->subject.own_account)};
     for (size_t i = 0; i < c->count; i++) {
-        ret->parts[i] = part_of(c, q, &c->grants[i]);
+        ret->parts[i] = part_of(c, q, &c->grants[i], ret->own_account);
     }
     qsort(ret->parts, ret->count, sizeof *ret->parts, compare_parts);
     build_lease(ret, c, q);
@@ -350,5 +351,7 @@ void access_decide(const struct access_case *c, const struct access_question *q,
 void access_decision_fini(struct access_decision *d)
 {
     free(d->parts);
+    free(d->own_account);
     d->parts = NULL;
+    d->own_account = NULL;
 }

@@ -133,11 +133,13 @@ struct access_decision {
     int64_t until_ms;
     struct grant_part *parts; /* one for each grant, the most permissive first */
     size_t count;
+    char *own_account; /* a copy, to which the parts can point */
 };
 
-/* The decision points into the case. */
+/* The decision points to the case's grants, but not into the case, so both can be moved. */
 void access_decide(const struct access_case *c, const struct access_question *q,
                    struct access_decision *ret);
+/* The verdict and the reason stay valid. */
 void access_decision_fini(struct access_decision *d);
 
 /* Whether the grant gives access now, without a request. */
