@@ -46,6 +46,7 @@ static int64_t certain_until(const struct members *m, size_t i)
 
 /* --- the list of grants --- */
 
+/* Whether the gateway must filter packets. It need not if one grant allows the whole subnet to every session until the lease ends. */
 static bool is_restricted(const struct members *m)
 {
     int64_t longest_ms = 0;
@@ -55,15 +56,17 @@ static bool is_restricted(const struct members *m)
         longest_ms = g->max_session_ms > longest_ms ? g->max_session_ms : longest_ms;
         has_rules = has_rules || g->access_rules[0] != '\0';
     }
-    for (size_t i = 0; has_rules && i < m->count; i++) {
+    for (size_t i = 0; i < m->count; i++) {
         const struct access_grant *g = m->parts[i]->grant;
-        has_rules = g->access_rules[0] != '\0' || certain_until(m, i) < m->until_ms ||
-                    g->max_session_ms < longest_ms;
+        if (g->access_rules[0] == '\0' && certain_until(m, i) >= m->until_ms &&
+            g->max_session_ms == longest_ms) {
+            return false;
+        }
     }
     return has_rules;
 }
 
-/* Without accounts and access rules, the lease's end and one session limit are usually sufficient. */
+/* The serving node needs the list if several grants have SSH terms, or if a grant allows longer sessions than max_session_ms. */
 static bool needs_list(const struct members *m, enum resource_kind kind, int64_t max_session_ms)
 {
     bool needed = kind == RESOURCE_SSH && m->count > 1;
@@ -94,8 +97,8 @@ static void list_grants(const struct members *m, enum resource_kind kind, struct
 
 /* --- the terms for a node that does not get the list or cannot read it --- */
 
-/* Such a node has one session limit and one recording mode. They are the strictest ones if the lease outlasts its grant. An approved
- * account is worth a stricter recording of the others. */
+/* Such a node has one session limit and one recording mode. Both are the strictest of all grants if the lease outlasts its chosen
+ * grant. The recording mode of an approval applies to all sessions, because the node could not open the approved account otherwise. */
 static void limit_all_sessions(const struct members *m, int64_t *ret_max_session_ms,
                                enum access_record *ret_record)
 {
