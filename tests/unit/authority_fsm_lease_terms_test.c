@@ -6,6 +6,7 @@
 #include "agent/access/lease_grants.h"
 #include "authority/state/fsm_cut.h"
 #include "base/text.h"
+#include "wire/messages/ssh_login.h"
 
 #include <setjmp.h>
 
@@ -233,6 +234,24 @@ static void test_an_approved_recorded_account_leaves_other_sessions_open(void **
     assert_string_equal(accounts_after(s, 0), "dev");
 }
 
+static void test_a_full_node_gets_no_recorded_account_without_the_list(void **state)
+{
+    struct scene *s = *state;
+    struct config_lease lease = {.serves = true};
+    grant(s, "dev", "'login':'dev'");
+    grant(s, "root", "'login':'root','approval':true,'record':'must'");
+    open_session(s);
+    request_and_approve(s, "{'resource':'db','reason':'incident','login':'root'}");
+    struct db_stmt *st = db_prepare(fsm_db(s->w->fsm), "SELECT terms FROM service_channel_leases");
+    assert_int_equal(db_step(st), 1);
+    const struct lease_cut cut = {
+        .terms = db_col_blob(st, "terms"), .scope = LEASE_RULES_NONE, .serves = true};
+    assert_int_equal(access_rule_set(LEVEL_31)->cut_lease(&cut, &lease), 0);
+    const bool has_root = account_list_has(lease.ssh_logins, blob_str("root"));
+    db_done(st);
+    assert_false(has_root);
+}
+
 static void test_a_further_grant_does_not_take_an_approval_away(void **state)
 {
     struct scene *s = *state;
@@ -449,6 +468,7 @@ int main(void)
         TEST(test_an_older_node_gets_a_new_lease_for_an_approved_recorded_account),
         TEST(test_an_approved_recorded_account_leaves_other_sessions_open),
         TEST(test_an_open_lease_follows_the_recording_of_its_resource),
+        TEST(test_a_full_node_gets_no_recorded_account_without_the_list),
         TEST(test_a_further_grant_does_not_take_an_approval_away),
         TEST(test_a_corrected_clock_does_not_prolong_an_approval),
         TEST(test_a_corrected_clock_decides_the_leases_again),

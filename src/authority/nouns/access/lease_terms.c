@@ -255,10 +255,14 @@ int lease_terms_cut(const struct lease_cut *c, struct config_lease *ret)
         return 0;
     }
     ret->clipboard_shut = t.clipboard_shut;
+    ret->grants = grants_within(&t, c->scope);
+    /* Without the list, a node would admit a recorded account on an unrecorded connection that an authority opened earlier. */
+    if (ret->grants.count == 0 && t.ssh_record > t.record) {
+        return 0;
+    }
     ret->ssh_logins = t.ssh_logins;
     ret->ssh_logins_ms = t.ssh_logins_ms;
     ret->ssh_logins_after = t.ssh_logins_after;
     ret->ssh_login_ends = t.ssh_login_ends;
-    ret->grants = grants_within(&t, c->scope);
     return t.restricted;
 }
