@@ -172,7 +172,8 @@ int packets_send(struct packets *p, uint8_t *frame, size_t len)
 {
     const struct duct *d = p->plug.duct;
     const struct blob packet = blob_of(frame + PACKETS_HEAD, len - PACKETS_HEAD);
-    if (packets_has_datagrams(p) && packet.len <= DATAGRAM_MAX_BYTES && ipv4_is_datagram(packet)) {
+    if (packets_has_datagrams(p) && packet.len <= DATAGRAM_MAX_BYTES &&
+        packet_is_datagram(packet)) {
         add_datagram(p, packet);
         return 0;
     }

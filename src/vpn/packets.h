@@ -79,4 +79,42 @@ bool ipv4_returned(struct blob vnet_and_packet, uint32_t *ret_to);
 /* True if the packet would open a TCP connection, or is a first fragment that is too short to show its TCP flags. */
 bool ipv4_opens_connection(struct blob vnet_and_packet);
 
+/* --- IPv6 (packets_ipv6.c) --- */
+#define IPV6_HEADER_BYTES 40
+
+/* All pointers are views into the packet. An address has 16 bytes. */
+struct ipv6_packet {
+    const uint8_t *source, *destination;
+    uint8_t
+        protocol; /* behind the extension headers; a later fragment shows only the first header of its datagram */
+    bool later_fragment;
+    struct blob
+        payload; /* unless this is a later fragment, it has the header of TCP, UDP or ICMPv6 */
+};
+/* Walks the extension headers. Returns false for a packet that a tunnel does not carry: one that is malformed, has a
+ * routing header, has an unknown or overlong chain of headers, or is a first fragment without the whole chain. */
+bool ipv6_parse(struct blob vnet_and_packet, struct ipv6_packet *ret);
+bool ipv6_is_icmp_error(const struct ipv6_packet *packet);
+/* Parses the packet that an ICMPv6 error quotes, of whose transport header only 8 bytes are required. Returns false for
+ * any other packet, and unless the error goes to the sender of the quoted packet. */
+bool ipv6_parse_quoted(const struct ipv6_packet *error, struct ipv6_packet *ret);
+
+/* These correspond to the IPv4 functions. They return false for a packet that ipv6_parse rejects. */
+bool ipv6_is_datagram(struct blob vnet_and_packet);
+bool ipv6_ends(struct blob vnet_and_packet, const uint8_t **ret_from, const uint8_t **ret_to);
+bool ipv6_returned(struct blob vnet_and_packet, const uint8_t **ret_to);
+bool ipv6_opens_connection(struct blob vnet_and_packet);
+
+/* Reads only the version. */
+static inline bool packet_is_ipv6(struct blob vnet_and_packet)
+{
+    return vnet_and_packet.len > PACKETS_VNET && vnet_and_packet.data[PACKETS_VNET] >> 4 == 6;
+}
+
+static inline bool packet_is_datagram(struct blob vnet_and_packet)
+{
+    return packet_is_ipv6(vnet_and_packet) ? ipv6_is_datagram(vnet_and_packet)
+                                           : ipv4_is_datagram(vnet_and_packet);
+}
+
 #endif

@@ -69,7 +69,7 @@ static ssize_t read_fresh(struct tun_reader *r, uint8_t out[PACKETS_MAX])
             return len;
         }
         r->stale_left = has_packets(r) ? r->stale_left - 1 : 0;
-        if (!ipv4_is_datagram(blob_of(out, (size_t)len))) {
+        if (!packet_is_datagram(blob_of(out, (size_t)len))) {
             return len;
         }
     }
@@ -89,7 +89,7 @@ ssize_t tun_reader_read(struct tun_reader *r, uint8_t out[PACKETS_MAX])
     if (len > 0) {
         r->turn_packets++;
         r->turn_bytes += (unsigned)len;
-        r->recent_datagrams += ipv4_is_datagram(blob_of(out, (size_t)len));
+        r->recent_datagrams += packet_is_datagram(blob_of(out, (size_t)len));
     } else if (r->recent_datagrams >= FLOOD_PER_MS) {
         r->paused = true;
         (void)uv_poll_stop(r->poll);

@@ -46,10 +46,25 @@ static void try_packet(struct blob in, size_t (*make)(struct blob packet, uint8_
     CHECK(refusal_for_receiver(blob_of(answer, len), next) == 0);
 }
 
+static void try_ipv6(struct blob in)
+{
+    struct ipv6_packet packet, quoted;
+    if (!ipv6_parse(in, &packet)) {
+        CHECK(!ipv6_is_datagram(in) && !ipv6_opens_connection(in));
+        return;
+    }
+    CHECK(packet.payload.data + packet.payload.len <= in.data + in.len);
+    CHECK(!ipv6_is_datagram(in) || !ipv6_opens_connection(in));
+    if (ipv6_parse_quoted(&packet, &quoted)) {
+        CHECK(quoted.payload.data + quoted.payload.len <= packet.payload.data + packet.payload.len);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct blob in = blob_of(data, size);
     try_part(in);
+    try_ipv6(in);
     try_packet(in, refusal_for_sender);
     try_packet(in, refusal_for_receiver);
     if (size > 0) {
