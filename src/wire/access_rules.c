@@ -100,19 +100,28 @@ static int parse_range(struct blob text, struct vpn_network *ret, struct errmsg 
     return 0;
 }
 
-int access_rule_parse(struct blob text, struct access_rule *ret, struct errmsg *em)
+/* Removes the protocol and its colon from the text. Returns 0 if the text has none. */
+static uint8_t take_protocol(struct blob *text)
 {
-    struct access_rule rule = {.protocol = 0};
+    struct blob rest = *text;
     struct blob word;
-    bool more = split_at(&text, ':', &word);
-    for (size_t i = 0; i < ARRAY_SIZE(protocols) && rule.protocol == 0; i++) {
+    (void)split_at(&rest, ':', &word); /* a protocol alone leaves no address, which is an error */
+    for (size_t i = 0; i < ARRAY_SIZE(protocols); i++) {
         if (blob_equal(word, blob_str(protocols[i].name))) {
-            rule.protocol = protocols[i].number;
-            more = split_at(&text, ':', &word);
+            *text = rest;
+            return protocols[i].number;
         }
     }
-    int rc = parse_range(word, &rule.range, em);
-    if (rc == 0 && more) {
+    return 0;
+}
+
+int access_rule_parse_ipv4(struct blob text, struct access_rule *ret, struct errmsg *em)
+{
+    struct access_rule rule = {.protocol = take_protocol(&text)};
+    struct blob range;
+    const bool has_ports = split_at(&text, ':', &range);
+    int rc = parse_range(range, &rule.range, em);
+    if (rc == 0 && has_ports) {
         rc = parse_ports(text, &rule, em);
     }
     if (rc == 0) {
@@ -121,16 +130,68 @@ int access_rule_parse(struct blob text, struct access_rule *ret, struct errmsg *
     return rc;
 }
 
+/* Leaves the ports in the text, with their colon. Returns false if the brackets are wrong or missing. */
+static bool take_range6(struct blob *text, struct blob *ret_range)
+{
+    if (text->data[0] == '[') {
+        *text = blob_of(text->data + 1, text->len - 1);
+        return split_at(text, ']', ret_range) && (text->len == 0 || text->data[0] == ':');
+    }
+    struct blob length = *text;
+    struct blob address;
+    (void)split_at(&length, '/', &address); /* an address alone has an empty length */
+    *ret_range = *text;
+    *text = blob_str("");
+    return memchr(length.data, ':', length.len) == NULL &&
+           memchr(address.data, ',', address.len) == NULL &&
+           memchr(address.data, '-', address.len) == NULL;
+}
+
+int access_rule_parse(struct blob text, struct access_rule *ret, struct errmsg *em)
+{
+    struct blob rest = text;
+    struct blob range;
+    struct access_rule rule = {.ipv6 = true, .protocol = take_protocol(&rest)};
+    if (!vpn_looks_like_ipv6(rest)) {
+        return access_rule_parse_ipv4(text, ret, em);
+    }
+    if (!take_range6(&rest, &range)) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "an IPv6 address or prefix with ports needs brackets, such as "
+                          "tcp:[fd00:1::/64]:22,443");
+    }
+    int rc = vpn_prefix6_parse(range, &rule.range6, em);
+    if (rc == 0 && rest.len > 0) {
+        rc = parse_ports(blob_of(rest.data + 1, rest.len - 1), &rule, em);
+    }
+    if (rc == 0) {
+        *ret = rule;
+    }
+    return rc;
+}
+
+static void format_range(const struct access_rule *rule, struct buf *out)
+{
+    char range[IP6_PREFIX_TEXT_MAX];
+    if (rule->ipv6) {
+        ip6_prefix_format(&rule->range6, range);
+    } else {
+        vpn_part_format(&rule->range, range);
+    }
+    if (rule->ipv6 ? rule->range6.length == 128 : rule->range.mask == UINT32_MAX) {
+        range[strcspn(range, "/")] = '\0';
+    }
+    buf_addf(out, rule->ipv6 && rule->ports_count > 0 ? "[%s]" : "%s", range);
+}
+
 void access_rule_format(const struct access_rule *rule, struct buf *out)
 {
-    char range[VPN_NETWORK_MAX_BYTES + 1];
     for (size_t i = 0; i < ARRAY_SIZE(protocols); i++) {
         if (protocols[i].number == rule->protocol) {
             buf_addf(out, "%s:", protocols[i].name);
         }
     }
-    vpn_part_format(&rule->range, range);
-    buf_add(out, range, rule->range.mask == UINT32_MAX ? strcspn(range, "/") : strlen(range));
+    format_range(rule, out);
     for (size_t i = 0; i < rule->ports_count; i++) {
         const struct port_range *ports = &rule->ports[i];
         buf_addf(out, "%c%u", i == 0 ? ':' : ',', (unsigned)ports->first);
@@ -159,11 +220,19 @@ static bool has_port_range(const struct access_rule *rule, const struct port_ran
     return false;
 }
 
+static bool range_includes(const struct access_rule *a, const struct access_rule *b)
+{
+    if (a->ipv6 != b->ipv6) {
+        return false;
+    }
+    return a->ipv6 ? ip6_prefix_is_within(&b->range6, &a->range6)
+                   : (a->range.mask & ~b->range.mask) == 0 &&
+                         (b->range.base & a->range.mask) == a->range.base;
+}
+
 static bool rule_includes(const struct access_rule *a, const struct access_rule *b)
 {
-    bool included = (a->range.mask & ~b->range.mask) == 0 &&
-                    (b->range.base & a->range.mask) == a->range.base &&
-                    (a->protocol == 0 || a->protocol == b->protocol) &&
+    bool included = range_includes(a, b) && (a->protocol == 0 || a->protocol == b->protocol) &&
                     (a->ports_count == 0 || b->ports_count > 0);
     for (size_t i = 0; included && a->ports_count > 0 && i < b->ports_count; i++) {
         included = has_port_range(a, &b->ports[i]);
@@ -185,7 +254,7 @@ static bool has_including_rule(struct blob rules, const struct access_rule *want
 bool access_rules_include(struct blob allowed, struct blob wanted)
 {
     struct access_rule rule;
-    struct blob rest = wanted.len > 0 ? wanted : blob_str(ACCESS_RULE_ALL);
+    struct blob rest = wanted.len > 0 ? wanted : blob_str(ACCESS_RULES_ALL_FAMILIES);
     for (struct blob text; allowed.len > 0 && access_rules_next(&rest, &text);) {
         if (access_rule_parse(text, &rule, &ERRMSG_INIT) != 0 ||
             !has_including_rule(allowed, &rule)) {
@@ -195,9 +264,18 @@ bool access_rules_include(struct blob allowed, struct blob wanted)
     return true;
 }
 
+static bool range_has(const struct access_rule *rule, const struct access_endpoint *endpoint)
+{
+    if (rule->ipv6 != endpoint->ipv6) {
+        return false;
+    }
+    return rule->ipv6 ? ip6_prefix_has(&rule->range6, endpoint->address6)
+                      : (endpoint->address & rule->range.mask) == rule->range.base;
+}
+
 bool access_rule_matches(const struct access_rule *rule, const struct access_endpoint *endpoint)
 {
-    if ((endpoint->address & rule->range.mask) != rule->range.base ||
+    if (!range_has(rule, endpoint) ||
         (rule->protocol != 0 && rule->protocol != endpoint->protocol)) {
         return false;
     }

@@ -7,6 +7,8 @@
 #include "wire/access_rules.h"
 #include "wire/node_msg.h"
 
+#include <arpa/inet.h>
+
 static void check_round_trip(struct blob text)
 {
     struct access_rule rule;
@@ -17,12 +19,36 @@ static void check_round_trip(struct blob text)
     }
     buf_init(&canonical, GRANT_RULES_MAX_BYTES);
     access_rule_format(&rule, &canonical);
-    CHECK(canonical.err == 0 && canonical.len <= text.len);
+    /* "::" may stand for a single zero group, which the canonical text spells out. */
+    CHECK(canonical.err == 0 && canonical.len <= text.len + rule.ipv6);
     CHECK(access_rule_parse(buf_blob(&canonical), &again, &ERRMSG_INIT) == 0);
     CHECK(again.range.base == rule.range.base && again.range.mask == rule.range.mask);
+    CHECK(again.ipv6 == rule.ipv6 && memcmp(&again.range6, &rule.range6, sizeof rule.range6) == 0);
+    CHECK(access_rules_include(text, buf_blob(&canonical)));
+    /* A version without IPv6 skips an IPv6 rule, and never reads it as another rule. */
+    CHECK((access_rule_parse_ipv4(text, &(struct access_rule){0}, &ERRMSG_INIT) != 0) == rule.ipv6);
     CHECK(again.protocol == rule.protocol && again.ports_count == rule.ports_count);
     CHECK(memcmp(again.ports, rule.ports, rule.ports_count * sizeof rule.ports[0]) == 0);
     buf_fini(&canonical);
+}
+
+/* The parser agrees with the C library, except that it refuses the dotted notation. */
+static void check_ipv6_address(struct blob in)
+{
+    char text[64] = "";
+    uint8_t expected[16];
+    struct ip6_prefix prefix;
+    if (in.len > 0 && in.len < sizeof text) {
+        memcpy(text, in.data, in.len);
+    }
+    const bool parsed = ip6_prefix_parse(text, &prefix);
+    if (strpbrk(text, "./") == NULL) {
+        CHECK(parsed == (inet_pton(AF_INET6, text, expected) == 1));
+        CHECK(!parsed || memcmp(prefix.address, expected, sizeof expected) == 0);
+    }
+    if (vpn_subnet6_parse(in, &prefix, &ERRMSG_INIT) == 0) {
+        CHECK(parsed && !ip6_prefix_is_reserved(&prefix));
+    }
 }
 
 static bool allows(struct mp_list grants, struct blob packet)
@@ -67,6 +93,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct blob rule;
     for (struct blob rest = in; access_rules_next(&rest, &rule);) {
         check_round_trip(rule);
+        check_ipv6_address(rule);
     }
     /* A narrower rule never allows more. */
     CHECK(!rules_allow("10.20.3.0/24:22", in) || rules_allow("10.20.0.0/16", in));

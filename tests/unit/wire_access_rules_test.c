@@ -3,7 +3,7 @@
 
 #include "base/rng.h"
 
-#include <netinet/in.h>
+#include <arpa/inet.h>
 #include <regex.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -28,7 +28,20 @@ static void test_rules_have_a_canonical_text_or_a_clear_error(void **state)
         {"sctp:10.20.3.7", NULL, "expected"},
         {"tcp:udp:10.20.3.7", NULL, "expected"},
         {"wiki.corp.example:443", NULL, "expected"},
-        {"[2001:db8::1]:22", NULL, "IPv4"},
+        {"[2001:DB8:0::1/128]:22", "[2001:db8::1]:22", NULL},
+        {"tcp:[fd00:1::/64]:22,443", "tcp:[fd00:1::/64]:22,443", NULL},
+        {"icmp:[fd00:1::/64]", "icmp:fd00:1::/64", NULL},
+        {"udp:::/0", "udp:::/0", NULL},
+        {"fd00:1::5:22", "fd00:1::5:22", NULL},
+        {"fd00:1::/64:22", NULL, "needs brackets"},
+        {"fd00:1::5:22,443", NULL, "needs brackets"},
+        {"[fd00:1::5", NULL, "needs brackets"},
+        {"[fd00:1::5]22", NULL, "needs brackets"},
+        {"[fd00:1::5]:", NULL, "\"\" is not a port"},
+        {"icmp:[fd00:1::5]:8", NULL, "ICMP has no ports"},
+        {"fd00:1::5/64", NULL, "use fd00:1::/64"},
+        {"[10.20.3.7]:22", NULL, "expected an IPv6"},
+        {"::ffff:10.20.3.7", NULL, "expected an IPv6"},
         {"10.20.3.7/24", NULL, "use 10.20.3.0/24"},
         {"icmp:10.20.3.7:8", NULL, "ICMP has no ports"},
         {"10.20.3.7:", NULL, "\"\" is not a port"},
@@ -206,6 +219,13 @@ static void test_rules_include_only_narrower_rules(void **state)
         {"10.20.3.0/24:20-30", "10.20.3.7:20-31", false},
         {"10.20.3.0/24:1-65535", "10.20.3.7", false},
         {"tcp:10.20.3.0/24:22", "10.20.3.7:22", false},
+        {"", "fd00:1::5", true},
+        {"0.0.0.0/0", "fd00:1::5", false},
+        {"0.0.0.0/0", "", false},
+        {"::/0", "10.20.3.7", false},
+        {"10.20.3.7 [fd00:1::/64]:20-30", "tcp:[fd00:1::5]:22 10.20.3.7", true},
+        {"[fd00:1::/64]:20-30", "fd00:1::5", false},
+        {"fd00:1::/64", "fd00:1::/63", false},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -216,12 +236,43 @@ static void test_rules_include_only_narrower_rules(void **state)
     }
 }
 
+static void test_a_rule_matches_only_its_own_address_family(void **state)
+{
+    static const struct {
+        const char *rule, *address; /* NULL: 10.20.3.7 */
+        uint8_t protocol;
+        bool matches;
+    } cases[] = {
+        {"tcp:[fd00:1::/64]:22", "fd00:1::5", IPPROTO_TCP, true},
+        {"tcp:[fd00:1::/64]:23", "fd00:1::5", IPPROTO_TCP, false},
+        {"tcp:[fd00:1::/64]:22", "fd00:1::5", IPPROTO_UDP, false},
+        {"tcp:[fd00:1::/64]:22", "fd00:1:0:1::5", IPPROTO_TCP, false},
+        {"icmp:fd00:1::5", "fd00:1::5", IPPROTO_ICMP, true},
+        {"0.0.0.0/0", "fd00:1::5", IPPROTO_TCP, false},
+        {"::/0", NULL, IPPROTO_TCP, false},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct access_rule rule;
+        struct access_endpoint e = {.ipv6 = cases[i].address != NULL,
+                                    .address = 0x0a140307,
+                                    .protocol = cases[i].protocol,
+                                    .port = 22};
+        assert_true(!e.ipv6 || inet_pton(AF_INET6, cases[i].address, e.address6) == 1);
+        assert_int_equal(access_rule_parse(blob_str(cases[i].rule), &rule, &ERRMSG_INIT), 0);
+        if (access_rule_matches(&rule, &e) != cases[i].matches) {
+            fail_msg("case %zu: %s", i, cases[i].rule);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rules_have_a_canonical_text_or_a_clear_error),
         cmocka_unit_test(test_random_rules_agree_with_the_reference),
         cmocka_unit_test(test_rules_include_only_narrower_rules),
+        cmocka_unit_test(test_a_rule_matches_only_its_own_address_family),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

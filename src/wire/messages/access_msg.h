@@ -10,6 +10,7 @@
 #define RAP_WIRE_ACCESS_MSG_H
 
 #include "wire/app_settings.h"
+#include "wire/ip6_prefix.h"
 #include "wire/limits.h"
 #include "wire/msg.h"
 #include "wire/split_dns.h"
@@ -164,6 +165,7 @@ enum access_record { RECORD_OFF = 0, RECORD_TRY = 1, RECORD_MUST = 2 };
     X(T, 31, FLAG, legacy_rdp_allowed, 0, 0) /* with `serves`: the worker may log in without TLS */ \
     X(T, 32, FLAG, serves_restricted, 0, 0) /* replaces `serves` if `grants` or `allowed_targets` apply, so that an older node refuses the lease */ \
     X(T, 33, FLAG, self_service, 0, 0) /* for the entry node: the serving nodes get `allowed_targets` */ \
+    X(T, 39, STR, network6, IP6_PREFIX_TEXT_MAX - 1, 0) /* with `network`, from level 31: a subnet's IPv6 prefix; absent for an exit node */ \
     X(T, 40, STR, ssh_login_ends, SSH_LOGINS_MAX_BYTES, 0) /* beside ssh_logins_after, each until its time: "ops=1780003600000" */ \
     X(T, 41, STR, dns, SPLIT_DNS_LEASE_MAX_BYTES, 0) /* with `network`: its servers and domains (wire/split_dns.h) */ \
     X(T, 42, STR, allowed_targets, POOL_TARGETS_MAX_BYTES, 0) /* with `serves_restricted`, unless of a subnet: wire/target_ranges.h */ \

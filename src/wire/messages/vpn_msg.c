@@ -2,6 +2,8 @@
 #include "wire/messages/vpn_msg.h"
 #include "wire/refusals_29.h"
 
+#include <ctype.h>
+
 MSG_DEFINE(vpn_policy, VPN_POLICY_FIELDS)
 MSG_DEFINE(config_vpn, CONFIG_VPN_FIELDS)
 MSG_DEFINE(vpn_ask, VPN_ASK_FIELDS)
@@ -121,5 +123,62 @@ int vpn_address_parse(struct blob text, const struct vpn_network *in, uint32_t *
                               "address \"%s\" is not a host address in the subnet", copy);
     }
     *ret = a;
+    return 0;
+}
+
+bool vpn_is_ipv6_only(struct blob network)
+{
+    return blob_equal(network, blob_str(VPN_IPV6_ONLY));
+}
+
+bool vpn_looks_like_ipv6(struct blob text)
+{
+    size_t digits = 0;
+    while (digits < text.len && isxdigit(text.data[digits])) {
+        digits++;
+    }
+    return digits < text.len && (text.data[digits] == ':' || text.data[0] == '[');
+}
+
+int vpn_prefix6_parse(struct blob text, struct ip6_prefix *ret, struct errmsg *em)
+{
+    char given[IP6_PREFIX_TEXT_MAX] = "";
+    char corrected[IP6_PREFIX_TEXT_MAX];
+    struct ip6_prefix prefix;
+    bool had_host_bits;
+    if (text.len > 0 && text.len < sizeof given) {
+        memcpy(given, text.data, text.len);
+    }
+    if (strlen(given) != text.len || !ip6_prefix_parse_masked(given, &prefix, &had_host_bits)) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "expected an IPv6 address or prefix, such as fd00:1::/64");
+    }
+    if (had_host_bits) {
+        ip6_prefix_format(&prefix, corrected);
+        return errmsg_set(em, -ERR_INVALID, "%s has host bits set: use %s", given, corrected);
+    }
+    *ret = prefix;
+    return 0;
+}
+
+int vpn_subnet6_parse(struct blob text, struct ip6_prefix *ret, struct errmsg *em)
+{
+    enum { LENGTH_MIN = 16, LENGTH_MAX = 126 };
+    char canonical[IP6_PREFIX_TEXT_MAX];
+    struct ip6_prefix prefix = {.length = 0};
+    const int rc = vpn_prefix6_parse(text, &prefix, em);
+    if (rc != 0) {
+        return rc;
+    }
+    if (prefix.length < LENGTH_MIN || prefix.length > LENGTH_MAX) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "an IPv6 subnet must be a prefix from /%d to /%d, such as fd00:1::/64",
+                          LENGTH_MIN, LENGTH_MAX);
+    }
+    if (ip6_prefix_is_reserved(&prefix)) {
+        ip6_prefix_format(&prefix, canonical);
+        return errmsg_set(em, -ERR_INVALID, "%s overlaps a reserved address range", canonical);
+    }
+    *ret = prefix;
     return 0;
 }

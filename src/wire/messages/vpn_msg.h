@@ -6,8 +6,13 @@
 #ifndef RAP_WIRE_VPN_MSG_H
 #define RAP_WIRE_VPN_MSG_H
 
+#include "wire/ip6_prefix.h"
 #include "wire/limits.h"
 #include "wire/msg.h"
+
+#define VPN_NETWORK6_MAX_BYTES (IP6_PREFIX_TEXT_MAX - 1)
+/* Stands in the place of the IPv4 prefix of a subnet that has none. Versions without IPv6 reject it. */
+#define VPN_IPV6_ONLY "ipv6-only"
 
 /* A route policy (wire/vpn_routes.h). Decoded strictly: a field that is skipped may be one that forbids. */
 #define VPN_POLICY_FIELDS(X, T)                                       \
@@ -35,7 +40,9 @@ MSG_DECLARE(vpn_policy, VPN_POLICY_FIELDS)
     X(T, 13, LIST, veiled_joined, VPNS_MAX, 0)                 \
     X(T, 14, STR, real_network, VPN_NETWORK_MAX_BYTES, 0) /* what its hosts have; none: the same */ \
     X(T, 15, LIST, disabled, 2 * VPNS_MAX, 0) /* of str, with the internet: networks of this node that nobody leads to, and no part of it */ \
-    X(T, 16, STR, bare_network, VPN_NETWORK_MAX_BYTES, 0) /* it has no NAT: config_vpn_bare (wire/vpn_routes.h) */
+    X(T, 16, STR, bare_network, VPN_NETWORK_MAX_BYTES, 0) /* it has no NAT: config_vpn_bare (wire/vpn_routes.h) */ \
+    X(T, 17, STR, network6, VPN_NETWORK6_MAX_BYTES, 0) /* a subnet's IPv6 prefix; absent for an exit node */ \
+    X(T, 18, LIST, disabled6, VPNS_MAX, 0) /* of str: like `disabled`, the IPv6 prefixes */
 MSG_DECLARE(config_vpn, CONFIG_VPN_FIELDS)
 
 enum vpn_verb {
@@ -61,7 +68,9 @@ MSG_DECLARE(vpn_ask, VPN_ASK_FIELDS)
 MSG_DECLARE(vpn_word, VPN_WORD_FIELDS)
 
 /* The head of a stream of packets, from the person's side: the address that it has within the tunnel. */
-#define VPN_HELLO_FIELDS(X, T) X(T, 1, U64, address, 0, MSG_REQUIRED)
+#define VPN_HELLO_FIELDS(X, T)             \
+    X(T, 1, U64, address, 0, MSG_REQUIRED) \
+    X(T, 2, FLAG, ipv6, 0, 0) /* the client also uses the ip6_tunnel_address of `address` */
 MSG_DECLARE(vpn_hello, VPN_HELLO_FIELDS)
 
 /* What the node says to the person's side, first and after each change. */
@@ -73,7 +82,8 @@ MSG_DECLARE(vpn_hello, VPN_HELLO_FIELDS)
     X(T, 5, FLAG, running, 0, 0)                                        \
     X(T, 6, FLAG, taken, 0, 0) /* somebody else has that address */     \
     X(T, 7, ID, begun_node_id, 0, 0) /* one of them has just begun, and knows nobody */ \
-    X(T, 8, LIST, routes, VPN_ROUTES_MAX, 0) /* of bin: vpn_policy */
+    X(T, 8, LIST, routes, VPN_ROUTES_MAX, 0) /* of bin: vpn_policy */ \
+    X(T, 9, STR, network6, VPN_NETWORK6_MAX_BYTES, 0) /* the IPv6 prefix that this router forwards now; absent: none */
 MSG_DECLARE(vpn_told, VPN_TOLD_FIELDS)
 #define VPN_TOLD_MAX 2048
 
@@ -97,5 +107,13 @@ bool vpn_subnet_is_within(struct blob inner, struct blob outer);
 /* "10.20.0.4": an address of the network, but neither its first nor its last. */
 int vpn_address_parse(struct blob text, const struct vpn_network *in, uint32_t *ret,
                       struct errmsg *em);
+
+bool vpn_is_ipv6_only(struct blob network);
+/* Whether the text is meant as an IPv6 address or prefix, valid or not. */
+bool vpn_looks_like_ipv6(struct blob text);
+/* Reads any IPv6 prefix, or an address as /128. Returns -ERR_INVALID with the cause. */
+int vpn_prefix6_parse(struct blob text, struct ip6_prefix *ret, struct errmsg *em);
+/* The same for a subnet: from /16 to /126, and outside the reserved ranges. */
+int vpn_subnet6_parse(struct blob text, struct ip6_prefix *ret, struct errmsg *em);
 
 #endif

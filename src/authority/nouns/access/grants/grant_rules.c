@@ -59,7 +59,7 @@ static int add_rule(struct fsm_ctx *x, const struct subnet *subnet, struct blob 
     struct errmsg em = ERRMSG_INIT;
     struct access_rule rule;
     char quoted[QUOTED_MAX];
-    if (access_rule_parse(text, &rule, &em) != 0) {
+    if (access_rule_parse_ipv4(text, &rule, &em) != 0) {
         const bool printable = text_is_clean((const char *)text.data, text.len);
         text_copy(quoted, sizeof quoted, printable ? text : blob_str(""));
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(access_rule_invalid),
