@@ -123,6 +123,18 @@ bool cidr_may_touch(struct cidr n)
     return !cidr_is_reserved(n) && is_listed(allows_network, &n);
 }
 
+static bool allows_network6(char *word, const void *prefix)
+{
+    struct ip6_prefix line;
+    return ip6_prefix_parse(word, &line) &&
+           ip6_prefix_is_within(prefix, line.length == 0 ? &ip6_internet : &line);
+}
+
+bool cidr_may_touch6(const struct ip6_prefix *prefix)
+{
+    return !ip6_prefix_is_reserved(prefix) && is_listed(allows_network6, prefix);
+}
+
 static bool allows_domain(char *word, const void *domain)
 {
     return strcmp(word, "0.0.0.0/0") == 0 || dns_name_has_suffix(domain, word);

@@ -3,6 +3,7 @@
 #define RAP_NET_CIDR_H
 
 #include "net_helper/links.h"
+#include "wire/ip6_prefix.h"
 
 #include <stddef.h>
 
@@ -31,6 +32,9 @@ bool cidr_is_reserved(struct cidr n);
 /* False for a reserved network, and for one that ALLOWED, if it exists, does not list. A line 0.0.0.0/0 lists the internet
  * and its public subnets, but no private range. */
 bool cidr_may_touch(struct cidr n);
+/* The same for IPv6. No IPv4 line allows any IPv6 prefix. A line ::/0 lists ip6_internet and its subnets, but no unique local
+ * range. */
+bool cidr_may_touch6(const struct ip6_prefix *prefix);
 /* False if ALLOWED exists and lists neither this domain, one above it, nor the internet, which gets all queries anyway. */
 bool cidr_may_divert_domain(const char *domain);
 

@@ -1,6 +1,7 @@
 #include "net_helper/netlink.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #define ANSWER_BYTES 32768
@@ -53,4 +54,11 @@ uint32_t netlink_number(const struct nlattr *attribute)
         return mnl_attr_get_u32(attribute);
     }
     return size == 1 ? mnl_attr_get_u8(attribute) : 0;
+}
+
+void netlink_address6(const struct nlattr *attribute, uint8_t out[16])
+{
+    if (attribute != NULL && mnl_attr_get_payload_len(attribute) == 16) {
+        memcpy(out, mnl_attr_get_payload(attribute), 16);
+    }
 }

@@ -21,5 +21,7 @@ const struct nlattr *netlink_attribute(const struct nlmsghdr *message, size_t he
                                        uint16_t type);
 /* The value of an attribute of one or four bytes, or 0 for NULL. */
 uint32_t netlink_number(const struct nlattr *attribute);
+/* Copies an attribute of 16 bytes. Leaves `out` unchanged for NULL or another size. */
+void netlink_address6(const struct nlattr *attribute, uint8_t out[16]);
 
 #endif

@@ -174,7 +174,7 @@ void reverse_path_tidy(void)
 {
     for (uint32_t removed = 0;;) {
         struct copy orphan = {.table = 0};
-        if (routing_rule_list(find_orphan, &orphan) != 0 || orphan.table == 0 ||
+        if (routing_rule_list(false, find_orphan, &orphan) != 0 || orphan.table == 0 ||
             orphan.table == removed) {
             return;
         }

@@ -3,29 +3,10 @@
 #include "net_helper/cidr.h"
 #include "net_helper/routing_rules.h"
 
-#include <linux/rtnetlink.h>
-
-#define DEFAULT_PRIORITY 7400
+#define PRIORITY_0_1 7400
 #define PRIORITIES 2 /* subnets, then the internet */
 
-struct placement {
-    uint32_t
-        local; /* the priority of the rule for the host's own addresses, which must stay first */
-    uint32_t priority;
-};
-
 static uint32_t current_priority; /* 0: no rules */
-
-static void place_ahead(const struct routing_rule *rule, bool own, void *data)
-{
-    struct placement *p = data;
-    if (rule->table == RT_TABLE_LOCAL && rule->priority < DEFAULT_PRIORITY) {
-        *p = (struct placement){.local = rule->priority, .priority = DEFAULT_PRIORITY};
-    } else if (!own && rule->priority > p->local + PRIORITIES &&
-               rule->priority < p->priority + PRIORITIES) {
-        p->priority = rule->priority - PRIORITIES;
-    }
-}
 
 static int add_rules(const struct person *tunnel, uint32_t first)
 {
@@ -56,18 +37,18 @@ static void remove_rules(uint32_t first)
 
 int exit_routing_update(const struct person *tunnel)
 {
-    struct placement place = {.priority = DEFAULT_PRIORITY};
-    int rc = routing_rule_list(place_ahead, &place);
+    uint32_t first = 0;
+    int rc = routing_rule_place(false, PRIORITIES, &first);
     if (rc == 0) {
-        rc = add_rules(tunnel, place.priority);
+        rc = add_rules(tunnel, first);
     }
     if (rc != 0) {
         return rc;
     }
-    if (current_priority != 0 && current_priority != place.priority) {
+    if (current_priority != 0 && current_priority != first) {
         remove_rules(current_priority);
     }
-    current_priority = place.priority;
+    current_priority = first;
     return 0;
 }
 
@@ -75,6 +56,6 @@ void exit_routing_end(void)
 {
     remove_rules(0);
     /* Release 0.1.0 had this rule. */
-    routing_rule_delete(&(struct routing_rule){.priority = DEFAULT_PRIORITY, .table = LINKS_MAIN});
+    routing_rule_delete(&(struct routing_rule){.priority = PRIORITY_0_1, .table = LINKS_MAIN});
     current_priority = 0;
 }

@@ -190,6 +190,13 @@ struct nft_step nft_prefix6(struct nft_field field, struct in6_addr address, uns
     return s;
 }
 
+struct nft_step nft_ip6_prefix(struct nft_field field, const struct ip6_prefix *prefix)
+{
+    struct in6_addr address;
+    memcpy(&address, prefix->address, sizeof address);
+    return nft_prefix6(field, address, prefix->length);
+}
+
 struct nft_step nft_device(struct nft_field field, const char *name)
 {
     struct nft_step s = match(field);
@@ -307,14 +314,21 @@ static void emit_rewrite_source(struct nft_builder *b, const struct nft_step *s)
 {
     struct nftnl_expr *e = add_payload(b, s->field);
     nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_SREG, REGISTER);
-    nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
-    nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_CSUM_OFFSET, IP_CHECKSUM_OFFSET);
+    if (s->field.protocol == NFPROTO_IPV4) { /* the IPv6 header has no checksum */
+        nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
+        nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_CSUM_OFFSET, IP_CHECKSUM_OFFSET);
+    }
     nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_FLAGS, NFT_PAYLOAD_L4CSUM_PSEUDOHDR);
 }
 
 struct nft_step nft_rewrite_source(void)
 {
     return (struct nft_step){.emit = emit_rewrite_source, .field = FIELD_IP_SADDR};
+}
+
+struct nft_step nft_rewrite_source6(void)
+{
+    return (struct nft_step){.emit = emit_rewrite_source, .field = FIELD_IP6_SADDR};
 }
 
 static void emit_clamp_mss(struct nft_builder *b, const struct nft_step *s)

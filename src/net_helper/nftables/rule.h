@@ -9,6 +9,7 @@
 
 #include "net_helper/links.h"
 #include "net_helper/nftables/ruleset.h"
+#include "wire/ip6_prefix.h"
 
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_tables.h>
@@ -57,6 +58,7 @@ struct nft_field {
 #define FIELD_CT_STATUS NFT_FIELD(FROM_CONNTRACK, NFT_CT_STATUS, 0, 4, 0) /* IPS_* */
 #define FIELD_CT_ORIGINAL_ZONE NFT_FIELD(FROM_ORIGINAL_TUPLE, NFT_CT_ZONE, 0, 2, 0)
 #define FIELD_CT_ORIGINAL_IP_DADDR NFT_FIELD(FROM_ORIGINAL_TUPLE, NFT_CT_DST_IP, 0, 4, 0)
+#define FIELD_CT_ORIGINAL_IP6_DADDR NFT_FIELD(FROM_ORIGINAL_TUPLE, NFT_CT_DST_IP6, 0, 16, NFPROTO_IPV6)
 #define FIELD_FIB_DADDR_TYPE NFT_FIELD(FROM_FIB, NFTA_FIB_F_DADDR, 0, 4, 0) /* RTN_* */
 #define FIELD_FIB_SADDR_TYPE NFT_FIELD(FROM_FIB, NFTA_FIB_F_SADDR, 0, 4, 0)
 #define FIELD_CT_DIRECTION NFT_FIELD(FROM_CONNTRACK, NFT_CT_DIRECTION, 0, 1, 0)
@@ -92,6 +94,7 @@ struct nft_step nft_masked_bytes(struct nft_field field, const uint8_t *mask, co
 struct nft_step nft_any_bit(struct nft_field field, uint32_t bits);
 struct nft_step nft_prefix(struct nft_field field, struct cidr prefix);
 struct nft_step nft_prefix6(struct nft_field field, struct in6_addr address, unsigned bits);
+struct nft_step nft_ip6_prefix(struct nft_field field, const struct ip6_prefix *prefix);
 /* A final "*" matches any rest of the name. */
 struct nft_step nft_device(struct nft_field field, const char *name);
 struct nft_step nft_member(struct nft_field field, struct nft_name set);
@@ -103,9 +106,10 @@ struct nft_step nft_load(struct nft_field field);
 /* (field & mask) ^ flip */
 struct nft_step nft_load_masked(struct nft_field field, uint32_t mask, uint32_t flip);
 struct nft_step nft_load_prefix6(struct nft_field field, unsigned bits);
-/* Loads one 32-bit word of a concatenation. The field of word 0 must imply the protocol of the others. */
+/* Loads a field into a concatenation of 32-bit words, of which an IPv6 address takes four. The field of word 0 must imply
+ * the protocol of the others. */
 struct nft_step nft_load_word(struct nft_field field, unsigned word);
-#define NFT_MAP_VALUE_WORD 4
+#define NFT_MAP_VALUE_WORD 8
 /* Replaces the operand by its value in the map, or ends the rule. */
 struct nft_step nft_map(struct nft_name map);
 
@@ -115,8 +119,9 @@ struct nft_step nft_lookup(struct nft_name set);
 struct nft_step nft_update_map(struct nft_name map);
 /* The kernel ignores the value, but requires one in NFT_MAP_VALUE_WORD. */
 struct nft_step nft_delete_from_map(struct nft_name map);
-/* Sets the IPv4 source address without NAT, and corrects the checksums. */
+/* Both set the source address without NAT, and correct the checksums. */
 struct nft_step nft_rewrite_source(void);
+struct nft_step nft_rewrite_source6(void);
 struct nft_step nft_snat(void);
 struct nft_step nft_dnat(void);
 struct nft_step nft_dnat_with_port(uint16_t port);
@@ -127,6 +132,7 @@ struct nft_step nft_update(struct nft_name set);
 
 /* Does not correct any checksum. */
 struct nft_step nft_assign(struct nft_field field, uint32_t value);
+/* For both IP versions in an inet table. */
 struct nft_step nft_masquerade(void);
 /* Both send a TCP or UDP packet of this host to a local port: on the loopback address, or on the source address. */
 struct nft_step nft_redirect(uint16_t port);
@@ -141,7 +147,7 @@ struct nft_step nft_accept(void);
 struct nft_step nft_drop(void);
 struct nft_step nft_return(void);
 struct nft_step nft_jump(struct nft_name chain);
-/* Answers with ICMP "port unreachable". */
+/* Answers with ICMP or ICMPv6 "port unreachable". */
 struct nft_step nft_reject(void);
 struct nft_step nft_reject_with_reset(void);
 struct nft_step nft_comment(const char *text);

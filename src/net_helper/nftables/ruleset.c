@@ -199,6 +199,9 @@ void nft_add_set(struct nft_name set, const struct nft_set *spec)
         case NFT_KEY_FLOW:
             nftnl_set_set_u32(s, NFTNL_SET_KEY_LEN, 3 * sizeof(uint32_t));
             break;
+        case NFT_KEY_FLOW6:
+            nftnl_set_set_u32(s, NFTNL_SET_KEY_LEN, sizeof(struct in6_addr) + 2 * sizeof(uint32_t));
+            break;
         case NFT_KEY_DEVICE:
             nftnl_set_set_u32(s, NFTNL_SET_KEY_LEN, IF_NAMESIZE);
             mark_host_byte_order(s);
@@ -206,10 +209,13 @@ void nft_add_set(struct nft_name set, const struct nft_set *spec)
     }
     nftnl_set_set_u32(s, NFTNL_SET_FLAGS,
                       NFT_SET_TIMEOUT | (spec->dynamic ? NFT_SET_EVAL : 0) |
-                          (spec->maps_to_ipv4 ? NFT_SET_MAP : 0));
+                          (spec->maps_to_ipv4 || spec->maps_to_ipv6 ? NFT_SET_MAP : 0));
     if (spec->maps_to_ipv4) {
         nftnl_set_set_u32(s, NFTNL_SET_DATA_TYPE, NFT_KEY_IPV4);
         nftnl_set_set_u32(s, NFTNL_SET_DATA_LEN, sizeof(uint32_t));
+    } else if (spec->maps_to_ipv6) {
+        nftnl_set_set_u32(s, NFTNL_SET_DATA_TYPE, NFT_KEY_IPV6);
+        nftnl_set_set_u32(s, NFTNL_SET_DATA_LEN, sizeof(struct in6_addr));
     }
     if (spec->timeout_ms != 0) {
         nftnl_set_set_u64(s, NFTNL_SET_TIMEOUT, spec->timeout_ms);

@@ -34,14 +34,16 @@ enum nft_key_type {
     NFT_KEY_IPV6 = 8,
     NFT_KEY_PORT = 13,
     NFT_KEY_DEVICE = 41,
-    NFT_KEY_FLOW = 7 << 12 | 13 << 6 | 13, /* an IPv4 address and two ports, in one word each */
+    NFT_KEY_FLOW = 7 << 12 | 13 << 6 | 13,  /* an IPv4 address and two ports, in one word each */
+    NFT_KEY_FLOW6 = 8 << 12 | 13 << 6 | 13, /* the same with an IPv6 address */
 };
 
 /* Elements of these sets can expire. */
 struct nft_set {
     enum nft_key_type key;
-    bool dynamic;        /* rules add elements */
-    bool maps_to_ipv4;   /* each element has an address as its value */
+    bool dynamic;      /* rules add elements */
+    bool maps_to_ipv4; /* each element has an address as its value */
+    bool maps_to_ipv6;
     unsigned timeout_ms; /* the default of its elements; 0: none */
 };
 
