@@ -25,7 +25,7 @@ void entry_put_first_answer(const struct client *c, struct blob frame, struct bu
                             "requires, such as session recording or identity headers: ask an "
                             "administrator to upgrade the node");
     }
-    lease_correct_answer(&m, c->network, blob_str(c->leased_network),
+    lease_correct_answer(&m, c->network, blob_str(c->leased_network), blob_str(c->leased_network6),
                          blob_str(entry_network_dns(c)));
     struct buf offer;
     buf_init(&offer, OFFER_MAX);

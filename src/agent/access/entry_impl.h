@@ -21,8 +21,9 @@ struct client {
     struct buf back;     /* a frame that the client had no room for */
     struct uuid lease_id;
     char leased_network[VPN_NETWORK_MAX_BYTES + 1]; /* "": the lease names none */
+    char leased_network6[IP6_PREFIX_TEXT_MAX];      /* "": the lease names none */
     char *leased_dns;                               /* wire/split_dns.h; NULL: none */
-    bool dns_changed;                               /* since the stream was opened */
+    bool settings_changed;                          /* since the stream was opened */
     char resource[RESOURCE_TEXT_MAX + 1]; /* the lease's NAME or ORG/NAME; "": no lease yet */
     struct access_link link;              /* of the two ways to an egress node: */
     struct fabric_stream *stream;         /* another one: */
@@ -99,8 +100,8 @@ void entry_network_answered(struct client *c, const struct access_answer *answer
 const char *entry_network_dns(const struct client *c);
 /* Call it after each new configuration. */
 void entry_network_recheck(struct client *c);
-/* Whether a subnet's stream should be interrupted: its DNS settings have changed, or the gateway is unreachable, for which the
- * fabric would wait for minutes. The client then resumes the stream, and gets a new answer. */
+/* Whether a subnet's stream should be interrupted: its DNS settings or its IPv6 prefix have changed, or the gateway is unreachable,
+ * for which the fabric would wait for minutes. The client then resumes the stream, and gets a new answer. */
 bool entry_network_must_reopen(const struct client *c);
 
 #endif

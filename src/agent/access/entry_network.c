@@ -63,9 +63,10 @@ void entry_network_use_lease(struct client *c, const struct config_lease *lease)
     c->self_service = lease->self_service;
     c->network = blob_equal(lease->protocol, blob_str("network"));
     text_copy(c->leased_network, sizeof c->leased_network, lease->network);
+    text_copy(c->leased_network6, sizeof c->leased_network6, lease->network6);
     free(c->leased_dns);
     c->leased_dns = describe_dns(c->a, lease);
-    c->dns_changed = false;
+    c->settings_changed = false;
 }
 
 static void on_datagrams(struct fabric_stream *s, void *data, struct blob batch)
@@ -97,7 +98,8 @@ void entry_network_recheck(struct client *c)
         return;
     }
     char *dns = describe_dns(c->a, &lease);
-    c->dns_changed = strcmp(dns == NULL ? "" : dns, entry_network_dns(c)) != 0;
+    c->settings_changed = strcmp(dns == NULL ? "" : dns, entry_network_dns(c)) != 0 ||
+                          !blob_equal(lease.network6, blob_str(c->leased_network6));
     free(dns);
 }
 
@@ -109,5 +111,6 @@ const char *entry_network_dns(const struct client *c)
 bool entry_network_must_reopen(const struct client *c)
 {
     return c->network && c->state == CL_RELAYING &&
-           (c->dns_changed || (c->stream != NULL && fabric_stream_away_ms(c->stream) > AWAY_MS));
+           (c->settings_changed ||
+            (c->stream != NULL && fabric_stream_away_ms(c->stream) > AWAY_MS));
 }

@@ -73,6 +73,7 @@ struct tunnel {
     char web_host[WEB_PUBLIC_HOST_MAX + 1];
     struct buf web_settings;
     char leased_network[VPN_NETWORK_MAX_BYTES + 1];
+    char leased_network6[IP6_PREFIX_TEXT_MAX];
     char leased_dns[SPLIT_DNS_TEXT_MAX_BYTES + 1];
     int64_t expires_at_ms, renew_at_ms; /* wall clock, of the lease; 0: there is none yet */
     uint64_t next;
@@ -406,6 +407,7 @@ static void on_answer(struct talk *k, struct blob frame)
     k->lost_ms = k->pause_ms = 0;
     k->egress = m.node_id;
     text_copy(t->leased_network, sizeof t->leased_network, m.network);
+    text_copy(t->leased_network6, sizeof t->leased_network6, m.network6);
     text_copy(t->leased_dns, sizeof t->leased_dns, m.dns);
     t->lease_id = m.lease_id;
     if (t->cfg.at != NULL) {
@@ -609,6 +611,11 @@ struct blob tunnel_web_settings(const struct tunnel *t)
 const char *tunnel_leased_dns(const struct tunnel *t)
 {
     return t->leased_dns;
+}
+
+const char *tunnel_leased_network6(const struct tunnel *t)
+{
+    return t->leased_network6;
 }
 
 const char *tunnel_leased_network(const struct tunnel *t)

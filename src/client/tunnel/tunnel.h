@@ -61,6 +61,8 @@ const char *tunnel_protocol(const struct tunnel *t);
 struct blob tunnel_web_settings(const struct tunnel *t);
 /* Once a stream is open: the subnet that the signed lease names, or "internet". "": the cluster is below level 30. */
 const char *tunnel_leased_network(const struct tunnel *t);
+/* The IPv6 prefix that the signed lease names, which may be different at each call of `at`. "": none, also for an exit node. */
+const char *tunnel_leased_network6(const struct tunnel *t);
 /* Its DNS settings (wire/split_dns.h), which may be different at each call of `at`. */
 const char *tunnel_leased_dns(const struct tunnel *t);
 /* What the service has said so far, in bytes of all streams. */

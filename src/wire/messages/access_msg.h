@@ -119,6 +119,7 @@ enum access_recorder { RECORDER_NONE = 0, RECORDER_THERE = 1, RECORDER_TRIED = 2
     X(T, 146, U64, egress_count, 0, 0)     /* OPEN: as in the request */                      \
     X(T, 160, STR, network, VPN_NETWORK_MAX_BYTES, 0) /* OPEN: set by the entry node, from the lease */ \
     X(T, 161, STR, dns, SPLIT_DNS_TEXT_MAX_BYTES, 0)  /* OPEN: likewise (wire/split_dns.h) */ \
+    X(T, 169, STR, network6, IP6_PREFIX_TEXT_MAX - 1, 0) /* OPEN: like `network` */ \
     X(T, 170, FLAG, recorded, 0, 0)        /* OPEN: the serving node enforces the lease's ssh_record */
 MSG_DECLARE(access_answer, ACCESS_ANSWER_FIELDS)
 
