@@ -1,9 +1,11 @@
 #include "net_helper/links6.h"
 
 #include "net_helper/netlink.h"
+#include "wire/own_traffic.h"
 
 #include <errno.h>
 #include <linux/rtnetlink.h>
+#include <stdio.h>
 #include <string.h>
 
 #define ADDRESS_BYTES 16
@@ -44,6 +46,19 @@ bool links6_owns(const uint8_t address[ADDRESS_BYTES])
     m->ifa_family = AF_INET6;
     mnl_attr_put(&q.header, IFA_ADDRESS, ADDRESS_BYTES, address);
     return netlink_send(NETLINK_ROUTE, &q, NULL, NULL) == 0;
+}
+
+int links6_set_problem(const char *device, const char *cause)
+{
+    union netlink_request q;
+    char alias[256] = "";
+    if (cause != NULL) {
+        (void)snprintf(alias, sizeof alias, TUNNEL_ALIAS_NO_IPV6 "%s", cause);
+    }
+    struct ifinfomsg *i = netlink_begin(&q, RTM_SETLINK, 0, sizeof *i);
+    i->ifi_index = (int)links_index(device);
+    mnl_attr_put(&q.header, IFLA_IFALIAS, strlen(alias), alias);
+    return netlink_send(NETLINK_ROUTE, &q, NULL, NULL);
 }
 
 static int change_route6(uint16_t type, uint16_t flags, uint32_t table, const char *device,

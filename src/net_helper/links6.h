@@ -11,6 +11,8 @@ int links6_address(const char *device, const uint8_t address[16]);
 int links6_address_end(const char *device, const uint8_t address[16]);
 /* Whether any device of this host has the address. */
 bool links6_owns(const uint8_t address[16]);
+/* Records in the device's alias why it carries no IPv6, after TUNNEL_ALIAS_NO_IPV6. NULL clears the alias. */
+int links6_set_problem(const char *device, const char *cause);
 
 /* The route has the metric LINKS_METRIC. -EEXIST: the table has such a route, through any device. */
 int links6_route(uint32_t table, const char *device, const struct ip6_prefix *to);

@@ -5,12 +5,15 @@
 #include "net_helper/exit/guard.h"
 #include "net_helper/exit/kill_switch.h"
 #include "net_helper/exit/routing.h"
+#include "net_helper/needs.h"
 #include "net_helper/nftables/rule.h"
 #include "net_helper/parts.h"
+#include "net_helper/person6.h"
 #include "net_helper/reverse_path.h"
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #define MEND_MS 1000
@@ -38,10 +41,28 @@ static int make_table(void)
     NFT_APPEND(CHAIN("forward"), into_tunnel,
                nft_not(nft_prefix(FIELD_IP_SADDR, me.from.len == 0 ? INNER : me.from)),
                nft_counter(), nft_drop());
+    NFT_APPEND(CHAIN("forward"), into_tunnel, nft_equals(FIELD_NFPROTO, NFPROTO_IPV6),
+               nft_counter(), nft_drop());
     NFT_APPEND(CHAIN("forward"), into_tunnel, NFT_CLAMP_MSS);
     NFT_APPEND(CHAIN("forward"), nft_device(FIELD_IIFNAME, tun), NFT_CLAMP_MSS);
     NFT_APPEND(CHAIN("nat"), into_tunnel, nft_masquerade());
     return nft_commit();
+}
+
+bool person_parse(char **words, int count, struct person *ret)
+{
+    struct person p = {.ipv6_only = count == 2 && strcmp(words[1], "ipv6-only") == 0};
+    if (count < 2 || count > 3 || !needs_address(words[0], &p.address) ||
+        !cidr_is_within((struct cidr){p.address, 32}, INNER) || p.address == TUNNEL_DNS) {
+        return false;
+    }
+    p.to = (struct cidr){p.address, 32};
+    if ((!p.ipv6_only && !cidr_read(words[1], &p.to)) ||
+        (count == 3 && !cidr_read(words[2], &p.from))) {
+        return false;
+    }
+    *ret = p;
+    return true;
 }
 
 int person_begin(const struct person *p, char ret_name[IF_NAMESIZE])
@@ -49,9 +70,9 @@ int person_begin(const struct person *p, char ret_name[IF_NAMESIZE])
     int fd = links_tun(ret_name);
     me = *p;
     (void)snprintf(tun, sizeof tun, "%s", ret_name);
-    int rc = fd < 0 ? fd : links_address(tun, me.address, 32, 0);
+    int rc = fd < 0 ? fd : me.ipv6_only ? 0 : links_address(tun, me.address, 32, 0);
     rc = rc != 0 ? rc : links_up(tun);
-    rc = rc != 0 ? rc : parts_begin(tun, me.to);
+    rc = rc != 0 || me.ipv6_only ? rc : parts_begin(tun, me.to);
     rc = rc != 0 || me.to.len != 0 ? rc : links_internet(tun);
     if (rc == 0 && (me.to.len == 0 || me.from.len != 0) && make_table() != 0) {
         rc = PERSON_FIREWALL;
@@ -60,16 +81,19 @@ int person_begin(const struct person *p, char ret_name[IF_NAMESIZE])
         (void)close(fd);
     }
     number = rc == 0 ? links_index(tun) : 0;
-    if (number != 0 && me.to.len != 0) {
+    if (number != 0 && me.to.len != 0 && !me.ipv6_only) {
         reverse_path_update(number, me.to);
     }
-    dns_client_begin(rc == 0 ? tun : "", me.to);
+    if (number != 0 && me.from.len == 0) {
+        person6_begin(tun, me.address, me.to.len == 0);
+    }
+    dns_client_begin(rc == 0 && !me.ipv6_only ? tun : "", me.to);
     return rc != 0 ? rc : fd;
 }
 
 /* Names are looked up there, whichever server this host asks: what is looked up at home shows where one goes, and routers at home
- * often are such a server by an address of the link. What is asked for by IPv6 is refused at once, or it would go the usual way; what is
- * told a refusal takes IPv4. A server that is reached by another tunnel is asked itself: it knows the names of that network. */
+ * often are such a server by an address of the link. An IPv6 query that would leave outside a tunnel is refused at once, so that the
+ * program tries IPv4. A server that is reached by another tunnel is asked itself: it knows the names of that network. */
 static int divert_dns_and_ipv6(unsigned mark)
 {
     static const uint16_t dns_ports[] = {DNS_PORT, DNS_OVER_TLS_PORT};
@@ -87,6 +111,7 @@ static int divert_dns_and_ipv6(unsigned mark)
     dns_client_add_exit_rules(CHAIN("names"));
 
     NFT_APPEND(CHAIN("six"), nft_equals(FIELD_PRIORITY, mark), nft_accept());
+    NFT_APPEND(CHAIN("six"), nft_device(FIELD_OIFNAME, "rap*"), nft_accept());
     for (size_t i = 0; i < sizeof dns_ports / sizeof dns_ports[0]; i++) {
         const struct nft_step port = nft_equals(FIELD_DPORT, dns_ports[i]);
         NFT_APPEND(CHAIN("six"), leaves, ipv6, tcp, port, nft_reject_with_reset());
@@ -101,12 +126,14 @@ int person_through(unsigned mark)
         return 0;
     }
     if (until_ms == 0) {
-        exit_routing_end(); /* those of a killed one */
+        exit_routing_end();     /* those of a killed one */
+        person6_use_exit(true); /* first, because the client waits only for the IPv4 rules */
         int rc = exit_routing_update(&me);
         if (rc == 0 && (divert_dns_and_ipv6(mark) != 0 || exit_guard_begin(tun, mark) != 0)) {
             rc = PERSON_FIREWALL;
         }
         if (rc != 0) {
+            person6_use_exit(false);
             exit_routing_end();
             return rc;
         }
@@ -120,6 +147,7 @@ static void usual(void)
     if (until_ms != 0) {
         until_ms = 0;
         exit_guard_end();
+        person6_use_exit(false);
         exit_routing_end();
         nft_flush_chain(CHAIN("names"));
         nft_flush_chain(CHAIN("six"));
@@ -130,6 +158,10 @@ static void usual(void)
 /* What other programs took away of it. */
 static void mend(void)
 {
+    person6_mend();
+    if (me.ipv6_only) {
+        return;
+    }
     links_address_mend(tun, me.address);
     if (me.from.len != 0 && !links_forwards(tun)) {
         (void)links_forward(tun, true);
@@ -150,7 +182,8 @@ static void mend(void)
 
 int person_parts(char *text)
 {
-    const int rc = number == 0 || links_index(tun) != number ? -ENODEV : parts_set(text);
+    const int rc = number == 0 || me.ipv6_only || links_index(tun) != number ? -ENODEV
+                                                                             : parts_set(text);
     return rc != 0 ? rc : exit_guard_update();
 }
 
@@ -172,6 +205,7 @@ int person_look(void)
 void person_end(void)
 {
     reverse_path_end();
+    person6_end();
     if (until_ms != 0) {
         usual();
     }

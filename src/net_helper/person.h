@@ -8,8 +8,11 @@ struct person {
     uint32_t address;
     struct cidr to;   /* len 0: the internet */
     struct cidr from; /* whose hosts go there by this one, too; len 0: nobody's */
+    bool ipv6_only;   /* `to` is then a placeholder that gets no route */
 };
 
+/* Reads "ADDRESS NETWORK [FROM]", and changes the words. Returns false if they are invalid. */
+bool person_parse(char **words, int count, struct person *ret);
 /* The descriptor of its device, or a negative errno; -1000: the firewall, and nft_error says why. */
 int person_begin(const struct person *p, char ret_name[IF_NAMESIZE]);
 #define PERSON_FIREWALL (-1000)

@@ -10,6 +10,7 @@
  *
  *   person ADDRESS NETWORK [FROM]   a tunnel of somebody who connects, and
  *                                   of the hosts of FROM, who come by here ok DEVICE, and its descriptor
+ *   ipv6 PREFIX|none                its IPv6 part, the only one if NETWORK is ipv6-only (net_helper/person6.h)   ok ipv6
  *   parts -PART +PART ...           which parts of it go the usual way (net_helper/parts.h)       ok parts
  *   through PRIORITY                to the internet by it, for 4 s from now; but what sockets of that priority send
  *   kill-switch on|off|check ...    see net_helper/exit/kill_switch.h      ok kill-switch
@@ -40,6 +41,7 @@
 #include "net_helper/nftables/ruleset.h"
 #include "net_helper/others.h"
 #include "net_helper/person.h"
+#include "net_helper/person6.h"
 #include "net_helper/request.h"
 #include "net_helper/state.h"
 #include "net_helper/wireguard.h"
@@ -164,9 +166,7 @@ static void begin_person(char *words[4], int count)
 {
     struct person p = {.from.len = 0};
     char name[IF_NAMESIZE];
-    if (count < 3 || count > 4 || !needs_address(words[1], &p.address) ||
-        !cidr_is_within((struct cidr){p.address, 32}, INNER) || p.address == TUNNEL_DNS ||
-        !cidr_read(words[2], &p.to) || (count == 4 && !cidr_read(words[3], &p.from))) {
+    if (!person_parse(words + 1, count - 1, &p)) {
         answer(-1, "rap-net received an invalid or unsupported request");
         return;
     }
@@ -174,7 +174,7 @@ static void begin_person(char *words[4], int count)
         answer(-1, "this connection to rap-net already has a tunnel");
         return;
     }
-    if (!cidr_may_touch(p.to) || (p.from.len != 0 && !cidr_may_touch(p.from))) {
+    if ((!p.ipv6_only && !cidr_may_touch(p.to)) || (p.from.len != 0 && !cidr_may_touch(p.from))) {
         answer(-1,
                "tunnels to this subnet are not allowed on this host; ask root to add the subnet to "
                "%s, then run `rap connect` again",
@@ -187,7 +187,7 @@ static void begin_person(char *words[4], int count)
         return;
     }
     is_person = true;
-    int fd = p.to.len == 0 ? 0 : state_claim(p.to);
+    int fd = p.to.len == 0 || p.ipv6_only ? 0 : state_claim(p.to);
     fd = fd < 0 ? fd : person_begin(&p, name);
     int rc = fd < 0 || p.from.len == 0 ? 0 : share(name, p.from);
     if (fd == -EEXIST) {
@@ -604,6 +604,8 @@ static void take(char *text)
     }
     if (n > 0 && strcmp(words[0], "person") == 0) {
         begin_person(words, n);
+    } else if (n == 2 && is_person && strcmp(words[0], "ipv6") == 0) {
+        answer(-1, "%s", person6_request(words[1]));
     } else if (n == 2 && strcmp(words[0], "through") == 0 &&
                request_number(words[1], PRIORITY_MAX, &priority)) {
         go_through(priority);

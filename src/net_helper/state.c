@@ -2,6 +2,7 @@
 
 #include "net_helper/exit/routing.h"
 #include "net_helper/others.h"
+#include "net_helper/person6.h"
 #include "net_helper/reverse_path.h"
 #include "net_helper/wireguard.h"
 
@@ -146,6 +147,7 @@ void state_tidy(void)
         exit_routing_end();
     }
     reverse_path_tidy();
+    person6_tidy();
     char mine[160];
     state_path("", mine);
     const char *prefix = strrchr(mine, '/') + 1;

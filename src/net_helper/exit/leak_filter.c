@@ -2,6 +2,7 @@
 
 #include "net_helper/cidr.h"
 #include "net_helper/exit/sockets.h"
+#include "net_helper/links6.h"
 #include "net_helper/nftables/rule.h"
 #include "wire/own_traffic.h"
 
@@ -180,6 +181,9 @@ void leak_filter_add(const struct leak_filter *f)
     nft_add_chain(IN(f, "refuse"), NULL);
     /* A connection that began in the tunnel survives an outage. */
     NFT_APPEND(IN(f, "refuse"), nft_prefix(FIELD_IP_SADDR, INNER), nft_counter(), nft_drop());
+    /* A host without a global address gives new connections the tunnel's address too. */
+    NFT_APPEND(IN(f, "refuse"), nft_ip6_prefix(FIELD_IP6_SADDR, &ip6_tunnel_range),
+               nft_any_bit(FIELD_CT_STATE, CT_KNOWN), nft_counter(), nft_drop());
     NFT_APPEND(IN(f, "refuse"), protocol(IPPROTO_TCP), nft_counter(), nft_reject_with_reset());
     NFT_APPEND(IN(f, "refuse"), nft_counter(), nft_reject());
 
@@ -221,6 +225,9 @@ static bool blocks(const struct connection *c, const void *data)
     }
     if (IN6_IS_ADDR_V4MAPPED(to)) {
         return blocks_ipv4(f, ntohl(c->source.s6_addr32[3]), ntohl(to->s6_addr32[3]));
+    }
+    if (ip6_prefix_has(&ip6_tunnel_range, c->source.s6_addr)) {
+        return !links6_owns(c->source.s6_addr); /* the address of a tunnel that has closed */
     }
     const bool own_unique_local = (to->s6_addr[0] & 0xfe) == 0xfc &&
                                   memcmp(to, &c->source, LINK_PREFIX_BITS / 8) == 0;

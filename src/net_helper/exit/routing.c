@@ -55,6 +55,7 @@ int exit_routing_update(const struct person *tunnel)
 void exit_routing_end(void)
 {
     remove_rules(0);
+    routing_rule_delete(&(struct routing_rule){.ipv6 = true, .table = LINKS_TABLE});
     /* Release 0.1.0 had this rule. */
     routing_rule_delete(&(struct routing_rule){.priority = PRIORITY_0_1, .table = LINKS_MAIN});
     current_priority = 0;
