@@ -2,6 +2,7 @@
 
 #include "base/file.h"
 #include "base/net/routes.h"
+#include "vpn/around6.h"
 #include "wire/own_traffic.h"
 
 #include <net/if.h>
@@ -15,7 +16,7 @@
 /* Of a person, and to a peer of WireGuard. */
 static const char *const kinds[] = {"rap", "rapwg"};
 
-static bool is_tunnel(const char *device)
+bool around_is_tunnel(const char *device)
 {
     bool is = false;
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
@@ -41,7 +42,7 @@ bool around_covers(const char *routes)
 {
     struct route_line r;
     while (routes_next(&routes, &r)) {
-        if (is_tunnel(r.device) && (r.base & INNER_MASK) != INNER) {
+        if (around_is_tunnel(r.device) && (r.base & INNER_MASK) != INNER) {
             return true;
         }
     }
@@ -51,15 +52,20 @@ bool around_covers(const char *routes)
 /* False: there is nothing to go around. */
 static bool read_routes(struct buf *routes)
 {
-    return has_tunnel() && file_read("/proc/net/route", routes, NULL) == 0 &&
-           around_covers(buf_cstr(routes));
+    return file_read("/proc/net/route", routes, NULL) == 0 && around_covers(buf_cstr(routes));
+}
+
+static bool read_routes6(struct buf *routes)
+{
+    buf_clear(routes);
+    return file_read("/proc/net/ipv6_route", routes, NULL) == 0 && around6_covers(buf_cstr(routes));
 }
 
 bool around_is_needed(void)
 {
     struct buf routes;
     buf_init(&routes, ROUTES_MAX);
-    bool is = read_routes(&routes);
+    bool is = has_tunnel() && (read_routes(&routes) || read_routes6(&routes));
     buf_fini(&routes);
     return is;
 }
@@ -73,8 +79,8 @@ bool around_find(const char *routes, uint32_t to, char ret[AROUND_DEVICE_MAX])
         return false; /* the local table has this route, and `routes` does not list it */
     }
     while (routes_next(&routes, &r)) {
-        has_exit = has_exit || (is_tunnel(r.device) && r.mask == 0);
-        struct route_line *best = is_tunnel(r.device) ? &tunnel : &other;
+        has_exit = has_exit || (around_is_tunnel(r.device) && r.mask == 0);
+        struct route_line *best = around_is_tunnel(r.device) ? &tunnel : &other;
         if ((to & r.mask) == r.base && (best->device[0] == '\0' || r.mask > best->mask)) {
             *best = r;
         }
@@ -106,16 +112,20 @@ unsigned around_device(const struct addr *to, char ret[AROUND_DEVICE_MAX])
 {
     struct buf routes;
     uint32_t ip;
-    unsigned index = 0;
-    if (!read_ipv4(to, &ip)) {
+    bool found = false;
+    if (!has_tunnel()) {
         return 0;
     }
     buf_init(&routes, ROUTES_MAX);
-    if (read_routes(&routes) && around_find(buf_cstr(&routes), ip, ret)) {
-        index = if_nametoindex(ret);
+    if (read_ipv4(to, &ip)) {
+        found = read_routes(&routes) && around_find(buf_cstr(&routes), ip, ret);
+    } else if (to->ss.ss_family == AF_INET6) {
+        const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)&to->ss;
+        found = read_routes6(&routes) &&
+                around6_find(buf_cstr(&routes), in6->sin6_addr.s6_addr, ret);
     }
     buf_fini(&routes);
-    return index;
+    return found ? if_nametoindex(ret) : 0;
 }
 
 void around_refusal(int fd)

@@ -8,6 +8,7 @@
 
 #define AROUND_DEVICE_MAX 16
 
+bool around_is_tunnel(const char *device);
 /* Whether this host has such a tunnel. The device of a node that itself leads to a network does not count. */
 bool around_is_needed(void);
 /* As around_is_needed, for the text of /proc/net/route. Pure. */
@@ -15,7 +16,7 @@ bool around_covers(const char *routes);
 /* Finds, in the text of /proc/net/route, the device that packets to `to` would take if there were no tunnel. False:
  * they do not enter a tunnel, or there is no other way. Pure. */
 bool around_find(const char *routes, uint32_t to, char ret[AROUND_DEVICE_MAX]);
-/* As around_find, with the present routes of this host. Returns the device's index; 0: packets go where the routes
+/* As around_find or around6_find, with the present routes of this host. Returns the device's index; 0: packets go where the routes
  * say. */
 unsigned around_device(const struct addr *to, char ret[AROUND_DEVICE_MAX]);
 /* What this socket, not connected yet, sends to that address. */

@@ -1,5 +1,5 @@
 /* What a host knows a nearer way to. */
-#include "vpn/around.h"
+#include "vpn/around6.h"
 #include "base/net/routes.h"
 
 #include <setjmp.h>
@@ -83,6 +83,40 @@ static void test_way_to_a_partner_does_not_take_the_nodes_own_packets(void **sta
     assert_string_equal(device, "eth0");
 }
 
+#define ROUTE6(to, length, metric, flags, device) \
+    to " " length " 00000000000000000000000000000000 00 00000000000000000000000000000000 " metric \
+       " 00000001 00000000 " flags " " device "\n"
+#define ANY6 "00000000000000000000000000000000"
+#define IDLE_TUNNEL6 \
+    ROUTE6("fe800000000000000000000000000000", "40", "00000100", "00000001", "rap0") \
+    ROUTE6("fd72617076706e000000000000000000", "40", "00001ce8", "00000001", "rap0") \
+    ROUTE6(ANY6, "00", "ffffffff", "00200200", "lo")
+#define EXIT6 IDLE_TUNNEL6 ROUTE6("20000000000000000000000000000000", "03", "00001ce8", "00000001", "rap0")
+
+static void test_own_ipv6_packets_never_take_a_tunnel(void **state)
+{
+    static const char routes[] = EXIT6 ROUTE6(ANY6, "00", "00000258", "00000003", "wlan0")
+        ROUTE6(ANY6, "00", "00000064", "00000003", "eth0")
+            ROUTE6("20010db8000100000000000000000000", "40", "00000100", "00000001", "wlan0")
+                ROUTE6("20010db8000100000000000000000002", "80", "00000000", "80200001", "wlan0");
+    const uint8_t far[16] = {0x20, 0x01, 0x0d, 0xb8, 0, 9, [15] = 9},
+                  unique_local[16] = {0xfd, [15] = 9};
+    const uint8_t near[16] = {0x20, 0x01, 0x0d, 0xb8, 0, 1, [15] = 9},
+                  own[16] = {0x20, 0x01, 0x0d, 0xb8, 0, 1, [15] = 2};
+    char device[AROUND_DEVICE_MAX] = "";
+    (void)state;
+    assert_false(around6_covers(IDLE_TUNNEL6));
+    assert_true(around6_covers(routes));
+    assert_true(around6_find(routes, far, device));
+    assert_string_equal(device, "eth0");
+    assert_true(around6_find(routes, near, device));
+    assert_string_equal(device, "wlan0");
+    assert_false(around6_find(routes, own, device));
+    assert_false(around6_find(routes, unique_local, device));
+    assert_true(around6_find(EXIT6, far, device));
+    assert_string_equal(device, "lo");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -92,6 +126,7 @@ int main(void)
         cmocka_unit_test(test_node_that_leads_to_a_network_has_nothing_to_go_around),
         cmocka_unit_test(test_loopback_is_not_bound_to_the_uplink_beside_an_exit_node),
         cmocka_unit_test(test_way_to_a_partner_does_not_take_the_nodes_own_packets),
+        cmocka_unit_test(test_own_ipv6_packets_never_take_a_tunnel),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

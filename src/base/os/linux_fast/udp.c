@@ -115,7 +115,11 @@ static void put_local(struct msghdr *h, const struct udp_outgoing *m)
         put_control(h, IPPROTO_IP, IP_PKTINFO, &info, sizeof info);
     } else if (local->family == AF_INET6 || local->ifindex != 0) {
         struct in6_pktinfo info = {.ipi6_ifindex = local->ifindex};
-        memcpy(&info.ipi6_addr, local->family == AF_INET6 ? local->ip : v4_mapped_any, 16);
+        if (local->family == AF_INET6) {
+            memcpy(&info.ipi6_addr, local->ip, 16);
+        } else if (IN6_IS_ADDR_V4MAPPED(&((const struct sockaddr_in6 *)m->to)->sin6_addr)) {
+            memcpy(&info.ipi6_addr, v4_mapped_any, 16);
+        }
         put_control(h, IPPROTO_IPV6, IPV6_PKTINFO, &info, sizeof info);
     }
 }
