@@ -49,6 +49,26 @@ static void test_acknowledgement_goes_on_behind_what_was_sent(void **state)
     assert_int_equal(sum(tcp, 20, sum(ip + 12, 8, 6 + 20)), 0xffff);
 }
 
+static void test_ipv6_acknowledgement_has_no_extension_header(void **state)
+{
+    static struct acks a;
+    const uint8_t segment[BYTES] = TCP(0x18, 250);
+    uint8_t packet[PACKETS_VNET + 48 + 23] = {
+        [PACKETS_VNET] = 0x60,   0, 0, 0, 0, 31, 60, 64, 0xfd, [PACKETS_VNET + 24] = 0xfd, 1,
+        [PACKETS_VNET + 40] = 6, 0, 1, 4};
+    (void)state;
+    memcpy(packet + PACKETS_VNET + 48, segment + PACKETS_VNET + 20, 23);
+    acks_note(&a, blob_of(packet, sizeof packet));
+    acks_note(&a, blob_of(packet, sizeof packet));
+    const struct ack *k = only(&a);
+    struct ipv6_packet p;
+    assert_non_null(k);
+    assert_true(ipv6_parse(blob_of(k->packet, k->len), &p));
+    assert_int_equal(p.payload.len, 20);
+    assert_int_equal(p.payload.data[7], 253);
+    assert_int_equal(sum(p.payload.data, 20, sum(p.source, 32, 6 + 20)), 0xffff);
+}
+
 static void test_connection_that_ended_is_forgotten(void **state)
 {
     static struct acks a;
@@ -136,6 +156,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_acknowledgement_goes_on_behind_what_was_sent),
+        cmocka_unit_test(test_ipv6_acknowledgement_has_no_extension_header),
         cmocka_unit_test(test_connection_that_ended_is_forgotten),
         cmocka_unit_test(test_idle_connections_stay_while_others_come_and_go),
         cmocka_unit_test(test_idle_connections_stay_while_this_host_closes_others),

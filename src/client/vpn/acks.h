@@ -7,6 +7,7 @@
 
 #define ACKS_MAX 4096 /* places; when more than half are taken, connections that are silent may lose theirs */
 #define ACK_BYTES (PACKETS_VNET + 40)
+#define ACK6_BYTES (PACKETS_VNET + 60)
 
 struct acks {
     uint64_t notes;
@@ -14,7 +15,8 @@ struct acks {
         uint64_t noted; /* as which of them; 0: the place is free */
         bool used;      /* it is said again */
         bool open;      /* this host has not closed it; one that it has may still receive */
-        uint8_t packet[ACK_BYTES]; /* an acknowledgement without options or data */
+        uint8_t len;    /* ACK_BYTES for IPv4, or ACK6_BYTES */
+        uint8_t packet[ACK6_BYTES]; /* an acknowledgement without options or data */
     } of[ACKS_MAX];
 };
 /* A packet goes out. */
