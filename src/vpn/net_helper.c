@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <linux/sockios.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -132,6 +133,23 @@ int net_helper_try(const char *what, struct errmsg *em)
 int net_helper_answer(int fd, int *ret_fd, char *ret, size_t size, struct errmsg *em)
 {
     return take_answer(fd, MSG_DONTWAIT, ret_fd, ret, size, em);
+}
+
+int net_helper_request(int fd, const char *what, struct errmsg *em)
+{
+    char answer[32];
+    (void)net_helper_say(fd, what); /* a helper that has exited does not answer */
+    while (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, WAIT_S * 1000) < 0 &&
+           errno == EINTR) {
+    }
+    const int rc = net_helper_answer(fd, NULL, answer, sizeof answer, em);
+    return rc == 0 ? errmsg_set(em, -ERR_TIMEOUT, "rap-net did not respond") : rc < 0 ? rc : 0;
+}
+
+bool net_helper_is_unsupported(const struct errmsg *em)
+{
+    return strcmp(em->text, NET_HELPER_UNKNOWN_0_1) == 0 ||
+           strcmp(em->text, "rap-net received an invalid or unsupported request") == 0;
 }
 
 int net_helper_send(int fd, const char *what)

@@ -17,6 +17,10 @@ int net_helper_open(struct errmsg *em);
  * instance; ret_fd the descriptor that came with it, and may be NULL. */
 int net_helper_ask(int fd, const char *what, int *ret_fd, char *ret, size_t size,
                    struct errmsg *em);
+/* Like net_helper_ask, for a connection that a loop has made non-blocking. */
+int net_helper_request(int fd, const char *what, struct errmsg *em);
+/* Whether the error is the answer of any version to a request that it does not know. */
+bool net_helper_is_unsupported(const struct errmsg *em);
 /* Sends a message that is not answered. -ERR_CLOSED: rap-net is gone, and with it all that it made. The message is
  * dropped if the queue is full, so the caller must repeat it periodically. */
 int net_helper_say(int fd, const char *what);

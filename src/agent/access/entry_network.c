@@ -58,12 +58,19 @@ static char *describe_dns(const struct access *a, const struct config_lease *lea
     return xstrdup(text);
 }
 
+/* An exit node's lease has no IPv6 prefix. Naming it tells the client that this node keeps its own IPv6 packets out of the tunnel. */
+static struct blob network6_of(const struct config_lease *lease)
+{
+    return blob_equal(lease->network, blob_str("internet")) ? blob_str("2000::/3")
+                                                            : lease->network6;
+}
+
 void entry_network_use_lease(struct client *c, const struct config_lease *lease)
 {
     c->self_service = lease->self_service;
     c->network = blob_equal(lease->protocol, blob_str("network"));
     text_copy(c->leased_network, sizeof c->leased_network, lease->network);
-    text_copy(c->leased_network6, sizeof c->leased_network6, lease->network6);
+    text_copy(c->leased_network6, sizeof c->leased_network6, network6_of(lease));
     free(c->leased_dns);
     c->leased_dns = describe_dns(c->a, lease);
     c->settings_changed = false;
@@ -99,7 +106,7 @@ void entry_network_recheck(struct client *c)
     }
     char *dns = describe_dns(c->a, &lease);
     c->settings_changed = strcmp(dns == NULL ? "" : dns, entry_network_dns(c)) != 0 ||
-                          !blob_equal(lease.network6, blob_str(c->leased_network6));
+                          !blob_equal(network6_of(&lease), blob_str(c->leased_network6));
     free(dns);
 }
 

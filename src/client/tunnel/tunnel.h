@@ -61,7 +61,7 @@ const char *tunnel_protocol(const struct tunnel *t);
 struct blob tunnel_web_settings(const struct tunnel *t);
 /* Once a stream is open: the subnet that the signed lease names, or "internet". "": the cluster is below level 30. */
 const char *tunnel_leased_network(const struct tunnel *t);
-/* The IPv6 prefix that the signed lease names, which may be different at each call of `at`. "": none, also for an exit node. */
+/* The IPv6 prefix that the signed lease names, which may be different at each call of `at`. "": none. An exit node has 2000::/3. */
 const char *tunnel_leased_network6(const struct tunnel *t);
 /* Its DNS settings (wire/split_dns.h), which may be different at each call of `at`. */
 const char *tunnel_leased_dns(const struct tunnel *t);

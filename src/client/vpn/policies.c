@@ -2,11 +2,7 @@
 
 #include "vpn/net_helper.h"
 
-#include <errno.h>
-#include <poll.h>
-
 #define DESCRIBED_MAX 8
-#define WAIT_MS 10000
 
 static bool goes_around(const struct vpn_routes *r)
 {
@@ -20,7 +16,7 @@ static bool goes_around(const struct vpn_routes *r)
 int policies_follow(int helper, const struct vpn_routes *before, const struct vpn_routes *now,
                     struct errmsg *em)
 {
-    char part[VPN_NETWORK_MAX_BYTES + 1], answer[32];
+    char part[VPN_NETWORK_MAX_BYTES + 1];
     struct buf text;
     if (!goes_around(before) && !goes_around(now)) {
         return 0;
@@ -31,13 +27,9 @@ int policies_follow(int helper, const struct vpn_routes *before, const struct vp
         vpn_part_format(&now->rule[i].part, part);
         buf_addf(&text, "%c%s ", now->rule[i].action == VPN_AROUND ? '-' : '+', part);
     }
-    (void)net_helper_say(helper, buf_cstr(&text)); /* one that has ended does not answer */
+    const int rc = net_helper_request(helper, buf_cstr(&text), em);
     buf_fini(&text);
-    while (poll(&(struct pollfd){.fd = helper, .events = POLLIN}, 1, WAIT_MS) < 0 &&
-           errno == EINTR) {
-    }
-    int rc = net_helper_answer(helper, NULL, answer, sizeof answer, em);
-    return rc == 0 ? errmsg_set(em, -ERR_TIMEOUT, "rap-net did not respond") : rc < 0 ? rc : 0;
+    return rc;
 }
 
 void policies_describe(const struct vpn_routes *r, struct buf *out)
