@@ -1,6 +1,9 @@
 #include "vpn/bypass.h"
 
 #include "base/err.h"
+#include "base/file.h"
+#include "base/text.h"
+#include "wire/own_traffic.h"
 
 #include <arpa/inet.h>
 #include <linux/rtnetlink.h>
@@ -13,14 +16,14 @@
 #define ROUTES_MAX 8192 /* further routes are not read */
 #define FOREIGN_LOOKUPS_MAX 256
 #define REPLY_BYTES 32768
-#define INNER 0xc6120000U /* VPN_INNER, VPN_INNER_MASK and VPN_DNS of wire/limits.h */
-#define INNER_MASK 0xfffe0000U
-#define EXIT_DNS 0xc6120001U
+#define EXIT_DNS "198.18.0.1" /* VPN_DNS of wire/limits.h */
+
+static const struct ip6_prefix inner_ipv4 = {{198, 18}, 15}; /* VPN_INNER */
 
 struct kernel_route {
-    uint32_t base;
-    uint32_t mask;
+    struct ip6_prefix to; /* an IPv4 prefix uses the first four bytes */
     uint32_t interface;
+    uint8_t family;
     uint8_t table;
     uint8_t type;
 };
@@ -28,6 +31,7 @@ struct kernel_route {
 struct survey {
     int fd;
     uint32_t tunnel;
+    uint8_t family; /* of the routes */
     size_t count;
     struct kernel_route routes[ROUTES_MAX];
     struct bypass_report report;
@@ -42,22 +46,21 @@ static struct kernel_route read_route(const uint8_t *message, size_t len)
     struct rtmsg header;
     struct rtattr attr;
     memcpy(&header, message + NLMSG_HDRLEN, sizeof header);
-    struct kernel_route route = {
-        .mask = header.rtm_dst_len == 0 ? 0 : UINT32_MAX << (32 - header.rtm_dst_len),
-        .table = header.rtm_table,
-        .type = header.rtm_type};
+    struct kernel_route route = {.to.length = header.rtm_dst_len,
+                                 .family = header.rtm_family,
+                                 .table = header.rtm_table,
+                                 .type = header.rtm_type};
     for (size_t at = NLMSG_SPACE(sizeof header); at + RTA_LENGTH(sizeof(uint32_t)) <= len;
          at += RTA_ALIGN(attr.rta_len)) {
-        uint32_t value;
         memcpy(&attr, message + at, sizeof attr);
-        memcpy(&value, message + at + RTA_LENGTH(0), sizeof value);
-        if (attr.rta_len < sizeof attr) {
+        if (attr.rta_len < sizeof attr || attr.rta_len > len - at) {
             break;
         }
-        if (attr.rta_type == RTA_DST) {
-            route.base = ntohl(value);
+        const uint8_t *value = message + at + RTA_LENGTH(0);
+        if (attr.rta_type == RTA_DST && attr.rta_len <= RTA_LENGTH(sizeof route.to.address)) {
+            memcpy(route.to.address, value, attr.rta_len - RTA_LENGTH(0));
         } else if (attr.rta_type == RTA_OIF) {
-            route.interface = value;
+            memcpy(&route.interface, value, sizeof route.interface);
         }
     }
     return route;
@@ -81,7 +84,9 @@ static int receive_routes(struct survey *s, int fd, struct kernel_route *routes,
                 return -ERR_IO;
             }
             if (h.nlmsg_type == RTM_NEWROUTE && h.nlmsg_len >= NLMSG_SPACE(sizeof(struct rtmsg))) {
-                routes[count++] = read_route(s->reply + at, h.nlmsg_len);
+                routes[count] = read_route(s->reply + at, h.nlmsg_len);
+                count += routes[count].family ==
+                         s->family; /* a kernel without IPv6 dumps the others */
             }
             done = count == max || h.nlmsg_type == NLMSG_DONE || h.nlmsg_type == NLMSG_ERROR;
         }
@@ -99,7 +104,7 @@ static int list_routes(struct survey *s)
     } request = {{.nlmsg_len = sizeof request,
                   .nlmsg_type = RTM_GETROUTE,
                   .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
-                 {.rtm_family = AF_INET}};
+                 {.rtm_family = s->family}};
     const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
     if (fd < 0) {
         return -ERR_IO;
@@ -112,99 +117,150 @@ static int list_routes(struct survey *s)
 }
 
 /* ret->interface is 0 if the address is unreachable. */
-static int look_up(struct survey *s, uint32_t address, struct kernel_route *ret)
+static int look_up(struct survey *s, const uint8_t address[16], struct kernel_route *ret)
 {
-    const struct {
+    const uint8_t size = s->family == AF_INET ? 4 : 16;
+    struct {
         struct nlmsghdr h;
         struct rtmsg route;
         struct rtattr attr;
-        uint32_t address;
-    } request = {
-        {.nlmsg_len = sizeof request, .nlmsg_type = RTM_GETROUTE, .nlmsg_flags = NLM_F_REQUEST},
-        {.rtm_family = AF_INET, .rtm_dst_len = 32},
-        {.rta_len = RTA_LENGTH(sizeof address), .rta_type = RTA_DST},
-        htonl(address)};
+        uint8_t address[16];
+    } request = {{.nlmsg_len = (uint32_t)(sizeof request - sizeof request.address + size),
+                  .nlmsg_type = RTM_GETROUTE,
+                  .nlmsg_flags = NLM_F_REQUEST},
+                 {.rtm_family = s->family, .rtm_dst_len = (uint8_t)(8 * size)},
+                 {.rta_len = (uint16_t)RTA_LENGTH(size), .rta_type = RTA_DST},
+                 {0}};
     size_t count = 0;
+    memcpy(request.address, address, size);
     *ret = (struct kernel_route){.type = RTN_UNREACHABLE};
-    return send(s->fd, &request, sizeof request, 0) < 0 ? -ERR_IO
-                                                        : receive_routes(s, s->fd, ret, 1, &count);
+    return send(s->fd, &request, request.h.nlmsg_len, 0) < 0
+               ? -ERR_IO
+               : receive_routes(s, s->fd, ret, 1, &count);
 }
 
 /* --- the check --- */
 
-static bool is_tunnel_route(const struct survey *s, const struct kernel_route *r)
+static struct bypass_count *count_of(struct survey *s)
 {
-    return r->interface == s->tunnel && r->type == RTN_UNICAST && r->mask != 0 &&
-           (r->base & INNER_MASK) != INNER;
+    return s->family == AF_INET ? &s->report.ipv4 : &s->report.ipv6;
 }
 
-static bool belongs_in_tunnel(const struct survey *s, uint32_t address)
+static bool is_tunnel_route(const struct survey *s, const struct kernel_route *r)
+{
+    return r->interface == s->tunnel && r->type == RTN_UNICAST && r->to.length != 0 &&
+           (s->family == AF_INET ? !ip6_prefix_has(&inner_ipv4, r->to.address)
+                                 : !ip6_prefix_is_reserved(&r->to));
+}
+
+static void note_overlap(struct survey *s, const struct kernel_route *local)
+{
+    char device[IF_NAMESIZE];
+    if (s->family == AF_INET6 && s->report.overlap6[0] == '\0' &&
+        if_indextoname(local->interface, device) != NULL) {
+        ip6_prefix_format(&local->to, s->report.overlap6);
+        memcpy(s->report.overlap6_device, device, sizeof device);
+    }
+}
+
+static bool belongs_in_tunnel(struct survey *s, const uint8_t address[16])
 {
     const struct kernel_route *own = NULL;
     const struct kernel_route *local = NULL;
     for (size_t i = 0; i < s->count; i++) {
         const struct kernel_route *r = &s->routes[i];
-        if ((address & r->mask) != r->base) {
+        if (!ip6_prefix_has(&r->to, address)) {
             continue;
         }
         if (is_tunnel_route(s, r)) {
             own = r;
-        } else if (r->table == RT_TABLE_MAIN && (local == NULL || r->mask > local->mask)) {
+        } else if (r->table == RT_TABLE_MAIN &&
+                   (local == NULL || r->to.length > local->to.length)) {
             local = r;
         }
     }
-    return own != NULL && (s->report.exit_node || local == NULL || local->mask < own->mask);
+    if (own == NULL || s->report.exit_node || local == NULL || local->to.length < own->to.length) {
+        return own != NULL;
+    }
+    note_overlap(s, local);
+    return false;
 }
 
-static int check_address(struct survey *s, uint32_t address)
+static int check_address(struct survey *s, const uint8_t address[16])
 {
     struct kernel_route route;
+    struct bypass_count *count = count_of(s);
     char device[IF_NAMESIZE] = "";
     if (!belongs_in_tunnel(s, address)) {
         return 0;
     }
     const int rc = look_up(s, address, &route);
-    if (rc != 0 || route.type == RTN_LOCAL || route.type == RTN_BROADCAST) {
+    if (rc != 0 || route.type == RTN_LOCAL || route.type == RTN_BROADCAST ||
+        route.type == RTN_ANYCAST) {
         return rc;
     }
     if (route.interface != s->tunnel) {
         if (if_indextoname(route.interface, device) != NULL && strncmp(device, "rap", 3) == 0) {
             return 0;
         }
-        if (s->report.bypassed++ == 0) {
-            s->report.address = address;
-            memcpy(s->report.device, device, sizeof device);
+        if (count->bypassed++ == 0) {
+            CHECK(inet_ntop(s->family, address, count->address, sizeof count->address) != NULL);
+            memcpy(count->device, device, sizeof device);
         }
     }
-    s->report.checked++;
+    count->checked++;
     return 0;
 }
 
-static int check_routes(struct survey *s)
+/* IPv4 comes first, because its default route marks the tunnel of an exit node. */
+static int check_routes(struct survey *s, uint8_t family)
 {
+    const unsigned bits = family == AF_INET ? 32 : 128;
     unsigned foreign = 0;
-    for (size_t i = 0; i < s->count; i++) {
+    s->family = family;
+    int rc = list_routes(s);
+    for (size_t i = 0; rc == 0 && i < s->count; i++) {
         const struct kernel_route *r = &s->routes[i];
-        s->report.exit_node = s->report.exit_node || (r->interface == s->tunnel && r->mask == 0);
+        s->report.exit_node = s->report.exit_node ||
+                              (r->interface == s->tunnel && r->to.length == 0);
+        count_of(s)->has_route = count_of(s)->has_route || is_tunnel_route(s, r);
     }
-    for (size_t i = 0; i < s->count; i++) {
+    for (size_t i = 0; rc == 0 && i < s->count; i++) {
         const struct kernel_route *r = &s->routes[i];
         if (is_tunnel_route(s, r) ||
-            (r->mask != 0 && r->table != RT_TABLE_LOCAL && foreign++ < FOREIGN_LOOKUPS_MAX)) {
-            const int rc = check_address(s, r->base | (~r->mask & 1));
-            if (rc != 0) {
-                return rc;
-            }
+            (r->to.length != 0 && r->table != RT_TABLE_LOCAL && foreign++ < FOREIGN_LOOKUPS_MAX)) {
+            struct ip6_prefix first_host = r->to;
+            first_host.address[bits / 8 - 1] |= r->to.length < bits;
+            rc = check_address(s, first_host.address);
         }
     }
-    if (!s->report.exit_node) {
-        return 0;
-    }
-    /* rap-net redirects the host's DNS queries to this address. */
+    return rc;
+}
+
+/* rap-net redirects the host's DNS queries to this address. */
+static int check_exit_dns(struct survey *s)
+{
+    uint8_t address[16] = {0};
     struct kernel_route dns;
-    const int rc = look_up(s, EXIT_DNS, &dns);
+    CHECK(inet_pton(AF_INET, EXIT_DNS, address) == 1);
+    const int rc = look_up(s, address, &dns);
     s->report.dns_bypassed = dns.interface != s->tunnel;
     return rc;
+}
+
+static void read_ipv6_problem(const char *tunnel, char out[BYPASS_TEXT_MAX])
+{
+    const size_t skipped = strlen(TUNNEL_ALIAS_NO_IPV6);
+    char path[IF_NAMESIZE + 32];
+    struct buf alias;
+    buf_init(&alias, 2 * BYPASS_TEXT_MAX);
+    (void)snprintf(path, sizeof path, "/sys/class/net/%s/ifalias", tunnel);
+    if (file_read(path, &alias, NULL) == 0 &&
+        strncmp(buf_cstr(&alias), TUNNEL_ALIAS_NO_IPV6, skipped) == 0) {
+        const char *cause = buf_cstr(&alias) + skipped;
+        text_copy(out, BYPASS_TEXT_MAX, blob_of(cause, strcspn(cause, "\n")));
+    }
+    buf_fini(&alias);
 }
 
 bool bypass_is_tunnel(const char *device)
@@ -217,11 +273,15 @@ int bypass_check(const char *tunnel, struct bypass_report *ret)
     struct survey *s = xcalloc(1, sizeof *s);
     s->tunnel = if_nametoindex(tunnel);
     s->fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
-    int rc = s->tunnel == 0 || s->fd < 0 ? -ERR_IO : list_routes(s);
-    if (rc == 0) {
-        rc = check_routes(s);
+    int rc = s->tunnel == 0 || s->fd < 0 ? -ERR_IO : check_routes(s, AF_INET);
+    if (rc == 0 && s->report.exit_node) {
+        rc = check_exit_dns(s);
     }
     if (rc == 0) {
+        rc = check_routes(s, AF_INET6);
+    }
+    if (rc == 0) {
+        read_ipv6_problem(tunnel, s->report.ipv6_problem);
         *ret = s->report;
     }
     if (s->fd >= 0) {
@@ -234,10 +294,10 @@ int bypass_check(const char *tunnel, struct bypass_report *ret)
 void bypass_describe(const struct bypass_report *r, const char *tunnel, char text[BYPASS_TEXT_MAX],
                      char next[BYPASS_TEXT_MAX])
 {
-    char address[INET_ADDRSTRLEN];
-    const struct in_addr example = {htonl(r->bypassed > 0 ? r->address : EXIT_DNS)};
-    CHECK(inet_ntop(AF_INET, &example, address, sizeof address) != NULL);
-    if (r->bypassed == 0) {
+    const bool ipv6 = r->ipv4.bypassed == 0 && r->ipv6.bypassed > 0;
+    const struct bypass_count *c = ipv6 ? &r->ipv6 : &r->ipv4;
+    const char *address = c->bypassed > 0 ? c->address : EXIT_DNS;
+    if (c->bypassed == 0) {
         (void)snprintf(text, BYPASS_TEXT_MAX,
                        "DNS queries bypass the tunnel %s: this host does not route the exit node's "
                        "DNS address %s into it",
@@ -245,11 +305,13 @@ void bypass_describe(const struct bypass_report *r, const char *tunnel, char tex
     } else {
         (void)snprintf(text, BYPASS_TEXT_MAX, "%s traffic bypasses the tunnel %s: %s %s%s",
                        r->exit_node ? "internet" : "subnet", tunnel, address,
-                       r->device[0] == '\0' ? "has no usable route" : "is routed through ",
-                       r->device);
+                       c->device[0] == '\0' ? "has no usable route" : "is routed through ",
+                       c->device);
     }
-    (void)snprintf(next, BYPASS_TEXT_MAX,
-                   "%srun `ip route get %s` and `ip rule` to find the route or the other VPN that "
-                   "takes precedence",
-                   r->exit_node ? "check that the exit node is active, then " : "", address);
+    (void)snprintf(
+        next, BYPASS_TEXT_MAX,
+        "%srun `ip route get %s` and `ip %srule` to find the route or the other VPN that "
+        "takes precedence",
+        r->exit_node ? "check that the exit node is active, then " : "", address,
+        ipv6 ? "-6 " : "");
 }

@@ -309,6 +309,7 @@ void kept_state_read(uid_t uid, const char *resource, struct kept_state *ret)
         .next_try_ms = mp_find_int(b, "next_try_ms"),
         .pause_ms = pause_ms >= 0 && pause_ms <= REFUSED_MAX_MS ? (uint32_t)pause_ms : 0};
     mp_find_str(b, "network", ret->network, sizeof ret->network);
+    mp_find_str(b, "network6", ret->network6, sizeof ret->network6);
     mp_find_str(b, "device", ret->device, sizeof ret->device);
     mp_find_str(b, "code", ret->code, sizeof ret->code);
     mp_find_str(b, "why", ret->why, sizeof ret->why);
@@ -332,6 +333,7 @@ int kept_state_write(const char *resource, const struct kept_state *s, struct er
     mp_doc_int(&w, &d, "next_try_ms", s->next_try_ms);
     mp_doc_int(&w, &d, "pause_ms", s->pause_ms);
     mp_doc_str(&w, &d, "network", s->network);
+    mp_doc_str(&w, &d, "network6", s->network6);
     mp_doc_str(&w, &d, "device", s->device);
     mp_doc_str(&w, &d, "code", s->code);
     mp_doc_str(&w, &d, "why", s->why);

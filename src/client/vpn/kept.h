@@ -9,6 +9,7 @@
 #define RAP_ADMIN_USE_KEPT_H
 
 #include "client/login/device.h"
+#include "wire/ip6_prefix.h"
 
 #include <sys/types.h>
 
@@ -59,7 +60,8 @@ struct kept_state {
     int64_t since_ms, next_try_ms; /* wall clock; the second is 0 while a try goes on */
     uint32_t pause_ms;             /* before the next try */
     char network[VPN_NETWORK_MAX_BYTES + 1], device[16]; /* while there is a tunnel */
-    char code[32], why[512], next[512];                  /* "": nothing has failed */
+    char network6[IP6_PREFIX_TEXT_MAX];
+    char code[32], why[512], next[512]; /* "": nothing has failed */
 };
 void kept_state_read(uid_t uid, const char *resource, struct kept_state *ret);
 int kept_state_write(const char *resource, const struct kept_state *s, struct errmsg *em);

@@ -7,14 +7,15 @@
 
 #include "client/vpn/acks.h"
 #include "client/vpn/network_dns.h"
+#include "client/vpn/network_ipv6.h"
 #include "client/vpn/policies.h"
+#include "client/vpn/scope.h"
 #include "client/tunnel/tunnel.h"
 
 #include "vpn/around.h"
 #include "base/clock.h"
 #include "vpn/net_helper.h"
 #include "vpn/tun_reader.h"
-#include "base/rng.h"
 #include "base/text.h"
 #include "wire/messages/vpn_msg.h"
 
@@ -43,15 +44,17 @@ struct way {
     bool lost;                                   /* it waits for this host to reach any other */
     bool gone;                                   /* its node did not answer the last time */
     uint64_t token, pause_ms, heard_ms, told_ms; /* told_ms: the first time */
+    char offered6[IP6_PREFIX_TEXT_MAX];          /* the IPv6 prefix that its node forwards */
     LIST_ENTRY(way) link;
 };
 
 struct network {
     struct network_config cfg;
     LIST_HEAD(, way) ways;
-    uint32_t address;
+    struct tunnel_scope scope;
+    struct network_ipv6 ipv6;
     int helper, tun;
-    char device[64];
+    char device[SCOPE_DEVICE_MAX];
     uv_poll_t tun_poll, helper_poll;
     struct tun_reader reader;
     uv_timer_t reader_timer;
@@ -62,9 +65,8 @@ struct network {
     struct network_dns *dns; /* NULL: no tunnel yet, or one that other hosts share */
     uv_timer_t acks_timer;
     bool internet;
-    struct vpn_network routed; /* what the TUN device has a route to */
-    struct vpn_routes routes;  /* that this host follows */
-    bool here;                 /* the node of this host leads there */
+    struct vpn_routes routes; /* that this host follows */
+    bool here;                /* the node of this host leads there */
     uv_timer_t through, patience;
     bool lost;            /* and people know */
     struct tunnel *scout; /* asks for any node; NULL: not now */
@@ -128,8 +130,11 @@ static void on_tun(uv_poll_t *h, int status, int events)
         if (len <= PACKETS_VNET) {
             break;
         }
-        acks_note(n->acks, blob_of(n->frame + PACKETS_HEAD, (size_t)len));
-        (void)packets_send(&n->by->packets, n->frame, PACKETS_HEAD + (size_t)len);
+        const struct blob packet = blob_of(n->frame + PACKETS_HEAD, (size_t)len);
+        if (scope_may_send(&n->scope, packet)) {
+            acks_note(n->acks, packet);
+            (void)packets_send(&n->by->packets, n->frame, PACKETS_HEAD + packet.len);
+        }
     }
     if (n->by != NULL) {
         packets_flush(&n->by->packets);
@@ -143,15 +148,16 @@ static void on_tun(uv_poll_t *h, int status, int events)
 static void say_acks(uv_timer_t *t)
 {
     struct network *n = t->data;
-    uint8_t frame[PACKETS_HEAD + ACK_BYTES];
+    uint8_t frame[PACKETS_HEAD + ACK6_BYTES];
     if (n->by == NULL || n->acks_said == ACKS_SAID) {
         return;
     }
     (void)uv_timer_start(t, say_acks, 20ull << (2 * n->acks_said++), 0);
     for (size_t i = 0; i < ACKS_MAX; i++) {
-        if (n->acks->of[i].used) {
-            memcpy(frame + PACKETS_HEAD, n->acks->of[i].packet, ACK_BYTES);
-            (void)packets_send(&n->by->packets, frame, sizeof frame);
+        const struct ack *k = &n->acks->of[i];
+        if (k->used && scope_may_send(&n->scope, blob_of(k->packet, k->len))) {
+            memcpy(frame + PACKETS_HEAD, k->packet, k->len);
+            (void)packets_send(&n->by->packets, frame, PACKETS_HEAD + k->len);
         }
     }
     packets_flush(&n->by->packets);
@@ -191,6 +197,21 @@ static void look_at_here(struct network *n)
     }
 }
 
+/* While no node is active, the route stays, and packets wait. A site-to-site link carries only IPv4. */
+static void follow_ipv6(struct network *n)
+{
+    struct errmsg em = ERRMSG_INIT;
+    const struct way *w = n->by;
+    if (w != NULL && w->tunnel != NULL && n->cfg.share == NULL &&
+        network_ipv6_update(&n->ipv6, n->helper, n->here ? "" : tunnel_leased_network6(w->tunnel),
+                            n->here ? "" : w->offered6, &n->scope.routed6, &em)) {
+        if (n->scope.ipv6_only && n->ipv6.refused) {
+            end(n, -ERR_CONFLICT, em.text);
+        }
+        n->cfg.ipv6(n->cfg.data, &n->scope.routed6, em.text);
+    }
+}
+
 static void choose(struct network *n)
 {
     struct way *w, *best = NULL;
@@ -203,6 +224,7 @@ static void choose(struct network *n)
     if (best != n->by) {
         n->by = best;
         look_at_here(n);
+        follow_ipv6(n);
         n->acks_said = 0;
         say_acks(&n->acks_timer);
         if (n->internet && n->tun_open) {
@@ -281,12 +303,12 @@ static enum gateway_state gateway_state_of(void *data)
 static void open_dns(struct way *w)
 {
     struct network *n = w->n;
-    if (n->cfg.share == NULL) {
+    if (n->cfg.share == NULL && !n->scope.ipv6_only) {
         n->dns = network_dns_open(
             &(struct network_dns_config){.loop = n->cfg.loop,
                                          .helper = n->helper,
                                          .device = n->device,
-                                         .network = n->routed,
+                                         .network = n->scope.routed,
                                          .cluster_id = n->cfg.device->cluster_id,
                                          .data = n,
                                          .gateway = gateway_state_of,
@@ -304,28 +326,16 @@ static void on_answered(void *data, const struct uuid *node_id, uint64_t of)
     if (w->n->dns != NULL) {
         network_dns_update(w->n->dns, tunnel_leased_dns(w->tunnel));
     }
+    follow_ipv6(w->n);
 }
 
 static int make_tun(struct way *w, const char *network, struct mp_list routes)
 {
     struct network *n = w->n;
     struct errmsg em = ERRMSG_INIT;
-    char text[96], address[16];
     n->internet = vpn_is_internet(blob_str(network)) || strcmp(network, "0.0.0.0/0") == 0;
-    const uint32_t a = n->address;
-    (void)snprintf(address, sizeof address, "%u.%u.%u.%u", a >> 24, a >> 16 & 255, a >> 8 & 255,
-                   a & 255);
-    (void)snprintf(text, sizeof text, "person %s %s%s%s", address, network,
-                   n->cfg.share == NULL ? "" : " ", n->cfg.share == NULL ? "" : n->cfg.share);
-    if (vpn_network_parse(blob_str(n->internet ? VPN_INTERNET : network), &n->routed, &em) != 0) {
-        end(n, -ERR_MALFORMED, em.text);
-        return -ERR_MALFORMED;
-    }
-    n->helper = net_helper_open(&em);
-    int rc = n->helper < 0
-                 ? n->helper
-                 : net_helper_ask(n->helper, text, &n->tun, n->device, sizeof n->device, &em);
-    rc = rc != 0 ? rc : tun_begin(n->tun, &em);
+    const int rc = scope_open_device(&n->scope, network, n->cfg.share, &n->helper, &n->tun,
+                                     n->device, &em);
     if (rc != 0) {
         end(n, rc, em.text);
         return rc;
@@ -363,18 +373,13 @@ static struct way *find_way(const struct network *n, const struct uuid *node_id)
     return NULL;
 }
 
-static void choose_address(struct network *n)
-{
-    uint32_t r;
-    rng_bytes(&r, sizeof r);
-    n->address = VPN_INNER | (r & ~VPN_INNER_MASK);
-}
-
 static void say_hello(struct way *w)
 {
+    const struct vpn_hello hello = {.address = w->n->scope.address,
+                                    .ipv6 = w->n->cfg.share == NULL};
     struct buf out;
     buf_init(&out, 64);
-    msg_encode(&vpn_hello_desc, &(struct vpn_hello){.address = w->n->address}, &out);
+    msg_encode(&vpn_hello_desc, &hello, &out);
     packets_say(&w->packets, buf_blob(&out));
     buf_fini(&out);
 }
@@ -422,7 +427,7 @@ static void on_said(void *data, struct blob message)
     }
     if (m.taken) { /* one of 131,072; or by a way of ours that the node has not seen end yet */
         if (!n->tun_open) {
-            choose_address(n);
+            scope_choose_address(&n->scope);
         }
         (void)uv_timer_start(&w->again, say_hello_again, AGAIN_MS, 0);
         return;
@@ -435,6 +440,7 @@ static void on_said(void *data, struct blob message)
     w->node_id = m.node_id;
     w->token = m.token;
     w->running = m.running;
+    text_copy(w->offered6, sizeof w->offered6, m.network6);
     choose_network(w, m.network, network);
     if (!n->tun_open && make_tun(w, network, m.routes) != 0) {
         return;
@@ -456,6 +462,7 @@ static void on_said(void *data, struct blob message)
     }
     report_silent(n);
     choose(n);
+    follow_ipv6(n);
     if (w == n->by && follow(n, m.routes, &em)) {
         say_policies(n, em.text);
     }
@@ -463,23 +470,11 @@ static void on_said(void *data, struct blob message)
 
 /* --- from there --- */
 
-/* The gateway filters too, but is not trusted to. An ICMP error may come from any router on the path. */
-static bool may_be_reply(const struct network *n, uint32_t from, struct blob packet)
-{
-    uint32_t original_to;
-    if (ipv4_returned(packet, &original_to)) {
-        return vpn_network_has(&n->routed, original_to);
-    }
-    return vpn_network_has(&n->routed, from) && !ipv4_opens_connection(packet);
-}
-
 static void on_packet(void *data, struct blob packet)
 {
     struct way *w = data;
-    uint32_t from, to;
     w->heard_ms = clock_mono_ms();
-    if (w->n->tun_open && ipv4_ends(packet, &from, &to) && to == w->n->address &&
-        may_be_reply(w->n, from, packet)) {
+    if (w->n->tun_open && scope_may_receive(&w->n->scope, packet)) {
         (void)!write(w->n->tun, packet.data, packet.len);
     }
 }
@@ -688,6 +683,6 @@ void network_open(const struct network_config *cfg)
     n->patience.data = n;
     CHECK(uv_timer_init(cfg->loop, &n->scout_timer) == 0);
     n->scout_timer.data = n;
-    choose_address(n);
+    scope_choose_address(&n->scope);
     way_open(way_new(n, &UUID_NIL));
 }

@@ -4,6 +4,7 @@
 #define RAP_ADMIN_USE_NETWORK_H
 
 #include "client/login/device.h"
+#include "wire/ip6_prefix.h"
 
 #include <uv.h>
 
@@ -15,7 +16,7 @@ struct network_config {
     const char *resource;
     const char *share; /* the hosts of this network go there by this one, too; NULL: none do */
     void *data;
-    /* The TUN device and its routes exist. Packets flow only after `led`. */
+    /* The TUN device and its routes exist. Packets flow only after `led`. `network` may be VPN_IPV6_ONLY. */
     void (*opened)(void *data, const char *device, const char *network);
     /* The number of known gateways that have not responded, after each message from a gateway. */
     void (*silent)(void *data, unsigned gateways);
@@ -26,6 +27,9 @@ struct network_config {
     /* Its route policies have changed (client/vpn/policies.h), and not before `opened`: what they are, "" when all is reached.
      * unheeded: why what is to go around the tunnel does not; "": it does. */
     void (*policies)(void *data, const char *described, const char *unheeded);
+    /* The IPv6 part has changed, and not before `opened`. A prefix of length 0 is none: `why` is then the reason, or "" if
+     * there is nothing to route. */
+    void (*ipv6)(void *data, const struct ip6_prefix *routed, const char *why);
     /* A message for the user about DNS. It may come before `opened`. */
     void (*note)(void *data, const char *text);
     /* Once. */

@@ -274,6 +274,29 @@ static bool is_kill_switch_in_force(struct kill_switch *ret)
     return rc == 0 || rc == -ERR_DENIED;
 }
 
+static void check_tunnel_ipv6(const struct bypass_report *report, const char *tunnel,
+                              void (*found)(void *data, const struct cli_check *), void *data)
+{
+    struct cli_check c = {.check = NULL};
+    if (report->ipv6_problem[0] != '\0') {
+        doctor_check_set(&c, "network", CLI_CHECK_FAIL, "tunnel_without_ipv6",
+                         "the tunnel %s carries no IPv6: %s", tunnel, report->ipv6_problem);
+        (void)snprintf(c.next, sizeof c.next, "%s",
+                       "remove the cause, then disconnect and run `rap connect` again");
+        found(data, &c);
+    } else if (report->overlap6[0] != '\0') {
+        doctor_check_set(
+            &c, "network", CLI_CHECK_WARN, "network_overlap",
+            "%s is routed through %s instead of the tunnel %s, because the address ranges overlap",
+            report->overlap6, report->overlap6_device, tunnel);
+        (void)snprintf(c.next, sizeof c.next,
+                       "ignore this warning if you want the local network; to reach one host of "
+                       "the subnet, run `ip route add ADDRESS dev %s`",
+                       tunnel);
+        found(data, &c);
+    }
+}
+
 static void check_bypass(void (*found)(void *data, const struct cli_check *), void *data)
 {
     struct kill_switch kill_switch;
@@ -287,19 +310,21 @@ static void check_bypass(void (*found)(void *data, const struct cli_check *), vo
         if (!bypass_is_tunnel(i->if_name) || bypass_check(i->if_name, &report) != 0) {
             continue;
         }
-        if (engaged && report.exit_node && report.bypassed == report.checked) {
+        if (engaged && report.exit_node && report.ipv4.bypassed == report.ipv4.checked) {
             continue; /* the traffic is blocked, and does not bypass the tunnel */
         }
         uses_exit = uses_exit || report.exit_node;
+        check_tunnel_ipv6(&report, i->if_name, found, data);
         if (bypass_found(&report)) {
             bypass_describe(&report, i->if_name, text, next);
             doctor_check_set(&c, "network", CLI_CHECK_WARN, "tunnel_bypassed", "%s", text);
             (void)snprintf(c.next, sizeof c.next, "%s", next);
             found(data, &c);
-        } else if (report.checked > 0) {
+        } else if (report.ipv4.checked + report.ipv6.checked > 0) {
             doctor_check_set(&c, "network", CLI_CHECK_PASS, "ok",
-                             "this host routes %s traffic into the tunnel %s",
-                             report.exit_node ? "internet and DNS" : "subnet", i->if_name);
+                             "this host routes %s traffic into the tunnel %s%s",
+                             report.exit_node ? "internet and DNS" : "subnet", i->if_name,
+                             report.ipv6.checked > 0 ? ", including IPv6" : "");
             found(data, &c);
         }
     }

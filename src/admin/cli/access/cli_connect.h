@@ -17,9 +17,12 @@ struct connection {
     struct port port;      /* --port, --socket */
     struct ending ending;
     const char *resource, *share;
-    struct keeper *keeper; /* NULL: a person ends this, and not systemd */
-    char device[16];       /* of a whole network */
-    char network[VPN_NETWORK_MAX_BYTES + 1];
+    struct keeper *keeper;                   /* NULL: a person ends this, and not systemd */
+    char device[16];                         /* of a whole network */
+    char network[VPN_NETWORK_MAX_BYTES + 1]; /* "": the subnet has only IPv6 */
+    char network6[IP6_PREFIX_TEXT_MAX];      /* of the tunnel; "": none */
+    char no_ipv6[256];                       /* the reason for that, if IPv6 was expected */
+    bool reported6;                          /* the kernel has been seen to route network6 */
     struct tunnel_watch *watch;
     struct path_watch path;
     int rc;

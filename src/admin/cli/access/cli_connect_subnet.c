@@ -13,12 +13,19 @@
 #include <signal.h>
 #include <sys/prctl.h>
 
+static bool is_unusable(const struct connection *n)
+{
+    return n->network[0] == '\0' && n->no_ipv6[0] != '\0';
+}
+
 void connect_subnet_report(const struct connection *n)
 {
     if (n->keeper != NULL && n->device[0] != '\0') {
-        keeper_stalled(n->keeper, n->unled  ? "the subnet has no active router"
+        keeper_set_ipv6(n->keeper, n->reported6 ? n->network6 : "");
+        keeper_stalled(n->keeper, n->unled && !is_unusable(n) ? "the subnet has no active router"
                                   : n->lost ? "the path to the subnet router was lost; reconnecting"
-                                            : NULL);
+                                  : is_unusable(n) ? n->no_ipv6
+                                                   : NULL);
     }
 }
 
@@ -47,13 +54,86 @@ static void on_network(void *data, const char *device, const char *network)
     }
     n->internet = vpn_is_internet(blob_str(network));
     (void)snprintf(n->device, sizeof n->device, "%s", device);
-    (void)snprintf(n->network, sizeof n->network, "%s", network);
+    (void)snprintf(n->network, sizeof n->network, "%s",
+                   vpn_is_ipv6_only(blob_str(network)) ? "" : network);
     tunnel_watch_set_device(n->watch, device, n->internet);
     if (n->keeper != NULL) {
-        keeper_reached(n->keeper, device, network);
+        keeper_reached(n->keeper, device, n->network);
         n->unled = true;
         connect_subnet_report(n);
     }
+}
+
+static void note_ipv6(const struct connection *n)
+{
+    if (n->reported6 && n->internet) {
+        cli_note(n->c, "IPv6 internet traffic is routed through exit node %s", n->resource);
+    } else if (n->reported6) {
+        cli_note(n->c, "subnet %s is routed through %s", n->network6, n->device);
+    } else if (n->no_ipv6[0] != '\0' && n->internet) {
+        cli_note(n->c, "IPv6 internet traffic is refused: %s", n->no_ipv6);
+    } else if (n->no_ipv6[0] != '\0') {
+        cli_note(n->c, "warning: %s is not reachable over IPv6: %s", n->resource, n->no_ipv6);
+    }
+}
+
+static void on_ipv6(void *data, const struct ip6_prefix *routed, const char *why)
+{
+    struct connection *n = data;
+    n->network6[0] = '\0';
+    if (routed->length != 0) {
+        ip6_prefix_format(routed, n->network6);
+    }
+    n->reported6 = false;
+    (void)snprintf(n->no_ipv6, sizeof n->no_ipv6, "%s", why);
+    tunnel_watch_set_unusable(n->watch, is_unusable(n) ? why : "");
+    connect_subnet_report(n);
+    if (n->was_led) {
+        note_ipv6(n);
+    }
+}
+
+static void on_routes_ipv6(void *data, bool routed)
+{
+    struct connection *n = data;
+    if (!routed || n->reported6 || n->network6[0] == '\0') {
+        return;
+    }
+    n->reported6 = true;
+    if (n->was_led) {
+        connect_subnet_report(n);
+        note_ipv6(n);
+    }
+}
+
+static void put_prefix(struct util_body *b, const char *key, const char *prefix)
+{
+    if (prefix[0] == '\0') {
+        mp_doc_key(&b->w, &b->d, key);
+        mp_put_nil(&b->w);
+    } else {
+        mp_doc_str(&b->w, &b->d, key, prefix);
+    }
+}
+
+static void print_connected(const struct connection *n)
+{
+    const char *network6 = n->reported6 ? n->network6 : "";
+    if (n->c->json) {
+        struct util_body b;
+        util_body_begin(&b);
+        mp_doc_str(&b.w, &b.d, "resource", n->resource);
+        put_prefix(&b, "network", n->network);
+        put_prefix(&b, "network6", network6);
+        mp_doc_str(&b.w, &b.d, "device", n->device);
+        out_doc(n->c, util_body_end(&b));
+        util_body_fini(&b);
+    } else if (n->network[0] == '\0' || n->internet || !n->reported6) {
+        fprintf(n->c->out, "%s\n", n->network[0] == '\0' ? n->network6 : n->network);
+    } else {
+        fprintf(n->c->out, "%s\n%s\n", n->network, network6);
+    }
+    fflush(n->c->out);
 }
 
 static void on_network_connected(void *data)
@@ -65,18 +145,7 @@ static void on_network_connected(void *data)
     n->unled = false;
     connect_subnet_report(n);
     cli_kill_switch_connected();
-    if (n->c->json) {
-        struct util_body b;
-        util_body_begin(&b);
-        mp_doc_str(&b.w, &b.d, "resource", n->resource);
-        mp_doc_str(&b.w, &b.d, "network", network);
-        mp_doc_str(&b.w, &b.d, "device", device);
-        out_doc(n->c, util_body_end(&b));
-        util_body_fini(&b);
-    } else {
-        fprintf(n->c->out, "%s\n", network);
-    }
-    fflush(n->c->out);
+    print_connected(n);
     if (n->keeper == NULL && n->share == NULL) {
         path_watch_start(&n->path, &n->loop, n->c, n->resource);
     }
@@ -84,9 +153,16 @@ static void on_network_connected(void *data)
     if (n->internet) {
         cli_note(n->c, "internet traffic is routed through exit node %s (%s); disconnect with %s",
                  n->resource, device, by);
+        note_ipv6(n);
+        return;
+    }
+    if (network[0] == '\0') {
+        cli_note(n->c, "subnet %s is routed through %s; disconnect with %s",
+                 n->reported6 ? n->network6 : n->resource, device, by);
         return;
     }
     cli_note(n->c, "subnet %s is routed through %s; disconnect with %s", network, device, by);
+    note_ipv6(n);
     nearer_open(&(struct nearer_config){
         .loop = &n->loop, .device = n->device, .network = network, .data = n, .found = on_nearer});
 }
@@ -188,7 +264,8 @@ static void enter_network(struct connection *n)
                                                : n->keeper != NULL ? TUNNEL_PERSISTENT
                                                                    : TUNNEL_FOREGROUND,
                                       .data = n,
-                                      .connected = on_network_connected});
+                                      .connected = on_network_connected,
+                                      .routes_ipv6 = on_routes_ipv6});
     network_open(&(struct network_config){.loop = &n->loop,
                                           .data_dir = n->c->data_dir,
                                           .device = &n->use.device,
@@ -200,6 +277,7 @@ static void enter_network(struct connection *n)
                                           .silent = on_silent,
                                           .led = on_led,
                                           .policies = on_policies,
+                                          .ipv6 = on_ipv6,
                                           .note = on_dns_note,
                                           .way = connect_on_way,
                                           .ended = on_network_ended});

@@ -94,6 +94,7 @@ static void put_row(uid_t uid, const char *resource, struct buf *rows)
                                   : "connecting");
     mp_doc_time(&w, &d, "since_at", s.since_ms);
     put_text(&w, &d, "network", s.network);
+    put_text(&w, &d, "network6", s.network6);
     put_text(&w, &d, "device", s.device);
     mp_doc_str(&w, &d, "user", user_name(uid));
     mp_doc_str(&w, &d, "unit", unit);
@@ -122,15 +123,16 @@ uint32_t keep_rows(struct buf *rows)
 
 void keep_describe(struct blob row, char *out, size_t size)
 {
-    static const char *const keys[] = {"resource", "state", "network", "device", "why"};
-    enum { RESOURCE, STATE, NETWORK, DEVICE, WHY };
+    static const char *const keys[] = {"resource", "state", "network", "network6", "device", "why"};
+    enum { RESOURCE, STATE, NETWORK, NETWORK6, DEVICE, WHY };
     char of[ARRAY_SIZE(keys)][512];
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         mp_find_str(row, keys[i], of[i], sizeof of[i]);
     }
     if (strcmp(of[STATE], "connected") == 0) {
-        (void)snprintf(out, size, "%s is connected: %s via %s", of[RESOURCE], of[NETWORK],
-                       of[DEVICE]);
+        (void)snprintf(out, size, "%s is connected: %s%s%s via %s", of[RESOURCE], of[NETWORK],
+                       of[NETWORK][0] != '\0' && of[NETWORK6][0] != '\0' ? " and " : "",
+                       of[NETWORK6], of[DEVICE]);
     } else {
         (void)snprintf(out, size, "%s is not connected%s%s", of[RESOURCE],
                        of[WHY][0] == '\0' ? " yet" : ": ", of[WHY]);
@@ -150,10 +152,15 @@ static void say_why(struct cli *c, struct blob row)
 int cli_run_kept(struct cli *c)
 {
     static const struct out_col cols[] = {
-        {"RESOURCE", "resource", OUT_TEXT},     {"STATE", "state", OUT_STATE},
-        {"SINCE", "since_at", OUT_AGE},         {"NETWORK", "network", OUT_TEXT},
-        {"DEVICE", "device", OUT_TEXT},         {"USER", "user", OUT_TEXT},
-        {"NEXT RETRY", "next_try_at", OUT_AGE}, {"UNIT", "unit", OUT_TEXT | OUT_WIDE},
+        {"RESOURCE", "resource", OUT_TEXT},
+        {"STATE", "state", OUT_STATE},
+        {"SINCE", "since_at", OUT_AGE},
+        {"NETWORK", "network", OUT_TEXT},
+        {"DEVICE", "device", OUT_TEXT},
+        {"USER", "user", OUT_TEXT},
+        {"NEXT RETRY", "next_try_at", OUT_AGE},
+        {"UNIT", "unit", OUT_TEXT | OUT_WIDE},
+        {"IPV6", "network6", OUT_TEXT | OUT_WIDE},
     };
     struct buf rows;
     struct mp_reader r;

@@ -34,6 +34,8 @@ int keeper_check(struct keeper *k, struct cli *c, struct use *u);
 bool keeper_has_kill_switch(const struct keeper *k);
 /* There is a tunnel; keeper_stalled follows. */
 void keeper_reached(struct keeper *k, const char *device, const char *network);
+/* The IPv6 prefix that the tunnel carries, or ""; keeper_stalled follows. */
+void keeper_set_ipv6(struct keeper *k, const char *network6);
 /* The tunnel stays, and nothing goes through it. why NULL: that is over. */
 void keeper_stalled(struct keeper *k, const char *why);
 /* The user is in the group that may make tunnels, and this process began before that. */

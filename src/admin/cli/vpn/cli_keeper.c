@@ -56,6 +56,11 @@ void keeper_reached(struct keeper *k, const char *device, const char *network)
     text_copy(k->state.network, sizeof k->state.network, blob_str(network));
 }
 
+void keeper_set_ipv6(struct keeper *k, const char *network6)
+{
+    text_copy(k->state.network6, sizeof k->state.network6, blob_str(network6));
+}
+
 void keeper_stalled(struct keeper *k, const char *why)
 {
     if (why == NULL) {
@@ -77,7 +82,7 @@ static void on_failed(void *data, const char *code, const char *detail, const ch
               rc == -ERR_LEASE_ENDED
                   ? "wait for the connection to request a new lease automatically"
                   : next);
-    s->device[0] = s->network[0] = '\0';
+    s->device[0] = s->network[0] = s->network6[0] = '\0';
     s->pause_ms = lasted ? 0 : kept_pause_ms(k->paused_ms, rc);
     s->next_try_ms = clock_wall_ms() + s->pause_ms;
     note(k);
@@ -157,7 +162,7 @@ static void wait_for_turn(struct keeper *k)
     if (s->connected || s->pid == 0) {
         *s = (struct kept_state){.since_ms = clock_wall_ms(), .pause_ms = s->pause_ms};
     }
-    s->device[0] = s->network[0] = '\0';
+    s->device[0] = s->network[0] = s->network6[0] = '\0';
     k->paused_ms = s->pause_ms;
     s->next_try_ms = clock_wall_ms() + k->paused_ms;
     note(k);

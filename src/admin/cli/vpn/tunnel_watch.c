@@ -22,6 +22,8 @@ struct tunnel_watch {
     bool had_key_file;
     unsigned bypass_ticks; /* consecutive checks that found a bypass */
     bool warned;
+    char unusable[BYPASS_TEXT_MAX];
+    char overlap6[IP6_PREFIX_TEXT_MAX]; /* as last reported */
 };
 
 /* --- the login --- */
@@ -62,6 +64,10 @@ static int fail_without_gateway(const struct tunnel_watch *w)
         return cli_fail(w->cfg.c, -ERR_UNREACHABLE, "run `rap doctor` to check connectivity",
                         "cannot connect to %s: none of its nodes responds", resource);
     }
+    if (w->active) {
+        return cli_fail(w->cfg.c, -ERR_UNREACHABLE, next, "cannot connect to %s: %s", resource,
+                        w->unusable);
+    }
     const char *kind = w->exit_node ? "exit node" : "router";
     if (w->silent > 0) {
         return cli_fail(w->cfg.c, -ERR_UNREACHABLE, next,
@@ -90,18 +96,36 @@ static bool check_routing(const struct tunnel_watch *w, struct bypass_report *re
     return w->cfg.owner != TUNNEL_SITE_LINK && bypass_check(w->device, ret) == 0;
 }
 
+static void report_ipv6(const struct tunnel_watch *w, const struct bypass_report *r)
+{
+    w->cfg.routes_ipv6(w->cfg.data, r->ipv6.has_route && !bypass_is_total(&r->ipv6));
+}
+
+static void note_overlap6(struct tunnel_watch *w, const struct bypass_report *r)
+{
+    if (r->overlap6[0] != '\0' && strcmp(r->overlap6, w->overlap6) != 0) {
+        cli_note(
+            w->cfg.c,
+            "%s stays routed through %s because this host has a local route for it. To reach a "
+            "host of %s in that range, run `sudo ip route add ADDRESS dev %s`",
+            r->overlap6, r->overlap6_device, w->cfg.resource, w->device);
+    }
+    memcpy(w->overlap6, r->overlap6, sizeof w->overlap6);
+}
+
 static void wait_for_traffic(struct tunnel_watch *w)
 {
-    struct bypass_report report;
+    struct bypass_report report = {.exit_node = false};
     const bool overdue = clock_mono_ms() >= w->deadline_ms;
-    if (!w->active) {
+    if (!w->active || w->unusable[0] != '\0') {
         if (overdue && w->cfg.owner == TUNNEL_FOREGROUND) {
             exit(fail_without_gateway(w));
         }
         return;
     }
     /* rap-net installs an exit node's rules a moment after the gateway has become active. */
-    if (check_routing(w, &report) && report.bypassed > 0 && report.bypassed == report.checked) {
+    if (check_routing(w, &report) &&
+        bypass_is_total(report.ipv4.has_route ? &report.ipv4 : &report.ipv6)) {
         if (overdue) {
             exit(fail_with_bypass(w, &report));
         }
@@ -109,7 +133,9 @@ static void wait_for_traffic(struct tunnel_watch *w)
     }
     w->connected = true;
     uv_timer_set_repeat(&w->timer, CONNECTED_TICK_MS);
+    report_ipv6(w, &report);
     w->cfg.connected(w->cfg.data);
+    note_overlap6(w, &report);
 }
 
 /* --- connected --- */
@@ -122,6 +148,8 @@ static void watch_routing(struct tunnel_watch *w)
         w->bypass_ticks = 0;
         return;
     }
+    report_ipv6(w, &report);
+    note_overlap6(w, &report);
     w->bypass_ticks = bypass_found(&report) ? w->bypass_ticks + 1 : 0;
     if (w->bypass_ticks >= 2 && !w->warned) {
         char text[BYPASS_TEXT_MAX];
@@ -164,6 +192,11 @@ void tunnel_watch_set_device(struct tunnel_watch *w, const char *device, bool ex
     (void)snprintf(w->device, sizeof w->device, "%s", device);
     w->exit_node = exit_node;
     extend_deadline(w);
+}
+
+void tunnel_watch_set_unusable(struct tunnel_watch *w, const char *why)
+{
+    (void)snprintf(w->unusable, sizeof w->unusable, "%s", why);
 }
 
 void tunnel_watch_set_silent(struct tunnel_watch *w, unsigned gateways)

@@ -26,6 +26,8 @@ struct tunnel_watch_config {
     enum tunnel_owner owner;
     void *data;
     void (*connected)(void *data); /* called once */
+    /* Whether the kernel sends the IPv6 prefix into the tunnel. Called before `connected`, and after each later check. */
+    void (*routes_ipv6)(void *data, bool routed);
 };
 
 struct tunnel_watch;
@@ -33,6 +35,8 @@ struct tunnel_watch;
 struct tunnel_watch *tunnel_watch_open(const struct tunnel_watch_config *cfg);
 /* A gateway has answered, and the TUN device exists. */
 void tunnel_watch_set_device(struct tunnel_watch *w, const char *device, bool exit_node);
+/* The tunnel carries nothing although a gateway is active, for this reason. "": that is over. */
+void tunnel_watch_set_unusable(struct tunnel_watch *w, const char *why);
 void tunnel_watch_set_active(struct tunnel_watch *w, bool active);
 /* The number of gateways that have not responded. */
 void tunnel_watch_set_silent(struct tunnel_watch *w, unsigned gateways);
