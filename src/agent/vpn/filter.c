@@ -1,6 +1,6 @@
 /* Fragments. A first fragment must contain its ports. A later fragment passes if a rule allows some port of its address and protocol.
  * The later fragments of a rejected datagram are harmless: they begin behind the ports, and the kernel cannot reassemble them
- * without the first one.
+ * without the first one. In IPv6, the first fragment must contain all extension headers too (vpn/packets.h).
  *
  * ICMP errors. An error belongs to the flow of the packet that it quotes, so it passes if that packet would. */
 #include "agent/vpn/filter.h"
@@ -109,7 +109,7 @@ static bool any_rule_matches(const struct packet_filter *filter,
     return false;
 }
 
-/* --- packets --- */
+/* --- IPv4 --- */
 
 struct datagram {
     uint32_t source, destination;
@@ -210,9 +210,72 @@ static bool parse_packet(struct blob packet, struct datagram *ret)
            parse_datagram(blob_of(packet.data + PACKETS_VNET, packet.len - PACKETS_VNET), ret);
 }
 
+/* --- IPv6 --- */
+
+static bool allows_ipv6_datagram(const struct packet_filter *filter,
+                                 enum packet_direction direction, const struct ipv6_packet *p)
+{
+    static const uint8_t rule_protocols[] = {IPPROTO_TCP, IPPROTO_UDP, IPPROTO_ICMP};
+    const bool from_client = direction == PACKET_FROM_CLIENT;
+    struct access_endpoint endpoint = {
+        .ipv6 = true, .protocol = p->protocol, .any_port = p->later_fragment};
+    memcpy(endpoint.address6, from_client ? p->destination : p->source, sizeof endpoint.address6);
+    if (p->protocol == IPPROTO_ICMPV6) {
+        endpoint.protocol = IPPROTO_ICMP;
+    } else if (p->protocol == IPPROTO_ICMP) { /* an icmp rule does not cover ICMP for IPv4 here */
+        endpoint.protocol = IPPROTO_RAW;
+    } else if (p->protocol == IPPROTO_DSTOPTS) { /* a later fragment that shows no protocol */
+        bool allowed = false;
+        for (size_t i = 0; !allowed && i < sizeof rule_protocols; i++) {
+            endpoint.protocol = rule_protocols[i];
+            allowed = any_rule_matches(filter, &endpoint);
+        }
+        return allowed;
+    } else if (!p->later_fragment && (p->protocol == IPPROTO_TCP || p->protocol == IPPROTO_UDP)) {
+        endpoint.port = get16(p->payload.data + (from_client ? 2 : 0));
+    }
+    return any_rule_matches(filter, &endpoint);
+}
+
+/* The parser rejects routing headers, which leaves the offloaded checksum of may_be_redirected. */
+static bool parse_final_ipv6(struct blob packet, struct ipv6_packet *ret)
+{
+    struct virtio_net_hdr offload;
+    if (!ipv6_parse(packet, ret)) {
+        return false;
+    }
+    memcpy(&offload, packet.data, sizeof offload);
+    const size_t headers_len = (size_t)(ret->payload.data - packet.data) - PACKETS_VNET;
+    return (offload.flags & VIRTIO_NET_HDR_F_NEEDS_CSUM) == 0 ||
+           (ret->protocol != IPPROTO_ICMPV6 &&
+            (size_t)offload.csum_start + offload.csum_offset >= headers_len + PORTS_BYTES);
+}
+
+static bool allows_ipv6(const struct packet_filter *filter, enum packet_direction direction,
+                        struct blob packet)
+{
+    struct ipv6_packet p, quoted;
+    const bool from_client = direction == PACKET_FROM_CLIENT;
+    if (!(from_client ? parse_final_ipv6(packet, &p) : ipv6_parse(packet, &p))) {
+        return false;
+    }
+    if (!ipv6_is_icmp_error(&p)) {
+        return allows_ipv6_datagram(filter, direction, &p);
+    }
+    return ipv6_parse_quoted(&p, &quoted) &&
+           (!from_client || memcmp(quoted.destination, p.source, sizeof(struct in6_addr)) == 0) &&
+           allows_ipv6_datagram(filter, from_client ? PACKET_TO_CLIENT : PACKET_FROM_CLIENT,
+                                &quoted);
+}
+
+/* --- both families --- */
+
 bool packet_destination_is_final(struct blob packet)
 {
     struct datagram d;
+    if (packet_is_ipv6(packet)) {
+        return parse_final_ipv6(packet, &(struct ipv6_packet){.source = NULL});
+    }
     return parse_packet(packet, &d) && !may_be_redirected(packet, &d);
 }
 
@@ -220,11 +283,14 @@ bool packet_filter_allows(struct packet_filter *filter, enum packet_direction di
                           struct blob packet, int64_t now_ms)
 {
     struct datagram d;
+    refresh_grants(filter, now_ms);
+    if (packet_is_ipv6(packet)) {
+        return allows_ipv6(filter, direction, packet);
+    }
     if (!parse_packet(packet, &d) ||
         (direction == PACKET_FROM_CLIENT && may_be_redirected(packet, &d))) {
         return false;
     }
-    refresh_grants(filter, now_ms);
     if (d.protocol == IPPROTO_ICMP && !d.later_fragment) {
         if (d.payload.len < ICMP_BYTES) {
             return false;
