@@ -4,6 +4,7 @@
 #include "net_helper/others.h"
 #include "net_helper/person6.h"
 #include "net_helper/reverse_path.h"
+#include "net_helper/router6/forwarding.h"
 #include "net_helper/wireguard.h"
 
 #include <dirent.h>
@@ -23,6 +24,13 @@ static void state_path(const char *device, char out[160])
     struct stat ns = {0};
     (void)stat("/proc/self/ns/net", &ns);
     (void)snprintf(out, 160, "%s/%lu.%s", STATE_DIR, (unsigned long)ns.st_ino, device);
+}
+
+void state_file(const char *name, char out[STATE_PATH_MAX])
+{
+    state_path(name, out);
+    *strrchr(out, '.') = '-'; /* beside the names of devices */
+    (void)mkdir(STATE_DIR, 0755);
 }
 
 /* Who leads has the lock: whoever else ends here, such as the tunnel of a person, gives nothing back that is in use. */
@@ -86,9 +94,7 @@ bool state_is_ours(const char *device)
 static bool lock_internet(void)
 {
     char path[160];
-    state_path("internet", path);
-    *strrchr(path, '.') = '-'; /* beside the names of devices */
-    (void)mkdir(STATE_DIR, 0755);
+    state_file("internet", path);
     int fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0644);
     const bool has = fd < 0 || flock(fd, LOCK_EX | LOCK_NB) == 0; /* and keeps it until it ends */
     if (!has) {
@@ -105,9 +111,7 @@ static bool lock_claimed(void)
 {
     char path[160], name[32];
     (void)snprintf(name, sizeof name, "%08x-%u", claimed.base, claimed.len);
-    state_path(name, path);
-    *strrchr(path, '.') = '-'; /* beside the names of devices */
-    (void)mkdir(STATE_DIR, 0755);
+    state_file(name, path);
     claim = claim >= 0 ? claim : open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0644);
     return claim < 0 || flock(claim, LOCK_EX | LOCK_NB) == 0;
 }
@@ -156,6 +160,7 @@ void state_tidy(void)
     if (alone) {
         wireguard_tidy();
         others_tidy();
+        forwarding6_reduce(&(struct device_set){.count = 0});
     }
     const int at = d == NULL ? -1 : dirfd(d);
     for (struct dirent *e = at < 0 ? NULL : readdir(d); e != NULL; e = readdir(d)) {

@@ -5,6 +5,10 @@
 
 #include "net_helper/links.h"
 
+#define STATE_PATH_MAX 160
+/* The path of a file for this network namespace, which state_tidy leaves alone. Creates the directory. */
+void state_file(const char *name, char out[STATE_PATH_MAX]);
+
 /* This process is the one that leads from this host, until it ends. -EEXIST: another one is. */
 int state_lead(void);
 /* It has this host's tunnel to that network (len 0: the internet). -EEXIST: another one has. */
