@@ -9,6 +9,8 @@
 #include <stddef.h>
 
 #define LED_MORE_MAX 16
+/* An IPv6 packet from the tunnel is dropped unless this chain accepts it (net_helper/router6/rules.h). */
+#define FIREWALL_ALLOWED6 ((struct nft_name){NFPROTO_INET, "rap", "allowed6"})
 
 /* Another device by which a part of a network is reached, such as a VLAN. */
 struct led_device {
@@ -33,6 +35,8 @@ struct led {
     struct led_device more[LED_MORE_MAX];
 };
 
+/* A random zone, so that no connection of an earlier tenure is taken for one of this. */
+unsigned firewall_new_zone(void);
 /* The functions that return int return the result of nft_commit (net_helper/nftables/ruleset.h). */
 int firewall_begin(const char *tun);
 /* The node resolves the queries of an exit's clients, and accepts those over TCP on this loopback port (0: on none). The next

@@ -12,13 +12,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define THEIR_CHAIN ((struct nft_name){NFPROTO_IPV4, "filter", "FORWARD"})
+#define THEIR_CHAIN(family) ((struct nft_name){family, "filter", "FORWARD"})
 #define ATTEMPTS_MAX 5
 #define PAUSE_MS 200 /* a program that begins makes many rules */
 
 static char tunnel[IF_NAMESIZE];
 static int changes = -1;
-static bool changed;
+static bool changed, includes_ipv6;
 static long long looked_ms;
 
 int others_changes(void)
@@ -34,19 +34,19 @@ static void note_own_rule(const char *device, uint64_t handle, void *data)
 }
 
 /* False: the chain could not be read, as happens while another program changes the ruleset. */
-static bool let_through(void)
+static bool let_through(struct nft_name chain)
 {
     bool present = false;
-    const int drops = nft_chain_drops(THEIR_CHAIN);
+    const int drops = nft_chain_drops(chain);
     if (drops <= 0) {
         return drops == 0;
     }
-    if (nft_find_device_rules(THEIR_CHAIN, note_own_rule, &present) != 0) {
+    if (nft_find_device_rules(chain, note_own_rule, &present) != 0) {
         return false;
     }
     if (!present) {
-        NFT_APPEND(THEIR_CHAIN, nft_device(FIELD_IIFNAME, tunnel), nft_counter(), nft_accept());
-        NFT_APPEND(THEIR_CHAIN, nft_device(FIELD_OIFNAME, tunnel), nft_counter(), nft_accept());
+        NFT_APPEND(chain, nft_device(FIELD_IIFNAME, tunnel), nft_counter(), nft_accept());
+        NFT_APPEND(chain, nft_device(FIELD_OIFNAME, tunnel), nft_counter(), nft_accept());
     }
     if (nft_commit() != 0) {
         (void)fprintf(stderr, "%s: %s\n", tunnel, nft_error());
@@ -67,7 +67,13 @@ void others_begin(const char *tun)
     changed = true;
 }
 
-/* Several in one piece. Not what this program renews several times a second: elements, of tables that are not `ip`. */
+void others_include_ipv6(void)
+{
+    changed = changed || !includes_ipv6;
+    includes_ipv6 = true;
+}
+
+/* Several in one piece. Not what this program renews several times a second: elements, of tables that are not `ip` or `ip6`. */
 static bool is_for_us(const char *messages, size_t len)
 {
     bool is = false;
@@ -79,7 +85,8 @@ static bool is_for_us(const char *messages, size_t len)
             break;
         }
         memcpy(&g, messages + at + NLMSG_HDRLEN, sizeof g);
-        is = is || g.nfgen_family == NFPROTO_IPV4;
+        is = is || g.nfgen_family == NFPROTO_IPV4 ||
+             (includes_ipv6 && g.nfgen_family == NFPROTO_IPV6);
     }
     return is;
 }
@@ -105,28 +112,40 @@ int others_look(int wait)
     if (left > 0) {
         return wait < 0 || wait > left ? (int)left : wait;
     }
-    changed = !let_through();
+    changed = !let_through(THEIR_CHAIN(NFPROTO_IPV4));
+    changed = (includes_ipv6 && !let_through(THEIR_CHAIN(NFPROTO_IPV6))) || changed;
     looked_ms = links_now_ms();
     return wait;
 }
 
-/* data: the name of the tunnel; NULL: any tunnel. */
+struct own_rules {
+    struct nft_name chain;
+    const char *tun; /* NULL: any tunnel */
+};
+
 static void delete_own_rule(const char *device, uint64_t handle, void *data)
 {
-    if (data == NULL ? strncmp(device, "rap", 3) == 0 : strcmp(device, data) == 0) {
-        nft_delete_rule(THEIR_CHAIN, handle);
+    const struct own_rules *own = data;
+    if (own->tun == NULL ? strncmp(device, "rap", 3) == 0 : strcmp(device, own->tun) == 0) {
+        nft_delete_rule(own->chain, handle);
     }
 }
 
 /* Another program may change the chain between the search and the deletion. */
-static void take_back(char *tun)
+static void take_back_from(struct own_rules own)
 {
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-        const int searched = nft_find_device_rules(THEIR_CHAIN, delete_own_rule, tun);
+        const int searched = nft_find_device_rules(own.chain, delete_own_rule, &own);
         if (nft_commit() == 0 && searched == 0) {
             return;
         }
     }
+}
+
+static void take_back(const char *tun)
+{
+    take_back_from((struct own_rules){THEIR_CHAIN(NFPROTO_IPV4), tun});
+    take_back_from((struct own_rules){THEIR_CHAIN(NFPROTO_IPV6), tun});
 }
 
 void others_end(void)

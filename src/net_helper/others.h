@@ -6,6 +6,8 @@
 
 /* For this tunnel, from now on. */
 void others_begin(const char *tun);
+/* Treats ip6tables likewise from now on. */
+void others_include_ipv6(void);
 /* Readable when somebody changed rules; -1: none. */
 int others_changes(void);
 /* What is due. How long to wait, `wait` (-1: for ever) at most. */

@@ -24,6 +24,7 @@
  *                                   until it is released                   as above
  *   release NETWORK                 it does not any more                   as above
  *   forget NETWORK                  nor will it                            as above
+ *   ipv6 ...                        see net_helper/router6/requests.h
  *
  * /etc/rap/networks, if there is one, lists the networks that it may touch, a line each. The caller is not trusted: every
  * network and every address that this host takes on is checked against that list, and the firewall forwards to no others. */
@@ -43,6 +44,7 @@
 #include "net_helper/person.h"
 #include "net_helper/person6.h"
 #include "net_helper/request.h"
+#include "net_helper/router6/requests.h"
 #include "net_helper/state.h"
 #include "net_helper/wireguard.h"
 #include "package/handover.h"
@@ -55,7 +57,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -247,6 +248,7 @@ static void lead(void)
     } else {
         leads = true;
         others_begin(tun);
+        router6_begin(client, tun);
         tun_number = links_index(tun);
         answer(fd, "ok %s", tun);
     }
@@ -268,14 +270,6 @@ static struct led *find(struct cidr n)
     return NULL;
 }
 
-/* So that no connection of the last time is taken for one of this. */
-static unsigned another_zone(void)
-{
-    uint16_t zone = 0;
-    (void)!getrandom(&zone, sizeof zone, 0);
-    return zone == 0 ? 1 : zone;
-}
-
 /* The others that this connection leads to go on. */
 static void refuse(struct cidr n, const char *what, int error)
 {
@@ -286,7 +280,8 @@ static void refuse(struct cidr n, const char *what, int error)
 /* Its rules stand before the node leads there: an address without them would have this host reset what it does not know. */
 static struct led *begin(struct cidr n, uint32_t address, const char *peer)
 {
-    struct led l = {.network = n, .address = address, .zone = another_zone(), .peer = peer != NULL};
+    struct led l = {
+        .network = n, .address = address, .zone = firewall_new_zone(), .peer = peer != NULL};
     if (address != 0 && links_owns(address)) {
         refuse(n,
                "the shared gateway address already belongs to this host: choose an unused address",
@@ -363,7 +358,7 @@ static bool look_at_device(struct led *l)
 /* The tunnel forwards as long as any network is held; the node sees to it that the others get nothing. */
 static unsigned longest_ms(void)
 {
-    long long left = 0;
+    long long left = router6_held_ms();
     const long long now_ms = links_now_ms();
     for (size_t i = 0; i < led_count; i++) {
         left = led[i].held && led[i].until_ms - now_ms > left ? led[i].until_ms - now_ms : left;
@@ -488,7 +483,7 @@ static void end(struct led *l)
     }
     check_firewall(firewall_left(l->address));
     l->held = false;
-    l->zone = another_zone();
+    l->zone = firewall_new_zone();
 }
 
 /* A frozen node does not say that it leads no more, and its peer would go on shaking hands. One whose device is gone ends, too, so
@@ -545,6 +540,7 @@ static int look_at_guards(int wait)
     if (changed) {
         set_firewall();
     }
+    check_firewall(router6_update());
     if (mended) {
         (void)fprintf(stderr, "%s: restored a missing tunnel route\n", tun);
     }
@@ -613,6 +609,9 @@ static void take(char *text)
                firewall_set_dns_port(words[1])) {
         answer(-1, "ok exit-dns");
         set_firewall();
+    } else if (n > 1 && leads && strcmp(words[0], "ipv6") == 0 &&
+               router6_request(words + 1, n - 1)) {
+        check_firewall(firewall_alive(tun, longest_ms(), 0, 0));
     } else if (n == 1 && strcmp(words[0], "lead") == 0) {
         lead();
     } else if (n > 0 && strcmp(words[0], "hold") == 0) {

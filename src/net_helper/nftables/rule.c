@@ -529,12 +529,22 @@ static void emit_reject(struct nft_builder *b, const struct nft_step *s)
 {
     struct nftnl_expr *e = add(b, "reject");
     nftnl_expr_set_u32(e, NFTNL_EXPR_REJECT_TYPE, (uint32_t)s->code);
-    nftnl_expr_set_u8(e, NFTNL_EXPR_REJECT_CODE, NFT_REJECT_ICMPX_PORT_UNREACH);
+    nftnl_expr_set_u8(e, NFTNL_EXPR_REJECT_CODE, s->value[0]);
 }
 
 struct nft_step nft_reject(void)
 {
-    return (struct nft_step){.emit = emit_reject, .code = NFT_REJECT_ICMPX_UNREACH};
+    return (struct nft_step){.emit = emit_reject,
+                             .code = NFT_REJECT_ICMPX_UNREACH,
+                             .value = {NFT_REJECT_ICMPX_PORT_UNREACH}};
+}
+
+struct nft_step nft_reject_ipv6_prohibited(void)
+{
+    enum { ADMINISTRATIVELY_PROHIBITED = 1 };
+    return (struct nft_step){.emit = emit_reject,
+                             .code = NFT_REJECT_ICMP_UNREACH,
+                             .value = {ADMINISTRATIVELY_PROHIBITED}};
 }
 
 struct nft_step nft_reject_with_reset(void)

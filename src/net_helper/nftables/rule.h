@@ -150,6 +150,8 @@ struct nft_step nft_jump(struct nft_name chain);
 /* Answers with ICMP or ICMPv6 "port unreachable". */
 struct nft_step nft_reject(void);
 struct nft_step nft_reject_with_reset(void);
+/* Answers with ICMPv6 "administratively prohibited". Only for a table of the family ip6. */
+struct nft_step nft_reject_ipv6_prohibited(void);
 struct nft_step nft_comment(const char *text);
 
 /* Queues a rule at the end of the chain, or at its start. */
