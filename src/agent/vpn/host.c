@@ -26,13 +26,14 @@ void vpn_host_hang_up(struct vpns *v)
     }
     v->helper = v->asked = -1;
     v->dns_port_sent = v->dns_answer_due = false;
+    vpn_ipv6_hang_up(v);
 }
 
 static void helper_lost(struct vpns *v, const char *why)
 {
     vpn_host_hang_up(v);
     v->helper_ms = clock_mono_ms();
-    (void)snprintf(v->why, sizeof v->why, "%s", why);
+    text_copy(v->why, sizeof v->why, blob_str(why));
     vswitch_tun(v->sw, -1);
     log_warn(LOG_AGENT, "VPN tunnel unavailable", "why=\"%s\"", why);
 }
@@ -50,7 +51,7 @@ static bool helper_is_stalled(struct vpns *v)
 
 /* A request that cannot be sent closes the connection, which removes everything that rap-net has set up. Only a
  * renewal may be dropped when the queue is full, because the next one follows soon. */
-static bool helper_send(struct vpns *v, const char *request, bool renewal)
+bool vpn_host_send(struct vpns *v, const char *request, bool renewal)
 {
     if (v->helper < 0) {
         return false;
@@ -114,7 +115,7 @@ static void announce_dns_port(struct vpns *v)
     char text[32];
     if (v->helper >= 0 && !v->dns_port_sent) {
         (void)snprintf(text, sizeof text, "exit-dns %u", vswitch_open_exit_dns(v->sw));
-        v->dns_port_sent = v->dns_answer_due = helper_send(v, text, false);
+        v->dns_port_sent = v->dns_answer_due = vpn_host_send(v, text, false);
     }
 }
 
@@ -128,16 +129,17 @@ static bool is_dns_answer(struct vpns *v, const char *text)
 }
 
 /* "hold 0": its rules are to be there when the time comes; a peer's are made when it is led to. */
-void vpn_host_prepare(const struct vpn *n)
+void vpn_host_prepare(struct vpn *n)
 {
     char text[128];
     (void)snprintf(text, sizeof text, "hold 0 %s %s%s %s", n->real, n->bare ? "via:" : "",
                    n->address[0] == '\0' ? "-" : n->address, n->text);
-    if (n->valid && n->peer[0] == '\0') {
+    vpn_ipv6_prepare(n);
+    if (n->valid && n->peer[0] == '\0' && !n->ipv6_only) {
         if (n->network.mask == 0) {
             announce_dns_port(n->v);
         }
-        (void)helper_send(n->v, text, false);
+        (void)vpn_host_send(n->v, text, false);
     }
 }
 
@@ -204,19 +206,21 @@ void vpn_host_try_again(struct vpn *n, uint64_t now_ms)
 
 void vpn_host_look(struct vpns *v)
 {
-    char text[VPN_DETAIL_MAX];
+    char text[VPN_DETAIL_MAX + IP6_PREFIX_TEXT_MAX];
     if (v->helper < 0 && v->asked < 0 && clock_mono_ms() - v->helper_ms >= HELPER_AGAIN_MS) {
         helper_begin(v);
     }
     if (v->asked >= 0 && helper_answered(v)) {
-        const struct vpn *n;
+        struct vpn *n;
+        vpn_ipv6_probe(v);
         LIST_FOREACH(n, &v->all, link)
         {
             vpn_host_prepare(n);
         }
     }
     int rc = v->helper < 0 ? 0 : net_helper_heard(v->helper, text, sizeof text);
-    while (rc > 0 && (is_refusal(v, text) || is_dns_answer(v, text) || is_too_old(v, text))) {
+    while (rc > 0 && (vpn_ipv6_take_answer(v, text) || is_refusal(v, text) ||
+                      is_dns_answer(v, text) || is_too_old(v, text))) {
         rc = net_helper_heard(v->helper, text, sizeof text);
     }
     if (rc != 0) {
@@ -233,6 +237,10 @@ static void ask_keys(struct vpn *n);
 void vpn_host_hold(struct vpn *n, int64_t left_ms)
 {
     char text[128];
+    if (n->ipv6_only) { /* otherwise the IPv4 part keeps the tunnel open for both */
+        vpn_ipv6_hold(n, left_ms);
+        return;
+    }
     if (n->peer[0] != '\0' && !n->peer_up) {
         ask_keys(n);
         return;
@@ -240,15 +248,19 @@ void vpn_host_hold(struct vpn *n, int64_t left_ms)
     const char *by = n->peer[0] != '\0' ? "peer" : n->address[0] == '\0' ? "-" : n->address;
     (void)snprintf(text, sizeof text, "hold %lld %s %s%s %s", (long long)left_ms, n->real,
                    n->bare ? "via:" : "", by, n->text);
-    (void)helper_send(n->v, text, true);
+    (void)vpn_host_send(n->v, text, true);
 }
 
 void vpn_host_let_go(struct vpn *n, bool forget)
 {
     char text[64];
     n->peer_up = false;
+    if (n->ipv6_only) {
+        vpn_ipv6_hold(n, 0);
+        return;
+    }
     (void)snprintf(text, sizeof text, "%s %s", forget ? "forget" : "release", n->real);
-    (void)helper_send(n->v, text, false);
+    (void)vpn_host_send(n->v, text, false);
 }
 
 static void on_keys(void *data, const struct uuid *vpn_id, const char *message, const char *why)
@@ -261,7 +273,7 @@ static void on_keys(void *data, const struct uuid *vpn_id, const char *message, 
         if (message == NULL) {
             cannot(n, why);
         } else if (n->runs && v->helper >= 0) {
-            n->peer_up = helper_send(v, message, false);
+            n->peer_up = vpn_host_send(v, message, false);
             if (n->peer_up) {
                 vpn_host_hold(n, tenure_left_ms(&n->tenure, tenure_now()));
             }

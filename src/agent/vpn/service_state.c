@@ -11,8 +11,8 @@ enum service_state vpns_service_state(const struct vpns *v, bool exit_node, cons
             continue;
         }
         any = true;
-        if (!n->valid || n->why[0] != '\0') {
-            *ret_detail = n->valid ? n->why : VPN_NO_SENSE;
+        if (vpn_problem(n)[0] != '\0') {
+            *ret_detail = vpn_problem(n);
             return SERVICE_DEGRADED;
         }
     }

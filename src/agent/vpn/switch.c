@@ -19,6 +19,7 @@ struct guest {
     struct uuid vpn_id;
     struct vpn_network network;
     uint32_t address; /* within the tunnel; 0: not said yet */
+    bool ipv6;        /* the client also uses the ip6_tunnel_address of `address` */
     struct packets packets;
     uv_idle_t last; /* what it is freed by */
     bool gone;
@@ -36,10 +37,12 @@ LIST_HEAD(guests, guest);
 
 /* Public addresses that are no part of the internet here. */
 struct apart {
-    struct vpn_network network;
+    struct vpn_network network; /* each list uses one of these two */
+    struct ip6_prefix prefix6;
     uint64_t until_ms; /* of the loop */
     LIST_ENTRY(apart) link;
 };
+LIST_HEAD(apart_list, apart);
 
 struct vswitch {
     struct vswitch_config cfg;
@@ -49,7 +52,7 @@ struct vswitch {
     uint8_t *frame;
     struct exit_dns *dns;                   /* NULL: the node has not been an exit node */
     struct guests all, at[PLACES], by[256]; /* by: the last byte of their entry node's id */
-    LIST_HEAD(, apart) apart;
+    struct apart_list apart, apart6;
     unsigned open; /* handles */
     bool closing;
     void (*close_cb)(void *data);
@@ -71,9 +74,9 @@ static void release(struct vswitch *s)
 
 /* --- networks beside the internet --- */
 
-static void forget_apart(struct vswitch *s, uint64_t up_to_ms)
+static void forget_apart(struct apart_list *list, uint64_t up_to_ms)
 {
-    for (struct apart *a = LIST_FIRST(&s->apart), *next; a != NULL; a = next) {
+    for (struct apart *a = LIST_FIRST(list), *next; a != NULL; a = next) {
         next = LIST_NEXT(a, link);
         if (a->until_ms <= up_to_ms) {
             LIST_REMOVE(a, link);
@@ -82,35 +85,52 @@ static void forget_apart(struct vswitch *s, uint64_t up_to_ms)
     }
 }
 
-static void keep_apart(struct vswitch *s, const struct vpn_network *network)
+static void keep_apart(struct apart_list *list, const struct apart *wanted)
 {
-    struct apart *a = LIST_FIRST(&s->apart);
-    while (a != NULL && (a->network.base != network->base || a->network.mask != network->mask)) {
+    struct apart *a = LIST_FIRST(list);
+    while (a != NULL && (memcmp(&a->network, &wanted->network, sizeof a->network) != 0 ||
+                         memcmp(&a->prefix6, &wanted->prefix6, sizeof a->prefix6) != 0)) {
         a = LIST_NEXT(a, link);
     }
     if (a == NULL) {
         a = xcalloc(1, sizeof *a);
-        a->network = *network;
-        LIST_INSERT_HEAD(&s->apart, a, link);
+        *a = *wanted;
+        LIST_INSERT_HEAD(list, a, link);
     }
     a->until_ms = UINT64_MAX;
 }
 
-void vswitch_networks(struct vswitch *s, const struct vpn_network *all, size_t count)
+static void expire_apart(struct apart_list *list, uint64_t now_ms)
 {
-    const uint64_t now_ms = uv_now(s->cfg.loop);
     struct apart *a;
-    forget_apart(s, now_ms);
-    LIST_FOREACH(a, &s->apart, link)
+    forget_apart(list, now_ms);
+    LIST_FOREACH(a, list, link)
     {
         a->until_ms = a->until_ms == UINT64_MAX ? now_ms + APART_MS : a->until_ms;
     }
+}
+
+void vswitch_networks(struct vswitch *s, const struct vpn_network *all, size_t count)
+{
+    expire_apart(&s->apart, uv_now(s->cfg.loop));
     for (size_t i = 0; i < count; i++) {
         if (!vpn_is_private(&all[i])) {
-            keep_apart(s, &all[i]);
+            keep_apart(&s->apart, &(struct apart){.network = all[i]});
         }
     }
 }
+
+void vswitch_prefixes6(struct vswitch *s, const struct ip6_prefix *all, size_t count)
+{
+    expire_apart(&s->apart6, uv_now(s->cfg.loop));
+    for (size_t i = 0; i < count; i++) {
+        if (ip6_prefix_overlaps(&all[i], &ip6_internet)) {
+            keep_apart(&s->apart6, &(struct apart){.prefix6 = all[i]});
+        }
+    }
+}
+
+static const struct vpn_rule refused = {.action = VPN_REFUSE};
 
 /* Like route policies, access rules do not apply to the resolver of an exit node. Without access rules, the destination
  * must still be final, or a source route would lead past the subnet's range and its policies. */
@@ -127,7 +147,6 @@ static bool lease_allows(const struct guest *g, uint32_t address, enum packet_di
 static const struct vpn_rule *decide(const struct guest *g, uint32_t address,
                                      enum packet_direction direction, struct blob packet)
 {
-    static const struct vpn_rule refused = {.action = VPN_REFUSE};
     if (!lease_allows(g, address, direction, packet)) {
         return &refused;
     }
@@ -138,6 +157,29 @@ static const struct vpn_rule *decide(const struct guest *g, uint32_t address,
         }
     }
     return vpn_routes_decide(&g->routes, address);
+}
+
+static bool is_internet6(const struct vswitch *s, const uint8_t *address)
+{
+    const struct apart *a;
+    LIST_FOREACH(a, &s->apart6, link)
+    {
+        if (ip6_prefix_has(&a->prefix6, address) && a->until_ms > uv_now(s->cfg.loop)) {
+            return false;
+        }
+    }
+    return ip6_is_public(address);
+}
+
+/* The same for IPv6, which has no route policies. */
+static const struct vpn_rule *decide6(const struct guest *g, const uint8_t *address,
+                                      enum packet_direction direction, struct blob packet)
+{
+    static const struct vpn_rule allowed = {.action = VPN_REACH};
+    const bool is_exit = g->network.mask == 0;
+    return lease_allows(g, 0, direction, packet) && (!is_exit || is_internet6(g->s, address))
+               ? &allowed
+               : &refused;
 }
 
 /* --- those who are connected --- */
@@ -157,6 +199,24 @@ static struct guest *find(struct vswitch *s, uint32_t address)
         }
     }
     return NULL;
+}
+
+static struct guest *find6(struct vswitch *s, const uint8_t address[16])
+{
+    uint8_t expected[16];
+    uint32_t inner = 0;
+    for (size_t i = sizeof expected - sizeof inner; i < sizeof expected; i++) {
+        inner = inner << 8 | address[i];
+    }
+    ip6_tunnel_address(inner, expected);
+    struct guest *g = memcmp(address, expected, sizeof expected) == 0 ? find(s, inner) : NULL;
+    return g != NULL && g->ipv6 ? g : NULL;
+}
+
+static bool forwards6(const struct guest *g, const uint8_t *address)
+{
+    const struct ip6_prefix *prefix = g->s->cfg.prefix6(g->s->cfg.data, &g->vpn_id);
+    return prefix != NULL && ip6_prefix_has(prefix, address);
 }
 
 static void on_guest_closed(uv_handle_t *h)
@@ -222,6 +282,7 @@ static void on_said(void *data, struct blob message)
                  find(g->s, address) != NULL;
     if (!taken) {
         g->address = address;
+        g->ipv6 = m.ipv6;
         LIST_INSERT_HEAD(place_of(g->s, address), g, same);
         log_address(g, "VPN client address assigned");
     }
@@ -244,15 +305,28 @@ static bool refuses(struct guest *g, const struct vpn_rule *rule, struct blob pa
     return true;
 }
 
+static bool may_send(struct guest *g, struct blob packet)
+{
+    struct vswitch *s = g->s;
+    uint32_t from, to;
+    return ipv4_ends(packet, &from, &to) && from == g->address && from != 0 &&
+           vpn_network_has(&g->network, to) && s->cfg.runs(s->cfg.data, &g->vpn_id) &&
+           !refuses(g, decide(g, to, PACKET_FROM_CLIENT, packet), packet, refusal_for_sender) &&
+           !(to == VPN_DNS && s->dns != NULL && exit_dns_take(s->dns, packet));
+}
+
+static bool may_send6(struct guest *g, struct blob packet)
+{
+    const uint8_t *from, *to;
+    return ipv6_ends(packet, &from, &to) && find6(g->s, from) == g && forwards6(g, to) &&
+           !refuses(g, decide6(g, to, PACKET_FROM_CLIENT, packet), packet, refusal_for_sender);
+}
+
 static void on_packet(void *data, struct blob packet)
 {
     struct guest *g = data;
-    struct vswitch *s = g->s;
-    uint32_t from, to;
-    if (s->tun >= 0 && ipv4_ends(packet, &from, &to) && from == g->address && from != 0 &&
-        vpn_network_has(&g->network, to) && s->cfg.runs(s->cfg.data, &g->vpn_id) &&
-        !refuses(g, decide(g, to, PACKET_FROM_CLIENT, packet), packet, refusal_for_sender) &&
-        !(to == VPN_DNS && s->dns != NULL && exit_dns_take(s->dns, packet))) {
+    const struct vswitch *s = g->s;
+    if (s->tun >= 0 && (packet_is_ipv6(packet) ? may_send6(g, packet) : may_send(g, packet))) {
         (void)!write(s->tun, packet.data, packet.len); /* what the kernel does not take is lost */
     }
 }
@@ -377,18 +451,41 @@ static bool comes_from(const struct vpn_network *network, uint32_t from, struct 
            (ipv4_returned(packet, &to) && (to & network->mask) == network->base);
 }
 
-/* What a router says of a packet counts as from where that one was to go. */
-static bool may_get(struct guest *g, uint32_t from, struct blob packet)
+static bool may_get(struct guest *g, const struct vpn_rule *rule, struct blob packet)
 {
-    uint32_t to;
-    const struct vpn_rule *rule = decide(g, ipv4_returned(packet, &to) ? to : from,
-                                         PACKET_TO_CLIENT, packet);
     if (refuses(g, rule, packet, refusal_for_receiver)) {
         return false;
     }
     g->class_until_ms[rule->qos_class == 0 ? VPN_CLASS_USUAL : rule->qos_class] =
         uv_now(g->s->cfg.loop) + CLASS_MS;
     return true;
+}
+
+/* Returns the client that may receive the packet, or NULL. An ICMP error counts as coming from the destination of the packet that
+ * it quotes. */
+static struct guest *receiver_of(struct vswitch *s, struct blob packet)
+{
+    uint32_t from, to, quoted_to;
+    struct guest *g = ipv4_ends(packet, &from, &to) ? find(s, to) : NULL;
+    if (g == NULL || !comes_from(&g->network, from, packet) ||
+        !s->cfg.runs(s->cfg.data, &g->vpn_id)) {
+        return NULL;
+    }
+    const uint32_t remote = ipv4_returned(packet, &quoted_to) ? quoted_to : from;
+    return may_get(g, decide(g, remote, PACKET_TO_CLIENT, packet), packet) ? g : NULL;
+}
+
+static struct guest *receiver_of6(struct vswitch *s, struct blob packet)
+{
+    struct ipv6_packet p, quoted;
+    struct guest *g = ipv6_parse(packet, &p) ? find6(s, p.destination) : NULL;
+    if (g == NULL) {
+        return NULL;
+    }
+    const uint8_t *remote = ipv6_parse_quoted(&p, &quoted) ? quoted.destination : p.source;
+    return forwards6(g, remote) && may_get(g, decide6(g, remote, PACKET_TO_CLIENT, packet), packet)
+               ? g
+               : NULL;
 }
 
 static void on_tun(uv_poll_t *h, int status, int events)
@@ -402,18 +499,13 @@ static void on_tun(uv_poll_t *h, int status, int events)
     }
     tun_reader_begin_turn(&s->reader);
     for (;;) {
-        uint32_t from, to;
         ssize_t n = tun_reader_read(&s->reader, s->frame + PACKETS_HEAD);
         if (n <= 0) {
             break;
         }
-        struct guest *g = ipv4_ends(blob_of(s->frame + PACKETS_HEAD, (size_t)n), &from, &to)
-                              ? find(s, to)
-                              : NULL;
-        if (g != NULL &&
-            comes_from(&g->network, from, blob_of(s->frame + PACKETS_HEAD, (size_t)n)) &&
-            s->cfg.runs(s->cfg.data, &g->vpn_id) &&
-            may_get(g, from, blob_of(s->frame + PACKETS_HEAD, (size_t)n))) {
+        const struct blob packet = blob_of(s->frame + PACKETS_HEAD, (size_t)n);
+        struct guest *g = packet_is_ipv6(packet) ? receiver_of6(s, packet) : receiver_of(s, packet);
+        if (g != NULL) {
             if (last != NULL && last != g) {
                 packets_flush(&last->packets);
             }
@@ -489,7 +581,8 @@ void vswitch_close(struct vswitch *s, void (*cb)(void *data), void *data)
         next = LIST_NEXT(g, all);
         leave(g);
     }
-    forget_apart(s, UINT64_MAX);
+    forget_apart(&s->apart, UINT64_MAX);
+    forget_apart(&s->apart6, UINT64_MAX);
     exit_dns_free(s->dns);
     s->dns = NULL;
     vswitch_tun(s, -1);

@@ -8,6 +8,9 @@
 
 #include <uv.h>
 
+/* The IPv4 part of a subnet that has only an IPv6 prefix. It contains no address. */
+#define VSWITCH_NO_IPV4 ((struct vpn_network){.base = 1, .mask = UINT32_MAX - 1})
+
 struct vswitch;
 
 struct vswitch_config {
@@ -15,6 +18,8 @@ struct vswitch_config {
     void *data;
     /* Whether packets of this network may pass now: asked after each read, for this process may have been frozen. */
     bool (*runs)(void *data, const struct uuid *vpn_id);
+    /* The IPv6 prefix whose packets may pass now, or NULL. */
+    const struct ip6_prefix *(*prefix6)(void *data, const struct uuid *vpn_id);
     /* What somebody at this network is to know of it; taken: their address is somebody else's. */
     void (*put_told)(void *data, const struct uuid *vpn_id, bool taken, struct buf *out);
 };
@@ -36,6 +41,8 @@ void vswitch_routes(struct vswitch *s, const struct uuid *vpn_id, const struct v
 void vswitch_update_lease(struct vswitch *s, const struct config_lease *lease);
 /* All networks of this node but the internet, as people and as this host know them. Who goes to the internet is refused their addresses. */
 void vswitch_networks(struct vswitch *s, const struct vpn_network *all, size_t count);
+/* The same for their IPv6 prefixes. */
+void vswitch_prefixes6(struct vswitch *s, const struct ip6_prefix *all, size_t count);
 /* The least urgent class of what went to people at that node within the last second, as a place in qos_class_names; 0: nothing
  * did. Relays know one class for all that a node sends to another, so a download takes nothing from the class of a call. */
 unsigned vswitch_class(const struct vswitch *s, const struct uuid *entry_node_id);

@@ -23,10 +23,25 @@ struct vpn *vpns_find(const struct vpns *v, const struct uuid *id)
 
 /* --- whether it runs --- */
 
+static const char *ipv6_problem(const struct vpn *n)
+{
+    return n->ipv6.state == VPN_IPV6_ON ? "" : n->ipv6.why;
+}
+
+const char *vpn_problem(const struct vpn *n)
+{
+    return !n->valid ? VPN_NO_SENSE : n->ipv6_only ? ipv6_problem(n) : n->why;
+}
+
+static bool is_able(const struct vpn *n)
+{
+    return n->v->may && n->v->helper >= 0 && n->valid && n->why[0] == '\0' &&
+           (!n->ipv6_only || n->ipv6.state == VPN_IPV6_ON);
+}
+
 static bool may_run(const struct vpn *n)
 {
-    return n->v->may && !n->v->closing && n->v->helper >= 0 && n->valid && n->why[0] == '\0' &&
-           tenure_runs(&n->tenure, tenure_now());
+    return !n->v->closing && is_able(n) && tenure_runs(&n->tenure, tenure_now());
 }
 
 static void refresh(struct vpn *n)
@@ -55,6 +70,13 @@ static bool on_runs(void *data, const struct uuid *vpn_id)
     return n != NULL && n->runs && may_run(n) && (n->peer[0] == '\0' || n->peer_up);
 }
 
+static const struct ip6_prefix *on_prefix6(void *data, const struct uuid *vpn_id)
+{
+    const struct vpn *n = vpns_find(data, vpn_id);
+    return n != NULL && n->ipv6.state == VPN_IPV6_ON && n->runs && may_run(n) ? &n->ipv6.prefix
+                                                                              : NULL;
+}
+
 static void on_put_told(void *data, const struct uuid *vpn_id, bool taken, struct buf *out)
 {
     const struct vpns *v = data;
@@ -70,6 +92,7 @@ static void on_put_told(void *data, const struct uuid *vpn_id, bool taken, struc
     }
     if (n != NULL) {
         m.network = blob_str(n->text);
+        m.network6 = blob_str(n->ipv6.state == VPN_IPV6_ON ? n->ipv6.text : "");
         m.token = n->tenure.token;
         m.running = n->runs && (n->peer[0] == '\0' || n->peer_up);
         m.begun_node_id = n->begun;
@@ -165,14 +188,14 @@ static void ask(struct vpn *n, enum vpn_verb verb, uint64_t token, const struct 
     struct buf body;
     struct question *q = xcalloc(1, sizeof *q);
     *q = (struct question){.v = v, .vpn_id = n->id, .to = *to, .verb = verb, .asked = tenure_now()};
+    const char *problem = vpn_problem(n);
     const struct vpn_ask m = {.verb = verb,
                               .vpn_id = n->id,
                               .token = token,
                               .running = n->runs,
                               .asked = n->asked,
-                              .detail = blob_str(!n->valid           ? VPN_NO_SENSE
-                                                 : n->why[0] != '\0' ? n->why
-                                                                     : v->why)};
+                              .detail = blob_str(problem[0] != '\0' ? problem : v->why),
+                              .ipv6_detail = blob_str(ipv6_problem(n))};
     buf_init(&body, RPC_FRAME_MAX);
     msg_encode(&vpn_ask_desc, &m, &body);
     v->questions++;
@@ -203,7 +226,7 @@ static void look(struct vpn *n, uint64_t now_ms)
 {
     const struct vpns *v = n->v;
     vpn_host_try_again(n, now_ms);
-    bool able = v->may && v->helper >= 0 && n->valid && n->why[0] == '\0';
+    const bool able = is_able(n);
     /* Who has looked for this node in vain for long tries only now and then: the owner, and people. */
     if (!n->known && now_ms - n->here_ms >= HERE_MS) {
         n->here_ms = now_ms;
@@ -325,6 +348,17 @@ static void take_routes(struct vpn *n, struct config_vpn *c)
     }
 }
 
+/* An exit node offers IPv6 whenever its host can. */
+static struct vpn_ipv6 ipv6_part_of(const struct config_vpn *c)
+{
+    struct vpn_ipv6 part = {.prefix = ip6_internet};
+    if (vpn_is_internet(c->network) ||
+        vpn_subnet6_parse(c->network6, &part.prefix, &ERRMSG_INIT) == 0) {
+        ip6_prefix_format(&part.prefix, part.text);
+    }
+    return part;
+}
+
 static void take(struct vpns *v, struct config_vpn *c)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -345,6 +379,12 @@ static void take(struct vpns *v, struct config_vpn *c)
     text_copy(address, sizeof address, c->address);
     text_copy(peer, sizeof peer, c->peer);
     text_copy(n->credential, sizeof n->credential, c->credential_ref);
+    const struct vpn_ipv6 ipv6 = ipv6_part_of(c);
+    const bool new_ipv6 = strcmp(ipv6.text, n->ipv6.text) != 0;
+    if (new_ipv6) { /* the connections of the IPv4 part stay open */
+        vpn_ipv6_forget(n);
+        n->ipv6 = ipv6;
+    }
     if (strcmp(text, n->text) != 0 || strcmp(address, n->address) != 0 ||
         strcmp(peer, n->peer) != 0 || strcmp(real, n->real) != 0 ||
         n->bare != (c->bare_network.len > 0)) {
@@ -357,10 +397,14 @@ static void take(struct vpns *v, struct config_vpn *c)
         (void)snprintf(n->address, sizeof n->address, "%s", address);
         (void)snprintf(n->peer, sizeof n->peer, "%s", peer);
         n->bare = c->bare_network.len > 0;
-        n->valid = vpn_network_parse(c->network, &n->network, &em) == 0;
+        n->ipv6_only = vpn_is_ipv6_only(c->network) && ipv6.text[0] != '\0';
+        n->network = VSWITCH_NO_IPV4;
+        n->valid = n->ipv6_only || vpn_network_parse(c->network, &n->network, &em) == 0;
         n->why[0] = '\0';
         n->trying = false;
         vpn_host_prepare(n);
+    } else if (new_ipv6) {
+        vpn_ipv6_prepare(n);
     }
     n->configured = c->token > n->configured ? c->token : n->configured;
     learn(n, c->token, uuid_equal(&c->owner_node_id, &v->cfg.node_id));
@@ -403,6 +447,25 @@ static void tell_networks(const struct vpns *v, struct mp_list disabled)
     vswitch_networks(v->sw, all, count);
 }
 
+static void tell_prefixes6(const struct vpns *v, struct mp_list disabled)
+{
+    struct ip6_prefix all[2 * VPNS_MAX];
+    struct mp_reader r;
+    size_t count = 0;
+    mp_reader_init(&r, disabled.raw);
+    for (uint32_t i = 0; i < disabled.count && count < ARRAY_SIZE(all); i++) {
+        const struct blob text = mp_get_str(&r, VPN_NETWORK6_MAX_BYTES);
+        count += r.err == 0 && vpn_subnet6_parse(text, &all[count], &ERRMSG_INIT) == 0;
+    }
+    for (const struct vpn *n = LIST_FIRST(&v->all); n != NULL && count < ARRAY_SIZE(all);
+         n = LIST_NEXT(n, link)) {
+        if (n->ipv6.text[0] != '\0' && n->network.mask != 0) {
+            all[count++] = n->ipv6.prefix;
+        }
+    }
+    vswitch_prefixes6(v->sw, all, count);
+}
+
 static void update_leases(const struct vpns *v, const struct config *cfg)
 {
     struct config_iter it;
@@ -421,6 +484,7 @@ void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
     struct mp_reader r;
     struct config_vpn c;
     struct mp_list disabled = {.count = 0}; /* the same with each exit */
+    struct mp_list disabled6 = {.count = 0};
     v->may = may;
     LIST_FOREACH(n, &v->all, link)
     {
@@ -434,6 +498,7 @@ void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
                 0) {
                 take(v, &c);
                 disabled = c.disabled.count > 0 ? c.disabled : disabled;
+                disabled6 = c.disabled6.count > 0 ? c.disabled6 : disabled6;
             }
         }
     }
@@ -447,12 +512,14 @@ void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
                 ask_all(n, VPN_DROP, n->tenure.token);
             }
             vpn_host_let_go(n, true);
+            vpn_ipv6_forget(n);
             LIST_REMOVE(n, link);
             prepare_same(v, n->real);
             free(n);
         }
     }
     tell_networks(v, disabled);
+    tell_prefixes6(v, disabled6);
     if (LIST_EMPTY(&v->all)) {
         (void)uv_timer_stop(&v->timer);
         vpn_host_hang_up(v);
@@ -500,8 +567,11 @@ struct vpns *vpns_open(const struct vpns_config *cfg)
     struct vpns *v = xcalloc(1, sizeof *v);
     *v = (struct vpns){.cfg = *cfg, .helper = -1, .asked = -1};
     LIST_INIT(&v->all);
-    v->sw = vswitch_new(&(struct vswitch_config){
-        .loop = cfg->loop, .data = v, .runs = on_runs, .put_told = on_put_told});
+    v->sw = vswitch_new(&(struct vswitch_config){.loop = cfg->loop,
+                                                 .data = v,
+                                                 .runs = on_runs,
+                                                 .prefix6 = on_prefix6,
+                                                 .put_told = on_put_told});
     CHECK(uv_timer_init(cfg->loop, &v->timer) == 0);
     v->timer.data = v;
     return v;

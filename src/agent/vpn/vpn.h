@@ -38,6 +38,8 @@ unsigned vpns_class(const struct vpns *v, const struct uuid *entry_node_id);
 /* The state of this node as an exit node, or as a subnet router. An active gateway and a ready standby both count as running. */
 enum service_state vpns_service_state(const struct vpns *v, bool exit_node,
                                       const char **ret_detail);
+/* Writes a list with the state of each network's IPv6 part on this host, for the node's status. */
+void vpns_put_ipv6_status(const struct vpns *v, struct mp_writer *w);
 void vpns_counts(const struct vpns *v, uint32_t *ret_all, uint32_t *ret_running);
 /* Says that it stops, so that another node can begin at once. cb on a later turn. */
 void vpns_close(struct vpns *v, void (*cb)(void *data), void *data);

@@ -1,4 +1,4 @@
-/* What vpn.c and host.c share. */
+/* What vpn.c, host.c and host_ipv6.c share. */
 #ifndef RAP_AGENT_VPN_VPN_IMPL_H
 #define RAP_AGENT_VPN_VPN_IMPL_H
 
@@ -8,6 +8,22 @@
 
 #include <sys/queue.h>
 
+enum vpn_ipv6_state {
+    VPN_IPV6_PENDING, /* rap-net has not reported yet, or the network has no IPv6 part */
+    VPN_IPV6_ON,
+    VPN_IPV6_UNAVAILABLE, /* the host has no IPv6 path, which is normal for an exit node */
+    VPN_IPV6_FAILED,
+};
+
+struct vpn_ipv6 {
+    char text[IP6_PREFIX_TEXT_MAX]; /* "": the network has no IPv6 part */
+    struct ip6_prefix prefix;
+    enum vpn_ipv6_state state;
+    char why[VPN_DETAIL_MAX + 1]; /* why it is not on; while it is on, a warning or "" */
+};
+
+enum helper_ipv6 { HELPER_IPV6_UNKNOWN, HELPER_IPV6_SUPPORTED, HELPER_IPV6_UNSUPPORTED };
+
 struct vpn {
     struct vpns *v;
     struct uuid id;
@@ -16,6 +32,8 @@ struct vpn {
     char real[VPN_NETWORK_MAX_BYTES + 1]; /* as this host knows it; `text` is as people do */
     bool bare;                            /* without NAT: its hosts answer by way of `address` */
     struct vpn_network network;
+    struct vpn_ipv6 ipv6;
+    bool ipv6_only;
     struct vpn_routes routes;
     struct uuid nodes[VPN_NODES_MAX], other[VPN_NODES_MAX]; /* all; all but this one */
     unsigned nodes_count, others_count;
@@ -47,6 +65,7 @@ struct vpns {
     char why[VPN_DETAIL_MAX + 1];
     uint64_t helper_ms;
     bool dns_port_sent, dns_answer_due; /* on this connection to rap-net */
+    enum helper_ipv6 helper_ipv6;       /* likewise */
     int unread_bytes;                   /* of the requests to rap-net, when last measured */
     uint64_t read_ms;                   /* when rap-net last read a request, or had none to read */
     unsigned questions;                 /* under way */
@@ -58,6 +77,8 @@ struct vpns {
 
 /* vpn.c */
 struct vpn *vpns_find(const struct vpns *v, const struct uuid *id);
+/* Returns why this host cannot route the network, or "". */
+const char *vpn_problem(const struct vpn *n);
 /* To be called when a question has its answer. */
 void vpns_maybe_closed(struct vpns *v);
 
@@ -65,11 +86,24 @@ void vpns_maybe_closed(struct vpns *v);
 /* At each tick: starts rap-net where there is none, and reads what it says. */
 void vpn_host_look(struct vpns *v);
 void vpn_host_hang_up(struct vpns *v);
-void vpn_host_prepare(const struct vpn *n);
+/* Returns false if the connection to rap-net is closed. A renewal is dropped if the queue is full. */
+bool vpn_host_send(struct vpns *v, const char *request, bool renewal);
+void vpn_host_prepare(struct vpn *n);
 void vpn_host_try_again(struct vpn *n, uint64_t now_ms);
 /* The host leads to the network for so long from now. */
 void vpn_host_hold(struct vpn *n, int64_t left_ms);
 /* It does not any more; forget: nor will it. */
 void vpn_host_let_go(struct vpn *n, bool forget);
+
+/* host_ipv6.c; host.c calls these from the functions with the same purpose. */
+/* Must send the first request of a connection. */
+void vpn_ipv6_probe(struct vpns *v);
+void vpn_ipv6_hang_up(struct vpns *v);
+void vpn_ipv6_prepare(struct vpn *n);
+/* left_ms 0 releases the network. */
+void vpn_ipv6_hold(const struct vpn *n, int64_t left_ms);
+void vpn_ipv6_forget(struct vpn *n);
+/* Returns true if this message of rap-net was about IPv6. */
+bool vpn_ipv6_take_answer(struct vpns *v, const char *text);
 
 #endif

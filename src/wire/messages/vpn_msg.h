@@ -58,7 +58,8 @@ enum vpn_verb {
     X(T, 4, ID, node_id, 0, 0) /* set by the authority that passes it on */ \
     X(T, 5, FLAG, running, 0, 0)                                 \
     X(T, 6, FLAG, asked, 0, 0) /* WANT: the owner has asked this node for its word */ \
-    X(T, 7, STR, detail, VPN_DETAIL_MAX, 0) /* why it does not run */
+    X(T, 7, STR, detail, VPN_DETAIL_MAX, 0) /* why it does not run */ \
+    X(T, 8, STR, ipv6_detail, VPN_DETAIL_MAX, 0) /* why the network's IPv6 part is missing */
 MSG_DECLARE(vpn_ask, VPN_ASK_FIELDS)
 
 #define VPN_WORD_FIELDS(X, T)                   \
