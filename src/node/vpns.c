@@ -135,6 +135,10 @@ static void document(struct node *n, struct mp_writer *w, struct mp_doc *doc)
     }
     mp_doc_int(w, doc, "networks", all);
     mp_doc_int(w, doc, "networks_led", running);
+    if (all > 0) {
+        mp_doc_key(w, doc, "networks_ipv6");
+        vpns_put_ipv6_status(n->vpns, w);
+    }
 }
 
 static void on_closed(void *data)

@@ -161,8 +161,9 @@ struct cli_doctor {
     size_t authorities;
     struct uuid node_id, connected_to; /* running: this node, and the authority it hears; nil */
     int64_t config_issued_ms, config_expires_ms; /* running: 0 none is held */
-    struct blob gateway;      /* the member wireguard_gateway of the node's status; or empty */
-    struct blob trust_record; /* running: the owner's signed_trust in force; empty: none */
+    struct blob gateway;       /* the member wireguard_gateway of the node's status; or empty */
+    struct blob networks_ipv6; /* likewise */
+    struct blob trust_record;  /* running: the owner's signed_trust in force; empty: none */
     const struct join_token *token; /* NULL: none */
     bool ways_only; /* the ways to the token's authorities, the first few, and nothing else */
     void *data;

@@ -8,6 +8,7 @@
 #include "base/text.h"
 
 #define PASS_ON_MS 1000
+#define IPV4_ONLY "IPv4 only: "
 
 struct vpn_live {
     struct uuid id;
@@ -179,6 +180,11 @@ static bool judge(struct vpn_question *q)
         l->running = q->ask.running;
         l->told_ms = authority_mono_ms();
         text_copy(l->detail, sizeof l->detail, q->ask.detail);
+        if (l->running && l->detail[0] == '\0' && q->ask.ipv6_detail.len > 0) {
+            const size_t at = strlen(IPV4_ONLY);
+            memcpy(l->detail, IPV4_ONLY, at);
+            text_copy(l->detail + at, sizeof l->detail - at, q->ask.ipv6_detail);
+        }
     }
     put_word(q, &row, l);
     return false;

@@ -9,7 +9,8 @@ struct vpn_live;
 
 void vpn_serve(struct authority *a);
 void vpn_serve_fini(struct authority *a);
-/* "running", "waiting", "blocked", "unknown", as its owner said last; detail: why. On the leader. */
+/* "running", "waiting", "blocked", "unknown", as its owner said last; detail: why, or why a running
+ * network lacks IPv6. On the leader. */
 const char *vpn_live_state(const struct authority *a, const struct uuid *vpn_id,
                            char ret_detail[VPN_DETAIL_MAX + 1]);
 

@@ -484,6 +484,7 @@ static void check_daemon(struct doctor *d)
         pass(d, "daemon", "the daemon is responding");
         check_config_age(d, d->o->config_issued_ms, d->o->config_expires_ms);
         check_gateway(d);
+        doctor_router_ipv6(d->o);
         d->authorities = d->o->authorities;
         memcpy(d->authority, d->o->authority, sizeof d->authority);
         return;

@@ -59,15 +59,14 @@ static bool next_table(const char **rules, const char *device, struct forward_ch
 }
 
 /* Neither nft nor rap-net sees these rules. To ask for a table that is not there would make it. */
-static bool older_iptables_drops(void)
+static bool older_iptables_drops(const char *tables, char *program)
 {
     struct buf text;
     buf_init(&text, RULES_MAX);
-    (void)file_read("/proc/net/ip_tables_names", &text, NULL);
+    (void)file_read(tables, &text, NULL);
     bool drops = strstr(buf_cstr(&text), "filter") != NULL;
     buf_clear(&text);
-    drops = drops &&
-            service_output((char *[]){"iptables-legacy", "-w", "2", "-S", NULL}, &text) == 0 &&
+    drops = drops && service_output((char *[]){program, "-w", "2", "-S", NULL}, &text) == 0 &&
             strstr(buf_cstr(&text), "-P FORWARD DROP") != NULL &&
             strstr(buf_cstr(&text), " -i rap") == NULL;
     buf_fini(&text);
@@ -79,9 +78,11 @@ static bool older_iptables_drops(void)
 static void check_rules(const char *rules, const char *device, struct cli_check *c)
 {
     struct forward_chain f;
+    const bool ipv6 = strstr(rules, "table ip6 rap {") != NULL;
     while (next_table(&rules, device, &f)) {
         if (!f.drops || f.knows ||
-            (strncmp(f.table, "ip ", 3) != 0 && strncmp(f.table, "inet ", 5) != 0)) {
+            (strncmp(f.table, "ip ", 3) != 0 && strncmp(f.table, "inet ", 5) != 0 &&
+             !(ipv6 && strncmp(f.table, "ip6 ", 4) == 0))) {
             continue;
         }
         doctor_check_set(
@@ -98,14 +99,21 @@ static void check_rules(const char *rules, const char *device, struct cli_check 
         }
         return;
     }
-    if (older_iptables_drops()) {
-        doctor_check_set(c, "network", CLI_CHECK_WARN, "forward_dropped",
-                         "iptables-legacy drops forwarded packets by default, including traffic "
-                         "from %s to a subnet",
-                         device);
-        (void)snprintf(c->next, sizeof c->next, "%s",
-                       "allow the traffic until the firewall is reloaded: iptables-legacy -A "
-                       "FORWARD -i rap+ -j ACCEPT; iptables-legacy -A FORWARD -o rap+ -j ACCEPT");
+    const char *legacy = NULL;
+    if (older_iptables_drops("/proc/net/ip_tables_names", "iptables-legacy")) {
+        legacy = "iptables-legacy";
+    } else if (ipv6 && older_iptables_drops("/proc/net/ip6_tables_names", "ip6tables-legacy")) {
+        legacy = "ip6tables-legacy";
+    }
+    if (legacy != NULL) {
+        doctor_check_set(
+            c, "network", CLI_CHECK_WARN, "forward_dropped",
+            "%s drops forwarded packets by default, including traffic from %s to a subnet", legacy,
+            device);
+        (void)snprintf(c->next, sizeof c->next,
+                       "allow the traffic until the firewall is reloaded: %s -A FORWARD -i rap+ -j "
+                       "ACCEPT; %s -A FORWARD -o rap+ -j ACCEPT",
+                       legacy, legacy);
         return;
     }
     doctor_check_set(c, "network", CLI_CHECK_PASS, "ok",

@@ -44,6 +44,9 @@ void doctor_probe(const struct doctor_target *t, struct doctor_path *ret);
 /* doctor_networks.c: on a host that leads to networks, what stands in the way there. */
 void doctor_networks(void (*found)(void *data, const struct cli_check *check), void *data);
 
+/* doctor_ipv6.c: the IPv6 part of each network that the running node routes. */
+void doctor_router_ipv6(const struct cli_doctor *o);
+
 #define DOCTOR_PATH_CHECKS 4
 /* Fills at most DOCTOR_PATH_CHECKS of ret; how many. */
 size_t doctor_judge(const struct doctor_target *t, const struct doctor_path *p,

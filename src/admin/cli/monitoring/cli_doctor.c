@@ -129,6 +129,7 @@ static void ask_daemon(struct doctor_run *r, struct cli_doctor *o)
         uuid_of(buf_blob(&r->status), "node_id", &o->node_id);
         uuid_of(buf_blob(&r->status), "connected_to", &o->connected_to);
         o->gateway = mp_find(buf_blob(&r->status), "wireguard_gateway");
+        o->networks_ipv6 = mp_find(buf_blob(&r->status), "networks_ipv6");
         if (client_once(r->c, "GET", "/v1/config", blob_of(NULL, 0), NULL, ASK_MS, &config) == 0) {
             o->config_issued_ms = time_of(buf_blob(&config), "issued_at");
             o->config_expires_ms = time_of(buf_blob(&config), "expires_at");
