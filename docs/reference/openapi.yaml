@@ -1499,10 +1499,11 @@ components:
       or off if the subnet's hosts see each user's own tunnel address"},
       dns_servers: {type: [array, 'null'], items: {type: string}, description: "The servers in the subnet that resolve
       its domains"}, dns_domains: {type: [array, 'null'], items: {type: string}, description: "The domains that
-      clients resolve with those servers (split DNS)"}, route_count: {type: [integer, 'null'], description: "The
-      number of route policies"}, created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
-      routes: {type: [array, 'null'], items: {type: object}, description: "For a single subnet, its route policies in
-      the order of evaluation, each with cidr, action, priority and qos_class"},
+      clients resolve with those servers (split DNS)"}, dns_search: {type: [array, 'null'], items: {type: string},
+      description: "The search domains, which complete short names"}, route_count: {type: [integer, 'null'],
+      description: "The number of route policies"}, created_at: {type: [string, 'null'], format: date-time},
+      id: {type: [string, 'null']}, routes: {type: [array, 'null'], items: {type: object}, description: "For a single
+      subnet, its route policies in the order of evaluation, each with cidr, action, priority and qos_class"},
       warnings: {type: [array, 'null'], items: {type: string}, description: "For a single subnet, the problems that
       block traffic to or from a joined site"}, cluster_id: {type: [string, 'null']},
       organization_id: {type: [string, 'null']}, owner_node_id: {type: [string, 'null']},
@@ -3509,8 +3510,10 @@ paths:
       credential_ref: {type: string, description: "The WireGuard private key on the nodes: file:NAME or exec:NAME"},
       dns_servers: {type: array, items: {type: string}, description: "DNS server in the subnet (at most 3)"},
       dns_domains: {type: array, items: {type: string}, description: "Domain that clients resolve with those servers
-      (at most 8)"}, organization_id: {type: string, description: "Organization that owns the subnet (default: none)"}}}}}},
-      responses: {'201': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
+      (at most 8)"}, dns_search: {type: array, items: {type: string}, description: "Search domain that completes short
+      names (at most 4)"}, organization_id: {type: string, description: "Organization that owns the subnet (default:
+      none)"}}}}}}, responses: {'201': {$ref: '#/components/responses/vpn'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}:
     get: {operationId: vpn.show, tags: [vpn], x-right: organization_admin, summary: "Show a subnet and its state",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
@@ -3523,7 +3526,8 @@ paths:
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {dns_servers: {type: array,
       items: {type: string}, description: "DNS server in the subnet (at most 3), or none to turn split DNS off"},
       dns_domains: {type: array, items: {type: string}, description: "Domain that clients resolve with those servers
-      (at most 8)"}}}}}}, responses: {'200': {$ref: '#/components/responses/vpn'},
+      (at most 8)"}, dns_search: {type: array, items: {type: string}, description: "Search domain that completes short
+      names (at most 4), or none"}}}}}}, responses: {'200': {$ref: '#/components/responses/vpn'},
       default: {$ref: '#/components/responses/problem'}}}
     delete: {operationId: vpn.delete, tags: [vpn], x-right: cluster_admin, summary: "Delete a subnet with its resource
       and grants", parameters: [{$ref: '#/components/parameters/id'},

@@ -73,3 +73,5 @@ ALTER TABLE rap.access_requests ADD COLUMN "reviewer_teams" text;
 ALTER TABLE rap.access_requests ADD COLUMN "record_mode" bigint;
 ALTER TABLE rap.access_requests ADD COLUMN "clipboard_shut" bigint;
 ALTER TABLE rap.access_requests ADD COLUMN "access_rules" text;
+
+ALTER TABLE rap.vpn_connections ADD COLUMN "dns_search" text;

@@ -86,3 +86,6 @@ ALTER TABLE access_requests ADD COLUMN access_rules TEXT;      -- '': the whole 
 CREATE INDEX access_requests_by_grant ON access_requests (grant_id);
 CREATE INDEX access_requests_by_temporary_grant ON access_requests (temporary_grant_id) WHERE temporary_grant_id IS NOT NULL;
 CREATE INDEX access_requests_open_by_resource ON access_requests (resource_id, id) WHERE ended_at IS NULL;
+
+-- The search domains of a subnet, as a JSON array. NULL: none.
+ALTER TABLE vpn_connections ADD COLUMN dns_search TEXT;

@@ -9,6 +9,7 @@
 
 #define DIGITS "0123456789"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyz" DIGITS "-_."
+#define PRIVATE_TOP_LEVEL "corp home internal intranet lan private test"
 #define NO_ROOM "the DNS settings are too long"
 
 static bool read_name(const char *text, struct split_dns_name *ret)
@@ -40,7 +41,7 @@ static bool reserve(struct split_dns *s, const char *word)
     return true;
 }
 
-static bool has_name(const struct split_dns_name *list, size_t count, const char *name)
+bool split_dns_has_name(const struct split_dns_name *list, size_t count, const char *name)
 {
     for (size_t i = 0; i < count; i++) {
         if (strcmp(list[i].text, name) == 0) {
@@ -63,7 +64,7 @@ static bool is_below_any(const struct split_dns_name *list, size_t count, const 
 static bool append(struct split_dns *s, struct split_dns_name *list, size_t *count, size_t max,
                    const struct split_dns_name *name)
 {
-    if (has_name(list, *count, name->text)) {
+    if (split_dns_has_name(list, *count, name->text)) {
         return true;
     }
     if (*count == max || !reserve(s, name->text)) {
@@ -91,25 +92,83 @@ const char *split_dns_add_server(struct split_dns *s, const char *address)
     return NULL;
 }
 
+bool split_dns_is_top_level(const char *domain)
+{
+    return strchr(domain, '.') == NULL;
+}
+
+bool split_dns_is_shared(const char *domain)
+{
+    char word[SPLIT_DNS_NAME_MAX_BYTES + 3];
+    (void)snprintf(word, sizeof word, " %s ", domain);
+    return strstr(" " PRIVATE_TOP_LEVEL " home.arpa ", word) != NULL;
+}
+
+/* Returns NULL, or the reason why a subnet cannot have this domain. */
+static const char *read_domain(const char *domain, struct split_dns_name *name)
+{
+    if (!read_name(domain, name) || strlen(name->text) > SPLIT_DNS_DOMAIN_MAX_BYTES) {
+        return "a domain must be a DNS name of at most 63 characters, such as corp.example";
+    }
+    const char *last_dot = strrchr(name->text, '.');
+    const char *last_label = last_dot == NULL ? name->text : last_dot + 1;
+    if (strcmp(last_label, "rap") == 0) {
+        return "the domain rap is reserved for service names";
+    }
+    if (last_label[strspn(last_label, DIGITS)] == '\0') {
+        return "a domain must be a DNS name, not an address";
+    }
+    if (strcmp(name->text, "local") == 0) {
+        return "the domain local is reserved for multicast DNS; use a domain below it, such as "
+               "corp.local";
+    }
+    if (last_dot == NULL && !split_dns_is_shared(name->text)) {
+        return "a subnet cannot take over a top-level domain that is or may become public; the "
+               "private ones are: " PRIVATE_TOP_LEVEL;
+    }
+    return NULL;
+}
+
 const char *split_dns_add_domain(struct split_dns *s, const char *domain)
 {
     struct split_dns_name name;
-    if (!read_name(domain, &name) || strlen(name.text) > SPLIT_DNS_DOMAIN_MAX_BYTES) {
-        return "a domain must be a DNS name of at most 63 characters, such as corp.example";
-    }
-    const char *last_dot = strrchr(name.text, '.');
-    if (dns_name_has_suffix(name.text, "rap")) {
-        return "the domain rap is reserved for service names";
-    }
-    if (last_dot == NULL) {
-        return "a subnet cannot have a top-level domain";
-    }
-    if (last_dot[1 + strspn(last_dot + 1, DIGITS)] == '\0') {
-        return "a domain must be a DNS name, not an address";
+    const char *problem = read_domain(domain, &name);
+    if (problem != NULL) {
+        return problem;
     }
     return append(s, s->domains, &s->domain_count, SPLIT_DNS_DOMAINS_MAX, &name)
                ? NULL
                : "a subnet has at most 8 domains";
+}
+
+const char *split_dns_add_subnet_search(struct split_dns *s, const char *domain)
+{
+    struct split_dns_name name;
+    const char *problem = read_domain(domain, &name);
+    if (problem != NULL) {
+        return problem;
+    }
+    /* A WireGuard app may refuse a whole file if its DNS line has a word that is not a host name. */
+    if (strchr(name.text, '_') != NULL || strstr(name.text, "-.") != NULL ||
+        strstr(name.text, ".-") != NULL || name.text[strlen(name.text) - 1] == '-') {
+        return "a search domain must be a valid host name, such as corp.example";
+    }
+    return append(s, s->subnet_search, &s->subnet_search_count, SPLIT_DNS_SUBNET_SEARCH_MAX, &name)
+               ? NULL
+               : "a subnet has at most 4 search domains";
+}
+
+const char *split_dns_cover_subnet_search(struct split_dns *s)
+{
+    for (size_t i = 0; i < s->subnet_search_count; i++) {
+        const struct split_dns_name *name = &s->subnet_search[i];
+        if (!is_below_any(s->domains, s->domain_count, name->text) &&
+            !append(s, s->domains, &s->domain_count, SPLIT_DNS_DOMAINS_MAX, name)) {
+            return "a subnet has at most 8 domains, including the search domains that are in none "
+                   "of them";
+        }
+    }
+    return NULL;
 }
 
 const char *split_dns_add_search(struct split_dns *s, const char *domain)
@@ -127,10 +186,32 @@ const char *split_dns_add_exempt(struct split_dns *s, const char *host)
     if (!read_name(host, &name)) {
         return "the host is not a DNS name";
     }
-    return !is_below_any(s->domains, s->domain_count, name.text) ||
-                   append(s, s->exempt, &s->exempt_count, SPLIT_DNS_EXEMPT_MAX, &name)
-               ? NULL
-               : NO_ROOM;
+    if (!split_dns_is_top_level(name.text) &&
+        !is_below_any(s->domains, s->domain_count, name.text)) {
+        return NULL;
+    }
+    return append(s, s->exempt, &s->exempt_count, SPLIT_DNS_EXEMPT_MAX, &name) ? NULL : NO_ROOM;
+}
+
+void split_dns_qualify_exempt(struct split_dns *s)
+{
+    struct split_dns_name labels[SPLIT_DNS_EXEMPT_MAX];
+    size_t label_count = 0, kept = 0;
+    for (size_t i = 0; i < s->exempt_count; i++) {
+        if (split_dns_is_top_level(s->exempt[i].text)) {
+            labels[label_count++] = s->exempt[i];
+        } else {
+            s->exempt[kept++] = s->exempt[i];
+        }
+    }
+    s->exempt_count = kept;
+    for (size_t i = 0; i < label_count; i++) {
+        for (size_t k = 0; k < s->search_count; k++) {
+            char name[2 * sizeof labels[i].text];
+            (void)snprintf(name, sizeof name, "%.127s.%.127s", labels[i].text, s->search[k].text);
+            (void)split_dns_add_exempt(s, name); /* a name beyond the limits is left out */
+        }
+    }
 }
 
 static const char *add_word(struct split_dns *s, const char *word)
@@ -141,31 +222,52 @@ static const char *add_word(struct split_dns *s, const char *word)
     if (word[0] == '~') {
         return split_dns_add_search(s, word + 1);
     }
+    if (word[0] == '+') {
+        return split_dns_add_subnet_search(s, word + 1);
+    }
     return word[strspn(word, DIGITS ".")] == '\0' ? split_dns_add_server(s, word)
                                                   : split_dns_add_domain(s, word);
 }
 
-bool split_dns_parse(const char *text, struct split_dns *ret)
+/* Returns false if a word was invalid. The other words are added in any case. */
+static bool add_words(struct split_dns *s, const char *text)
 {
-    struct split_dns s = {.server_count = 0};
+    bool valid = true;
     while (*text != '\0') {
-        char word[SPLIT_DNS_NAME_MAX_BYTES + 2];
+        char word[SPLIT_DNS_NAME_MAX_BYTES + 2] = "";
         const size_t len = strcspn(text, " ");
-        if (len >= sizeof word) {
-            return false;
+        if (len < sizeof word) {
+            memcpy(word, text, len);
         }
-        memcpy(word, text, len);
-        word[len] = '\0';
-        if (add_word(&s, word) != NULL) {
-            return false;
-        }
+        valid = add_word(s, word) == NULL && valid;
         text += len + (text[len] == ' ');
     }
-    if ((s.server_count == 0) != (s.domain_count == 0)) {
+    return valid;
+}
+
+static bool parse(const char *base, const char *more, struct split_dns *ret)
+{
+    struct split_dns s = {.server_count = 0};
+    if (!add_words(&s, base)) {
+        return false;
+    }
+    (void)add_words(&s, more);
+    if (split_dns_cover_subnet_search(&s) != NULL ||
+        (s.server_count == 0) != (s.domain_count == 0)) {
         return false;
     }
     *ret = s;
     return true;
+}
+
+bool split_dns_parse(const char *text, struct split_dns *ret)
+{
+    return parse(text, "", ret);
+}
+
+bool split_dns_parse_parts(const struct split_dns_parts *parts, struct split_dns *ret)
+{
+    return parse(parts->base, parts->more, ret);
 }
 
 static void put_word(char out[SPLIT_DNS_TEXT_MAX_BYTES + 1], const char *prefix, const char *word)
@@ -175,52 +277,85 @@ static void put_word(char out[SPLIT_DNS_TEXT_MAX_BYTES + 1], const char *prefix,
                    prefix, word);
 }
 
-void split_dns_format(const struct split_dns *s, char out[SPLIT_DNS_TEXT_MAX_BYTES + 1])
+/* Whether the name is in a domain that release 0.2.0 accepts. With NULL, whether there is such a domain. */
+static bool in_base_domain(const struct split_dns *s, const char *name)
+{
+    for (size_t i = 0; i < s->domain_count; i++) {
+        if (!split_dns_is_top_level(s->domains[i].text) &&
+            (name == NULL || dns_name_has_suffix(name, s->domains[i].text))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The two buffers may be the same. */
+static void format(const struct split_dns *s, char *base, char *more)
 {
     char address[INET_ADDRSTRLEN];
-    out[0] = '\0';
+    char *common = in_base_domain(s, NULL) ? base : more;
+    base[0] = more[0] = '\0';
     for (size_t i = 0; i < s->server_count; i++) {
         const struct in_addr a = {.s_addr = htonl(s->servers[i])};
-        put_word(out, "", inet_ntop(AF_INET, &a, address, sizeof address));
+        put_word(common, "", inet_ntop(AF_INET, &a, address, sizeof address));
     }
     for (size_t i = 0; i < s->domain_count; i++) {
-        put_word(out, "", s->domains[i].text);
+        put_word(split_dns_is_top_level(s->domains[i].text) ? more : base, "", s->domains[i].text);
+    }
+    for (size_t i = 0; i < s->subnet_search_count; i++) {
+        put_word(more, "+", s->subnet_search[i].text);
     }
     for (size_t i = 0; i < s->exempt_count; i++) {
-        put_word(out, "!", s->exempt[i].text);
+        put_word(in_base_domain(s, s->exempt[i].text) ? base : more, "!", s->exempt[i].text);
     }
     for (size_t i = 0; i < s->search_count; i++) {
-        put_word(out, "~", s->search[i].text);
+        put_word(common, "~", s->search[i].text);
     }
 }
 
+void split_dns_format(const struct split_dns *s, char out[SPLIT_DNS_TEXT_MAX_BYTES + 1])
+{
+    format(s, out, out);
+}
+
+void split_dns_format_parts(const struct split_dns *s, struct split_dns_parts *ret)
+{
+    format(s, ret->base, ret->more);
+}
+
 /* Whether the name is a name of the subnet, followed by the whole search domain. */
-static bool has_search_appended(const struct split_dns *s, const char *name, const char *search)
+static enum split_dns_match match_appended(const struct split_dns *s, const char *name,
+                                           const char *search)
 {
     char typed[DNS_ENCODED_NAME_MAX];
     const size_t len = strlen(name), appended = strlen(search) + 1;
     if (len <= appended || len >= sizeof typed || !dns_name_has_suffix(name, search)) {
-        return false;
+        return SPLIT_DNS_OTHER;
     }
     memcpy(typed, name, len - appended);
     typed[len - appended] = '\0';
-    return is_below_any(s->domains, s->domain_count, typed);
+    if (in_base_domain(s, typed)) {
+        return SPLIT_DNS_SEARCHED;
+    }
+    return !split_dns_is_top_level(typed) && is_below_any(s->domains, s->domain_count, typed)
+               ? SPLIT_DNS_MAYBE_SEARCHED
+               : SPLIT_DNS_OTHER;
 }
 
 enum split_dns_match split_dns_classify(const struct split_dns *s, const char *name)
 {
-    if (has_name(s->exempt, s->exempt_count, name)) {
+    enum split_dns_match found = SPLIT_DNS_OTHER;
+    if (split_dns_has_name(s->exempt, s->exempt_count, name)) {
         return SPLIT_DNS_EXEMPT;
     }
     if (is_below_any(s->domains, s->domain_count, name)) {
         return SPLIT_DNS_SUBNET;
     }
-    for (size_t i = 0; i < s->search_count; i++) {
-        if (has_search_appended(s, name, s->search[i].text)) {
-            return SPLIT_DNS_SEARCHED;
-        }
+    for (size_t i = 0; i < s->search_count && found != SPLIT_DNS_SEARCHED; i++) {
+        const enum split_dns_match match = match_appended(s, name, s->search[i].text);
+        found = match == SPLIT_DNS_OTHER ? found : match;
     }
-    return SPLIT_DNS_OTHER;
+    return found;
 }
 
 unsigned split_dns_tunnel_number(const char *device)

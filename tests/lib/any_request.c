@@ -40,6 +40,7 @@ static const struct {
     {"grant.", "to", "10.20.0.0/16|10.20.3.0/24:22|tcp:10.20.4.7:1-65535"},
     {"vpn.", "dns_servers", "none|none|10.20.0.2"},
     {"vpn.", "dns_domains", "none|none|corp.example"},
+    {"vpn.", "dns_search", "none|none|lan"},
     {"pool.set", "targets", "10.0.0.0/24|192.168.0.0/16|none"},
     {"resource.", "pool", "branch"},
     {"vpn.create", "network", "10.30.0.0/16|10.40.0.0/16"},

@@ -222,6 +222,10 @@ static const struct {
                                                                 "dns_domains IS NOT NULL",
      LEVEL_30},
     {ACCESS_PLATFORM,
+     PLATFORM("'subnet ' || id || ' searches ' || dns_search") " FROM vpn_connections WHERE "
+                                                               "dns_search IS NOT NULL",
+     LEVEL_31},
+    {ACCESS_PLATFORM,
      PLATFORM("'subnet ' || id || ' refuses nothing'") " FROM vpn_connections WHERE id NOT IN "
                                                        "(SELECT"
                                                        " vpn_connection_id FROM "

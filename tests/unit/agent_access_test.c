@@ -208,15 +208,17 @@ static void test_the_lease_overrides_the_serving_nodes_network(void **state)
     const struct access_answer forged = {.protocol = blob_str("network"),
                                          .network = blob_str("internet"),
                                          .network6 = blob_str("2000::/3"),
-                                         .dns = blob_str("10.20.0.66 bank.example")};
+                                         .dns = blob_str("10.20.0.66 bank.example"),
+                                         .dns_more = blob_str("+bank.example")};
+    static const struct split_dns_parts no_dns;
     struct access_answer m = forged;
-    lease_correct_answer(&m, true, blob_str("10.20.0.0/16"), blob_str(""), blob_str(""));
-    assert_int_equal(m.dns.len, 0);
+    lease_correct_answer(&m, true, blob_str("10.20.0.0/16"), blob_str(""), &no_dns);
+    assert_int_equal(m.dns.len + m.dns_more.len, 0);
     assert_int_equal(m.network6.len, 0);
     assert_true(blob_equal(m.protocol, forged.protocol));
     assert_true(blob_equal(m.network, blob_str("10.20.0.0/16")));
     m = forged;
-    lease_correct_answer(&m, false, blob_str(""), blob_str(""), blob_str(""));
+    lease_correct_answer(&m, false, blob_str(""), blob_str(""), &no_dns);
     assert_false(blob_equal(m.protocol, forged.protocol));
     assert_int_equal(m.network.len, 0);
 }

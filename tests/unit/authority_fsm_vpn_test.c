@@ -441,16 +441,31 @@ static struct mp_list words(const char *text, struct buf *raw)
     return (struct mp_list){.raw = buf_blob(raw), .count = count};
 }
 
-static int set_dns(struct fsm_world *w, uint32_t network, const char *servers, const char *domains)
+static int set_dns(struct fsm_world *w, uint32_t network, const char *servers, const char *domains,
+                   const char *search)
 {
-    struct buf raw[2];
+    struct buf raw[3];
     const int rc = fsm_do(w, CMD_VPN_DNS_SET,
                           &(struct vpn_dns_set){.vpn_id = fsm_fake_id(70, network),
                                                 .dns_servers = words(servers, &raw[0]),
-                                                .dns_domains = words(domains, &raw[1])});
-    buf_fini(&raw[0]);
-    buf_fini(&raw[1]);
+                                                .dns_domains = words(domains, &raw[1]),
+                                                .dns_search = words(search, &raw[2])});
+    for (size_t i = 0; i < ARRAY_SIZE(raw); i++) {
+        buf_fini(&raw[i]);
+    }
     return rc;
+}
+
+static void assert_leased_dns(struct fsm_world *w, unsigned level, const char *base,
+                              const char *more)
+{
+    char id[UUID_TEXT_MAX];
+    struct split_dns_parts parts;
+    const struct uuid office = fsm_fake_id(70, 1);
+    uuid_format(&office, id);
+    assert_int_equal(fsm_vpn_dns_parts(fsm_db(w->fsm), level, id, &parts), 0);
+    assert_string_equal(parts.base, base);
+    assert_string_equal(parts.more, more);
 }
 
 static void test_dns_settings_are_validated_and_each_list_is_replaced_whole(void **state)
@@ -478,20 +493,69 @@ static void test_dns_settings_are_validated_and_each_list_is_replaced_whole(void
         {"none", "", 0, ""},
     };
     struct fsm_world *w = *state;
-    char id[UUID_TEXT_MAX], stored[SPLIT_DNS_TEXT_MAX_BYTES + 1];
-    const struct uuid office = fsm_fake_id(70, 1);
-    uuid_format(&office, id);
     (void)connector(w, 1);
     (void)connector(w, 2);
     create(w, (const char *const[]){"n1", NULL});
     for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
-        assert_int_equal(set_dns(w, 1, steps[i].servers, steps[i].domains), steps[i].rc);
-        assert_int_equal(fsm_vpn_dns_text(fsm_db(w->fsm), id, stored), 0);
-        assert_string_equal(stored, steps[i].stored);
+        assert_int_equal(set_dns(w, 1, steps[i].servers, steps[i].domains, ""), steps[i].rc);
+        assert_leased_dns(w, LEVEL_31, steps[i].stored, "");
     }
-    assert_int_equal(set_dns(w, 2, "10.120.7.2", "corp.example"), -ERR_NOT_FOUND);
+    assert_int_equal(set_dns(w, 2, "10.120.7.2", "corp.example", ""), -ERR_NOT_FOUND);
     assert_int_equal(create_as(w, "10.120.7.0/24", "n2", ""), 0);
-    assert_int_equal(set_dns(w, 2, "10.120.7.2", "corp.example"), -ERR_INVALID);
+    assert_int_equal(set_dns(w, 2, "10.120.7.2", "corp.example", ""), -ERR_INVALID);
+    assert_int_equal(set_dns(w, 2, "10.120.7.2", "", "corp.example"), -ERR_INVALID);
+}
+
+#define LONG_LABEL "-234567890123456789012345678901234567890123456789012345678"
+#define LONG_NAMES(tld) "a" LONG_LABEL tld " b" LONG_LABEL tld " c" LONG_LABEL tld " d" LONG_LABEL tld
+
+static void test_private_top_level_and_search_domains_stay_out_of_the_old_field(void **state)
+{
+    static const struct {
+        const char *servers, *domains, *search;
+        int rc;
+        const char *base, *more;
+    } steps[] = {
+        {"", "", "corp.example", -ERR_INVALID, "", ""},
+        {"10.20.0.2", "local", "", -ERR_INVALID, "", ""},
+        {"10.20.0.2", "lan", "com", -ERR_INVALID, "", ""},
+        {"10.20.0.2", "lan", "a.lan b.lan c.lan d.lan e.lan", -ERR_INVALID, "", ""},
+        {"10.20.0.2", "a.x b.x c.x d.x e.x f.x g.x h.x", "i.x", -ERR_INVALID, "", ""},
+        {"10.20.0.2", LONG_NAMES(".lan") " " LONG_NAMES(".xy"), LONG_NAMES(".lan"), -ERR_INVALID,
+         "", ""},
+        {"10.20.0.2", "LAN.", "", 0, "", "10.20.0.2 lan"},
+        {"", "lan home.arpa", "", 0, "10.20.0.2 home.arpa", "lan"},
+        {"", "", "Corp.Example. lan a.lan", 0, "10.20.0.2 home.arpa corp.example",
+         "lan +corp.example +lan +a.lan"},
+        {"", "", "lan", 0, "10.20.0.2 home.arpa", "lan +lan"},
+        {"", "none", "", 0, "", "10.20.0.2 lan +lan"},
+        {"", "corp.example", "none", 0, "10.20.0.2 corp.example", ""},
+        {"", "none", "", 0, "", ""},
+        {"10.20.0.2", "", "corp.example", 0, "10.20.0.2 corp.example", "+corp.example"},
+        {"none", "", "", 0, "", ""},
+    };
+    struct fsm_world *w = *state;
+    (void)connector(w, 1);
+    create(w, (const char *const[]){"n1", NULL});
+    for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
+        assert_int_equal(set_dns(w, 1, steps[i].servers, steps[i].domains, steps[i].search),
+                         steps[i].rc);
+        assert_leased_dns(w, LEVEL_31, steps[i].base, steps[i].more);
+    }
+}
+
+static void test_level_30_refuses_every_top_level_domain(void **state)
+{
+    struct fsm_world *w = *state;
+    fsm_world_raise_to(w, LEVEL_30);
+    (void)connector(w, 1);
+    create(w, (const char *const[]){"n1", NULL});
+    assert_int_equal(set_dns(w, 1, "10.20.0.2", "corp.example lan", ""), -ERR_INVALID);
+    assert_string_equal(fsm_doc_text(w, "reason"), "network_dns_invalid");
+    assert_int_equal(set_dns(w, 1, "10.20.0.2", "home.arpa", ""), 0);
+    assert_leased_dns(w, LEVEL_30, "10.20.0.2 home.arpa", "");
+    fsm_world_raise(w);
+    assert_int_equal(set_dns(w, 1, "", "lan", ""), 0);
 }
 
 int main(void)
@@ -510,6 +574,8 @@ int main(void)
         FSM_TEST_RAISED(test_no_grant_leads_hosts_to_addresses_that_they_have_themselves),
         FSM_TEST_RAISED(test_network_without_nat_has_a_way_back_and_no_node_that_would_translate),
         FSM_TEST_RAISED(test_dns_settings_are_validated_and_each_list_is_replaced_whole),
+        FSM_TEST_RAISED(test_private_top_level_and_search_domains_stay_out_of_the_old_field),
+        FSM_TEST(test_level_30_refuses_every_top_level_domain),
         FSM_TEST_RAISED(test_part_has_one_policy_which_goes_with_its_network),
         FSM_TEST_RAISED(
             test_node_that_knows_no_policies_cannot_lead_to_a_network_that_they_restrict),

@@ -98,6 +98,66 @@ static void test_only_an_appended_search_domain_blocks_a_name(void **state)
     assert_int_equal(split_dns_classify(&s, "lan"), SPLIT_DNS_OTHER);
 }
 
+static void test_a_label_inside_a_name_is_not_a_top_level_domain(void **state)
+{
+    struct split_dns s;
+    (void)state;
+    assert_true(split_dns_parse("10.20.0.2 internal ~example.net", &s));
+    assert_int_equal(split_dns_classify(&s, "db.internal"), SPLIT_DNS_SUBNET);
+    assert_int_equal(split_dns_classify(&s, "db.internal.example.net"), SPLIT_DNS_MAYBE_SEARCHED);
+    assert_int_equal(split_dns_classify(&s, "internal.example.net"), SPLIT_DNS_OTHER);
+    assert_int_equal(split_dns_classify(&s, "db.internal.example.com"), SPLIT_DNS_OTHER);
+    assert_int_equal(split_dns_classify(&s, "db.notinternal"), SPLIT_DNS_OTHER);
+}
+
+static void test_a_refused_domain_comes_with_its_reason(void **state)
+{
+    static const char *const refused[][2] = {{"com", "public"},         {"ARPA.", "public"},
+                                             {"la", "public"},          {"local", "multicast"},
+                                             {"Rap.", "service"},       {"db1.rap", "service"},
+                                             {"lan..", "DNS name"},     {".", "DNS name"},
+                                             {"corp home", "DNS name"}, {"10", "address"}};
+    struct split_dns s = {.server_count = 0};
+    (void)state;
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
+        assert_non_null(strstr(split_dns_add_domain(&s, refused[i][0]), refused[i][1]));
+        assert_non_null(strstr(split_dns_add_subnet_search(&s, refused[i][0]), refused[i][1]));
+    }
+    assert_non_null(split_dns_add_subnet_search(&s, "_msdcs.corp.example"));
+    assert_non_null(split_dns_add_subnet_search(&s, "corp-.example"));
+    assert_int_equal(s.domain_count + s.subnet_search_count, 0);
+    assert_true(
+        split_dns_parse("10.20.0.2 corp home internal intranet Lan. private test corp.local", &s));
+}
+
+static void test_the_two_parts_keep_every_word_and_skip_unknown_ones(void **state)
+{
+    struct split_dns s;
+    struct split_dns_parts parts;
+    char text[SPLIT_DNS_TEXT_MAX_BYTES + 1];
+    (void)state;
+    assert_true(
+        split_dns_parse("10.20.0.2 lan corp.example +lan !a1.lan !a2.corp.example ~home", &s));
+    split_dns_format_parts(&s, &parts);
+    assert_string_equal(parts.base, "10.20.0.2 corp.example !a2.corp.example ~home");
+    assert_string_equal(parts.more, "lan +lan !a1.lan");
+    (void)snprintf(parts.more, sizeof parts.more, "lan com =later +lan !a1.lan");
+    assert_true(split_dns_parse_parts(&parts, &s));
+    split_dns_format(&s, text);
+    assert_string_equal(text, "10.20.0.2 corp.example lan +lan !a2.corp.example !a1.lan ~home");
+}
+
+static void test_a_short_host_name_of_the_cluster_is_exempt_with_its_search_domain(void **state)
+{
+    struct split_dns s;
+    (void)state;
+    assert_true(split_dns_parse("10.20.0.2 lan !a1 !a2.lan ~example.net ~lan", &s));
+    split_dns_qualify_exempt(&s);
+    assert_int_equal(s.exempt_count, 2);
+    assert_int_equal(split_dns_classify(&s, "a1.lan"), SPLIT_DNS_EXEMPT);
+    assert_int_equal(split_dns_classify(&s, "a2.lan"), SPLIT_DNS_EXEMPT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -107,6 +167,10 @@ int main(void)
         cmocka_unit_test(test_a_suffix_matches_whole_labels_in_any_case),
         cmocka_unit_test(test_names_are_limited_to_253_characters),
         cmocka_unit_test(test_only_an_appended_search_domain_blocks_a_name),
+        cmocka_unit_test(test_a_label_inside_a_name_is_not_a_top_level_domain),
+        cmocka_unit_test(test_a_refused_domain_comes_with_its_reason),
+        cmocka_unit_test(test_the_two_parts_keep_every_word_and_skip_unknown_ones),
+        cmocka_unit_test(test_a_short_host_name_of_the_cluster_is_exempt_with_its_search_domain),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -205,7 +205,7 @@ const char *lease_record(const struct config_lease *l, struct access_request *rq
 /* The client installs routes according to the serving node's answer, so the lease overrides that answer: whether the resource is
  * a network, which one, and its DNS settings. */
 void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network,
-                          struct blob network6, struct blob dns);
+                          struct blob network6, const struct split_dns_parts *dns);
 /* Whether `text` - NAME, ORG/NAME or an id - is what this lease is for. */
 bool lease_is_for(const struct config_lease *l, struct blob text);
 

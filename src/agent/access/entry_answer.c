@@ -25,8 +25,10 @@ void entry_put_first_answer(const struct client *c, struct blob frame, struct bu
                             "requires, such as session recording or identity headers: ask an "
                             "administrator to upgrade the node");
     }
+    struct split_dns_parts dns;
+    entry_network_dns(c, &dns);
     lease_correct_answer(&m, c->network, blob_str(c->leased_network), blob_str(c->leased_network6),
-                         blob_str(entry_network_dns(c)));
+                         &dns);
     struct buf offer;
     buf_init(&offer, OFFER_MAX);
     if (OS_HAS_LOANS && entry_loan_is_offered(c)) {

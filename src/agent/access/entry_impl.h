@@ -97,7 +97,7 @@ void entry_loan_tick(struct client *c);
 void entry_network_use_lease(struct client *c, const struct config_lease *lease);
 /* Prepares an open subnet stream for bulk traffic, and enables datagrams if the serving node has agreed to them. */
 void entry_network_answered(struct client *c, const struct access_answer *answer);
-const char *entry_network_dns(const struct client *c);
+void entry_network_dns(const struct client *c, struct split_dns_parts *ret);
 /* Call it after each new configuration. */
 void entry_network_recheck(struct client *c);
 /* Whether a subnet's stream should be interrupted: its DNS settings or its IPv6 prefix have changed, or the gateway is unreachable,

@@ -44,8 +44,7 @@ static char *describe_dns(const struct access *a, const struct config_lease *lea
 {
     char text[SPLIT_DNS_TEXT_MAX_BYTES + 1];
     struct split_dns dns;
-    text_copy(text, sizeof text, lease->dns);
-    if (lease->dns.len == 0 || !split_dns_parse(text, &dns)) {
+    if (!access_dns_parse(lease->dns, lease->dns_more, &dns)) {
         return NULL;
     }
     const struct config_body *body = &a->cfg.config(a->cfg.data)->body;
@@ -105,14 +104,19 @@ void entry_network_recheck(struct client *c)
         return;
     }
     char *dns = describe_dns(c->a, &lease);
-    c->settings_changed = strcmp(dns == NULL ? "" : dns, entry_network_dns(c)) != 0 ||
+    c->settings_changed = strcmp(dns == NULL ? "" : dns,
+                                 c->leased_dns == NULL ? "" : c->leased_dns) != 0 ||
                           !blob_equal(network6_of(&lease), blob_str(c->leased_network6));
     free(dns);
 }
 
-const char *entry_network_dns(const struct client *c)
+void entry_network_dns(const struct client *c, struct split_dns_parts *ret)
 {
-    return c->leased_dns == NULL ? "" : c->leased_dns;
+    struct split_dns dns;
+    ret->base[0] = ret->more[0] = '\0';
+    if (c->leased_dns != NULL && split_dns_parse(c->leased_dns, &dns)) {
+        split_dns_format_parts(&dns, ret);
+    }
 }
 
 bool entry_network_must_reopen(const struct client *c)

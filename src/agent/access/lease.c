@@ -131,11 +131,12 @@ int lease_find(const struct config *c, const struct lease_wanted *w, int64_t now
 }
 
 void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network,
-                          struct blob network6, struct blob dns)
+                          struct blob network6, const struct split_dns_parts *dns)
 {
     m->network = network;
     m->network6 = network6;
-    m->dns = dns;
+    m->dns = blob_str(dns->base);
+    m->dns_more = blob_str(dns->more);
     /* A gateway that does not know access rules concludes that it does not serve a restricted lease. */
     if (is_network && m->error == ERR_NO_GRANT) {
         m->error = ERR_TARGET_REFUSED;

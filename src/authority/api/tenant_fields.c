@@ -22,7 +22,7 @@ static const struct {
                " created_at updated_at "},
     {"pool", " id cluster_id name organization_id targets title created_at "},
     {"vpn", " id cluster_id name organization_id network state desired_state dns_servers"
-            " dns_domains created_at "},
+            " dns_domains dns_search created_at "},
     {"audit", " seq id cluster_id organization_id event_type actor_kind actor_id subject_type"
               " subject_id subject_name high_risk details created_at user target_user resource"
               " account account_claimed approved_by session_id recorded "},

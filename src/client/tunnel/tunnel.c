@@ -74,7 +74,7 @@ struct tunnel {
     struct buf web_settings;
     char leased_network[VPN_NETWORK_MAX_BYTES + 1];
     char leased_network6[IP6_PREFIX_TEXT_MAX];
-    char leased_dns[SPLIT_DNS_TEXT_MAX_BYTES + 1];
+    struct split_dns_parts leased_dns;
     int64_t expires_at_ms, renew_at_ms; /* wall clock, of the lease; 0: there is none yet */
     uint64_t next;
     uint64_t received; /* by streams that are over */
@@ -408,7 +408,8 @@ static void on_answer(struct talk *k, struct blob frame)
     k->egress = m.node_id;
     text_copy(t->leased_network, sizeof t->leased_network, m.network);
     text_copy(t->leased_network6, sizeof t->leased_network6, m.network6);
-    text_copy(t->leased_dns, sizeof t->leased_dns, m.dns);
+    text_copy(t->leased_dns.base, sizeof t->leased_dns.base, m.dns);
+    text_copy(t->leased_dns.more, sizeof t->leased_dns.more, m.dns_more);
     t->lease_id = m.lease_id;
     if (t->cfg.at != NULL) {
         t->cfg.at(t->cfg.data, &m.node_id, m.egress_count);
@@ -608,9 +609,9 @@ struct blob tunnel_web_settings(const struct tunnel *t)
     return buf_blob(&t->web_settings);
 }
 
-const char *tunnel_leased_dns(const struct tunnel *t)
+const struct split_dns_parts *tunnel_leased_dns(const struct tunnel *t)
 {
-    return t->leased_dns;
+    return &t->leased_dns;
 }
 
 const char *tunnel_leased_network6(const struct tunnel *t)

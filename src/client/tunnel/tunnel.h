@@ -64,7 +64,7 @@ const char *tunnel_leased_network(const struct tunnel *t);
 /* The IPv6 prefix that the signed lease names, which may be different at each call of `at`. "": none. An exit node has 2000::/3. */
 const char *tunnel_leased_network6(const struct tunnel *t);
 /* Its DNS settings (wire/split_dns.h), which may be different at each call of `at`. */
-const char *tunnel_leased_dns(const struct tunnel *t);
+const struct split_dns_parts *tunnel_leased_dns(const struct tunnel *t);
 /* What the service has said so far, in bytes of all streams. */
 uint64_t tunnel_received(const struct tunnel *t);
 /* Asks for a later end of the lease at once, because the device's expiry has moved. Does nothing without a lease. */

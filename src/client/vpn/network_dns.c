@@ -45,7 +45,7 @@ struct network_dns {
     uint16_t port;
     struct resolv_conf host;
     char api_addresses[HOSTPORT_MAX + 1];
-    char leased[SPLIT_DNS_TEXT_MAX_BYTES + 1];
+    struct split_dns_parts leased;
     char requested[SPLIT_DNS_TEXT_MAX_BYTES + 1];
     struct split_dns split; /* in force */
     struct server_check check;
@@ -124,6 +124,7 @@ static bool on_route(void *data, const struct dns_request *request, struct dns_r
     }
     switch (split_dns_classify(&d->split, request->name)) {
         case SPLIT_DNS_SEARCHED:
+        case SPLIT_DNS_MAYBE_SEARCHED:
             return false;
         case SPLIT_DNS_SUBNET:
             route_to_subnet(d, request->tcp, ret);
@@ -272,6 +273,7 @@ static void add_local_names(const struct network_dns *d, struct split_dns *split
     for (size_t i = 0; i < d->host.search_count && split->domain_count > 0; i++) {
         (void)split_dns_add_search(split, d->host.search[i]);
     }
+    split_dns_qualify_exempt(split);
 }
 
 static bool same_subnet_settings(const struct split_dns *a, const struct split_dns *b)
@@ -289,7 +291,7 @@ static void apply_split_dns(struct network_dns *d)
     struct errmsg em = ERRMSG_INIT;
     struct split_dns wanted = {.server_count = 0};
     char text[sizeof d->requested];
-    if (split_dns_parse(d->leased, &wanted)) {
+    if (split_dns_parse_parts(&d->leased, &wanted)) {
         add_local_names(d, &wanted);
     }
     split_dns_format(&wanted, text);
@@ -320,10 +322,10 @@ static void apply_split_dns(struct network_dns *d)
     }
 }
 
-void network_dns_update(struct network_dns *d, const char *leased)
+void network_dns_update(struct network_dns *d, const struct split_dns_parts *leased)
 {
-    if (d->cfg.network.mask != 0 && strcmp(leased, d->leased) != 0) {
-        (void)snprintf(d->leased, sizeof d->leased, "%s", leased);
+    if (d->cfg.network.mask != 0) {
+        d->leased = *leased;
         apply_split_dns(d);
     }
 }

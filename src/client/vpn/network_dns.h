@@ -7,6 +7,7 @@
 #define RAP_CLIENT_VPN_NETWORK_DNS_H
 
 #include "wire/messages/vpn_msg.h"
+#include "wire/split_dns.h"
 
 #include <uv.h>
 
@@ -29,6 +30,6 @@ struct network_dns;
 
 struct network_dns *network_dns_open(const struct network_dns_config *cfg);
 /* Applies the lease's settings (wire/split_dns.h), if they have changed. */
-void network_dns_update(struct network_dns *d, const char *leased);
+void network_dns_update(struct network_dns *d, const struct split_dns_parts *leased);
 
 #endif

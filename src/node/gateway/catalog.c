@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "client/tunnel/port.h"
 #include "wire/dns.h"
+#include "wire/messages/access_msg.h"
 
 #define ADDRESS_FILE "wireguard.addresses"
 
@@ -30,14 +31,12 @@ static void describe(struct gateway_service *s)
         return;
     }
     struct errmsg em = ERRMSG_INIT;
+    struct split_dns dns;
     if (vpn_subnet_parse(s->row.network, &s->subnet, &em) != 0) {
         s->subnet = (struct vpn_network){.mask = 0};
-    } else if (s->row.dns.len > 0) {
-        text_copy(text, sizeof text, s->row.dns);
-        s->dns = xcalloc(1, sizeof *s->dns);
-        if (!split_dns_parse(text, s->dns)) {
-            s->dns->domain_count = 0;
-        }
+    } else if (access_dns_parse(s->row.dns, s->row.dns_more, &dns)) {
+        s->dns = xmalloc(sizeof *s->dns);
+        *s->dns = dns;
     }
 }
 

@@ -1,5 +1,7 @@
 #include "wire/messages/access_msg.h"
 
+#include "base/text.h"
+
 #include <sys/stat.h>
 
 MSG_DEFINE(access_ask, ACCESS_ASK_FIELDS)
@@ -42,4 +44,15 @@ void access_socket_path(const char *data_dir, char out[ACCESS_SOCKET_MAX])
     bool shared = strcmp(data_dir, "/var/lib/rap") == 0 && stat("/run/rap", &st) == 0 &&
                   S_ISDIR(st.st_mode);
     (void)snprintf(out, ACCESS_SOCKET_MAX, "%s/use.sock", shared ? "/run/rap" : data_dir);
+}
+
+bool access_dns_parse(struct blob dns, struct blob dns_more, struct split_dns *ret)
+{
+    struct split_dns_parts parts;
+    if (dns.len == 0 && dns_more.len == 0) {
+        return false;
+    }
+    text_copy(parts.base, sizeof parts.base, dns);
+    text_copy(parts.more, sizeof parts.more, dns_more);
+    return split_dns_parse_parts(&parts, ret);
 }

@@ -119,9 +119,13 @@ enum access_recorder { RECORDER_NONE = 0, RECORDER_THERE = 1, RECORDER_TRIED = 2
     X(T, 146, U64, egress_count, 0, 0)     /* OPEN: as in the request */                      \
     X(T, 160, STR, network, VPN_NETWORK_MAX_BYTES, 0) /* OPEN: set by the entry node, from the lease */ \
     X(T, 161, STR, dns, SPLIT_DNS_TEXT_MAX_BYTES, 0)  /* OPEN: likewise (wire/split_dns.h) */ \
+    X(T, 165, STR, dns_more, SPLIT_DNS_TEXT_MAX_BYTES, 0) /* OPEN: the rest of `dns` (split_dns_parts) */ \
     X(T, 169, STR, network6, IP6_PREFIX_TEXT_MAX - 1, 0) /* OPEN: like `network` */ \
     X(T, 170, FLAG, recorded, 0, 0)        /* OPEN: the serving node enforces the lease's ssh_record */
 MSG_DECLARE(access_answer, ACCESS_ANSWER_FIELDS)
+
+/* Parses the fields `dns` and `dns_more` of a message. Returns false if they have no valid settings. */
+bool access_dns_parse(struct blob dns, struct blob dns_more, struct split_dns *ret);
 
 /* The socket by which every user of a host reaches its node: in the data directory; or in /run/rap, for the service
  * of the package, whose data directory is closed to others. */
@@ -170,6 +174,7 @@ enum access_record { RECORD_OFF = 0, RECORD_TRY = 1, RECORD_MUST = 2 };
     X(T, 40, STR, ssh_login_ends, SSH_LOGINS_MAX_BYTES, 0) /* beside ssh_logins_after, each until its time: "ops=1780003600000" */ \
     X(T, 41, STR, dns, SPLIT_DNS_LEASE_MAX_BYTES, 0) /* with `network`: its servers and domains (wire/split_dns.h) */ \
     X(T, 42, STR, allowed_targets, POOL_TARGETS_MAX_BYTES, 0) /* with `serves_restricted`, unless of a subnet: wire/target_ranges.h */ \
+    X(T, 44, STR, dns_more, SPLIT_DNS_LEASE_MAX_BYTES, 0) /* the rest of `dns` (split_dns_parts) */ \
     X(T, 45, LIST, grants, LEASE_GRANTS_MAX, 0) /* for the serving nodes, of bin: lease_grant */ \
     X(T, 46, U64, serves_if, 0, 0)      /* enum lease_feature: replaces `serves`, so that a node without one of them refuses the lease */ \
     X(T, 47, U64, features, 0, 0)       /* for the entry node: the `serves_if` of the serving nodes */ \

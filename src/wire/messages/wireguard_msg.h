@@ -87,7 +87,8 @@ MSG_DECLARE(config_wireguard_device, CONFIG_WIREGUARD_DEVICE_FIELDS)
     X(T, 5, U64, port, 0, 0)                                       \
     X(T, 6, FLAG, self_service, 0, 0)                              \
     X(T, 7, STR, network, VPN_NETWORK_MAX_BYTES, 0) /* of a subnet */ \
-    X(T, 8, STR, dns, SPLIT_DNS_LEASE_MAX_BYTES, 0) /* of a subnet: wire/split_dns.h */
+    X(T, 8, STR, dns, SPLIT_DNS_LEASE_MAX_BYTES, 0) /* of a subnet: wire/split_dns.h */ \
+    X(T, 12, STR, dns_more, SPLIT_DNS_LEASE_MAX_BYTES, 0) /* the rest of `dns` (split_dns_parts) */
 MSG_DECLARE(config_wireguard_service, CONFIG_WIREGUARD_SERVICE_FIELDS)
 
 /* Whether the device's user has a grant for the service at this index of config_wireguard.services. */

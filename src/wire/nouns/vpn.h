@@ -13,6 +13,7 @@ ANSWER(vpn, COL("NAME", "name", TEXT) COL("NETWORK", "network", TEXT)
        WIDE("NAT", "nat", TEXT, "on, or off if the subnet's hosts see each user's own tunnel address")
        WIDE("DNS SERVERS", "dns_servers", LIST, "The servers in the subnet that resolve its domains")
        WIDE("DOMAINS", "dns_domains", LIST, "The domains that clients resolve with those servers (split DNS)")
+       WIDE("SEARCH", "dns_search", LIST, "The search domains, which complete short names")
        WIDE("POLICIES", "route_count", NUMBER, "The number of route policies") WIDE("CREATED", "created_at", TIME)
        WIDE("ID", "id", ID)
        KEYS(DOCS, "routes",
@@ -57,6 +58,8 @@ CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 20
         OPTION("dns_servers", "ADDRESS", "DNS server in the subnet (at most 3)", .type = METHOD_STRS, .option = "dns"),
         OPTION("dns_domains", "DOMAIN", "Domain that clients resolve with those servers (at most 8)",
                .type = METHOD_STRS, .option = "domain"),
+        OPTION("dns_search", "DOMAIN", "Search domain that completes short names (at most 4)",
+               .type = METHOD_STRS, .option = "search"),
         OPTION("organization_id", "O", "Organization that owns the subnet (default: none)", .option = "org")},
     .done = "Published {answer.network} as {name}. Run `rap grant create --user NAME --resource {name}` to grant access.")
 
@@ -67,11 +70,16 @@ CHANGE(vpn, set, VPN_DNS_SET, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}",
         OPTION("dns_servers", "ADDRESS", "DNS server in the subnet (at most 3), or none to turn split DNS off",
                .type = METHOD_STRS, .option = "dns"),
         OPTION("dns_domains", "DOMAIN", "Domain that clients resolve with those servers (at most 8)",
-               .type = METHOD_STRS, .option = "domain")},
+               .type = METHOD_STRS, .option = "domain"),
+        OPTION("dns_search", "DOMAIN", "Search domain that completes short names (at most 4), or none",
+               .type = METHOD_STRS, .option = "search")},
     .some = true,
     .details = "While a client is connected, it sends queries for these domains and their subdomains to these servers. "
         "Other names are resolved as before. Each option replaces its whole list, and a list that is not given stays "
-        "unchanged. Connected clients apply the change within seconds.",
+        "unchanged. Connected clients apply the change within seconds.\n\n"
+        "A domain may be one of the private top-level domains corp, home, internal, intranet, lan, private and test. "
+        "The same servers resolve the search domains. Short names need systemd-resolved on a client, and the current "
+        "DNS line on a WireGuard device.",
     .done = "Changed the DNS settings of subnet {id}.")
 
 CHANGE(vpn, move, VPN_MOVE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/move", 200,
@@ -146,14 +154,16 @@ EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_dns_set", "vpn_enabled
     X(T, 10, STR, nat, 16, MSG_SINCE(LEVEL_29)) /* "off", or none */       \
     X(T, 11, LIST, dns_servers, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_30)) /* of str */ \
     X(T, 12, LIST, dns_domains, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_30)) /* of str */ \
-    X(T, 13, STR, organization_id, ORGANIZATION_MAX_BYTES, MSG_SINCE(LEVEL_30))
+    X(T, 13, STR, organization_id, ORGANIZATION_MAX_BYTES, MSG_SINCE(LEVEL_30)) \
+    X(T, 16, LIST, dns_search, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_31)) /* of str */
 MSG_DECLARE(vpn_create, VPN_CREATE_FIELDS)
 
-/* An empty list keeps the stored one. The single word "none" in either list removes both. */
+/* An empty list keeps the stored one. The single word "none" removes it. Servers and domains go together. */
 #define VPN_DNS_SET_FIELDS(X, T)                                   \
     X(T, 1, ID, vpn_id, 0, MSG_REQUIRED)                           \
     X(T, 2, LIST, dns_servers, VPN_DNS_LIST_MAX, 0) /* of str */ \
-    X(T, 3, LIST, dns_domains, VPN_DNS_LIST_MAX, 0) /* of str */
+    X(T, 3, LIST, dns_domains, VPN_DNS_LIST_MAX, 0) /* of str */ \
+    X(T, 4, LIST, dns_search, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_31)) /* of str */
 MSG_DECLARE(vpn_dns_set, VPN_DNS_SET_FIELDS)
 
 /* This node takes the network over, because the owner is silent. */

@@ -41,7 +41,7 @@ bool policy_set_next_missing(const char **set, const char **without, struct blob
     return false;
 }
 
-static char *sorted_set(const char *text)
+static char *distinct_items(const char *text, bool keep_order)
 {
     struct blob item;
     size_t count = 0, len = 0;
@@ -54,10 +54,16 @@ static char *sorted_set(const char *text)
         items[count] = item;
         count += item.len > 0 ? 1 : 0;
     }
-    qsort(items, count, sizeof *items, compare_items);
+    if (!keep_order) {
+        qsort(items, count, sizeof *items, compare_items);
+    }
     char *sorted = xcalloc(strlen(text) + 1, 1);
     for (size_t i = 0; i < count; i++) {
-        if (i > 0 && blob_equal(items[i - 1], items[i])) {
+        size_t first = keep_order || i == 0 ? 0 : i - 1;
+        while (!blob_equal(items[first], items[i])) {
+            first++;
+        }
+        if (first < i) {
             continue;
         }
         if (len > 0) {
@@ -86,7 +92,8 @@ const char *policy_named_users(const struct policy_object *o)
 void policy_value_set(struct policy_object *o, size_t key, const char *text)
 {
     const struct policy_key *k = &policy_schema_of(o->kind)->keys[key];
-    char *value = policy_type_is_set(k->type) ? sorted_set(text) : xstrdup(text);
+    char *value = policy_type_is_set(k->type) ? distinct_items(text, k->type == POLICY_DOMAIN_LIST)
+                                              : xstrdup(text);
     if (value[0] == '\0' || (k->implied != NULL && strcmp(value, k->implied) == 0)) {
         free(value);
         value = NULL;

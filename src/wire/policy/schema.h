@@ -31,10 +31,12 @@ enum policy_type {
     POLICY_TIME,     /* policy_format_time */
     POLICY_TEXT_SET,
     POLICY_NAME_SET,
-    POLICY_RULE_SET,  /* access_rule_format */
-    POLICY_RANGE_SET, /* target_ranges_add */
-    POLICY_LABEL_SET, /* KEY=VALUE */
-    POLICY_ROUTE_SET, /* CIDR ACTION PRIORITY [CLASS] */
+    POLICY_DOMAIN_SET,  /* in lower case, without a final dot */
+    POLICY_DOMAIN_LIST, /* the same, but the items keep their order */
+    POLICY_RULE_SET,    /* access_rule_format */
+    POLICY_RANGE_SET,   /* target_ranges_add */
+    POLICY_LABEL_SET,   /* KEY=VALUE */
+    POLICY_ROUTE_SET,   /* CIDR ACTION PRIORITY [CLASS] */
 };
 bool policy_type_is_set(enum policy_type type);
 

@@ -415,6 +415,7 @@ const struct cli_cmd cli_access_commands[] = {
        false, false},
       {"dns", "ADDRESS", "DNS server in the subnet (at most 3)", false, true},
       {"domain", "DOMAIN", "Domain that clients resolve with those servers (at most 8)", false, true},
+      {"search", "DOMAIN", "Search domain that completes short names (at most 4)", false, true},
       {"org", "O", "Organization that owns the subnet (default: none)", false, false},
       {"as", "CIDR", "Publish the subnet under this range instead, if its real range overlaps another", false, false}}},
 

@@ -190,6 +190,8 @@ const struct help_example help_examples[] = {
     {"vpn set",
      "# Resolve names in corp.example with the subnet's own DNS server\n"
      "rap vpn set office --dns 10.20.0.2 --domain corp.example\n"
+     "# Resolve the private top-level domain lan, and let wiki stand for wiki.lan\n"
+     "rap vpn set office --dns 10.20.0.2 --domain lan --search lan\n"
      "# Turn split DNS off\n"
      "rap vpn set office --dns none\n"},
     {"vpn route",

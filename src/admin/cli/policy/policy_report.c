@@ -92,8 +92,9 @@ static void print_changed_key(struct printer *p, const struct policy_difference 
     const char *before = value_of(change->current, key), *after = value_of(change->wanted, key);
     buf_addf(&p->line, "      %s:", k->name);
     if (policy_type_is_set(k->type)) {
-        add_set_difference(&p->line, before, after, '-');
-        add_set_difference(&p->line, after, before, '+');
+        const bool whole = k->type == POLICY_DOMAIN_LIST;
+        add_set_difference(&p->line, before, whole ? NULL : after, '-');
+        add_set_difference(&p->line, after, whole ? NULL : before, '+');
     } else {
         buf_addf(&p->line, " %s -> %s", before[0] == '\0' ? "(default)" : before,
                  after[0] == '\0' ? "(default)" : after);
@@ -308,11 +309,13 @@ static void put_changed_key(struct mp_writer *w, const struct policy_difference 
     const char *before = value_of(change->current, key), *after = value_of(change->wanted, key);
     struct mp_doc d;
     mp_doc_begin(w, &d);
-    if (policy_type_is_set(policy_schema_of(subject_of(change)->kind)->keys[key].type)) {
+    const enum policy_type type = policy_schema_of(subject_of(change)->kind)->keys[key].type;
+    if (policy_type_is_set(type)) {
+        const bool whole = type == POLICY_DOMAIN_LIST;
         mp_doc_key(w, &d, "added");
-        put_items(w, after, before);
+        put_items(w, after, whole ? NULL : before);
         mp_doc_key(w, &d, "removed");
-        put_items(w, before, after);
+        put_items(w, before, whole ? NULL : after);
     } else {
         mp_doc_str(w, &d, "before", before[0] == '\0' ? NULL : before);
         mp_doc_str(w, &d, "after", after[0] == '\0' ? NULL : after);

@@ -134,6 +134,11 @@ static int add_item(const struct yaml_file *f, size_t line, enum policy_type typ
         rc = target_ranges_add(blob_str(item), &range, &em);
         buf_add(out, range.data, range.len);
         buf_fini(&range);
+    } else if (type == POLICY_DOMAIN_SET || type == POLICY_DOMAIN_LIST) {
+        char domain[TEXT_MAX_BYTES + 1];
+        const size_t len = strlen(item);
+        text_lower_copy(domain, blob_of(item, len - (len > 1 && item[len - 1] == '.')));
+        buf_add_str(out, domain);
     } else if (type == POLICY_NAME_SET && strlen(item) <= NAME_MAX_BYTES) {
         text_lower_copy(name, blob_str(item));
         buf_add_str(out, name);
@@ -300,6 +305,8 @@ int policy_value_read(const struct yaml_file *f, const struct yaml_entry *e, enu
             break;
         case POLICY_TEXT_SET:
         case POLICY_NAME_SET:
+        case POLICY_DOMAIN_SET:
+        case POLICY_DOMAIN_LIST:
         case POLICY_RULE_SET:
         case POLICY_RANGE_SET:
             return read_set(f, e, type, out);

@@ -143,6 +143,7 @@ int cli_run_vpn_create(struct cli *c)
     put_list(c, &body, "node", "nodes");
     put_list(c, &body, "dns", "dns_servers");
     put_list(c, &body, "domain", "dns_domains");
+    put_list(c, &body, "search", "dns_search");
     if (cli_get(c, "address") != NULL) {
         mp_doc_str(&body.w, &body.d, "address", cli_get(c, "address"));
     }

@@ -68,7 +68,7 @@ struct leases_there {
 _Static_assert(GRANT_RULES_MAX_BYTES == 1024, "TERMS_BYTES must cover the rules of one grant");
 /* An administrator can add DNS settings to a subnet at any time, so their room is reserved. */
 #define DNS_BYTES "CASE WHEN r.protocol = 'network' AND l.entry_node_id = ?1 THEN 570 ELSE 0 END"
-_Static_assert(SPLIT_DNS_LEASE_MAX_BYTES < 570, "DNS_BYTES must cover the settings");
+_Static_assert(SPLIT_DNS_LEASE_MAX_BYTES + 8 <= 570, "DNS_BYTES must cover both fields");
 /* The same holds for the address ranges of a delegated pool. */
 #define TARGETS_BYTES "CASE WHEN r.self_service THEN 330 ELSE 0 END"
 _Static_assert(POOL_TARGETS_MAX_BYTES + 8 <= 330, "TARGETS_BYTES must cover the ranges");

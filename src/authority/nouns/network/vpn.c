@@ -331,6 +331,9 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
         (strcmp(db_col_text(st, "dns_servers"), "[]") != 0 || strcmp(event, "vpn_dns_set") == 0)) {
         fsm_json_raw(&j, "dns_servers", db_col_text(st, "dns_servers"));
         fsm_json_raw(&j, "dns_domains", db_col_text(st, "dns_domains"));
+        if (x->v->level >= LEVEL_31) {
+            fsm_json_raw(&j, "dns_search", db_col_text(st, "dns_search"));
+        }
     }
     if (rc == 1 && x->v->level >= LEVEL_30) {
         text_copy(organization, sizeof organization, blob_str(db_col_text(st, "organization_id")));
@@ -373,7 +376,8 @@ COMMAND(vpn_create, IN_CLUSTER, WIDENS,
                         TEXT(real_network, "real_network"), TEXT(nat, "nat", .none = "on"),
                         LIST(dns_servers, "dns_servers", .since = LEVEL_30),
                         LIST(dns_domains, "dns_domains", .since = LEVEL_30),
-                        TEXT(organization_id, "organization_id", .since = LEVEL_30))});
+                        TEXT(organization_id, "organization_id", .since = LEVEL_30),
+                        LIST(dns_search, "dns_search", .since = LEVEL_31))});
 int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
 {
     char id[UUID_TEXT_MAX], first[UUID_TEXT_MAX] = "";
@@ -405,7 +409,7 @@ int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
     db_bind_int(st, x->now_ms);
     rc = db_run(st);
     rc = rc != 0 ? rc : map(x, b, id);
-    rc = rc != 0 ? rc : fsm_vpn_dns_update(x, id, b->dns_servers, b->dns_domains);
+    rc = rc != 0 ? rc : fsm_vpn_dns_update(x, id, b->dns_servers, b->dns_domains, b->dns_search);
     rc = rc != 0 ? rc : audit(x, "vpn_created", id, 0);
     return rc != 0 ? rc : fsm_vpn_put_warned(x, ONE_VPN(x), id);
 }
@@ -649,7 +653,10 @@ ROWS(vpns,
               .names = "SELECT r.name FROM vpn_connections v JOIN organization_resources r ON r.id"
                        " = v.id"},
      .said = {.by_name = VPN_BY_NAME, .by_part = PART_OF("vpn_connections", "id")},
-     .query = {{.level = LEVEL_30,
+     .query = {{.level = LEVEL_31,
+                .one = FSM_SQL_VPN_31 " WHERE v.id = ?",
+                .page = FSM_SQL_VPN_31 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
+               {.level = LEVEL_30,
                 .one = FSM_SQL_VPN_30 " WHERE v.id = ?",
                 .page = FSM_SQL_VPN_30 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
                {.level = LEVEL_29,

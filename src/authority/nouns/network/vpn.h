@@ -45,9 +45,10 @@ int vpn_restricts_exit(struct db *state, const char *id, bool *ret);
 
 /* vpn_dns.c. Validates and stores the lists of a vpn_dns_set. Does nothing below LEVEL_30. */
 int fsm_vpn_dns_update(struct fsm_ctx *x, const char *vpn_id, struct mp_list servers,
-                       struct mp_list domains);
-/* The settings as a lease carries them, or "". From LEVEL_30 on. */
-int fsm_vpn_dns_text(struct db *state, const char *vpn_id, char out[SPLIT_DNS_TEXT_MAX_BYTES + 1]);
+                       struct mp_list domains, struct mp_list search);
+/* The settings as leases and gateways receive them. Both parts are empty if the subnet has none. */
+int fsm_vpn_dns_parts(struct db *state, unsigned level, const char *vpn_id,
+                      struct split_dns_parts *ret);
 
 /* vpn_route.c. The route policies of a network; from LEVEL_29 on. */
 struct vpn_routes;

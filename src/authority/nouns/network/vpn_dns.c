@@ -1,4 +1,4 @@
-/* The DNS servers and domains of a subnet. Clients receive them in their leases. */
+/* The DNS servers, domains and search domains of a subnet. Clients receive them in their leases. */
 #include "authority/nouns/network/vpn.h"
 
 #include "authority/state/command.h"
@@ -9,30 +9,52 @@
 
 #define WORD_MAX_BYTES 255
 
-/* The columns are JSON arrays of strings that need no escapes. */
-static int load(struct db *state, const char *vpn_id, struct split_dns *ret)
+typedef const char *(*add_entry)(struct split_dns *, const char *);
+
+#define SETTINGS(search)                                                                     \
+    "SELECT r.target_ref, v.real_network, v.dns_servers, v.dns_domains, " search " AS dns_search" \
+    " FROM vpn_connections v JOIN organization_resources r ON r.id = v.id WHERE v.id = ?"
+
+static struct db_stmt *select_settings(struct db *state, unsigned level, const char *vpn_id)
 {
-    struct db_stmt *st = fsm_select(
-        state,
-        "SELECT replace(replace(replace(trim(dns_servers || dns_domains, '[]'), '][', ' '), ',',"
-        " ' '), '\"', '') AS words FROM vpn_connections WHERE id = ? AND dns_servers IS NOT NULL",
-        vpn_id);
-    int rc = db_step(st);
-    if (rc >= 0) {
-        rc = split_dns_parse(rc == 1 ? db_col_text(st, "words") : "", ret) ? 0 : -ERR_CORRUPT;
-    }
-    db_done(st);
-    return rc;
+    return fsm_select(state, level >= LEVEL_31 ? SETTINGS("v.dns_search") : SETTINGS("NULL"),
+                      vpn_id);
 }
 
-int fsm_vpn_dns_text(struct db *state, const char *vpn_id, char out[SPLIT_DNS_TEXT_MAX_BYTES + 1])
+/* The column is a JSON array of strings that need no escapes. */
+static int add_stored(struct db_stmt *row, const char *column, struct split_dns *dns, add_entry add)
 {
-    struct split_dns dns;
-    const int rc = load(state, vpn_id, &dns);
-    if (rc == 0) {
-        split_dns_format(&dns, out);
+    static const char syntax[] = "[\",]";
+    const char *text = db_col_text(row, column);
+    for (text += strspn(text, syntax); *text != '\0'; text += strspn(text, syntax)) {
+        char word[WORD_MAX_BYTES + 1];
+        const size_t len = strcspn(text, syntax);
+        text_copy(word, sizeof word, blob_of(text, len));
+        if (add(dns, word) != NULL) {
+            return -ERR_CORRUPT;
+        }
+        text += len;
     }
-    return rc;
+    return 0;
+}
+
+int fsm_vpn_dns_parts(struct db *state, unsigned level, const char *vpn_id,
+                      struct split_dns_parts *ret)
+{
+    struct split_dns dns = {.server_count = 0};
+    struct db_stmt *st = select_settings(state, level, vpn_id);
+    int rc = db_step(st);
+    if (rc == 1) {
+        rc = add_stored(st, "dns_servers", &dns, split_dns_add_server);
+        rc = rc != 0 ? rc : add_stored(st, "dns_domains", &dns, split_dns_add_domain);
+        rc = rc != 0 ? rc : add_stored(st, "dns_search", &dns, split_dns_add_subnet_search);
+    }
+    db_done(st);
+    if (rc != 0 || split_dns_cover_subnet_search(&dns) != NULL) {
+        return rc != 0 ? rc : -ERR_CORRUPT;
+    }
+    split_dns_format_parts(&dns, ret);
+    return 0;
 }
 
 static bool is_none(struct mp_list list)
@@ -42,15 +64,10 @@ static bool is_none(struct mp_list list)
     return list.count == 1 && blob_equal(mp_get_str(&r, WORD_MAX_BYTES), blob_str("none"));
 }
 
-/* An empty list keeps the stored entries, and the single word "none" removes them. */
-static int replace_entries(struct mp_list list, struct split_dns *dns, size_t *count,
-                           const char *(*add)(struct split_dns *, const char *), struct errmsg *em)
+static int add_given(struct mp_list list, struct split_dns *dns, add_entry add, struct errmsg *em)
 {
     struct mp_reader r;
     mp_reader_init(&r, list.raw);
-    if (list.count > 0) {
-        *count = 0;
-    }
     for (uint32_t i = 0; i < list.count && !is_none(list); i++) {
         char word[WORD_MAX_BYTES + 1];
         const struct blob text = mp_get_str(&r, WORD_MAX_BYTES);
@@ -64,6 +81,27 @@ static int replace_entries(struct mp_list list, struct split_dns *dns, size_t *c
         }
     }
     return 0;
+}
+
+/* An empty list keeps the stored entries, and "none" removes them. "none" as the servers removes all stored entries, and the
+ * stored servers go with the last domain. */
+static int merge(struct db_stmt *row, const struct vpn_dns_set *b, struct split_dns *dns,
+                 struct errmsg *em)
+{
+    const bool keeps = !is_none(b->dns_servers);
+    int rc = add_given(b->dns_servers, dns, split_dns_add_server, em);
+    rc = rc != 0 ? rc : add_given(b->dns_domains, dns, split_dns_add_domain, em);
+    rc = rc != 0 ? rc : add_given(b->dns_search, dns, split_dns_add_subnet_search, em);
+    if (rc == 0 && keeps && b->dns_domains.count == 0) {
+        rc = add_stored(row, "dns_domains", dns, split_dns_add_domain);
+    }
+    if (rc == 0 && keeps && b->dns_search.count == 0) {
+        rc = add_stored(row, "dns_search", dns, split_dns_add_subnet_search);
+    }
+    if (rc == 0 && b->dns_servers.count == 0 && dns->domain_count + dns->subnet_search_count > 0) {
+        rc = add_stored(row, "dns_servers", dns, split_dns_add_server);
+    }
+    return rc;
 }
 
 static const char *format_address(uint32_t address, char out[INET_ADDRSTRLEN])
@@ -81,8 +119,8 @@ static int check_subnet(struct db_stmt *row, const struct split_dns *dns, struct
     }
     if (vpn_subnet_parse(blob_str(range), &subnet, NULL) != 0) {
         return errmsg_set(em, -ERR_INVALID,
-                          "an exit node resolves all names with its own DNS servers; omit --dns "
-                          "and --domain");
+                          "an exit node resolves all names with its own DNS servers; omit --dns, "
+                          "--domain and --search");
     }
     if (db_col_text(row, "real_network")[0] != '\0') {
         return errmsg_set(em, -ERR_INVALID,
@@ -90,7 +128,8 @@ static int check_subnet(struct db_stmt *row, const struct split_dns *dns, struct
                           "responses would contain its real addresses");
     }
     if (dns->server_count == 0 || dns->domain_count == 0) {
-        return errmsg_set(em, -ERR_INVALID, "split DNS needs both --dns and --domain");
+        return errmsg_set(em, -ERR_INVALID,
+                          "split DNS needs both --dns and --domain (or --search)");
     }
     for (size_t i = 0; i < dns->server_count; i++) {
         if (!vpn_network_has(&subnet, dns->servers[i])) {
@@ -101,75 +140,107 @@ static int check_subnet(struct db_stmt *row, const struct split_dns *dns, struct
     return 0;
 }
 
+static int check(unsigned level, struct db_stmt *row, const struct split_dns *dns,
+                 struct errmsg *em)
+{
+    char text[SPLIT_DNS_TEXT_MAX_BYTES + 1];
+    struct split_dns leased = *dns;
+    for (size_t i = 0; i < dns->domain_count && level < LEVEL_31; i++) {
+        if (split_dns_is_top_level(dns->domains[i].text)) {
+            return errmsg_set(
+                em, -ERR_INVALID,
+                "cannot use the top-level domain %s until every authority is upgraded",
+                dns->domains[i].text);
+        }
+    }
+    const char *problem = split_dns_cover_subnet_search(&leased);
+    if (problem != NULL) {
+        return errmsg_set(em, -ERR_INVALID, "%s", problem);
+    }
+    split_dns_format(&leased, text);
+    if (strlen(text) > SPLIT_DNS_LEASE_MAX_BYTES) {
+        return errmsg_set(
+            em, -ERR_INVALID,
+            "the DNS servers, domains and search domains exceed %d characters in total",
+            SPLIT_DNS_LEASE_MAX_BYTES);
+    }
+    return check_subnet(row, &leased, em);
+}
+
+static void put_names(const struct split_dns_name *names, size_t count, struct buf *out)
+{
+    for (size_t i = 0; i < count; i++) {
+        buf_addf(out, "%s\"%s\"%s", i == 0 ? "[" : ",", names[i].text, i + 1 == count ? "]" : "");
+    }
+}
+
 static int store(struct fsm_ctx *x, const char *vpn_id, const struct split_dns *dns)
 {
     char address[INET_ADDRSTRLEN];
-    struct buf servers, domains;
+    struct buf servers, domains, search;
     buf_init(&servers, SPLIT_DNS_TEXT_MAX_BYTES);
     buf_init(&domains, SPLIT_DNS_TEXT_MAX_BYTES);
+    buf_init(&search, SPLIT_DNS_TEXT_MAX_BYTES);
     for (size_t i = 0; i < dns->server_count; i++) {
         buf_addf(&servers, "%s\"%s\"%s", i == 0 ? "[" : ",",
                  format_address(dns->servers[i], address), i + 1 == dns->server_count ? "]" : "");
     }
-    for (size_t i = 0; i < dns->domain_count; i++) {
-        buf_addf(&domains, "%s\"%s\"%s", i == 0 ? "[" : ",", dns->domains[i].text,
-                 i + 1 == dns->domain_count ? "]" : "");
-    }
+    put_names(dns->domains, dns->domain_count, &domains);
+    put_names(dns->subnet_search, dns->subnet_search_count, &search);
     struct db_stmt *st = db_prepare(
-        x->db, "UPDATE vpn_connections SET dns_servers = ?, dns_domains = ? WHERE id = ?");
+        x->db, x->v->level >= LEVEL_31
+                   ? "UPDATE vpn_connections SET dns_servers = ?1, dns_domains = ?2, dns_search = "
+                     "?4 WHERE id = ?3"
+                   : "UPDATE vpn_connections SET dns_servers = ?1, dns_domains = ?2 WHERE id = ?3");
     db_bind_opt(st, buf_blob(&servers));
     db_bind_opt(st, buf_blob(&domains));
     db_bind_text(st, vpn_id);
+    if (x->v->level >= LEVEL_31) {
+        db_bind_opt(st, buf_blob(&search));
+    }
     const int rc = db_run(st);
     buf_fini(&servers);
     buf_fini(&domains);
+    buf_fini(&search);
     return rc;
 }
 
 int fsm_vpn_dns_update(struct fsm_ctx *x, const char *vpn_id, struct mp_list servers,
-                       struct mp_list domains)
+                       struct mp_list domains, struct mp_list search)
 {
+    const struct vpn_dns_set given = {
+        .dns_servers = servers, .dns_domains = domains, .dns_search = search};
     struct errmsg em = ERRMSG_INIT;
-    struct split_dns dns;
+    struct split_dns dns = {.server_count = 0};
     if (x->v->level < LEVEL_30) {
         return 0;
     }
-    int rc = load(x->db, vpn_id, &dns);
-    if (rc != 0) {
-        return rc;
+    struct db_stmt *st = select_settings(x->db, x->v->level, vpn_id);
+    int rc = db_step(st);
+    const bool missing = rc == 0;
+    if (rc == 1) {
+        rc = merge(st, &given, &dns, &em);
+        rc = rc != 0 ? rc : check(x->v->level, st, &dns, &em);
     }
-    if (is_none(servers) || is_none(domains)) {
-        dns = (struct split_dns){.server_count = 0};
-    }
-    struct db_stmt *st = fsm_select(x->db,
-                                    "SELECT r.target_ref, v.real_network FROM vpn_connections v"
-                                    " JOIN organization_resources r ON r.id = v.id WHERE v.id = ?",
-                                    vpn_id);
-    rc = db_step(st);
-    const bool valid = rc == 1 &&
-                       replace_entries(servers, &dns, &dns.server_count, split_dns_add_server,
-                                       &em) == 0 &&
-                       replace_entries(domains, &dns, &dns.domain_count, split_dns_add_domain,
-                                       &em) == 0 &&
-                       check_subnet(st, &dns, &em) == 0;
     db_done(st);
-    if (rc < 0) {
-        return rc;
-    }
-    if (rc == 0) {
+    if (missing) {
         return fsm_refuse(x, -ERR_NOT_FOUND, WHY(network_not_found, vpn_id),
                           "there is no network %s: see `rap vpn list`", vpn_id);
     }
-    return valid ? store(x, vpn_id, &dns)
-                 : fsm_refuse(x, -ERR_INVALID, WHY_NEW(network_dns_invalid), "%s", em.text);
+    if (rc == -ERR_INVALID) {
+        return fsm_refuse(x, -ERR_INVALID, WHY_NEW(network_dns_invalid), "%s", em.text);
+    }
+    return rc != 0 ? rc : store(x, vpn_id, &dns);
 }
 
 COMMAND(vpn_dns_set, IN_CLUSTER, WIDENS,
         .asked = {ASKED(vpn_dns_set, vpn, set, AT(vpn_id, vpns), LIST(dns_servers, "dns_servers"),
-                        LIST(dns_domains, "dns_domains"))});
+                        LIST(dns_domains, "dns_domains"),
+                        LIST(dns_search, "dns_search", .since = LEVEL_31))});
 int fsm_vpn_dns_set(struct fsm_ctx *x, const struct vpn_dns_set *b)
 {
     char id[UUID_TEXT_MAX];
-    const int rc = fsm_vpn_dns_update(x, fsm_id(&b->vpn_id, id), b->dns_servers, b->dns_domains);
+    const int rc = fsm_vpn_dns_update(x, fsm_id(&b->vpn_id, id), b->dns_servers, b->dns_domains,
+                                      b->dns_search);
     return rc != 0 ? rc : fsm_vpn_report(x, "vpn_dns_set", id);
 }

@@ -12,10 +12,14 @@
     " v.created_at" more " FROM vpn_connections v JOIN organization_resources r ON r.id = v.id"          \
     " LEFT JOIN nodes o ON o.id = v.owner_node_id"
 #define FSM_SQL_VPN VPN_COLUMNS("")
-#define FSM_SQL_VPN_30 \
+#define VPN_COLUMNS_30(more) \
     VPN_COLUMNS(", coalesce(v.dns_servers, '[]') AS dns_servers, coalesce(v.dns_domains, '[]') AS dns_domains," \
-                " nullif(r.organization_id, '') AS organization_id")
-#define ONE_VPN(x) \
-    ((x)->v->level >= LEVEL_30 ? FSM_SQL_VPN_30 " WHERE v.id = ?" : FSM_SQL_VPN " WHERE v.id = ?")
+                " nullif(r.organization_id, '') AS organization_id" more)
+#define FSM_SQL_VPN_30 VPN_COLUMNS_30("")
+#define FSM_SQL_VPN_31 VPN_COLUMNS_30(", coalesce(v.dns_search, '[]') AS dns_search")
+#define ONE_VPN(x)                                                 \
+    ((x)->v->level >= LEVEL_31   ? FSM_SQL_VPN_31 " WHERE v.id = ?" \
+     : (x)->v->level >= LEVEL_30 ? FSM_SQL_VPN_30 " WHERE v.id = ?" \
+                                 : FSM_SQL_VPN " WHERE v.id = ?")
 
 #endif

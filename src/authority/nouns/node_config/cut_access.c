@@ -139,9 +139,13 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
         strlen(db_col_text(row, "target_ref")) <= VPN_NETWORK_MAX_BYTES) {
         m.network = blob_str(db_col_text(row, "target_ref"));
     }
-    char dns[SPLIT_DNS_TEXT_MAX_BYTES + 1] = "";
-    int rc = m.network.len == 0 ? 0 : fsm_vpn_dns_text(state, db_col_text(row, "resource_id"), dns);
-    m.dns = blob_str(dns);
+    struct split_dns_parts dns;
+    dns.base[0] = dns.more[0] = '\0';
+    int rc = m.network.len == 0
+                 ? 0
+                 : fsm_vpn_dns_parts(state, level, db_col_text(row, "resource_id"), &dns);
+    m.dns = blob_str(dns.base);
+    m.dns_more = blob_str(dns.more);
     buf_init(&terms, (size_t)2 * LEASE_RULES_MAX_BYTES);
     if (rc == 0) {
         rc = cut_terms(state, level, row, pass->scope, &terms, &m);

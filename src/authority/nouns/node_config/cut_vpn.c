@@ -184,7 +184,7 @@ static const struct told_way ways[] = {
      of_the_policy},
     {"vpn_connections", " id address peer owner_node_id token desired_state real_network nat ",
      of_the_vpn},
-    {"vpn_connections", " dns_servers dns_domains ", tell_clients_of_dns},
+    {"vpn_connections", " dns_servers dns_domains dns_search ", tell_clients_of_dns},
     {0},
 };
 

@@ -11,6 +11,7 @@
 #define SLOTS (2 * WIREGUARD_SERVICES_MAX)
 
 struct builder {
+    unsigned level;
     struct buf services, devices;
     struct config_wireguard config;
     struct node_ids device_ids;
@@ -42,7 +43,7 @@ struct builder {
 static int append_service(struct db *state, struct db_stmt *row, const struct uuid *id,
                           struct builder *b)
 {
-    char dns[SPLIT_DNS_TEXT_MAX_BYTES + 1] = "";
+    struct split_dns_parts dns;
     const struct blob target = blob_str(db_col_text(row, "target"));
     struct config_wireguard_service s = {
         .resource_id = *id,
@@ -52,12 +53,13 @@ static int append_service(struct db *state, struct db_stmt *row, const struct uu
         .self_service = db_col_int(row, "self_service") != 0};
     s.port = protocol_service_port(s.protocol, target);
     if (blob_equal(s.protocol, blob_str("network")) && target.len <= VPN_NETWORK_MAX_BYTES) {
-        const int rc = fsm_vpn_dns_text(state, db_col_text(row, "id"), dns);
+        const int rc = fsm_vpn_dns_parts(state, b->level, db_col_text(row, "id"), &dns);
         if (rc != 0) {
             return rc;
         }
         s.network = target;
-        s.dns = blob_str(dns);
+        s.dns = blob_str(dns.base);
+        s.dns_more = blob_str(dns.more);
     }
     b->service_ids[b->config.services.count] = *id;
     msg_list_add(&config_wireguard_service_desc, &s, &b->services, &b->config.services.count);
@@ -192,7 +194,6 @@ static int cut_wireguard(struct db *state, unsigned level, const char *node_id,
                          struct config_body *ret, struct buf *raw)
 {
     uint8_t key[WIREGUARD_KEY_BYTES];
-    (void)level;
     int rc = fsm_exists(fsm_select(state, "SELECT 1 WHERE " SQL_IS_GATEWAY("?1"), node_id));
     if (rc != 1) {
         return rc;
@@ -200,6 +201,7 @@ static int cut_wireguard(struct db *state, unsigned level, const char *node_id,
     struct builder *b = xcalloc(1, sizeof *b);
     buf_init(&b->services, WIREGUARD_CONFIG_MAX_BYTES);
     buf_init(&b->devices, WIREGUARD_CONFIG_MAX_BYTES);
+    b->level = level;
     b->config.enabled = true;
     struct db_stmt *st = fsm_select(state,
                                     "SELECT endpoint, public_key, device_network, device_base,"
@@ -265,7 +267,7 @@ static const struct told_way ways[] = {
      tell_gateways_with_devices},
     {"organization_resources", " id organization_id name protocol target_ref self_service labels ",
      tell_gateways_with_devices},
-    {"vpn_connections", " id dns_servers dns_domains ", tell_gateways_with_devices},
+    {"vpn_connections", " id dns_servers dns_domains dns_search ", tell_gateways_with_devices},
     {0},
 };
 const struct telling wireguard_telling = {.since = LEVEL_30, .cut = cut_wireguard, .ways = ways};
