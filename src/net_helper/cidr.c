@@ -137,6 +137,10 @@ bool cidr_may_touch6(const struct ip6_prefix *prefix)
 
 static bool allows_domain(char *word, const void *domain)
 {
+    char *last = word + strlen(word) - 1;
+    if (last > word && *last == '.') {
+        *last = '\0';
+    }
     return strcmp(word, "0.0.0.0/0") == 0 || dns_name_has_suffix(domain, word);
 }
 

@@ -2,7 +2,9 @@
 
 #include "base/rng.h"
 #include "client/login/context.h"
+#include "client/vpn/dns_report.h"
 #include "vpn/dns/forwarder.h"
+#include "vpn/dns/socket.h"
 #include "vpn/net_helper.h"
 #include "wire/dns.h"
 #include "wire/split_dns.h"
@@ -20,6 +22,13 @@
 #define PROBES_BEFORE_WARNING 2 /* the router's firewall may be a moment behind its node */
 #define HELPER_WAIT_MS 10000
 #define NOTE_MAX_BYTES 1024
+#define WARNINGS_MAX_BYTES 8192
+#define RECENT_NAMES_MAX 128
+#define RETRY_WINDOW_MS 15000 /* a resolver may first wait for each of its servers */
+/* Parts of rap-net's refusals. */
+#define HELPER_NOT_ALLOWED "is not allowed on this host"
+#define HELPER_UNSUPPORTED "invalid or unsupported request"
+#define HELPER_TOO_OLD "rap-net is too old: upgrade this host's RAP package"
 
 /* A DNS server of this host whose address lies in the subnet. */
 struct overlap {
@@ -39,6 +48,12 @@ struct server_check {
     uint64_t probe_at_ms;
 };
 
+/* A name of the subnet that a program looked up. */
+struct recent_name {
+    char text[DNS_ENCODED_NAME_MAX];
+    uint64_t until_ms;
+};
+
 struct network_dns {
     struct network_dns_config cfg;
     struct dns_forwarder *forwarder;
@@ -47,7 +62,11 @@ struct network_dns {
     char api_addresses[HOSTPORT_MAX + 1];
     struct split_dns_parts leased;
     char requested[SPLIT_DNS_TEXT_MAX_BYTES + 1];
-    struct split_dns split; /* in force */
+    struct dns_report report;
+    struct dns_socket *report_listener;
+    char *warnings; /* those that the user has seen, and that still apply */
+    struct recent_name recent[RECENT_NAMES_MAX];
+    size_t recent_next;
     struct server_check check;
     struct overlap overlaps[DNS_SERVERS_MAX];
     uv_timer_t watch;
@@ -76,7 +95,7 @@ static int ask_helper(const struct network_dns *d, const char *request, char *re
         return errmsg_set(em, -ERR_TIMEOUT, "rap-net did not respond");
     }
     if (rc < 0 && strcmp(em->text, NET_HELPER_UNKNOWN_0_1) == 0) {
-        return errmsg_set(em, rc, "rap-net is too old: upgrade this host's RAP package");
+        return errmsg_set(em, rc, HELPER_TOO_OLD);
     }
     return rc < 0 ? rc : 0;
 }
@@ -86,8 +105,8 @@ static int ask_helper(const struct network_dns *d, const char *request, char *re
 static bool is_subnet_server(const struct network_dns *d, const struct addr *server)
 {
     uint32_t address;
-    for (size_t i = 0; i < d->split.server_count && addr_ipv4(server, &address); i++) {
-        if (d->split.servers[i] == address) {
+    for (size_t i = 0; i < d->report.applied.server_count && addr_ipv4(server, &address); i++) {
+        if (d->report.applied.servers[i] == address) {
             return true;
         }
     }
@@ -98,8 +117,8 @@ static bool is_subnet_server(const struct network_dns *d, const struct addr *ser
 static void route_to_subnet(const struct network_dns *d, bool tcp, struct dns_route *ret)
 {
     const enum gateway_state gateway = d->cfg.gateway(d->cfg.data);
-    for (size_t i = 0; i < d->split.server_count && gateway != GATEWAY_NONE; i++) {
-        dns_servers_add_ipv4(&ret->servers, d->split.servers[i]);
+    for (size_t i = 0; i < d->report.applied.server_count && gateway != GATEWAY_NONE; i++) {
+        dns_servers_add_ipv4(&ret->servers, d->report.applied.servers[i]);
     }
     if (gateway == GATEWAY_REMOTE) {
         (void)snprintf(ret->device, sizeof ret->device, "%s", d->cfg.device);
@@ -113,20 +132,45 @@ static void pass_on(const struct network_dns *d, const struct addr *original, st
     ret->hop_limit = SPLIT_DNS_FIRST_HOP_LIMIT + (int)split_dns_tunnel_number(d->cfg.device);
 }
 
+static void remember_name(struct network_dns *d, const char *name)
+{
+    struct recent_name *r = &d->recent[d->recent_next++ % RECENT_NAMES_MAX];
+    (void)snprintf(r->text, sizeof r->text, "%s", name);
+    r->until_ms = uv_now(d->cfg.loop) + RETRY_WINDOW_MS;
+}
+
+/* db.internal.example.com is a retry with the search domain if db.internal was just looked up. Otherwise it is a real
+ * name. Over UDP, it cannot be passed to a cache on this host, whose own query would be diverted again. */
+static bool is_retry(const struct network_dns *d, const struct dns_request *request)
+{
+    for (const struct recent_name *r = d->recent; r < d->recent + RECENT_NAMES_MAX; r++) {
+        const size_t len = strlen(r->text);
+        if (uv_now(d->cfg.loop) < r->until_ms && strncmp(request->name, r->text, len) == 0 &&
+            request->name[len] == '.') {
+            return true;
+        }
+    }
+    return !request->tcp && addr_is_loopback(&d->host.servers.at[0]);
+}
+
 static bool on_route(void *data, const struct dns_request *request, struct dns_route *ret)
 {
-    const struct network_dns *d = data;
+    struct network_dns *d = data;
     ret->timeout_ms = TIMEOUT_MS;
     if (d->cfg.network.mask == 0) {
         dns_servers_add_ipv4(&ret->servers, VPN_DNS);
         (void)snprintf(ret->device, sizeof ret->device, "%s", d->cfg.device);
         return true;
     }
-    switch (split_dns_classify(&d->split, request->name)) {
+    const enum split_dns_match match = split_dns_classify(&d->report.applied, request->name);
+    if (match == SPLIT_DNS_MAYBE_SEARCHED && is_retry(d, request)) {
+        return false;
+    }
+    switch (match) {
         case SPLIT_DNS_SEARCHED:
-        case SPLIT_DNS_MAYBE_SEARCHED:
             return false;
         case SPLIT_DNS_SUBNET:
+            remember_name(d, request->name);
             route_to_subnet(d, request->tcp, ret);
             break;
         case SPLIT_DNS_EXEMPT:
@@ -136,6 +180,7 @@ static bool on_route(void *data, const struct dns_request *request, struct dns_r
                 ret->servers = d->host.servers;
             }
             break;
+        case SPLIT_DNS_MAYBE_SEARCHED:
         case SPLIT_DNS_OTHER:
             if (request->original != NULL) {
                 pass_on(d, request->original, ret);
@@ -153,7 +198,7 @@ static void close_forwarder(struct network_dns *d)
     dns_forwarder_free(d->forwarder);
     d->forwarder = NULL;
     d->port = 0;
-    d->split = (struct split_dns){.server_count = 0};
+    d->report.applied = (struct split_dns){.server_count = 0};
 }
 
 static int open_forwarder(struct network_dns *d, struct errmsg *em)
@@ -191,7 +236,8 @@ static void stop_diverting(struct network_dns *d)
 {
     struct errmsg em = ERRMSG_INIT;
     char answer[256];
-    if (d->split.domain_count > 0 && ask_helper(d, "dns 0", answer, sizeof answer, &em) != 0) {
+    if (d->report.applied.domain_count > 0 &&
+        ask_helper(d, "dns 0", answer, sizeof answer, &em) != 0) {
         note(d, xasprintf("cannot remove the previous DNS settings: %s", em.text));
         return;
     }
@@ -205,12 +251,16 @@ static void note_settings(const struct network_dns *d)
     char address[INET_ADDRSTRLEN];
     struct buf text;
     buf_init(&text, NOTE_MAX_BYTES);
-    for (size_t i = 0; i < d->split.domain_count; i++) {
-        buf_addf(&text, "%s%s", i == 0 ? "names in " : ", ", d->split.domains[i].text);
+    for (size_t i = 0; i < d->report.applied.domain_count; i++) {
+        buf_addf(&text, "%s%s", i == 0 ? "names in " : ", ", d->report.applied.domains[i].text);
     }
-    for (size_t i = 0; i < d->split.server_count; i++) {
+    for (size_t i = 0; i < d->report.applied.server_count; i++) {
         buf_addf(&text, "%s%s", i == 0 ? " are resolved by " : ", ",
-                 format_ipv4(d->split.servers[i], address));
+                 format_ipv4(d->report.applied.servers[i], address));
+    }
+    for (size_t i = 0; i < d->report.applied.subnet_search_count; i++) {
+        buf_addf(&text, "%s%s", i == 0 ? "; search domains: " : ", ",
+                 d->report.applied.subnet_search[i].text);
     }
     d->cfg.note(d->cfg.note_data, buf_cstr(&text));
     buf_fini(&text);
@@ -232,12 +282,12 @@ static void on_servers_probed(void *data, struct blob response, const struct add
     check->probe = NULL;
     if (check->responded && check->failures >= PROBES_BEFORE_WARNING) {
         d->cfg.note(d->cfg.note_data, "a DNS server of the subnet now responds");
-    } else if (!check->responded && d->split.domain_count > 0 &&
+    } else if (!check->responded && d->report.applied.domain_count > 0 &&
                ++check->failures == PROBES_BEFORE_WARNING) {
         note(d, xasprintf("warning: no DNS server of the subnet responds, so lookups in %s fail; "
                           "ask an administrator to check the servers, and that your grant allows "
                           "port 53",
-                          d->split.domains[0].text));
+                          d->report.applied.domains[0].text));
     }
     if (check->failures >= PROBES_BEFORE_WARNING) {
         check->probe_at_ms = uv_now(d->cfg.loop) + PROBE_INTERVAL_MS;
@@ -249,13 +299,13 @@ static void probe_servers(struct network_dns *d)
     uint8_t query[DNS_MESSAGE_MAX];
     uint16_t id;
     struct dns_route route = {.hop_limit = 0};
-    if (d->split.domain_count == 0 || d->check.responded || d->check.probe != NULL ||
+    if (d->report.applied.domain_count == 0 || d->check.responded || d->check.probe != NULL ||
         uv_now(d->cfg.loop) < d->check.probe_at_ms || d->cfg.gateway(d->cfg.data) == GATEWAY_NONE) {
         return;
     }
     rng_bytes(&id, sizeof id);
     route_to_subnet(d, false, &route);
-    const size_t size = dns_build_query(id, d->split.domains[0].text, query);
+    const size_t size = dns_build_query(id, d->report.applied.domains[0].text, query);
     d->check.probe = dns_exchange_start(d->cfg.loop, &route, false, blob_of(query, size), d,
                                         on_servers_probed);
 }
@@ -276,14 +326,96 @@ static void add_local_names(const struct network_dns *d, struct split_dns *split
     split_dns_qualify_exempt(split);
 }
 
-static bool same_subnet_settings(const struct split_dns *a, const struct split_dns *b)
+static bool same_subnet_settings(struct split_dns a, struct split_dns b)
 {
-    bool same = a->server_count == b->server_count && a->domain_count == b->domain_count &&
-                memcmp(a->servers, b->servers, a->server_count * sizeof a->servers[0]) == 0;
-    for (size_t i = 0; same && i < a->domain_count; i++) {
-        same = strcmp(a->domains[i].text, b->domains[i].text) == 0;
+    char first[SPLIT_DNS_TEXT_MAX_BYTES + 1], second[sizeof first];
+    a.exempt_count = a.search_count = b.exempt_count = b.search_count = 0;
+    split_dns_format(&a, first);
+    split_dns_format(&b, second);
+    return strcmp(first, second) == 0;
+}
+
+struct warning_pass {
+    const struct network_dns *dns;
+    struct buf texts;
+};
+
+static void on_warning(void *data, const struct dns_warning *w)
+{
+    struct warning_pass *pass = data;
+    const char *seen = pass->dns->warnings;
+    if ((seen == NULL || strstr(seen, w->text) == NULL) &&
+        strstr(buf_cstr(&pass->texts), w->text) == NULL) {
+        note(pass->dns, xasprintf("warning: %s; %s", w->text, w->next));
     }
-    return same;
+    buf_add_str(&pass->texts, w->text);
+}
+
+static void note_new_warnings(struct network_dns *d)
+{
+    struct warning_pass pass = {.dns = d};
+    buf_init(&pass.texts, WARNINGS_MAX_BYTES);
+    dns_report_warnings(d->cfg.device, &d->report, on_warning, &pass);
+    free(d->warnings);
+    d->warnings = xstrdup(buf_cstr(&pass.texts));
+    buf_fini(&pass.texts);
+}
+
+static void on_report_wanted(void *data)
+{
+    const struct network_dns *d = data;
+    dns_report_serve(d->report_listener->fd, &d->report);
+}
+
+static void publish_report(struct network_dns *d)
+{
+    const int fd = d->report_listener == NULL ? dns_report_listen(d->cfg.device) : -1;
+    if (fd >= 0) {
+        d->report_listener = dns_socket_new(d->cfg.loop, fd, d, on_report_wanted);
+        dns_socket_wait(d->report_listener, UV_READABLE);
+    }
+}
+
+/* If rap-net refuses the settings, it may still accept the part that release 0.2.0 understands. Returns the error, or
+ * rap-net's warning, in em. */
+static void apply_requested(struct network_dns *d, const struct split_dns *wanted,
+                            struct errmsg *em)
+{
+    struct split_dns_parts parts;
+    const int rc = start_diverting(d, d->requested, em);
+    if (rc == 0) {
+        d->report.obstacle = DNS_OBSTACLE_NONE;
+        d->report.applied = *wanted;
+        return;
+    }
+    split_dns_format_parts(wanted, &parts);
+    if (parts.more[0] != '\0' && strstr(em->text, HELPER_UNSUPPORTED) != NULL) {
+        (void)errmsg_set(em, rc, HELPER_TOO_OLD);
+    }
+    d->report.obstacle = strstr(em->text, HELPER_NOT_ALLOWED) != NULL ? DNS_OBSTACLE_NOT_ALLOWED
+                         : strcmp(em->text, HELPER_TOO_OLD) == 0      ? DNS_OBSTACLE_OLD_HELPER
+                                                                      : DNS_OBSTACLE_OTHER;
+    if (rc == -ERR_TIMEOUT || parts.base[0] == '\0' || parts.more[0] == '\0' ||
+        start_diverting(d, parts.base, &ERRMSG_INIT) != 0 ||
+        !split_dns_parse(parts.base, &d->report.applied)) {
+        stop_diverting(d);
+    }
+}
+
+static void note_outcome(const struct network_dns *d, const struct errmsg *em)
+{
+    const char *missing = dns_report_missing_domain(&d->report);
+    const bool off = d->report.applied.domain_count == 0;
+    if (!off) {
+        note_settings(d);
+    }
+    if (missing != NULL) {
+        note(d,
+             xasprintf("warning: split DNS is %s, so names in %s go to this host's DNS servers: %s",
+                       off ? "off" : "incomplete", missing, em->text));
+    } else if (em->text[0] != '\0') {
+        note(d, xasprintf("warning: %s", em->text));
+    }
 }
 
 static void apply_split_dns(struct network_dns *d)
@@ -299,27 +431,21 @@ static void apply_split_dns(struct network_dns *d)
         return;
     }
     memcpy(d->requested, text, sizeof text);
+    const struct dns_report before = d->report;
+    d->report.leased = wanted;
     if (wanted.domain_count == 0) {
         stop_diverting(d);
         d->cfg.note(d->cfg.note_data, "the subnet no longer has split DNS");
-        return;
+    } else {
+        publish_report(d);
+        apply_requested(d, &wanted, &em);
+        if (!same_subnet_settings(wanted, before.leased) ||
+            !same_subnet_settings(d->report.applied, before.applied)) {
+            reset_server_check(d);
+            note_outcome(d, &em);
+        }
     }
-    if (start_diverting(d, text, &em) != 0) {
-        stop_diverting(d);
-        note(d, xasprintf(
-                    "warning: split DNS is off, so names in %s go to this host's DNS servers: %s",
-                    wanted.domains[0].text, em.text));
-        return;
-    }
-    const bool changed = !same_subnet_settings(&wanted, &d->split);
-    d->split = wanted;
-    if (changed) {
-        reset_server_check(d);
-        note_settings(d);
-    }
-    if (changed && em.text[0] != '\0') {
-        note(d, xasprintf("warning: %s", em.text));
-    }
+    note_new_warnings(d);
 }
 
 void network_dns_update(struct network_dns *d, const struct split_dns_parts *leased)

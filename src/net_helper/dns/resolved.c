@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #define TIME_LIMIT_S 7 /* the client waits for 10 s */
-#define WORDS_MAX (3 + SPLIT_DNS_DOMAINS_MAX + 1)
+#define WORDS_MAX (3 + SPLIT_DNS_SUBNET_SEARCH_MAX + SPLIT_DNS_DOMAINS_MAX + 1)
 
 static char configured[SPLIT_DNS_TEXT_MAX_BYTES + 1];
 static time_t deadline;
@@ -58,7 +58,7 @@ static bool run(char *const *words)
     return pid > 0 && waitpid(pid, &status, 0) == pid && status == 0;
 }
 
-static bool set_link(char *device, const struct split_dns *dns)
+static bool set_link(char *device, struct split_dns *dns)
 {
     char servers[SPLIT_DNS_SERVERS_MAX][INET_ADDRSTRLEN];
     char domains[SPLIT_DNS_DOMAINS_MAX][SPLIT_DNS_NAME_MAX_BYTES + 2];
@@ -69,9 +69,17 @@ static bool set_link(char *device, const struct split_dns *dns)
                         sizeof servers[i]);
         set_servers[3 + i] = servers[i];
     }
+    /* resolved also routes the names of a search domain to the link. "~" marks a domain that it only routes. */
+    char **word = set_domains + 3;
+    for (size_t i = 0; i < dns->subnet_search_count; i++) {
+        *word++ = dns->subnet_search[i].text;
+    }
     for (size_t i = 0; i < dns->domain_count; i++) {
-        (void)snprintf(domains[i], sizeof domains[i], "~%s", dns->domains[i].text);
-        set_domains[3 + i] = domains[i];
+        if (!split_dns_has_name(dns->subnet_search, dns->subnet_search_count,
+                                dns->domains[i].text)) {
+            (void)snprintf(domains[i], sizeof domains[i], "~%s", dns->domains[i].text);
+            *word++ = domains[i];
+        }
     }
     /* The servers come last, so that they never receive other names. */
     return run((char *[]){"resolvectl", "default-route", device, "no", NULL}) &&
@@ -90,7 +98,7 @@ bool resolved_configure(char *device, const struct split_dns *dns)
         return true;
     }
     deadline = now_s() + TIME_LIMIT_S;
-    const bool done = dns->domain_count > 0 ? set_link(device, dns)
+    const bool done = dns->domain_count > 0 ? set_link(device, &link)
                                             : run((char *[]){"resolvectl", "revert", device, NULL});
     (void)snprintf(configured, sizeof configured, "%s", done ? wanted : "?");
     return done;

@@ -4,6 +4,8 @@
  *                                  ── the name ends with the domain
  *                                  ── search    the name ends with a search domain
  *
+ * Many real names contain the label of a top-level domain. For such a domain, the search domain must follow it directly.
+ *
  * A TCP handshake has no name. All TCP queries therefore go to the forwarder, which passes other names on. */
 #include "net_helper/dns/rules.h"
 
@@ -54,8 +56,24 @@ static void add_label_matches(struct nft_name chain, const char *name, enum posi
     }
 }
 
-static void add_domain(size_t number, const char *domain, uint16_t zone)
+/* The top-level domains share a budget of search domains, because each pair needs more than 200 rules. */
+static void add_top_level_retries(struct nft_name chain, const struct split_dns *dns,
+                                  const char *domain)
 {
+    size_t sharing = 0;
+    for (size_t i = 0; i < dns->domain_count; i++) {
+        sharing += split_dns_is_top_level(dns->domains[i].text);
+    }
+    for (size_t i = 0; i < dns->search_count && (i + 1) * sharing <= SPLIT_DNS_SEARCH_MAX; i++) {
+        char suffix[2 * sizeof dns->search[i].text];
+        (void)snprintf(suffix, sizeof suffix, "%.127s.%.127s", domain, dns->search[i].text);
+        dns_suffix_add_jumps_below(chain, suffix, CHAIN("match"));
+    }
+}
+
+static void add_domain(const struct split_dns *dns, size_t number, uint16_t zone)
+{
+    const char *domain = dns->domains[number].text;
     char queries[32], contains[32], ends[32];
     int32_t priority = QUERIES_PRIORITY;
     for (const char *c = domain; *c != '\0'; c++) {
@@ -72,13 +90,19 @@ static void add_domain(size_t number, const char *domain, uint16_t zone)
     add_label_matches(CHAIN(contains), domain, ANYWHERE, nft_jump(CHAIN(ends)));
     NFT_APPEND(CHAIN(ends), nft_jump(CHAIN("exempt")));
     (void)dns_suffix_add_rules(CHAIN(ends), domain, zone); /* the name was validated */
-    NFT_APPEND(CHAIN(ends), nft_jump(CHAIN("search")));
+    if (split_dns_is_top_level(domain)) {
+        add_top_level_retries(CHAIN(ends), dns, domain);
+    } else {
+        NFT_APPEND(CHAIN(ends), nft_jump(CHAIN("search")));
+    }
 }
 
 static void add_udp_rules(const struct split_dns *dns, uint16_t zone, uint16_t port)
 {
     nft_add_chain(CHAIN("exempt"), NULL);
     nft_add_chain(CHAIN("search"), NULL);
+    nft_add_chain(CHAIN("match"), NULL);
+    NFT_APPEND(CHAIN("match"), nft_assign(FIELD_CT_ORIGINAL_ZONE, zone), nft_accept());
     /* systemd-resolved sends an exempt name to the subnet's server too. The forwarder then asks the host's servers. */
     for (size_t i = 0; i < dns->server_count; i++) {
         NFT_APPEND(CHAIN("exempt"), nft_device(FIELD_OIFNAME, "rap*"),
@@ -91,7 +115,7 @@ static void add_udp_rules(const struct split_dns *dns, uint16_t zone, uint16_t p
         (void)dns_suffix_add_rules(CHAIN("search"), dns->search[i].text, zone); /* as above */
     }
     for (size_t i = 0; i < dns->domain_count; i++) {
-        add_domain(i, dns->domains[i].text, zone);
+        add_domain(dns, i, zone);
     }
     dns_suffix_add_redirect(CHAIN("steer"), zone, port);
 }

@@ -575,6 +575,7 @@ void node_doctor(const struct cli_doctor *o)
     }
     if (OS_HAS_TUN) {
         doctor_networks(d.o->found, d.o->data);
+        doctor_dns(d.o->found, d.o->data);
     }
     check_paths(&d);
     pki_trust_free(d.trust);

@@ -43,6 +43,8 @@ struct doctor_target {
 void doctor_probe(const struct doctor_target *t, struct doctor_path *ret);
 /* doctor_networks.c: on a host that leads to networks, what stands in the way there. */
 void doctor_networks(void (*found)(void *data, const struct cli_check *check), void *data);
+/* doctor_dns.c: the split DNS of a client's tunnels. */
+void doctor_dns(void (*found)(void *data, const struct cli_check *check), void *data);
 
 /* doctor_ipv6.c: the IPv6 part of each network that the running node routes. */
 void doctor_router_ipv6(const struct cli_doctor *o);

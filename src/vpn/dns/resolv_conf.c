@@ -4,10 +4,12 @@
 
 #include <arpa/inet.h>
 #include <net/if.h>
+#include <strings.h>
 
 #define FILE_MAX_BYTES (64u << 10)
 #define LINE_MAX_BYTES 2048
 #define SPACE " \t\r"
+#define RESOLVED_FOLDER "/run/systemd/resolve/"
 #define RESOLVED_STUB 0x7f000035u /* 127.0.0.53 */
 
 static void add_server(struct dns_servers *list, const struct addr *server)
@@ -108,7 +110,7 @@ void resolv_conf_read(struct resolv_conf *ret)
         struct resolv_conf resolved = {.search_count = 0};
         uint32_t ipv4;
         if (addr_ipv4(&listed.at[i], &ipv4) && ipv4 == RESOLVED_STUB) {
-            read_file("/run/systemd/resolve/resolv.conf", &resolved);
+            read_file(RESOLVED_FOLDER "resolv.conf", &resolved);
         }
         if (resolved.servers.count == 0) {
             add_server(&ret->servers, &listed.at[i]);
@@ -120,6 +122,30 @@ void resolv_conf_read(struct resolv_conf *ret)
     if (ret->servers.count == 0) {
         dns_servers_add_ipv4(&ret->servers, INADDR_LOOPBACK);
     }
+}
+
+bool resolv_conf_is_from_resolved(void)
+{
+    char *path = realpath("/etc/resolv.conf", NULL);
+    const bool found = path != NULL && strncmp(path, RESOLVED_FOLDER, strlen(RESOLVED_FOLDER)) == 0;
+    free(path);
+    return found;
+}
+
+/* "Global: a.example", then "Link 2 (eth0): lan ~b.example". A long list continues on the next line. */
+bool resolved_searches_outside_tunnels(const char *output, const char *domain)
+{
+    bool tunnel = false;
+    while (*output != '\0') {
+        const size_t len = strcspn(output, " \n");
+        if (output[0] == '(') {
+            tunnel = strncmp(output, "(rap", 4) == 0 && output[4] >= '0' && output[4] <= '9';
+        } else if (!tunnel && len == strlen(domain) && strncasecmp(output, domain, len) == 0) {
+            return true;
+        }
+        output += len + (output[len] != '\0');
+    }
+    return false;
 }
 
 bool dns_servers_parse(struct blob text, struct dns_servers *ret)

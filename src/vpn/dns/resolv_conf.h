@@ -26,6 +26,10 @@ void resolv_conf_parse(const char *text, struct resolv_conf *ret);
 /* Reads /etc/resolv.conf. The stub of systemd-resolved is replaced with resolved's own servers, if it has any, so that a
  * forwarded query cannot read this host's /etc/hosts. Without any server, the result has 127.0.0.1, as in the C library. */
 void resolv_conf_read(struct resolv_conf *ret);
+/* Whether /etc/resolv.conf is a link to a file that systemd-resolved writes. */
+bool resolv_conf_is_from_resolved(void);
+/* Whether the output of `resolvectl domain` has this search domain globally, or on a link that is not a RAP tunnel. */
+bool resolved_searches_outside_tunnels(const char *output, const char *domain);
 
 /* Parses one to DNS_SERVERS_MAX entries of the form IP or IP:PORT, separated by commas. */
 bool dns_servers_parse(struct blob text, struct dns_servers *ret);
