@@ -7,8 +7,15 @@ import { suggest } from "./suggestions";
 
 const DNS: Field[] = [
   { key: "dns_servers", option: "dns", kind: "list", label: "DNS servers", cleared: "none", hint: "Addresses in the subnet, separated by commas." },
-  { key: "dns_domains", option: "domain", kind: "list", label: "DNS domains", hint: "Clients resolve these domains with the DNS servers (split DNS)." },
+  { key: "dns_domains", option: "domain", kind: "list", label: "DNS domains", cleared: "none",
+    hint: "Clients resolve these domains with the DNS servers (split DNS). A private top-level domain such as lan is allowed." },
+  { key: "dns_search", option: "search", kind: "list", label: "Search domains", cleared: "none",
+    hint: "With corp.example, the short name wiki stands for wiki.corp.example." },
 ];
+
+/** The servers also resolve the search domains. */
+export const splitDns = (n: Network): string =>
+  n.dns_servers?.length ? `${list([...new Set([...n.dns_domains ?? [], ...n.dns_search ?? []])])} at ${list(n.dns_servers)}` : "off";
 
 export const ROUTE_ACTIONS: Record<string, string> = { reach: "Allow", refuse: "Reject", around: "Bypass the tunnel" };
 
@@ -45,6 +52,7 @@ export const createSubnet = form({
           mapped !== undefined && `Users reach the subnet at ${input.text("as")}.`,
           input.text("nat") === "off" && `The site's IP router needs a route to 198.18.0.0/15 via ${input.text("address")}.`,
           input.items("dns_domains").length > 0 && `Clients resolve ${list(input.items("dns_domains"))} with ${list(input.items("dns_servers"))}.`,
+          input.items("dns_search").length > 0 && `Clients complete short names with ${list(input.items("dns_search"))}.`,
           `Users need a grant for ${name}.`),
         steps: [{ command: command("vpn create", [name], [...(isExit ? ["--network", "internet"] : []), ...words]),
           request: ["POST", "/v1/vpn-connections", { name, ...body, ...range }] }],
@@ -57,12 +65,14 @@ export const createSubnet = form({
 export const editSubnet = (n: Network, name: string) => form({
   method: "vpn.set", button: "Edit", title: `Edit ${name}`, verb: "Save", reads: {},
   layout: () => ({
-    current: { dns_servers: (n.dns_servers ?? []).join(", "), dns_domains: (n.dns_domains ?? []).join(", "), router: n.owner_name ?? "" },
+    current: { dns_servers: (n.dns_servers ?? []).join(", "), dns_domains: (n.dns_domains ?? []).join(", "),
+      dns_search: (n.dns_search ?? []).join(", "), router: n.owner_name ?? "" },
     fields: (value) => [
       { key: "router", label: "Active router",
         choices: [...(n.owner_name == null ? [["", "None"] as const] : []), ...(n.node_names ?? []).map((node): Choice => [node, node])] },
       n.real_network == null && DNS[0]!,
-      value("dns_servers") !== "" && { ...DNS[1]!, required: true },
+      value("dns_servers") !== "" && { ...DNS[1]!, required: value("dns_search") === "" },
+      value("dns_servers") !== "" && DNS[2]!,
     ],
     plan: (input) => ({
       effects: sentences(...input.differences(),

@@ -4,7 +4,7 @@ import type { Network } from "../api/types";
 import { filter, href } from "../base/address";
 import { list, named } from "../base/format";
 import { FormButton } from "../forms/dialog";
-import { createSubnet } from "../forms/subnet";
+import { createSubnet, splitDns } from "../forms/subnet";
 import { Ago } from "../parts/ago";
 import { Filters, matches, Search } from "../parts/filters";
 import { Empty, Head, With } from "../parts/page";
@@ -33,7 +33,7 @@ export const Networks = () => (
             to={(n) => href("resources", n.organization_id == null ? n.name : `${n.organization_id}/${n.name}`)} empty={items.length > 0 ? <Empty title="No subnets match" /> : <NoNetwork />} columns={[
               { name: "Name", cell: (n) => n.name, under: (n) => `${n.network}${n.owner_name == null ? "" : ` via ${n.owner_name}`}` },
               { name: "Address range", cell: (n) => (n.real_network == null ? n.network : `${n.real_network} as ${n.network}`) + (n.nat === "off" ? ", without NAT" : ""), wide: true },
-              { name: "Split DNS", cell: (n) => n.dns_domains?.length ? `${list(n.dns_domains)} at ${list(n.dns_servers ?? [])}` : "off", wide: true },
+              { name: "Split DNS", cell: splitDns, wide: true },
               ...(routers ? [{ name: "Active router", cell: (n: Network) => n.owner_name ?? "none", wide: true as const }] : []),
               { name: "Status", cell: (n) => <>
                 {n.state !== "disabled" && <State of={n.state === "running" ? "healthy" : "stale"} />}{" "}

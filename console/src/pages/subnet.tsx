@@ -3,7 +3,7 @@ import { reads } from "../api/reads";
 import { href } from "../base/address";
 import { list, word } from "../base/format";
 import { FormButton, PermittedAct } from "../forms/dialog";
-import { addRoutePolicy, deleteSubnet, disableSubnet, editSubnet, enableSubnet, operand, removeRoutePolicy, ROUTE_ACTIONS } from "../forms/subnet";
+import { addRoutePolicy, deleteSubnet, disableSubnet, editSubnet, enableSubnet, operand, removeRoutePolicy, ROUTE_ACTIONS, splitDns } from "../forms/subnet";
 import { Facts } from "../parts/facts";
 import { Head, Section, With } from "../parts/page";
 import { Table } from "../parts/table";
@@ -25,7 +25,8 @@ export const Subnet = ({ id, name }: { id: string; name: string }) => (
           ["Routers", list(n.node_names ?? [])],
           ["Floating address", n.address],
           ["NAT", n.nat],
-          ["Split DNS", n.dns_domains?.length ? `${list(n.dns_domains)} at ${list(n.dns_servers ?? [])}` : "off"],
+          ["Split DNS", splitDns(n)],
+          ["Search domains", n.dns_search?.length ? list(n.dns_search) : undefined],
           ["Warnings", n.warnings?.join(" ")],
         ]} />
         <Section title="Route policies" note={<FormButton form={addRoutePolicy(n, name)} />}>
