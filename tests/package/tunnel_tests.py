@@ -4,6 +4,7 @@ import glob
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
 
@@ -75,6 +76,26 @@ def test_purge_leaves_the_networks_of_a_host_as_they_were(t):
         expect(c.looks(h) != before[h], "there is a tunnel", h.name)
         h.run("apt-get", "-q", "-y", "purge", "rap")
         wait_until(lambda h=h: c.looks(h) == before[h], f"{h.name} to be as it was", 10)
+
+
+def test_sandbox_of_rap_net_lets_it_enable_ipv6_forwarding(t):
+    h, = t.boot("n5")
+    h.install(t.deb)
+    ip("-n", h.space, "address", "add", "fd00:1::15/64", "dev", "eth0", "nodad")
+
+    def settings():
+        return ip("netns", "exec", h.space, "sh", "-c", "grep . /proc/sys/net/ipv6/conf/*/*forwarding | grep -v /rap")
+    before = settings()
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as node:
+        node.settimeout(30)
+        node.connect(f"/proc/{h.pid}/root/run/rap-net.sock")
+        node.send(b"lead")
+        _, (tunnel,), *_ = socket.recv_fds(node, 500, 1)
+        t.fleet.at_end.append(lambda: os.close(tunnel))
+        node.send(b"ipv6 add fd00:1::/64")
+        expect((report := node.recv(500)) == b"ipv6 fd00:1::/64 on " and settings() != before, "the host forwards", report)
+        h.run("systemctl", "kill", "--signal=KILL", "--kill-who=main", "rap-net@*")
+        wait_until(lambda: settings() == before, "systemd to restore the settings after a kill", 10)
 
 
 def packages(t, *names):
