@@ -39,13 +39,13 @@ def echo_request(source, destination, size):
 class Router(Host):
     """The host has a link to an office, and one to an upstream router that also holds the address of a web site."""
 
-    def __init__(self, env, mounts="true"):
+    def __init__(self, env, preparation="true"):
         super().__init__(env)
         self.listed, self.tunnels, self.reports = os.path.join(env.folder, "networks"), [], {}
         env.at_end.append(lambda: [os.close(fd) for fd in self.tunnels])
         self.office, self.upstream = self.link("office", "fd00:1::"), self.link("upstream", "2001:db8:2::")
         ip("-n", self.upstream, "address", "add", f"{SITE}/128", "dev", "lo")
-        setup = f'mount -t tmpfs none /etc && mkdir /etc/rap && ln -s "$0" /etc/rap/networks && {mounts} && exec "$@"'
+        setup = f'mount -t tmpfs none /etc && mkdir /etc/rap && ln -s "$0" /etc/rap/networks && {preparation} && exec "$@"'
         self.helper = [*self.prefix, "unshare", "--mount", "sh", "-c", setup, self.listed, self.program]
         self.path += "6"
         self.listener = subprocess.Popen([*self.helper, "--listen", self.path], preexec_fn=env.child_setup)
@@ -207,3 +207,13 @@ def test_ipv6_router_reports_read_only_settings(env):
     r.run("sysctl -qw net.ipv6.conf.all.forwarding=1")
     r.wait_report(SUBNET, "on")
     wait_until(lambda: r.reaches(SUBNET, OFFICE_HOST), "the subnet to be reached after the advice was followed")
+
+
+def test_ipv6_rules_that_the_kernel_rejects_leave_ipv4_running(env):
+    r = Router(env, f"export LD_PRELOAD={os.path.dirname(env.rap)}/tests/libnftfault.so RAP_NFT_FAULT=reject")
+    before = r.settings()
+    r.lead(SUBNET)
+    r.node.send(b"hold 10000 10.20.0.0/16 -")
+    r.wait_report(SUBNET, "failed cannot set up the IPv6 firewall")
+    wait_until(lambda: "10.20.0.0/16" in r.run("nft list table inet rap"), "the IPv4 rules")
+    expect(r.settings() == before and not r.reaches(SUBNET, OFFICE_HOST), "IPv6 is forwarded without its rules")

@@ -21,8 +21,8 @@
 #define REPORT_MAX (IP6_PREFIX_TEXT_MAX + PATH6_WHY_MAX + 32)
 
 struct network6 {
-    struct path6 path;
     long long held_until_ms;
+    struct path6 path;
     char reported[REPORT_MAX];
 };
 
@@ -174,7 +174,7 @@ static long long cpu_ms(void)
 
 int router6_update(void)
 {
-    struct rules6 rules;
+    struct rules6 rules = {.exit_node = false};
     struct device_set devices = {.count = 0};
     char failure[PATH6_WHY_MAX] = "";
     const long long began_ms = links_now_ms();
@@ -182,7 +182,6 @@ int router6_update(void)
         return 0;
     }
     const long long began_cpu_ms = cpu_ms();
-    memset(&rules, 0, sizeof rules);
     (void)device_set_add(&devices, tunnel6);
     for (size_t i = 0; i < networks6_count; i++) {
         plan_network6(&networks6[i].path, &rules, &devices);

@@ -67,10 +67,33 @@ static void confine_forwarding(const char *tun, const struct forwarding6_guard *
     }
 }
 
+static bool same_prefixes(const struct prefix6_set *a, const struct prefix6_set *b)
+{
+    return a->count == b->count &&
+           memcmp(a->prefix, b->prefix, a->count * sizeof a->prefix[0]) == 0;
+}
+
+static bool same_devices(const struct device_set *a, const struct device_set *b)
+{
+    bool same = a->count == b->count;
+    for (size_t i = 0; same && i < a->count; i++) {
+        same = strcmp(a->name[i], b->name[i]) == 0;
+    }
+    return same;
+}
+
+static bool same_rules(const struct rules6 *a, const struct rules6 *b)
+{
+    return a->exit_node == b->exit_node && a->guard.all_devices == b->guard.all_devices &&
+           same_prefixes(&a->subnets, &b->subnets) && same_prefixes(&a->local, &b->local) &&
+           same_devices(&a->guard.devices, &b->guard.devices) &&
+           same_devices(&a->guard.bridges, &b->guard.bridges);
+}
+
 int rules6_apply(const char *tun, const struct rules6 *rules)
 {
     const bool wanted = rules->exit_node || rules->subnets.count > 0;
-    if (wanted ? has_table6 && memcmp(rules, &applied, sizeof applied) == 0 : !has_table6) {
+    if (wanted ? has_table6 && same_rules(rules, &applied) : !has_table6) {
         return 0;
     }
     nft_flush_chain(FIREWALL_ALLOWED6);
@@ -93,7 +116,7 @@ int rules6_apply(const char *tun, const struct rules6 *rules)
     }
     const int rc = nft_commit();
     if (rc == 0) {
-        memcpy(&applied, rules, sizeof applied);
+        applied = *rules;
         has_table6 = wanted;
     }
     return rc;

@@ -5,7 +5,6 @@
 
 #include "net_helper/router6/paths.h"
 
-/* Zero all bytes first, because two values are compared with memcmp. */
 struct rules6 {
     struct prefix6_set subnets;
     bool exit_node;
