@@ -15,6 +15,11 @@ enum service_state vpns_service_state(const struct vpns *v, bool exit_node, cons
             *ret_detail = vpn_problem(n);
             return SERVICE_DEGRADED;
         }
+        /* IPv6 is optional for an exit node. */
+        if (!exit_node && n->ipv6.state != VPN_IPV6_ON && n->ipv6.why[0] != '\0') {
+            *ret_detail = n->ipv6.why;
+            return SERVICE_DEGRADED;
+        }
     }
     if (!any) {
         *ret_detail = "no network uses this node; run `rap vpn create`";
