@@ -25,6 +25,7 @@
  *     peer.c      who is where (dial.c: getting a session, back-off)
  *     path.c      direct or relayed: virtual addresses, moving a live session between the two
  *     relay.c     overlay packets: sending, forwarding, delivering
+ *     hop.c       their size on one hop (fragment.c: the format of fragments, pure)
  *     overlay.c, relay_queue.c, relay_guard.c   their format, queues, duplicates (pure)
  *
  * A turn. The library calls us back from inside ngtcp2_conn_read_pkt and _writev_stream; there we
@@ -55,6 +56,7 @@
 #include "fabric/path.h"
 #include "fabric/peer.h"
 #include "fabric/peer_exit.h"
+#include "fabric/relay/hop.h"
 #include "fabric/relay/relay_guard.h"
 #include "fabric/relay/relay_queue.h"
 #include "fabric/resume.h"
@@ -400,8 +402,8 @@ struct session {
     struct path_state path;
     struct packet_size size;
     struct session_dormancy dormancy;
-    struct relay_packet *relay_head; /* a neighbour's: taken from its queue, not yet sent */
-    bool relay_turn;                 /* a relayed packet is next, or a piece of a stream */
+    struct hop hop;
+    bool relay_turn; /* a relayed packet is next, or a piece of a stream */
 };
 
 /* told.c: the reason phrase of a close with CONNECTION_REFUSED. Returns its length. */
@@ -571,11 +573,11 @@ int relay_way_to(struct peer *p, enum overlay_class class, struct uuid *ret);
 bool relay_has_room(struct session *ss);
 /* The direct connection to a neighbour that carries relayed packets, bulk or control; NULL: none. */
 struct session *relay_carrier(struct peer *p, bool bulk);
-/* Whether relayed packets wait for a neighbour's connection. */
+/* Whether the neighbour's queue holds packets for this connection. */
+bool relay_is_queued(const struct session *ss);
+/* Whether the connection has a relayed packet to send now. */
 bool relay_pending(struct session *ss);
-/* Whether relayed packets wait for a connection that will never carry one: when its first large packets are lost, as
- * on a busy machine, the library sends small ones for as long as the session lives. */
-bool relay_needs_another(struct session *ss);
+/* Call this only if relay_is_queued. The result is the caller's to free, and NULL if all packets had expired. */
 struct relay_packet *relay_take(struct session *ss);
 void relay_session_gone(struct session *ss);
 /* Calls session_changed of struct fabric_overlay. */

@@ -25,14 +25,11 @@
 /* The pause before the next probe doubles after each failure, up to RFC 8899's PMTU_RAISE_TIMER. */
 #define PAUSE_FIRST_NS (1000 * NS_PER_MS)
 #define PAUSE_MAX_NS (600 * 1000 * NS_PER_MS)
-#define RELAY_PACKET_MIN 1280 /* with less, no relayed packet would fit */
-/* A relayed packet of this size fits into the smallest packet of the session that carries it. */
-#define RECOVERY_PACKET_MAX (NGTCP2_MAX_UDP_PAYLOAD_SIZE - DATAGRAM_OVERHEAD - OVERLAY_HEADER_BYTES)
 
 /* Ids of datagrams, for when the library tells their fate. A larger id is that of a probe, and is the probe's size. */
 enum { DATAGRAM_SMALL = 0, DATAGRAM_LARGE = 1 };
 
-/* What carries a relayed handshake; the largest packet of a relayed session; Ethernet; jumbo frames. */
+/* The smallest size at which a hop need not fragment; the largest packet of a relayed session; Ethernet; jumbo frames. */
 const uint16_t packet_sizes[PACKET_SIZES] = {1280, OVERLAY_PAYLOAD_MAX, 1452,
                                              1472, CONTROL_PAYLOAD_MAX, 8952};
 
@@ -41,39 +38,20 @@ static size_t found(const struct session *ss)
     return ngtcp2_conn_get_path_max_tx_udp_payload_size(ss->conn);
 }
 
-/* The largest packet allowed now. For relayed packets it is at least RELAY_PACKET_MIN, or none of them would go at
- * all. */
-static size_t allowed(const struct session *ss, size_t datagram_len)
-{
-    size_t limit = ss->size.limit;
-    if (limit == 0) {
-        return TX_PACKET_MAX;
-    }
-    size_t min = datagram_len + DATAGRAM_OVERHEAD > limit ? RELAY_PACKET_MIN : 0;
-    return limit > min ? limit : min;
-}
-
-size_t packet_size_for(struct session *ss, size_t datagram_len)
+size_t packet_size_for(struct session *ss)
 {
     if (ss->size.limit != 0 && ss->size.limit >= found(ss)) {
-        ss->size
-            .limit = 0; /* the path has changed, and the library begins anew with small packets */
+        /* The path has changed, and the library begins anew with small packets. */
+        ss->size.limit = 0;
         ss->size.probe_due = false;
     }
-    /* A full window admits only recovery packets. If they are too large for the relays, no acknowledgement opens the window,
-     * and the session cannot even answer the challenge that would move it to a direct path. */
-    if (ss->path.relayed && ss->size.limit == NGTCP2_MAX_UDP_PAYLOAD_SIZE &&
-        ngtcp2_conn_get_cwnd_left(ss->conn) == 0) {
-        return RECOVERY_PACKET_MAX;
-    }
-    return allowed(ss, datagram_len);
+    return ss->size.limit != 0 ? ss->size.limit : TX_PACKET_MAX;
 }
 
 void session_max_datagram(const struct session *ss, size_t *ret)
 {
     size_t path = found(ss);
-    size_t own = allowed(ss, path);
-    path = path < own ? path : own;
+    path = ss->size.limit != 0 && ss->size.limit < path ? ss->size.limit : path;
     *ret = path > DATAGRAM_OVERHEAD ? path - DATAGRAM_OVERHEAD : 0;
 }
 

@@ -61,7 +61,7 @@ static void fill_params(struct session *ss, ngtcp2_transport_params *tp)
     }
     tp->initial_max_streams_bidi = enrol ? 0 : f->cfg.limits.streams_per_session;
     tp->max_idle_timeout = dormancy_offer_ms(ss) * NS_PER_MS; /* a backstop; dead_ms comes first */
-    tp->max_datagram_frame_size = enrol ? 0 : 65535;
+    tp->max_datagram_frame_size = enrol ? 0 : HOP_DATAGRAM_FRAME_MAX;
     tp->active_connection_id_limit =
         8; /* each migration takes one, and none arrive while the way is dead */
 }
@@ -686,7 +686,7 @@ void session_sweep(struct session *ss, int64_t wall_ms)
         channel_sweep(s);
     }
     packet_size_sweep(ss);
-    if (relay_needs_another(ss)) {
+    if (hop_needs_new_connection(ss)) {
         session_close(ss, FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
     } else if (ss->who.authenticated && ss->who.identity.not_after_ms <= wall_ms &&
                !ss->f->cfg.any_time) {

@@ -47,19 +47,20 @@ struct writer {
     /* Here and not in the functions that need them, where they would be cleared for each packet. */
     ngtcp2_vec vec[VEC_MAX];
     struct addr to;
+    uint8_t *fragment; /* FRAGMENT_MAX bytes */
 };
 
 /* All writes into one packet must offer the library the same size. */
-static size_t packet_cap(struct writer *w, size_t datagram_len)
+static size_t packet_cap(struct writer *w)
 {
-    w->cap = w->cap != 0 ? w->cap : packet_size_for(w->ss, datagram_len);
+    w->cap = w->cap != 0 ? w->cap : packet_size_for(w->ss);
     return w->cap;
 }
 
 static ngtcp2_ssize put_datagram(struct writer *w, uint8_t *data, size_t len, int *accepted)
 {
     ngtcp2_vec vec = {.base = data, .len = len};
-    return ngtcp2_conn_writev_datagram(w->ss->conn, &w->ps.path, NULL, w->out, packet_cap(w, len),
+    return ngtcp2_conn_writev_datagram(w->ss->conn, &w->ps.path, NULL, w->out, packet_cap(w),
                                        accepted, NGTCP2_WRITE_DATAGRAM_FLAG_MORE,
                                        packet_size_datagram_id(len), &vec, 1, w->ss->f->now_ns);
 }
@@ -147,24 +148,16 @@ static ngtcp2_ssize end_other_turn(struct writer *w, ngtcp2_ssize n)
 static ngtcp2_ssize write_relayed(struct writer *w)
 {
     struct session *ss = w->ss;
-    struct relay_packet *p = relay_take(ss);
-    size_t max;
-    session_max_datagram(ss, &max);
-    if (p != NULL && p->len > max) {
-        relay_drop(ss->f, FABRIC_DROP_TOO_LARGE);
-        free(p);
-        p = ss->relay_head = NULL;
-    }
-    if (p == NULL) {
+    const struct blob datagram = hop_next(ss, w->fragment);
+    if (datagram.len == 0) {
         return NGTCP2_ERR_WRITE_MORE;
     }
     int accepted = 0;
-    ngtcp2_ssize n = put_datagram(w, p->data, p->len, &accepted);
+    ngtcp2_ssize n = put_datagram(w, (uint8_t *)(uintptr_t)datagram.data, datagram.len, &accepted);
     bool refused = n == NGTCP2_ERR_INVALID_ARGUMENT || n == NGTCP2_ERR_INVALID_STATE;
     if (accepted != 0 || refused) {
-        reduce_channel_lead(ss, p->len);
-        free(p);
-        ss->relay_head = NULL;
+        reduce_channel_lead(ss, datagram.len);
+        hop_advance(ss, datagram);
         ss->f->counters.datagrams_out += accepted != 0;
     }
     return refused ? NGTCP2_ERR_WRITE_MORE : n;
@@ -193,7 +186,7 @@ static ngtcp2_ssize write_stream(struct writer *w)
         w->offered += w->vec[i].len;
     }
     w->taken = -1;
-    return ngtcp2_conn_writev_stream(ss->conn, &w->ps.path, NULL, w->out, packet_cap(w, 0),
+    return ngtcp2_conn_writev_stream(ss->conn, &w->ps.path, NULL, w->out, packet_cap(w),
                                      &w->taken, flags, id, w->vec, count, ss->f->now_ns);
 }
 
@@ -313,7 +306,8 @@ bool session_write(struct session *ss)
         return true;
     }
     channel_queue_expire(ss);
-    struct writer w = {.ss = ss, .probe_tries = 2};
+    uint8_t fragment[FRAGMENT_MAX];
+    struct writer w = {.ss = ss, .probe_tries = 2, .fragment = fragment};
     ngtcp2_path_storage_zero(&w.ps);
     size_t budget = burst_bytes(ss);
     bool room = true;

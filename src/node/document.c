@@ -470,6 +470,7 @@ static void put_overlay(struct node *n, struct mp_writer *w, struct mp_doc *doc)
     mp_doc_int(w, &inner, "sent", (int64_t)c.sent);
     mp_doc_int(w, &inner, "forwarded", (int64_t)c.forwarded);
     mp_doc_int(w, &inner, "delivered", (int64_t)c.delivered);
+    mp_doc_int(w, &inner, "fragmented", (int64_t)c.fragmented);
     mp_doc_int(w, &inner, "moved_to_direct", (int64_t)c.moved_to_direct);
     mp_doc_int(w, &inner, "moved_to_relay", (int64_t)c.moved_to_relay);
     mp_doc_int(w, &inner, "queued_bytes", (int64_t)c.queued_bytes);

@@ -259,34 +259,6 @@ static void test_due_probe_does_not_enlarge_recovery_packets(void **state)
     fabric_stream_reset(t.s, -ERR_CANCELED);
 }
 
-static bool has_lost_many_datagrams(void *data)
-{
-    return ((struct session *)data)->size.lost >= 8;
-}
-
-static bool has_failed_twice(void *data)
-{
-    return ((struct session *)data)->size.pause_ns >= 4000 * NS_PER_MS;
-}
-
-/* A relay's link sends relayed packets of 1,280 bytes even after it has fallen to 1,200 bytes. */
-static void test_packets_grow_again_after_losses_at_the_smallest_size(void **state)
-{
-    static const uint8_t relayed[1248] = {OVERLAY_PADDING};
-    struct echo_world *w = *state;
-    static struct volley t;
-    heal(w, &t, w->a, 1252);
-    struct session *ss = bulk_session(w->b, w->a);
-    for (int i = 0; i < 16; i++) {
-        assert_int_equal(session_datagram(ss, blob_of(relayed, sizeof relayed)), 0);
-    }
-    volley_wait(&w->w, &t, has_lost_many_datagrams, ss);
-    volley_wait(&w->w, &t, has_failed_twice, ss);
-    fabric_node_net(w->a)->drop_above = 0;
-    volley_wait(&w->w, &t, is_as_found, ss);
-    fabric_stream_reset(t.s, -ERR_CANCELED);
-}
-
 /* A tenth of all packets, both ways. */
 static void test_loss_alone_does_not_make_packets_smaller(void **state)
 {
@@ -339,6 +311,29 @@ static bool has_given_up(void *data)
            control->f->now_ns - data_way->up_ns > 1500 * NS_PER_MS;
 }
 
+/* Makes every session of r and b believe that the other end is release 0.2.0, which cannot reassemble fragments. */
+static bool is_old_and(void *data)
+{
+    const struct wait *wait = data;
+    struct relay_line *l = wait->data;
+    struct fabric *ends[] = {l->r->n->f, l->b->n->f};
+    for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
+        for (struct link *s = ends[i]->sessions.next; s != &ends[i]->sessions; s = s->next) {
+            const ngtcp2_transport_params *tp =
+                ngtcp2_conn_get_remote_transport_params(container_of(s, struct session, link)->conn);
+            if (tp != NULL) {
+                ((ngtcp2_transport_params *)(uintptr_t)tp)->max_datagram_frame_size = 65535;
+            }
+        }
+    }
+    return wait->cond(l);
+}
+
+static void run_as_old_release(struct relay_line *l, bool (*cond)(void *data))
+{
+    fabric_world_run(&l->w->e.w, is_old_and, &(struct wait){.cond = cond, .data = l});
+}
+
 /* A machine that is busy answers no probe in time, and the library asks no more. */
 static void test_relayed_packets_do_not_wait_for_a_size_that_never_comes(void **state)
 {
@@ -350,7 +345,7 @@ static void test_relayed_packets_do_not_wait_for_a_size_that_never_comes(void **
     fabric_node_net(l->b->n)->drop_above = fabric_node_net(l->r->n)->drop_above = 1250;
     session_close(hop(l, false), FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
     session_close(hop(l, true), FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
-    fabric_world_run(&l->w->e.w, has_given_up, l);
+    run_as_old_release(l, has_given_up);
     fabric_node_net(l->b->n)->drop_above = fabric_node_net(l->r->n)->drop_above = 0;
     volley_run(&l->w->e.w, &t, 10);
     fabric_stream_reset(t.s, -ERR_CANCELED);
@@ -377,16 +372,78 @@ static void test_both_undersized_connections_are_replaced_together(void **state)
     volley_run(&l->w->e.w, &t, 10);
     fabric_node_net(l->b->n)->drop_above = fabric_node_net(l->r->n)->drop_above = 1250;
     session_close(hop(l, true), FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
-    fabric_world_run(&l->w->e.w, has_data_connection, l);
+    run_as_old_release(l, has_data_connection);
     struct peer *b = peer_find(l->r->n->f, &l->b->n->id);
     dial_beside(hop(l, true)->dialled ? peer_find(l->b->n->f, &l->r->n->id) : b, false);
     fabric_world_run(&l->w->e.w, has_two_data_connections, b);
     uint64_t start_ns = clock_mono_ns();
-    fabric_world_run(&l->w->e.w, has_given_up, l);
+    run_as_old_release(l, has_given_up);
     fabric_node_net(l->b->n)->drop_above = fabric_node_net(l->r->n)->drop_above = 0;
     volley_run(&l->w->e.w, &t, 10);
     assert_true(clock_mono_ns() - start_ns < HEALED_WITHIN_NS);
     fabric_stream_reset(t.s, -ERR_CANCELED);
+}
+
+static void narrow_both_hops(struct relay_line *l, size_t above)
+{
+    struct relay_node *all[] = {l->a, l->r, l->b};
+    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
+        fabric_node_net(all[i]->n)->drop_above = above;
+    }
+}
+
+static void test_relayed_session_survives_hops_that_shrink_to_the_minimum(void **state)
+{
+    struct relay_line *l = *state;
+    static struct volley t;
+    relay_world_be_patient(l->w);
+    volley_start(&t, l->a->n, l->b->n);
+    volley_run(&l->w->e.w, &t, 200);
+    const struct session *before = bulk_session(l->a->n, l->b->n);
+    const uint64_t fragmented = relay_counters(l->r).fragmented;
+    narrow_both_hops(l, 1200);
+    volley_run(&l->w->e.w, &t, GOES_ON);
+    assert_ptr_equal(before, bulk_session(l->a->n, l->b->n));
+    assert_true(relay_counters(l->r).fragmented > fragmented + GOES_ON * FRAME_BYTES / 1376);
+    fabric_stream_reset(t.s, -ERR_CANCELED);
+}
+
+static void test_relayed_session_opens_over_hops_of_the_minimum_size(void **state)
+{
+    struct relay_line *l = *state;
+    static struct volley t;
+    relay_world_be_patient(l->w);
+    narrow_both_hops(l, 1232); /* IPv6 with an MTU of 1,280 */
+    session_close(hop(l, false), FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
+    relay_world_settle(l->w);
+    volley_start(&t, l->a->n, l->b->n);
+    volley_run(&l->w->e.w, &t, GOES_ON);
+    assert_true(bulk_session(l->a->n, l->b->n)->path.relayed);
+    fabric_stream_reset(t.s, -ERR_CANCELED);
+}
+
+static void test_fragments_join_in_any_order_and_only_with_their_own_half(void **state)
+{
+    (void)state;
+    static struct reassembly r;
+    uint8_t bytes[OVERLAY_PACKET_MAX], out[OVERLAY_PACKET_MAX], half[2][FRAGMENT_MAX];
+    rng_bytes(bytes, sizeof bytes);
+    for (size_t len = 2; len <= sizeof bytes; len++) {
+        const struct blob packet = blob_of(bytes, len);
+        const unsigned first = len / 2 % 2;
+        /* The other half of this one is lost, and the next packet has the same slot. */
+        size_t n = fragment_put(packet, (uint16_t)(len + 256), !first, half[0]);
+        assert_int_equal(reassembly_add(&r, blob_of(half[0], n), out), 0);
+        n = fragment_put(packet, (uint16_t)len, first, half[0]);
+        assert_int_equal(reassembly_add(&r, blob_of(half[0], n), out), 0);
+        assert_int_equal(reassembly_add(&r, blob_of(half[0], n), out), 0);
+        n = fragment_put(packet, (uint16_t)len, !first, half[1]);
+        assert_int_equal(reassembly_add(&r, blob_of(half[1], n), out), len);
+        assert_memory_equal(out, bytes, len);
+    }
+    bytes[0] = OVERLAY_FRAGMENT;
+    bytes[1] = 0;
+    assert_int_equal(reassembly_add(&r, blob_of(bytes, FRAGMENT_MAX + 1), out), -ERR_MALFORMED);
 }
 
 int main(void)
@@ -398,7 +455,6 @@ int main(void)
         T(test_packets_grow_again_as_far_as_they_arrive),
         T(test_way_that_shrinks_again_is_found_out_sooner),
         T(test_due_probe_does_not_enlarge_recovery_packets),
-        T(test_packets_grow_again_after_losses_at_the_smallest_size),
         T(test_loss_alone_does_not_make_packets_smaller),
         cmocka_unit_test_setup_teardown(
             test_relayed_session_survives_a_hop_that_loses_large_packets, relay_line_setup,
@@ -408,6 +464,12 @@ int main(void)
             relay_line_teardown),
         cmocka_unit_test_setup_teardown(test_both_undersized_connections_are_replaced_together,
                                         relay_line_setup, relay_line_teardown),
+        cmocka_unit_test_setup_teardown(
+            test_relayed_session_survives_hops_that_shrink_to_the_minimum, relay_line_setup,
+            relay_line_teardown),
+        cmocka_unit_test_setup_teardown(test_relayed_session_opens_over_hops_of_the_minimum_size,
+                                        relay_line_setup, relay_line_teardown),
+        cmocka_unit_test(test_fragments_join_in_any_order_and_only_with_their_own_half),
     };
     quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -51,13 +51,11 @@ void channel_queue_clear(struct session *ss)
     }
 }
 
-/* session_max_datagram exceeds the limit of a black hole for the sake of relayed packets. */
 static size_t max_size(const struct session *ss)
 {
     size_t max;
     session_max_datagram(ss, &max);
-    const size_t limit = ss->size.limit;
-    return limit != 0 && limit - DATAGRAM_OVERHEAD < max ? limit - DATAGRAM_OVERHEAD : max;
+    return max;
 }
 
 void channel_queue_expire(struct session *ss)

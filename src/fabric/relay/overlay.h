@@ -22,6 +22,7 @@
 #define OVERLAY_SESSION 0x01
 #define OVERLAY_PADDING 0x07 /* for nobody to read: whether so large a packet arrives */
 #define OVERLAY_STREAM_DATAGRAM 0x20 /* datagram/codec.h */
+#define OVERLAY_FRAGMENT 0x21 /* fragment.h */
 #define OVERLAY_VERSION 1
 #define OVERLAY_HEADER_BYTES 44
 #define OVERLAY_HOPS 8 /* what a source starts with */

@@ -2,7 +2,7 @@
  *
  *     ours:     session_write -> relay_send -> the neighbour's queue
  *     others':  datagram_cb -> relay_receive -> checks -> the neighbour's queue
- *     queue:    session_write of the neighbour's connection: relay_pending, relay_take
+ *     queue:    session_write of the neighbour's connection: relay_pending, hop_next
  *     for us:   datagram_cb -> relay_receive -> inbound -> (batch read) relay_deliver -> endpoint_receive
  *
  * enum fabric_drop lists what relay_receive may drop, and why. The sender learns nothing but the loss. Packets of the
@@ -13,18 +13,10 @@
 #include "base/clock.h"
 
 #define INBOUND_BYTES_MAX (16u << 20)
-/* A session whose packets are too small for relayed ones is opened anew after ANEW_AFTER_NS, and again after pauses
- * that double. */
-#define ANEW_AFTER_NS (2000 * NS_PER_MS)
-#define ANEW_PAUSE_NS (10000 * NS_PER_MS)
-#define ANEW_PAUSE_MAX_NS (600 * 1000 * NS_PER_MS)
 #define QUEUED_BYTES_MAX (64u << 20)
 #define HALF_OPEN_MAX 256
 #define HALF_OPEN_PER_SOURCE 8
 #define CONTROL_MASK (1u << OVERLAY_CONTROL)
-/* The library tries a size three times, and waits one, one and three probe time-outs. */
-#define SIZE_KNOWN_PTOS 6
-#define SIZE_KNOWN_MAX_NS (1500 * NS_PER_MS) /* later the packets that wait would expire */
 
 #define SLUG_(name, slug) [FABRIC_DROP_##name] = slug,
 const char *const fabric_drop_slugs[FABRIC_DROP_COUNT] = {FABRIC_DROPS(SLUG_)};
@@ -183,24 +175,6 @@ static unsigned mask_of(const struct session *ss)
     return ss->kind == KIND_BULK ? ~CONTROL_MASK : CONTROL_MASK;
 }
 
-/* A new connection needs some round trips to find out how large its packets may be. Packets for it wait meanwhile: if
- * they were dropped, that would teach the relayed session too small a size. Time in which this process did not run is
- * not counted, because the answers may lie in the socket. */
-static bool knows_its_size(const struct session *ss)
-{
-    const struct fabric *f = ss->f;
-    size_t max;
-    session_max_datagram(ss, &max);
-    if (max >= OVERLAY_HEADER_BYTES + OVERLAY_PAYLOAD_MAX) {
-        return true;
-    }
-    uint64_t since_ns = ss->up_ns > f->woke_ns ? ss->up_ns : f->woke_ns;
-    uint64_t wait_ns = SIZE_KNOWN_PTOS * ngtcp2_conn_get_pto(ss->conn);
-    wait_ns = wait_ns < SIZE_KNOWN_MAX_NS ? wait_ns : SIZE_KNOWN_MAX_NS;
-    return max >= OVERLAY_HEADER_BYTES + NGTCP2_MAX_UDP_PAYLOAD_SIZE &&
-           f->now_ns - since_ns > wait_ns;
-}
-
 static void count_queue(struct fabric *f, struct relay_queue *q, size_t bytes_before)
 {
     struct relay *r = &f->relay;
@@ -231,11 +205,7 @@ static bool enqueue(struct fabric *f, const struct uuid *hop, enum overlay_class
     }
     struct session *carrier = relay_carrier(p, class != OVERLAY_CONTROL);
     size_t len = OVERLAY_HEADER_BYTES + packet->payload.len;
-    size_t max = 0;
-    if (carrier != NULL) {
-        session_max_datagram(carrier, &max);
-    }
-    if (carrier != NULL && len > max && knows_its_size(carrier)) {
+    if (carrier != NULL && hop_refuses(carrier, len)) {
         relay_drop(f, FABRIC_DROP_TOO_LARGE);
         return false;
     }
@@ -270,40 +240,16 @@ static bool enqueue(struct fabric *f, const struct uuid *hop, enum overlay_class
     return true;
 }
 
-bool relay_pending(struct session *ss)
+bool relay_is_queued(const struct session *ss)
 {
-    if (ss->relay_head != NULL) {
-        return true;
-    }
     return ss->peer != NULL && ss->peer->relay != NULL && !ss->path.relayed &&
            ss->state == SESSION_UP && ss->kind != KIND_ENROLL &&
-           relay_queue_waits(ss->peer->relay, mask_of(ss)) && knows_its_size(ss);
+           relay_queue_waits(ss->peer->relay, mask_of(ss));
 }
 
-bool relay_needs_another(struct session *ss)
+bool relay_pending(struct session *ss)
 {
-    struct peer *p = ss->peer;
-    uint64_t now_ns = ss->f->now_ns;
-    size_t max;
-    session_max_datagram(ss, &max);
-    if (max >= OVERLAY_HEADER_BYTES + NGTCP2_MAX_UDP_PAYLOAD_SIZE || ss->size.limit != 0 ||
-        ss->path.relayed || ss->kind == KIND_ENROLL || p == NULL || p->relay == NULL ||
-        !relay_queue_waits(p->relay, mask_of(ss)) || now_ns - ss->up_ns < ANEW_AFTER_NS) {
-        return false;
-    }
-    /* The pause applies only to connections that were opened after the last replacement. If both ends dialled, there are
-     * two old ones, and the second would otherwise block relayed traffic for the whole pause. */
-    const uint64_t replaced_ns = p->anew_ns - p->anew_pause_ns;
-    if (ss->up_ns >= replaced_ns) {
-        if (now_ns < p->anew_ns) {
-            return false;
-        }
-        const uint64_t pause_ns = p->anew_pause_ns == 0 ? ANEW_PAUSE_NS : 2 * p->anew_pause_ns;
-        p->anew_pause_ns = pause_ns < ANEW_PAUSE_MAX_NS ? pause_ns : ANEW_PAUSE_MAX_NS;
-        p->anew_ns = now_ns + p->anew_pause_ns;
-    }
-    path_log(ss, "packet size too small for relayed traffic, opening a new connection");
-    return true;
+    return ss->hop.head != NULL || (relay_is_queued(ss) && hop_is_ready(ss));
 }
 
 static void unpark(struct fabric *f)
@@ -318,23 +264,20 @@ static void unpark(struct fabric *f)
 struct relay_packet *relay_take(struct session *ss)
 {
     struct fabric *f = ss->f;
-    if (ss->relay_head == NULL && relay_pending(ss)) {
-        struct relay_queue *q = ss->peer->relay;
-        size_t before = q->bytes;
-        ss->relay_head = relay_queue_pop(q, mask_of(ss), f->now_ns);
-        count_queue(f, q, before);
-        if (!list_empty(&f->relay.parked) && relay_queue_has_room(q, OVERLAY_BULK) &&
-            relay_queue_has_room(q, OVERLAY_INTERACTIVE)) {
-            unpark(f);
-        }
+    struct relay_queue *q = ss->peer->relay;
+    size_t before = q->bytes;
+    struct relay_packet *packet = relay_queue_pop(q, mask_of(ss), f->now_ns);
+    count_queue(f, q, before);
+    if (!list_empty(&f->relay.parked) && relay_queue_has_room(q, OVERLAY_BULK) &&
+        relay_queue_has_room(q, OVERLAY_INTERACTIVE)) {
+        unpark(f);
     }
-    return ss->relay_head;
+    return packet;
 }
 
 void relay_session_gone(struct session *ss)
 {
-    free(ss->relay_head);
-    ss->relay_head = NULL;
+    hop_fini(&ss->hop);
     list_del(&ss->path.parked);
     relay_opened(ss);
 }

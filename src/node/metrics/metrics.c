@@ -245,6 +245,9 @@ static void put_relay(struct node *n, struct prom *p)
     for (size_t i = 0; i < FABRIC_DROP_COUNT; i++) {
         prom_labelled(p, "reason", fabric_drop_slugs[i], c.drops[i]);
     }
+    prom_counter(p, "rap_relay_fragmented_packets_total",
+                 "Overlay packets that were split because the next hop has a small MTU.",
+                 c.fragmented);
     prom_gauge(p, "rap_relay_queued_bytes", "Bytes of overlay packets queued for a next hop.",
                c.queued_bytes);
     prom_family(p, PROM_COUNTER, "rap_fabric_path_switches_total",
