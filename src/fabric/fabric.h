@@ -370,7 +370,7 @@ extern const char *const fabric_drop_slugs[FABRIC_DROP_COUNT];
 
 struct fabric_overlay_counters {
     uint64_t sent, forwarded, delivered; /* packets */
-    uint64_t fragmented; /* packets that crossed their next hop in two fragments */
+    uint64_t fragmented;                 /* packets that crossed their next hop in two fragments */
     uint64_t moved_to_direct, moved_to_relay;
     uint64_t nat_rounds[NAT_OUTCOME_COUNT];
     uint64_t drops[FABRIC_DROP_COUNT];

@@ -8,6 +8,7 @@
  *     demux.c     connection ids, reset tokens; packets of strangers: accept, Retry, resets
  *     session.c   one QUIC connection: dial, accept, timers, closing (session_glue.c: what the
  *                 library calls; session_write.c: packets out; packet_size.c: how large; pace.c: when)
+ *     stall.c     sessions that hear their peer, but deliver nothing
  *     dormancy.c  fewer keep-alives on the idle sessions of a node that has many
  *     told.c      when to come again
  *     tls.c       credentials, verification, ALPN
@@ -62,6 +63,7 @@
 #include "fabric/resume.h"
 #include "fabric/seam.h"
 #include "fabric/source_limit.h"
+#include "fabric/stall.h"
 #include "fabric/timers.h"
 #include "fabric/tls.h"
 #include "wire/msg.h"
@@ -401,6 +403,7 @@ struct session {
     uint64_t lost; /* packets with data of streams that are gone */
     struct path_state path;
     struct packet_size size;
+    struct stall stall;
     struct session_dormancy dormancy;
     struct hop hop;
     bool relay_turn; /* a relayed packet is next, or a piece of a stream */
@@ -437,6 +440,8 @@ void session_max_datagram(const struct session *ss, size_t *ret);
 int session_datagram(struct session *ss, struct blob payload);
 void session_open_streams(struct session *ss);
 uint64_t session_lost(struct session *ss);
+/* The time since which the slowest stream has waited for an acknowledgement, or the current time. */
+uint64_t session_oldest_unacked_ns(const struct session *ss);
 /* Once a second. */
 void session_sweep(struct session *ss, int64_t wall_ms);
 void peer_sweep(struct fabric *f);

@@ -21,13 +21,14 @@
 /* Where large packets vanished lately that is the likeliest reason again, and a wrong fall is soon undone. */
 #define PATIENCE_AGAIN_MIN_NS (300 * NS_PER_MS)
 #define PATIENCE_AGAIN_PTOS 2
-#define DATAGRAMS_LOST 8 /* so many one after another; datagrams are not resent */
+/* So many one after another. Datagrams are not resent, and a relayed handshake sends few before it gives up. */
+#define DATAGRAMS_LOST 3
 /* The pause before the next probe doubles after each failure, up to RFC 8899's PMTU_RAISE_TIMER. */
 #define PAUSE_FIRST_NS (1000 * NS_PER_MS)
 #define PAUSE_MAX_NS (600 * 1000 * NS_PER_MS)
 
 /* Ids of datagrams, for when the library tells their fate. A larger id is that of a probe, and is the probe's size. */
-enum { DATAGRAM_SMALL = 0, DATAGRAM_LARGE = 1 };
+enum { DATAGRAM_SMALL, DATAGRAM_FULL, DATAGRAM_LARGE };
 
 /* The smallest size at which a hop need not fragment; the largest packet of a relayed session; Ethernet; jumbo frames. */
 const uint16_t packet_sizes[PACKET_SIZES] = {1280, OVERLAY_PAYLOAD_MAX, 1452,
@@ -57,7 +58,8 @@ void session_max_datagram(const struct session *ss, size_t *ret)
 
 uint64_t packet_size_datagram_id(size_t len)
 {
-    return len + DATAGRAM_OVERHEAD > NGTCP2_MAX_UDP_PAYLOAD_SIZE ? DATAGRAM_LARGE : DATAGRAM_SMALL;
+    const size_t full = NGTCP2_MAX_UDP_PAYLOAD_SIZE - DATAGRAM_OVERHEAD;
+    return len > full ? DATAGRAM_LARGE : len == full ? DATAGRAM_FULL : DATAGRAM_SMALL;
 }
 
 static void log_lost(const struct session *ss, size_t size)
@@ -80,6 +82,9 @@ static void probe_later(struct session *ss)
 void packet_size_fate(struct session *ss, uint64_t id, bool arrived)
 {
     struct packet_size *z = &ss->size;
+    if (arrived && id != DATAGRAM_SMALL) {
+        stall_note_proof(ss);
+    }
     if (id == DATAGRAM_LARGE) {
         z->lost = arrived ? 0 : z->lost + 1;
         z->lost_ns = z->lost == 1 ? ss->f->now_ns : z->lost_ns;
@@ -141,16 +146,8 @@ void packet_size_tick(struct session *ss)
 /* Whether large packets vanish, though small ones may arrive all the time. */
 static bool large_ones_vanish(const struct session *ss)
 {
-    if (ss->size.lost >= DATAGRAMS_LOST && too_long(ss, ss->size.lost_ns)) {
-        return true;
-    }
-    for (const struct link *l = ss->streams.next; l != &ss->streams; l = l->next) {
-        const struct fabric_stream *s = container_of(l, struct fabric_stream, link);
-        if (!s->tx_shut && stream_waits(s) && too_long(ss, s->tx_waits_ns)) {
-            return true;
-        }
-    }
-    return false;
+    return (ss->size.lost >= DATAGRAMS_LOST && too_long(ss, ss->size.lost_ns)) ||
+           too_long(ss, session_oldest_unacked_ns(ss));
 }
 
 void packet_size_sweep(struct session *ss)

@@ -686,7 +686,7 @@ void session_sweep(struct session *ss, int64_t wall_ms)
         channel_sweep(s);
     }
     packet_size_sweep(ss);
-    if (hop_needs_new_connection(ss)) {
+    if (hop_needs_new_connection(ss) || stall_sweep(ss)) {
         session_close(ss, FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
     } else if (ss->who.authenticated && ss->who.identity.not_after_ms <= wall_ms &&
                !ss->f->cfg.any_time) {

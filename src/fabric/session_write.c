@@ -186,8 +186,8 @@ static ngtcp2_ssize write_stream(struct writer *w)
         w->offered += w->vec[i].len;
     }
     w->taken = -1;
-    return ngtcp2_conn_writev_stream(ss->conn, &w->ps.path, NULL, w->out, packet_cap(w),
-                                     &w->taken, flags, id, w->vec, count, ss->f->now_ns);
+    return ngtcp2_conn_writev_stream(ss->conn, &w->ps.path, NULL, w->out, packet_cap(w), &w->taken,
+                                     flags, id, w->vec, count, ss->f->now_ns);
 }
 
 /* Notes what the round took; false on an error that ends the connection. */
@@ -387,4 +387,16 @@ uint64_t session_lost(struct session *ss)
         n += s->qs_gone ? 0 : ngtcp2_conn_get_stream_loss_count(ss->conn, s->id);
     }
     return n;
+}
+
+uint64_t session_oldest_unacked_ns(const struct session *ss)
+{
+    uint64_t oldest_ns = ss->f->now_ns;
+    for (const struct link *l = ss->streams.next; l != &ss->streams; l = l->next) {
+        const struct fabric_stream *s = container_of(l, struct fabric_stream, link);
+        if (!s->tx_shut && stream_waits(s) && s->tx_waits_ns < oldest_ns) {
+            oldest_ns = s->tx_waits_ns;
+        }
+    }
+    return oldest_ns;
 }

@@ -259,6 +259,50 @@ static void test_due_probe_does_not_enlarge_recovery_packets(void **state)
     fabric_stream_reset(t.s, -ERR_CANCELED);
 }
 
+static void on_stalled(struct fabric_stream *s, void *data, int rc)
+{
+    (void)s;
+    assert_int_equal(rc, -ERR_CLOSED);
+    *(bool *)data = true;
+}
+
+static bool has_bulk_session(void *data)
+{
+    const struct echo_world *w = data;
+    struct peer *p = peer_find(w->a->f, &w->b->id);
+    return p != NULL && peer_session(p, true) != NULL;
+}
+
+static bool is_set(void *data)
+{
+    return *(bool *)data;
+}
+
+/* The dialler's packets arrive, and its keep-alives are acknowledged, so it sees no fault. */
+static void test_download_ends_when_full_sized_packets_vanish(void **state)
+{
+    static const struct fabric_stream_vtab vtab = {.frame = on_frame, .closed = on_stalled};
+    struct echo_world *w = *state;
+    static bool closed;
+    struct fabric_stream *s;
+    const struct fabric_stream_to to = {
+        .node_id = w->a->id, .service = "echo", .bulk = true, .prompt = true};
+    assert_int_equal(echo_try(w->b, w->a), 0);
+    assert_int_equal(fabric_stream_open(w->b->f, &to, &vtab, &closed, &s), 0);
+    fabric_world_run(&w->w, has_bulk_session, w);
+    fabric_node_net(w->b)->drop_above = 1172;
+    assert_int_equal(fabric_stream_send(s, blob_of(frame_bytes, FRAME_BYTES)), 0);
+    fabric_world_run(&w->w, is_set, &closed);
+}
+
+static void test_idle_session_ends_when_full_sized_packets_vanish(void **state)
+{
+    struct echo_world *w = *state;
+    assert_int_equal(echo_try(w->b, w->a), 0);
+    fabric_node_net(w->a)->drop_above = 1172;
+    fabric_world_run(&w->w, echo_no_sessions, w->b);
+}
+
 /* A tenth of all packets, both ways. */
 static void test_loss_alone_does_not_make_packets_smaller(void **state)
 {
@@ -319,8 +363,8 @@ static bool is_old_and(void *data)
     struct fabric *ends[] = {l->r->n->f, l->b->n->f};
     for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
         for (struct link *s = ends[i]->sessions.next; s != &ends[i]->sessions; s = s->next) {
-            const ngtcp2_transport_params *tp =
-                ngtcp2_conn_get_remote_transport_params(container_of(s, struct session, link)->conn);
+            const ngtcp2_transport_params *tp = ngtcp2_conn_get_remote_transport_params(
+                container_of(s, struct session, link)->conn);
             if (tp != NULL) {
                 ((ngtcp2_transport_params *)(uintptr_t)tp)->max_datagram_frame_size = 65535;
             }
@@ -455,6 +499,8 @@ int main(void)
         T(test_packets_grow_again_as_far_as_they_arrive),
         T(test_way_that_shrinks_again_is_found_out_sooner),
         T(test_due_probe_does_not_enlarge_recovery_packets),
+        T(test_download_ends_when_full_sized_packets_vanish),
+        T(test_idle_session_ends_when_full_sized_packets_vanish),
         T(test_loss_alone_does_not_make_packets_smaller),
         cmocka_unit_test_setup_teardown(
             test_relayed_session_survives_a_hop_that_loses_large_packets, relay_line_setup,

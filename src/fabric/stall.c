@@ -1,0 +1,85 @@
+/* Keep-alives and acknowledgements are small, so they also pass a path that drops QUIC's 1,200-byte packets. Such a
+ * session never times out. Only the dialler can migrate it, and during a download the dialler notices nothing.
+ *
+ * Therefore either end closes a session when stream data or a series of full-sized probes stays unacknowledged. A
+ * handshake has full-sized packets in both directions, so the next session finds a relay or the HTTPS fallback. */
+#include "fabric/fabric_impl.h"
+
+#include "base/log.h"
+
+#define PROVE_IN_USE_NS (2000 * NS_PER_MS)
+#define PROVE_IDLE_NS (20000 * NS_PER_MS)
+/* With 30 % loss, fewer than one in a hundred thousand series of this length is lost. */
+#define STALL_PROBES 10
+#define STALL_PROBES_PER_SWEEP 3
+#define STALL_PTOS 16 /* in addition to dead_ms, for slow and lossy links */
+
+void stall_note_proof(struct session *ss)
+{
+    ss->stall.proved_ns = ss->f->now_ns;
+    ss->stall.doubt_ns = 0;
+    ss->stall.probes = 0;
+}
+
+/* A relayed session needs no proof, because the connections of its hops are probed. */
+static bool needs_proof(const struct session *ss)
+{
+    const struct path_state *p = &ss->path;
+    const uint64_t proved_ns = ss->stall.proved_ns > ss->up_ns ? ss->stall.proved_ns : ss->up_ns;
+    const uint64_t age_ns = ss->f->now_ns - proved_ns;
+    if (p->active_ns > proved_ns || p->carried_ns > proved_ns) {
+        return age_ns >= PROVE_IN_USE_NS;
+    }
+    return ss->dialled && !ss->dormancy.on && age_ns >= PROVE_IDLE_NS;
+}
+
+static void send_full_probes(struct session *ss, unsigned count)
+{
+    static const uint8_t padding[NGTCP2_MAX_UDP_PAYLOAD_SIZE - DATAGRAM_OVERHEAD] = {
+        OVERLAY_PADDING};
+    struct stall *s = &ss->stall;
+    for (unsigned i = 0; i < count && session_datagram(ss, blob_of(padding, sizeof padding)) == 0;
+         i++) {
+        s->doubt_ns = s->probes++ == 0 ? ss->f->now_ns : s->doubt_ns;
+    }
+}
+
+static bool has_waited_too_long(const struct session *ss, uint64_t from_ns)
+{
+    const struct fabric *f = ss->f;
+    from_ns = from_ns > ss->stall.silent_ns ? from_ns : ss->stall.silent_ns;
+    from_ns = from_ns > ss->up_ns ? from_ns : ss->up_ns;
+    return f->now_ns > from_ns + fabric_slept_since(f, from_ns) + f->cfg.dead_ms * NS_PER_MS +
+                           STALL_PTOS * ngtcp2_conn_get_pto(ss->conn);
+}
+
+static bool is_stuck(const struct session *ss)
+{
+    return has_waited_too_long(ss, session_oldest_unacked_ns(ss)) ||
+           (ss->stall.probes >= STALL_PROBES && has_waited_too_long(ss, ss->stall.doubt_ns));
+}
+
+bool stall_sweep(struct session *ss)
+{
+    struct stall *s = &ss->stall;
+    const bool answers = session_answers(ss);
+    if (!answers) {
+        s->silent_ns = ss->f->now_ns; /* An outage has its own timeout. */
+    }
+    if (!answers || ss->path.relayed) {
+        s->doubt_ns = 0;
+        s->probes = 0;
+    }
+    if (is_stuck(ss)) {
+        char id[UUID_TEXT_MAX];
+        uuid_format(&ss->who.identity.node_id, id);
+        log_warn(LOG_FABRIC, "the path drops full-sized packets, closing the session",
+                 "peer=%s relayed=%d bytes=%d", id, (int)ss->path.relayed,
+                 NGTCP2_MAX_UDP_PAYLOAD_SIZE);
+        return true;
+    }
+    if (answers && !ss->path.relayed && (s->probes > 0 || needs_proof(ss))) {
+        send_full_probes(ss, s->probes == 0 ? 1 : STALL_PROBES_PER_SWEEP);
+    }
+    return false;
+}
