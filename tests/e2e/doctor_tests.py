@@ -68,16 +68,14 @@ def test_doctor_names_what_the_network_does(env):
         expect("unreachable_authority" not in failed, "not as if the host were gone", failed)
     with Filter(c.net, f"ip daddr {c.net.addresses['a1']} meta length > 1000"):
         failed = fails(n1, "mtu_black_hole")
-        expect("silently dropped" in failed["mtu_black_hole"]["text"], "the way there is the small one", failed)
+        expect("are dropped" in failed["mtu_black_hole"]["text"], "the way there is the small one", failed)
         expect("udp_blocked" not in failed, "small packets pass", failed)
     with Filter(c.net, f"ip daddr {c.net.addresses['n1']} meta length > 1000"):
         expect("do not" in fails(n1, "mtu_black_hole")["mtu_black_hole"]["text"],
                "the way back is the small one")
     wait_connected(n1)
-    with Filter(c.net, "meta length > 1300"):
-        failed, checks = doctor(n1)
-        expect("mtu_small" in [k["code"] for k in checks], "too small for relays", checks)
-        expect(not failed, "but enough for QUIC", failed)
+    with Filter(c.net, "meta length > 1280"):
+        healthy(n1)
     c.net.cut(n1, c.a1)
     fails(n1, "unreachable_authority")
     c.net.mend(n1, c.a1)

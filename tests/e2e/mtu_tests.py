@@ -42,7 +42,6 @@ def test_transfer_goes_on_when_its_path_loses_large_packets(env):
 
 
 def test_transfer_goes_on_when_a_relay_loses_large_packets(env):
-    """A relay's paths must carry UDP payloads of 1280 bytes, and do."""
     c = mesh(env, ["r1"], ["n1", "b1"])
     for a in (c.a1, c.n1):
         c.net.cut(a, c.b1)

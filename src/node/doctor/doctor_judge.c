@@ -91,12 +91,13 @@ static size_t judge_mtu(const struct doctor_path *p, const char *at, struct cli_
     }
     if (p->passed[0] && !p->passed[1] && p->handshake_rc != 0) {
         doctor_check_set(c, "mtu", CLI_CHECK_FAIL, "mtu_black_hole",
-                         "UDP packets of %u bytes reach %s, but packets of %u bytes are silently "
+                         "UDP packets of %u bytes reach %s, but packets of %u bytes are "
                          "dropped; QUIC needs %u bytes",
                          doctor_sizes[0], at, doctor_sizes[1], doctor_sizes[1]);
         next(c,
-             "find the link with `tracepath -n`, then raise its MTU or allow ICMP \"fragmentation "
-             "needed\"",
+             OS_HAS_SYSTEMD ? "find the link with `tracepath -n`, and raise its MTU to 1280 or more"
+                            : "find the link with the small MTU, such as a VPN, and raise its MTU "
+                              "to 1280 or more",
              "");
     } else if (p->passed[1] && p->handshake_rc == -ERR_TIMEOUT) {
         doctor_check_set(c, "mtu", CLI_CHECK_FAIL, "mtu_black_hole",
@@ -106,18 +107,10 @@ static size_t judge_mtu(const struct doctor_path *p, const char *at, struct cli_
     } else if (!p->passed[0]) {
         doctor_check_set(c, "mtu", CLI_CHECK_PASS, "ok",
                          "packets of %u bytes pass in both directions", doctor_sizes[1]);
-    } else if (!p->passed[2]) {
-        doctor_check_set(c, "mtu", CLI_CHECK_WARN, "mtu_small",
-                         "packets of %u bytes do not reach %s: the MTU is enough for direct "
-                         "connections, but not for relayed paths",
-                         doctor_sizes[2], at);
-        next(c,
-             OS_HAS_SYSTEMD ? "find the link with `tracepath -n`, and raise its MTU"
-                            : "find the link with the small MTU, such as a VPN, and raise its MTU",
-             "");
     } else {
+        const size_t largest = p->passed[3] ? 3 : p->passed[2] ? 2 : 1;
         doctor_check_set(c, "mtu", CLI_CHECK_PASS, "ok", "packets of %u bytes pass",
-                         p->passed[3] ? doctor_sizes[3] : doctor_sizes[2]);
+                         doctor_sizes[largest]);
     }
     return 1;
 }

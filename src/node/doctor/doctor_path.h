@@ -13,7 +13,7 @@
 #include "admin/cli/cli.h"
 #include "pki/pki.h"
 
-/* 64: small. 1200: QUIC's minimum. 1280: what relays need. 1452: Ethernet's, less IPv6 and UDP. */
+/* 64: small. 1200: QUIC's minimum. 1280: relays need not fragment. 1452: Ethernet's, less IPv6 and UDP. */
 #define DOCTOR_SIZES 4
 extern const unsigned doctor_sizes[DOCTOR_SIZES];
 
