@@ -1,6 +1,6 @@
 #include "desktop_worker/screen.h"
 
-#include "wire/workspace_batch.h"
+#include "wire/messages/workspace_batch.h"
 #include "desktop_worker/scroll.h"
 
 #include <lz4.h>

@@ -1,4 +1,4 @@
-/* From a painted desktop to frames for the page (wire/workspace_batch.h). No protocol of a server, no files, no sockets.
+/* From a painted desktop to frames for the page (wire/messages/workspace_batch.h). No protocol of a server, no files, no sockets.
  *
  * What changed is found by comparing with what was sent, in tiles: painting the same again costs nothing. What scrolled is told as a
  * copy, one colour as a fill, the rest without loss. What changes again and again in many colours is sent as JPEG, and without loss

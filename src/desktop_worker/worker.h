@@ -1,12 +1,12 @@
 /* What the workers of all protocols have in common: the channel to the node, and what of the desktop the page has not drawn yet.
  *
- *   node ── batches (wire/workspace_batch.h) ── standard input ── worker ── the connection that the node has dialled ── server
+ *   node ── batches (wire/messages/workspace_batch.h) ── standard input ── worker ── the connection that the node has dialled ── server
  *
  * The connection comes first, as a descriptor. A worker dials nothing, opens nothing, and ends with its node's socket. */
 #ifndef RAP_WORKER_WORKER_H
 #define RAP_WORKER_WORKER_H
 
-#include "wire/workspace_batch.h"
+#include "wire/messages/workspace_batch.h"
 #include "desktop_worker/screen.h"
 
 #define SCAN_CODES 0x200

@@ -28,7 +28,7 @@ GATES = ["operator_confirmation", "binary", "permission", "supervisor", "health_
 
 
 class Desk:
-    """A desktop without a browser: batches on the pipes of `rap connect`, as the authority starts it (src/wire/workspace_batch.h)."""
+    """A desktop without a browser: batches on the pipes of `rap connect`, as the authority starts it (src/wire/messages/workspace_batch.h)."""
 
     def __init__(self, person, name):
         person.environ["RAP_DESK"] = "1"

@@ -1,7 +1,7 @@
 /* Whatever is painted, the page shows the same: it is drawn here as console/src/desktop does it. */
 #include "desktop_worker/screen.h"
 
-#include "wire/workspace_batch.h"
+#include "wire/messages/workspace_batch.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

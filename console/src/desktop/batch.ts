@@ -1,4 +1,4 @@
-/** A desktop as it travels (src/wire/workspace_batch.h): batches of 16 bytes and a body, in one stream of bytes. */
+/** A desktop as it travels (src/wire/messages/workspace_batch.h): batches of 16 bytes and a body, in one stream of bytes. */
 export const CHANNEL = { display: 1, input: 2, control: 3, cursor: 4, clipboard: 5 } as const;
 export const CONTROL = { open: 1, ack: 2, size: 3, resync: 4, signIn: 5, state: 16, denied: 18 } as const;
 export const INPUT = { key: 1, text: 2, mouse: 3, wheel: 4, locks: 5 } as const;

@@ -19,7 +19,7 @@ const SCAN = new Map<string, number>([
 ]);
 const LOCKS = ["ScrollLock", "NumLock", "CapsLock"]; // in the order of their bits
 const SHIFTS = /^(Shift|Control|Alt|Meta)/;
-const PLAIN_ALT = 2; // INPUT_KEY_PLAIN_ALT of src/wire/workspace_batch.h
+const PLAIN_ALT = 2; // INPUT_KEY_PLAIN_ALT of src/wire/messages/workspace_batch.h
 const PASTE_MS = 100; // the browser tells what is pasted right after the key
 
 const one = (kind: number, flags: number, a: number, b: number, c: number) =>

@@ -7,7 +7,7 @@
 #include "agent/desktop/launch.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "wire/workspace_batch.h"
+#include "wire/messages/workspace_batch.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>

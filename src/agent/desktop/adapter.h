@@ -13,7 +13,7 @@
 #include "base/id.h"
 #include "wire/limits.h"
 #include "wire/mp.h"
-#include "wire/workspace_batch.h"
+#include "wire/messages/workspace_batch.h"
 
 #define ADAPTER_RUNTIME "node_agent_rdp_worker_contract_probe" /* of the probe; of a worker it is "vnc-worker" or "rdp-worker" */
 #define ADAPTER_SESSIONS_MAX 64 /* with those that are over */

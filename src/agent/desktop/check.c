@@ -6,7 +6,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "pki/pki.h"
-#include "wire/workspace_batch.h"
+#include "wire/messages/workspace_batch.h"
 
 #include <errno.h>
 #include <fcntl.h>

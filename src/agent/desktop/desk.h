@@ -1,5 +1,5 @@
 /* Between a person's page and the worker of a desktop: batches go through as they are, each is counted, and what nobody takes in time is
- * dropped or held, as its channel says (wire/workspace_batch.h). Of a batch 16 bytes are read, and nothing inside, but for the digest of
+ * dropped or held, as its channel says (wire/messages/workspace_batch.h). Of a batch 16 bytes are read, and nothing inside, but for the digest of
  * the certificate that a server showed, and whether a worker said that it ends. Of one that ends without a word, the page hears here.
  *
  *     duct ── socketpair ── desk ── worker

@@ -12,7 +12,7 @@ bool launch_program(const char *kind, char ret[4096]);
 /* Explains why this node has no worker, and what to do. At most 150 characters. */
 const char *launch_why_missing(void);
 /* target: the connection to the desktop's server, which is the worker's from here on, also on an error. *ret_fd: a non-blocking stream of
- * batches (wire/workspace_batch.h). -ERR_UNSUPPORTED: this node has no such worker; -ERR_BUSY: too many want
+ * batches (wire/messages/workspace_batch.h). -ERR_UNSUPPORTED: this node has no such worker; -ERR_BUSY: too many want
  * one now. Never waits. */
 int launch_worker(struct blob protocol, int target, int *ret_fd, struct errmsg *em);
 

@@ -21,7 +21,7 @@ struct tunnel_config {
     struct blob browser_address; /* of the browser that this node serves; or empty */
     bool patient; /* looks for a way as long as the lease lasts; else for five minutes */
     bool once;    /* the device signed once, and is away: no later end of the lease is asked for */
-    bool desk;    /* a desktop, as the pictures of a worker (wire/workspace_batch.h) */
+    bool desk;    /* a desktop, as the pictures of a worker (wire/messages/workspace_batch.h) */
     bool many;    /* the session is held open for streams to come; else it is its one stream */
     bool network; /* the stream is the way into a whole network, and not a program's */
     void *data;

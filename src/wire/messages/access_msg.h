@@ -93,7 +93,7 @@ enum access_verb {
     X(T, 145, U64, speaks, 0, 0)           /* OPEN: DUCT_EXACT; an old entry node leaves it out */ \
     X(T, 146, FLAG, look, 0, 0)            /* OPEN of stream 0: nothing is opened; the answer says where it would be */ \
     X(T, 147, U64, egress_count, 0, 0)     /* set by the entry node: so many nodes serve it */ \
-    X(T, 148, FLAG, desk, 0, 0)            /* OPEN: a worker there shows the desktop (wire/workspace_batch.h) */ \
+    X(T, 148, FLAG, desk, 0, 0)            /* OPEN: a worker there shows the desktop (wire/messages/workspace_batch.h) */ \
     X(T, 149, U64, recorder, 0, 0)         /* OPEN, of the entry node's own terminal: enum access_recorder */ \
     X(T, 150, ID, recording_id, 0, 0)      /* OPEN: what the entry node calls its recording */ \
     X(T, 155, STR, client_address, IP_TEXT_MAX_BYTES, 0) /* of the browser that the entry node serves; an authority overwrites it */
@@ -165,7 +165,7 @@ enum access_record { RECORD_OFF = 0, RECORD_TRY = 1, RECORD_MUST = 2 };
     X(T, 19, I64, ssh_logins_ms, 0, 0)  /* until then, where a grant for one ends before the lease; from then on: */ \
     X(T, 20, STR, ssh_logins_after, SSH_LOGINS_MAX_BYTES, 0)              \
     X(T, 21, U64, record, 0, 0)         /* enum access_record: told to the entry node */ \
-    X(T, 22, U64, clipboard_shut, 0, 0) /* of a desktop, with `serves`: enum batch_way (wire/workspace_batch.h) */ \
+    X(T, 22, U64, clipboard_shut, 0, 0) /* of a desktop, with `serves`: enum batch_way (wire/messages/workspace_batch.h) */ \
     X(T, 30, STR, network, VPN_NETWORK_MAX_BYTES, 0) /* for the entry node, from level 30: the subnet, or "internet" */ \
     X(T, 31, FLAG, legacy_rdp_allowed, 0, 0) /* with `serves`: the worker may log in without TLS */ \
     X(T, 32, FLAG, serves_restricted, 0, 0) /* replaces `serves` if `grants` or `allowed_targets` apply, so that an older node refuses the lease */ \

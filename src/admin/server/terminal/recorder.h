@@ -7,7 +7,7 @@
 
 #include "agent/recording/writer.h"
 #include "client/ssh/recorder_socket.h"
-#include "wire/workspace_batch.h"
+#include "wire/messages/workspace_batch.h"
 
 /* All zeros: nothing is recorded. */
 struct recorder {
@@ -37,7 +37,7 @@ bool recorder_begin(struct recorder *r, int door, const char *data_dir,
 bool recorder_is_active(const struct recorder *r);
 /* Records what the terminal shows. False: the terminal must be recorded, and that is no longer possible. */
 bool recorder_show(struct recorder *r, struct blob shown);
-/* As recorder_show, for a desktop. Only batches of the picture and of the mouse are kept (wire/workspace_batch.h), as
+/* As recorder_show, for a desktop. Only batches of the picture and of the mouse are kept (wire/messages/workspace_batch.h), as
  * they are, because people copy secrets by the other channels. The lines [time, "d", "base64"] together are the
  * stream. */
 bool recorder_show_desktop(struct recorder *r, struct blob batches);

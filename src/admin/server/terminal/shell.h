@@ -15,7 +15,7 @@
  *            resume COLUMNS ROWS NAME            the one that was kept; it says `resumed`, shows the last of it and says `live`; or `gone`
  *            size COLUMNS ROWS
  *            drawn BYTES                         after `flow`: so many more bytes were drawn; the first one turns flow control on
- *            desktop RESOURCE                    once, instead of a shell: then bytes are batches (wire/workspace_batch.h)
+ *            desktop RESOURCE                    once, instead of a shell: then bytes are batches (wire/messages/workspace_batch.h)
  * as texts. What is typed and what is shown goes as bytes. A connection whose shell another one has resumed ends with code 4000. */
 #ifndef RAP_ADMIN_USE_SHELL_H
 #define RAP_ADMIN_USE_SHELL_H

@@ -5,7 +5,7 @@
 #include "authority/nouns/access/rule_set.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
-#include "wire/workspace_batch.h"
+#include "wire/messages/workspace_batch.h"
 
 #define FSM_SQL_LEASE FSM_SQL_LEASE_("")
 /* From LEVEL_29 on: by which way a desktop's batches go, and what they are. */

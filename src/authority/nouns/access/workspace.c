@@ -8,7 +8,7 @@
 #include "authority/state/command.h"
 #include "base/text.h"
 #include "pki/pki.h"
-#include "wire/workspace_batch.h"
+#include "wire/messages/workspace_batch.h"
 
 #define GATE                                                                                            \
     "SELECT g.id, g.cluster_id, g.node_id, n.name AS node_name, g.kind, g.place, g.gate, g.result, g.evidence," \

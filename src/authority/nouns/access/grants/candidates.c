@@ -2,7 +2,7 @@
 
 #include "authority/nouns/access/grants/candidates_impl.h"
 #include "base/text.h"
-#include "wire/workspace_batch.h"
+#include "wire/messages/workspace_batch.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
 
 #include "authority/nouns/access/level_30/level_30_impl.h"
 #include "wire/access_rules.h"
-#include "wire/workspace_batch.h"
+#include "wire/messages/workspace_batch.h"
 
 /* --- the access rules of a subnet --- */
 

@@ -1,4 +1,4 @@
-#include "wire/workspace_batch.h"
+#include "wire/messages/workspace_batch.h"
 
 const struct batch_channel_is *batch_channel_of(uint8_t number)
 {
