@@ -75,3 +75,4 @@ ALTER TABLE rap.access_requests ADD COLUMN "clipboard_shut" bigint;
 ALTER TABLE rap.access_requests ADD COLUMN "access_rules" text;
 
 ALTER TABLE rap.vpn_connections ADD COLUMN "dns_search" text;
+ALTER TABLE rap.vpn_connections ADD COLUMN "network6" text;

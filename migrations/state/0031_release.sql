@@ -89,3 +89,6 @@ CREATE INDEX access_requests_open_by_resource ON access_requests (resource_id, i
 
 -- The search domains of a subnet, as a JSON array. NULL: none.
 ALTER TABLE vpn_connections ADD COLUMN dns_search TEXT;
+
+-- The IPv6 prefix of a subnet, in canonical form. The resource of a subnet without IPv4 has the target 'ipv6-only'.
+ALTER TABLE vpn_connections ADD COLUMN network6 TEXT;

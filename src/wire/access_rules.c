@@ -89,8 +89,8 @@ static int parse_range(struct blob text, struct vpn_network *ret, struct errmsg 
     if (!vpn_part_read(text, ret)) {
         return errmsg_set(
             em, -ERR_INVALID,
-            "expected [tcp:|udp:|icmp:]ADDRESS[:PORTS] with an IPv4 address or a CIDR "
-            "from /8 to /32, such as 10.20.3.0/24:22,443");
+            "expected [tcp:|udp:|icmp:]ADDRESS[:PORTS] with an IPv4 address, an IPv4 CIDR "
+            "from /8 to /32 or an IPv6 prefix, such as 10.20.3.0/24:22,443 or [fd00:1::/64]:22");
     }
     if ((ret->base & ~ret->mask) != 0) {
         vpn_part_format(ret, given);

@@ -31,7 +31,7 @@ struct access_rule {
 
 /* Returns -ERR_INVALID, with the cause, for a text that is not one rule. */
 int access_rule_parse(struct blob text, struct access_rule *ret, struct errmsg *em);
-/* The parser of level 30, which has no IPv6 rules. Its errors are part of the replicated state. */
+/* The parser of the versions without IPv6 rules. */
 int access_rule_parse_ipv4(struct blob text, struct access_rule *ret, struct errmsg *em);
 /* Appends the canonical text, which parses to the same rule. */
 void access_rule_format(const struct access_rule *rule, struct buf *out);

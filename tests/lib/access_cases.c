@@ -21,7 +21,7 @@ static void change_one_term(struct prng *rng, int64_t now_ms, struct access_gran
 {
     static const char *const logins[] = {"",         "none",    "dev",         "root",
                                          "dev,root", "devs,de", "root,ana,dev"};
-    static const char *const rules[] = {"", "10.20.3.0/24:22", "10.20.4.7"};
+    static const char *const rules[] = {"", "10.20.3.0/24:22", "10.20.4.7 [fd00:1::7]:22"};
     static const int64_t sessions[] = {ACCESS_NEVER, MODEL_HOUR_MS, 2 * MODEL_HOUR_MS,
                                        12 * MODEL_HOUR_MS, MODEL_WEEK_MS};
     enum term {

@@ -202,7 +202,7 @@ static void add_allowance(struct allowances *all, struct blob accounts, struct b
 {
     struct allowance *a = &all->items[all->count++];
     text_copy(a->accounts, sizeof a->accounts, accounts);
-    a->access_rules = blob_equal(rules, blob_str(ACCESS_RULE_ALL)) ? blob_str("") : rules;
+    a->access_rules = blob_equal(rules, blob_str(ACCESS_RULES_ALL_FAMILIES)) ? blob_str("") : rules;
     a->max_session_ms = max_session_ms == 0 ? ACCESS_NEVER : max_session_ms;
     a->record = record;
 }

@@ -12,7 +12,7 @@
 
 const char *const world_labels[] = {"env=prod", "env=test", "tier=web", NULL};
 const char *const world_rules[WORLD_RULES] = {"10.20.3.0/24:22", "10.20.4.0/24:443",
-                                              "10.20.5.0/24"};
+                                              "[fd00:1::/64]:22"};
 
 struct draw {
     struct access_world *world;

@@ -38,6 +38,8 @@ static const struct {
     {"team.set", "notify", "mailto:sre@corp.example|none"},
     {"grant.", "login", "root|ops|none"},
     {"grant.", "to", "10.20.0.0/16|10.20.3.0/24:22|tcp:10.20.4.7:1-65535"},
+    {"vpn.set", "network6", "none|fd00:1::/64|2001:db8::/32"},
+    {"vpn.create", "network6", "fd00:2::/64|fd00:3::/64"},
     {"vpn.", "dns_servers", "none|none|10.20.0.2"},
     {"vpn.", "dns_domains", "none|none|corp.example"},
     {"vpn.", "dns_search", "none|none|lan"},

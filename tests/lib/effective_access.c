@@ -226,6 +226,10 @@ static const struct {
                                                                "dns_search IS NOT NULL",
      LEVEL_31},
     {ACCESS_PLATFORM,
+     PLATFORM("'subnet ' || id || ' routes ' || network6") " FROM vpn_connections WHERE network6 "
+                                                           "IS NOT NULL",
+     LEVEL_31},
+    {ACCESS_PLATFORM,
      PLATFORM("'subnet ' || id || ' refuses nothing'") " FROM vpn_connections WHERE id NOT IN "
                                                        "(SELECT"
                                                        " vpn_connection_id FROM "

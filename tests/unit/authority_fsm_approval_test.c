@@ -364,6 +364,9 @@ static void test_a_request_ends_when_a_route_policy_opens_more_of_its_subnet(voi
         {"vpn.route", "office", "{\"cidr\":\"10.20.3.0/25\",\"action\":\"around\"}", NULL},
         {"vpn.route", "office", "{\"cidr\":\"10.20.3.7\",\"action\":\"reach\"}", "route_opened"},
         {"vpn.unroute", "office", "{\"cidr\":\"10.20.3.0/25\"}", "route_opened"},
+        {"vpn.set", "office", "{\"network6\":\"fd00:1::/48\"}", "route_opened"},
+        {"vpn.set", "office", "{\"network6\":\"fd00:1::/64\"}", NULL},
+        {"vpn.set", "office", "{\"network6\":\"none\"}", NULL},
     };
     struct scene *s = *state;
     create_subnet(s);

@@ -188,7 +188,8 @@ static void test_grants_add_up_with_their_conditions(void **state)
     grant_through(s, "web", "office", TO(WEB) ",\"for\":\"1h\",\"max_session\":\"10m\"");
     assert_string_equal(at_gateway(s), SSH " + " WEB " expiring limited");
     grant_through(s, "weekend", "office", ",\"hours\":\"sun 08:00-18:00\"");
-    assert_string_equal(at_gateway(s), SSH " + 0.0.0.0/0 scheduled + " WEB " expiring limited");
+    assert_string_equal(at_gateway(s),
+                        SSH " + 0.0.0.0/0 ::/0 scheduled + " WEB " expiring limited");
     assert_string_equal(listed(s), SSH " " WEB);
     grant_through(s, "ops", "off*", "");
     assert_string_equal(at_gateway(s), WHOLE);
@@ -220,7 +221,7 @@ static void test_the_lease_outlives_the_grant_that_expires_first(void **state)
     grant_ana(s, ",\"for\":\"1h\""); /* a user's own grant otherwise comes first */
     grant_through(s, "dev", "office", TO(SSH) ",\"for\":\"30d\"");
     fsm_must(s->w, fsm_request_lease(s->w, &s->ana, "office"));
-    assert_string_equal(at_gateway(s), SSH " + 0.0.0.0/0 expiring");
+    assert_string_equal(at_gateway(s), SSH " + 0.0.0.0/0 ::/0 expiring");
     s->w->now_ms += FSM_HOUR;
     s->w->actor_kind = ACTOR_SYSTEM;
     fsm_must(s->w,

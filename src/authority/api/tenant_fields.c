@@ -16,12 +16,12 @@ static const struct {
     {"panel.grants", " name team resource_name expires_at hours approval record "},
     {"panel.sessions", " id login resource_name opened_at recorded "},
     {"panel.entries", " name kind title address works "},
-    {"panel.networks", " name network enabled works "},
+    {"panel.networks", " name network network6 enabled works "},
     {"panel.events", " created_at event_type actor login resource_name "},
     {"intent", " id cluster_id name organization_id policy from to status qos_class service_class"
                " created_at updated_at "},
     {"pool", " id cluster_id name organization_id targets title created_at "},
-    {"vpn", " id cluster_id name organization_id network state desired_state dns_servers"
+    {"vpn", " id cluster_id name organization_id network network6 state desired_state dns_servers"
             " dns_domains dns_search created_at "},
     {"audit", " seq id cluster_id organization_id event_type actor_kind actor_id subject_type"
               " subject_id subject_name high_risk details created_at user target_user resource"

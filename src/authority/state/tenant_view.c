@@ -64,7 +64,7 @@
     KEEP("resource") KEEP("resource_name") KEEP("protocol") KEEP("target_ref") KEEP("purpose")             \
     KEEP("targets") KEEP("title") KEEP("network") KEEP("subject_kind") KEEP("hours") KEEP("approval")      \
     KEEP("access_rules") KEEP("reason") KEEP("seconds") KEEP("bytes_in") KEEP("bytes_out") KEEP("role")    \
-    KEEP("labels")                                                                                         \
+    KEEP("labels") KEEP("network6")                                                                        \
     KEEP("account") KEEP("account_claimed") KEEP("opened_at")                                              \
     KEEP_IF(MEMBER_NAMED(DETAIL("approved_by")), "approved_by")                                            \
     KEEP_IF("t.subject_type NOT IN ('user', 'device')", "name")                                            \
@@ -109,7 +109,7 @@ static const struct visible_table visible_tables[] = {
     {.name = "organization_resources", .rows = OWN("t.organization_id"), .columns = RESOURCE_COLUMNS,
      .masks = {ONLY_IF(OWN_ROW("egress_pools", "t.egress_pool_id"), egress_pool_id)}},
     {.name = "vpn_connections", .rows = OWN_RESOURCE("t.id"),
-     .columns = " id cluster_id desired_state dns_servers dns_domains dns_search created_at "},
+     .columns = " id cluster_id desired_state network6 dns_servers dns_domains dns_search created_at "},
     /* Events about other types of subjects, such as the roles of a node, concern the platform's hosts. Events from before
      * the organization was created belong to a deleted organization of the same name. An access request has its
      * requester's reason, so only those of members are visible. */

@@ -54,8 +54,9 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
     .details = "Specify exactly one of --user, --team, --node, --group and --network. Specify --resource, --label or both: "
         "`--resource 'ORG/*'` selects by label in an organization. The option --login applies to "
         "hosts on which `rap ssh-server on` has enabled keyless SSH.\n\n"
-        "An access rule has the form [tcp:|udp:|icmp:]ADDRESS[:PORTS]. ADDRESS is an IPv4 address or a CIDR. PORTS is "
-        "a list of ports and ranges, such as 22,8000-8099. Ports without a protocol apply to TCP and UDP.\n\n"
+        "An access rule has the form [tcp:|udp:|icmp:]ADDRESS[:PORTS]. ADDRESS is an IP address or a CIDR. PORTS is "
+        "a list of ports and ranges, such as 22,8000-8099. Ports without a protocol apply to TCP and UDP. With ports, "
+        "IPv6 needs brackets, as in [fd00:1::/64]:22. A rule allows only its own address family.\n\n"
         "Grants add up, so a grant cannot restrict the user's other grants. See `rap help grants`.",
     .done = "Granted [user {user}|team {team}|node {node}|group {group}|subnet {network}] access to "
         "[{resource}|the resources labelled {answer.resource_name}][ for {for}]"

@@ -2,7 +2,8 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(vpn, COL("NAME", "name", TEXT) COL("NETWORK", "network", TEXT)
+ANSWER(vpn, COL("NAME", "name", TEXT) COL("NETWORK", "network", TEXT, "The IPv4 prefix, or internet; null if the subnet has only IPv6")
+       COL("IPV6", "network6", TEXT, "The IPv6 prefix of a subnet")
        COL("STATE", "state", STATE,
            "running, waiting, blocked, disabled, or unknown if the active router is unreachable")
        COL("ACTIVE", "owner_name", TEXT, "The active router") COL("SINCE", "owned_at", TIME)
@@ -40,7 +41,9 @@ CALL(vpn, show, STALE, READ, ORGANIZATION_ADMIN, "GET", "/v1/vpn-connections/{id
 CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 201, "Publish a subnet or an exit node",
     .fields = {
         WORD("name", "NAME", ""),
-        NEED("network", "CIDR", "The address range, such as 10.20.0.0/16, or internet for an exit node"),
+        OPTION("network", "CIDR",
+               "The IPv4 prefix, such as 10.20.0.0/16, or internet for an exit node; required without `network6`"),
+        OPTION("network6", "CIDR", "The IPv6 prefix, such as fd00:1::/64"),
         NEED("nodes", NULL, "The subnet routers; the first one becomes active", .type = METHOD_STRS),
         OPTION("address", "IP",
                "An unused address in the subnet that moves with the active router, so that connections survive a "
@@ -61,12 +64,14 @@ CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 20
         OPTION("dns_search", "DOMAIN", "Search domain that completes short names (at most 4)",
                .type = METHOD_STRS, .option = "search"),
         OPTION("organization_id", "O", "Organization that owns the subnet (default: none)", .option = "org")},
-    .done = "Published {answer.network} as {name}. Run `rap grant create --user NAME --resource {name}` to grant access.")
+    .done = "Published [{answer.network} and {answer.network6}|{answer.network}|{answer.network6}] as {name}. "
+        "Run `rap grant create --user NAME --resource {name}` to grant access.")
 
 CHANGE(vpn, set, VPN_DNS_SET, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}", 200,
-    "Change the DNS servers and domains of a subnet (split DNS)",
+    "Change the IPv6 prefix or the DNS settings (split DNS) of a subnet",
     .fields = {
         ID("V"),
+        OPTION("network6", "CIDR", "IPv6 prefix of the subnet, such as fd00:1::/64, or none to remove it"),
         OPTION("dns_servers", "ADDRESS", "DNS server in the subnet (at most 3), or none to turn split DNS off",
                .type = METHOD_STRS, .option = "dns"),
         OPTION("dns_domains", "DOMAIN", "Domain that clients resolve with those servers (at most 8)",
@@ -80,7 +85,7 @@ CHANGE(vpn, set, VPN_DNS_SET, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}",
         "A domain may be one of the private top-level domains corp, home, internal, intranet, lan, private and test. "
         "The same servers resolve the search domains. Short names need systemd-resolved on a client, and the current "
         "DNS line on a WireGuard device.",
-    .done = "Changed the DNS settings of subnet {id}.")
+    .done = "[Set the IPv6 prefix of subnet {id} to {network6}|Changed the DNS settings of subnet {id}].")
 
 CHANGE(vpn, move, VPN_MOVE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/move", 200,
     "Fail over a subnet to another of its routers", .fields = {ID("V"), WORD("node", "N", "")},
@@ -129,7 +134,7 @@ CHANGE(vpn, delete, VPN_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/vpn-connections/{i
     .done = "Deleted subnet {id} with its resource and grants.")
 
 EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_dns_set", "vpn_enabled", "vpn_fenced",
-       "vpn_moved", "vpn_route_removed", "vpn_route_set", "vpn_taken_over")
+       "vpn_ipv6_set", "vpn_moved", "vpn_route_removed", "vpn_route_set", "vpn_taken_over")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_VPN_H)
@@ -138,6 +143,7 @@ EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_dns_set", "vpn_enabled
 #include "wire/limits.h"
 #include "wire/msg.h"
 
+#define VPN_PART_MAX_BYTES 64 /* above every valid prefix, so that a refusal can state the cause */
 #define VPN_DNS_LIST_MAX 64 /* above the limits of wire/split_dns.h, so that a refusal can state them */
 
 /* The network's resource has the same id and name, and its nodes are the members of a pool of that name. */
@@ -155,7 +161,8 @@ EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_dns_set", "vpn_enabled
     X(T, 11, LIST, dns_servers, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_30)) /* of str */ \
     X(T, 12, LIST, dns_domains, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_30)) /* of str */ \
     X(T, 13, STR, organization_id, ORGANIZATION_MAX_BYTES, MSG_SINCE(LEVEL_30)) \
-    X(T, 16, LIST, dns_search, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_31)) /* of str */
+    X(T, 16, LIST, dns_search, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_31)) /* of str */ \
+    X(T, 20, STR, network6, VPN_PART_MAX_BYTES, MSG_SINCE(LEVEL_31)) /* without IPv4, `network` is VPN_IPV6_ONLY */
 MSG_DECLARE(vpn_create, VPN_CREATE_FIELDS)
 
 /* An empty list keeps the stored one. The single word "none" removes it. Servers and domains go together. */
@@ -163,7 +170,8 @@ MSG_DECLARE(vpn_create, VPN_CREATE_FIELDS)
     X(T, 1, ID, vpn_id, 0, MSG_REQUIRED)                           \
     X(T, 2, LIST, dns_servers, VPN_DNS_LIST_MAX, 0) /* of str */ \
     X(T, 3, LIST, dns_domains, VPN_DNS_LIST_MAX, 0) /* of str */ \
-    X(T, 4, LIST, dns_search, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_31)) /* of str */
+    X(T, 4, LIST, dns_search, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_31)) /* of str */ \
+    X(T, 10, STR, network6, VPN_PART_MAX_BYTES, MSG_SINCE(LEVEL_31)) /* absent: unchanged; "none": removed */
 MSG_DECLARE(vpn_dns_set, VPN_DNS_SET_FIELDS)
 
 /* This node takes the network over, because the owner is silent. */
@@ -190,7 +198,6 @@ MSG_DECLARE(vpn_fence, VPN_FENCE_FIELDS)
     X(T, 2, FLAG, disabled, 0, 0)
 MSG_DECLARE(vpn_set, VPN_SET_FIELDS)
 
-#define VPN_PART_MAX_BYTES 64 /* so that what is no IPv4 is told so, and not that it is long */
 #define VPN_ROUTE_FIELDS(X, T)                                                         \
     X(T, 1, ID, vpn_id, 0, MSG_REQUIRED)                                               \
     X(T, 2, ID, policy_id, 0, MSG_REQUIRED) /* unless that part has a policy already */ \

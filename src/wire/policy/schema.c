@@ -54,6 +54,8 @@ static const struct special_key special_keys[] = {
     {POLICY_POOL, POLICY_RANGE_SET, "targets", .reset = "none"},
     {POLICY_POOL, POLICY_NAME_SET, "nodes", .update = POLICY_BY_POOL_MEMBER},
     {POLICY_NETWORK, POLICY_NAME_SET, "nodes", .update = POLICY_BY_POOL_MEMBER},
+    {POLICY_NETWORK, POLICY_NETWORK4, "network", .reset = NULL},
+    {POLICY_NETWORK, POLICY_NETWORK6, "network6", .implied = "none", .reset = "none"},
     {POLICY_NETWORK, POLICY_TEXT, "nat", .implied = "on"},
     {POLICY_NETWORK, POLICY_DOMAIN_SET, "domain", .implied = "none", .reset = "none"},
     {POLICY_NETWORK, POLICY_DOMAIN_LIST, "search", .implied = "none", .reset = "none"},

@@ -29,6 +29,8 @@ enum policy_type {
     POLICY_NUMBER,   /* decimal */
     POLICY_DURATION, /* quantity_format_duration */
     POLICY_TIME,     /* policy_format_time */
+    POLICY_NETWORK4, /* an IPv4 prefix, or "internet" */
+    POLICY_NETWORK6, /* ip6_prefix_format */
     POLICY_TEXT_SET,
     POLICY_NAME_SET,
     POLICY_DOMAIN_SET,  /* in lower case, without a final dot */

@@ -141,6 +141,10 @@ static int finish_object(const struct reader *r, struct policy_object *o,
                               s->keys[i].name);
         }
     }
+    if (o->kind == POLICY_NETWORK && policy_value(o, "network")[0] == '\0' &&
+        policy_value(o, "network6")[0] == '\0') {
+        return yaml_wrong(&r->in, o->line, "network %s needs the key network or network6", o->name);
+    }
     for (const char *rest = policy_value(o, "roles"); policy_set_next(&rest, &role);) {
         if (o->kind == POLICY_NODE && blob_equal(role, blob_str("authority"))) {
             return yaml_wrong(&r->in, o->line,

@@ -114,6 +114,22 @@ static int read_duration(const struct yaml_file *f, const struct yaml_entry *e, 
     return 0;
 }
 
+static int read_network6(const struct yaml_file *f, const struct yaml_entry *e,
+                         char ret[TEXT_MAX_BYTES + 1])
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct ip6_prefix prefix;
+    const int rc = read_line(f, e->key, e->value, ret);
+    if (rc != 0 || strcmp(ret, "none") == 0) {
+        return rc;
+    }
+    if (vpn_subnet6_parse(blob_str(ret), &prefix, &em) != 0) {
+        return yaml_wrong(f, e->line, "%s: %s", e->key, em.text);
+    }
+    ip6_prefix_format(&prefix, ret);
+    return 0;
+}
+
 /* --- sets --- */
 
 static int add_item(const struct yaml_file *f, size_t line, enum policy_type type, const char *item,
@@ -243,7 +259,8 @@ static int read_route(const struct yaml_file *f, const struct yaml_entry *e, str
     char cidr[VPN_NETWORK_MAX_BYTES + 1];
     struct vpn_network part;
     if (!vpn_part_read(blob_str(e->key), &part)) {
-        return yaml_wrong(f, e->line, "a route must start with an address or a range, such as %s",
+        return yaml_wrong(f, e->line,
+                          "a route must start with an IPv4 address or range, such as %s",
                           "10.20.7.0/24");
     }
     int rc = e->value->kind == YAML_MAP ? 0 : read_line(f, "a route", e->value, r.action);
@@ -302,6 +319,16 @@ int policy_value_read(const struct yaml_file *f, const struct yaml_entry *e, enu
         case POLICY_TIME:
             rc = policy_time_read(f, e, &ms);
             policy_format_time(ms, text);
+            break;
+        case POLICY_NETWORK4:
+            rc = read_line(f, e->key, e->value, text);
+            if (rc == 0 && vpn_looks_like_ipv6(blob_str(text))) {
+                rc = yaml_wrong(f, e->line,
+                                "network takes an IPv4 prefix: put an IPv6 prefix in network6");
+            }
+            break;
+        case POLICY_NETWORK6:
+            rc = read_network6(f, e, text);
             break;
         case POLICY_TEXT_SET:
         case POLICY_NAME_SET:

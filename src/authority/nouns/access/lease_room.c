@@ -69,6 +69,9 @@ _Static_assert(GRANT_RULES_MAX_BYTES == 1024, "TERMS_BYTES must cover the rules 
 /* An administrator can add DNS settings to a subnet at any time, so their room is reserved. */
 #define DNS_BYTES "CASE WHEN r.protocol = 'network' AND l.entry_node_id = ?1 THEN 570 ELSE 0 END"
 _Static_assert(SPLIT_DNS_LEASE_MAX_BYTES + 8 <= 570, "DNS_BYTES must cover both fields");
+/* The same holds for an IPv6 prefix, from level 31. */
+#define IPV6_BYTES "CASE WHEN r.protocol = 'network' AND l.entry_node_id = ?1 THEN 46 ELSE 0 END"
+_Static_assert(IP6_PREFIX_TEXT_MAX + 2 <= 46, "IPV6_BYTES must cover the prefix");
 /* The same holds for the address ranges of a delegated pool. */
 #define TARGETS_BYTES "CASE WHEN r.self_service THEN 330 ELSE 0 END"
 _Static_assert(POOL_TARGETS_MAX_BYTES + 8 <= 330, "TARGETS_BYTES must cover the ranges");
@@ -117,7 +120,7 @@ static int look_there(struct fsm_ctx *x, const char *entry, const char *resource
                       struct leases_there *ret)
 {
     struct db_stmt *st = db_prepare(
-        x->db, x->v->level >= LEVEL_31   ? THERE_(TERMS_BYTES RESOURCE_BYTES)
+        x->db, x->v->level >= LEVEL_31   ? THERE_(TERMS_BYTES " + " IPV6_BYTES RESOURCE_BYTES)
                : x->v->level >= LEVEL_30 ? THERE_(LOGINS_BYTES " + " RULES_BYTES RESOURCE_BYTES)
                : x->v->level >= LEVEL_29 ? THERE_(LOGINS_BYTES)
                                          : THERE_("0 * ?3"));

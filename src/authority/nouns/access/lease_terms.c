@@ -82,7 +82,7 @@ static void list_grants(const struct members *m, enum resource_kind kind, struct
     for (size_t i = 0; i < m->count; i++) {
         const struct grant_part *p = m->parts[i];
         const char *rules = p->grant->access_rules[0] != '\0' ? p->grant->access_rules
-                                                              : ACCESS_RULE_ALL;
+                                                              : ACCESS_RULES_ALL_FAMILIES;
         const struct lease_grant entry = {
             .access_rules = blob_str(t->restricted ? rules : ""),
             .expires_at_ms = p->expires_at_ms < m->until_ms ? p->expires_at_ms : 0,

@@ -4,6 +4,7 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 #include "authority/nouns/membership/membership.h"
+#include "wire/messages/vpn_msg.h"
 
 #define SHOWN_MAX "500"
 #define EVENTS_MAX "100"
@@ -41,6 +42,14 @@
     " node_role_assignments WHERE role = 'entry-node' AND status = 'active' AND"               \
     " coalesce(organization_id, ?1) = ?1) ORDER BY 2 DESC, 1 LIMIT " SHOWN_MAX
 
+#define NETWORKS(prefixes)                                                                      \
+    "SELECT r.name, " prefixes ", v.desired_state IS NOT 'disabled' AS enabled,"                \
+    " v.desired_state IS NOT 'disabled' AND EXISTS (SELECT 1 FROM egress_pool_members m JOIN"   \
+    " nodes n ON n.id = m.node_id WHERE m.pool_id = r.egress_pool_id AND n.id ="                \
+    " v.owner_node_id AND " IS_WELL ") AS works FROM vpn_connections v JOIN"                    \
+    " organization_resources r ON r.id = v.id WHERE r.organization_id = ?1 ORDER BY r.name"     \
+    " LIMIT " SHOWN_MAX
+
 #define GRANTS(target)                                                                         \
     "SELECT CASE WHEN " IS_IN("u.id") " THEN u.login END AS name, g.subject_kind = 'team' AS"  \
     " team, " target " AS resource_name, g.expires_at, g.hours, g.approval, g.record FROM"     \
@@ -65,19 +74,15 @@
 static const struct {
     const char *name, *sql;
     const char *sql_29; /* below level 30; NULL: the same */
+    const char *sql_31; /* from level 31; NULL: the same */
 } parts[] = {
-    {"resources",
-     RESOURCES("p.title", "coalesce(r.self_service, 0)",
-               "r.self_service IS 1 AND p.targets IS NULL"),
-     RESOURCES("NULL", "0", "0")},
+    {.name = "resources",
+     .sql = RESOURCES("p.title", "coalesce(r.self_service, 0)",
+                      "r.self_service IS 1 AND p.targets IS NULL"),
+     .sql_29 = RESOURCES("NULL", "0", "0")},
     {.name = "networks",
-     .sql = "SELECT r.name, r.target_ref AS network, v.desired_state IS NOT 'disabled' AS enabled,"
-            " v.desired_state IS NOT 'disabled' AND EXISTS (SELECT 1 FROM egress_pool_members m "
-            "JOIN nodes"
-            " n ON n.id = m.node_id WHERE m.pool_id = r.egress_pool_id AND n.id = v.owner_node_id "
-            "AND " IS_WELL
-            ") AS works FROM vpn_connections v JOIN organization_resources r ON r.id = v.id WHERE"
-            " r.organization_id = ?1 ORDER BY r.name LIMIT " SHOWN_MAX},
+     .sql = NETWORKS("r.target_ref AS network"),
+     .sql_31 = NETWORKS("nullif(r.target_ref, '" VPN_IPV6_ONLY "') AS network, v.network6")},
     {.name = "people",
      .sql = "SELECT u.login, u.status, max(b.role = 'organization_admin') AS administers FROM"
             " admin_role_bindings b JOIN admin_users u ON u.id = b.user_id WHERE "
@@ -94,7 +99,7 @@ static const struct {
                       " organization_resources r ON r.id = s.resource_id WHERE "
                       "r.organization_id = ?1 AND s.closed_at"
                       " IS NULL ORDER BY s.opened_at DESC LIMIT " SHOWN_MAX},
-    {"entries", ENTRIES("p.title"), ENTRIES("NULL")},
+    {.name = "entries", .sql = ENTRIES("p.title"), .sql_29 = ENTRIES("NULL")},
     {.name = "events", .sql = EVENTS},
 };
 
@@ -133,7 +138,9 @@ static int query_panel(struct db *db, unsigned level, const struct query_args *a
     for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(parts); i++) {
         mp_doc_key(w, &d, parts[i].name);
         rc = put_part(db,
-                      level < LEVEL_30 && parts[i].sql_29 != NULL ? parts[i].sql_29 : parts[i].sql,
+                      level >= LEVEL_31 && parts[i].sql_31 != NULL  ? parts[i].sql_31
+                      : level < LEVEL_30 && parts[i].sql_29 != NULL ? parts[i].sql_29
+                                                                    : parts[i].sql,
                       id, w);
     }
     (void)db_set_view(db, view); /* it returns the NULL that was set above */

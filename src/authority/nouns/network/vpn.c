@@ -281,6 +281,10 @@ static int check_place(struct fsm_ctx *x, const struct vpn_create *b)
     struct errmsg em = ERRMSG_INIT;
     struct vpn_network n = {0};
     uint32_t address;
+    if (vpn_is_ipv6_only(b->network) && b->network6.len > 0) {
+        const int refused = fsm_vpn_check_ipv6_only(x, b);
+        return refused != 0 ? refused : check_overlap(x, &n); /* only the number of subnets */
+    }
     int rc = vpn_network_parse(b->network, &n, &em);
     struct vpn_network real = n;
     if (rc == 0 && b->real_network.len > 0) {
@@ -321,6 +325,9 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
     if (rc == 1) {
         fsm_json_int(&j, "token", db_col_int(st, "token"));
     }
+    if (rc == 1 && x->v->level >= LEVEL_31 && !db_col_is_null(st, "network6")) {
+        fsm_json_text(&j, "network6", db_col_text(st, "network6"));
+    }
     if (rc == 1 && db_col_text(st, "real_network")[0] != '\0') {
         fsm_json_text(&j, "real_network", db_col_text(st, "real_network"));
     }
@@ -351,6 +358,11 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
     return rc;
 }
 
+int fsm_vpn_audit(struct fsm_ctx *x, const char *event, const char *vpn_id)
+{
+    return audit(x, event, vpn_id, 0);
+}
+
 int fsm_vpn_report(struct fsm_ctx *x, const char *event, const char *vpn_id)
 {
     const int rc = audit(x, event, vpn_id, 0);
@@ -369,15 +381,17 @@ static int map(struct fsm_ctx *x, const struct vpn_create *b, const char *id)
     return rc != 0 ? rc : fsm_vpn_is_apart(x, fsm_id(&b->pool_id, pool));
 }
 
-COMMAND(vpn_create, IN_CLUSTER, WIDENS,
+COMMAND(vpn_create, IN_CLUSTER, WIDENS, .judge = vpn_judge_families,
         .asked = {ASKED(vpn_create, vpn, create, FRESH(vpn_id), FRESH(pool_id), TEXT(name, "name"),
-                        TEXT(network, "network"), LIST(nodes, "nodes"), TEXT(address, "address"),
-                        TEXT(peer, "peer"), TEXT(credential_ref, "credential_ref"),
-                        TEXT(real_network, "real_network"), TEXT(nat, "nat", .none = "on"),
+                        TEXT(network, "network", .word = VPN_IPV6_ONLY), LIST(nodes, "nodes"),
+                        TEXT(address, "address"), TEXT(peer, "peer"),
+                        TEXT(credential_ref, "credential_ref"), TEXT(real_network, "real_network"),
+                        TEXT(nat, "nat", .none = "on"),
                         LIST(dns_servers, "dns_servers", .since = LEVEL_30),
                         LIST(dns_domains, "dns_domains", .since = LEVEL_30),
                         TEXT(organization_id, "organization_id", .since = LEVEL_30),
-                        LIST(dns_search, "dns_search", .since = LEVEL_31))});
+                        LIST(dns_search, "dns_search", .since = LEVEL_31),
+                        TEXT(network6, "network6", .since = LEVEL_31))});
 int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
 {
     char id[UUID_TEXT_MAX], first[UUID_TEXT_MAX] = "";
@@ -409,6 +423,7 @@ int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
     db_bind_int(st, x->now_ms);
     rc = db_run(st);
     rc = rc != 0 ? rc : map(x, b, id);
+    rc = rc != 0 ? rc : fsm_vpn_ipv6_update(x, id, b->network6);
     rc = rc != 0 ? rc : fsm_vpn_dns_update(x, id, b->dns_servers, b->dns_domains, b->dns_search);
     rc = rc != 0 ? rc : audit(x, "vpn_created", id, 0);
     return rc != 0 ? rc : fsm_vpn_put_warned(x, ONE_VPN(x), id);

@@ -4,6 +4,7 @@
 
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
+#include "wire/ip6_prefix.h"
 #include "wire/split_dns.h"
 
 /* The other nodes that may lead to a network which ?1 may lead to: they ask each other. */
@@ -27,7 +28,9 @@ int fsm_vpn_new_epoch(struct fsm_ctx *x);
 /* Nodes that may lead to the same network as this one get a new configuration: they have to know its address. */
 int fsm_vpn_peer(struct fsm_ctx *x, const char *node_id);
 
-/* Adds an audit event with the network's settings, and answers with the network. */
+/* Adds an audit event with the network's settings. */
+int fsm_vpn_audit(struct fsm_ctx *x, const char *event, const char *vpn_id);
+/* The same, and answers with the network. */
 int fsm_vpn_report(struct fsm_ctx *x, const char *event, const char *vpn_id);
 
 /* vpn_router.c. Refuses a node that lacks the role for a subnet or exit of this organization ("": of none). */
@@ -49,6 +52,21 @@ int fsm_vpn_dns_update(struct fsm_ctx *x, const char *vpn_id, struct mp_list ser
 /* The settings as leases and gateways receive them. Both parts are empty if the subnet has none. */
 int fsm_vpn_dns_parts(struct db *state, unsigned level, const char *vpn_id,
                       struct split_dns_parts *ret);
+
+/* Applies a vpn_dns_set. The caller must call grant_rules_check_ipv6 afterwards, which a plan does after its last request. */
+int fsm_vpn_change_settings(struct fsm_ctx *x, const struct vpn_dns_set *b);
+
+/* vpn_ipv6.c. The subnet's IPv6 prefix, or "". At any level. */
+int fsm_vpn_network6(struct db *state, const char *vpn_id, char out[IP6_PREFIX_TEXT_MAX]);
+/* Whether the node has reported a version that cannot forward IPv6. */
+bool vpn_router_predates_ipv6(struct db *state, const char *node_id);
+/* Validates and stores the prefix. "" keeps the stored one, and "none" removes it. */
+int fsm_vpn_ipv6_update(struct fsm_ctx *x, const char *vpn_id, struct blob text);
+/* Refuses the options that a subnet without an IPv4 prefix cannot have. */
+int fsm_vpn_check_ipv6_only(struct fsm_ctx *x, const struct vpn_create *b);
+/* The judge of vpn_create. */
+struct prepare;
+int vpn_judge_families(struct prepare *p, const void *body);
 
 /* vpn_route.c. The route policies of a network; from LEVEL_29 on. */
 struct vpn_routes;

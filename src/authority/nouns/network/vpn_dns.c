@@ -1,6 +1,7 @@
 /* The DNS servers, domains and search domains of a subnet. Clients receive them in their leases. */
 #include "authority/nouns/network/vpn.h"
 
+#include "authority/nouns/access/grants/grant_rules.h"
 #include "authority/state/command.h"
 #include "base/text.h"
 #include "wire/messages/vpn_msg.h"
@@ -116,6 +117,11 @@ static int check_subnet(struct db_stmt *row, const struct split_dns *dns, struct
     char address[INET_ADDRSTRLEN];
     if (dns->server_count == 0 && dns->domain_count == 0) {
         return 0;
+    }
+    if (vpn_is_ipv6_only(blob_str(range))) {
+        return errmsg_set(
+            em, -ERR_INVALID,
+            "split DNS supports only IPv4 servers, and the subnet has no IPv4 prefix");
     }
     if (vpn_subnet_parse(blob_str(range), &subnet, NULL) != 0) {
         return errmsg_set(em, -ERR_INVALID,
@@ -233,14 +239,28 @@ int fsm_vpn_dns_update(struct fsm_ctx *x, const char *vpn_id, struct mp_list ser
     return rc != 0 ? rc : store(x, vpn_id, &dns);
 }
 
+int fsm_vpn_change_settings(struct fsm_ctx *x, const struct vpn_dns_set *b)
+{
+    char id[UUID_TEXT_MAX];
+    const bool sets_ipv6 = b->network6.len > 0;
+    const bool sets_dns = b->dns_servers.count > 0 || b->dns_domains.count > 0 ||
+                          b->dns_search.count > 0;
+    int rc = fsm_vpn_dns_update(x, fsm_id(&b->vpn_id, id), b->dns_servers, b->dns_domains,
+                                b->dns_search);
+    rc = rc != 0 ? rc : fsm_vpn_ipv6_update(x, id, b->network6);
+    if (rc == 0 && sets_ipv6 && sets_dns) {
+        rc = fsm_vpn_audit(x, "vpn_dns_set", id);
+    }
+    return rc != 0 ? rc : fsm_vpn_report(x, sets_ipv6 ? "vpn_ipv6_set" : "vpn_dns_set", id);
+}
+
 COMMAND(vpn_dns_set, IN_CLUSTER, WIDENS,
         .asked = {ASKED(vpn_dns_set, vpn, set, AT(vpn_id, vpns), LIST(dns_servers, "dns_servers"),
                         LIST(dns_domains, "dns_domains"),
-                        LIST(dns_search, "dns_search", .since = LEVEL_31))});
+                        LIST(dns_search, "dns_search", .since = LEVEL_31),
+                        TEXT(network6, "network6", .since = LEVEL_31))});
 int fsm_vpn_dns_set(struct fsm_ctx *x, const struct vpn_dns_set *b)
 {
-    char id[UUID_TEXT_MAX];
-    const int rc = fsm_vpn_dns_update(x, fsm_id(&b->vpn_id, id), b->dns_servers, b->dns_domains,
-                                      b->dns_search);
-    return rc != 0 ? rc : fsm_vpn_report(x, "vpn_dns_set", id);
+    const int rc = fsm_vpn_change_settings(x, b);
+    return rc != 0 || b->network6.len == 0 ? rc : grant_rules_check_ipv6(x);
 }

@@ -178,7 +178,15 @@ int fsm_vpn_can_join(struct fsm_ctx *x, const char *grant_id)
     db_bind_text(st, grant_id);
     int rc = db_step(st);
     const bool refused = rc == 1 && has_them_itself(st, &found);
+    const bool lacks_ipv4 = rc == 1 &&
+                            (vpn_is_ipv6_only(blob_str(db_col_text(st, "site_network"))) ||
+                             vpn_is_ipv6_only(blob_str(db_col_text(st, "other_network"))));
     db_done(st);
+    if (lacks_ipv4) {
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY_NEW(site_address_family_unsupported),
+            "a site-to-site VPN supports only IPv4, so both subnets need an IPv4 prefix");
+    }
     return refused
                ? fsm_refuse(x, -ERR_CONFLICT, WHY(site_subnet_overlap, found.old), "%s", found.text)
            : rc < 0 ? rc

@@ -60,7 +60,9 @@ static int find_place(struct fsm_ctx *x, const struct uuid *vpn_id, struct blob 
                                     " organization_resources r ON r.id = v.id WHERE v.id = ?");
     db_bind_text(st, fsm_id(vpn_id, ret->vpn_id));
     int rc = db_step(st), bad = 0;
+    bool ipv6 = vpn_looks_like_ipv6(cidr);
     if (rc == 1) {
+        ipv6 = ipv6 || vpn_is_ipv6_only(blob_str(db_col_text(st, "target_ref")));
         (void)snprintf(ret->name, sizeof ret->name, "%s", db_col_text(st, "name"));
         bad = vpn_network_parse(blob_str(db_col_text(st, "target_ref")), &network, &em);
         bad = bad != 0 ? bad : vpn_part_parse(cidr, &network, &part, &em);
@@ -72,7 +74,10 @@ static int find_place(struct fsm_ctx *x, const struct uuid *vpn_id, struct blob 
                                    "there is no network %s: see `rap vpn list`", ret->vpn_id);
     }
     if (bad != 0) {
-        return fsm_refuse(x, bad, WHY(route_policy_range_invalid, em.old), "%s", em.text);
+        return fsm_refuse(
+            x, bad, WHY(route_policy_range_invalid, em.old), "%s",
+            ipv6 ? "route policies support only IPv4; restrict IPv6 with the --to rules of grants"
+                 : em.text);
     }
     vpn_part_format(&part, ret->cidr);
     st = db_prepare(x->db, "SELECT id FROM vpn_connection_route_policies WHERE vpn_connection_id ="

@@ -146,6 +146,11 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
                  : fsm_vpn_dns_parts(state, level, db_col_text(row, "resource_id"), &dns);
     m.dns = blob_str(dns.base);
     m.dns_more = blob_str(dns.more);
+    char network6[IP6_PREFIX_TEXT_MAX] = "";
+    if (rc == 0 && m.network.len > 0) {
+        rc = fsm_vpn_network6(state, db_col_text(row, "resource_id"), network6);
+    }
+    m.network6 = blob_str(network6);
     buf_init(&terms, (size_t)2 * LEASE_RULES_MAX_BYTES);
     if (rc == 0) {
         rc = cut_terms(state, level, row, pass->scope, &terms, &m);

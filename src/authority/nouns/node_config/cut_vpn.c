@@ -45,10 +45,10 @@ static int put_joined(struct db *state, const char *id, struct buf *raw, struct 
     mp_writer_init(&w, raw);
     *ret = (struct mp_list){.count = 0};
     struct db_stmt *st = db_prepare(
-        state,
-        "SELECT r.name FROM organization_resources r JOIN vpn_connections v ON v.id = r.id"
-        " WHERE r.id <> ?1 AND EXISTS (SELECT 1 FROM access_grants g WHERE " COVERAGE_JOINS_SITE(
-            "?1") ") ORDER BY r.name LIMIT ?2");
+        state, "SELECT r.name FROM organization_resources r JOIN vpn_connections v ON v.id = r.id"
+               " WHERE r.id <> ?1 AND r.target_ref <> '" VPN_IPV6_ONLY
+               "' AND EXISTS (SELECT 1 FROM access_grants g WHERE " COVERAGE_JOINS_SITE(
+                   "?1") ") ORDER BY r.name LIMIT ?2");
     db_bind_text(st, id);
     db_bind_int(st, VPNS_MAX);
     while ((rc = db_step(st)) == 1) {
@@ -60,48 +60,60 @@ static int put_joined(struct db *state, const char *id, struct buf *raw, struct 
     return rc;
 }
 
-/* A node is told nothing else of a network that is disabled, and as an exit would lead everybody to its public addresses. */
-static int put_disabled(struct db *state, const char *node_id, struct buf *raw, struct mp_list *ret)
+static void add_prefix(const char *text, struct buf *raw, struct mp_list *list)
 {
     struct mp_writer w;
+    if (text[0] != '\0' && !vpn_is_internet(blob_str(text)) && !vpn_is_ipv6_only(blob_str(text))) {
+        mp_writer_init(&w, raw);
+        mp_put_str(&w, text);
+        *list = (struct mp_list){.raw = buf_blob(raw), .count = list->count + 1};
+    }
+}
+
+/* A node is told nothing else of a network that is disabled, and as an exit would lead everybody to its public addresses. */
+static int put_disabled(struct db *state, const char *node_id, struct buf *raw, struct buf *raw6,
+                        struct config_vpn *v)
+{
     int rc;
-    mp_writer_init(&w, raw);
-    *ret = (struct mp_list){.count = 0};
     struct db_stmt *st = db_prepare(
-        state, "SELECT r.target_ref, coalesce(v.real_network, '') AS real_network FROM"
+        state, "SELECT v.id, r.target_ref, coalesce(v.real_network, '') AS real_network FROM"
                " vpn_connections v JOIN organization_resources r ON r.id = v.id JOIN"
                " egress_pool_members m ON m.pool_id = r.egress_pool_id WHERE m.node_id = ? AND"
                " v.desired_state = 'disabled' ORDER BY v.id");
     db_bind_text(st, node_id);
     while ((rc = db_step(st)) == 1) {
-        const char *both[] = {db_col_text(st, "target_ref"), db_col_text(st, "real_network")};
-        for (size_t i = 0; i < ARRAY_SIZE(both); i++) {
-            if (both[i][0] != '\0' && !vpn_is_internet(blob_str(both[i]))) {
-                mp_put_str(&w, both[i]);
-                ret->count++;
-            }
+        char network6[IP6_PREFIX_TEXT_MAX];
+        rc = fsm_vpn_network6(state, db_col_text(st, "id"), network6);
+        if (rc != 0) {
+            break;
         }
+        add_prefix(db_col_text(st, "target_ref"), raw, &v->disabled);
+        add_prefix(db_col_text(st, "real_network"), raw, &v->disabled);
+        add_prefix(network6, raw6, &v->disabled6);
     }
     db_done(st);
-    ret->raw = buf_blob(raw);
     return rc;
 }
 
 static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
 {
     struct vpn_routes routes = {.count = 0};
+    char network6[IP6_PREFIX_TEXT_MAX];
     int rc = fsm_vpn_routes(state, db_col_text(row, "id"), &routes);
+    rc = rc != 0 ? rc : fsm_vpn_network6(state, db_col_text(row, "id"), network6);
     if (rc != 0) {
         return rc;
     }
     struct config_vpn v = {.name = blob_str(db_col_text(row, "name")),
                            .network = blob_str(db_col_text(row, "network")),
+                           .network6 = blob_str(network6),
                            .address = blob_str(db_col_text(row, "address")),
                            .real_network = blob_str(db_col_text(row, "real_network")),
                            .peer = blob_str(db_col_text(row, "peer")),
                            .credential_ref = blob_str(db_col_text(row, "credential_ref")),
                            .token = (uint64_t)db_col_int(row, "token")};
-    struct buf nodes, joined, policies, disabled;
+    struct buf nodes, joined, policies, disabled, disabled6;
+    buf_init(&disabled6, (size_t)VPNS_MAX * (VPN_NETWORK6_MAX_BYTES + 8));
     buf_init(&disabled, (size_t)2 * VPNS_MAX * (VPN_NETWORK_MAX_BYTES + 8));
     buf_init(&policies, VPN_TOLD_MAX);
     v.routes = vpn_routes_write(&routes, &policies);
@@ -111,9 +123,11 @@ static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t 
                  uuid_parse(db_col_text(row, "owner_node_id"), &v.owner_node_id) == 0
              ? put_nodes(state, db_col_text(row, "egress_pool_id"), &nodes, &v.nodes)
              : -ERR_CORRUPT;
-    rc = rc != 0 ? rc : put_joined(state, db_col_text(row, "id"), &joined, &v.joined);
+    if (rc == 0 && !vpn_is_ipv6_only(v.network)) {
+        rc = put_joined(state, db_col_text(row, "id"), &joined, &v.joined);
+    }
     if (rc == 0 && vpn_is_internet(v.network)) {
-        rc = put_disabled(state, db_col_text(row, "node_id"), &disabled, &v.disabled);
+        rc = put_disabled(state, db_col_text(row, "node_id"), &disabled, &disabled6, &v);
     }
     if (strcmp(db_col_text(row, "nat"), "off") == 0) {
         config_vpn_bare(&v);
@@ -127,6 +141,7 @@ static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t 
     buf_fini(&joined);
     buf_fini(&policies);
     buf_fini(&disabled);
+    buf_fini(&disabled6);
     return rc;
 }
 
@@ -155,7 +170,7 @@ static int of_the_vpn(struct fsm_ctx *x, const struct told_row *v)
     return fsm_vpn_config(x, told_text(v, "id", id));
 }
 
-static int tell_clients_of_dns(struct fsm_ctx *x, const struct told_row *v)
+static int tell_clients(struct fsm_ctx *x, const struct told_row *v)
 {
     char id[TOLD_TEXT_MAX + 1];
     return x->v->level < LEVEL_30 ? 0 : fsm_leases_resource(x, told_text(v, "id", id));
@@ -182,9 +197,9 @@ static const struct told_way ways[] = {
     {"organization_resources", " id organization_id name target_ref egress_pool_id ", of_the_vpn},
     {"vpn_connection_route_policies", " vpn_connection_id cidr action priority qos_class ",
      of_the_policy},
-    {"vpn_connections", " id address peer owner_node_id token desired_state real_network nat ",
-     of_the_vpn},
-    {"vpn_connections", " dns_servers dns_domains dns_search ", tell_clients_of_dns},
+    {"vpn_connections",
+     " id address peer owner_node_id token desired_state real_network nat network6 ", of_the_vpn},
+    {"vpn_connections", " dns_servers dns_domains dns_search network6 ", tell_clients},
     {0},
 };
 

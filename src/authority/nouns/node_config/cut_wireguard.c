@@ -37,7 +37,7 @@ struct builder {
     "SELECT r.id, r.name, r.organization_id, r.protocol, coalesce(r.target_ref, '') AS target,"   \
     " r.self_service FROM " COVERAGE_PAIRS                                                        \
     " WHERE g.id = ?1 AND ?2 IN ('', r.organization_id) AND NOT (r.protocol = 'network' AND"      \
-    " r.target_ref IS 'internet') ORDER BY r.id"
+    " coalesce(r.target_ref, '') IN ('internet', 'ipv6-only')) ORDER BY r.id"
 /* clang-format on */
 
 static int append_service(struct db *state, struct db_stmt *row, const struct uuid *id,

@@ -5,6 +5,7 @@
 #include "authority/nouns/identity/user_origin.h"
 #include "authority/state/command.h"
 #include "base/quantity.h"
+#include "wire/messages/vpn_msg.h"
 
 #define VALUE_MAX_BYTES (4u << 20)
 
@@ -39,7 +40,8 @@ static const char *const statements[POLICY_KIND_COUNT] = {
          " v.id = r.id WHERE r.egress_pool_id = p.id) AS is_external, 0 AS is_automatic, "
          POOL_NODES("p.id") " AS \"key:nodes\", p.* FROM egress_pools p"),
     [POLICY_NETWORK] =
-        ("SELECT r.name AS object_name, 0 AS is_external, 0 AS is_automatic, r.target_ref AS \"key:network\","
+        ("SELECT r.name AS object_name, 0 AS is_external, 0 AS is_automatic,"
+         " nullif(r.target_ref, '" VPN_IPV6_ONLY "') AS \"key:network\","
          " r.credential_ref, r.organization_id, " RESOURCE_EXTRAS POOL_NODES("r.egress_pool_id") " AS \"key:nodes\", "
          SET_OF("cidr || ' ' || action || ' ' || priority || coalesce(' ' || qos_class, '')",
                 "vpn_connection_route_policies WHERE vpn_connection_id = v.id")

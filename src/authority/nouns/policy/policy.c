@@ -1,9 +1,11 @@
 #include "authority/nouns/policy/policy.h"
 
+#include "authority/nouns/access/grants/grant_rules.h"
 #include "authority/nouns/access/resource_relabel.h"
 #include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/identity/team.h"
 #include "authority/nouns/identity/user.h"
+#include "authority/nouns/network/vpn.h"
 #include "authority/state/command.h"
 #include "authority/state/fsm_entry.h"
 #include "authority/state/fsm_person.h"
@@ -83,6 +85,9 @@ static int run_command(struct fsm_ctx *x, const struct method *m, const struct p
     if (x->cmd->kind == CMD_RESOURCE_LABEL) {
         node_ids_add(relabelled, fsm_id(&c->body.resource_label.resource_id, id));
         return fsm_resource_relabel(x, &c->body.resource_label);
+    }
+    if (x->cmd->kind == CMD_VPN_DNS_SET && c->body.vpn_dns_set.network6.len > 0) {
+        return fsm_vpn_change_settings(x, &c->body.vpn_dns_set);
     }
     rc = fsm_handler_run(x, c);
     if (rc == 0 && x->cmd->kind == CMD_TEAM_MEMBER && c->body.team_member.removed &&
@@ -173,7 +178,8 @@ static int run_requests(struct fsm_ctx *x, struct policy_run *run)
     node_ids_fini(&relabelled);
     if (rc == 0) {
         run->change = POLICY_NONE;
-        rc = access_review_plan(x, start);
+        rc = grant_rules_check_ipv6(x); /* a plan may change a prefix together with its rules */
+        rc = rc != 0 ? rc : access_review_plan(x, start);
     }
     return rc != 0 ? rc : check_event_count(x, run, audit_seq);
 }

@@ -3,6 +3,7 @@
 
 #include "authority/nouns/access/grants/summary.h"
 #include "authority/nouns/access/lease_terms.h"
+#include "authority/nouns/network/vpn.h"
 #include "base/net/place.h"
 #include "package/package_name.h"
 #include "wire/protocol.h"
@@ -11,6 +12,7 @@ struct obstacle_list {
     const struct explanation *e;
     struct db_stmt *resource;
     const struct grant_part *grant; /* that allows the access or could be requested; may be NULL */
+    char network6[IP6_PREFIX_TEXT_MAX]; /* of a subnet; "": none */
     struct mp_writer *w;
     uint32_t count;
 };
@@ -68,6 +70,9 @@ static const char *find_missing_feature(const struct obstacle_list *l, const cha
     }
     if (account_needs_grant_list(l)) {
         return "must be upgraded to open this account of an additional grant";
+    }
+    if (l->network6[0] != '\0') {
+        return "must be upgraded to forward IPv6";
     }
     if (l->grant == NULL || package_version_compare(version, "0.2") >= 0) {
         return NULL;
@@ -212,7 +217,8 @@ int explain_put_obstacles(const struct explanation *e, struct mp_writer *w)
         " v.desired_state IS 'disabled' AS disabled FROM organization_resources r LEFT JOIN"
         " vpn_connections v ON v.id = r.id WHERE r.id = ?",
         e->resource_id);
-    int rc = db_step(l.resource);
+    int rc = fsm_vpn_network6(e->db, e->resource_id, l.network6);
+    rc = rc != 0 ? rc : db_step(l.resource);
     if (rc == 1) {
         if (db_col_int(l.resource, "disabled") != 0) {
             put_obstacle(&l, "subnet_disabled",

@@ -35,7 +35,7 @@ int wireguard_key_is_delegated(struct db *db, unsigned level, const char *key_he
     " (SELECT json_group_array(network) FROM (SELECT 1 AS place, w.device_network AS network"     \
     " UNION SELECT 2, w.service_network UNION SELECT 3, r.target_ref FROM "                       \
     COVERAGE_WIREGUARD_RESOURCES("(SELECT user_id FROM admin_devices WHERE id = ?1)", "?2")       \
-    " AND r.protocol = 'network' AND r.target_ref <> 'internet' AND"                              \
+    " AND r.protocol = 'network' AND r.target_ref NOT IN ('internet', 'ipv6-only') AND"               \
     " coalesce(d.organization_id = r.organization_id, 1)"                                         \
     " ORDER BY 1, 2)) AS allowed_ips, d.last_handshake_at, d.last_endpoint FROM admin_devices d"  \
     " JOIN admin_users u ON u.id = d.user_id JOIN nodes n ON n.id = d.gateway_node_id"            \
