@@ -398,13 +398,14 @@ const struct cli_cmd cli_access_commands[] = {
      "A router that cannot reach an authority may continue to forward traffic. Make sure that it is powered off.",
      CLI_MUTATES, cli_run_vpn_fence, {{0}}},
     {"vpn", "create", "NAME", "Publish a subnet through subnet routers, or create an exit node",
-     "The option --network takes an address range that the nodes can reach, such as 10.20.0.0/16, or internet for an "
-     "exit node. Each node needs the role vpn-connector, or vpn-exit for an exit node. Users connect with `rap connect "
-     "NAME`.\n\n"
+     "The option --network takes an address range that the nodes can reach, such as 10.20.0.0/16 or fd00:1::/64, or "
+     "internet for an exit node. For a dual-stack subnet, give it once for each address family. Each node needs the "
+     "role vpn-connector, or vpn-exit for an exit node. Users connect with `rap connect NAME`.\n\n"
      "The first node becomes the active router. If it fails, a standby usually replaces it within two seconds. With "
      "--address, open connections survive the failover. See `rap help networks`.",
      CLI_MUTATES, cli_run_vpn_create,
-     {{"network", "CIDR", "Address range of the subnet, or internet for all public addresses", false, false},
+     {{"network", "CIDR", "IPv4 or IPv6 prefix of the subnet, or internet for all public addresses", false, true},
+      {"network6", "CIDR", "IPv6 prefix of the subnet; the same as --network with an IPv6 prefix", false, false},
       {"wireguard", "FILE", "Reach the subnet through a third party's WireGuard peer, described by this wg-quick file",
        false, false},
       {"credential", "REF", "Secret on the nodes that holds the WireGuard private key (default: file:NAME)",

@@ -176,8 +176,8 @@ const struct help_topic help_topics[] = {
      .title = "Subnet routers and VPN",
      .summary = "Subnet routers, exit nodes and site-to-site VPN",
      .text =
-         "A subnet router is a node that gives users VPN access to an IPv4 subnet. An exit node does the same for "
-         "the internet. `rap vpn` manages both. Each subnet is also a resource, so users need a grant for it.\n\n"
+         "A subnet router is a node that gives users VPN access to an IPv4 or IPv6 subnet. An exit node does the "
+         "same for the internet. `rap vpn` manages both. Each subnet is also a resource, so users need a grant for it.\n\n"
          "If a subnet has several routers, one is active and the others are standbys. With --address, open "
          "connections survive a failover. `rap vpn join` links two subnets as a site-to-site VPN, and "
          "`rap vpn route` adds a route policy for part of a subnet.\n\n"

@@ -19,27 +19,53 @@ static void put_list(struct cli *c, struct util_body *b, const char *option, con
     mp_list_end(&b->w, at, n);
 }
 
-/* The API would say that it is too long, or no network. */
-static int check_four(struct cli *c, const char *text)
+static int check_not_ipv6(struct cli *c, const char *option)
 {
-    return text == NULL || strchr(text, ':') == NULL
+    const char *text = cli_get(c, option);
+    return text == NULL || !vpn_looks_like_ipv6(blob_str(text))
                ? CLI_OK
                : cli_usage(c, NULL,
-                           "%s is IPv6, but subnet routes support only IPv4. To publish a single "
-                           "IPv6 service, run `rap resource create NAME --node N --protocol tcp "
-                           "--target [ADDRESS]:PORT`",
-                           text);
+                           "--%s supports only IPv4, and applies to the IPv4 prefix of a subnet",
+                           option);
+}
+
+/* The values of --network and --network6, by address family. NULL: not given. */
+struct prefixes {
+    const char *ipv4, *ipv6;
+};
+
+static int read_prefixes(struct cli *c, struct prefixes *ret)
+{
+    const char *text;
+    *ret = (struct prefixes){.ipv6 = cli_get(c, "network6")};
+    for (uint32_t i = 0; (text = cli_get_nth(c, "network", i)) != NULL; i++) {
+        const char **slot = vpn_looks_like_ipv6(blob_str(text)) ? &ret->ipv6 : &ret->ipv4;
+        if (*slot != NULL || strchr(text, ',') != NULL) {
+            return cli_usage(c, NULL,
+                             "--network takes one range, and can be given once for IPv4 and once "
+                             "for IPv6: create a subnet for each range, or create a wider subnet "
+                             "and restrict it with `rap vpn route`");
+        }
+        *slot = text;
+    }
+    if (ret->ipv6 != NULL && cli_get(c, "wireguard") != NULL) {
+        return cli_usage(c, NULL, "a subnet behind a WireGuard peer supports only IPv4");
+    }
+    if (ret->ipv6 != NULL &&
+        (strcmp(ret->ipv6, "::/0") == 0 || strcmp(ret->ipv6, "2000::/3") == 0)) {
+        return cli_usage(c, NULL,
+                         "to create an exit node for IPv4 and IPv6, use only --network internet");
+    }
+    if (ret->ipv6 != NULL && ret->ipv4 == NULL && cli_get(c, "as") != NULL) {
+        return cli_usage(c, NULL, "--as supports only IPv4, and the subnet has no IPv4 prefix");
+    }
+    return CLI_OK;
 }
 
 /* What other overlays take for a network. */
 static int check_habits(struct cli *c, const char *network)
 {
     const char *len = strchr(network, '/');
-    if (strchr(network, ',') != NULL) {
-        return cli_usage(c, NULL,
-                         "--network takes one range: create a subnet for each range, or create a "
-                         "wider subnet and restrict it with `rap vpn route`");
-    }
     if (strcmp(network, "0.0.0.0/0") == 0) {
         return cli_usage(c, NULL, "to create an exit node, use --network internet");
     }
@@ -53,9 +79,8 @@ static int check_habits(struct cli *c, const char *network)
 }
 
 /* The API refuses a host name only for its length. */
-static int check_numeric(struct cli *c, const char *option, const char *expected)
+static int check_numeric(struct cli *c, const char *option, const char *text, const char *expected)
 {
-    const char *text = cli_get(c, option);
     if (text == NULL || vpn_is_internet(blob_str(text)) ||
         (strlen(text) <= VPN_NETWORK_MAX_BYTES && text[strspn(text, "0123456789./ ")] == '\0')) {
         return CLI_OK;
@@ -77,28 +102,37 @@ static void put_network(struct cli *c, struct util_body *b, const char *network)
 
 static int put_place(struct cli *c, struct util_body *b)
 {
-    const char *file = cli_get(c, "wireguard"), *network = cli_get(c, "network");
+    const char *file = cli_get(c, "wireguard");
+    struct prefixes prefixes;
     struct vpn_file f;
     struct errmsg em = ERRMSG_INIT;
     char text[NAME_MAX_BYTES + 8];
-    int rc = check_four(c, network);
-    rc = rc != CLI_OK ? rc : check_four(c, cli_get(c, "address"));
-    rc = rc != CLI_OK ? rc : check_four(c, cli_get(c, "as"));
+    int rc = read_prefixes(c, &prefixes);
+    const char *network = prefixes.ipv4;
+    rc = rc != CLI_OK ? rc : check_not_ipv6(c, "address");
+    rc = rc != CLI_OK ? rc : check_not_ipv6(c, "as");
     rc = rc != CLI_OK || network == NULL ? rc : check_habits(c, network);
     rc = rc != CLI_OK ? rc
-                      : check_numeric(c, "network", "an IPv4 CIDR from /8 to /30 or `internet`");
-    rc = rc != CLI_OK ? rc : check_numeric(c, "as", "an IPv4 CIDR from /8 to /30");
-    rc = rc != CLI_OK ? rc : check_numeric(c, "address", "an IPv4 address");
+                      : check_numeric(c, "network", network,
+                                      "an IPv4 CIDR from /8 to /30, an IPv6 prefix or `internet`");
+    rc = rc != CLI_OK ? rc
+                      : check_numeric(c, "as", cli_get(c, "as"), "an IPv4 CIDR from /8 to /30");
+    rc = rc != CLI_OK ? rc : check_numeric(c, "address", cli_get(c, "address"), "an IPv4 address");
     if (rc != CLI_OK) {
         return rc;
     }
+    if (prefixes.ipv6 != NULL) {
+        mp_doc_str(&b->w, &b->d, "network6", prefixes.ipv6);
+    }
     if (file == NULL) {
-        if (network == NULL) {
+        if (network == NULL && prefixes.ipv6 == NULL) {
             return cli_usage(
                 c, NULL,
                 "missing option: --network CIDR (such as 10.20.0.0/16) or --wireguard FILE");
         }
-        put_network(c, b, network);
+        if (network != NULL) {
+            put_network(c, b, network);
+        }
         return CLI_OK;
     }
     rc = vpn_file_read(file, network, &f, &em);

@@ -127,9 +127,10 @@ static int choose(struct reading *r, const char *path)
                           r->wanted);
     }
     if (r->networks == 0 && r->has_six) {
-        return errmsg_set(
-            r->em, -ERR_INVALID,
-            "AllowedIPs in %s has only IPv6 networks, but subnet routes support only IPv4", path);
+        return errmsg_set(r->em, -ERR_INVALID,
+                          "AllowedIPs in %s has only IPv6 networks, but a subnet behind a "
+                          "WireGuard peer supports only IPv4",
+                          path);
     }
     if (r->networks != 1 || (r->wanted == NULL && r->found.mask == 0)) {
         return r->networks == 1
