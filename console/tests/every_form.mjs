@@ -94,12 +94,12 @@ await run(async (given, browser) => {
     await use("subnet", "Create a subnet or exit node", { "Name": "office", "Address range": "10.20.0.0/16", "Routers": "a1", ...more,
       "Floating address": "10.20.0.4" }, "Create");
     shown.plant = await submit(page, "Create a subnet or exit node", { "Name": "plant", "Address range": "10.30.0.0/16", "Routers": "a1", ...more,
-      "Publish under another range": "10.31.0.0/16" }, "Create");
+      "IPv6 prefix": "fd00:3::/64", "Publish under another range": "10.31.0.0/16" }, "Create");
     await page.getByRole("link", { name: "office" }).click();
     await use("subnet-edit", "Edit office", { "DNS servers": "10.20.0.2, 10.20.0.3", "DNS domains": "corp.example, lan",
-      "Search domains": "lan, corp.example" }, "Save");
+      "Search domains": "lan, corp.example", "IPv6 prefix": "fd00:1::/64" }, "Save");
     await use("route", "Add a route policy to office", { "Address range": "10.20.7.0/24", "Priority": "5" }, "Add");
-    shown["subnet-grant"] = await submit(page, "Grant access", { "User": "ben", ...more, "Allowed addresses and ports of a subnet": "10.20.3.0/24:22,443 10.20.0.2:53" }, "Grant");
+    shown["subnet-grant"] = await submit(page, "Grant access", { "User": "ben", ...more, "Allowed addresses and ports of a subnet": "10.20.3.0/24:22,443 10.20.0.2:53 [fd00:1::5]:22" }, "Grant");
     await button(page, "Remove the route policy for 10.20.7.0/24").waitFor();
     await look("subnet");
     shown["subnet-disable"] = await confirm(page, "Disable office", "Disable");

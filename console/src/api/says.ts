@@ -250,6 +250,7 @@ const SAYS: Record<string, Says> = {
   vpn_dns_set: (s) => `changed the split DNS settings of the subnet ${s}`,
   vpn_enabled: (s) => `enabled the subnet ${s}`,
   vpn_fenced: (s) => `fenced the router of the subnet ${s}`,
+  vpn_ipv6_set: (s, d) => (d("network6") ? `set the IPv6 prefix of the subnet ${s} to ${d("network6")}` : `removed the IPv6 prefix of the subnet ${s}`),
   vpn_moved: phrase("moved a subnet to another router"),
   vpn_route_removed: (s) => `removed a route policy of the subnet ${s}`,
   vpn_route_set: (s) => `set a route policy of the subnet ${s}`,

@@ -97,7 +97,7 @@ export interface DataCopy { name: string; node_id: string; node_name: string; re
 export type WorkloadRevision = Sure<Schemas["workload_revision"], "revision" | "created_at" | "cause">;
 export type WorkloadLog = Sure<Schemas["workload_log"], "text">;
 /** Behind nodes, of which one leads there. */
-export type Network = Sure<Schemas["vpn"], "id" | "name" | "network" | "state",
+export type Network = Sure<Schemas["vpn"], "id" | "name" | "state",
   { routes?: { cidr: string; action: string; priority: number; qos_class: string | null }[] | null }>;
 export interface NodeRelease {
   node_id: string;
@@ -139,7 +139,7 @@ export interface Panel {
     record: string | null }[];
   sessions: { id: string; login: string | null; resource_name: string; opened_at: string; recorded: boolean }[];
   entries: { name: string; kind: string; title: string | null; address: string | null; works: boolean }[];
-  networks: { name: string; network: string; enabled: boolean; works: boolean }[];
+  networks: { name: string; network: string | null; network6?: string | null; enabled: boolean; works: boolean }[];
   events: { created_at: string; event_type: string; actor: string | null; login: string | null; resource_name: string | null }[];
 }
 export type Team = Sure<Schemas["team"], "id" | "name" | "members_count" | "resources">;

@@ -33,7 +33,7 @@ const CONDITIONS: Field[] = [
     choices: [["", "Both directions"], ["in", "Only into the desktop"], ["out", "Only out of the desktop"], ["none", "Off"]] },
   { key: "wireguard", option: "wireguard", label: "WireGuard devices", cleared: "allow", advanced: true, choices: [["", "Allowed"], ["deny", "Excluded"]] },
   { key: "to", option: "to", kind: "words", label: "Allowed addresses and ports of a subnet", placeholder: "all", advanced: true,
-    hint: "Rules such as `10.20.3.0/24:22,443`, separated by spaces." },
+    hint: "Rules such as `10.20.3.0/24:22,443` or `[fd00:1::/64]:22`, separated by spaces." },
 ];
 
 const conditionsFor = (person: Person): Field[] => CONDITIONS.filter((field) => field.key !== "reviewers" || isClusterAdmin(person));

@@ -1,7 +1,7 @@
 /** Forms and actions for subnets and exit nodes. */
 import { act, at, type Act } from "../api/acts";
 import type { Network } from "../api/types";
-import { list } from "../base/format";
+import { list, prefixes } from "../base/format";
 import { command, editStep, form, sentences, type Choice, type Field } from "./form";
 import { suggest } from "./suggestions";
 
@@ -17,6 +17,8 @@ const DNS: Field[] = [
 export const splitDns = (n: Network): string =>
   n.dns_servers?.length ? `${list([...new Set([...n.dns_domains ?? [], ...n.dns_search ?? []])])} at ${list(n.dns_servers)}` : "off";
 
+const IPV6: Field = { key: "network6", option: "network6", label: "IPv6 prefix" };
+
 export const ROUTE_ACTIONS: Record<string, string> = { reach: "Allow", refuse: "Reject", around: "Bypass the tunnel" };
 
 /** `rap vpn` does not take ORGANIZATION/NAME, and two organizations can use the same name. */
@@ -30,7 +32,9 @@ export const createSubnet = form({
       return [
         { key: "name", label: "Name", required: true },
         { key: "type", label: "Type", choices: [["", "Subnet: a private network"], ["exit", "Exit node: the internet"]] },
-        isSubnet && { key: "network", option: "network", label: "Address range", required: true, hint: "An IPv4 range such as 10.20.0.0/16." },
+        isSubnet && { key: "network", option: "network", label: "Address range", required: value("network6") === "" || value("as") !== "",
+          hint: "An IPv4 range such as 10.20.0.0/16." },
+        isSubnet && { ...IPV6, hint: "A prefix such as fd00:1::/64. A subnet has an IPv4 range, an IPv6 prefix, or both." },
         { key: "nodes", option: "node", kind: "list", label: "Routers", required: true, suggest: suggest.nodes,
           hint: `Nodes with the role \`${isSubnet ? "vpn-connector" : "vpn-exit"}\`, separated by commas. Assign the role on the node's page.` },
         isSubnet && { key: "address", option: "address", label: "Floating address", advanced: true,
@@ -47,7 +51,7 @@ export const createSubnet = form({
       const range = isExit ? { network: "internet" } : mapped === undefined ? {} : { network: mapped, real_network: input.text("network") };
       return {
         effects: sentences(
-          `${active} routes the traffic of ${name} to ${isExit ? "the internet" : input.text("network")}.`,
+          `${active} routes the traffic of ${name} to ${isExit ? "the internet" : prefixes({ network: input.text("network"), network6: input.text("network6") })}.`,
           standbys.length === 0 ? "There is no standby router." : `The standby routers are ${list(standbys)}.`,
           mapped !== undefined && `Users reach the subnet at ${input.text("as")}.`,
           input.text("nat") === "off" && `The site's IP router needs a route to 198.18.0.0/15 via ${input.text("address")}.`,
@@ -65,12 +69,13 @@ export const createSubnet = form({
 export const editSubnet = (n: Network, name: string) => form({
   method: "vpn.set", button: "Edit", title: `Edit ${name}`, verb: "Save", reads: {},
   layout: () => ({
-    current: { dns_servers: (n.dns_servers ?? []).join(", "), dns_domains: (n.dns_domains ?? []).join(", "),
+    current: { network6: n.network6 ?? "", dns_servers: (n.dns_servers ?? []).join(", "), dns_domains: (n.dns_domains ?? []).join(", "),
       dns_search: (n.dns_search ?? []).join(", "), router: n.owner_name ?? "" },
     fields: (value) => [
       { key: "router", label: "Active router",
         choices: [...(n.owner_name == null ? [["", "None"] as const] : []), ...(n.node_names ?? []).map((node): Choice => [node, node])] },
-      n.real_network == null && DNS[0]!,
+      n.network !== "internet" && n.peer == null && { ...IPV6, cleared: "none", required: n.network == null, hint: "A prefix such as fd00:1::/64." },
+      n.network != null && n.real_network == null && DNS[0]!,
       value("dns_servers") !== "" && { ...DNS[1]!, required: value("dns_search") === "" },
       value("dns_servers") !== "" && DNS[2]!,
     ],
@@ -93,7 +98,7 @@ export const addRoutePolicy = (n: Network, name: string) => form({
   layout: () => ({
     initial: { action: "refuse" },
     fields: () => [
-      { key: "cidr", label: "Address range", required: true, hint: "A range such as 10.20.7.0/24, or a single address." },
+      { key: "cidr", label: "Address range", required: true, hint: "An IPv4 range such as 10.20.7.0/24, or a single address." },
       { key: "action", option: "action", label: "Action", choices: Object.entries(ROUTE_ACTIONS) },
       { key: "priority", option: "priority", kind: "number", label: "Priority", placeholder: "100", hint: "The lowest number wins, then the longest prefix." },
       { key: "qos_class", option: "class", label: "QoS class",
@@ -124,7 +129,7 @@ export const removeRoutePolicy = (n: Network, cidr: string): Act => act("vpn.unr
 export const disableSubnet = (n: Network, name: string): Act => act("vpn.disable", "cluster_admin", {
   verb: "Disable",
   title: `Disable ${name}`,
-  effects: [`No traffic is routed to ${n.network} until you enable the subnet.`, "The grants and route policies are kept."],
+  effects: [`No traffic is routed to ${prefixes(n)} until you enable the subnet.`, "The grants and route policies are kept."],
   command: command("vpn disable", [operand(n)]),
   ask: ["POST", at("vpn-connections", n.id, "/disable")],
   about: n.name, did: `disabled ${name}`, danger: true,
@@ -133,7 +138,7 @@ export const disableSubnet = (n: Network, name: string): Act => act("vpn.disable
 export const enableSubnet = (n: Network, name: string): Act => act("vpn.enable", "cluster_admin", {
   verb: "Enable",
   title: `Enable ${name}`,
-  effects: [`Users with a grant can reach ${n.network} again.`],
+  effects: [`Users with a grant can reach ${prefixes(n)} again.`],
   command: command("vpn enable", [operand(n)]),
   ask: ["POST", at("vpn-connections", n.id, "/enable")],
   about: n.name, did: `enabled ${name}`,

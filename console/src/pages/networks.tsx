@@ -2,7 +2,7 @@
 import { reads } from "../api/reads";
 import type { Network } from "../api/types";
 import { filter, href } from "../base/address";
-import { list, named } from "../base/format";
+import { list, named, prefixes } from "../base/format";
 import { FormButton } from "../forms/dialog";
 import { createSubnet, splitDns } from "../forms/subnet";
 import { Ago } from "../parts/ago";
@@ -14,7 +14,7 @@ import { Table } from "../parts/table";
 const CAUSES: Record<string, string> = { created: "Created", moved: "Moved manually", taken_over: "Failed over", fenced: "Previous router fenced" };
 const next = (n: Network): string[] => (n.node_names ?? []).filter((name) => name !== n.owner_name);
 
-const isFound = (n: Network): boolean => matches(filter("q"), n.name, n.network, n.real_network ?? "", ...n.node_names ?? []);
+const isFound = (n: Network): boolean => matches(filter("q"), n.name, prefixes(n), ...n.node_names ?? []);
 
 export const Networks = () => (
   <With reads={{ networks: reads.networks }}>
@@ -31,8 +31,8 @@ export const Networks = () => (
           {items.length > 0 && <Filters><Search label="Search subnets" /></Filters>}
           <Table label="Subnets" rows={[...still, ...items.filter((n) => n.state === "running")].filter(isFound)} id={(n) => n.id}
             to={(n) => href("resources", n.organization_id == null ? n.name : `${n.organization_id}/${n.name}`)} empty={items.length > 0 ? <Empty title="No subnets match" /> : <NoNetwork />} columns={[
-              { name: "Name", cell: (n) => n.name, under: (n) => `${n.network}${n.owner_name == null ? "" : ` via ${n.owner_name}`}` },
-              { name: "Address range", cell: (n) => (n.real_network == null ? n.network : `${n.real_network} as ${n.network}`) + (n.nat === "off" ? ", without NAT" : ""), wide: true },
+              { name: "Name", cell: (n) => n.name, under: (n) => `${n.network ?? n.network6}${n.owner_name == null ? "" : ` via ${n.owner_name}`}` },
+              { name: "Address range", cell: (n) => prefixes(n) + (n.nat === "off" ? ", without NAT" : ""), wide: true },
               { name: "Split DNS", cell: splitDns, wide: true },
               ...(routers ? [{ name: "Active router", cell: (n: Network) => n.owner_name ?? "none", wide: true as const }] : []),
               { name: "Status", cell: (n) => <>

@@ -4,7 +4,7 @@ import { optional, reads } from "../api/reads";
 import { saysOf } from "../api/says";
 import type { Panel, Pool } from "../api/types";
 import { filter, here } from "../base/address";
-import { count, list, named } from "../base/format";
+import { count, list, named, prefixes } from "../base/format";
 import { FormButton } from "../forms/dialog";
 import { createResource } from "../forms/resource";
 import { Ago } from "../parts/ago";
@@ -93,7 +93,7 @@ const Parts = ({ of: p, pools, administers }: { of: Panel; pools: Pool[]; admini
         { name: "Conditions", cell: conditions, end: true },
       ]} />
     </Section>
-    <Places title="Subnets" what="router" rows={p.networks.map((n) => ({ ...n, note: n.enabled ? n.network : `${n.network}, disabled` }))} />
+    <Places title="Subnets" what="router" rows={p.networks.map((n) => ({ ...n, note: n.enabled ? prefixes(n) : `${prefixes(n)}, disabled` }))} />
     <Places title="Pools" rows={p.entries.filter((e) => e.kind === "pool").map((e) => (
       { name: e.title ?? e.name, works: e.works, note: list(pools.find((pool) => pool.name === e.name)?.targets ?? []) }))} />
     <Places title="Entry points" rows={p.entries.filter((e) => e.kind === "entry").map((e) => ({ ...e, note: "" }))} />

@@ -1,7 +1,7 @@
 /** The settings and route policies of one subnet, as a part of its resource's page. */
 import { reads } from "../api/reads";
 import { href } from "../base/address";
-import { list, word } from "../base/format";
+import { list, prefixes, word } from "../base/format";
 import { FormButton, PermittedAct } from "../forms/dialog";
 import { addRoutePolicy, deleteSubnet, disableSubnet, editSubnet, enableSubnet, operand, removeRoutePolicy, ROUTE_ACTIONS, splitDns } from "../forms/subnet";
 import { Facts } from "../parts/facts";
@@ -20,7 +20,7 @@ export const Subnet = ({ id, name }: { id: string; name: string }) => (
         </>} />
         <Facts of={[
           ["State", [n.state, n.detail].filter(Boolean).join(": ")],
-          ["Address range", n.real_network == null ? n.network : `${n.real_network} as ${n.network}`],
+          ["Address range", prefixes(n)],
           ["Active router", n.owner_name],
           ["Routers", list(n.node_names ?? [])],
           ["Floating address", n.address],
@@ -29,7 +29,7 @@ export const Subnet = ({ id, name }: { id: string; name: string }) => (
           ["Search domains", n.dns_search?.length ? list(n.dns_search) : undefined],
           ["Warnings", n.warnings?.join(" ")],
         ]} />
-        <Section title="Route policies" note={<FormButton form={addRoutePolicy(n, name)} />}>
+        <Section title="Route policies" note={n.network != null && <FormButton form={addRoutePolicy(n, name)} />}>
           <Table label="Route policies" rows={n.routes ?? []} id={(r) => r.cidr} empty={<p class="none">No route policy restricts the subnet.</p>} columns={[
             { name: "Address range", cell: (r) => r.cidr, under: (r) => `priority ${r.priority}` },
             { name: "Action", cell: (r) => ROUTE_ACTIONS[r.action] },
