@@ -248,6 +248,10 @@ def test_split_dns_works_with_systemd_resolved(t):
     for name, address in (("wiki.corp.example", "192.0.2.2"), ("big.corp.example", "192.0.2.2"), ("www.example.com", "192.0.2.1"),
                           ("big.example.com", "192.0.2.1")):
         expect((seen := answers(name)) == [address] * 2, "the right server answers", name, seen)
+    c.a1.rap("vpn", "set", "office", "--search", "corp.example")
+    wait_until(lambda: answers("wiki") == ["192.0.2.2"] * 2, "a short name to resolve")
+    c.a1.rap("vpn", "set", "office", "--search", "none")
+    wait_until(lambda: "corp.example" not in n1.run("cat", "/etc/resolv.conf").out, "the search domain to be removed")
     restart_resolved("DNSOverTLS=yes\nDNSSEC=yes")
     c.a1.rap("vpn", "set", "office", "--domain", "corp.example", "--domain", "new.example")  # a restart forgets the link's TLS setting
     wait_until(lambda: "new.example" in n1.run("resolvectl", "domain").out, "systemd-resolved to have the new domain")
