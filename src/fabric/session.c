@@ -82,7 +82,7 @@ static struct session *session_new(struct fabric *f, const struct addr *remote)
     list_init(&ss->sendq);
     list_init(&ss->blocked);
     list_init(&ss->datagrams);
-    list_init(&ss->channels.queue);
+    fair_queue_init(&ss->channels.queue);
     ss->last_rx_ns = f->now_ns;
     path_init(ss, remote);
     return ss;
@@ -295,7 +295,6 @@ static void session_end(struct session *ss, enum session_state state, int rc)
         free(d);
     }
     ss->datagram_count = 0;
-    channel_queue_clear(ss);
     relay_session_gone(ss);
     proof_gone(ss);
     peer_session_end(ss, rc);
@@ -619,7 +618,7 @@ void session_arm(struct session *ss)
     at = ss->pace_waits && ss->pace.next_ns < at ? ss->pace.next_ns : at;
     /* Data that waits for its pacing interval should not wait for a millisecond. */
     ss->timer.precise = !list_empty(&ss->sendq) || !list_empty(&ss->datagrams) ||
-                        !list_empty(&ss->channels.queue) || relay_pending(ss);
+                        !fair_queue_is_empty(&ss->channels.queue) || relay_pending(ss);
     if (at != UINT64_MAX) {
         timer_set(ss->f, &ss->timer, at);
     } else {

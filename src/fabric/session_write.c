@@ -102,7 +102,7 @@ static bool drop_misfit(struct session *ss)
 static bool channel_is_next(const struct writer *w)
 {
     struct session *ss = w->ss;
-    return !w->no_streams && channel_queue_first(ss) != NULL &&
+    return !w->no_streams && !fair_queue_is_empty(&ss->channels.queue) &&
            (ss->channels.lead_bytes < CHANNEL_LEAD_BYTES || w->only_channels ||
             (list_empty(&ss->sendq) && !relay_pending(ss)));
 }
@@ -111,7 +111,7 @@ static bool channel_is_next(const struct writer *w)
 static ngtcp2_ssize write_channel(struct writer *w)
 {
     struct session *ss = w->ss;
-    struct queued_datagram *d = channel_queue_first(ss);
+    struct queued_datagram *d = fair_queue_first(&ss->channels.queue);
     size_t max;
     int accepted = 0;
     session_max_datagram(ss, &max);
@@ -122,7 +122,7 @@ static ngtcp2_ssize write_channel(struct writer *w)
         size_t *lead = &ss->channels.lead_bytes;
         *lead = (*lead < CHANNEL_LEAD_BYTES ? *lead : CHANNEL_LEAD_BYTES) + d->len;
         ss->f->counters.datagrams_out += accepted != 0;
-        channel_queue_remove_first(ss);
+        fair_queue_remove_first(&ss->channels.queue);
     }
     return refused ? NGTCP2_ERR_WRITE_MORE : n;
 }

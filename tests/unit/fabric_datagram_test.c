@@ -120,6 +120,131 @@ static void test_a_batch_expires_after_a_second(void **state)
     free(batch);
 }
 
+/* --- a session's queue, on a simulated link of 10 Mbit/s --- */
+
+#define LINK_BYTES_PER_MS 1250
+#define SIMULATED_MS 10000
+#define CAPACITY 1400
+#define SENDERS_MAX 128
+
+struct sender {
+    const char *user;
+    size_t len, bytes_per_ms;
+    struct fair_flow flow;
+    size_t due_bytes, sent, delivered;
+    uint64_t longest_wait_ms;
+};
+
+static const struct sender call = {.user = "ana", .len = 200, .bytes_per_ms = 10}; /* 50 a second */
+
+static struct sender flood_of(const char *user, size_t len, size_t mbit)
+{
+    return (struct sender){.user = user, .len = len, .bytes_per_ms = mbit * 125};
+}
+
+static void send_due(struct fair_queue *q, struct sender *senders, size_t i, uint64_t now_ms)
+{
+    struct sender *s = &senders[i];
+    for (s->due_bytes += s->bytes_per_ms; s->due_bytes >= s->len; s->due_bytes -= s->len) {
+        struct queued_datagram *d = fair_queue_add(q, &s->flow, CAPACITY, now_ms);
+        d->len = s->len;
+        d->data[0] = (uint8_t)i;
+        s->sent++;
+    }
+}
+
+/* The link carries nothing during the first `outage_ms`. */
+static void simulate(struct sender *senders, size_t count, uint64_t outage_ms)
+{
+    struct fair_queue q;
+    size_t link_bytes = 0;
+    fair_queue_init(&q);
+    for (size_t i = 0; i < count; i++) {
+        fair_queue_join(&q, &senders[i].flow, senders[i].user);
+    }
+    for (uint64_t now_ms = 0; now_ms < SIMULATED_MS + 100; now_ms++) {
+        for (size_t i = 0; i < count && now_ms < SIMULATED_MS; i++) {
+            send_due(&q, senders, i, now_ms);
+            (void)fair_queue_trim(&q);
+            assert_in_range(q.bytes, 0, FAIR_QUEUE_MAX_BYTES);
+        }
+        (void)fair_queue_expire(
+            &q, &(struct fair_limits){.now_ms = now_ms, .backlog_ms = 100, .max_len = CAPACITY});
+        link_bytes += now_ms < outage_ms ? 0 : LINK_BYTES_PER_MS;
+        for (const struct queued_datagram *d;
+             (d = fair_queue_first(&q)) != NULL && d->len <= link_bytes;) {
+            struct sender *s = &senders[d->data[0]];
+            const uint64_t waited_ms = now_ms - d->queued_ms;
+            s->longest_wait_ms = waited_ms > s->longest_wait_ms ? waited_ms : s->longest_wait_ms;
+            s->delivered++;
+            link_bytes -= d->len;
+            fair_queue_remove_first(&q);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        fair_queue_leave(&q, &senders[i].flow);
+    }
+    assert_true(fair_queue_is_empty(&q) && q.bytes == 0 && q.by_name == NULL);
+}
+
+static size_t percent_of_link(const struct sender *s)
+{
+    return 100 * s->delivered * s->len / (LINK_BYTES_PER_MS * SIMULATED_MS);
+}
+
+static void test_a_call_neither_loses_nor_waits_beside_a_flood(void **state)
+{
+    static const char *const flooders[] = {"bob", "ana"}; /* also the caller's other device */
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(flooders); i++) {
+        struct sender s[] = {flood_of(flooders[i], 1200, 50), call};
+        simulate(s, ARRAY_SIZE(s), 0);
+        assert_int_equal(s[1].delivered, 500);
+        assert_in_range(s[1].longest_wait_ms, 0, 3);
+        assert_in_range(percent_of_link(&s[0]), 98, 101);
+    }
+}
+
+static void test_more_tunnels_or_larger_packets_do_not_enlarge_a_share(void **state)
+{
+    struct sender s[SENDERS_MAX] = {call, flood_of("cy", 300, 6)};
+    (void)state;
+    for (size_t i = 2; i < SENDERS_MAX; i++) { /* together they fill the queue's memory */
+        s[i] = flood_of("bob", CAPACITY, 1);
+    }
+    simulate(s, SENDERS_MAX, 0);
+    assert_int_equal(s[0].delivered, s[0].sent);
+    assert_in_range(s[0].longest_wait_ms, 0, 5);
+    assert_in_range(percent_of_link(&s[1]), 48, 51);
+    for (size_t i = 3; i < SENDERS_MAX; i++) {
+        assert_in_range(s[i].delivered, s[2].delivered - 2, s[2].delivered + 2);
+    }
+}
+
+static void test_a_full_queue_drops_from_the_user_who_fills_it(void **state)
+{
+    struct sender s[SENDERS_MAX] = {call};
+    (void)state;
+    for (size_t i = 1; i < SENDERS_MAX; i++) { /* each flow becomes shorter than the call's */
+        s[i] = flood_of("bob", CAPACITY, 1);
+    }
+    simulate(s, SENDERS_MAX, 900);
+    assert_int_equal(s[0].delivered, s[0].sent);
+}
+
+static void test_queued_datagrams_expire_during_an_outage(void **state)
+{
+    struct sender s[] = {call, flood_of("bob", 1200, 50), flood_of("cy", CAPACITY + 1, 1)};
+    (void)state;
+    simulate(s, ARRAY_SIZE(s), 3000);
+    assert_in_range(s[0].delivered, 399, 401);
+    assert_in_range(s[0].longest_wait_ms, 0, DATAGRAM_MAX_AGE_MS);
+    assert_in_range(s[1].longest_wait_ms, 0, 200);
+    assert_int_equal(s[2].delivered, 0); /* too large for the path */
+}
+
+/* --- datagrams beside a stream --- */
+
 #define STREAM_BYTES (256u << 10)
 #define PATH_BYTES 1280 /* a packet of the flood leaves little room for the stream */
 
@@ -132,7 +257,7 @@ static bool has_found_the_path_size(void *stream)
 static void flood(struct fabric_stream *s)
 {
     static const uint8_t packet[1200];
-    while (s->ss->channels.queued_bytes < 2 * STREAM_BYTES) {
+    while (s->ss->channels.queue.bytes < 2 * STREAM_BYTES) {
         struct datagram_batch *batch = datagram_batch_new(clock_host_ms());
         while (datagram_batch_add(batch, blob_of(packet, sizeof packet))) {
         }
@@ -159,7 +284,8 @@ static void test_a_flood_and_a_stream_share_a_session_equally(void **state)
     assert_int_equal(fabric_stream_send(end.s, blob_str("ping")), 0);
     fabric_world_run(&w->w, echo_ended, &end);
     fabric_world_run(&w->w, has_found_the_path_size, end.s);
-    assert_true(fabric_stream_enable_datagrams(end.s, NULL)); /* the echo service sends none */
+    assert_true(fabric_stream_enable_datagrams(end.s, blob_str("ana"),
+                                               NULL)); /* the echo service sends none */
 
     const uint64_t before = end.s->ss->bytes_out;
     for (size_t i = 0; i < STREAM_BYTES / sizeof frame; i++) {
@@ -178,6 +304,10 @@ int main(void)
         cmocka_unit_test(test_a_backlog_is_stale_whatever_the_clocks_show),
         cmocka_unit_test(test_clock_drift_and_a_lasting_delay_do_not_stop_datagrams),
         cmocka_unit_test(test_a_batch_expires_after_a_second),
+        cmocka_unit_test(test_a_call_neither_loses_nor_waits_beside_a_flood),
+        cmocka_unit_test(test_more_tunnels_or_larger_packets_do_not_enlarge_a_share),
+        cmocka_unit_test(test_a_full_queue_drops_from_the_user_who_fills_it),
+        cmocka_unit_test(test_queued_datagrams_expire_during_an_outage),
         cmocka_unit_test_setup_teardown(test_a_flood_and_a_stream_share_a_session_equally,
                                         echo_setup, echo_teardown),
     };

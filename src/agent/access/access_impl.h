@@ -56,7 +56,7 @@ struct access_link {
     int (*send)(void *data, struct blob frame); /* 0, -ERR_BUSY, or an error: it is gone */
     void (*close)(void *data);                  /* sends what is queued first; no more calls */
     /* Returns false if the link cannot carry datagrams. NULL for a local link, which always can. */
-    bool (*enable_datagrams)(void *data);
+    bool (*enable_datagrams)(void *data, struct blob user);
     /* As duct_config.offer. NULL: the client is on this host. */
     int (*offer)(void *data, struct blob head, struct blob body);
 };

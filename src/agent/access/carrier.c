@@ -29,10 +29,10 @@ static void on_datagrams(struct fabric_stream *s, void *data, struct blob batch)
     way_frame(c->way, batch);
 }
 
-static bool carrier_enable_datagrams(void *data)
+static bool carrier_enable_datagrams(void *data, struct blob user)
 {
     struct carrier *c = data;
-    c->datagrams = fabric_stream_enable_datagrams(c->stream, on_datagrams);
+    c->datagrams = fabric_stream_enable_datagrams(c->stream, user, on_datagrams);
     return c->datagrams;
 }
 

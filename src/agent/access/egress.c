@@ -428,7 +428,7 @@ static uint64_t agree_on_frames(const struct way *w, const struct access_request
 {
     if (rq->speaks >= DUCT_DATAGRAMS && rq->stream != 0 && !rq->look &&
         blob_equal(l->protocol, blob_str("network")) &&
-        (w->link.enable_datagrams == NULL || w->link.enable_datagrams(w->link.data))) {
+        (w->link.enable_datagrams == NULL || w->link.enable_datagrams(w->link.data, l->login))) {
         return DUCT_DATAGRAMS;
     }
     return rq->speaks < DUCT_EXACT ? rq->speaks : DUCT_EXACT;

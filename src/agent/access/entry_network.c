@@ -91,7 +91,7 @@ void entry_network_answered(struct client *c, const struct access_answer *answer
     }
     frame_pipe_set_bulk(&c->pipe);
     if (c->stream != NULL && answer->speaks >= DUCT_DATAGRAMS) {
-        (void)fabric_stream_enable_datagrams(c->stream, on_datagrams);
+        (void)fabric_stream_enable_datagrams(c->stream, blob_str(c->login), on_datagrams);
     }
 }
 

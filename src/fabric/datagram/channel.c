@@ -5,10 +5,7 @@
 #include "base/clock.h"
 #include "base/os/timer.h"
 
-#define QUEUE_MAX_BYTES (4u << 20)
-/* The fragments of the largest UDP datagram fit, and may wait for a new session's congestion window to grow. */
-#define QUEUE_BURST_BYTES (128u << 10)
-#define QUEUE_BACKLOG_MS 100 /* plus one round trip: the longest wait in a larger queue */
+#define QUEUE_BACKLOG_MS 100 /* plus one round trip: the longest wait in a long queue */
 #define RECEIVED_BATCHES_MAX 64
 #define PIECE_MIN_BYTES 64
 #define CLOCK_REPORT_MS 10000
@@ -19,7 +16,9 @@ struct datagram_channel {
     struct session *indexed_in; /* NULL: the stream has no session */
     struct fabric_stream *stream;
     fabric_datagrams_cb cb;
-    struct link received; /* batches for the user */
+    char *user;
+    struct fair_flow flow; /* in the queue of indexed_in */
+    struct link received;  /* batches for the user */
     size_t received_count;
     uint64_t sent_ms;
     struct datagram_age age;
@@ -30,27 +29,6 @@ struct datagram_channel {
 
 /* --- the session's queue --- */
 
-struct queued_datagram *channel_queue_first(const struct session *ss)
-{
-    const struct link *queue = &ss->channels.queue;
-    return list_empty(queue) ? NULL : container_of(queue->next, struct queued_datagram, link);
-}
-
-void channel_queue_remove_first(struct session *ss)
-{
-    struct queued_datagram *d = channel_queue_first(ss);
-    ss->channels.queued_bytes -= d->capacity;
-    list_del(&d->link);
-    free(d);
-}
-
-void channel_queue_clear(struct session *ss)
-{
-    while (channel_queue_first(ss) != NULL) {
-        channel_queue_remove_first(ss);
-    }
-}
-
 static size_t max_size(const struct session *ss)
 {
     size_t max;
@@ -60,23 +38,16 @@ static size_t max_size(const struct session *ss)
 
 void channel_queue_expire(struct session *ss)
 {
-    const struct queued_datagram *d = channel_queue_first(ss);
     ngtcp2_conn_info info;
-    if (d == NULL) {
+    if (fair_queue_is_empty(&ss->channels.queue)) {
         return;
     }
     ngtcp2_conn_get_conn_info(ss->conn, &info);
-    const uint64_t backlog_ms = QUEUE_BACKLOG_MS + info.smoothed_rtt / NS_PER_MS;
-    const uint64_t now_ms = os_boot_ms();
-    for (; d != NULL; d = channel_queue_first(ss)) {
-        const uint64_t waited_ms = now_ms - d->queued_ms;
-        if (waited_ms <= DATAGRAM_MAX_AGE_MS && d->len <= max_size(ss) &&
-            (waited_ms <= backlog_ms || ss->channels.queued_bytes <= QUEUE_BURST_BYTES)) {
-            return;
-        }
-        channel_queue_remove_first(ss);
-        ss->f->counters.dropped_limit++;
-    }
+    const struct fair_limits limits = {.now_ms = os_boot_ms(),
+                                       .backlog_ms = QUEUE_BACKLOG_MS +
+                                                     info.smoothed_rtt / NS_PER_MS,
+                                       .max_len = max_size(ss)};
+    ss->f->counters.dropped_limit += fair_queue_expire(&ss->channels.queue, &limits);
 }
 
 /* --- sending --- */
@@ -90,16 +61,13 @@ static bool can_send(const struct fabric_stream *s)
 static struct queued_datagram *enqueue(struct datagram_channel *c, size_t capacity, uint16_t flags,
                                        uint64_t now_ms)
 {
-    struct session *ss = c->indexed_in;
-    struct queued_datagram *d = xmalloc(sizeof *d + capacity);
-    *d = (struct queued_datagram){
-        .queued_ms = now_ms, .len = DATAGRAM_HEADER_BYTES, .capacity = capacity};
+    struct queued_datagram *d = fair_queue_add(&c->indexed_in->channels.queue, &c->flow, capacity,
+                                               now_ms);
+    d->len = DATAGRAM_HEADER_BYTES;
     datagram_header_put(d->data, &(struct datagram_header){.stream_id = (uint64_t)c->stream_id,
                                                            .clock_ms = (uint32_t)now_ms,
                                                            .sequence = c->next_sequence++,
                                                            .flags = flags});
-    list_add(&ss->channels.queue, &d->link);
-    ss->channels.queued_bytes += capacity;
     c->sent_ms = now_ms;
     return d;
 }
@@ -139,14 +107,10 @@ void fabric_stream_send_datagrams(struct fabric_stream *s, struct blob batch)
     struct session *ss = s->ss;
     const size_t capacity = max_size(ss);
     const uint64_t now_ms = os_boot_ms();
-    channel_queue_expire(ss);
     while (datagram_record_next(&records, &datagram)) {
-        if (ss->channels.queued_bytes < QUEUE_MAX_BYTES) {
-            last = append(s->channel, last, datagram, capacity, now_ms);
-        } else {
-            s->f->counters.dropped_limit++;
-        }
+        last = append(s->channel, last, datagram, capacity, now_ms);
     }
+    s->f->counters.dropped_limit += fair_queue_trim(&ss->channels.queue);
     path_note_use(ss, s);
     session_dirty(ss);
 }
@@ -155,8 +119,8 @@ void fabric_stream_send_datagrams(struct fabric_stream *s, struct blob batch)
 static void report_clock(struct fabric_stream *s)
 {
     if (can_send(s)) {
-        channel_queue_expire(s->ss);
         (void)enqueue(s->channel, DATAGRAM_HEADER_BYTES, 0, os_boot_ms());
+        s->f->counters.dropped_limit += fair_queue_trim(&s->ss->channels.queue);
         session_dirty(s->ss);
     }
 }
@@ -240,6 +204,7 @@ void channel_attach(struct fabric_stream *s)
         c->indexed_in = s->ss;
         c->reassembly.len = 0;
         HASH_ADD(hh, s->ss->channels.by_stream_id, stream_id, sizeof c->stream_id, c);
+        fair_queue_join(&s->ss->channels.queue, &c->flow, c->user);
     }
 }
 
@@ -248,6 +213,7 @@ void channel_detach(struct fabric_stream *s)
     struct datagram_channel *c = s->channel;
     if (c != NULL && c->indexed_in != NULL) {
         HASH_DEL(c->indexed_in->channels.by_stream_id, c);
+        fair_queue_leave(&c->indexed_in->channels.queue, &c->flow);
         c->indexed_in = NULL;
     }
 }
@@ -258,12 +224,14 @@ void channel_free(struct fabric_stream *s)
         channel_detach(s);
         channel_deliver(s); /* the stream is silent, so this only frees the batches */
         free(s->channel->reassembly.pieces);
+        free(s->channel->user);
         free(s->channel);
         s->channel = NULL;
     }
 }
 
-bool fabric_stream_enable_datagrams(struct fabric_stream *s, fabric_datagrams_cb cb)
+bool fabric_stream_enable_datagrams(struct fabric_stream *s, struct blob user,
+                                    fabric_datagrams_cb cb)
 {
     if (!s->bulk || !(s->local || s->opener_has_datagrams)) {
         return false;
@@ -271,6 +239,7 @@ bool fabric_stream_enable_datagrams(struct fabric_stream *s, fabric_datagrams_cb
     if (s->channel == NULL) {
         s->channel = xcalloc(1, sizeof *s->channel);
         s->channel->stream = s;
+        s->channel->user = xasprintf("%.*s", (int)user.len, (const char *)user.data);
         list_init(&s->channel->received);
         channel_attach(s);
         report_clock(s);

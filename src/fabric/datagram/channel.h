@@ -2,24 +2,15 @@
 #ifndef RAP_FABRIC_DATAGRAM_CHANNEL_H
 #define RAP_FABRIC_DATAGRAM_CHANNEL_H
 
-#include "base/list.h"
+#include "fabric/datagram/fair_queue.h"
 
 struct datagram_channel;
 struct fabric_stream;
 struct session;
 
-/* A QUIC datagram that waits for the congestion window. Records may be added until it is sent. */
-struct queued_datagram {
-    struct link link;
-    uint64_t queued_ms;
-    size_t len, capacity;
-    uint8_t data[];
-};
-
 struct session_channels {
     struct datagram_channel *by_stream_id;
-    struct link queue;
-    size_t queued_bytes;
+    struct fair_queue queue;
     size_t lead_bytes; /* datagram bytes sent in excess of stream and relayed bytes */
 };
 
@@ -35,11 +26,7 @@ void channel_deliver(struct fabric_stream *s);
 /* Once a second. */
 void channel_sweep(struct fabric_stream *s);
 
-/* Returns NULL if the queue is empty. */
-struct queued_datagram *channel_queue_first(const struct session *ss);
-void channel_queue_remove_first(struct session *ss);
 /* Drops the datagrams that have waited too long or no longer fit the path. */
 void channel_queue_expire(struct session *ss);
-void channel_queue_clear(struct session *ss);
 
 #endif

@@ -9,10 +9,12 @@
 typedef void (*fabric_datagrams_cb)(struct fabric_stream *s, void *data, struct blob batch);
 
 /* Lets an open bulk stream send and receive datagrams. At the accepting end, returns false if the opener's version has
- * no datagrams. The opener must learn from its own protocol that the accepting end has enabled them. */
-bool fabric_stream_enable_datagrams(struct fabric_stream *s, fabric_datagrams_cb cb);
+ * no datagrams. The opener must learn from its own protocol that the accepting end has enabled them. On a congested
+ * session, all streams with the same `user` share one part of the bandwidth (fair_queue.h). */
+bool fabric_stream_enable_datagrams(struct fabric_stream *s, struct blob user,
+                                    fabric_datagrams_cb cb);
 /* Sends the datagrams of a batch. They are lost if the batch is malformed or stale, if the stream has no session or has
- * not enabled datagrams, or if the session's queue is full. */
+ * not enabled datagrams, or if its user sends more than a fair share. */
 void fabric_stream_send_datagrams(struct fabric_stream *s, struct blob batch);
 
 #endif
