@@ -1,31 +1,19 @@
 /* Binds the socket that is its standard input to a port below 1024, which only root may otherwise: `bind-low ADDRESS PORT`. The
  * package gives this program, and no other, the capability to do so. It does nothing else, and only in 127.128.0.0/9, where
  * nobody but a person's own programs listens (client/names/door.c). Exit code: 0, or an errno. */
+#include "wire/service_names.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/filter.h>
 #include <netinet/tcp.h>
-#include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define TCP_FLAGS_OFFSET 13
-
-/* Recent kernels reserve filters on TCP sockets for CAP_NET_ADMIN. The caller cannot influence a new socket. */
-static bool kernel_allows_filter(const struct sock_fprog *program)
-{
-    const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0) {
-        return true;
-    }
-    const bool refused = setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, program, sizeof *program) !=
-                             0 &&
-                         errno == EPERM;
-    (void)close(fd);
-    return !refused;
-}
 
 /* NFS and rpcbind take a reserved source port as proof of root. A locked filter that drops SYN-ACK segments keeps the
  * socket, and the sockets that it accepts, from ever completing an outgoing connection. Returns 0 or an errno. */
@@ -43,16 +31,18 @@ static int allow_only_listening(int fd)
     if (getsockopt(fd, SOL_SOCKET, SO_PROTOCOL, &protocol, &len) != 0 || protocol != IPPROTO_TCP) {
         return EPROTOTYPE;
     }
-    if (!kernel_allows_filter(&program)) {
-        return 0;
-    }
     /* The caller shares the socket, and can replace the filter until it is locked. */
     struct sock_filter locked[sizeof code / sizeof code[0]] = {{0}};
     len = program.len;
     if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) != 0 ||
         setsockopt(fd, SOL_SOCKET, SO_LOCK_FILTER, &on, sizeof on) != 0 ||
         getsockopt(fd, SOL_SOCKET, SO_GET_FILTER, locked, &len) != 0) {
-        return errno;
+        /* Recent kernels reserve filters on TCP sockets for CAP_NET_ADMIN. */
+        (void)fprintf(stderr,
+                      "bind-low: not binding, because the kernel refuses the socket filter that "
+                      "prevents outgoing connections: %s\n",
+                      strerror(errno));
+        return NAMES_BIND_LOW_NO_FILTER;
     }
     return memcmp(locked, code, sizeof code) == 0 ? 0 : EPERM;
 }

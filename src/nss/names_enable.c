@@ -21,21 +21,21 @@ static bool has_login_shell(const struct passwd *account)
     return slash == NULL || (strcmp(slash, "/nologin") != 0 && strcmp(slash, "/false") != 0);
 }
 
-/* systemd's sandbox options, Flatpak and bubblewrap all set no_new_privs. Returns true if the status cannot be read. */
-static bool is_confined(pid_t pid)
+/* systemd's sandbox options, Flatpak and bubblewrap all set no_new_privs. Returns false if the status cannot be read. */
+static bool no_new_privs_is(pid_t pid, bool set)
 {
     char path[32], line[256];
-    bool confined = true;
+    bool found = false;
     (void)snprintf(path, sizeof path, "/proc/%ld/status", (long)pid);
     FILE *status = fopen(path, "re");
     if (status == NULL) {
-        return true;
+        return false;
     }
-    while (confined && fgets(line, sizeof line, status) != NULL) {
-        confined = strcmp(line, "NoNewPrivs:\t0\n") != 0;
+    while (!found && fgets(line, sizeof line, status) != NULL) {
+        found = strcmp(line, set ? "NoNewPrivs:\t1\n" : "NoNewPrivs:\t0\n") == 0;
     }
     (void)fclose(status);
-    return confined;
+    return found;
 }
 
 /* The kernel supplies the uid, so a caller can switch only its own unit. */
@@ -65,7 +65,8 @@ int main(int argc, char **argv)
         return 1;
     }
     /* In some containers, every process has the flag. */
-    if (request == NAMES_ENABLE && is_confined(caller.pid) && !is_confined(1)) {
+    if (request == NAMES_ENABLE && !no_new_privs_is(caller.pid, false) &&
+        !no_new_privs_is(1, true)) {
         (void)fprintf(stderr, "names-enable: a sandboxed process cannot enable %s\n", unit);
         return 1;
     }

@@ -7,6 +7,9 @@
 #define NAMES_NETWORK 0x7f800000u /* 127.128.0.0/9 holds the addresses of all services */
 #define NAMES_NETWORK_BITS 9
 
+/* The exit code of bind-low if the kernel refuses its socket filter. Its other exit codes are errno values too. */
+#define NAMES_BIND_LOW_NO_FILTER ENOPROTOOPT
+
 /* A stream socket of the root handler that switches the caller's unit rap-names@UID.service. The caller sends one of
  * these bytes, and the handler closes the connection when systemd has finished. */
 #define NAMES_ENABLE_SOCKET "/run/rap-names-enable.sock"

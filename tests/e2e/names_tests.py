@@ -230,11 +230,12 @@ for name in ("www.example.com", "typo.rap", "echo.rap"):
 
 
 def test_a_lookup_from_a_sandbox_does_not_break_names_outside_it(env):
+    """Like most sandboxes, this one cannot inspect the processes outside it."""
     c, port, _, echo = served(env)
     ana = Installed(env).log_in(c.a1, port, "ana", "echo")
     expect(ana.address("echo.rap") != "", "the list is saved")
     wait_until(lambda: not ana.nodes() and not ana.holders(), "all of it to end by itself")
-    ana.run("unshare", "--net", "sh", "-c", "ip link set lo up; getent ahosts echo.rap", RAP_COMPUTER_IDLE="1m")
+    ana.run("unshare", "--net", "sh", "-c", "ip link set lo up; setpriv --bounding-set -sys_ptrace getent ahosts echo.rap", RAP_COMPUTER_IDLE="1m")
     wait_until(lambda: ana.holders() and ana.nodes(), "the sandboxed lookup to start both processes")
     outside = ana.dial("echo.rap", echo.target.split(":")[1])
     expect(talk(outside) == b"hello\n", "a program outside connects by name")

@@ -232,7 +232,8 @@ def test_service_names_fall_back_to_listeners_without_nftables(t):
     s.a1.rap("grant", "create", "--user", "ana", "--resource", "wiki")
     expect(s.hosts_line() == PLAIN_HOSTS.replace("dns", f"{MODULE} dns") and s.mode() == "listeners", "the module is added", laptop.log())
     expect(s.greeting() == "remote" and s.greeting("eve") == s.greeting(host="typo.rap") == "gaierror", "the names work")
-    wait_until(lambda: s.sh("ana", "python3 /opt/peer.py greeting wiki.rap 80") == "low", "a low port")
+    wait_until(lambda: s.sh("ana", "python3 /opt/peer.py greeting wiki.rap 80") == "low" or
+               "refuses the socket filter" in s.sh("ana", "rap names"), "a low port, unless the kernel cannot guard it")
     expect(set(s.addresses("eve", "www.example.com").values()) == {PORTAL}, "no program crashes", s.addresses("eve", "www.example.com"))
     s.expect_no_leak()
     laptop.run("sh", "-ec", "rm -r /etc/systemd/system/rap-names.service.d; systemctl daemon-reload; systemctl restart rap-names")

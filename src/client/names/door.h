@@ -19,6 +19,8 @@ uint32_t door_address(const struct door_wish *w, unsigned nth);
 /* Ports below 1024 need the package (nss/bind_low.c). -ERR_BUSY: a program of this computer has that port on every address. */
 int door_open(struct door *d, uv_loop_t *loop, const struct door_wish *w,
               void (*client)(void *data, uv_stream_t *client), void *data, struct errmsg *em);
+/* Reports whether door_open could use the port now, on an address that no service has. */
+int door_try(uint16_t port, struct errmsg *em);
 static inline bool door_is_open(const struct door *d)
 {
     return d->port != NULL;

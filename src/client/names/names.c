@@ -249,7 +249,7 @@ static void put_all(const struct name_cluster *cluster, bool qualified, struct b
                      qualified ? cluster->context : "");
             put_address(out, usable_address(s));
             buf_addf(out, " %u %s %s\n", s->port, s->protocol,
-                     unused              ? "opens at the first lookup"
+                     unused              ? NAMES_NOT_LOOKED_UP
                      : s->why[0] != '\0' ? s->why
                                          : s->failure);
         }
@@ -414,11 +414,10 @@ static bool keeps_serving(void *data)
 }
 
 /* A process that a sandboxed program started must not answer programs outside the sandbox. */
-static bool may_answer(void *data, pid_t peer)
+static bool may_answer(void *data, int client)
 {
     struct names *n = data;
-    const unsigned long theirs = n->isolated ? network_namespace_of(peer) : 0;
-    if (theirs != 0 && theirs != network_namespace_of(getpid())) {
+    if (n->isolated && network_namespace_differs(client)) {
         names_give_up(n);
     }
     return keeps_serving(n);

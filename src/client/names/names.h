@@ -19,6 +19,7 @@
 #define NAMES_ALL "?"
 #define NAMES_MODE_NFTABLES "nftables"
 #define NAMES_MODE_LISTENERS "listeners"
+#define NAMES_NOT_LOOKED_UP "opens at the first lookup" /* a NOTE */
 /* No resource can have this name. It resolves without opening a port, which tests the host's resolver. */
 #define NAMES_PROBE "_probe"
 

@@ -61,20 +61,10 @@ static void answer(struct asker *q)
     }
 }
 
-static pid_t peer_of(const struct asker *q)
-{
-    struct ucred peer;
-    socklen_t len = sizeof peer;
-    uv_os_fd_t fd = -1;
-    return uv_fileno((const uv_handle_t *)&q->pipe, &fd) == 0 &&
-                   getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) == 0
-               ? peer.pid
-               : 0;
-}
-
 static void on_question(struct asker *q)
 {
     const size_t len = strlen(q->line), suffix = sizeof SUFFIX - 1;
+    uv_os_fd_t fd = -1;
     q->asked = true;
     for (char *p = q->line; *p != '\0'; p++) {
         *p = text_lower(*p);
@@ -83,7 +73,8 @@ static void on_question(struct asker *q)
         q->line[len - suffix] = '\0';
     }
     q->came_ms = clock_mono_ms();
-    if (q->all->callbacks->may_answer(q->all->data, peer_of(q))) {
+    if (uv_fileno((const uv_handle_t *)&q->pipe, &fd) == 0 &&
+        q->all->callbacks->may_answer(q->all->data, fd)) {
         answer(q);
     } else {
         asker_close(q);

@@ -8,8 +8,8 @@
 #include <uv.h>
 
 struct question_callbacks {
-    /* Called once for each question, with the process that asks, or 0. False closes the connection. */
-    bool (*may_answer)(void *data, pid_t peer);
+    /* Called once for each question, with the connection's socket. False closes the connection. */
+    bool (*may_answer)(void *data, int client);
     /* The line is in lower case and lacks ".rap". An empty `out` keeps the question until questions_answer_pending. */
     void (*answer)(void *data, const char *line, uint64_t came_ms, struct buf *out);
 };

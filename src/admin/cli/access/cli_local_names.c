@@ -8,10 +8,13 @@
 #include "client/daemon/user_service.h"
 #include "client/login/context_access.h"
 #include "client/names/cluster_hosts.h"
+#include "client/names/door.h"
+#include "client/names/local_servers.h"
 #include "client/names/names.h"
 #include "client/names/supervisor.h"
 #include "client/daemon/computer.h"
 #include "base/file.h"
+#include "base/text.h"
 #include "vpn/dns/resolv_conf.h"
 
 #include <arpa/inet.h>
@@ -27,6 +30,7 @@
 
 #define LIST_MAX (64u << 20)
 #define START_S 15
+#define NSSWITCH_MAX (64u << 10)
 #define NSCD_SOCKET "/var/run/nscd/socket"
 
 /* --- who holds them --- */
@@ -342,6 +346,11 @@ static void explain(struct cli *c, const struct name_list *list, bool heard)
     cli_note(c, nftables ? "Mode: nftables. The names use no local ports."
                          : "Mode: listeners. A lookup opens the service's port on this host, and "
                            "so does `rap names NAME`.");
+    struct local_servers servers;
+    if (!nftables && local_servers_find(&servers)) {
+        cli_note(c, "Servers on this host answer for these names on other ports: %s.",
+                 servers.ports);
+    }
     if (list->rc != 0) {
         cli_note(c, "No authority is reachable, so this is the last known list.");
     }
@@ -467,39 +476,128 @@ int cli_run_names(struct cli *c)
 
 /* --- `rap doctor` --- */
 
-bool use_names_check(struct cli *c, struct cli_check *ret)
+struct names_doctor {
+    void (*found)(void *data, const struct cli_check *check);
+    void *data;
+};
+
+static void report(const struct names_doctor *d, enum cli_check_result result, const char *code,
+                   const char *text, const char *next)
 {
+    struct cli_check check = {.check = "names", .result = result, .code = code};
+    text_copy(check.text, sizeof check.text, blob_str(text));
+    text_copy(check.next, sizeof check.next, blob_str(next));
+    d->found(d->data, &check);
+}
+
+static bool has_nss_module(void)
+{
+    struct buf text;
+    bool listed = false;
+    buf_init(&text, NSSWITCH_MAX);
+    char *rest = file_read("/etc/nsswitch.conf", &text, NULL) == 0
+                     ? (char *)(uintptr_t)buf_cstr(&text)
+                     : NULL;
+    for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
+        line[strcspn(line, "#")] = '\0';
+        const bool hosts = strcmp(strsep(&line, ":"), "hosts") == 0;
+        while (hosts && !listed && line != NULL) {
+            listed = strcmp(strsep(&line, " \t["), NAMES_DOMAIN) == 0;
+        }
+    }
+    buf_fini(&text);
+    return listed;
+}
+
+/* Neither setting is always harmful: the NSS module answers before DNS, and nscd may not cache hosts. */
+static void check_resolver(const struct names_doctor *d, const struct name_list *list, bool use_vc,
+                           bool nscd)
+{
+    const bool by_tcp = use_vc && strcmp(list->mode, NAMES_MODE_NFTABLES) == 0;
+    if ((!by_tcp && !nscd) || is_heard(NAMES_PROBE "." NAMES_DOMAIN, list->probe_address)) {
+        return;
+    }
+    if (by_tcp) {
+        report(d, CLI_CHECK_WARN, "names_use_vc",
+               "programs cannot resolve .rap names: `options use-vc` in /etc/resolv.conf sends the "
+               "queries over TCP to the network's DNS server",
+               "remove `use-vc` from /etc/resolv.conf, or use `rap connect NAME -- PROGRAM`");
+    } else {
+        report(d, CLI_CHECK_WARN, "names_nscd",
+               "programs cannot resolve .rap names: nscd is running, and does not know your names",
+               "set `enable-cache hosts no` in /etc/nscd.conf and restart nscd, or use `rap "
+               "connect NAME -- PROGRAM`");
+    }
+}
+
+static void check_local_servers(const struct names_doctor *d, const char *lines)
+{
+    struct local_servers servers;
+    if (local_servers_find(&servers)) {
+        char *text = xasprintf("%.*s:%u reaches a server on this host instead of the service, as "
+                               "does every .rap name on these ports: %s",
+                               (int)strcspn(lines, " "), lines, servers.lowest_port, servers.ports);
+        report(d, CLI_CHECK_WARN, "names_local_server", text,
+               "bind these servers to specific addresses, or use only the ports that `rap names` "
+               "lists");
+        free(text);
+    }
+}
+
+/* Reports one name whose port cannot be opened. The check fails if a lookup has already failed for that reason. */
+static void check_ports(const struct names_doctor *d, char *lines)
+{
+    char text[512] = "";
+    bool failed = false, tried_low_port = false;
+    for (char *line; !failed && (line = strsep(&lines, "\n")) != NULL;) {
+        struct errmsg em = ERRMSG_INIT;
+        const char *name = strsep(&line, " "), *address = strsep(&line, " "),
+                   *number = strsep(&line, " ");
+        if (strsep(&line, " ") == NULL || line == NULL || strcmp(address, "-") != 0) {
+            continue;
+        }
+        const uint16_t port = (uint16_t)strtoul(number, NULL, 10);
+        const bool looked_up = strcmp(line, NAMES_NOT_LOOKED_UP) != 0;
+        if (!looked_up && (port >= IPPORT_RESERVED || tried_low_port)) {
+            continue;
+        }
+        tried_low_port = tried_low_port || port < IPPORT_RESERVED;
+        if (door_try(port, &em) != 0) {
+            failed = looked_up;
+            (void)snprintf(text, sizeof text, "%.200s does not resolve: %.200s", name, em.text);
+        }
+    }
+    if (text[0] != '\0') {
+        report(d, failed ? CLI_CHECK_FAIL : CLI_CHECK_WARN, "names_port_closed", text,
+               "use `rap ssh NAME` or `rap connect NAME -- PROGRAM` for this service");
+    }
+}
+
+void use_names_check(struct cli *c, void (*found)(void *data, const struct cli_check *check),
+                     void *data)
+{
+    const struct names_doctor d = {.found = found, .data = data};
     struct errmsg em = ERRMSG_INIT;
     struct resolv_conf resolver;
     struct context context;
     struct buf answer;
     resolv_conf_read(&resolver);
     const bool nscd = access(NSCD_SOCKET, F_OK) == 0;
-    if ((!resolver.use_vc && !nscd) || !c->own_dir ||
+    if ((!resolver.use_vc && !nscd && !has_nss_module()) || !c->own_dir ||
         (context_find(NULL, &context, NULL) != 0 && !device_has_host_login())) {
-        return false;
+        return;
     }
-    /* Neither setting is always harmful: the NSS module answers before DNS, and nscd may not cache hosts. */
-    bool fails = false, by_tcp = false;
     buf_init(&answer, LIST_MAX);
     if (ask_names(NAMES_ALL, &answer, &em) == 0) {
         const struct name_list list = parse_list((char *)(uintptr_t)buf_cstr(&answer));
-        by_tcp = resolver.use_vc && strcmp(list.mode, NAMES_MODE_NFTABLES) == 0;
-        fails = (by_tcp || nscd) && list.lines != NULL && list.lines[0] != '\0' &&
-                !is_heard(NAMES_PROBE "." NAMES_DOMAIN, list.probe_address);
+        const bool has_names = list.lines != NULL && list.lines[0] != '\0';
+        if (has_names) {
+            check_resolver(&d, &list, resolver.use_vc, nscd);
+        }
+        if (has_names && strcmp(list.mode, NAMES_MODE_LISTENERS) == 0) {
+            check_local_servers(&d, list.lines);
+            check_ports(&d, list.lines);
+        }
     }
     buf_fini(&answer);
-    if (!fails) {
-        return false;
-    }
-    *ret = (struct cli_check){
-        .check = "names", .result = CLI_CHECK_WARN, .code = by_tcp ? "names_use_vc" : "names_nscd"};
-    (void)snprintf(ret->text, sizeof ret->text, "programs cannot resolve .rap names: %s",
-                   by_tcp ? "`options use-vc` in /etc/resolv.conf sends the queries over TCP to "
-                            "the network's DNS server"
-                          : "nscd is running, and does not know your names");
-    (void)snprintf(ret->next, sizeof ret->next, "%s, or use `rap connect NAME -- PROGRAM`",
-                   by_tcp ? "remove `use-vc` from /etc/resolv.conf"
-                          : "set `enable-cache hosts no` in /etc/nscd.conf and restart nscd");
-    return true;
 }

@@ -35,8 +35,9 @@ void use_connection_ended(struct cli *c, const char *resource, int rc, const cha
 /* --- cli_local_names.c --- */
 /* Ends the service names of a login that was just removed. */
 void use_names_logged_out(void);
-/* A check of `rap doctor`. Returns true if `options use-vc` or nscd keeps the user's service names from resolving. */
-bool use_names_check(struct cli *c, struct cli_check *ret);
+/* A check of `rap doctor`. Reports what keeps the user's service names from resolving, or leads them to this host. */
+void use_names_check(struct cli *c, void (*found)(void *data, const struct cli_check *check),
+                     void *data);
 
 /* --- cli_with.c: `rap connect db1 -- psql`, `rap desktop` --- */
 /* A program with a port that leads to the service. */

@@ -676,9 +676,8 @@ int doctor_run_with(struct cli *c, doctor_checks more)
     if (more != NULL) {
         more(c, buf_blob(&r.status), take, &r);
     }
-    struct cli_check names;
-    if (OS_HAS_TUN && !has_token && use_names_check(c, &names)) {
-        take(&r, &names);
+    if (OS_HAS_TUN && !has_token) {
+        use_names_check(c, take, &r);
     }
     finish(&r);
     buf_fini(&r.rows);
