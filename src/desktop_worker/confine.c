@@ -78,11 +78,13 @@ static unsigned leave_calls(void)
 unsigned confine(void)
 {
     const struct rlimit none = {0, 0};
-    (void)setrlimit(RLIMIT_CORE, &none);
     unsigned layers = leave_network();
     layers |= leave_user();
-    (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
-    (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+    /* Otherwise the user's other processes, or a core dump, would get the desktop's password. */
+    if (setrlimit(RLIMIT_CORE, &none) != 0 || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0 ||
+        prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
+        layers &= ~(unsigned)CONFINE_USER;
+    }
     layers |= leave_files();
     layers |= leave_calls();
     return layers;

@@ -13,7 +13,8 @@
 static timer_t timer;
 static bool begun;
 
-/* SIGKILL, for no library can catch or block it, and it ends a process that was stopped, too. */
+/* SIGKILL, for no library can catch or block it, and it ends a process that was stopped, too. The watchdog is
+ * no security boundary, because the worker resets it, so a worker also runs without it. */
 void watchdog_begin(void)
 {
     struct sigevent end = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL};

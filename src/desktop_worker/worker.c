@@ -1,6 +1,7 @@
 #include "desktop_worker/worker.h"
 
 #include "base/clock.h"
+#include "desktop_worker/confine.h"
 #include "desktop_worker/watchdog.h"
 
 #include <errno.h>
@@ -69,11 +70,17 @@ void worker_say_state(struct worker *k, const char *state, const char *code, con
                 blob_of(said, (size_t)n < sizeof said ? (size_t)n : sizeof said - 1));
 }
 
-void worker_say_layers(struct worker *k, unsigned layers)
+bool worker_say_layers(struct worker *k, unsigned layers)
 {
     char text[8];
     (void)snprintf(text, sizeof text, "%u", layers);
     worker_say_state(k, "confined", text, "");
+    if (layers != CONFINE_ALL) {
+        worker_say_state(k, "closed", "worker",
+                         "The serving node's kernel refuses a part of the desktop worker's "
+                         "sandbox. Run `rap workspace open` for that node to see which part.");
+    }
+    return layers == CONFINE_ALL;
 }
 
 void worker_say_cursor(struct worker *k, int x, int y, int w, int h, const uint8_t *rgba)

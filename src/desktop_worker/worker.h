@@ -74,8 +74,9 @@ bool worker_check_certificate(struct worker *k, const uint8_t sha256[32]);
 void worker_send(struct worker *k, enum batch_channel channel, unsigned flags, unsigned frames,
                  struct blob body);
 void worker_say_state(struct worker *k, const char *state, const char *code, const char *text);
-/* As its first words: what shuts it in (desktop_worker/confine.h). */
-void worker_say_layers(struct worker *k, unsigned layers);
+/* As its first words: what shuts it in (desktop_worker/confine.h).
+ * Returns false if a layer is missing. The worker must then exit before it reads from the server. */
+bool worker_say_layers(struct worker *k, unsigned layers);
 void worker_say_cursor(struct worker *k, int x, int y, int w, int h, const uint8_t *rgba);
 /* Of what is too long, the length alone: people hear that. */
 void worker_say_clipboard(struct worker *k, struct blob text);

@@ -33,6 +33,8 @@ void state_file(const char *name, char out[STATE_PATH_MAX])
     (void)mkdir(STATE_DIR, 0755);
 }
 
+/* The locks of this file keep tunnels from disturbing each other, and decide no access. A host without STATE_DIR does without them. */
+
 /* Who leads has the lock: whoever else ends here, such as the tunnel of a person, gives nothing back that is in use. */
 static bool lock(void)
 {
@@ -83,11 +85,12 @@ bool state_is_ours(const char *device)
     char path[160], was = '0';
     state_path(device, path);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)!read(fd, &was, 1);
-        (void)close(fd);
+    if (fd < 0) {
+        return errno != ENOENT; /* in doubt, the device keeps the rule that guards it */
     }
-    return fd >= 0 && (was == '1' || !links_forwards("all"));
+    (void)!read(fd, &was, 1);
+    (void)close(fd);
+    return was == '1' || !links_forwards("all");
 }
 
 /* One tunnel at a time leads this host to the internet. Whoever has the lock knows that rules of routing are nobody else's. */

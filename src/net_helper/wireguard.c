@@ -42,10 +42,10 @@ static pid_t run(int in, int out, char *const *words)
     pid_t parent = getpid(), pid = fork();
     if (pid == 0) {
         int null = open("/dev/null", O_RDWR);
-        if (null < 0) {
+        /* An orphaned wireguard-go would keep its peers. */
+        if (null < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) {
             _exit(127);
         }
-        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         (void)dup2(in < 0 ? null : in, 0);
         (void)dup2(out < 0 ? null : out, 1); /* wireguard-go logs its errors there */
         (void)dup2(out < 0 ? null : out, 2);

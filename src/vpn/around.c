@@ -130,6 +130,7 @@ unsigned around_device(const struct addr *to, char ret[AROUND_DEVICE_MAX])
 
 void around_refusal(int fd)
 {
+    /* These options are exemptions. After a failure, the firewall blocks the socket like any other. */
     const int mark = AROUND_MARK, hops = OWN_TRAFFIC_HOP_LIMIT;
     (void)setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &mark, sizeof mark);
     (void)setsockopt(fd, IPPROTO_IPV6, IPV6_UNICAST_HOPS, &hops, sizeof hops); /* fails for IPv4 */

@@ -164,8 +164,7 @@ static void become(const struct executable *program, const struct slot *s, enum 
     if (getenv("WATCHDOG_PID") != NULL) { /* the service manager hears the node itself */
         (void)setenv("WATCHDOG_PID", pid, 1);
     }
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* never two of them */
-    if (getppid() != parent) {
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent) { /* never two of them */
         _exit(NOT_STARTED);
     }
     (void)sigprocmask(SIG_SETMASK, before, NULL);

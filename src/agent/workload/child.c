@@ -7,6 +7,7 @@
 #include "agent/workload/secret_bundle.h"
 #include "wire/workload_options.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -155,12 +156,36 @@ __attribute__((noreturn)) static void tell_not_run(int to, const char *name, con
          error == EACCES ? " for user " : "", error == EACCES ? user : "");
 }
 
-static void limit(int what, uint64_t value)
+/* A hard limit that is already lower stays. 0: no limit. */
+static bool limit(int what, uint64_t value)
 {
-    if (value != 0) {
-        const struct rlimit l = {.rlim_cur = (rlim_t)value, .rlim_max = (rlim_t)value};
-        (void)setrlimit((__rlimit_resource_t)what, &l);
+    struct rlimit l;
+    if (value == 0) {
+        return true;
     }
+    if (getrlimit((__rlimit_resource_t)what, &l) != 0) {
+        return false;
+    }
+    const struct rlimit wanted = {.rlim_cur = (rlim_t)value, .rlim_max = (rlim_t)value};
+    return setrlimit((__rlimit_resource_t)what, &wanted) == 0 || l.rlim_max <= value;
+}
+
+/* The program must not inherit the supervisor's files. Kernels before 5.11 lack the flag. */
+static bool close_files_on_exec(void)
+{
+    if (close_range(3, ~0u, CLOSE_RANGE_CLOEXEC) == 0) {
+        return true;
+    }
+    DIR *files = opendir("/proc/self/fd");
+    bool done = files != NULL;
+    for (const struct dirent *e; done && (e = readdir(files)) != NULL;) {
+        const long fd = strtol(e->d_name, NULL, 10);
+        done = fd < 3 || fcntl((int)fd, F_SETFD, FD_CLOEXEC) == 0;
+    }
+    if (files != NULL) {
+        (void)closedir(files);
+    }
+    return done;
 }
 
 uint64_t child_files(const struct workload_spec *s)
@@ -240,8 +265,13 @@ __attribute__((noreturn)) static void become(const struct child_start *c, const 
         fail(to, "cannot reset the OOM score");
     }
     bool engine = s->image != NULL; /* which sets the container's limits, and needs its rights */
-    limit(RLIMIT_NOFILE, engine ? 0 : child_files(s));
-    limit(RLIMIT_DATA, engine || c->group->memory ? 0 : s->memory_bytes);
+    if (!close_files_on_exec()) {
+        fail(to, "cannot close the supervisor's files");
+    }
+    if (!limit(RLIMIT_NOFILE, engine ? 0 : child_files(s)) ||
+        !limit(RLIMIT_DATA, engine || c->group->memory ? 0 : s->memory_bytes)) {
+        fail(to, "cannot set the workload's resource limits");
+    }
     if (fchdir(c->own) != 0) { /* another user may not come this way */
         fail(to, "cannot enter the workload's data directory");
     }
@@ -260,7 +290,9 @@ __attribute__((noreturn)) static void become(const struct child_start *c, const 
         int error = errno;
         tell(to, error, "cannot enter the working directory %s: %s", s->dir, strerror(error));
     }
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* another user has none */
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) { /* a change of the user has cleared it */
+        fail(to, "cannot tie the program to its supervisor");
+    }
     if (!engine && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
         fail(to, "no_new_privs");
     }
@@ -275,7 +307,6 @@ __attribute__((noreturn)) static void become(const struct child_start *c, const 
     if (!engine && who->uid != 0 && confine_calls(&em) != 0) {
         tell(to, EPERM, "%s", em.text);
     }
-    (void)close_range(3, ~0u, CLOSE_RANGE_CLOEXEC);
     environ = (char **)env;
     if (engine && !c->probe) {
         become_engine(c, to);

@@ -26,7 +26,7 @@ static long version(void)
 
 bool confine_can(void)
 {
-    return version() >= 1;
+    return version() >= 1 || (errno != ENOSYS && errno != EOPNOTSUPP);
 }
 
 static bool allow_in(int rules, int dir, uint64_t what)
@@ -110,5 +110,5 @@ int confine_calls(struct errmsg *em)
 
 bool confine_can_calls(void)
 {
-    return prctl(PR_GET_SECCOMP, 0, 0, 0, 0) >= 0;
+    return prctl(PR_GET_SECCOMP, 0, 0, 0, 0) >= 0 || errno != EINVAL;
 }

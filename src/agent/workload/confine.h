@@ -6,7 +6,7 @@
 
 #include <linux/filter.h>
 
-/* Whether this host's kernel can. */
+/* Whether this host's kernel has Landlock. A kernel that refuses the question counts as having it, so that confine_writes fails. */
 bool confine_can(void);
 /* From here on this process, and whatever it starts, writes only to these paths, to its own directory, and to devices
  * such as /dev/null. Landlock does not cover modes and owners. The process must have no_new_privs.
@@ -26,7 +26,7 @@ const struct confine_filter *confine_filter_for(const char *machine);
 /* Makes calls that load modules, trace the kernel and the like fail with EPERM, in this process and its descendants. The process must
  * have no_new_privs. An unknown architecture is an error. On a kernel without seccomp, the call does nothing. */
 int confine_calls(struct errmsg *em);
-/* Whether the kernel has seccomp. */
+/* Whether the kernel has seccomp. As above, a refusal counts as yes. */
 bool confine_can_calls(void);
 
 #endif

@@ -122,23 +122,29 @@ static void tell(struct parent *p)
 /* --- its directory --- */
 
 /* Root's is above those of programs, which may pass through, or one of them could put there what leads root elsewhere. */
-static void keep(int dir)
+static bool keep(int dir)
 {
     struct stat st;
-    if (geteuid() == 0 && fstat(dir, &st) == 0) {
-        (void)!fchown(dir, 0, (gid_t)-1);
-        (void)!fchmod(dir, (st.st_mode & 07755) | S_IXOTH);
+    return geteuid() != 0 || (fstat(dir, &st) == 0 && fchown(dir, 0, (gid_t)-1) == 0 &&
+                              fchmod(dir, (st.st_mode & 07755) | S_IXOTH) == 0);
+}
+
+/* Returns the directory, or closes it and returns -1 with errno. */
+static int kept_or_closed(int dir)
+{
+    if (dir < 0 || keep(dir)) {
+        return dir;
     }
+    const int error = errno;
+    close(dir);
+    errno = error;
+    return -1;
 }
 
 static int open_above(const char *path, struct errmsg *em)
 {
     int rc = file_exists(path) ? 0 : file_mkdirs(path, em);
-    int dir = rc != 0 ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir >= 0) {
-        keep(dir);
-    }
-    return dir;
+    return rc != 0 ? -1 : kept_or_closed(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 }
 
 static int take_dir(struct parent *p, struct errmsg *em)
@@ -159,9 +165,7 @@ static int take_dir(struct parent *p, struct errmsg *em)
         close(above);
         errno = error;
     }
-    if (p->dir >= 0) {
-        keep(p->dir);
-    }
+    p->dir = kept_or_closed(p->dir);
     p->lock = p->dir < 0 ? -1
                          : openat(p->dir, "lock", O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0640);
     if (p->lock < 0 || flock(p->lock, LOCK_EX | LOCK_NB) != 0) {
@@ -182,7 +186,8 @@ static int take_dir(struct parent *p, struct errmsg *em)
         listen(p->listener, 4) != 0) {
         return errmsg_set(em, -ERR_IO, "%s/ctl: %s", p->path, strerror(errno));
     }
-    (void)!fchmodat(p->dir, "ctl", 0660, 0);
+    (void)!fchmodat(p->dir, "ctl", 0660,
+                    0); /* this only widens the mode, and each peer's uid is checked */
     /* The same for each parent of this directory, and for no other: several nodes may share a host. */
     struct stat st;
     (void)snprintf(name, sizeof name, "%llx",

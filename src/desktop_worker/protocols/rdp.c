@@ -523,7 +523,9 @@ static int serve(unsigned layers)
         return 1;
     }
     ((struct rdp *)i->context)->k = &worker;
-    worker_say_layers(&worker, layers);
+    if (!worker_say_layers(&worker, layers)) {
+        return 1;
+    }
     worker_await_page(&worker);
     if (worker_await_sign_in(&worker, "user")) {
         settle(i->context->settings);

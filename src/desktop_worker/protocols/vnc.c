@@ -175,10 +175,9 @@ static int serve(struct vnc *v, unsigned layers)
                                            .painted = on_painted,
                                            .cursor = on_cursor,
                                            .cut = on_cut});
-    if (!worker_begin(&v->k, &calls, v)) {
+    if (!worker_begin(&v->k, &calls, v) || !worker_say_layers(&v->k, layers)) {
         return 1;
     }
-    worker_say_layers(&v->k, layers);
     worker_await_page(&v->k);
     if (rfb_open(&v->rfb)) {
         bool sized = false;

@@ -89,6 +89,7 @@ static int take_lock(int open_flags)
     return fd;
 }
 
+/* Returns -1 if the kernel does not say. That value must match no user. */
 static uid_t uid_of(int fd)
 {
     struct ucred peer = {.uid = (uid_t)-1};
@@ -247,7 +248,7 @@ static bool take_over(int mailbox)
         return true;
     }
     memcpy(&fd, CMSG_DATA(&control.head), sizeof fd);
-    if (client >= 0 || uid_of(fd) != node_uid) {
+    if (client >= 0 || node_uid == (uid_t)-1 || uid_of(fd) != node_uid) {
         (void)send_text(fd, "another node on this host is already a WireGuard gateway", -1);
         (void)close(fd);
         return true;

@@ -628,6 +628,13 @@ static void serve(struct shell *s)
     }
 }
 
+/* ssh gets no capability of the node. EINVAL: the kernel has no ambient capabilities. */
+static bool drop_privileges(void)
+{
+    return (prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0) == 0 || errno == EINVAL) &&
+           prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0;
+}
+
 int shell_main(const char *data_dir, const char *node_id, const char *browser_address)
 {
     char greeting[128], key[2 * PKI_KEY_BYTES + 1];
@@ -643,9 +650,6 @@ int shell_main(const char *data_dir, const char *node_id, const char *browser_ad
                       .home = path_join(data_dir, "terminals")};
     closefrom(STDERR_FILENO + 1);
     (void)signal(SIGPIPE, SIG_IGN);
-    /* A capability of the node is none of ssh's. */
-    (void)prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
-    (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
     (void)mkdir(s.home, 0700); /* without it nothing can be kept there, which is said then */
     s.asks = xasprintf("%s/%ld.asks", s.home, (long)getpid());
     s.records = xasprintf("%s/%ld.rec", s.home, (long)getpid());
@@ -661,6 +665,9 @@ int shell_main(const char *data_dir, const char *node_id, const char *browser_ad
     }
     (void)snprintf(greeting, sizeof greeting, "node %s", node_id);
     say(&s, WEBSOCKET_TEXT, blob_str(greeting));
+    if (!drop_privileges()) {
+        finish(&s, 1011, "this authority's kernel refuses to drop the terminal's privileges");
+    }
     serve(&s);
     if (s.pty >= 0) {
         close(s.pty); /* which ends what runs there */
