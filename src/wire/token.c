@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #define FIXED_BYTES (16 + 32 + 32)
+#define HTTPS_ITEM ",https://"
 #define RAW_MAX (FIXED_BYTES + TOKEN_ADDRESSES_MAX + SET_PIN_TEXT_MAX + 2)
 
 void set_pin_format(const struct set_pin *p, char out[SET_PIN_TEXT_MAX])
@@ -54,6 +55,43 @@ static int split_pin(struct join_token *t)
     return set_pin_parse(at + 2, &t->pin);
 }
 
+/* Takes the HTTPS addresses, which are the last ones, off the addresses. */
+static int split_https(struct join_token *t)
+{
+    char *first = strstr(t->addresses, HTTPS_ITEM);
+    size_t len = 0;
+    t->https_addresses[0] = '\0';
+    for (const char *at = first; at != NULL && *at != '\0';) {
+        if (strncmp(at, HTTPS_ITEM, strlen(HTTPS_ITEM)) != 0) {
+            return -ERR_MALFORMED;
+        }
+        at += strlen(HTTPS_ITEM);
+        const size_t n = strcspn(at, ",");
+        if (n == 0 || len + (len > 0) + n > TOKEN_HTTPS_MAX) {
+            return -ERR_MALFORMED;
+        }
+        len += (size_t)snprintf(t->https_addresses + len, sizeof t->https_addresses - len, "%s%.*s",
+                                len > 0 ? "," : "", (int)n, at);
+        at += n;
+    }
+    if (first != NULL) {
+        *first = '\0';
+    }
+    return 0;
+}
+
+/* Older hosts count these towards the limit of the addresses. */
+static void add_https(const struct join_token *t, struct buf *raw)
+{
+    for (const char *at = t->https_addresses; *at != '\0'; at += *at == ',') {
+        const size_t n = strcspn(at, ",");
+        if (raw->len + strlen(HTTPS_ITEM) + n <= FIXED_BYTES + TOKEN_ADDRESSES_MAX) {
+            buf_addf(raw, HTTPS_ITEM "%.*s", (int)n, at);
+        }
+        at += n;
+    }
+}
+
 void token_format(const struct join_token *t, struct buf *out)
 {
     struct buf raw;
@@ -62,6 +100,7 @@ void token_format(const struct join_token *t, struct buf *out)
     buf_add(&raw, t->root_fingerprint, 32);
     buf_add(&raw, t->secret, 32);
     buf_add_str(&raw, t->addresses);
+    add_https(t, &raw);
     if (t->pin.seq != 0) {
         char pin[SET_PIN_TEXT_MAX];
         set_pin_format(&t->pin, pin);
@@ -102,7 +141,8 @@ int token_parse(const char *text, size_t len, struct join_token *ret, struct err
     memcpy(ret->secret, raw.data + 48, 32);
     memcpy(ret->addresses, tail.data, tail.len);
     ret->addresses[tail.len] = '\0';
-    if (split_pin(ret) != 0 || strlen(ret->addresses) > TOKEN_ADDRESSES_MAX) {
+    if (split_pin(ret) != 0 || strlen(ret->addresses) > TOKEN_ADDRESSES_MAX ||
+        split_https(ret) != 0) {
         rc = errmsg_set(em, -ERR_MALFORMED, "the join token is damaged: copy the complete token");
     }
 out:

@@ -2,7 +2,8 @@
  *   rapj1_ base64url( cluster id 16 | root key fingerprint 32 | secret 32 | address, ... )
  * addresses are comma-separated host:port text. The last one may be a pin instead,
  * "#epoch.seq.hash" of the authority set there was when the token was made; a host of a version
- * that knows no pins takes it for an address that does not resolve, and goes on. */
+ * that knows no pins takes it for an address that does not resolve, and goes on. The same holds
+ * for "https://host:port" before the pin, which is an address for the HTTPS fallback. */
 #ifndef RAP_WIRE_TOKEN_H
 #define RAP_WIRE_TOKEN_H
 
@@ -13,6 +14,7 @@
 
 #define TOKEN_PREFIX "rapj1_"
 #define TOKEN_ADDRESSES_MAX (AUTHORITIES_MAX * ADDRESS_MAX_BYTES)
+#define TOKEN_HTTPS_MAX 400
 #define TOKEN_TEXT_MAX 4096
 
 /* A host that joins knows no authority set: the pin names the one that it is to believe, or a later one (decision
@@ -31,7 +33,8 @@ struct join_token {
     uint8_t root_fingerprint[32];
     uint8_t secret[32];
     char addresses[TOKEN_ADDRESSES_MAX + SET_PIN_TEXT_MAX +
-                   2]; /* room for the pin while it is read */
+                   2];                         /* room for the pin while it is read */
+    char https_addresses[TOKEN_HTTPS_MAX + 1]; /* "host:port,..."; "": the defaults are enough */
     struct set_pin pin;
 };
 

@@ -1,12 +1,28 @@
 #include "fuzz/fuzz.h"
 
+#include "wire/http/fallback_addresses.h"
 #include "wire/token.h"
 
 #include <ctype.h>
 
+/* The derived addresses, and those of the setting, form a list that parses to itself. */
+static void check_fallback_addresses(const char *text)
+{
+    char list[FALLBACK_LIST_BYTES] = "", again[FALLBACK_LIST_BYTES];
+    enum fallback_mode mode;
+    if (fallback_parse(text, &mode, list, NULL) != 0) {
+        fallback_add_defaults(list, text);
+    }
+    CHECK(list[0] == '\0' ||
+          (fallback_parse(list, &mode, again, NULL) == 0 && strcmp(list, again) == 0));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct join_token t;
+    char *text = xasprintf("%.*s", (int)size, size == 0 ? "" : (const char *)data);
+    check_fallback_addresses(text);
+    free(text);
     if (token_parse((const char *)data, size, &t, NULL) != 0) {
         return 0;
     }

@@ -29,6 +29,7 @@ static void assert_round_trip(const struct join_token *t)
     assert_memory_equal(got.root_fingerprint, t->root_fingerprint, 32);
     assert_memory_equal(got.secret, t->secret, 32);
     assert_string_equal(got.addresses, t->addresses);
+    assert_string_equal(got.https_addresses, t->https_addresses);
     buf_fini(&text);
 }
 
@@ -38,6 +39,10 @@ static void test_round_trip(void **state)
     static const char *const addresses[] = {"10.0.0.1:7400", "a:1,[::1]:2,host.example:65535", "x"};
     for (size_t i = 0; i < ARRAY_SIZE(addresses); i++) {
         struct join_token t = sample(addresses[i]);
+        assert_round_trip(&t);
+        strcpy(t.https_addresses, "a:8443,[::2]:443");
+        assert_round_trip(&t);
+        t.pin = (struct set_pin){.epoch = 1, .seq = 1};
         assert_round_trip(&t);
     }
 }
