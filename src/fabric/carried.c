@@ -1,24 +1,34 @@
 /* Where UDP is not answered, packets go by a record pipe that the fabric's user opens (fabric_set_carry, wire/http/carrier.h).
  *
- *     UDP ──nobody there, for SOON_NS, and no authority answers──> opening ──it says whose node it reaches──> carried
+ *     UDP ──no authority answers with full-sized packets─────────> opening ──it says whose node it reaches──> carried
  *      ^                                                            │ └──ended, too slow, or UDP is answered──────> UDP
  *      └──────────────a question over UDP is answered, or the pipe closes, or falls silent─────────────────────────┘
  *
  * Nothing changes for the QUIC library: a packet has the same address whichever way it takes. The other end sees its
  * peer come from another address, as behind a router that forgot its mapping, and follows (RFC 9000 section 9.3). The
  * question over UDP is a packet of a version that nobody speaks. Every node answers such a packet with its own
- * version (section 6). */
+ * version (section 6), and pads the answer to the question's size, so that an answer proves both directions. Release 0.2.0
+ * does not pad it.
+ *
+ * A session that looks up proves nothing, because its keep-alives are small, and those of a dormant one are rare. So when a
+ * dial is silent or a session with an authority is lost, the remaining authorities get that question. */
 #include "fabric/fabric_impl.h"
 
 #include "base/log.h"
 #include "base/os/udp.h"
+#include "base/net/forwarded.h"
 #include "base/net/record_pipe.h"
 #include "base/wake.h"
+#include "pki/derived/trust_pins.h"
 #include "wire/http/carrier.h"
 
-#define LOOK_NS (100 * NS_PER_MS)
-#define LOOK_SOON_NS (5 * NS_PER_MS)
+#include <gnutls/gnutls.h>
+
+#define LOOKS_PER_PATIENCE 4
 #define SOON_NS (400 * NS_PER_MS)
+#define DOUBT_NS (1500 * NS_PER_MS) /* for the answer of an authority whose session looks up */
+#define DOUBT_PROBE_NS (200 * NS_PER_MS)
+#define PROOF_LIFE_NS (10000 * NS_PER_MS)
 #define SILENT_NS (5000 * NS_PER_MS)
 #define OPENING_NS (60000 * NS_PER_MS) /* the user that dials gives up sooner, if it can */
 #define AGAIN_MIN_NS (500 * NS_PER_MS)
@@ -26,6 +36,7 @@
 #define PROBE_MIN_NS (2000 * NS_PER_MS)
 #define PROBE_MAX_NS (60000 * NS_PER_MS)
 #define RECORDS_AT_ONCE 32
+#define DUMMY_IPV4 0xc0000008u /* 192.0.0.8, which no host has (RFC 7600) */
 #define PROBE_VERSION 0x1a2a3a4au /* reserved for this (RFC 9000 section 15) */
 
 struct carried_line {
@@ -50,6 +61,13 @@ static bool tells(const struct fabric *f)
     return f->has_identity && !f->closing;
 }
 
+static void report_change(struct fabric *f)
+{
+    if (f->carried.changed != NULL && !f->closing) {
+        f->carried.changed(f->carried.data);
+    }
+}
+
 static void end_line(struct fabric *f, const char *why)
 {
     struct carried *c = &f->carried;
@@ -62,7 +80,50 @@ static void end_line(struct fabric *f, const char *why)
     record_pipe_close(c->line->pipe, RECORD_END_LOOP);
     wake_close(&c->line->wake, on_line_closed);
     c->line = NULL;
-    c->up = c->probing = false;
+    if (c->up) {
+        c->up = c->probing = false;
+        report_change(f);
+    }
+}
+
+/* Sessions that used the line still look up for a moment, although nothing shows that UDP works. */
+static void lose_line(struct fabric *f, const char *why)
+{
+    struct carried *c = &f->carried;
+    if (c->up && c->sessions > 0) {
+        c->doubt_ns = f->now_ns;
+        c->soon = true;
+    }
+    c->proved_ns = c->probe_ns = 0;
+    c->looked_ns = f->now_ns;
+    end_line(f, why);
+}
+
+void fabric_carried_address(const struct uuid *authority, struct addr *ret)
+{
+    const uint8_t *random = authority->b + sizeof authority->b - 2;
+    const uint16_t port = (uint16_t)(random[0] << 8 | random[1]);
+    struct sockaddr_in in = {.sin_family = AF_INET, .sin_port = htons(port == 0 ? 1 : port)};
+    in.sin_addr.s_addr = htonl(DUMMY_IPV4);
+    *ret = (struct addr){.len = sizeof in};
+    memcpy(&ret->ss, &in, sizeof in);
+}
+
+static bool is_dummy_address(const struct addr *a)
+{
+    uint32_t ip = 0;
+    return addr_ipv4(a, &ip) && ip == DUMMY_IPV4;
+}
+
+/* A proxy resolves names for a host that cannot. */
+static void give_dummy_address(struct fabric *f, const struct uuid *authority)
+{
+    const struct peer *p = f->has_identity ? peer_find(f, authority) : NULL;
+    struct addr dummy;
+    if (f->has_identity && (p == NULL || p->addr_count == 0)) {
+        fabric_carried_address(authority, &dummy);
+        fabric_peer_set(f, authority, &dummy, 1);
+    }
 }
 
 /* Gives up the dials that nobody has answered over UDP, so that they begin again the new way. */
@@ -73,7 +134,7 @@ static void dial_again(struct fabric *f)
         next = l->next;
         struct session *ss = container_of(l, struct session, link);
         if (ss->state == SESSION_HANDSHAKE && ss->dialled && !ss->path.relayed &&
-            ss->bytes_in == 0 && ss->path.since_ns < now_ns) {
+            !ss->had_full_packet && ss->path.since_ns < now_ns) {
             session_drop(ss, -ERR_UNREACHABLE);
         }
     }
@@ -89,6 +150,8 @@ static void on_up(struct fabric *f, struct blob id)
     memcpy(c->node.b, id.data, id.len);
     c->up = true;
     c->failures = 0;
+    c->doubt_ns = 0;
+    c->soon = false;
     bool soon = c->left_ns != 0 && f->now_ns - c->left_ns < PROBE_MAX_NS;
     c->probe_pause_ns = soon && 2 * c->probe_pause_ns < PROBE_MAX_NS ? 2 * c->probe_pause_ns
                         : soon                                       ? PROBE_MAX_NS
@@ -99,6 +162,8 @@ static void on_up(struct fabric *f, struct blob id)
         log_info(LOG_FABRIC, "no response over UDP, using HTTPS fallback", "authority=%s", text);
     }
     dial_again(f);
+    give_dummy_address(f, &c->node);
+    report_change(f);
 }
 
 static void on_burst(struct fabric *f, struct blob burst)
@@ -126,7 +191,7 @@ static void on_records(struct wake *w)
             break;
         }
         if (n < 0) {
-            end_line(f, "the HTTPS connection closed");
+            lose_line(f, "the HTTPS connection closed");
             break;
         }
         f->carried.heard_ns = f->now_ns;
@@ -146,7 +211,9 @@ static void open_line(struct fabric *f)
     struct carried *c = &f->carried;
     unsigned shift = c->failures < AGAIN_MAX_SHIFT ? c->failures : AGAIN_MAX_SHIFT;
     c->failures++;
-    c->next_ns = f->now_ns + (AGAIN_MIN_NS << shift);
+    const uint64_t pause_ns = AGAIN_MIN_NS << shift;
+    c->next_ns = f->now_ns + pause_ns -
+                 rng_u64() % (pause_ns / 4); /* nodes must not retry as one */
     c->soon = false;
     struct record_pipe *pipe = c->carry(c->data);
     if (pipe == NULL) {
@@ -164,9 +231,9 @@ static void open_line(struct fabric *f)
 
 /* --- sending --- */
 
-bool carried_has(struct fabric *f, const struct addr *to)
+static bool is_on_line(struct fabric *f, const struct addr *to)
 {
-    struct addr plain = *to;
+    struct addr plain = *to, dummy;
     if (!f->carried.up || path_is_virtual(&to->ss)) {
         return false;
     }
@@ -180,12 +247,21 @@ bool carried_has(struct fabric *f, const struct addr *to)
             return true;
         }
     }
-    return false;
+    fabric_carried_address(&f->carried.node, &dummy);
+    return addr_equal(&dummy, &plain);
+}
+
+bool carried_has(struct fabric *f, const struct addr *to)
+{
+    return f->carried.timer.run != NULL && (is_dummy_address(to) || is_on_line(f, to));
 }
 
 void carried_send(struct fabric *f, const struct addr *to, struct blob datagrams, size_t each)
 {
     uint8_t head[CARRIER_HEAD];
+    if (is_dummy_address(to) && !is_on_line(f, to)) {
+        return;
+    }
     carrier_put_size(head, each);
     f->carried.last = *to;
     record_pipe_send(f->carried.line->pipe, RECORD_END_LOOP, blob_of(head, sizeof head), datagrams);
@@ -193,10 +269,14 @@ void carried_send(struct fabric *f, const struct addr *to, struct blob datagrams
 
 /* --- whether UDP works --- */
 
-static void send_question(struct fabric *f, const struct addr *to)
+static void send_question(struct fabric *f, const struct addr *address, bool spare)
 {
     struct carried *c = &f->carried;
-    uint8_t packet[NGTCP2_MAX_UDP_PAYLOAD_SIZE] = {0xc0};
+    struct addr to;
+    if (is_dummy_address(address) || endpoint_map(f, address, &to) != 0) {
+        return;
+    }
+    uint8_t packet[CARRIED_PROBE_BYTES] = {0xc0};
     uint8_t *p = packet + 1;
     for (int i = 3; i >= 0; i--) {
         *p++ = (uint8_t)(PROBE_VERSION >> 8 * i);
@@ -206,30 +286,67 @@ static void send_question(struct fabric *f, const struct addr *to)
     p += CARRIED_PROBE_ID;
     *p++ = CARRIED_PROBE_ID;
     memcpy(p, c->probe_id, CARRIED_PROBE_ID);
-    const struct udp_outgoing m = {.to = &to->ss,
-                                   .to_len = to->len,
+    const struct udp_outgoing m = {.to = &to.ss,
+                                   .to_len = to.len,
                                    .data = packet,
                                    .len = sizeof packet,
                                    .segment = sizeof packet};
-    (void)os_udp_send(f->ep.fd, &m, 1); /* The next probe repeats a lost one. */
+    (void)os_udp_send(spare ? f->ep.spare_fd : f->ep.fd, &m,
+                      1); /* The next probe repeats a lost one. */
 }
 
-static void probe(struct fabric *f)
+size_t carried_pad_answer(uint32_t version, uint8_t answer[CARRIED_PROBE_BYTES], size_t len)
+{
+    if (version != PROBE_VERSION) {
+        return len;
+    }
+    memset(answer + len, 0x0a, CARRIED_PROBE_BYTES - len); /* a reserved version, repeated */
+    return CARRIED_PROBE_BYTES;
+}
+
+/* The id stays the same until an answer arrives, because the round trip may be longer than the pause. */
+static void begin_probe(struct fabric *f, uint64_t pause_ns)
 {
     struct carried *c = &f->carried;
-    rng_bytes(c->probe_id, sizeof c->probe_id);
+    if (!c->probing) {
+        rng_bytes(c->probe_id, sizeof c->probe_id);
+    }
     c->probing = true;
-    c->probe_ns = f->now_ns + c->probe_pause_ns;
+    c->probe_ns = f->now_ns + pause_ns;
+}
+
+static void probe_beside_line(struct fabric *f)
+{
+    const struct carried *c = &f->carried;
+    const struct peer *p = f->has_identity ? peer_find(f, &c->node) : NULL;
+    begin_probe(f, c->probe_pause_ns);
+    for (size_t i = 0; p != NULL && i < peer_addresses(p); i++) {
+        send_question(f, peer_address(p, i), false);
+    }
+    if (!f->has_identity && c->last.len > 0) {
+        send_question(f, &c->last, false);
+    }
+}
+
+static bool is_direct_to_authority(const struct session *ss)
+{
+    return ss->state == SESSION_UP && !ss->path.relayed &&
+           (ss->kind == KIND_ENROLL ? ss->dialled : ss->who.identity.authority);
+}
+
+static void probe_sessions(struct fabric *f)
+{
+    const bool is_first = !f->carried.probing;
+    begin_probe(f, f->now_ns - f->carried.doubt_ns < DOUBT_NS ? DOUBT_PROBE_NS : PROBE_MIN_NS);
     for (struct link *l = f->sessions.next; l != &f->sessions; l = l->next) {
         const struct session *ss = container_of(l, struct session, link);
-        if (ss->state != SESSION_HANDSHAKE && ss->state != SESSION_UP) {
-            continue;
-        }
-        const ngtcp2_addr *remote = &ngtcp2_conn_get_path(ss->conn)->remote;
-        struct addr to = {.len = remote->addrlen};
-        memcpy(&to.ss, remote->addr, (size_t)remote->addrlen);
-        if (carried_has(f, &to)) {
-            send_question(f, &to);
+        struct addr to;
+        if (is_direct_to_authority(ss)) {
+            path_address(ss, &to);
+            send_question(f, &to, ss->src.spare);
+            if (is_first) {
+                return; /* One answer is enough. */
+            }
         }
     }
 }
@@ -244,6 +361,12 @@ bool carried_is_answer(struct fabric *f, struct blob packet)
         memcmp(packet.data + 6, c->probe_id, sizeof c->probe_id) != 0) {
         return false;
     }
+    c->probing = false;
+    c->proved_ns = f->now_ns;
+    c->doubt_ns = 0;
+    if (!c->up) {
+        return true;
+    }
     c->left_ns = f->now_ns;
     /* UDP may take smaller packets than HTTPS, which takes all. */
     for (struct link *l = f->sessions.next; l != &f->sessions; l = l->next) {
@@ -256,49 +379,148 @@ bool carried_is_answer(struct fabric *f, struct blob packet)
     return true;
 }
 
+/* A peer answers a dial with a full-sized packet. Smaller ones, such as a Retry, also pass a path that QUIC cannot use. */
+void carried_note_packet(struct session *ss, size_t len)
+{
+    struct carried *c = &ss->f->carried;
+    if (ss->state != SESSION_HANDSHAKE || len < CARRIED_PROBE_BYTES) {
+        return;
+    }
+    ss->had_full_packet = true;
+    if (ss->dialled && !ss->path.relayed && c->line == NULL && c->sessions == 0) {
+        c->doubt_ns = 0;
+    }
+}
+
 struct seen {
-    bool answered, silent;
+    size_t sessions;    /* with authorities, that look up */
+    uint64_t up_ns;     /* when the newest of them completed its handshake */
+    uint64_t pto_ns;    /* the longest probe timeout among them */
+    uint64_t silent_ns; /* since when a dial or session is silent; 0: none is */
 };
 
 /* Looks only at sessions that go by UDP, or would if packets were not carried. */
 static struct seen look_around(const struct fabric *f)
 {
-    struct seen s = {.answered = false};
+    struct seen s = {.sessions = 0};
     for (const struct link *l = f->sessions.next; l != &f->sessions; l = l->next) {
         const struct session *ss = container_of(l, struct session, link);
-        if (ss->path.relayed || !ss->dialled) {
+        if (ss->path.relayed) {
             continue;
         }
-        if (ss->state == SESSION_HANDSHAKE && ss->bytes_in == 0) {
-            s.silent = s.silent || f->carried.soon || f->now_ns - ss->path.since_ns >= SOON_NS;
-        } else if (ss->state == SESSION_UP && path_is_suspect(ss)) {
-            s.silent = true;
-        } else if (ss->state == SESSION_UP) {
-            s.answered = s.answered || ss->kind == KIND_ENROLL || ss->who.identity.authority;
+        if (ss->state == SESSION_HANDSHAKE && ss->dialled && !ss->had_full_packet) {
+            s.silent_ns = s.silent_ns == 0 ? ss->path.since_ns : s.silent_ns;
+        } else if (ss->state == SESSION_UP && ss->dialled && path_is_suspect(ss)) {
+            s.silent_ns = f->now_ns - SOON_NS;
+        } else if (is_direct_to_authority(ss)) {
+            const uint64_t pto_ns = ngtcp2_conn_get_pto(ss->conn);
+            s.sessions++;
+            s.up_ns = ss->up_ns > s.up_ns ? ss->up_ns : s.up_ns;
+            s.pto_ns = pto_ns > s.pto_ns ? pto_ns : s.pto_ns;
         }
     }
     return s;
+}
+
+/* Updates the proof that UDP works, and the doubt about it. */
+static void judge_udp(struct fabric *f, const struct seen *s)
+{
+    struct carried *c = &f->carried;
+    const bool lost_one = s->sessions < c->sessions;
+    c->proved_ns = lost_one ? 0 : c->proved_ns;
+    if (s->up_ns > c->looked_ns) {
+        c->proved_ns = s->up_ns;
+    }
+    if (s->sessions > 0 && c->proved_ns != 0 && f->now_ns - c->proved_ns < PROOF_LIFE_NS) {
+        c->doubt_ns = 0;
+        c->soon = c->probing = false;
+    } else if (c->doubt_ns == 0 && s->sessions == 0) {
+        c->doubt_ns = c->soon ? f->now_ns : s->silent_ns;
+    } else if (c->doubt_ns == 0 && (lost_one || c->soon ||
+                                    (s->silent_ns != 0 && f->now_ns - s->silent_ns >= SOON_NS))) {
+        c->doubt_ns = f->now_ns;
+        c->probe_ns = 0;
+    }
+}
+
+static void look_without_line(struct fabric *f, const struct seen *s)
+{
+    struct carried *c = &f->carried;
+    judge_udp(f, s);
+    if (c->doubt_ns == 0 || (c->line != NULL && f->now_ns - c->open_ns > OPENING_NS)) {
+        end_line(f, "");
+        return;
+    }
+    uint64_t wait_ns = c->patience_ns;
+    if (s->sessions > 0) {
+        wait_ns = DOUBT_NS + s->pto_ns;
+        if (f->now_ns >= c->probe_ns) {
+            probe_sessions(f);
+        }
+    }
+    const uint64_t waited_ns = f->now_ns - c->doubt_ns - fabric_slept_since(f, c->doubt_ns);
+    if (c->line == NULL && (c->soon || waited_ns >= wait_ns) && f->now_ns >= c->next_ns) {
+        open_line(f);
+    }
 }
 
 static void look(struct timer *t)
 {
     struct fabric *f = container_of(t, struct fabric, carried.timer);
     struct carried *c = &f->carried;
-    timer_set(f, t, f->now_ns + (c->soon ? LOOK_SOON_NS : LOOK_NS));
-    if (c->up) {
-        if (f->now_ns - c->heard_ns - fabric_slept_since(f, c->heard_ns) > SILENT_NS) {
-            end_line(f, "the HTTPS connection timed out");
-        } else if (f->now_ns >= c->probe_ns) {
-            probe(f);
+    const struct seen s = look_around(f);
+    if (!c->up) {
+        look_without_line(f, &s);
+    } else if (f->now_ns - c->heard_ns - fabric_slept_since(f, c->heard_ns) > SILENT_NS) {
+        lose_line(f, "the HTTPS connection timed out");
+    } else if (f->now_ns >= c->probe_ns) {
+        probe_beside_line(f);
+    }
+    c->sessions = s.sessions;
+    c->looked_ns = f->now_ns;
+    timer_set(f, t, f->now_ns + c->patience_ns / LOOKS_PER_PATIENCE);
+}
+
+bool fabric_serves_carried(const struct fabric *f)
+{
+    if (!forwarded_has_any()) {
+        return false;
+    }
+    for (const struct link *l = f->sessions.next; l != &f->sessions; l = l->next) {
+        const struct session *ss = container_of(l, struct session, link);
+        struct addr seen, client;
+        if (ss->state != SESSION_UP || ss->kind == KIND_ENROLL || ss->path.relayed) {
+            continue;
         }
-        return;
+        path_address(ss, &seen);
+        client = seen;
+        if (addr_is_loopback(&seen) || addr_same_host(&seen, &f->ep.bound)) {
+            forwarded_resolve(&client);
+        }
+        if (!addr_equal(&client, &seen)) {
+            return true;
+        }
     }
-    struct seen s = look_around(f);
-    if (c->line != NULL && (s.answered || f->now_ns - c->open_ns > OPENING_NS)) {
-        end_line(f, "");
-    } else if (c->line == NULL && s.silent && !s.answered && f->now_ns >= c->next_ns) {
-        open_line(f);
+    return false;
+}
+
+bool fabric_carrier_is_pinned(void *gnutls_session, const struct trust_pins *pins)
+{
+    struct blob chain[3];
+    unsigned count = 0;
+    const gnutls_datum_t *shown = gnutls_certificate_get_peers(gnutls_session, &count);
+    if (shown == NULL || count != ARRAY_SIZE(chain)) {
+        return false;
     }
+    for (size_t i = 0; i < ARRAY_SIZE(chain); i++) {
+        chain[i] = blob_of(shown[i].data, shown[i].size);
+    }
+    return trust_pins_accept(pins, chain);
+}
+
+bool fabric_doubts_udp(const struct fabric *f)
+{
+    return f->carried.doubt_ns != 0;
 }
 
 bool fabric_carried_to(const struct fabric *f, struct uuid *ret)
@@ -311,17 +533,41 @@ bool fabric_carried_to(const struct fabric *f, struct uuid *ret)
 
 void fabric_set_carry(struct fabric *f, struct record_pipe *(*carry)(void *data), void *data)
 {
-    f->carried.carry = carry;
-    f->carried.data = data;
-    f->carried.timer.run = look;
+    struct carried *c = &f->carried;
+    c->carry = carry;
+    c->data = data;
+    c->timer.run = look;
+    c->patience_ns = SOON_NS;
+    c->doubt_ns = 0;
     fabric_tick(f);
-    timer_set(f, &f->carried.timer, f->now_ns + LOOK_NS);
+    if (carry != NULL) {
+        timer_set(f, &c->timer, f->now_ns + SOON_NS / LOOKS_PER_PATIENCE);
+    } else {
+        c->changed = NULL;
+        end_line(f, "the HTTPS fallback is off");
+        timer_stop(f, &c->timer);
+    }
+}
+
+void fabric_carry_watch(struct fabric *f, uint32_t patience_ms, void (*changed)(void *data))
+{
+    f->carried.patience_ns = patience_ms == 0 ? SOON_NS : patience_ms * NS_PER_MS;
+    f->carried.changed = changed;
 }
 
 void fabric_carry_soon(struct fabric *f)
 {
-    f->carried.soon = true;
-    timer_set(f, &f->carried.timer, f->now_ns);
+    struct carried *c = &f->carried;
+    if (c->carry != NULL && c->line == NULL && c->sessions == 0 && !f->closing) {
+        c->soon = true;
+        timer_set(f, &c->timer, f->now_ns);
+    }
+}
+
+void fabric_carry_again(struct fabric *f)
+{
+    fabric_tick(f);
+    lose_line(f, "trying another authority");
 }
 
 void carried_close(struct fabric *f)

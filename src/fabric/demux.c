@@ -128,12 +128,12 @@ static void send_version_negotiation(struct fabric *f, const struct addr *from,
     if (trigger_len < NGTCP2_MAX_UDP_PAYLOAD_SIZE) {
         return;
     }
-    uint8_t out[256];
+    uint8_t out[CARRIED_PROBE_BYTES];
     ngtcp2_ssize n = ngtcp2_pkt_write_version_negotiation(
         out, sizeof out, (uint8_t)rng_u64(), vc->scid, vc->scidlen, vc->dcid, vc->dcidlen, versions,
         ARRAY_SIZE(versions));
     if (n > 0) {
-        endpoint_send_copy(f, from, src, out, (size_t)n);
+        endpoint_send_copy(f, from, src, out, carried_pad_answer(vc->version, out, (size_t)n));
     }
 }
 
@@ -455,6 +455,7 @@ static void route(struct fabric *f, const struct addr *from, const struct source
         return;
     }
     if (e != NULL) {
+        carried_note_packet(e->ss, packet.len);
         session_read(e->ss, from, src, packet);
         return;
     }

@@ -400,7 +400,8 @@ struct session {
     size_t close_len;
     unsigned close_rx; /* packets since; the close is repeated at powers of two */
     uint64_t bytes_in, bytes_out;
-    uint64_t lost; /* packets with data of streams that are gone */
+    bool had_full_packet; /* its handshake has received one (carried.c) */
+    uint64_t lost;        /* packets with data of streams that are gone */
     struct path_state path;
     struct packet_size size;
     struct stall stall;

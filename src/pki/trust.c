@@ -1,4 +1,5 @@
 #include "pki/pki_internal.h"
+#include "pki/derived/trust_pins.h"
 
 #include "base/table.h"
 #include "wire/refusals_29.h"
@@ -144,6 +145,31 @@ bool pki_trust_root_is_active(const struct pki_trust *t, const uint8_t fingerpri
 {
     const struct trust_root_held *r = trust_roots_find(&t->roots, fingerprint);
     return r != NULL && r->status == TRUST_ROOT_ACTIVE;
+}
+
+void trust_pins_of(const struct pki_trust *t, struct trust_pins *ret)
+{
+    *ret = (struct trust_pins){.cluster_id = t->cluster_id};
+    for (size_t i = 0; i < t->roots.count; i++) {
+        memcpy(ret->of[ret->count++], t->roots.list[i].cert.fingerprint, PKI_HASH_BYTES);
+    }
+    if (ret->count == 0 && t->has_pin) {
+        memcpy(ret->of[ret->count++], t->pin, PKI_HASH_BYTES);
+    }
+}
+
+bool trust_pins_accept(const struct trust_pins *pins, const struct blob chain[3])
+{
+    bool accepted = false;
+    for (size_t i = 0; i < pins->count && !accepted; i++) {
+        struct pki_identity who;
+        struct pki_trust *t = pki_trust_new(&pins->cluster_id);
+        pki_trust_set_pin(t, pins->of[i]);
+        const int rc = pki_chain_verify(t, chain, 3, pki_chain_begins(chain, 3), &who, NULL);
+        accepted = rc == 0 || rc == -ERR_CERT_EXPIRED;
+        pki_trust_free(t);
+    }
+    return accepted;
 }
 
 void pki_trust_set_pin(struct pki_trust *t, const uint8_t fingerprint[PKI_HASH_BYTES])

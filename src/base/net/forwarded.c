@@ -28,6 +28,14 @@ void forwarded_remove(struct forwarded *f)
     }
 }
 
+bool forwarded_has_any(void)
+{
+    CHECK(pthread_mutex_lock(&lock) == 0);
+    const bool any = !LIST_EMPTY(&all);
+    CHECK(pthread_mutex_unlock(&lock) == 0);
+    return any;
+}
+
 void forwarded_resolve(struct addr *address)
 {
     const struct forwarded *f;

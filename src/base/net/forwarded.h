@@ -17,6 +17,7 @@ struct forwarded {
 void forwarded_add(struct forwarded *f, int fd, const struct addr *client);
 /* Does nothing for a zeroed `f`. */
 void forwarded_remove(struct forwarded *f);
+bool forwarded_has_any(void);
 /* Replaces the address of a registered socket by the address of its client. */
 void forwarded_resolve(struct addr *address);
 
