@@ -245,7 +245,9 @@ MSG_DECLARE(config_body, CONFIG_BODY_FIELDS)
     X(T, 2, STR, name, NAME_MAX_BYTES, 0)                  \
     X(T, 3, STR, address, ADDRESS_MAX_BYTES, MSG_REQUIRED) \
     X(T, 4, FIX, issuer_fingerprint, 32, MSG_REQUIRED)     \
-    X(T, 5, STR, status, 16, 0)
+    X(T, 5, STR, status, 16, 0)                            \
+    X(T, 6, STR, api_address, ADDRESS_MAX_BYTES, 0) /* both for the HTTPS fallback */ \
+    X(T, 7, STR, api_url_address, ADDRESS_MAX_BYTES, 0)
 MSG_DECLARE(config_authority, CONFIG_AUTHORITY_FIELDS)
 
 #define CONFIG_ROLE_FIELDS(X, T)                    \

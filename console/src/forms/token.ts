@@ -15,7 +15,8 @@ function tokenText(answer: Record<string, unknown>, secret: Bytes): string {
   if (typeof cluster !== "string" || typeof root !== "string" || typeof addresses !== "string") {
     throw new Problem("malformed", "The token was created, but the response lacks the cluster's addresses. Revoke the token, and create another token.");
   }
-  const tail = typeof pin === "string" ? `${addresses},#${pin}` : addresses;
+  const https = typeof answer.https_addresses === "string" ? answer.https_addresses.split(",").map((address) => `https://${address}`) : [];
+  const tail = [addresses, ...https, ...(typeof pin === "string" ? [`#${pin}`] : [])].join(",");
   return `rapj1_${base64url(join(fromHex(cluster.replaceAll("-", "")), fromHex(root), secret, utf8(tail)))}`;
 }
 

@@ -1,6 +1,7 @@
 /* Adding, removing and handing over to authorities. The root key never comes here: the owner signs
  * the new authority's issuing CA on the command line, from the request its node made. */
 #include "authority/api/call_impl.h"
+#include "authority/nouns/membership/api_address.h"
 #include "authority/nouns/membership/authority.h"
 
 #include "authority/state/rows.h"
@@ -577,6 +578,11 @@ static int check_candidate(struct pending_call *pc, bool present, struct errmsg 
     int rc = refuse_leaving(a, &pc->node_id, em);
     if (rc == 0 && present) {
         rc = refuse_present(a, &pc->node_id, em);
+    }
+    if (rc == 0 && node_uses_https_fallback(state_db(a), &pc->node_id)) {
+        rc = errmsg_set(em, -ERR_CONFLICT,
+                        "the node uses the HTTPS fallback, but authorities need UDP among "
+                        "themselves: allow UDP, and check the node with `rap doctor`");
     }
     if (rc == 0) {
         char address[ADDRESS_MAX_BYTES + 1];

@@ -1,4 +1,5 @@
 /* What the mutations about tokens and join requests become (ops.c). */
+#include "authority/nouns/membership/api_address.h"
 #include "authority/nouns/membership/request.h"
 #include "authority/api/ops_impl.h"
 
@@ -69,7 +70,7 @@ static int check_limits(struct prepare *p, bool pattern, struct blob name,
 
 /* What a caller needs to write the token down; the secret only when we made it, and then it is in this one answer and
  * nowhere else. */
-static void put_token_facts(struct prepare *p, const uint8_t *secret)
+static void put_token_facts(struct prepare *p, const uint8_t *secret, const char *https_addresses)
 {
     struct mp_writer w;
     struct mp_doc d;
@@ -78,6 +79,9 @@ static void put_token_facts(struct prepare *p, const uint8_t *secret)
     mp_doc_uuid(&w, &d, "cluster_id", &p->a->cfg.cluster_id);
     mp_doc_hex(&w, &d, "root_fingerprint", blob_of(p->a->root_fingerprint, PKI_HASH_BYTES));
     mp_doc_str(&w, &d, "addresses", buf_cstr(&p->a->voter_addresses));
+    if (https_addresses[0] != '\0') {
+        mp_doc_str(&w, &d, "https_addresses", https_addresses);
+    }
     const struct set_pin pin = pin_of(fsm_authority_set(p->a->fsm));
     if (pin.seq != 0) {
         char text[SET_PIN_TEXT_MAX];
@@ -91,6 +95,7 @@ static void put_token_facts(struct prepare *p, const uint8_t *secret)
         memcpy(t.root_fingerprint, p->a->root_fingerprint, sizeof t.root_fingerprint);
         memcpy(t.secret, secret, sizeof t.secret);
         (void)snprintf(t.addresses, sizeof t.addresses, "%s", buf_cstr(&p->a->voter_addresses));
+        text_copy(t.https_addresses, sizeof t.https_addresses, blob_str(https_addresses));
         token_format(&t, &text);
         mp_doc_str(&w, &d, "token", buf_cstr(&text));
         buf_wipe(&text);
@@ -184,7 +189,9 @@ int op_token_create(struct prepare *p)
     };
     op_put_body(p, CMD_TOKEN_CREATE, &body);
 
-    put_token_facts(p, ours ? secret : NULL);
+    char https_addresses[TOKEN_HTTPS_MAX + 1];
+    api_addresses_for_token(fsm_db(p->a->fsm), buf_cstr(&p->a->voter_addresses), https_addresses);
+    put_token_facts(p, ours ? secret : NULL, https_addresses);
     pki_wipe(secret, sizeof secret);
     return 0;
 }
@@ -206,7 +213,7 @@ int op_computer_admit(struct prepare *p)
                                             .expires_at_ms = p->now_ms + COMPUTER_JOINS_MS,
                                             .node_id = node_id};
         op_put_body(p, CMD_COMPUTER_ADMIT, &body);
-        put_token_facts(p, NULL);
+        put_token_facts(p, NULL, ""); /* A client uses the addresses of its login. */
     }
     return rc;
 }

@@ -4,6 +4,10 @@
 
 ANSWER(status, KEYS(TEXT, "node_id node_name cluster_id cluster_name authority_state leader raft_role state_digest")
        KEYS(TEXT, "membership_status health connected_to contact_error next_expiry_of listen version")
+       KEYS(TEXT, "transport", "How this node reaches the authorities: udp or https; null while neither works")
+       KEYS(DOC, "https_fallback",
+            "null while UDP works; else state (active, failing, inactive or off), and if they apply, authority, address, "
+            "proxy, error and detail")
        KEYS(TEXT, "release_name", "The version name of the release that the daemon runs; absent for the package's program")
        KEYS(TEXT, "programs_version", "The version of the host's other programs, such as the rap command and rap-net")
        KEYS(TEXT, "programs_release", "The release number of those programs")

@@ -12,6 +12,8 @@ ANSWER(token, COL("ID", "id", ID) COL("USED", "used_count", NUMBER) COL("MAX", "
        KEYS(DOC, "scope")
        KEYS(TEXT, "token", "The token, which is returned once, and only if the caller sent no secret_hash")
        KEYS(TEXT, "addresses", "The authorities, as comma-separated host:port")
+       KEYS(TEXT, "https_addresses",
+            "The authorities' HTTPS listeners, as comma-separated host:port; absent if a joining host can derive them")
        KEYS(TEXT, "authority_set_pin",
             "The authority set as epoch.seq.hash; a joining host trusts this set or a later one"))
 

@@ -219,6 +219,7 @@ int cli_token_text(struct cli *c, struct blob answer, const uint8_t secret[32], 
                         "the daemon have the same version",
                         "the daemon's response lacks the cluster's addresses or root fingerprint");
     }
+    mp_find_str(answer, "https_addresses", t.https_addresses, sizeof t.https_addresses);
     memcpy(t.secret, secret, sizeof t.secret);
     memcpy(t.addresses, f.addresses, sizeof f.addresses);
     token_format(&t, out);

@@ -2,6 +2,8 @@
 
 #include "authority/state/command.h"
 #include "base/net/addr.h"
+#include "base/text.h"
+#include "wire/http/fallback_addresses.h"
 #include "wire/messages/peer_routes.h"
 
 /* The facts are a node's own report, and need not be JSON. */
@@ -65,4 +67,56 @@ void api_addresses_put(struct fsm *f, struct mp_writer *w, struct mp_doc *d)
     /* An authority of 0.1.0 does not report its address. */
     mp_doc_bool(w, d, "api_single_authority",
                 fsm_level(f) >= LEVEL_30 && authorities > 1 && serving == 1);
+}
+
+void api_addresses_for_token(struct db *db, const char *authorities, char ret[TOKEN_HTTPS_MAX + 1])
+{
+    char list[FALLBACK_LIST_BYTES] = "";
+    struct db_stmt *st = select_addresses(db);
+    while (db_step(st) == 1) {
+        fallback_add(list, blob_str(db_col_text(st, "direct")));
+        fallback_add(list, blob_str(db_col_text(st, "by_url")));
+    }
+    db_done(st);
+    while (strlen(list) > TOKEN_HTTPS_MAX) {
+        *strrchr(list, ',') = '\0'; /* One address always fits. */
+    }
+    text_copy(ret, TOKEN_HTTPS_MAX + 1,
+              blob_str(fallback_is_default(list, authorities) ? "" : list));
+}
+
+static void copy_usable_address(const char *reported, char ret[HOSTPORT_MAX + 1])
+{
+    char list[FALLBACK_LIST_BYTES] = "";
+    fallback_add(list, blob_str(reported));
+    text_copy(ret, HOSTPORT_MAX + 1, blob_str(list));
+}
+
+void api_addresses_of_node(struct db *db, const char *node_id, struct api_addresses_of_node *ret)
+{
+    /* clang-format off */
+    struct db_stmt *st = db_prepare(db,
+        "SELECT CAST(coalesce(" FACT("api_address") ", '') AS TEXT) AS direct,"
+        " CAST(coalesce(" FACT("api_url_address") ", '') AS TEXT) AS by_url"
+        " FROM nodes n WHERE n.id = ?");
+    /* clang-format on */
+    *ret = (struct api_addresses_of_node){.direct = ""};
+    db_bind_text(st, node_id);
+    if (db_step(st) == 1) {
+        copy_usable_address(db_col_text(st, "direct"), ret->direct);
+        copy_usable_address(db_col_text(st, "by_url"), ret->by_url);
+    }
+    db_done(st);
+}
+
+bool node_uses_https_fallback(struct db *db, const struct uuid *node_id)
+{
+    char id[UUID_TEXT_MAX];
+    uuid_format(node_id, id);
+    struct db_stmt *st = db_prepare(
+        db, "SELECT 1 FROM nodes n WHERE n.id = ? AND " FACT("transport") " = 'https'");
+    db_bind_text(st, id);
+    const bool found = db_step(st) == 1;
+    db_done(st);
+    return found;
 }

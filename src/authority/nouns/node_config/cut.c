@@ -1,6 +1,7 @@
 /* What a configuration says: the part of one node, and the part that every node is told. */
 #include "authority/state/fsm_cut.h"
 #include "authority/nouns/access/recording.h"
+#include "authority/nouns/membership/api_address.h"
 #include "authority/nouns/operations/fault.h"
 #include "authority/nouns/node_config/told.h"
 #include "wire/cmd.h"
@@ -91,7 +92,7 @@ int cut_node(struct db *state, unsigned level, const struct uuid *node_id, struc
 
 /* --- every node's part --- */
 
-static void cut_authorities(struct db *state, struct cut *c)
+static void cut_authorities(struct db *state, unsigned level, struct cut *c)
 {
     struct db_stmt *st = db_prepare(
         state, "SELECT a.node_id, a.address, a.issuer_fingerprint, a.status, n.name"
@@ -100,11 +101,17 @@ static void cut_authorities(struct db *state, struct cut *c)
     uint32_t count = 0;
     while (db_step(st) == 1) {
         uint8_t fingerprint[PKI_HASH_BYTES];
+        struct api_addresses_of_node api = {.direct = ""};
+        if (level >= LEVEL_31) {
+            api_addresses_of_node(state, db_col_text(st, "node_id"), &api);
+        }
         struct config_authority row = {
             .name = blob_str(db_col_text(st, "name")),
             .address = blob_str(db_col_text(st, "address")),
             .issuer_fingerprint = blob_of(fingerprint, sizeof fingerprint),
             .status = blob_str(db_col_text(st, "status")),
+            .api_address = blob_str(api.direct),
+            .api_url_address = blob_str(api.by_url),
         };
         if (uuid_parse(db_col_text(st, "node_id"), &row.node_id) == 0 &&
             hex_decode(db_col_text(st, "issuer_fingerprint"), fingerprint, sizeof fingerprint) ==
@@ -195,17 +202,22 @@ static void cut_revocations(struct db *state, unsigned level, int64_t at_ms, str
 
 /* As long as nobody has the role for everybody, the authorities do its work. CROSS JOIN: no member is looked
  * at. */
-#define RELAYS_UNTIL_OTHERS_DO_                                                            \
+#define AUTHORITIES_AS_RELAYS_(trust, where)                                               \
     "SELECT n.id, n.address, 1 AS relay, 0 AS core, 0 AS entry, '' AS organization_id,"                \
     " coalesce(s.region, '') AS region, coalesce(s.bandwidth_mbps, 0) AS bandwidth_mbps,"  \
-    " coalesce(s.trust, 100) AS trust FROM cluster_authorities a"                          \
+    " " trust " AS trust FROM cluster_authorities a"                                       \
     " CROSS JOIN nodes n ON n.id = a.node_id CROSS JOIN cluster_memberships m ON m.node_id = n.id"     \
     " LEFT JOIN node_mesh_settings s ON s.node_id = n.id"                                  \
-    " WHERE a.status = 'voter' AND m.membership_status = 'active'"                         \
+    " WHERE " where " AND m.membership_status = 'active'"                                  \
     " AND n.identity_state = 'active' AND coalesce(n.address, '') <> ''"                   \
     " AND coalesce(s.kind, 'auto') <> 'thin' AND NOT EXISTS (SELECT 1 FROM"                \
     " node_role_assignments o WHERE o.node_id = n.id AND o.status = 'active' AND"          \
     " o.role IN (" RELAY_ROLES_ ", 'entry-node')) ORDER BY n.id LIMIT ?"
+#define RELAYS_UNTIL_OTHERS_DO_ AUTHORITIES_AS_RELAYS_("coalesce(s.trust, 100)", "a.status = 'voter'")
+/* A node that uses the HTTPS fallback reaches no other relay. The lowest trust keeps other traffic on the assigned relays. */
+#define RELAYS_FOR_FALLBACK_                                                               \
+    AUTHORITIES_AS_RELAYS_("0", "a.status = 'voter' AND iif(json_valid(n.facts),"          \
+                                " json_extract(n.facts, '$.serves_fallback'), 0) = 1")
 
 /* Whether one of them relays for everybody. */
 static bool put_relays(struct db_stmt *st, bool placed, uint32_t *count, struct buf *out)
@@ -249,6 +261,9 @@ static void cut_relays(struct db *state, unsigned level, struct cut *c)
     uint32_t count = 0;
     if (!put_relays(st, placed, &count, &c->buf[CUT_RELAYS]) && level >= LEVEL_29) {
         (void)put_relays(db_prepare(state, RELAYS_UNTIL_OTHERS_DO_), placed, &count,
+                         &c->buf[CUT_RELAYS]);
+    } else if (level >= LEVEL_31) {
+        (void)put_relays(db_prepare(state, RELAYS_FOR_FALLBACK_), placed, &count,
                          &c->buf[CUT_RELAYS]);
     }
     c->body.relays = (struct mp_list){.raw = buf_blob(&c->buf[CUT_RELAYS]), .count = count};
@@ -332,7 +347,7 @@ int cut_cluster(struct db *state, unsigned level, struct cut *c)
     if (rc != 0) {
         return rc;
     }
-    cut_authorities(state, c);
+    cut_authorities(state, level, c);
     cut_revocations(state, level, at_ms, c);
     if (level >= LEVEL_RELAYS) {
         cut_relays(state, level, c);

@@ -115,6 +115,27 @@ static int who_knows_it(struct fsm_ctx *x, const struct told_row *v)
     return rc < 0 ? rc : fsm_nodes_config(x, fsm_leases_peers(x->db, id));
 }
 
+/* An authority's facts state its HTTPS addresses, and whether it relays for the HTTPS fallback. */
+static int tell_of_authority_facts(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[CELL_MAX + 1];
+    if (x->v->level < LEVEL_31) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT 1 FROM cluster_authorities WHERE node_id = ?1 AND status <> 'removed' AND"
+        " iif(json_valid(?2), coalesce(json_extract(?2, '$.api_address'), json_extract(?2,"
+        " '$.api_url_address'), json_extract(?2, '$.serves_fallback')), NULL) IS NOT NULL",
+        told_text(v, "id", id));
+    struct mp_reader r;
+    mp_reader_init(&r, cell(v, "facts"));
+    db_bind_opt(st, mp_get_str(&r, SIZE_MAX));
+    const int rc = fsm_exists(st);
+    x->config_changed = x->config_changed || rc == 1;
+    return rc < 0 ? rc : 0;
+}
+
 static int who_obeys_about_it(struct fsm_ctx *x, const struct told_row *v)
 {
     char id[CELL_MAX + 1];
@@ -397,6 +418,7 @@ static const struct told_way ways[] = {
     {"nodes", " id name fingerprint device_id ", the_node},
     {"nodes", " id name fingerprint ", who_knows_it},
     {"nodes", " id address identity_state ", who_reaches_it},
+    {"nodes", " facts ", tell_of_authority_facts},
     {"nodes", " id ", who_obeys_about_it},
     {"organization_resources",
      " id organization_id name protocol target_ref credential_ref local_allowed node_id"

@@ -86,6 +86,7 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     /* What every node is told grows. */
     x->config_changed = x->config_changed || (from < LEVEL_RELAYS && b->level >= LEVEL_RELAYS) ||
                         (from < LEVEL_29 && b->level >= LEVEL_29) ||
+                        (from < LEVEL_31 && b->level >= LEVEL_31) ||
                         (from < LEVEL_SIGNED && b->level >= LEVEL_SIGNED);
     if (from < LEVEL_MESH && b->level >= LEVEL_MESH) {
         x->telling = true;
