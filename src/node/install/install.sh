@@ -1,7 +1,8 @@
 #!/bin/sh
 # Installs RAP on this host, joins the cluster and turns on keyless SSH. It is safe to run this script again.
 #
-# Usage: RAP_TOKEN=TOKEN sh install.sh [--name N] [--listen IP:PORT] [--advertise HOST:PORT] [--role R] [--timeout T] [--again]
+# Usage: RAP_TOKEN=TOKEN sh install.sh [--name N] [--listen IP:PORT] [--advertise HOST:PORT] [--role R] [--timeout T]
+#        [--https-fallback URL] [--again]
 #
 # Everything is inside one pair of braces, so a shell runs no part of a truncated copy.
 {
@@ -36,6 +37,19 @@
     as_root() {
         if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi
     }
+    has_proxy() { [ -n "${https_proxy:-}${HTTPS_PROXY:-}${all_proxy:-}${ALL_PROXY:-}" ]; }
+    # sudo removes the proxy variables. They must not be arguments, because they may contain a password.
+    as_root_with_proxy() {
+        keep=--preserve-env=http_proxy,https_proxy,HTTPS_PROXY,all_proxy,ALL_PROXY,no_proxy,NO_PROXY
+        if [ "$(id -u)" = 0 ] || ! has_proxy; then
+            as_root "$@"
+        elif sudo "$keep" true </dev/null 2>/dev/null; then
+            sudo "$keep" "$@"
+        else
+            say "sudo does not pass on the proxy variables. If this host needs the proxy, run the line as root."
+            sudo "$@"
+        fi
+    }
     clean_up() {
         [ -z "$work" ] || rm -rf "$work"
         [ -z "$unpacked" ] || as_root rm -rf "$unpacked"
@@ -51,12 +65,12 @@
         while [ $# -gt 0 ]; do
             case $1 in
             --again) again=yes ;;
-            --name=* | --listen=* | --advertise=* | --role=* | --timeout=*) ;;
-            --name | --listen | --advertise | --role | --timeout)
+            --name=* | --listen=* | --advertise=* | --role=* | --timeout=* | --https-fallback=*) ;;
+            --name | --listen | --advertise | --role | --timeout | --https-fallback)
                 [ $# -gt 1 ] || fail "$1 needs a value"
                 shift
                 ;;
-            *) fail "the only options are --name, --listen, --advertise, --role, --timeout and --again" ;;
+            *) fail "the only options are --name, --listen, --advertise, --role, --timeout, --https-fallback and --again" ;;
             esac
             shift
         done
@@ -174,6 +188,14 @@
         return "$status"
     }
 
+    # Prints the value for curl's --noproxy. The proxy is used only if the authority cannot be reached directly.
+    choose_route() {
+        if ! has_proxy || curl -q -fs --max-time 10 --insecure --pinnedpubkey "$pin" --connect-to "::$authority" \
+            --noproxy node.rap -o /dev/null https://node.rap/install.sh; then
+            echo node.rap
+        fi
+    }
+
     download() {
         work=$(mktemp -d) || fail "cannot create a temporary directory. Set TMPDIR to a writable directory."
         chmod 755 "$work" # apt reads the package as the user _apt
@@ -183,7 +205,7 @@
             [ -z "$mirror" ] || say "the mirror $mirror failed, trying the authority"
             # A busy authority answers 503, after which curl tries again.
             fetch --retry 100 --retry-delay 3 --retry-max-time 600 --insecure --pinnedpubkey "$pin" \
-                --connect-to "::$authority" --noproxy node.rap "https://node.rap/install/$path" ||
+                --connect-to "::$authority" --noproxy "$(choose_route)" "https://node.rap/install/$path" ||
                 fail "cannot download $file from $authority. Nothing was installed."
         fi
         actual=$(sha256sum <"$work/$file")
@@ -195,7 +217,7 @@
     # --- Installing ---
 
     apt_get() {
-        as_root env DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Timeout=300 \
+        as_root_with_proxy env DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Timeout=300 \
             -o Dpkg::Options::=--force-confold "$@" </dev/null
     }
 
@@ -290,7 +312,7 @@
             fi
         fi
         status=0
-        printf '%s\n' "$token" | as_root "$rap" join --token-file - "$@" || status=$?
+        printf '%s\n' "$token" | as_root_with_proxy "$rap" join --token-file - "$@" || status=$?
         if [ "$status" != 0 ]; then
             say "RAP is installed, but \`rap join\` failed. Fix the cause, and run the line again. You can append options to it."
             exit "$status"

@@ -99,14 +99,15 @@ void install_script_write(const struct install_script *s, struct buf *out)
     buf_fini(&table);
 }
 
-/* A pipe into sh would exit with 0 after a failed download. The host joins without a proxy, so it downloads without one.
- * With -q, curl ignores ~/.curlrc, whose options can add to the script or send it to a file. */
+/* A pipe into sh would exit with 0 after a failed download. The first attempt is direct, because NO_PROXY cannot match the
+ * address behind --connect-to. The second attempt uses the host's proxy. With -q, curl ignores ~/.curlrc, whose options can add
+ * to the script or send it to a file. */
 void install_command_write(const struct install_script *s, struct buf *out)
 {
     const char *quote = s->address[0] == '[' ? "\"" : "";
-    buf_addf(
-        out,
-        "sh -c 's=$(curl -q -fsSk --pinnedpubkey %s --connect-to %s::%s%s --noproxy " HTTPS_OWN_NAME
-        " https://" HTTPS_OWN_NAME "%s) && eval \"$s\"' rap-install",
-        s->pin, quote, s->address, quote, METHOD(install, script)->path);
+    buf_addf(out,
+             "sh -c 'for n in " HTTPS_OWN_NAME " \"\"; do s=$(curl -q -fsSk --connect-timeout 10"
+             " --pinnedpubkey %s --connect-to %s::%s%s --noproxy \"$n\" https://" HTTPS_OWN_NAME
+             "%s) && break; done && eval \"$s\"' rap-install",
+             s->pin, quote, s->address, quote, METHOD(install, script)->path);
 }
