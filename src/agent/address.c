@@ -97,6 +97,10 @@ int address_find_for(struct member *m, const char *authorities, struct errmsg *e
         p += n;
     }
     int rc = address_find(m, known ? &to : NULL, em);
+    if (rc == -ERR_UNREACHABLE &&
+        known) { /* Behind a proxy, a host needs no route to the authority. */
+        rc = address_find(m, NULL, em);
+    }
     if (rc == 0 && known && address_misleads(m, &to)) {
         char why[2 * HOSTPORT_MAX + 80];
         (void)snprintf(why, sizeof why,

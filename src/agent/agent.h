@@ -107,6 +107,9 @@ int agent_own_proof(struct agent *a, struct buf *out);
 int agent_prove(struct agent *a, const struct pki_identity *who, int rc, struct blob proof,
                 struct errmsg *em);
 
+/* This authority is reachable, so the agent tries it next. */
+void agent_found(struct agent *a, const struct uuid *authority);
+
 /* There is something to tell: the next heartbeat goes out within a moment. */
 void agent_report_soon(struct agent *a);
 

@@ -142,8 +142,6 @@ uint64_t agent_mono_ms(void);
 /* Runs the uplink with this event and does what it says. */
 void agent_uplink_event(struct agent *a, enum uplink_event_kind kind, int rc, uint64_t interval_ms);
 void agent_run_todo(struct agent *a, const struct uplink_todo *todo);
-/* This authority is in reach. */
-void agent_found(struct agent *a, const struct uuid *authority);
 /* Looks at the clocks on the next turn. */
 void agent_wake(struct agent *a);
 /* Our identity is refused: why is for the log. */

@@ -5,6 +5,7 @@
  *   failing: logged, the directory keeps what it had; the next attempt to connect asks again */
 #include "agent/agent_impl.h"
 #include "base/os/socket.h"
+#include "fabric/carried.h"
 
 #define LOOKUPS_MAX 32
 #define ADDRS_PER_PEER 4
@@ -65,6 +66,9 @@ static void on_lookup(uv_getaddrinfo_t *req, int status, struct addrinfo *list)
     }
     if (!a->closing) {
         fabric_peer_resolving(a->fabric, &l->id, false);
+    }
+    if (!a->closing && status != 0) {
+        fabric_carry_soon(a->fabric); /* A proxy may resolve the authorities' names. */
     }
     uv_freeaddrinfo(list);
     lookup_free(l);

@@ -2,6 +2,7 @@
 #include "agent/agent_impl.h"
 #include "package/build.h"
 #include "base/clock.h"
+#include "fabric/carried.h"
 
 #define HEARTBEAT_DEADLINE_MS 5000
 #define PROBE_EVERY_MS 600000u
@@ -104,7 +105,9 @@ static void find_address(struct agent *a, const struct uuid *to)
     static struct log_limit limit;
     struct errmsg em = ERRMSG_INIT;
     struct addr there;
-    if (!directory_address(a, to, &there)) {
+    struct uuid carried_to;
+    /* Behind a proxy, a host may have no route to the authority. */
+    if (!directory_address(a, to, &there) || fabric_carried_to(a->cfg.fabric, &carried_to)) {
         return;
     }
     int rc = address_find(a->member, &there, &em);

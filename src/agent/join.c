@@ -302,7 +302,14 @@ static void on_opened(struct fabric_stream *s, void *data)
     CHECK(uv_timer_stop(&j->timer) == 0);
     join_race_won(&j->race, (size_t)(t - j->attempts));
     drop_others(j, t);
-    int rc = fabric_stream_send(s, buf_blob(&j->request));
+    struct uuid carried_to;
+    const bool over_https = fabric_carried_to(j->fabric, &carried_to);
+    int rc = j->o->reached == NULL ? 0 : j->o->reached(j->o->data, j->member, over_https, j->em);
+    if (rc != 0) {
+        end(j, rc);
+        return;
+    }
+    rc = fabric_stream_send(s, buf_blob(&j->request));
     if (rc != 0) {
         attempt_failed(t, rc);
     }
@@ -315,10 +322,18 @@ static const struct fabric_stream_vtab vtab = {
 static int resolve(struct attempt *t, struct addr *ret)
 {
     struct addr all[ADDR_RESOLVE_MAX];
+    struct uuid carried_to;
     size_t n;
+    /* The fallback needs no address, and behind a proxy a lookup may block for long. */
+    if (fabric_carried_to(t->join->fabric, &carried_to) && addr_parse(t->address, ret, NULL) != 0) {
+        fabric_carried_address(&carried_to, ret);
+        return 0;
+    }
     int rc = addr_resolve_all(t->address, all, &n, t->join->em);
     if (rc == 0) {
         *ret = all[t->nth % n];
+    } else {
+        fabric_carry_soon(t->join->fabric);
     }
     return rc;
 }
@@ -386,6 +401,12 @@ static void on_deadline(uv_timer_t *timer)
     }
 }
 
+static struct record_pipe *carry_for_join(void *data)
+{
+    struct join *j = data;
+    return j->o->carry(j->o->data, j->member, &j->token);
+}
+
 static int open_fabric(struct join *j)
 {
     struct fabric_config fc = {
@@ -399,7 +420,7 @@ static int open_fabric(struct join *j)
         rc = fabric_open(&fc, &j->fabric, j->em);
     }
     if (rc == 0 && j->o->carry != NULL) {
-        fabric_set_carry(j->fabric, j->o->carry, j->o->data);
+        fabric_set_carry(j->fabric, carry_for_join, j);
     }
     explicit_bzero(fc.reset_secret, sizeof fc.reset_secret);
     return rc;

@@ -3,6 +3,7 @@
 #define RAP_AGENT_JOIN_H
 
 #include "agent/member.h"
+#include "wire/token.h"
 
 enum join_event {
     JOIN_CONNECTING,
@@ -25,7 +26,10 @@ struct join_options {
     /* As agent_config.capabilities. */
     void (*capabilities)(const char *data_dir, struct buf *raw, uint32_t *count);
     void *data;
-    struct record_pipe *(*carry)(void *data); /* for fabric_set_carry; NULL: only UDP */
+    /* For fabric_set_carry; NULL: only UDP. */
+    struct record_pipe *(*carry)(void *data, struct member *m, const struct join_token *token);
+    /* An authority was reached, and gets the request next. An error ends the join. May be NULL. */
+    int (*reached)(void *data, struct member *m, bool over_https, struct errmsg *em);
     /* Progress for people: the fingerprint and the join id are known from JOIN_SUBMITTED on. */
     void (*progress)(void *data, enum join_event ev, const char *fingerprint_hex,
                      const char *join_id, const char *detail);

@@ -8,7 +8,6 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/os/files.h"
-#include "fabric/carried.h"
 #include "node/local_api.h"
 #include "package/build.h"
 
@@ -20,6 +19,7 @@
     P(synthetic)          \
     P(cut_off)            \
     P(overlay)            \
+    P(fallback)           \
     P(disk)               \
     P(access)             \
     P(computer)
@@ -48,25 +48,6 @@ static void look(uv_timer_t *t)
     }
 }
 
-/* The file that says whether packets went by HTTPS when this node ended. If so the next process begins that way,
- * which spares people half a second. */
-static char *sign_of_https(const struct node *n)
-{
-    return path_join(n->member->data_dir, "https");
-}
-
-static struct record_pipe *computer_carry(void *data)
-{
-    struct node *n = data;
-    struct context at;
-    struct errmsg em = ERRMSG_INIT;
-    int rc = context_of(&n->member->cluster_id, &at, &em);
-    if (rc != 0) {
-        log_debug(LOG_BASE, "HTTPS fallback is unavailable", "why=\"%s\"", em.text);
-    }
-    return rc == 0 ? carrier_open(&n->computer.carrier, &at) : NULL;
-}
-
 static void on_stop_signal(uv_signal_t *h, int signum)
 {
     log_info(LOG_BASE, "stopping", "signal=%d", signum);
@@ -83,12 +64,6 @@ static void stop_on_signal(struct node *n, uv_signal_t *h, int signum)
 static int part_open(struct node *n, struct errmsg *em)
 {
     (void)em;
-    char *sign = sign_of_https(n);
-    fabric_set_carry(n->fabric, computer_carry, n);
-    if (unlink(sign) == 0) {
-        fabric_carry_soon(n->fabric);
-    }
-    free(sign);
     stop_on_signal(n, &n->computer.sigint, SIGINT);
     stop_on_signal(n, &n->computer.sigterm, SIGTERM);
     const uint64_t idle_ms = n->computer.idle_ms = background_idle_ms();
@@ -104,12 +79,6 @@ static int part_open(struct node *n, struct errmsg *em)
 
 static void part_close(struct node *n)
 {
-    struct uuid by;
-    char *sign = sign_of_https(n);
-    if (fabric_carried_to(n->fabric, &by)) {
-        (void)file_write_atomic(sign, blob_of(NULL, 0), 0600, NULL);
-    }
-    free(sign);
     uv_close((uv_handle_t *)&n->computer.timer, NULL);
     uv_close((uv_handle_t *)&n->computer.sigint, NULL);
     uv_close((uv_handle_t *)&n->computer.sigterm, NULL);
@@ -178,7 +147,6 @@ int node_run_computer(const char *data_dir)
     const struct cli_run options = {.data_dir = data_dir};
     struct node n = {.options = &options, .kind = &computer_kind};
     int rc = node_serve(&n, &em);
-    carrier_close(&n.computer.carrier);
     if (rc != 0) {
         log_error(LOG_BASE, "cannot start the client node", "why=\"%s\"", em.text);
     }

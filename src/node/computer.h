@@ -2,8 +2,6 @@
 #ifndef RAP_NODE_COMPUTER_H
 #define RAP_NODE_COMPUTER_H
 
-#include "client/https/carrier.h"
-
 #include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
@@ -15,7 +13,6 @@ struct computer {
     uint64_t idle_ms; /* 0: the node never exits by itself */
     uv_timer_t timer;
     uv_signal_t sigint, sigterm;
-    struct carrier carrier; /* while no authority answers over UDP */
 };
 
 #endif

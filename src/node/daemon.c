@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/os/process.h"
 #include "base/thread.h"
+#include "node/overlay/fallback.h"
 
 #include <signal.h>
 
@@ -251,6 +252,7 @@ int node_serve(struct node *n, struct errmsg *em)
         log_info(LOG_BASE, "stopped", "node=%s", n->member->node_name);
     }
     CHECK(uv_loop_close(&n->loop) == 0 || rc != 0);
+    fallback_free(n);
     if (n->kind->release != NULL) {
         n->kind->release(n);
     }

@@ -22,6 +22,7 @@
     P(peering)   /* polls home clusters, and answers the polls of hosts */                   \
     P(audit_feeds) /* the leader sends the audit log to syslog servers and webhooks */       \
     P(authority) /* the authority, or the repair of its damaged log */                          \
+    P(fallback)  /* the HTTPS fallback, except on an authority */                            \
     P(web_identity) /* signs users' identities for web applications */                       \
     P(access)    /* users' connections to resources */                                                    \
     P(copies)    /* caches other nodes' configurations */                          \

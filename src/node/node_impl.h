@@ -64,6 +64,7 @@ struct node {
     char heartbeat_facts[FACTS_MAX_BYTES];   /* with the addresses of the API */
     char door_closed[INGRESS_MAX_BYTES + 1]; /* as the last heartbeat said it */
     struct mesh_driver *mesh;                /* NULL: the overlay is off */
+    struct fallback *fallback;               /* overlay/fallback.c */
     struct access *access;                   /* people at services */
     struct synthetic_server synthetic;
     struct cut_off cut_off;

@@ -56,8 +56,9 @@ struct cli_run {
         *web; /* IP:PORT where a web ingress serves people; NULL: port 443, and 80 leads there */
     bool overlay;                   /* relayed paths, off by default */
     const char *listen, *advertise; /* from now on; NULL: as before */
-    const char *authority;    /* where to ask too, "HOST:PORT,..."; from now on; NULL: as before */
-    const char *socket_group; /* may use the API too; NULL: the daemon's user alone */
+    const char *authority; /* where to ask too, "HOST:PORT,..."; from now on; NULL: as before */
+    const char *https_fallback; /* wire/http/fallback_addresses.h; NULL: as `rap join` saved it */
+    const char *socket_group;   /* may use the API too; NULL: the daemon's user alone */
     const char *secrets_dir, *secrets_program; /* for services behind this node; NULL: none */
     const char *wireguard;     /* HOST:PORT of the WireGuard gateway; NULL: not set */
     const char *wireguard_dns; /* its resolvers; NULL: those of the host */
@@ -84,6 +85,12 @@ enum cli_join_event {
     CLI_JOIN_APPROVED,
     CLI_JOIN_WAITING,
     CLI_JOIN_AUTO_APPROVING, /* replaces CLI_JOIN_SUBMITTED when no administrator has to act */
+    CLI_JOIN_OVER_HTTPS,     /* the detail says how */
+};
+/* Why the HTTPS fallback failed. */
+struct cli_fallback_failure {
+    const char *code; /* NULL: it did not fail */
+    struct errmsg why;
 };
 struct cli_join {
     const char *data_dir, *token, *listen, *advertise, *name;
@@ -93,8 +100,11 @@ struct cli_join {
     uint32_t timeout_ms;
     void (*progress)(void *data, int event, const char *fingerprint_hex, const char *join_id,
                      const char *detail); /* event: enum cli_join_event */
-    /* A pipe for packets to an authority, when none answers over UDP (client/https/carrier.h); or NULL. May be NULL. */
+    /* A pipe for packets to an authority, when none answers over UDP (client/https/carrier.h); or NULL. NULL: a host's
+     * fallback, with the next two members. */
     struct record_pipe *(*carry)(void *data);
+    const char *https_fallback;                    /* NULL: not given */
+    struct cli_fallback_failure *fallback_failure; /* an output; may be NULL */
     void *data;
 };
 /* A cluster and its root CA, as a token or the owner's key states them. */
@@ -165,6 +175,7 @@ struct cli_doctor {
     struct blob networks_ipv6; /* likewise */
     struct blob trust_record;  /* running: the owner's signed_trust in force; empty: none */
     const struct join_token *token; /* NULL: none */
+    bool over_https;                /* running: the HTTPS fallback works, so UDP is optional */
     bool ways_only; /* the ways to the token's authorities, the first few, and nothing else */
     void *data;
     void (*found)(void *data, const struct cli_check *check); /* once for each check */

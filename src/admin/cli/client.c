@@ -9,6 +9,7 @@
 #include "client/login/computer.h"
 #include "json/json.h"
 #include "client/https/https_proxy.h"
+#include "base/os/network.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/text.h"
@@ -158,10 +159,11 @@ static void exchange_prepare(struct exchange *x, const char *method, const char 
 
 /* --- an authority elsewhere --- */
 
-/* A login must be renewable while a kill switch blocks other traffic. */
+/* A login must work on a path with a small MTU, and while a kill switch blocks other traffic. */
 static int mark_socket(void *data, curl_socket_t fd, curlsocktype purpose)
 {
     (void)data, (void)purpose;
+    os_tcp_limit_segments((int)fd, TCP_SAFE_SEGMENT_BYTES);
     if (OS_HAS_TUN) {
         around_refusal((int)fd);
     }

@@ -18,6 +18,11 @@ int os_unix_bind_private(uv_pipe_t *pipe, const char *path);
 /* Makes the socket unwritable while this many bytes are not sent yet. Does nothing on Windows, which sizes the send buffer by its
  * own estimate of the path. */
 void os_tcp_limit_unsent(int fd, int bytes);
+/* TCP stalls on a path that drops large packets without ICMP. Segments of this size pass an MTU of 1,084 bytes. */
+#define TCP_SAFE_SEGMENT_BYTES 1024
+/* Limits the segments of both directions, if it is called before the socket connects. Windows and macOS refuse the limit, and
+ * rely on their own black hole detection. */
+void os_tcp_limit_segments(int fd, int bytes);
 /* Returns the number of written bytes that the peer would lose by a reset, or -1 if the system does not know it. */
 int os_tcp_undelivered_bytes(int fd);
 

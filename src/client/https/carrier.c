@@ -1,18 +1,12 @@
-/* The thread's course:
- *
- *   each address of the context: connect, twice at most (who shows the cluster's certificate; else one that the system trusts)
- *     -> upgrade -> carry until the WebSocket or the record pipe ends
- *   no address answers -> the record pipe is closed, and the fabric retries later
+/* The thread connects (carrier_dial.c), upgrades the connection, and carries packets until the WebSocket or the record pipe
+ * ends. If no address works, it closes the record pipe, and the fabric retries later.
  *
  * What TCP does not take soon is not queued here but lost, as on any link, so that QUIC's congestion control sees it. */
 #include "client/https/carrier.h"
 
-#include "client/https/curl_trust.h"
-#include "client/https/https_proxy.h"
+#include "client/https/carrier_dial.h"
 #include "client/login/api_addresses.h"
-#include "vpn/around.h"
 #include "base/clock.h"
-#include "base/log.h"
 #include "base/os/network.h"
 #include "base/os/socket.h"
 #include "base/rng.h"
@@ -26,7 +20,7 @@
 #include <curl/curl.h>
 #include <errno.h>
 
-#define CONNECT_MS 10000L
+#define STALLED_MS 3000
 #define ANSWER_MS 10000
 #define ANSWER_MAX 16384
 #define READS_AT_ONCE 32
@@ -41,102 +35,15 @@ struct way {
     uint8_t out[WEBSOCKET_HEAD_MAX + CARRIER_BURST_MAX];
     const uint8_t *out_at;
     size_t out_left;
-    uint64_t sent_ms;
+    uint64_t sent_ms, received_ms;
+    struct buf answer; /* to the upgrade request, and the bytes behind it */
+    struct http1_head head;
 };
-
-#define SETOPT(w, option, value) CHECK(curl_easy_setopt((w)->curl, option, value) == CURLE_OK)
 
 /* The fabric has closed its end. */
 static bool is_unwanted(const struct carrier *c)
 {
     return record_pipe_peer_closed(c->pipe, RECORD_END_THREAD);
-}
-
-static int on_progress(void *data, curl_off_t down_total, curl_off_t down, curl_off_t up_total,
-                       curl_off_t up)
-{
-    (void)down_total, (void)down, (void)up_total, (void)up;
-    return is_unwanted(data);
-}
-
-/* --- who is there --- */
-
-static int not_connected(struct way *w, CURLcode code, const char *address,
-                         const struct https_proxy *proxy)
-{
-    long status = 0;
-    (void)curl_easy_getinfo(w->curl, CURLINFO_HTTP_CONNECTCODE, &status);
-    bool shown = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CONNECT_ERROR;
-    const int rc = errmsg_set(&w->c->why, shown ? -ERR_BAD_CERT : -ERR_UNREACHABLE,
-                              "https://%s: %s", address,
-                              curl_trust_explain(code, "", &ERRMSG_INIT));
-    https_proxy_add_note(proxy, status, &w->c->why);
-    return rc;
-}
-
-/* The network that a tunnel of this host leads to may have the authority in it, and these packets carry the tunnel. */
-static curl_socket_t open_socket(void *data, curlsocktype purpose, struct curl_sockaddr *to)
-{
-    struct addr a = {.len = (socklen_t)to->addrlen};
-    (void)data, (void)purpose;
-    int fd = os_socket(to->family, to->socktype, to->protocol);
-    if (OS_HAS_TUN && fd >= 0 && to->addrlen <= sizeof a.ss) {
-        memcpy(&a.ss, &to->addr, to->addrlen);
-        around_tunnels(fd, &a);
-    }
-    return (curl_socket_t)fd;
-}
-
-static int trust_root(struct way *w, struct temp_file *ret_file)
-{
-    struct buf pem;
-    buf_init(&pem, 2 * CERT_DER_MAX);
-    int rc = pki_pem_add(blob_of(w->c->at.root, w->c->at.root_len), &pem);
-    rc = rc != 0 ? errmsg_set(&w->c->why, rc, "the cluster's root certificate is invalid")
-                 : curl_trust_only(w->curl, buf_blob(&pem), ret_file, &w->c->why);
-    SETOPT(w, CURLOPT_SSL_VERIFYHOST, 0L); /* that root signs for its cluster alone */
-    buf_fini(&pem);
-    return rc;
-}
-
-/* own: it has to show a certificate under the cluster's root; else one that this system trusts for its address. */
-static int dial(struct way *w, const char *address, bool own)
-{
-    struct https_proxy proxy;
-    https_proxy_find(address, &proxy);
-    char *url = xasprintf("https://%s/", own ? CONTEXT_HOST : address);
-    char *to = xasprintf("::%s", address);
-    struct curl_slist *list = curl_slist_append(NULL, to);
-    CHECK(list != NULL);
-    curl_easy_reset(w->curl);
-    curl_trust_host(w->curl);
-    SETOPT(w, CURLOPT_URL, url);
-    SETOPT(w, CURLOPT_CONNECT_ONLY, 1L);
-    SETOPT(w, CURLOPT_PROXY, proxy.url);
-    SETOPT(w, CURLOPT_NOPROXY, ""); /* it would look for the name in the URL */
-    SETOPT(w, CURLOPT_CONNECT_TO, list);
-    SETOPT(w, CURLOPT_FRESH_CONNECT, 1L);
-    SETOPT(w, CURLOPT_SSL_SESSIONID_CACHE, 0L); /* each handshake shows who it is */
-    SETOPT(w, CURLOPT_SSL_ENABLE_ALPN, 0L);     /* HTTP/1.1: the next one has no such upgrade */
-    SETOPT(w, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
-    SETOPT(w, CURLOPT_NOSIGNAL, 1L);
-    SETOPT(w, CURLOPT_OPENSOCKETFUNCTION, open_socket);
-    SETOPT(w, CURLOPT_NOPROGRESS, 0L);
-    SETOPT(w, CURLOPT_XFERINFOFUNCTION, on_progress);
-    SETOPT(w, CURLOPT_XFERINFODATA, w->c);
-    struct temp_file root = {.path = NULL};
-    int rc = own ? trust_root(w, &root) : 0;
-    if (rc == 0) {
-        CURLcode code = curl_easy_perform(w->curl);
-        rc = code == CURLE_OK ? 0 : not_connected(w, code, address, &proxy);
-    }
-    temp_file_remove(&root);
-    SETOPT(w, CURLOPT_CONNECT_TO, NULL);
-    curl_slist_free_all(list);
-    free(proxy.url);
-    free(url);
-    free(to);
-    return rc;
 }
 
 /* --- the upgrade --- */
@@ -191,8 +98,18 @@ static int hear(struct way *w, struct buf *in, struct http1_head *head)
     return rc < 0 ? rc : 0;
 }
 
-static int upgrade(struct way *w, const char *host, struct buf *in, struct http1_head *head)
+static int upgrade(void *data, CURL *curl, const char *host, const char *address, struct errmsg *em)
 {
+    struct way *w = data;
+    struct http1_head *head = &w->head;
+    curl_socket_t tcp = CURL_SOCKET_BAD;
+    if (curl_easy_getinfo(curl, CURLINFO_ACTIVESOCKET, &tcp) != CURLE_OK ||
+        tcp == CURL_SOCKET_BAD) {
+        return errmsg_set(em, -ERR_CLOSED, "https://%s closed the connection", address);
+    }
+    w->curl = curl;
+    w->tcp = (int)tcp;
+    buf_clear(&w->answer);
     uint8_t nonce[16];
     struct buf key, want, text;
     buf_init(&key, 64);
@@ -206,13 +123,13 @@ static int upgrade(struct way *w, const char *host, struct buf *in, struct http1
              "Connection: Upgrade\r\nSec-WebSocket-Key: %s\r\nSec-WebSocket-Version: 13\r\n\r\n",
              host, buf_cstr(&key));
     int rc = say(w, buf_blob(&text));
-    rc = rc != 0 ? rc : hear(w, in, head);
+    rc = rc != 0 ? rc : hear(w, &w->answer, head);
     if (rc != 0) {
-        rc = errmsg_set(&w->c->why, rc, "no response from https://%s", host);
+        rc = errmsg_set(em, rc, "no response from https://%s", address);
     } else if (head->status != 101 ||
                !blob_equal(http1_value(head, "Sec-WebSocket-Accept"), buf_blob(&want))) {
-        rc = errmsg_set(&w->c->why, -ERR_UNSUPPORTED,
-                        "https://%s did not accept the HTTPS fallback connection: HTTP %u", host,
+        rc = errmsg_set(em, -ERR_UNSUPPORTED,
+                        "https://%s did not accept the HTTPS fallback connection: HTTP %u", address,
                         head->status);
     }
     buf_fini(&key);
@@ -320,6 +237,7 @@ static bool read_tcp(struct way *w, bool *ret_more)
         if (code != CURLE_OK || n == 0 || !take(w, blob_of(w->raw, n))) {
             return false;
         }
+        w->received_ms = clock_mono_ms();
     }
     *ret_more = true;
     return true;
@@ -343,14 +261,15 @@ static bool read_packets(struct way *w, bool *more)
     return true;
 }
 
-static void carry(struct way *w, struct blob first)
+static void carry(void *data)
 {
+    struct way *w = data;
     const int on = 1;
     bool more = true;
-    bool goes_on = take(w, first);
+    bool goes_on = take(w, blob_of(w->answer.data + w->head.len, w->answer.len - w->head.len));
     (void)os_setsockopt(w->tcp, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     os_tcp_limit_unsent(w->tcp, CARRIER_UNSENT_MAX);
-    w->sent_ms = clock_mono_ms();
+    w->sent_ms = w->received_ms = clock_mono_ms();
     while (goes_on) {
         short out = w->out_left > 0 ? POLLOUT : 0;
         int n = poll_both(w, (short)(POLLIN | out), more ? 0 : CARRIER_PING_MS);
@@ -360,78 +279,63 @@ static void carry(struct way *w, struct blob first)
             frame(w, WEBSOCKET_PING, 0);
         }
     }
+    w->c->stalled = clock_mono_ms() - w->received_ms >= STALLED_MS;
 }
 
 /* --- the thread --- */
 
-static int try_one(struct way *w, const char *address, bool own)
+static void connect_and_use(struct carrier *c, void (*use)(void *data))
 {
-    struct http1_head head = {.len = 0};
-    struct buf in;
-    curl_socket_t tcp = CURL_SOCKET_BAD;
-    buf_init(&in, ANSWER_MAX);
+    struct way *w = xcalloc(1, sizeof *w);
+    w->c = c;
+    buf_init(&w->answer, ANSWER_MAX);
     websocket_reader_init(&w->in, false);
-    w->out_left = 0;
-    w->reply = (struct websocket_reply){.due = false};
-    int rc = dial(w, address, own);
-    if (rc == 0 && curl_easy_getinfo(w->curl, CURLINFO_ACTIVESOCKET, &tcp) != CURLE_OK) {
-        rc = -ERR_CLOSED;
-    }
-    if (rc == 0) {
-        w->tcp = (int)tcp;
-        rc = upgrade(w, own ? CONTEXT_HOST : address, &in, &head);
-    }
-    if (rc == 0) {
-        carry(w, blob_of(in.data + head.len, in.len - head.len));
-        (void)errmsg_set(&w->c->why, -ERR_CLOSED, "the connection to https://%s was closed",
-                         address);
-    }
-    buf_fini(&in);
-    return rc;
+    carrier_dial(c, &(struct carrier_user){.data = w, .upgrade = upgrade, .carry = use});
+    buf_fini(&w->answer);
+    free(w);
 }
 
 static void *run(void *arg)
 {
     struct carrier *c = arg;
-    struct way *w = xcalloc(1, sizeof *w);
-    char address[sizeof c->at.address];
-    int rc = -ERR_UNREACHABLE;
-    w->c = c;
-    w->curl = curl_easy_init();
-    CHECK(w->curl != NULL);
-    for (const char *p = c->at.address; rc != 0 && *p != '\0' && !is_unwanted(c);) {
-        size_t len = strcspn(p, ",");
-        (void)snprintf(address, sizeof address, "%.*s", (int)len, p);
-        struct errmsg why;
-        rc = try_one(w, address, true);
-        why = c->why;
-        if (rc == -ERR_BAD_CERT && !is_unwanted(c)) {
-            rc = try_one(w, address, false); /* somebody else ends TLS */
-            c->why = rc == 0 ? c->why : why;
-        }
-        p += len;
-        p += *p == ',';
-    }
-    struct api_addresses learned;
-    const struct errmsg first_failure = c->why;
-    api_addresses_read(&c->at, &learned);
-    for (size_t i = 0; rc != 0 && i < learned.count && !is_unwanted(c); i++) {
-        if (strstr(c->at.address, learned.of[i]) == NULL) {
-            rc = try_one(w, learned.of[i], true);
-            c->why = rc == 0 ? c->why : first_failure;
-        }
-    }
-    if (rc != 0) {
-        log_debug(LOG_ADMIN, "HTTPS fallback unavailable", "why=\"%s\"", c->why.text);
-    }
-    curl_easy_cleanup(w->curl);
-    free(w);
+    connect_and_use(c, carry);
     atomic_store(&c->ended, true);
     record_pipe_close(c->pipe, RECORD_END_THREAD);
     return NULL;
 }
 
-struct record_pipe *carrier_open(struct carrier *c, const struct context *at)
+void carrier_check(const struct carrier_plan *plan, struct carrier_report *ret)
+{
+    struct carrier *c = xcalloc(1, sizeof *c);
+    c->plan = *plan;
+    c->pipe = record_pipe_new();
+    if (c->pipe == NULL) {
+        c->report.failure = CARRIER_UNREACHABLE;
+        (void)errmsg_set(&c->report.why, 0, "this process cannot open another socket");
+    } else {
+        connect_and_use(c, NULL);
+        record_pipe_close(c->pipe, RECORD_END_THREAD);
+        record_pipe_close(c->pipe, RECORD_END_LOOP);
+    }
+    *ret = c->report;
+    free(c);
+}
+
+void carrier_plan_of_context(const struct context *at, struct carrier_plan *ret)
+{
+    struct api_addresses learned;
+    *ret = (struct carrier_plan){.root_len = at->root_len};
+    memcpy(ret->root, at->root, at->root_len);
+    text_copy(ret->addresses, sizeof ret->addresses, blob_str(at->address));
+    api_addresses_read(at, &learned);
+    for (size_t i = 0; i < learned.count; i++) {
+        const size_t len = strlen(ret->addresses);
+        fallback_add(ret->addresses, blob_str(learned.of[i]));
+        ret->root_only_count += strlen(ret->addresses) > len;
+    }
+}
+
+struct record_pipe *carrier_open(struct carrier *c, const struct carrier_plan *plan)
 {
     if (c->started && !atomic_load(&c->ended)) {
         return NULL;
@@ -441,8 +345,7 @@ struct record_pipe *carrier_open(struct carrier *c, const struct context *at)
     if (c->pipe == NULL) {
         return NULL;
     }
-    c->at = *at;
-    c->why.text[0] = '\0';
+    c->plan = *plan;
     c->started = true;
     atomic_store(&c->ended, false);
     c->thread = thread_start(run, c);

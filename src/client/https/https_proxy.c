@@ -57,16 +57,21 @@ static const char *proxy_variable(void)
     return first_set(by, ARRAY_SIZE(by));
 }
 
-/* Splits `hostport` in place. Returns false for loopback and for the hosts in NO_PROXY. */
-static bool may_use_proxy(char *hostport, char **ret_host, char **ret_port)
+static const char *no_proxy_variable(void)
 {
     static const char *const but[] = {"no_proxy", "NO_PROXY"};
+    return first_set(but, ARRAY_SIZE(but));
+}
+
+/* Splits `hostport` in place. Returns false for loopback and for the hosts in `no_proxy`. */
+static bool may_use_proxy(char *hostport, const char *no_proxy, char **ret_host, char **ret_port)
+{
     struct addr a;
     if ((addr_parse(hostport, &a, NULL) == 0 && addr_is_loopback(&a)) ||
         !addr_split(hostport, ret_host, ret_port) || strcasecmp(*ret_host, "localhost") == 0) {
         return false;
     }
-    for (const char *p = first_set(but, ARRAY_SIZE(but)); *p != '\0';) {
+    for (const char *p = no_proxy; *p != '\0';) {
         p += strspn(p, ", ");
         size_t len = strcspn(p, ", ");
         if (is_spared(*ret_host, p, len)) {
@@ -82,7 +87,7 @@ const char *https_proxy_to(const char *hostport)
     char text[HOSTPORT_MAX + 1];
     char *host, *port;
     (void)snprintf(text, sizeof text, "%s", hostport);
-    return may_use_proxy(text, &host, &port) ? proxy_variable() : "";
+    return may_use_proxy(text, no_proxy_variable(), &host, &port) ? proxy_variable() : "";
 }
 
 /* --- the system's settings --- */
@@ -137,7 +142,7 @@ void https_proxy_find(const char *hostport, struct https_proxy *ret)
     char *host, *port;
     *ret = (struct https_proxy){.source = HTTPS_PROXY_VARIABLE};
     (void)snprintf(text, sizeof text, "%s", hostport);
-    if (proxy_variable()[0] == '\0' && may_use_proxy(text, &host, &port)) {
+    if (proxy_variable()[0] == '\0' && may_use_proxy(text, no_proxy_variable(), &host, &port)) {
         find_system_proxy(hostport, host, port, ret);
     }
     if (ret->url == NULL) {
@@ -145,7 +150,45 @@ void https_proxy_find(const char *hostport, struct https_proxy *ret)
     }
 }
 
+/* --- a node's saved proxy --- */
+
+bool https_proxy_save(struct https_proxy_saved *ret)
+{
+    const char *url = proxy_variable(), *no_proxy = no_proxy_variable();
+    if (strlen(url) >= sizeof ret->url || strlen(no_proxy) >= sizeof ret->no_proxy) {
+        return false;
+    }
+    text_copy(ret->url, sizeof ret->url, blob_str(url));
+    text_copy(ret->no_proxy, sizeof ret->no_proxy, blob_str(no_proxy));
+    return true;
+}
+
+bool https_proxy_saved_applies(const char *hostport, const struct https_proxy_saved *saved)
+{
+    char text[HOSTPORT_MAX + 1];
+    char *host, *port;
+    const char *no_proxy = no_proxy_variable();
+    text_copy(text, sizeof text, blob_str(hostport));
+    return saved->url[0] != '\0' && proxy_variable()[0] == '\0' &&
+           may_use_proxy(text, no_proxy[0] != '\0' ? no_proxy : saved->no_proxy, &host, &port);
+}
+
+void https_proxy_use_saved(const char *hostport, const struct https_proxy_saved *saved,
+                           struct https_proxy *proxy)
+{
+    if (https_proxy_saved_applies(hostport, saved)) {
+        free(proxy->url);
+        *proxy = (struct https_proxy){.url = xstrdup(saved->url), .source = HTTPS_PROXY_SAVED};
+    }
+}
+
 /* --- messages --- */
+
+const char *https_proxy_name(const char *url)
+{
+    const char *secret_end = strrchr(url, '@');
+    return secret_end == NULL ? url : secret_end + 1;
+}
 
 static const char *proxy_source_name(enum https_proxy_source source)
 {
@@ -156,14 +199,15 @@ static const char *proxy_source_name(enum https_proxy_source source)
             return "the system's proxy settings";
         case HTTPS_PROXY_PAC:
             return "the system's PAC file";
+        case HTTPS_PROXY_SAVED:
+            return "HTTPS_PROXY of `rap join`";
     }
     return "";
 }
 
 bool https_proxy_explain(const struct https_proxy *proxy, long connect_status, struct errmsg *ret)
 {
-    const char *secret = strrchr(proxy->url, '@'); /* USER:PASSWORD before it */
-    const char *name = secret == NULL ? proxy->url : secret + 1;
+    const char *name = https_proxy_name(proxy->url);
     const char *source = proxy_source_name(proxy->source);
     const bool variable = proxy->source == HTTPS_PROXY_VARIABLE;
     if (name[0] != '\0' && connect_status >= 300) {

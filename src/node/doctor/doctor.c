@@ -10,6 +10,8 @@
 #include "client/login/computer.h"
 #include "package/service.h"
 #include "node/doctor/doctor_path.h"
+#include "node/overlay/fallback.h"
+#include "admin/cli/monitoring/doctor_fallback.h"
 
 #include <dirent.h>
 #include <sys/stat.h>
@@ -26,6 +28,8 @@ struct doctor {
     bool has_chain;
     struct cli_doctor_authority authority[AUTHORITIES_MAX];
     size_t authorities;
+    bool tried_fallback;
+    bool over_https; /* the HTTPS fallback works */
 };
 
 static void found(struct doctor *d, const struct cli_check *c)
@@ -529,6 +533,71 @@ static void token_authorities(struct doctor *d)
     }
 }
 
+static bool is_authority_here(const struct doctor *d)
+{
+    for (size_t i = 0; i < d->authorities; i++) {
+        if (!uuid_is_nil(&d->node_id) && uuid_equal(&d->authority[i].node_id, &d->node_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Tests the fallback that `rap join` would use. Returns false if there is none. */
+static bool try_token_fallback(const struct doctor *d, struct carrier_report *ret)
+{
+    struct fallback_settings settings = {.mode = FALLBACK_AUTO};
+    struct carrier_plan plan;
+    if (!fallback_plan_of_token(&settings, d->o->token, &plan)) {
+        return false;
+    }
+    carrier_check(&plan, ret);
+    return true;
+}
+
+static void report_token_fallback(struct doctor *d, const struct carrier_report *report)
+{
+    struct cli_check c = {.check = NULL};
+    const char *code = carrier_failure_code(report->failure);
+    if (code == NULL) {
+        doctor_check_set(&c, "fallback", CLI_CHECK_WARN, "https_fallback",
+                         "UDP fails, so this host would use the HTTPS fallback to %s%s%s",
+                         report->address, report->proxy[0] == '\0' ? "" : " through proxy ",
+                         report->proxy);
+        advise(&c, "for lower latency and direct connections, fix what the path checks report", "");
+    } else {
+        doctor_check_set(&c, "fallback", CLI_CHECK_FAIL, code, "the HTTPS fallback fails: %s",
+                         report->why.text);
+        advise(&c, doctor_fallback_advice(code, FALLBACK_OF_JOIN), "");
+    }
+    found(d, &c);
+}
+
+static bool is_udp_failure(const struct cli_check *c)
+{
+    return c->result == CLI_CHECK_FAIL &&
+           (strcmp(c->check, "path") == 0 || strcmp(c->check, "mtu") == 0);
+}
+
+static void weigh_udp_failure(struct doctor *d, struct cli_check *c)
+{
+    struct carrier_report report;
+    if (d->o->token != NULL && !d->o->running && !d->o->ways_only && !d->tried_fallback) {
+        d->tried_fallback = true;
+        if (try_token_fallback(d, &report)) {
+            d->over_https = report.failure == CARRIER_NO_FAILURE;
+            report_token_fallback(d, &report);
+        }
+    }
+    if (d->over_https) {
+        c->result = CLI_CHECK_WARN;
+    } else if (is_authority_here(d) && strcmp(c->code, "unreachable_authority") != 0) {
+        const size_t len = strlen(c->text);
+        (void)snprintf(c->text + len, sizeof c->text - len,
+                       "; authorities need UDP among themselves, and have no HTTPS fallback");
+    }
+}
+
 static void check_path(struct doctor *d, const struct cli_doctor_authority *a)
 {
     struct doctor_target t = {.authority = *a, .cluster_id = d->cluster_id, .trust = d->trust};
@@ -538,6 +607,9 @@ static void check_path(struct doctor *d, const struct cli_doctor_authority *a)
     doctor_probe(&t, &path);
     size_t n = doctor_judge(&t, &path, checks);
     for (size_t i = 0; i < n; i++) {
+        if (is_udp_failure(&checks[i])) {
+            weigh_udp_failure(d, &checks[i]);
+        }
         found(d, &checks[i]);
     }
 }
@@ -563,7 +635,7 @@ static void check_paths(struct doctor *d)
 
 void node_doctor(const struct cli_doctor *o)
 {
-    struct doctor d = {.o = o};
+    struct doctor d = {.o = o, .over_https = o->over_https};
     log_set_level(LOG_ERROR); /* what matters is reported as checks */
     if (o->ways_only) {
         trust_token(&d);

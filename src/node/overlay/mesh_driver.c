@@ -1,6 +1,7 @@
 #include "node/overlay/mesh_driver_impl.h"
 
 #include "base/clock.h"
+#include "fabric/carried.h"
 #include "base/log.h"
 #include "base/rng.h"
 
@@ -473,7 +474,9 @@ void mesh_driver_directory(struct mesh_driver *md, const struct config *cfg)
         return;
     }
     bool relays = false; /* authorities relay without the role until other nodes do */
-    const bool by_entry = md->cfg.guest && has_entry_nodes(cfg);
+    struct uuid carried_to;
+    const bool by_entry = md->cfg.guest && has_entry_nodes(cfg) &&
+                          !fabric_carried_to(md->cfg.fabric, &carried_to);
     struct mesh_intents policy = {.count = 0};
     size_t preferred_count = 0;
     config_mesh(cfg, &mesh);

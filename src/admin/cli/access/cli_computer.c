@@ -76,7 +76,9 @@ struct way {
 static struct record_pipe *carry(void *data)
 {
     struct way *w = data;
-    return carrier_open(&w->carrier, &w->c->remote->at);
+    struct carrier_plan plan;
+    carrier_plan_of_context(&w->c->remote->at, &plan);
+    return carrier_open(&w->carrier, &plan);
 }
 
 /* rc of the join, which took the next name when somebody has this one. */
@@ -107,11 +109,14 @@ static int join(struct cli *c, const char *dir, struct errmsg *em)
                                              .carry = carry,
                                              .data = &way},
                           &pending, &node_id, em);
+        struct carrier_report report;
         carrier_close(&way.carrier);
-        if ((rc == -ERR_UNREACHABLE || rc == -ERR_TIMEOUT) && way.carrier.why.text[0] != '\0') {
+        carrier_get_report(&way.carrier, &report);
+        if ((rc == -ERR_UNREACHABLE || rc == -ERR_TIMEOUT) &&
+            report.failure != CARRIER_NO_FAILURE) {
             struct errmsg udp = *em;
             rc = errmsg_set(em, rc, "%s; the HTTPS fallback also failed: %s", udp.text,
-                            way.carrier.why.text);
+                            report.why.text);
         }
         buf_wipe(&token);
     }

@@ -61,6 +61,8 @@ const struct cli_cmd cli_cluster_commands[] = {
        false, false},
       {"authority", "HOST:PORT",
        "Additional address of an authority that has moved; the node stores it for later starts", false, true},
+      {"https-fallback", "URL,...",
+       "HTTPS addresses for when UDP fails, or auto, or off (default: the value of `rap join`, else auto)", false, false},
       {"overlay", NULL, "Join the overlay, regardless of the cluster's setting", false, false},
       {"metrics", "IP:PORT", "Loopback address that serves GET /metrics (default: off)", false, false},
       {"api", "IP:PORT", "On an authority, the HTTPS address for logins, the API and the web console (default: off)",
@@ -151,6 +153,9 @@ const struct cli_cmd cli_cluster_commands[] = {
      "starts its service instead, and the command exits with 0 once the node runs. The token is not used up, and the other "
      "options are ignored. With both --if-needed and --again, the host joins as a new node only if it belongs to another "
      "cluster or its membership is revoked.\n\n"
+     "If UDP is blocked, the host connects over HTTPS, through the proxy in HTTPS_PROXY if that variable is set. The "
+     "node keeps using that proxy. Because sudo removes the variable, run `sudo --preserve-env=HTTPS_PROXY,NO_PROXY rap "
+     "join`.\n\n"
      "To join a further cluster, add --instance NAME. The instance gets its own Unix user, data directory, UDP port "
      "and service.",
      CLI_OFFLINE | CLI_NO_WAIT | CLI_ROLES | CLI_HOST, NULL,
@@ -158,6 +163,8 @@ const struct cli_cmd cli_cluster_commands[] = {
       {"listen", "IP:PORT", "UDP address to listen on (default: [::]:7400)", false, false},
       ADVERTISE, NAME,
       {"role", "R", "Node role to request", false, true},
+      {"https-fallback", "URL,...",
+       "HTTPS addresses for when UDP fails, or auto, or off; the node stores the value (default: auto)", false, false},
       {"again", NULL, "Discard this host's existing membership, because it has ended or was cloned", false, false},
       {"if-needed", NULL, "Succeed if this host is already a running member of the token's cluster", false, false},
       NO_SERVICE}},

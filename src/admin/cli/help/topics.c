@@ -91,7 +91,7 @@ static const struct help_term variables[] = {
     {"RAP_LISTEN, RAP_ADVERTISE", "The defaults of --listen and --advertise for `rap agent run`"},
     {"RAP_OWNER_PASSPHRASE", "The passphrase of the root key"},
     {"RAP_KEY", "The service account key for `rap robot run`"},
-    {"HTTPS_PROXY, ALL_PROXY", "The proxy for a client's logins, API requests and HTTPS tunnel"},
+    {"HTTPS_PROXY, ALL_PROXY", "The proxy for logins, API requests and the HTTPS fallback of clients and nodes"},
     {"NO_PROXY", "The hosts to reach without that proxy"},
     {"NO_COLOR", "Disables coloured output"},
     {0},

@@ -235,6 +235,8 @@ static int read_options(struct cli *c, struct cli_run *o, struct buf *authority)
         return cli_usage(c, "for example --metrics 127.0.0.1:9464", "--metrics: %s", em.text);
     }
     rc = rc != CLI_OK ? rc : api_options(c, o);
+    rc = rc != CLI_OK ? rc : cli_check_https_fallback(c);
+    o->https_fallback = cli_get(c, "https-fallback");
     o->listen = cli_get(c, "listen");
     o->advertise = cli_get(c, "advertise");
     if (rc == CLI_OK && o->listen != NULL && addr_parse(o->listen, &at, &em) != 0) {

@@ -18,5 +18,7 @@ void first_start_fini(struct first_start *f);
 
 /* In cli_join.c: joins like `rap join`, but retries while no authority answers, and starts no service. */
 int cli_join_unattended(struct cli *c, const struct join_token *token);
+/* Validates the option --https-fallback. Returns an exit code. */
+int cli_check_https_fallback(struct cli *c);
 
 #endif

@@ -3,9 +3,11 @@
 #include "admin/cli/membership/cli_first_start.h"
 #include "admin/cli/membership/cli_instance.h"
 #include "admin/cli/monitoring/host_firewall.h"
+#include "admin/cli/monitoring/doctor_fallback.h"
 #include "base/clock.h"
 #include "package/service.h"
 #include "pki/pki.h"
+#include "wire/http/fallback_addresses.h"
 #include "wire/token.h"
 
 #define DEFAULT_LISTEN "[::]:7400"
@@ -18,6 +20,7 @@ struct join_say {
     char join_id[UUID_TEXT_MAX];
     bool told;
     bool dialled;
+    struct cli_fallback_failure fallback;
 };
 
 static void on_progress(void *data, int event, const char *fingerprint, const char *join_id,
@@ -55,6 +58,9 @@ static void on_progress(void *data, int event, const char *fingerprint, const ch
             break;
         case CLI_JOIN_APPROVED:
             cli_note(c, "approved");
+            break;
+        case CLI_JOIN_OVER_HTTPS:
+            cli_note(c, "no response over UDP, using the HTTPS fallback at %s", detail);
             break;
         case CLI_JOIN_WAITING:
             cli_note(c, "too many join attempts from this address; retrying in %s", detail);
@@ -132,6 +138,18 @@ static void show(struct cli *c, const struct join_say *s, const struct join_toke
     free(start);
 }
 
+int cli_check_https_fallback(struct cli *c)
+{
+    const char *value = cli_get(c, "https-fallback");
+    struct errmsg em = ERRMSG_INIT;
+    enum fallback_mode mode;
+    char list[FALLBACK_LIST_BYTES];
+    return value == NULL || fallback_parse(value, &mode, list, &em) == 0
+               ? CLI_OK
+               : cli_usage(c, "for example --https-fallback https://rap.example.com",
+                           "--https-fallback: %s", em.text);
+}
+
 /* --- why it failed --- */
 
 /* The worst that `rap doctor` finds on the ways to the token's authorities. */
@@ -190,7 +208,16 @@ static int failed(struct cli *c, const struct join_say *s, const struct join_tok
     if (why.weight == 0 || (why.weight == 1 && why.way)) {
         return cli_fail_here(c, err, after_failure(err), "join", em);
     }
-    return cli_fail(c, err, why.cause.next, "join: %s", why.cause.text);
+    const bool is_path = why.weight == 1 || strcmp(why.cause.check, "mtu") == 0;
+    if (!is_path || s->fallback.code == NULL) {
+        return cli_fail(c, err, why.cause.next, "join: %s", why.cause.text);
+    }
+    char *next = xasprintf("%s. For the HTTPS fallback, %s", why.cause.next,
+                           doctor_fallback_advice(s->fallback.code, FALLBACK_OF_JOIN));
+    const int rc = cli_fail(c, err, next, "join: %s; the HTTPS fallback also failed: %s",
+                            why.cause.text, s->fallback.why.text);
+    free(next);
+    return rc;
 }
 
 /* Returns 0 or the error of the last attempt. */
@@ -212,6 +239,9 @@ static int join_until_answered(struct join_say *say, struct cli_join *o, struct 
             cli_note(c, "resuming the pending join request, which used another token");
             o->token = NULL;
         } else if (err == -ERR_UNREACHABLE && !late) {
+            if (say->fallback.code != NULL) {
+                cli_note(c, "the HTTPS fallback failed: %s", say->fallback.why.text);
+            }
             cli_note(c, "%s; retrying", em->text);
             clock_pause_ms(UNATTENDED_PAUSE_MS);
         } else {
@@ -236,6 +266,8 @@ int cli_join_unattended(struct cli *c, const struct join_token *token)
         .advertise = cli_get(c, "advertise"),
         .name = util_node_name(c, name),
         .wait = true,
+        .https_fallback = cli_get(c, "https-fallback"),
+        .fallback_failure = &say.fallback,
         .progress = on_progress,
         .data = &say,
     };
@@ -334,7 +366,8 @@ int cli_run_join(struct cli *c)
     const bool further = c->instance.name[0] != '\0';
     char listen[CLI_LISTEN_MAX] = DEFAULT_LISTEN;
 
-    int rc = cli_read_token(c, &parsed);
+    int rc = cli_check_https_fallback(c);
+    rc = rc != CLI_OK ? rc : cli_read_token(c, &parsed);
     rc = rc != CLI_OK ? rc : cli_instance_prepare(c);
     if (rc == CLI_OK && further && cli_get(c, "listen") == NULL) {
         rc = cli_instance_listen(c, listen);
@@ -360,6 +393,8 @@ int cli_run_join(struct cli *c)
         .wait = cli_get(c, "no-wait") == NULL,
         .again = wants_new_membership(c, &parsed),
         .timeout_ms = c->timeout_given ? c->timeout_ms : 0,
+        .https_fallback = cli_get(c, "https-fallback"),
+        .fallback_failure = &say.fallback,
         .progress = on_progress,
         .data = &say,
     };

@@ -4,6 +4,7 @@
 #include "admin/cli/access/cli_contexts.h"
 #include "admin/cli/access/path_report.h"
 #include "admin/cli/cli_features.h"
+#include "admin/cli/monitoring/doctor_fallback.h"
 #include "admin/cli/monitoring/doctor_programs.h"
 #include "admin/cli/remote.h"
 #include "admin/cli/vpn/cli_keep.h"
@@ -128,6 +129,8 @@ static void ask_daemon(struct doctor_run *r, struct cli_doctor *o)
     } else {
         uuid_of(buf_blob(&r->status), "node_id", &o->node_id);
         uuid_of(buf_blob(&r->status), "connected_to", &o->connected_to);
+        char unused[FALLBACK_TEXT_MAX];
+        o->over_https = doctor_fallback_describe(buf_blob(&r->status), unused);
         o->gateway = mp_find(buf_blob(&r->status), "wireguard_gateway");
         o->networks_ipv6 = mp_find(buf_blob(&r->status), "networks_ipv6");
         if (client_once(r->c, "GET", "/v1/config", blob_of(NULL, 0), NULL, ASK_MS, &config) == 0) {
@@ -666,6 +669,9 @@ int doctor_run_with(struct cli *c, doctor_checks more)
                    "this device has not joined a cluster", USE_LOGIN_ADVICE);
     } else {
         c->ops->doctor(&o);
+    }
+    if (o.running) {
+        doctor_fallback_check(c, take, &r);
     }
     if (OS_HAS_TUN) {
         keep_check(take, &r);

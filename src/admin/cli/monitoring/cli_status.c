@@ -1,5 +1,6 @@
 /* `rap status` and `rap cluster show` for people: how things are, what differs from normal, and what to do. */
 #include "admin/cli/access/path_report.h"
+#include "admin/cli/monitoring/doctor_fallback.h"
 #include "admin/cli/failover.h"
 #include "admin/cli/vpn/cli_keep.h"
 #include "admin/cli/vpn/cli_kill_switch.h"
@@ -191,6 +192,10 @@ static void show_host(struct cli *c, struct blob doc)
     } else if (!h.connected) {
         row(c, "available", "open sessions, and resources that were already granted");
         row(c, "blocked", "new users, new grants and revocations");
+    }
+    char fallback[FALLBACK_TEXT_MAX];
+    if (doctor_fallback_describe(doc, fallback)) {
+        row(c, "transport", "%s", fallback);
     }
     say_faults(c, doc);
     paths_visit(c, say_path, c);

@@ -52,6 +52,11 @@ void os_tcp_limit_unsent(int fd, int bytes)
     (void)os_setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
 }
 
+void os_tcp_limit_segments(int fd, int bytes)
+{
+    (void)os_setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &bytes, sizeof bytes);
+}
+
 void os_forbid_fragments(int fd, int family)
 {
 #ifdef __APPLE__

@@ -53,6 +53,12 @@ void os_tcp_limit_unsent(int fd, int bytes)
     (void)bytes;
 }
 
+void os_tcp_limit_segments(int fd, int bytes)
+{
+    (void)fd;
+    (void)bytes;
+}
+
 /* A reset also discards the bytes that have arrived at the peer and are not read yet, and no call counts those. */
 int os_tcp_undelivered_bytes(int fd)
 {

@@ -1,0 +1,146 @@
+#include "admin/cli/monitoring/doctor_fallback.h"
+
+#include "admin/cli/cli_util.h"
+#include "client/login/computer.h"
+
+#define FALLBACK_ASK_MS 3000
+
+#define SET_FOR_JOIN "export HTTPS_PROXY and run `sudo --preserve-env=HTTPS_PROXY,NO_PROXY rap join`"
+#define SET_FOR_HOST "set HTTPS_PROXY in /etc/rap/proxy.env (mode 0600) and restart the service"
+#define SET_FOR_CLIENT "set HTTPS_PROXY"
+#define FOR_EACH_USER(text) {text SET_FOR_JOIN, text SET_FOR_HOST, text SET_FOR_CLIENT}
+
+static const struct fallback_advice {
+    const char *code;
+    const char *text[FALLBACK_OF_CLIENT + 1];
+} fallback_advice[] = {
+    {"https_unreachable",
+     FOR_EACH_USER("an authority must have an `api` listener that this host can reach over TCP; if "
+                   "this network requires a proxy, ")},
+    {"proxy_unreachable", FOR_EACH_USER("start the proxy; to use another proxy, ")},
+    {"https_rejected",
+     FOR_EACH_USER("the address must lead to an authority's `api` listener, and a proxy must pass "
+                   "TLS and WebSockets; to use another proxy, ")},
+    {"proxy_refused",
+     FOR_EACH_USER("allow CONNECT to that address in the proxy, or serve the API on port 443; to "
+                   "use another proxy, ")},
+    {"proxy_login_required",
+     FOR_EACH_USER("the proxy needs a valid login as http://USER:PASSWORD@HOST:PORT: ")},
+};
+
+/* A newer daemon may report another code. */
+static const struct fallback_advice *find_advice(const char *code)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(fallback_advice); i++) {
+        if (strcmp(fallback_advice[i].code, code) == 0) {
+            return &fallback_advice[i];
+        }
+    }
+    return &fallback_advice[0];
+}
+
+const char *doctor_fallback_advice(const char *code, enum fallback_user user)
+{
+    return find_advice(code)->text[user];
+}
+
+bool doctor_fallback_describe(struct blob status, char ret[FALLBACK_TEXT_MAX])
+{
+    char state[16], address[220], proxy[220];
+    const struct blob fallback = mp_find(status, "https_fallback");
+    mp_find_str(fallback, "state", state, sizeof state);
+    mp_find_str(fallback, "address", address, sizeof address);
+    mp_find_str(fallback, "proxy", proxy, sizeof proxy);
+    (void)snprintf(ret, FALLBACK_TEXT_MAX, "HTTPS fallback to %s%s%s", address,
+                   proxy[0] == '\0' ? "" : " through proxy ", proxy);
+    return strcmp(state, "active") == 0;
+}
+
+static bool judge_fallback(struct blob status, enum fallback_user user, struct cli_check *ret)
+{
+    char state[16], error[32], detail[400], text[FALLBACK_TEXT_MAX];
+    const struct blob fallback = mp_find(status, "https_fallback");
+    const char *next;
+    mp_find_str(fallback, "state", state, sizeof state);
+    mp_find_str(fallback, "error", error, sizeof error);
+    mp_find_str(fallback, "detail", detail, sizeof detail);
+    *ret = (struct cli_check){.check = "fallback", .result = CLI_CHECK_WARN};
+    if (doctor_fallback_describe(status, text)) {
+        ret->code = "https_fallback";
+        (void)snprintf(ret->text, sizeof ret->text, "UDP fails, so this node uses the %.470s",
+                       text);
+        next = "for lower latency and direct connections, fix what the path checks report";
+    } else if (strcmp(state, "failing") == 0) {
+        ret->code = find_advice(error)->code;
+        ret->result = CLI_CHECK_FAIL;
+        (void)snprintf(ret->text, sizeof ret->text, "the HTTPS fallback fails: %s", detail);
+        next = doctor_fallback_advice(error, user);
+    } else if (strcmp(state, "off") == 0) {
+        ret->code = "https_fallback_off";
+        (void)snprintf(ret->text, sizeof ret->text, "the HTTPS fallback is turned off");
+        next =
+            "if UDP stays blocked, set `https-fallback: auto` in rap.yaml and restart the service";
+    } else {
+        return false;
+    }
+    (void)snprintf(ret->next, sizeof ret->next, "%s", next);
+    return true;
+}
+
+static bool lists_relay(struct blob config, const char *node_id)
+{
+    struct mp_reader r;
+    char id[UUID_TEXT_MAX];
+    mp_reader_init(&r, mp_find(config, "relays"));
+    for (uint32_t left = mp_get_array(&r, UINT32_MAX); left > 0 && r.err == 0; left--) {
+        mp_find_str(mp_skip(&r), "node_id", id, sizeof id);
+        if (strcmp(id, node_id) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool lacks_relay(struct cli *c, struct blob status, struct cli_check *ret)
+{
+    char authority[UUID_TEXT_MAX];
+    struct buf config;
+    mp_find_str(mp_find(status, "https_fallback"), "authority", authority, sizeof authority);
+    buf_init(&config, CLIENT_DOC_MAX);
+    const bool lacks = authority[0] != '\0' &&
+                       client_once(c, "GET", "/v1/config", blob_of(NULL, 0), NULL, FALLBACK_ASK_MS,
+                                   &config) == 0 &&
+                       !(lists_relay(buf_blob(&config), authority) &&
+                         mp_find_bool(mp_find(buf_blob(&config), "mesh"), "overlay"));
+    buf_fini(&config);
+    *ret = (struct cli_check){
+        .check = "fallback",
+        .code = "fallback_without_relay",
+        .result = CLI_CHECK_FAIL,
+        .text = "the authority behind the HTTPS fallback does not relay, so this node reaches no "
+                "other node"};
+    (void)snprintf(ret->next, sizeof ret->next,
+                   "ask an administrator to run `rap mesh set --overlay on` and `rap role assign "
+                   "%s relay-node`",
+                   authority);
+    return lacks;
+}
+
+void doctor_fallback_check(struct cli *c, void (*found)(void *data, const struct cli_check *check),
+                           void *data)
+{
+    struct buf status;
+    struct cli_check check;
+    buf_init(&status, CLIENT_DOC_MAX);
+    /* The path checks took seconds, in which the node has made further attempts. */
+    if (client_once(c, "GET", "/v1/status?stale=true", blob_of(NULL, 0), NULL, FALLBACK_ASK_MS,
+                    &status) == 0 &&
+        judge_fallback(buf_blob(&status),
+                       computer_is(c->data_dir) ? FALLBACK_OF_CLIENT : FALLBACK_OF_HOST, &check)) {
+        found(data, &check);
+        if (lacks_relay(c, buf_blob(&status), &check)) {
+            found(data, &check);
+        }
+    }
+    buf_fini(&status);
+}

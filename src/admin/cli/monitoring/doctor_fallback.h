@@ -1,0 +1,22 @@
+/* The check of `rap doctor` for the HTTPS fallback. */
+#ifndef RAP_ADMIN_CLI_DOCTOR_FALLBACK_H
+#define RAP_ADMIN_CLI_DOCTOR_FALLBACK_H
+
+#include "admin/cli/cli.h"
+
+#define FALLBACK_TEXT_MAX 480
+
+/* The process whose proxy variables count. */
+enum fallback_user { FALLBACK_OF_JOIN, FALLBACK_OF_HOST, FALLBACK_OF_CLIENT };
+
+/* What to do about a failure. code: of carrier_failure_code. */
+const char *doctor_fallback_advice(const char *code, enum fallback_user user);
+
+/* Returns whether the status document shows an active fallback, and then describes its address and proxy. */
+bool doctor_fallback_describe(struct blob status, char ret[FALLBACK_TEXT_MAX]);
+
+/* Asks the running node. Reports nothing while UDP works. */
+void doctor_fallback_check(struct cli *c, void (*found)(void *data, const struct cli_check *check),
+                           void *data);
+
+#endif
