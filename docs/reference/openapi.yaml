@@ -1488,9 +1488,10 @@ components:
       total_count: {type: [integer, 'null']}, passed_count: {type: [integer, 'null']},
       blocking_count: {type: [integer, 'null']}, sessions: {type: [object, 'null'], description: "The output of `rap
       workspace show` on the node; null if the node does not answer"}}}
-    vpn: {type: object, properties: {name: {type: [string, 'null']}, network: {type: [string, 'null']},
-      state: {type: string, description: "running, waiting, blocked, disabled, or unknown if the active router is
-      unreachable"}, owner_name: {type: [string, 'null'], description: "The active router"},
+    vpn: {type: object, properties: {name: {type: [string, 'null']}, network: {type: [string, 'null'], description: "The
+      IPv4 prefix, or internet; null if the subnet has only IPv6"}, network6: {type: [string, 'null'], description: "The
+      IPv6 prefix of a subnet"}, state: {type: string, description: "running, waiting, blocked, disabled, or unknown
+      if the active router is unreachable"}, owner_name: {type: [string, 'null'], description: "The active router"},
       owned_at: {type: [string, 'null'], format: date-time}, node_names: {type: [array, 'null'], items: {type: string},
       description: "The nodes that can route the subnet"}, detail: {type: [string, 'null']},
       cause: {type: [string, 'null'], description: "The cause of the last change of router: created, moved, taken_over
@@ -3498,32 +3499,33 @@ paths:
     post: {operationId: vpn.create, tags: [vpn], x-right: cluster_admin, summary: "Publish a subnet or an exit node",
       parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [name, network, nodes],
-      properties: {name: {type: string}, network: {type: string, description: "The address range, such as
-      10.20.0.0/16, or internet for an exit node"}, nodes: {type: array, items: {type: string}, description: "The
-      subnet routers; the first one becomes active"}, address: {type: string, description: "An unused address in the
-      subnet that moves with the active router, so that connections survive a failover"}, real_network: {type: string,
-      description: "The real address range if it differs from `network`; both have the same size and are mapped one to
-      one"}, nat: {type: string, enum: ["on", "off"], description: "With off, the subnet's hosts see each user's own
-      address, and the site's IP router needs a route to 198.18.0.0/15 via `address`"}, peer: {type: string,
-      description: "The configuration of a WireGuard peer behind which the subnet lies, without secret keys"},
-      credential_ref: {type: string, description: "The WireGuard private key on the nodes: file:NAME or exec:NAME"},
-      dns_servers: {type: array, items: {type: string}, description: "DNS server in the subnet (at most 3)"},
-      dns_domains: {type: array, items: {type: string}, description: "Domain that clients resolve with those servers
-      (at most 8)"}, dns_search: {type: array, items: {type: string}, description: "Search domain that completes short
-      names (at most 4)"}, organization_id: {type: string, description: "Organization that owns the subnet (default:
-      none)"}}}}}}, responses: {'201': {$ref: '#/components/responses/vpn'},
-      default: {$ref: '#/components/responses/problem'}}}
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [name, nodes],
+      properties: {name: {type: string}, network: {type: string, description: "The IPv4 prefix, such as 10.20.0.0/16,
+      or internet for an exit node; required without `network6`"}, network6: {type: string, description: "The IPv6
+      prefix, such as fd00:1::/64"}, nodes: {type: array, items: {type: string}, description: "The subnet routers; the
+      first one becomes active"}, address: {type: string, description: "An unused address in the subnet that moves
+      with the active router, so that connections survive a failover"}, real_network: {type: string, description: "The
+      real address range if it differs from `network`; both have the same size and are mapped one to one"}, nat: {type: string,
+      enum: ["on", "off"], description: "With off, the subnet's hosts see each user's own address, and the site's IP
+      router needs a route to 198.18.0.0/15 via `address`"}, peer: {type: string, description: "The configuration of a
+      WireGuard peer behind which the subnet lies, without secret keys"}, credential_ref: {type: string, description:
+      "The WireGuard private key on the nodes: file:NAME or exec:NAME"}, dns_servers: {type: array,
+      items: {type: string}, description: "DNS server in the subnet (at most 3)"}, dns_domains: {type: array,
+      items: {type: string}, description: "Domain that clients resolve with those servers (at most 8)"}, dns_search: {type: array,
+      items: {type: string}, description: "Search domain that completes short names (at most 4)"}, organization_id: {type: string,
+      description: "Organization that owns the subnet (default: none)"}}}}}},
+      responses: {'201': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}:
     get: {operationId: vpn.show, tags: [vpn], x-right: organization_admin, summary: "Show a subnet and its state",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/vpn'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: vpn.set, tags: [vpn], x-right: cluster_admin, summary: "Change the DNS servers and domains of
-      a subnet (split DNS)", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: vpn.set, tags: [vpn], x-right: cluster_admin, summary: "Change the IPv6 prefix or the DNS
+      settings (split DNS) of a subnet", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
-      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {dns_servers: {type: array,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {network6: {type: string,
+      description: "IPv6 prefix of the subnet, such as fd00:1::/64, or none to remove it"}, dns_servers: {type: array,
       items: {type: string}, description: "DNS server in the subnet (at most 3), or none to turn split DNS off"},
       dns_domains: {type: array, items: {type: string}, description: "Domain that clients resolve with those servers
       (at most 8)"}, dns_search: {type: array, items: {type: string}, description: "Search domain that completes short
