@@ -28,7 +28,7 @@ static void read_packet(uint8_t *packet, size_t size)
     CHECK(refusal_size == 0 ||
           (flow_read(blob_of(refusal, refusal_size), &again) && again.to == flow.from));
     flow.from = ~flow.from;
-    flow_write(packet, size, &flow);
+    flow_write(packet, size, &flow, &(uint16_t){1});
     CHECK(flow_read(blob_of(packet, size), &again) && again.from == flow.from &&
           again.to == flow.to && again.to_port == flow.to_port);
 }

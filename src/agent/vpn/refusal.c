@@ -102,6 +102,7 @@ static uint8_t *begin(uint8_t *out, const struct seen *s, bool for_sender, uint8
     } else {
         ip[0] = 0x45;
         put(ip + 2, 2, (uint32_t)(IP_BYTES + len));
+        ip[6] = 0x40; /* DF, because the id is always 0 (RFC 6864) */
         ip[8] = HOP_LIMIT;
         ip[9] = protocol;
         put(ip + 10, 2, checksum(ip, IP_BYTES, 0));

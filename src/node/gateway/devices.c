@@ -3,6 +3,7 @@
 
 #include "agent/config.h"
 #include "base/clock.h"
+#include "base/rng.h"
 #include "base/text.h"
 #include "pki/derived/gateway_key.h"
 
@@ -58,6 +59,7 @@ static struct gateway_device *find_or_add(struct gateway *g, const struct uuid *
     d = xcalloc(1, sizeof *d);
     *d = (struct gateway_device){.gateway = g,
                                  .id = *id,
+                                 .next_ip_id = (uint16_t)rng_u64(),
                                  .identity = {.cluster_id = g->settings.cluster_id,
                                               .key = gateway_key_delegated(g->secret, id)}};
     pki_key_public(d->identity.key, d->identity.public_key);

@@ -37,6 +37,7 @@ struct gateway_device {
     uint64_t unlisted_ms; /* of the loop */
     unsigned connections; /* to services */
     unsigned last_tunnel; /* the number of its latest subnet tunnel */
+    uint16_t next_ip_id;  /* for the packets that the gateway creates or makes fragmentable */
     int64_t handshake_ms, reported_handshake_ms;
     char endpoint[WIREGUARD_SOURCE_MAX_BYTES + 1];
     bool moved; /* to another IP address since the last report */

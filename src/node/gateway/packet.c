@@ -106,7 +106,18 @@ static void translate_quoted(uint8_t *quoted, const uint8_t *ip, const struct fl
     correct_checksum(quoted + IP_CHECKSUM_AT, change);
 }
 
-void flow_write(uint8_t *packet, size_t size, const struct flow *flow)
+/* The fragments of a datagram must keep their common id, even if they have the flag DF. */
+static void allow_fragmentation(uint8_t *ip, uint16_t *next_id)
+{
+    const uint16_t fragment = get16(ip + IP_FRAGMENT_AT);
+    if ((fragment & (DONT_FRAGMENT | MORE_FRAGMENTS | OFFSET_MASK)) == DONT_FRAGMENT) {
+        correct_checksum(ip + IP_CHECKSUM_AT, replace16(ip + IP_ID_AT, (*next_id)++));
+    }
+    correct_checksum(ip + IP_CHECKSUM_AT,
+                     replace16(ip + IP_FRAGMENT_AT, (uint16_t)(fragment & ~DONT_FRAGMENT)));
+}
+
+void flow_write(uint8_t *packet, size_t size, const struct flow *flow, uint16_t *next_id)
 {
     uint8_t *ip = packet + PACKETS_VNET, *transport = packet + transport_offset(packet);
     const bool tcp = ip[IP_PROTOCOL_AT] == IPPROTO_TCP;
@@ -119,8 +130,7 @@ void flow_write(uint8_t *packet, size_t size, const struct flow *flow)
     correct_checksum(ip + IP_CHECKSUM_AT, change);
     /* This host cannot report WireGuard's MTU to a subnet, so it must be allowed to fragment. TCP has its MSS. */
     if (!tcp) {
-        const uint16_t fragment = (uint16_t)(get16(ip + IP_FRAGMENT_AT) & ~DONT_FRAGMENT);
-        correct_checksum(ip + IP_CHECKSUM_AT, replace16(ip + IP_FRAGMENT_AT, fragment));
+        allow_fragmentation(ip, next_id);
     }
     if (!has_ports(ip)) {
         return;
@@ -159,7 +169,7 @@ void flow_put_udp_head(const struct flow *flow, size_t payload_bytes,
     memset(ret, 0, FLOW_UDP_HEAD_BYTES);
     ip[0] = 0x45;
     put16(ip + IP_LENGTH_AT, (uint32_t)(IP_BYTES + UDP_BYTES + payload_bytes));
-    put16(ip + IP_ID_AT, flow->to_port);
+    put16(ip + IP_ID_AT, flow->id);
     ip[IP_TTL_AT] = HOP_LIMIT;
     ip[IP_PROTOCOL_AT] = IPPROTO_UDP;
     (void)replace32(ip + IP_SOURCE_AT, flow->from);

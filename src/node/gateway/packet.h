@@ -18,14 +18,15 @@ struct flow {
 /* Returns false for a packet that is not IPv4, or whose TCP or UDP header is incomplete. */
 bool flow_read(struct blob packet, struct flow *ret);
 /* Gives a packet that flow_read accepts the addresses and ports of `flow`, and corrects its checksums. In an ICMP error, it
- * also translates the quoted header. */
-void flow_write(uint8_t *packet, size_t size, const struct flow *flow);
+ * also translates the quoted header. Packets other than TCP lose the flag DF. The id of an atomic datagram may be any
+ * value (RFC 6864), so such a packet gets *next_id, which is then incremented. */
+void flow_write(uint8_t *packet, size_t size, const struct flow *flow, uint16_t *next_id);
 /* Returns the payload of an unfragmented UDP packet that flow_read accepts, or nothing. */
 struct blob flow_udp_payload(struct blob packet);
 
 #define FLOW_UDP_HEAD_BYTES (PACKETS_VNET + 20 + 8)
 #define FLOW_UDP_PAYLOAD_MAX_BYTES (PACKETS_MAX - FLOW_UDP_HEAD_BYTES)
-/* Writes the headers for a UDP payload of that size. */
+/* Writes the headers for a UDP payload of that size. The packet may be fragmented, so flow->id must be fresh. */
 void flow_put_udp_head(const struct flow *flow, size_t payload_bytes,
                        uint8_t ret[FLOW_UDP_HEAD_BYTES]);
 

@@ -100,6 +100,11 @@ static void on_response(void *data, const struct addr *client, struct blob respo
     if (!addr_ipv4(client, &flow.to) || response.len > FLOW_UDP_PAYLOAD_MAX_BYTES) {
         return;
     }
+    struct gateway_device *d = devices_find(g, flow.to);
+    if (d == NULL) {
+        return;
+    }
+    flow.id = d->next_ip_id++;
     uint8_t *packet = xmalloc(FLOW_UDP_HEAD_BYTES + response.len);
     flow_put_udp_head(&flow, response.len, packet);
     memcpy(packet + FLOW_UDP_HEAD_BYTES, response.data, response.len);

@@ -108,7 +108,7 @@ static void send_frame(struct subnet_tunnel *t, uint8_t *frame, size_t size, str
     t->used_ms = now_of(t);
     if (t->active != NULL) {
         flow.from = t->address;
-        flow_write(frame + PACKETS_HEAD, size, &flow);
+        flow_write(frame + PACKETS_HEAD, size, &flow, &t->device->next_ip_id);
         (void)packets_send(&t->active->packets, frame, PACKETS_HEAD + size); /* or it is lost */
     } else if (!t->closed && size <= WAITING_MAX_BYTES) {
         wait_for_router(t, blob_of(frame, PACKETS_HEAD + size));
@@ -219,7 +219,7 @@ static void on_packet(void *data, struct blob packet)
         flow.to = t->device->address;
     }
     memcpy(copy, packet.data, packet.len);
-    flow_write(copy, packet.len, &flow);
+    flow_write(copy, packet.len, &flow, &t->device->next_ip_id);
     dispatch_write(t->device->gateway, blob_of(copy, packet.len));
 }
 
@@ -435,7 +435,7 @@ void subnets_send_query(struct gateway_device *d, uint8_t *frame, size_t size,
     query.to_port = DNS_PORT;
     t->queries[flow->from_port % QUERIES_MAX] = (struct query){
         .until_ms = now_of(t) + QUERY_MS, .port = flow->from_port, .protocol = flow->protocol};
-    flow_write(frame + PACKETS_HEAD, size, &query);
+    flow_write(frame + PACKETS_HEAD, size, &query, &d->next_ip_id);
     send_frame(t, frame, size, query);
 }
 
