@@ -472,14 +472,28 @@ int links_loosen_rp_filter(const char *device)
     return set_ipv4_option(device, IPV4_DEVCONF_RP_FILTER, 2);
 }
 
-bool links_forwards(const char *device)
+static char read_ipv4_option(const char *device, const char *name)
 {
     char path[96], value = '0';
-    (void)snprintf(path, sizeof path, "/proc/sys/net/ipv4/conf/%s/forwarding", device);
+    (void)snprintf(path, sizeof path, "/proc/sys/net/ipv4/conf/%s/%s", device, name);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd >= 0) {
         (void)!read(fd, &value, 1);
         (void)close(fd);
     }
-    return value == '1';
+    return value;
+}
+
+bool links_forwards(const char *device)
+{
+    return read_ipv4_option(device, "forwarding") == '1';
+}
+
+int links_accept_any_source(const char *device)
+{
+    const int rc = read_ipv4_option(device, "rp_filter") == '2' ? 0
+                                                                : links_loosen_rp_filter(device);
+    return rc != 0 || read_ipv4_option(device, "accept_local") == '1'
+               ? rc
+               : set_ipv4_option(device, IPV4_DEVCONF_ACCEPT_LOCAL, 1);
 }

@@ -71,5 +71,7 @@ bool links_forwards(const char *device);
 int links_route_localnet(const char *device);
 /* Accepts packets from this device whose source is routed through another one. */
 int links_loosen_rp_filter(const char *device);
+/* Accepts any source from this device, even an address of this host. Changes only the settings that differ. */
+int links_accept_any_source(const char *device);
 
 #endif

@@ -6,6 +6,7 @@
 #include "net_helper/nftables/rule.h"
 #include "wire/messages/gateway_host.h"
 
+#include <linux/rtnetlink.h>
 #include <netinet/ip_icmp.h>
 #include <netinet/tcp.h>
 
@@ -16,6 +17,9 @@
 #define PRIORITY_RAW (-300)
 #define PRIORITY_BEFORE_DNAT (-110)
 #define PRIORITY_FILTER (-10)
+#define PRIORITY_FIRST (-100000)
+#define PRIORITY_LAST 100000
+#define OWN_ADDRESS_MS 60000
 
 #define FROM_DEVICE nft_device(FIELD_IIFNAME, GATEWAY_WIREGUARD)
 #define TO_DEVICE nft_device(FIELD_OIFNAME, GATEWAY_WIREGUARD)
@@ -25,6 +29,7 @@
 #define TO_EITHER nft_device(FIELD_OIFNAME, GATEWAY_WIREGUARD "*")
 #define IS_TCP nft_equals(FIELD_L4PROTO, IPPROTO_TCP)
 #define IS_TRANSLATED nft_any_bit(FIELD_CT_STATUS, IPS_DST_NAT)
+#define IS_UNTRACKED nft_any_bit(FIELD_CT_STATE, NF_CT_STATE_UNTRACKED_BIT)
 #define REFUSE nft_jump(CHAIN("refuse"))
 
 static void add_filter(struct nft_name chain, uint32_t hook)
@@ -43,6 +48,38 @@ static void add_guard(struct nft_step to_listener)
     NFT_APPEND(GUARD("input"), FROM_DEVICE, to_listener, IS_TRANSLATED, nft_accept());
     NFT_APPEND(GUARD("input"), FROM_DEVICE, nft_drop());
     NFT_APPEND(GUARD("forward"), FROM_DEVICE, nft_not(TO_TUN), nft_drop());
+}
+
+/* An address of this host may be in a granted subnet, so its packets must reach the TUN device too. The kernel consults
+ * the local routing table before any routing rule. The destination therefore waits in the packet's mark during the route
+ * lookup. No other chain sees the substitute, and the checksums are valid again afterwards.
+ *
+ * nft(8) must be able to load what it prints, or a ruleset that an administrator saves would fail at boot. It cannot
+ * convert between marks and addresses. So the mark is set from untyped bytes in a chain of its own, and a map converts
+ * it back. */
+static void add_detour(uint32_t substitute)
+{
+    const struct nft_name addresses = CHAIN("own_addresses");
+    const struct cidr loopback = {0x7f000000, 8}; /* would fill the map */
+    nft_add_set(addresses, &(struct nft_set){.key = NFT_KEY_MARK,
+                                             .dynamic = true,
+                                             .maps_to_ipv4 = true,
+                                             .timeout_ms = OWN_ADDRESS_MS});
+    nft_add_chain(CHAIN("before_routing"),
+                  &(struct nft_hook){"filter", NF_INET_PRE_ROUTING, PRIORITY_LAST});
+    nft_add_chain(CHAIN("after_routing"),
+                  &(struct nft_hook){"filter", NF_INET_FORWARD, PRIORITY_FIRST});
+    nft_add_chain(CHAIN("detour"), NULL);
+    NFT_APPEND(CHAIN("before_routing"), FROM_DEVICE, IS_UNTRACKED,
+               nft_not(nft_prefix(FIELD_IP_DADDR, loopback)),
+               nft_equals(FIELD_FIB_DADDR_TYPE, RTN_LOCAL), nft_jump(CHAIN("detour")));
+    NFT_APPEND(CHAIN("detour"), nft_load(FIELD_NETWORK(0, 16, 4)), nft_store(FIELD_MARK));
+    NFT_APPEND(CHAIN("detour"), nft_load_word(FIELD_IP_DADDR, NFT_MAP_VALUE_WORD),
+               nft_load(FIELD_MARK), nft_update_map(addresses),
+               nft_assign(FIELD_IP_DADDR, substitute));
+    NFT_APPEND(CHAIN("after_routing"), FROM_DEVICE, nft_equals(FIELD_IP_DADDR, substitute),
+               nft_load(FIELD_MARK), nft_map(addresses), nft_store(FIELD_IP_DADDR),
+               nft_assign(FIELD_MARK, 0));
 }
 
 int gateway_rules_set(const struct gateway_settings *settings, uid_t node_uid)
@@ -85,8 +122,7 @@ int gateway_rules_set(const struct gateway_settings *settings, uid_t node_uid)
 
     /* A device may ignore the MTU of its file, and this host cannot report the real one to a subnet. */
     NFT_APPEND(CHAIN("forward"), FROM_EITHER, NFT_CLAMP_MSS);
-    NFT_APPEND(CHAIN("forward"), FROM_DEVICE, TO_TUN,
-               nft_any_bit(FIELD_CT_STATE, NF_CT_STATE_UNTRACKED_BIT), nft_accept());
+    NFT_APPEND(CHAIN("forward"), FROM_DEVICE, TO_TUN, IS_UNTRACKED, nft_accept());
     NFT_APPEND(CHAIN("forward"), FROM_TUN, TO_DEVICE, nft_accept());
     NFT_APPEND(CHAIN("forward"), FROM_DEVICE, REFUSE);
     NFT_APPEND(CHAIN("forward"), FROM_TUN, nft_drop());
@@ -100,6 +136,7 @@ int gateway_rules_set(const struct gateway_settings *settings, uid_t node_uid)
     NFT_APPEND(CHAIN("output"), TO_TUN, nft_equals(FIELD_SKUID, node_uid), nft_accept());
     NFT_APPEND(CHAIN("output"), TO_TUN, nft_any_bit(FIELD_CT_STATE, CT_KNOWN), nft_accept());
     NFT_APPEND(CHAIN("output"), TO_EITHER, nft_drop());
+    add_detour(gateway_detour_address(settings));
     add_guard(to_listener);
     return nft_commit();
 }

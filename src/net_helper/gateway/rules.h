@@ -6,6 +6,12 @@
 
 #include <sys/types.h>
 
+/* While the kernel routes a device's packet for an address of this host, the packet has this destination. */
+static inline uint32_t gateway_detour_address(const struct gateway_settings *settings)
+{
+    return settings->devices.base;
+}
+
 /* Replaces all rules. `node_uid` may send DNS queries into the TUN device. */
 int gateway_rules_set(const struct gateway_settings *settings, uid_t node_uid);
 /* Deletes the table that outlives this process. Call it once the WireGuard interface is gone. */

@@ -26,6 +26,7 @@
 #define MTU 1280
 #define ROUTING_TABLE 7402
 #define ROUTING_PRIORITY 7300 /* before the rules of an exit node's client */
+#define DETOUR_PRIORITY 1 /* before all rules that match a mark: see add_detour in rules.c */
 #define SETTINGS_MAX_BYTES 96
 #define INVALID "rap-net received an invalid or unsupported request"
 
@@ -103,13 +104,13 @@ static uid_t uid_of(int fd)
 static void remove_interfaces(void)
 {
     wireguard_end(GATEWAY_WIREGUARD);
-    routing_rule_delete(&from_devices);
+    routing_rule_delete(&(struct routing_rule){.table = ROUTING_TABLE, .input = GATEWAY_WIREGUARD});
     gateway_rules_delete_guard();
     const struct sockaddr_un at = state_path("sock");
     (void)unlink(at.sun_path);
 }
 
-/* Sets what other programs may take away: the address, the routes and forwarding. */
+/* Sets what other programs may take away: the address, the routes and the interfaces' settings. */
 static int set_routes(void)
 {
     links_address_mend(GATEWAY_TUN, settings.services.base);
@@ -123,7 +124,13 @@ static int set_routes(void)
             return rc;
         }
     }
-    int rc = links_route(GATEWAY_WIREGUARD, settings.devices);
+    struct routing_rule detour = from_devices;
+    detour.priority = DETOUR_PRIORITY;
+    detour.to = (struct cidr){gateway_detour_address(&settings), 32};
+    /* An admitted SYN has a device's source address, and a subnet's reply may have an address of this host. */
+    int rc = links_accept_any_source(GATEWAY_TUN);
+    rc = rc != 0 ? rc : routing_rule_add(&detour);
+    rc = rc != 0 ? rc : links_route(GATEWAY_WIREGUARD, settings.devices);
     if (rc == 0 || rc == -EEXIST) {
         rc = links_route_in(ROUTING_TABLE, GATEWAY_TUN, (struct cidr){0, 0});
     }
@@ -139,9 +146,6 @@ static bool create_interfaces(void)
     char name[IF_NAMESIZE];
     tun = links_named_tun(GATEWAY_TUN, name);
     int rc = tun < 0 ? tun : links_mtu(GATEWAY_WIREGUARD, MTU);
-    if (rc == 0) { /* an admitted SYN comes from the TUN device, with a device's source address */
-        rc = links_loosen_rp_filter(GATEWAY_TUN);
-    }
     if (rc == 0) {
         rc = set_routes();
     }

@@ -474,6 +474,16 @@ struct nft_step nft_assign(struct nft_field field, uint32_t value)
     return s;
 }
 
+static void emit_store(struct nft_builder *b, const struct nft_step *s)
+{
+    add_access(b, s->field, true);
+}
+
+struct nft_step nft_store(struct nft_field field)
+{
+    return (struct nft_step){.emit = emit_store, .field = field};
+}
+
 /* For an expression without attributes. */
 static void emit_named(struct nft_builder *b, const struct nft_step *s)
 {

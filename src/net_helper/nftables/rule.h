@@ -42,6 +42,7 @@ struct nft_field {
 #define FIELD_NFPROTO FIELD_META(NFT_META_NFPROTO, 1)
 #define FIELD_L4PROTO FIELD_META(NFT_META_L4PROTO, 1)
 #define FIELD_PRIORITY FIELD_META(NFT_META_PRIORITY, 4)
+#define FIELD_MARK FIELD_META(NFT_META_MARK, 4)
 #define FIELD_SKUID FIELD_META(NFT_META_SKUID, 4)
 #define FIELD_IP_SADDR FIELD_NETWORK(NFPROTO_IPV4, 12, 4)
 #define FIELD_IP_DADDR FIELD_NETWORK(NFPROTO_IPV4, 16, 4)
@@ -133,6 +134,8 @@ struct nft_step nft_update(struct nft_name set);
 /* Does not correct any checksum. */
 struct nft_step nft_assign(struct nft_field field, uint32_t value);
 /* For both IP versions in an inet table. */
+/* The same, with the operand as the value. */
+struct nft_step nft_store(struct nft_field field);
 struct nft_step nft_masquerade(void);
 /* Both send a TCP or UDP packet of this host to a local port: on the loopback address, or on the source address. */
 struct nft_step nft_redirect(uint16_t port);

@@ -188,6 +188,7 @@ void nft_add_set(struct nft_name set, const struct nft_set *spec)
     nftnl_set_set_u32(s, NFTNL_SET_KEY_TYPE, spec->key);
     switch (spec->key) {
         case NFT_KEY_IPV4:
+        case NFT_KEY_MARK:
             nftnl_set_set_u32(s, NFTNL_SET_KEY_LEN, sizeof(uint32_t));
             break;
         case NFT_KEY_IPV6:

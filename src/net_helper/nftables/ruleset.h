@@ -33,6 +33,7 @@ enum nft_key_type {
     NFT_KEY_IPV4 = 7,
     NFT_KEY_IPV6 = 8,
     NFT_KEY_PORT = 13,
+    NFT_KEY_MARK = 19,
     NFT_KEY_DEVICE = 41,
     NFT_KEY_FLOW = 7 << 12 | 13 << 6 | 13,  /* an IPv4 address and two ports, in one word each */
     NFT_KEY_FLOW6 = 8 << 12 | 13 << 6 | 13, /* the same with an IPv6 address */
