@@ -36,7 +36,7 @@ int entry_check_ask(const struct client *c, struct access_request *rq, uint8_t k
     if (rc == 0 && (rq->device_key.len == 0 || rq->signature.len == 0)) {
         rc = -ERR_MALFORMED;
     }
-    if (!entry_is_own_user(c)) { /* only the node's own processes serve browsers */
+    if (!entry_is_own_user(c)) { /* only the node's own processes serve browsers and devices */
         rq->client_address = blob_of(NULL, 0);
     }
     return rc;

@@ -59,6 +59,9 @@ int op_lease_issue(struct prepare *p)
     if (fsm_level(p->fsm) >= LEVEL_30) {
         body.client_address = rq.client_address;
     }
+    if (fsm_level(p->fsm) >= LEVEL_31) {
+        body.claimed_address = rq.claimed_address;
+    }
     body.signature = rq.signature;
     (void)snprintf(name, sizeof name, "%.*s", (int)ask.resource.len,
                    (const char *)ask.resource.data);

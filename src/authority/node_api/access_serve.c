@@ -168,7 +168,7 @@ static void answered(void *data, int rc, struct blob answer)
     fabric_answer(data, rc, answer);
 }
 
-/* A node must not choose the address that is audited for its lease. Appends nothing to `out` for other requests. */
+/* The state decides whether the node's claim is audited, or the address that is observed here. Appends nothing to `out` for other requests. */
 static void stamp_client_address(struct authority *a, const struct uuid *node_id,
                                  struct blob request, struct buf *out)
 {
@@ -177,6 +177,7 @@ static void stamp_client_address(struct authority *a, const struct uuid *node_id
     if (msg_decode(&access_request_desc, MSG_LENIENT, request, &rq) == 0 &&
         rq.verb == ACCESS_LEASE) {
         fabric_peer_ip(a->cfg.fabric, node_id, address);
+        rq.claimed_address = rq.client_address;
         rq.client_address = blob_str(address);
         msg_encode(&access_request_desc, &rq, out);
     }

@@ -279,19 +279,20 @@ static void send_request(struct talk *k)
                                     .resource = blob_str(t->resource),
                                     .asked_at_ms = clock_wall_ms(),
                                     .ssh_key = t->cfg.ssh_key};
-    struct access_request rq = {.verb = k->number == RENEWAL ? ACCESS_LEASE : ACCESS_OPEN,
-                                .stream = is_stream(k) ? k->number : 0,
-                                .resume = k->was_open,
-                                .received = is_stream(k) ? k->duct.received : 0,
-                                .speaks = t->cfg.network ? DUCT_DATAGRAMS : DUCT_EXACT,
-                                .desk = t->cfg.desk && is_stream(k),
-                                .client_address = t->cfg.browser_address,
-                                .web_host = blob_str(t->web_host),
-                                .recorder = t->cfg.record == NULL ? RECORDER_NONE
-                                            : t->record_tried     ? RECORDER_TRIED
-                                                                  : RECORDER_THERE,
-                                .recording_id = t->recording,
-                                .egress_node_id = k->was_open ? k->egress : t->cfg.egress};
+    struct access_request rq = {
+        .verb = k->number == RENEWAL ? ACCESS_LEASE : ACCESS_OPEN,
+        .stream = is_stream(k) ? k->number : 0,
+        .resume = k->was_open,
+        .received = is_stream(k) ? k->duct.received : 0,
+        .speaks = t->cfg.network ? DUCT_DATAGRAMS : DUCT_EXACT,
+        .desk = t->cfg.desk && is_stream(k),
+        .client_address = blob_str(t->cfg.client_address == NULL ? "" : t->cfg.client_address),
+        .web_host = blob_str(t->web_host),
+        .recorder = t->cfg.record == NULL ? RECORDER_NONE
+                    : t->record_tried     ? RECORDER_TRIED
+                                          : RECORDER_THERE,
+        .recording_id = t->recording,
+        .egress_node_id = k->was_open ? k->egress : t->cfg.egress};
     if (k->number == RENEWAL && k->reads_end) {
         /* `resume` keeps the node from requesting a lease. */
         rq.verb = ACCESS_OPEN;

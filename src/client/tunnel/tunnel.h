@@ -18,7 +18,8 @@ struct tunnel_config {
     struct uuid egress;    /* the node behind which it is, of several that serve it; nil: any */
     struct blob ssh_key;   /* by which ssh will sign in at the other end; or empty */
     struct blob ssh_login; /* as whom; or empty: nobody said */
-    struct blob browser_address; /* of the browser that this node serves; or empty */
+    /* Of the browser or WireGuard device that this node serves; or NULL. Each request reads the text again. */
+    const char *client_address;
     bool patient; /* looks for a way as long as the lease lasts; else for five minutes */
     bool once;    /* the device signed once, and is away: no later end of the lease is asked for */
     bool desk;    /* a desktop, as the pictures of a worker (wire/messages/workspace_batch.h) */

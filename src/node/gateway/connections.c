@@ -12,6 +12,7 @@
 #define CONNECTIONS_MAX 2000 /* the node gives one Unix user half of its 4,096 */
 #define SESSION_IDLE_MS 30000
 #define KEEPALIVE_S 7200 /* a sleeping phone keeps its connections for this long */
+#define ENDPOINT_AGE_MS 1000 /* for a connection that may join an open session */
 #define ACCEPTS_PER_TURN 32
 #define OPTION_ORIGINAL_DST 80 /* SO_ORIGINAL_DST */
 
@@ -24,12 +25,14 @@ struct service_session {
     struct gateway_device *device;
     struct uuid resource_id;
     char resource[UUID_TEXT_MAX];
-    struct tunnel *tunnel; /* NULL: closed; the session is freed once its connections have ended */
+    char source[IP_TEXT_MAX_BYTES + 1]; /* the device's address when the session began */
+    struct tunnel *tunnel;              /* NULL: it waits for that address, or is closed */
     bool open;
+    bool closed; /* it is freed once its connections have ended */
     /* Until the session is open, each stream would send its own lease request. */
     STAILQ_HEAD(, waiting_connection) waiting;
-    unsigned connections; /* including the waiting ones */
-    uint64_t used_ms;     /* of the loop */
+    unsigned connections;         /* including the waiting ones */
+    uint64_t created_ms, used_ms; /* of the loop */
     LIST_ENTRY(service_session) link;
 };
 
@@ -88,6 +91,7 @@ static void close_session(struct service_session *s)
 {
     struct tunnel *tunnel = s->tunnel;
     s->tunnel = NULL;
+    s->closed = true;
     if (tunnel != NULL) {
         tunnel_close(tunnel);
     }
@@ -105,13 +109,34 @@ static void on_session_ended(void *data, int rc, const char *detail, const struc
     close_session(s);
 }
 
+static void open_session(struct service_session *s)
+{
+    if (s->tunnel != NULL || s->closed ||
+        !gateway_has_endpoints(s->device->gateway, s->created_ms)) {
+        return;
+    }
+    struct tunnel_config config = device_tunnel_config(s->device, s->resource);
+    config.many = true;
+    config.data = s;
+    config.opened = on_session_opened;
+    config.ended = on_session_ended;
+    memcpy(s->source, s->device->source, sizeof s->source);
+    s->tunnel = tunnel_open(&config);
+}
+
+/* A session is recorded with one address, so a device that has roamed gets a new one for new connections. */
+static bool is_from_old_address(const struct service_session *s)
+{
+    return s->tunnel != NULL && strcmp(s->source, s->device->source) != 0;
+}
+
 /* Returns NULL if the device opens too many sessions. */
 static struct service_session *session_for(struct gateway_device *d, const struct uuid *resource_id)
 {
     struct service_session *s;
     LIST_FOREACH(s, &d->sessions, link)
     {
-        if (s->tunnel != NULL && uuid_equal(&s->resource_id, resource_id)) {
+        if (!s->closed && !is_from_old_address(s) && uuid_equal(&s->resource_id, resource_id)) {
             return s;
         }
     }
@@ -119,16 +144,12 @@ static struct service_session *session_for(struct gateway_device *d, const struc
         return NULL;
     }
     s = xcalloc(1, sizeof *s);
-    *s = (struct service_session){.device = d, .resource_id = *resource_id};
+    *s = (struct service_session){
+        .device = d, .resource_id = *resource_id, .created_ms = uv_now(&d->gateway->loop)};
     STAILQ_INIT(&s->waiting);
     uuid_format(resource_id, s->resource);
-    struct tunnel_config config = device_tunnel_config(d, s->resource);
-    config.many = true;
-    config.data = s;
-    config.opened = on_session_opened;
-    config.ended = on_session_ended;
-    s->tunnel = tunnel_open(&config);
     LIST_INSERT_HEAD(&d->sessions, s, link);
+    open_session(s);
     return s;
 }
 
@@ -187,6 +208,10 @@ static void on_connections(uv_poll_t *poll, int status, int events)
     struct gateway *g = poll->data;
     (void)status;
     (void)events;
+    if (!gateway_has_endpoints(g, uv_now(&g->loop) - ENDPOINT_AGE_MS)) {
+        (void)uv_poll_stop(poll); /* cannot fail */
+        return;
+    }
     for (int i = 0; i < ACCEPTS_PER_TURN; i++) {
         struct addr peer = {.len = sizeof peer.ss};
         const int fd = accept4(g->listener, (struct sockaddr *)&peer.ss, &peer.len,
@@ -226,6 +251,22 @@ int connections_listen(struct gateway *g, uint16_t *ret_port, struct errmsg *em)
     return 0;
 }
 
+void connections_resume(struct gateway *g)
+{
+    const struct gateway_device *d;
+    struct service_session *s;
+    if (!uv_is_active((uv_handle_t *)&g->listener_poll)) {
+        CHECK(uv_poll_start(&g->listener_poll, UV_READABLE, on_connections) == 0);
+    }
+    LIST_FOREACH(d, &g->devices, link)
+    {
+        LIST_FOREACH(s, &d->sessions, link)
+        {
+            open_session(s);
+        }
+    }
+}
+
 void connections_renew_leases(struct gateway_device *d)
 {
     const struct service_session *s;
@@ -242,10 +283,11 @@ void connections_sweep(struct gateway_device *d)
     for (struct service_session *s = LIST_FIRST(&d->sessions), *next; s != NULL; s = next) {
         next = LIST_NEXT(s, link);
         if (catalog_find_id(d, &s->resource_id) == NULL ||
-            (s->connections == 0 && uv_now(&d->gateway->loop) - s->used_ms >= SESSION_IDLE_MS)) {
+            (s->connections == 0 && (is_from_old_address(s) ||
+                                     uv_now(&d->gateway->loop) - s->used_ms >= SESSION_IDLE_MS))) {
             close_session(s);
         }
-        if (s->tunnel == NULL && s->connections == 0) {
+        if (s->closed && s->connections == 0) {
             LIST_REMOVE(s, link);
             free(s);
         }

@@ -38,6 +38,7 @@ struct tunnel_config device_tunnel_config(struct gateway_device *d, const char *
                                   .data_dir = d->gateway->data_dir,
                                   .device = &d->identity,
                                   .node_id = d->gateway->settings.node_id,
+                                  .client_address = d->source,
                                   .resource = resource};
 }
 
@@ -184,6 +185,8 @@ static void note_handshake(struct gateway *g, char *line)
         addr_parse(columns[2], &now, NULL) != 0) {
         return;
     }
+    char ip[ADDR_TEXT_MAX];
+    addr_format_ip(&now, ip);
     LIST_FOREACH(d, &g->devices, link)
     {
         if (d->listed && memcmp(d->public_key, key, sizeof key) == 0) {
@@ -191,6 +194,7 @@ static void note_handshake(struct gateway *g, char *line)
                        !addr_same_host(&before, &now);
             d->handshake_ms = (int64_t)(uint32_t)strtoul(columns[4], NULL, 10) * 1000;
             text_copy(d->endpoint, sizeof d->endpoint, blob_str(columns[2]));
+            text_copy(d->source, sizeof d->source, blob_of(ip, strcspn(ip, "%")));
         }
     }
 }

@@ -40,7 +40,8 @@ struct gateway_device {
     uint16_t next_ip_id;  /* for the packets that the gateway creates or makes fragmentable */
     int64_t handshake_ms, reported_handshake_ms;
     char endpoint[WIREGUARD_SOURCE_MAX_BYTES + 1];
-    bool moved; /* to another IP address since the last report */
+    char source[IP_TEXT_MAX_BYTES + 1]; /* the endpoint's IP address, for the audit log */
+    bool moved;                         /* to another IP address since the last report */
     LIST_HEAD(, service_session) sessions;
     LIST_HEAD(, subnet_tunnel) tunnels;
     LIST_ENTRY(gateway_device) link;
@@ -80,6 +81,12 @@ static inline uint32_t gateway_listener_address(const struct gateway *g)
     return g->service_network.base;
 }
 
+/* --- process.c --- */
+/* Whether the devices' endpoints were read after that time of the loop, or rap-net is too slow to wait for. If not, it
+ * has them read, and then calls connections_resume and devices_tick. A session waits for this, so that its records have
+ * the address of a device that has just connected or roamed. */
+bool gateway_has_endpoints(struct gateway *g, uint64_t since_ms);
+
 /* --- catalog.c --- */
 /* Replaces the services with those of g->listed. A service keeps its address, also across restarts. */
 void catalog_update(struct gateway *g);
@@ -117,6 +124,8 @@ void devices_put_report(struct gateway *g, struct buf *out);
 int connections_listen(struct gateway *g, uint16_t *ret_port, struct errmsg *em);
 /* Whether the device may open another connection. */
 bool connections_have_room(const struct gateway_device *d);
+/* Continues what has waited for gateway_has_endpoints. */
+void connections_resume(struct gateway *g);
 void connections_renew_leases(struct gateway_device *d);
 /* Resets the connections that the device may no longer have, and closes idle sessions. */
 void connections_sweep(struct gateway_device *d);

@@ -17,6 +17,8 @@
 #define TICK_MS 250
 #define STATUS_MS 1000
 #define HANDSHAKES_MS 5000
+#define HANDSHAKES_PAUSE_MS 10 /* between an answer and a request for a session */
+#define HELPER_SLOW_MS 500
 #define HANDSHAKES "handshakes"
 
 MSG_DEFINE(gateway_input, GATEWAY_INPUT_FIELDS)
@@ -30,7 +32,10 @@ struct process {
     uv_timer_t timer, tun_timer;
     struct buf peers; /* the last list that rap-net was sent */
     bool helper_busy; /* it has not answered the last request */
+    bool endpoints_wanted;
     uint64_t status_due_ms, handshakes_due_ms;
+    uint64_t asked_ms, answered_ms; /* the last request to rap-net, and the last answer */
+    uint64_t endpoints_ms;          /* when the devices' current endpoints were requested */
     bool started, failed;
 };
 
@@ -59,6 +64,7 @@ static void fail(struct process *p, const char *error)
 static void ask_helper(struct process *p, const char *request)
 {
     p->helper_busy = true;
+    p->asked_ms = uv_now(&p->gateway.loop);
     if (net_helper_send(p->helper, request) != 0) {
         fail(p, "rap-net exited: check `journalctl -u 'rap-net@*'`");
     }
@@ -93,6 +99,7 @@ static void on_tick(uv_timer_t *timer)
     struct gateway *g = &p->gateway;
     const uint64_t now_ms = uv_now(&g->loop);
     struct buf report;
+    connections_resume(g);
     devices_tick(g);
     if (!p->helper_busy) {
         sync_peers(p);
@@ -103,7 +110,9 @@ static void on_tick(uv_timer_t *timer)
     if (!p->helper_busy) {
         devices_put_report(g, &report);
     }
-    if (!p->helper_busy && now_ms >= p->handshakes_due_ms) {
+    if (!p->helper_busy &&
+        (now_ms >= p->handshakes_due_ms ||
+         (p->endpoints_wanted && now_ms >= p->answered_ms + HANDSHAKES_PAUSE_MS))) {
         p->handshakes_due_ms = now_ms + HANDSHAKES_MS;
         ask_helper(p, HANDSHAKES);
     }
@@ -114,6 +123,23 @@ static void on_tick(uv_timer_t *timer)
         send_status(p, &status);
     }
     buf_fini(&report);
+}
+
+bool gateway_has_endpoints(struct gateway *g, uint64_t since_ms)
+{
+    struct process *p = container_of(g, struct process, gateway);
+    const uint64_t now_ms = uv_now(&g->loop), due_ms = p->answered_ms + HANDSHAKES_PAUSE_MS;
+    if (p->endpoints_ms > since_ms || (p->helper_busy && now_ms - p->asked_ms >= HELPER_SLOW_MS)) {
+        return true;
+    }
+    if (!p->helper_busy) { /* at least 1 ms, so that the request is later than since_ms */
+        const uint64_t wait_ms = due_ms > now_ms ? due_ms - now_ms : 1;
+        if (wait_ms < uv_timer_get_due_in(&p->timer)) {
+            CHECK(uv_timer_start(&p->timer, on_tick, wait_ms, TICK_MS) == 0);
+        }
+    }
+    p->endpoints_wanted = true;
+    return false;
 }
 
 static void on_helper(uv_poll_t *poll, int status, int events)
@@ -127,12 +153,18 @@ static void on_helper(uv_poll_t *poll, int status, int events)
         return;
     }
     p->helper_busy = false;
+    p->answered_ms = uv_now(&p->gateway.loop);
     if (rc > 0 && strcmp(text, "ok") == 0) {
         p->gateway.status.serving = true;
         p->status_due_ms = 0;
         CHECK(uv_timer_start(&p->timer, on_tick, 0, TICK_MS) == 0);
     } else if (rc > 0 && strncmp(text, HANDSHAKES "\n", sizeof HANDSHAKES) == 0) {
         devices_note_handshakes(&p->gateway, text + sizeof HANDSHAKES);
+        p->endpoints_ms = p->asked_ms;
+        if (p->endpoints_wanted) {
+            p->endpoints_wanted = false;
+            CHECK(uv_timer_start(&p->timer, on_tick, 0, TICK_MS) == 0);
+        }
     } else {
         (void)uv_poll_stop(poll);
         fail(p, rc > 0 ? text : "rap-net exited: check `journalctl -u 'rap-net@*'`");

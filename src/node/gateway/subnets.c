@@ -49,7 +49,7 @@ struct subnet_tunnel {
     bool established; /* a router has accepted the address */
     bool closed;      /* it is freed at closed_until_ms */
     bool refused;     /* until then, the device's packets are refused and not just dropped */
-    uint64_t used_ms, closed_until_ms;
+    uint64_t created_ms, used_ms, closed_until_ms;
     struct acks *acks; /* before translation */
     unsigned ack_repeats;
     struct waiting_packet {
@@ -347,6 +347,9 @@ static void on_stream_ended(void *data, int rc, const char *detail, const struct
 
 static void open_router(struct router *r)
 {
+    if (!gateway_has_endpoints(r->owner->device->gateway, r->owner->created_ms)) {
+        return; /* maintain_routers tries again */
+    }
     struct tunnel_config config = device_tunnel_config(r->owner->device, r->owner->resource);
     config.egress = r->node_id;
     config.network = true;
@@ -386,7 +389,7 @@ static struct subnet_tunnel *tunnel_for(struct gateway_device *d, const struct g
     choose_address(t);
     t->number = d->last_tunnel = d->last_tunnel % TUNNEL_NUMBERS + 1;
     t->acks = xcalloc(1, sizeof *t->acks);
-    t->used_ms = now_of(t);
+    t->created_ms = t->used_ms = now_of(t);
     LIST_INSERT_HEAD(&d->tunnels, t, link);
     d->gateway->status.subnet_tunnels++;
     note_router(t, &UUID_NIL, false);

@@ -96,7 +96,8 @@ enum access_verb {
     X(T, 148, FLAG, desk, 0, 0)            /* OPEN: a worker there shows the desktop (wire/messages/workspace_batch.h) */ \
     X(T, 149, U64, recorder, 0, 0)         /* OPEN, of the entry node's own terminal: enum access_recorder */ \
     X(T, 150, ID, recording_id, 0, 0)      /* OPEN: what the entry node calls its recording */ \
-    X(T, 155, STR, client_address, IP_TEXT_MAX_BYTES, 0) /* of the browser that the entry node serves; an authority overwrites it */
+    X(T, 155, STR, client_address, IP_TEXT_MAX_BYTES, 0) /* of the browser or WireGuard device that the entry node serves; an authority overwrites it */ \
+    X(T, 156, STR, claimed_address, IP_TEXT_MAX_BYTES, 0) /* LEASE: set by an authority, to the entry node's client_address */
 MSG_DECLARE(access_request, ACCESS_REQUEST_FIELDS) /* NOLINT(*.Padding): key order */
 
 /* It can record: -ERR_RECORDED says that it has to, or should; it says what came of that, and asks again. */

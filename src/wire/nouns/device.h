@@ -59,8 +59,8 @@ CALL(device, gateways, INDEX, READ, SELF, "GET", "/v1/person/gateways", 200, "Li
     .answer = "wireguard_gateway",
     .empty = "No WireGuard gateways found. Run `rap role assign NODE wireguard-gateway` to set one up.")
 
-EVENTS("device_accreditation_ended", "device_accredited", "device_added", "device_bound", "device_key_delegated",
-       "device_renewed", "device_revoked", "device_signed_in", "wireguard_gateway_changed")
+EVENTS("device_accreditation_ended", "device_accredited", "device_added", "device_address_changed", "device_bound",
+       "device_key_delegated", "device_renewed", "device_revoked", "device_signed_in", "wireguard_gateway_changed")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_DEVICE_H)

@@ -46,7 +46,8 @@ EVENTS("lease_approved", "lease_ended", "lease_extended", "lease_issued", "lease
     X(T, 4, BIN, ask, ACCESS_ASK_MAX, MSG_REQUIRED) \
     X(T, 5, FIX, signature, 64, MSG_REQUIRED)       \
     X(T, 6, ID, resource_id, 0, MSG_REQUIRED)       \
-    X(T, 7, STR, client_address, IP_TEXT_MAX_BYTES, MSG_SINCE(LEVEL_30)) /* as an authority observed it */
+    X(T, 7, STR, client_address, IP_TEXT_MAX_BYTES, MSG_SINCE(LEVEL_30)) /* as an authority observed it */ \
+    X(T, 8, STR, claimed_address, IP_TEXT_MAX_BYTES, MSG_SINCE(LEVEL_31)) /* of the client, as the entry node claims */
 MSG_DECLARE(lease_issue, LEASE_ISSUE_FIELDS)
 
 #define LEASE_APPROVE_FIELDS(X, T) X(T, 1, ID, lease_id, 0, MSG_REQUIRED)

@@ -290,7 +290,7 @@ int connect_for(struct cli *c, struct keeper *keeper)
         .egress = egress,
         .ssh_key = blob_of(ssh_key, shows_key ? sizeof ssh_key : 0),
         .ssh_login = blob_str(as != NULL && strlen(as) <= SSH_LOGIN_MAX_BYTES ? as : ""),
-        .browser_address = blob_str(browser == NULL ? "" : browser),
+        .client_address = browser,
         .many = !stdio,
         .desk = stdio && getenv(SHELL_OF_DESK) != NULL,
         .record = stdio && getenv(RECORDER_DOOR) != NULL ? on_record : NULL,

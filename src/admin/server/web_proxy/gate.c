@@ -364,7 +364,7 @@ static struct page *open_page(struct gate *g, const char *said, const struct uui
                                                     .device = &p->device,
                                                     .node_id = g->node_id,
                                                     .resource = p->resource,
-                                                    .browser_address = blob_str(p->browser_address),
+                                                    .client_address = p->browser_address,
                                                     .web_host = public_host,
                                                     .once = true,
                                                     .many = true,

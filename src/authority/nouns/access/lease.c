@@ -547,7 +547,8 @@ COMMAND_OF_NOBODY(lease_issue);
 
 int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
 {
-    struct asking a = {.address = b->client_address};
+    char address[IP_TEXT_MAX_BYTES + 1] = "";
+    struct asking a = {.address = {0}};
     struct fsm_node entry;
     struct access_ask ask;
     struct lease_row held;
@@ -566,9 +567,11 @@ int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
     rc = rc != 0 ? rc : find_lease(x, &a, &held);
     rc = rc != 0 ? rc : access_rule_set(x->v->level)->offer(x, &held, &offer);
     rc = rc != 0 ? rc : refuse_offer(x, &a, ask.resource, offer.refusal);
+    rc = rc != 0 ? rc : lease_find_address(x, b, address);
     if (rc != 0) {
         return rc;
     }
+    a.address = blob_str(address);
     const bool serves = still_serves(x, &held, &offer);
     const bool fresh = !serves && (held.id[0] == '\0' || offer.needs_approval || offer.replaces);
     const char *id = fresh ? fsm_id(&b->lease_id, fresh_id) : held.id;

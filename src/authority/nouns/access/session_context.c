@@ -1,5 +1,6 @@
 #include "authority/nouns/access/session_context.h"
 
+#include "authority/nouns/identity/wireguard/wireguard.h"
 #include "authority/nouns/membership/authority.h"
 #include "base/text.h"
 
@@ -26,6 +27,33 @@ static bool copy_ip(struct blob address, char ret[IP_TEXT_MAX_BYTES + 1])
         ret[0] = '\0';
     }
     return ret[0] != '\0';
+}
+
+/* Returns 1 for a WireGuard device, 0 for other clients, or an error. Only the gateway sees such a device's address, and
+ * the gateway's own address is never a substitute. A gateway of release 0.2.0 claims no address, but reports handshakes. */
+static int wireguard_address(struct fsm_ctx *x, const struct uuid *entry_node_id, struct blob key,
+                             struct blob claimed, char ret[IP_TEXT_MAX_BYTES + 1])
+{
+    char key_hex[HEX32], entry[UUID_TEXT_MAX], reported[IP_TEXT_MAX_BYTES + 1];
+    const int rc = x->v->level < LEVEL_31
+                       ? 0
+                       : wireguard_last_address(x->db, fsm_id(entry_node_id, entry),
+                                                fsm_hex(key, key_hex), reported);
+    if (rc == 1 && !copy_ip(claimed, ret)) {
+        (void)copy_ip(blob_str(reported), ret); /* otherwise the address is unknown */
+    }
+    return rc;
+}
+
+int lease_find_address(struct fsm_ctx *x, const struct lease_issue *b,
+                       char ret[IP_TEXT_MAX_BYTES + 1])
+{
+    const int rc = wireguard_address(x, &b->entry_node_id, b->device_key, b->claimed_address, ret);
+    if (rc == 0 &&
+        !(authority_is_present(x->f, &b->entry_node_id) && copy_ip(b->claimed_address, ret))) {
+        (void)copy_ip(b->client_address, ret); /* otherwise the address is unknown */
+    }
+    return rc < 0 ? rc : 0;
 }
 
 static int lease_address(struct fsm_ctx *x, const char *lease_id, char ret[IP_TEXT_MAX_BYTES + 1])
@@ -61,9 +89,21 @@ static void put_if_known(struct fsm_json *details, const char *key, struct blob 
 int lease_put_address(struct fsm_ctx *x, const char *lease_id, struct fsm_json *details)
 {
     char ip[IP_TEXT_MAX_BYTES + 1] = "";
-    const int rc = x->v->level < LEVEL_30 ? 0 : lease_address(x, lease_id, ip);
+    char device_id[UUID_TEXT_MAX] = "";
+    int rc = x->v->level < LEVEL_30 ? 0 : lease_address(x, lease_id, ip);
     put_if_known(details, "source_address", blob_str(ip));
-    return rc;
+    if (rc == 0 && x->v->level >= LEVEL_31) {
+        rc = fsm_one_text(fsm_select(x->db,
+                                     "SELECT coalesce(device_id, '') FROM service_channel_leases"
+                                     " WHERE id = ?",
+                                     lease_id),
+                          device_id, sizeof device_id);
+        rc = rc < 0 ? rc : wireguard_is_device(x->db, x->v->level, device_id);
+    }
+    if (rc == 1) {
+        fsm_json_text(details, "via", "wireguard");
+    }
+    return rc < 0 ? rc : 0;
 }
 
 /* A user controls the entry node on their own device, so only an authority is trusted to speak for a browser. On a relayed path
@@ -164,10 +204,14 @@ int session_context_add(struct fsm_ctx *x, const struct session_report *r, const
         return 0;
     }
     (void)fsm_id(&r->lease_id, lease_id);
-    int rc = load(x, session_id, &c);
+    char of_device[IP_TEXT_MAX_BYTES + 1] = "";
+    const int is_wireguard = wireguard_address(x, &r->entry_node_id, r->device_key,
+                                               r->browser_address, of_device);
+    int rc = is_wireguard < 0 ? is_wireguard : load(x, session_id, &c);
     /* The lease and the grants at the end of a session say nothing about its start. */
     if (rc == 0 && c.address[0] == '\0' && r->event != SESSION_CLOSED) {
-        rc = find_address(x, r, lease_id, c.address);
+        memcpy(c.address, of_device, sizeof c.address);
+        rc = is_wireguard == 1 ? 0 : find_address(x, r, lease_id, c.address);
     }
     /* Each account of a session has its own approver, or none. The session keeps the first one. */
     const bool first = c.accounts[0] == '\0';
@@ -189,6 +233,7 @@ int session_context_add(struct fsm_ctx *x, const struct session_report *r, const
     put_if_known(details, account.len > 0 ? "account" : "account_claimed",
                  account.len > 0 ? account : r->account);
     put_if_known(details, "source_address", blob_str(c.address));
+    put_if_known(details, "via", blob_str(is_wireguard == 1 ? "wireguard" : ""));
     put_if_known(details, "approved_by", blob_str(event.approver));
     if (r->event == SESSION_CLOSED) {
         fsm_json_int(details, "opened_at", r->opened_at_ms);

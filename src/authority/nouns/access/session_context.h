@@ -13,9 +13,12 @@ int session_context_add(struct fsm_ctx *x, const struct session_report *r, const
 int session_login_is_audited(struct fsm_ctx *x, const char *session_id, const char *event,
                              struct blob account);
 
+/* The address of the client that requests a lease, or "". */
+int lease_find_address(struct fsm_ctx *x, const struct lease_issue *b,
+                       char ret[IP_TEXT_MAX_BYTES + 1]);
 /* Stores the address from which a lease was last requested. */
 int lease_store_address(struct fsm_ctx *x, const char *lease_id, struct blob address);
-/* Adds that address to the details of a lease's event. */
+/* Adds that address to the details of a lease's event, and marks the event of a WireGuard device. */
 int lease_put_address(struct fsm_ctx *x, const char *lease_id, struct fsm_json *details);
 
 #endif

@@ -13,6 +13,10 @@
 /* These two return 1, 0 or an error, and 0 below level 30. device_id may be NULL or "". */
 int wireguard_is_device(struct db *db, unsigned level, const char *device_id);
 int wireguard_key_is_delegated(struct db *db, unsigned level, const char *key_hex);
+/* Finds the device of a gateway by its delegated key. Returns 1, 0 or an error. `ret` gets the IP address of its last
+ * reported handshake, or "". */
+int wireguard_last_address(struct db *db, const char *gateway_id, const char *key_hex,
+                           char ret[IP_TEXT_MAX_BYTES + 1]);
 /* Call after a node has lost a role. Ends its devices' leases if the node is no gateway any more. */
 int fsm_wireguard_role_lost(struct fsm_ctx *x, const char *node_id);
 

@@ -7,6 +7,23 @@
 #include "authority/state/command.h"
 #include "wire/messages/vpn_msg.h"
 
+/* SQL: the host of HOST:PORT or [HOST]:PORT. */
+#define HOST_OF(endpoint) \
+    "trim(substr(" endpoint ", 1, length(rtrim(" endpoint ", '0123456789')) - 1), '[]')"
+
+int wireguard_last_address(struct db *db, const char *gateway_id, const char *key_hex,
+                           char ret[IP_TEXT_MAX_BYTES + 1])
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT coalesce(" HOST_OF(
+            "last_endpoint") ", '') FROM"
+                             " admin_devices WHERE gateway_node_id = ? AND delegated_key = ?",
+        gateway_id);
+    db_bind_text(st, key_hex);
+    return fsm_one_text(st, ret, IP_TEXT_MAX_BYTES + 1);
+}
+
 static int is_gateway(struct fsm_ctx *x, const char *node_id)
 {
     return fsm_exists(fsm_select(x->db, "SELECT 1 WHERE " SQL_IS_GATEWAY("?1"), node_id));
@@ -114,6 +131,39 @@ static int store_delegation(struct fsm_ctx *x, const struct uuid *gateway, struc
     return rc != 0 ? rc : fsm_device_audit(x, "device_key_delegated", id, blob_of(NULL, 0));
 }
 
+/* A session keeps the address at which it began, so this event is the record of a device that roams. */
+static int audit_move(struct fsm_ctx *x, const char *gateway_id, const char *id,
+                      struct blob endpoint)
+{
+    struct fsm_json j;
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT u.login, d.name, " HOST_OF("?3") " AS source_address, " HOST_OF(
+            "d.last_endpoint") " AS previous_address FROM admin_devices d JOIN admin_users u ON"
+                               " u.id = d.user_id WHERE d.id = ?1 AND d.gateway_node_id = ?2 AND "
+                               "source_address <>"
+                               " previous_address",
+        id);
+    db_bind_text(st, gateway_id);
+    db_bind_opt(st, endpoint);
+    fsm_json_begin(&j);
+    int rc = db_step(st);
+    if (rc == 1) {
+        fsm_json_text(&j, "login", db_col_text(st, "login"));
+        fsm_json_text(&j, "name", db_col_text(st, "name"));
+        fsm_json_text(&j, "source_address", db_col_text(st, "source_address"));
+        fsm_json_text(&j, "previous_address", db_col_text(st, "previous_address"));
+    }
+    db_done(st);
+    if (rc == 1) {
+        const struct fsm_audit a = {
+            .event = "device_address_changed", .subject_type = "device", .subject_id = id};
+        rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+    }
+    fsm_json_fini(&j);
+    return rc;
+}
+
 static int store_handshake(struct fsm_ctx *x, const char *gateway_id, struct blob encoded)
 {
     struct wireguard_handshake h;
@@ -121,6 +171,12 @@ static int store_handshake(struct fsm_ctx *x, const char *gateway_id, struct blo
     if (msg_decode(&wireguard_handshake_desc, MSG_STRICT, encoded, &h) != 0 || h.at_ms <= 0 ||
         !wireguard_endpoint_is_valid(h.endpoint)) {
         return refuse_report(x, "a handshake is malformed");
+    }
+    const int rc = x->v->level < LEVEL_31
+                       ? 0
+                       : audit_move(x, gateway_id, fsm_id(&h.device_id, id), h.endpoint);
+    if (rc != 0) {
+        return rc;
     }
     struct db_stmt *st = fsm_select(x->db,
                                     "UPDATE admin_devices SET last_handshake_at = ?3, last_endpoint"
