@@ -12,11 +12,11 @@ static void derive(const struct pki_key *secret, struct blob label, uint8_t ret[
     pki_wipe(seed, sizeof seed);
 }
 
-void gateway_key_wireguard(const struct pki_key *secret, uint8_t ret_private[PKI_KEY_BYTES],
-                           uint8_t ret_public[PKI_KEY_BYTES])
+static void derive_x25519(const struct pki_key *secret, const char *label,
+                          uint8_t ret_private[PKI_KEY_BYTES], uint8_t ret_public[PKI_KEY_BYTES])
 {
     size_t size = PKI_KEY_BYTES;
-    derive(secret, blob_str("rap-gateway-wireguard-key"), ret_private);
+    derive(secret, blob_str(label), ret_private);
     /* RFC 7748 section 5. WireGuard stores the clamped key, and drops all sessions if it is given another one. */
     ret_private[0] &= 248;
     ret_private[PKI_KEY_BYTES - 1] = (uint8_t)((ret_private[PKI_KEY_BYTES - 1] & 127) | 64);
@@ -25,7 +25,19 @@ void gateway_key_wireguard(const struct pki_key *secret, uint8_t ret_private[PKI
     EVP_PKEY_free(key);
 }
 
-/* A device id is shorter than the label above, so the two derivations cannot collide. */
+void gateway_key_wireguard(const struct pki_key *secret, uint8_t ret_private[PKI_KEY_BYTES],
+                           uint8_t ret_public[PKI_KEY_BYTES])
+{
+    derive_x25519(secret, "rap-gateway-wireguard-key", ret_private, ret_public);
+}
+
+void gateway_key_probe(const struct pki_key *secret, uint8_t ret_private[PKI_KEY_BYTES],
+                       uint8_t ret_public[PKI_KEY_BYTES])
+{
+    derive_x25519(secret, "rap-gateway-probe-key", ret_private, ret_public);
+}
+
+/* A device id is shorter than the labels above, so the derivations cannot collide. */
 struct pki_key *gateway_key_delegated(const struct pki_key *secret, const struct uuid *device_id)
 {
     uint8_t seed[PKI_HASH_BYTES];

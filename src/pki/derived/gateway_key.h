@@ -7,6 +7,9 @@
 /* The caller wipes the private key. */
 void gateway_key_wireguard(const struct pki_key *secret, uint8_t ret_private[PKI_KEY_BYTES],
                            uint8_t ret_public[PKI_KEY_BYTES]);
+/* The same for the peer through which `rap doctor` sends its test packets. */
+void gateway_key_probe(const struct pki_key *secret, uint8_t ret_private[PKI_KEY_BYTES],
+                       uint8_t ret_public[PKI_KEY_BYTES]);
 /* The key with which the gateway asks for one device's leases. The caller frees it. */
 struct pki_key *gateway_key_delegated(const struct pki_key *secret, const struct uuid *device_id);
 
