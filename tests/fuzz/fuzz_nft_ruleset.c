@@ -1,6 +1,7 @@
 #include "fuzz/fuzz.h"
 
 #include "base/net/nft_ruleset.h"
+#include "node/doctor/firewall_drop.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -10,6 +11,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (nft_ruleset_blocks(ruleset, &packet, &blocker)) {
         CHECK(strstr(ruleset, blocker.table) != NULL && strstr(ruleset, blocker.chain) != NULL);
     }
+    struct firewall_drop drop;
+    char command[256];
+    const char *const saves[] = {ruleset, ruleset + strlen(ruleset) / 2};
+    if (firewall_drop_in_trace(ruleset, &drop) || firewall_drop_in_counters(saves, 2, &drop)) {
+        (void)firewall_drop_covers(&drop, 0x64600002);
+        firewall_drop_command(&drop, false, command, sizeof command);
+    }
+    (void)firewall_legacy_blocks_udp(ruleset, 51820);
     free(ruleset);
     return 0;
 }
