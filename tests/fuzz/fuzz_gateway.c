@@ -4,6 +4,7 @@
 #include "net_helper/gateway/parse.h"
 #include "net_helper/request.h"
 #include "node/gateway/packet.h"
+#include "pki/derived/wireguard_initiator.h"
 #include "vpn/dns/resolv_conf.h"
 #include "wire/dns.h"
 
@@ -21,6 +22,9 @@ static void read_packet(uint8_t *packet, size_t size)
     if (payload.len > 0) {
         CHECK(payload.data + payload.len == packet + size);
         (void)dns_parse_query(payload.data, payload.len, &query);
+    }
+    if (flow.protocol == IPPROTO_TCP && !flow.later_fragment) {
+        (void)flow_read_tcp(blob_of(packet, size));
     }
     (void)ipv4_opens_connection(blob_of(packet, size));
     acks_note(&acks, blob_of(packet, size));
@@ -45,6 +49,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint8_t *packet = xmalloc(size);
     memcpy(packet, data, size);
     read_packet(packet, size);
+    struct wireguard_initiator initiator = {.sent = 0};
+    CHECK(wireguard_decrypt(&initiator, blob_of(data, size), packet) <= size);
+    (void)wireguard_take_response(&initiator, blob_of(data, size));
     free(packet);
 
     char *text = xcalloc(1, size + 1);

@@ -24,14 +24,13 @@
 #define LINGER_MS 120000
 #define MEND_MS 1000
 #define MTU 1280
-#define ROUTING_TABLE 7402
 #define ROUTING_PRIORITY 7300 /* before the rules of an exit node's client */
 #define DETOUR_PRIORITY 1 /* before all rules that match a mark: see add_detour in rules.c */
 #define SETTINGS_MAX_BYTES 96
 #define INVALID "rap-net received an invalid or unsupported request"
 
 static const struct routing_rule from_devices = {
-    .priority = ROUTING_PRIORITY, .table = ROUTING_TABLE, .input = GATEWAY_WIREGUARD};
+    .priority = ROUTING_PRIORITY, .table = GATEWAY_ROUTING_TABLE, .input = GATEWAY_WIREGUARD};
 
 static struct gateway_settings settings;
 static int client = -1, tun = -1;
@@ -104,7 +103,8 @@ static uid_t uid_of(int fd)
 static void remove_interfaces(void)
 {
     wireguard_end(GATEWAY_WIREGUARD);
-    routing_rule_delete(&(struct routing_rule){.table = ROUTING_TABLE, .input = GATEWAY_WIREGUARD});
+    routing_rule_delete(
+        &(struct routing_rule){.table = GATEWAY_ROUTING_TABLE, .input = GATEWAY_WIREGUARD});
     gateway_rules_delete_guard();
     const struct sockaddr_un at = state_path("sock");
     (void)unlink(at.sun_path);
@@ -132,7 +132,7 @@ static int set_routes(void)
     rc = rc != 0 ? rc : routing_rule_add(&detour);
     rc = rc != 0 ? rc : links_route(GATEWAY_WIREGUARD, settings.devices);
     if (rc == 0 || rc == -EEXIST) {
-        rc = links_route_in(ROUTING_TABLE, GATEWAY_TUN, (struct cidr){0, 0});
+        rc = links_route_in(GATEWAY_ROUTING_TABLE, GATEWAY_TUN, (struct cidr){0, 0});
     }
     return rc == 0 || rc == -EEXIST ? routing_rule_add(&from_devices) : rc;
 }

@@ -185,6 +185,10 @@ static bool take_connection(struct gateway *g, int fd, const struct addr *peer)
     if (d == NULL || getsockopt(fd, IPPROTO_IP, OPTION_ORIGINAL_DST, &original, &size) != 0) {
         return false;
     }
+    if (d == &g->probe) {
+        (void)send(fd, "", 1, MSG_NOSIGNAL); /* the doctor reports a missing byte */
+        return false;
+    }
     const uint32_t address = ntohl(original.sin_addr.s_addr);
     if (address == gateway_dns_address(g)) {
         const struct linger orderly = {.l_onoff = 0};

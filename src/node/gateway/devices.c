@@ -6,6 +6,7 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "pki/derived/gateway_key.h"
+#include "wire/messages/gateway_host.h"
 
 #define RESET_MS 2000         /* a revoked device keeps its peer for this long */
 #define CONNECTED_MS 180000   /* WireGuard discards a session key after this time */
@@ -114,6 +115,7 @@ void devices_update(struct gateway *g)
     struct config_wireguard_device row;
     struct gateway_device *d;
     memset((void *)g->by_host, 0, sizeof g->by_host);
+    g->by_host[GATEWAY_PROBE_HOST] = &g->probe;
     LIST_FOREACH(d, &g->devices, link)
     {
         d->unlisted_ms = d->listed ? uv_now(&g->loop) : d->unlisted_ms;
@@ -157,17 +159,27 @@ void devices_tick(struct gateway *g)
     }
 }
 
+static void put_peer(const struct gateway_device *d, struct buf *out)
+{
+    char key[WIREGUARD_KEY_TEXT_BYTES + 1];
+    wireguard_key_format(d->public_key, key);
+    buf_addf(out, "%s %u.%u.%u.%u\n", key, d->address >> 24, d->address >> 16 & 255,
+             d->address >> 8 & 255, d->address & 255);
+}
+
 void devices_put_peers(const struct gateway *g, struct buf *out)
 {
     const struct gateway_device *d;
+    unsigned count = 0;
     LIST_FOREACH(d, &g->devices, link)
     {
-        char key[WIREGUARD_KEY_TEXT_BYTES + 1];
         if (d->has_peer) {
-            wireguard_key_format(d->public_key, key);
-            buf_addf(out, "%s %u.%u.%u.%u\n", key, d->address >> 24, d->address >> 16 & 255,
-                     d->address >> 8 & 255, d->address & 255);
+            put_peer(d, out);
+            count++;
         }
+    }
+    if (count < GATEWAY_PEERS_MAX) {
+        put_peer(&g->probe, out);
     }
 }
 

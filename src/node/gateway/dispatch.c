@@ -73,6 +73,9 @@ void dispatch_packets(struct gateway *g)
             subnets_flush(last);
         }
         last = d;
+        if (d == &g->probe && probe_take_packet(g, packet, &flow)) {
+            continue;
+        }
         if (d != NULL && from_forwarder) {
             subnets_send_query(d, frame, packet.len, &flow);
         } else if (d != NULL) {

@@ -6,6 +6,7 @@
 #include "client/tunnel/tunnel.h"
 #include "node/gateway/gateway.h"
 #include "node/gateway/packet.h"
+#include "node/gateway/probe.h"
 #include "vpn/dns/forwarder.h"
 #include "vpn/tun_reader.h"
 #include "wire/messages/vpn_msg.h"
@@ -62,7 +63,10 @@ struct gateway {
     struct gateway_service *services;
     size_t service_count;
     LIST_HEAD(, gateway_device) devices;
-    struct gateway_device *by_host[WIREGUARD_LAST_HOST + 1];
+    struct gateway_device *by_host[GATEWAY_PROBE_HOST + 1];
+    struct gateway_device
+        probe; /* the peer of `rap doctor`; it is not in the list, and never active */
+    struct gateway_plan plan;                 /* as last saved */
     struct budget device_budget, user_budget; /* of new sessions */
     struct dns_forwarder *forwarder;
     struct dns_servers resolvers;
@@ -150,6 +154,15 @@ void resolver_open(struct gateway *g);
 /* Answers or forwards a UDP query. */
 void resolver_submit(const struct gateway_device *d, const struct addr *client,
                      struct blob message);
+
+/* --- probe.c --- */
+void probe_open(struct gateway *g);
+/* Saves the addresses of g->services for `rap doctor`, if they have changed. */
+void probe_update_plan(struct gateway *g);
+/* Routes a query of the forwarder to the probe's address on the TUN device. */
+void probe_route_query(const struct gateway *g, struct dns_route *ret);
+/* For a packet from the probe, or from the forwarder to the probe. Returns false if it must be treated like a device's packet. */
+bool probe_take_packet(struct gateway *g, struct blob packet, const struct flow *flow);
 
 /* --- dispatch.c --- */
 /* Reads the packets that wait in the TUN device. */

@@ -14,6 +14,11 @@
 #define IP_CHECKSUM_AT 10
 #define IP_SOURCE_AT 12
 #define IP_DESTINATION_AT 16
+#define TCP_SEQUENCE_AT 4
+#define TCP_ACKNOWLEDGEMENT_AT 8
+#define TCP_OFFSET_AT 12
+#define TCP_FLAGS_AT 13
+#define TCP_WINDOW_AT 14
 #define TCP_CHECKSUM_AT 16
 #define UDP_LENGTH_AT 4
 #define UDP_CHECKSUM_AT 6
@@ -160,25 +165,64 @@ struct blob flow_udp_payload(struct blob packet)
     return blob_of(packet.data + at + UDP_BYTES, packet.len - at - UDP_BYTES);
 }
 
+static uint32_t sum_words(const uint8_t *p, size_t size)
+{
+    uint32_t sum = 0;
+    for (size_t i = 0; i < size; i += 2) {
+        sum += get16(p + i);
+    }
+    return sum;
+}
+
+/* Writes the IP header and the ports into zeroed memory. Returns the transport header. */
+static uint8_t *put_head(const struct flow *flow, uint8_t protocol, size_t transport_bytes,
+                         uint8_t *packet)
+{
+    uint8_t *ip = packet + PACKETS_VNET;
+    ip[0] = 0x45;
+    put16(ip + IP_LENGTH_AT, (uint32_t)(IP_BYTES + transport_bytes));
+    put16(ip + IP_ID_AT, flow->id);
+    ip[IP_TTL_AT] = HOP_LIMIT;
+    ip[IP_PROTOCOL_AT] = protocol;
+    (void)replace32(ip + IP_SOURCE_AT, flow->from);
+    (void)replace32(ip + IP_DESTINATION_AT, flow->to);
+    put16(ip + IP_CHECKSUM_AT, (uint16_t)~fold(sum_words(ip, IP_BYTES)));
+    put16(ip + IP_BYTES, flow->from_port);
+    put16(ip + IP_BYTES + 2, flow->to_port);
+    return ip + IP_BYTES;
+}
+
 /* IPv4 allows UDP without a checksum, and WireGuard authenticates the packet. */
 void flow_put_udp_head(const struct flow *flow, size_t payload_bytes,
                        uint8_t ret[FLOW_UDP_HEAD_BYTES])
 {
-    uint8_t *ip = ret + PACKETS_VNET, *udp = ip + IP_BYTES;
-    uint32_t sum = 0;
     memset(ret, 0, FLOW_UDP_HEAD_BYTES);
-    ip[0] = 0x45;
-    put16(ip + IP_LENGTH_AT, (uint32_t)(IP_BYTES + UDP_BYTES + payload_bytes));
-    put16(ip + IP_ID_AT, flow->id);
-    ip[IP_TTL_AT] = HOP_LIMIT;
-    ip[IP_PROTOCOL_AT] = IPPROTO_UDP;
-    (void)replace32(ip + IP_SOURCE_AT, flow->from);
-    (void)replace32(ip + IP_DESTINATION_AT, flow->to);
-    for (size_t i = 0; i < IP_BYTES; i += 2) {
-        sum += get16(ip + i);
-    }
-    put16(ip + IP_CHECKSUM_AT, (uint16_t)~fold(sum));
-    put16(udp, flow->from_port);
-    put16(udp + 2, flow->to_port);
+    uint8_t *udp = put_head(flow, IPPROTO_UDP, UDP_BYTES + payload_bytes, ret);
     put16(udp + UDP_LENGTH_AT, (uint32_t)(UDP_BYTES + payload_bytes));
+}
+
+void flow_put_tcp(const struct flow *flow, const struct flow_tcp *tcp, uint8_t ret[FLOW_TCP_BYTES])
+{
+    memset(ret, 0, FLOW_TCP_BYTES);
+    uint8_t *head = put_head(flow, IPPROTO_TCP, TCP_BYTES, ret);
+    (void)replace32(head + TCP_SEQUENCE_AT, tcp->sequence);
+    (void)replace32(head + TCP_ACKNOWLEDGEMENT_AT, tcp->acknowledgement);
+    head[TCP_OFFSET_AT] = TCP_BYTES / 4 << 4;
+    head[TCP_FLAGS_AT] = tcp->flags;
+    put16(head + TCP_WINDOW_AT, UINT16_MAX);
+    const uint32_t sum = sum_words(ret + PACKETS_VNET + IP_SOURCE_AT, 8 + TCP_BYTES);
+    put16(head + TCP_CHECKSUM_AT, (uint16_t)~fold(sum + IPPROTO_TCP + TCP_BYTES));
+}
+
+static uint32_t get32(const uint8_t *p)
+{
+    return (uint32_t)get16(p) << 16 | get16(p + 2);
+}
+
+struct flow_tcp flow_read_tcp(struct blob packet)
+{
+    const uint8_t *head = packet.data + transport_offset(packet.data);
+    return (struct flow_tcp){.sequence = get32(head + TCP_SEQUENCE_AT),
+                             .acknowledgement = get32(head + TCP_ACKNOWLEDGEMENT_AT),
+                             .flags = head[TCP_FLAGS_AT]};
 }

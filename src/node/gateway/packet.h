@@ -30,4 +30,14 @@ struct blob flow_udp_payload(struct blob packet);
 void flow_put_udp_head(const struct flow *flow, size_t payload_bytes,
                        uint8_t ret[FLOW_UDP_HEAD_BYTES]);
 
+#define FLOW_TCP_BYTES (PACKETS_VNET + 20 + 20)
+struct flow_tcp {
+    uint32_t sequence, acknowledgement;
+    uint8_t flags;
+};
+/* Writes a segment without options and data. */
+void flow_put_tcp(const struct flow *flow, const struct flow_tcp *tcp, uint8_t ret[FLOW_TCP_BYTES]);
+/* For a TCP packet in which flow_read has found ports. */
+struct flow_tcp flow_read_tcp(struct blob packet);
+
 #endif

@@ -13,7 +13,6 @@
 #include <signal.h>
 #include <unistd.h>
 
-#define KEY_FILE "wireguard.key"
 #define TICK_MS 250
 #define STATUS_MS 1000
 #define HANDSHAKES_MS 5000
@@ -187,7 +186,7 @@ static void on_tun(uv_poll_t *poll, int status, int events)
 static int load_secret(struct gateway *g, struct errmsg *em)
 {
     uint8_t private_key[PKI_KEY_BYTES];
-    char *path = path_join(g->data_dir, KEY_FILE);
+    char *path = path_join(g->data_dir, GATEWAY_KEY_FILE);
     int rc = pki_key_load(path, NULL, &g->secret, em);
     if (rc == -ERR_NOT_FOUND) {
         g->secret = pki_key_generate();
@@ -247,6 +246,7 @@ static int start(struct process *p, struct blob frame, struct errmsg *em)
     if (rc != 0) {
         return rc;
     }
+    probe_open(g);
     resolver_open(g);
     watch(p, &p->helper_poll, p->helper, on_helper);
     watch(p, &p->tun_poll, g->tun, on_tun);
@@ -282,6 +282,7 @@ static void on_input(void *data, struct blob frame)
               0);
         catalog_update(g);
         devices_update(g);
+        probe_update_plan(g);
         p->status_due_ms = 0;
         CHECK(uv_timer_start(&p->timer, on_tick, 0, TICK_MS) == 0);
     }

@@ -83,6 +83,10 @@ static bool on_route(void *data, const struct dns_request *request, struct dns_r
     if (is_local_name(d, request->name, &ret->local_answer)) {
         return ret->local_answer != 0;
     }
+    if (d == &g->probe) {
+        probe_route_query(g, ret);
+        return true;
+    }
     const struct gateway_service *subnet = catalog_find_domain(d, request->name);
     if (subnet != NULL) {
         subnets_route_query(d, subnet, ret);

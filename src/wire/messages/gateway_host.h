@@ -12,6 +12,7 @@
 
 #define GATEWAY_WIREGUARD "rapgw"
 #define GATEWAY_TUN "rapgwtun"
+#define GATEWAY_ROUTING_TABLE 7402
 #define GATEWAY_PEERS_MAX 500 /* the devices, and as many that were just revoked */
 #define GATEWAY_MESSAGE_MAX_BYTES (96u << 10)
 #define GATEWAY_FIRST_PORT 1024 /* wireguard-go runs without CAP_NET_BIND_SERVICE */
