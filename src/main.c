@@ -18,6 +18,12 @@
 #include "pki/library.h"
 #include "programs/common.h"
 
+static void doctor(const struct cli_doctor *o)
+{
+    node_doctor(o);
+    node_doctor_gateway(o);
+}
+
 static int join(const struct cli_join *o, bool *ret_pending, struct uuid *ret_node_id,
                 struct errmsg *em)
 {
@@ -85,7 +91,7 @@ static const struct cli_ops ops = {
     .recover = node_recover,
     .restore = node_restore,
     .read_mirror = read_mirror,
-    .doctor = node_doctor,
+    .doctor = doctor,
     .pin_host = pin_host,
     .start_service = service_start,
     .stop_service = service_stop,

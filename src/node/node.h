@@ -29,5 +29,7 @@ int node_check_backup_audit(const struct backup_file *f, const char *dir,
 
 /* `rap doctor`: what this host has, and real probes of the ways to its authorities. Changes nothing. */
 void node_doctor(const struct cli_doctor *o);
+/* Its checks of a WireGuard gateway. After a lost test packet, it adds an nftables table for a moment, to trace the packet. */
+void node_doctor_gateway(const struct cli_doctor *o);
 
 #endif

@@ -453,32 +453,6 @@ static bool has_config(struct member *m)
     return yes;
 }
 
-static void check_gateway(struct doctor *d)
-{
-    struct cli_check c = {.check = NULL};
-    char problem[256];
-    if (d->o->gateway.len == 0) {
-        return;
-    }
-    mp_find_str(d->o->gateway, "problem", problem, sizeof problem);
-    if (mp_find_bool(d->o->gateway, "running")) {
-        doctor_check_set(&c, "wireguard", CLI_CHECK_PASS, "ok",
-                         "the gateway is running; active devices: %lld, connected: %lld",
-                         (long long)mp_find_int(d->o->gateway, "active_devices"),
-                         (long long)mp_find_int(d->o->gateway, "connected_devices"));
-    } else if (problem[0] != '\0') {
-        doctor_check_set(&c, "wireguard", CLI_CHECK_FAIL, "wireguard_gateway_degraded", "%s",
-                         problem);
-        advise(&c, "correct the cause, and restart the node if you changed rap.yaml", "");
-    } else {
-        doctor_check_set(
-            &c, "wireguard", CLI_CHECK_WARN, "wireguard_gateway_starting",
-            "the gateway is starting, or the authorities have not registered its settings");
-        advise(&c, "run `rap status` to check the connection to the authorities", "");
-    }
-    found(d, &c);
-}
-
 static void check_daemon(struct doctor *d)
 {
     struct cli_check c = {.check = NULL};
@@ -487,7 +461,6 @@ static void check_daemon(struct doctor *d)
     if (d->o->running) {
         pass(d, "daemon", "the daemon is responding");
         check_config_age(d, d->o->config_issued_ms, d->o->config_expires_ms);
-        check_gateway(d);
         doctor_router_ipv6(d->o);
         d->authorities = d->o->authorities;
         memcpy(d->authority, d->o->authority, sizeof d->authority);

@@ -7,6 +7,7 @@
 #include "node/doctor/doctor_path.h"
 #include "package/service.h"
 #include "vpn/bypass.h"
+#include "wire/messages/gateway_host.h"
 #include "wire/messages/vpn_msg.h"
 
 #include <errno.h>
@@ -59,8 +60,10 @@ static bool next_table(const char **rules, const char *device, struct forward_ch
 }
 
 /* Neither nft nor rap-net sees these rules. To ask for a table that is not there would make it. */
-static bool older_iptables_drops(const char *tables, char *program)
+static bool older_iptables_drops(const char *tables, char *program, const char *device)
 {
+    char own_rule[32]; /* a rule for a WireGuard gateway's interfaces does not count */
+    (void)snprintf(own_rule, sizeof own_rule, " -i %s ", device);
     struct buf text;
     buf_init(&text, RULES_MAX);
     (void)file_read(tables, &text, NULL);
@@ -68,7 +71,8 @@ static bool older_iptables_drops(const char *tables, char *program)
     buf_clear(&text);
     drops = drops && service_output((char *[]){program, "-w", "2", "-S", NULL}, &text) == 0 &&
             strstr(buf_cstr(&text), "-P FORWARD DROP") != NULL &&
-            strstr(buf_cstr(&text), " -i rap") == NULL;
+            strstr(buf_cstr(&text), " -i rap+") == NULL &&
+            strstr(buf_cstr(&text), own_rule) == NULL;
     buf_fini(&text);
     return drops;
 }
@@ -100,9 +104,10 @@ static void check_rules(const char *rules, const char *device, struct cli_check 
         return;
     }
     const char *legacy = NULL;
-    if (older_iptables_drops("/proc/net/ip_tables_names", "iptables-legacy")) {
+    if (older_iptables_drops("/proc/net/ip_tables_names", "iptables-legacy", device)) {
         legacy = "iptables-legacy";
-    } else if (ipv6 && older_iptables_drops("/proc/net/ip6_tables_names", "ip6tables-legacy")) {
+    } else if (ipv6 &&
+               older_iptables_drops("/proc/net/ip6_tables_names", "ip6tables-legacy", device)) {
         legacy = "ip6tables-legacy";
     }
     if (legacy != NULL) {
@@ -254,6 +259,7 @@ static void check_tunnels(const char *routes, void (*found)(void *data, const st
         char whole[ROUTE_TEXT_MAX], part[ROUTE_TEXT_MAX];
         struct cli_check c = {.check = NULL};
         if (strncmp(n.device, "rap", 3) != 0 || n.mask == 0 ||
+            strcmp(n.device, GATEWAY_WIREGUARD) == 0 || /* gateway_cause.c has other advice */
             (n.base & VPN_INNER_MASK) == VPN_INNER || !routes_nearer(routes, &n, &nearer)) {
             continue;
         }

@@ -78,7 +78,8 @@ static const char *write_command(const char *ruleset, const struct nft_blocker *
 }
 
 /* False: the listener is not known to be blocked. */
-static bool is_blocked(const char *protocol, const char *listener, struct cli_check *ret)
+static bool blocks(const char *protocol, const char *listener, const char *consequence,
+                   struct cli_check *ret)
 {
     char *list[] = {"nft", "list", "ruleset", NULL};
     char interface[IF_NAMESIZE];
@@ -101,17 +102,33 @@ static bool is_blocked(const char *protocol, const char *listener, struct cli_ch
     const bool blocked = service_output(list, &ruleset) == 0 &&
                          nft_ruleset_blocks(buf_cstr(&ruleset), &packet, &blocker);
     if (blocked) {
-        const bool is_api = strcmp(protocol, "tcp") == 0;
         *ret = (struct cli_check){
             .check = "firewall", .code = "port_blocked", .result = CLI_CHECK_WARN};
         const char *firewall = write_command(buf_cstr(&ruleset), &blocker, &packet, ret->next,
                                              sizeof ret->next);
         (void)snprintf(ret->text, sizeof ret->text, "%s blocks %s port %u on %s, so %s", firewall,
-                       is_api ? "TCP" : "UDP", packet.port, interface,
-                       is_api ? "users cannot log in or open the web console"
-                              : "other hosts cannot open a direct connection to this node");
+                       strcmp(protocol, "tcp") == 0 ? "TCP" : "UDP", packet.port, interface,
+                       consequence);
     }
     buf_fini(&ruleset);
+    return blocked;
+}
+
+static bool is_blocked(const char *protocol, const char *listener, struct cli_check *ret)
+{
+    return blocks(protocol, listener,
+                  strcmp(protocol, "tcp") == 0
+                      ? "users cannot log in or open the web console"
+                      : "other hosts cannot open a direct connection to this node",
+                  ret);
+}
+
+bool host_firewall_blocks_wireguard(const char *listener, struct cli_check *ret)
+{
+    const bool blocked = blocks("udp", listener, "WireGuard devices cannot connect", ret);
+    if (blocked) {
+        ret->result = CLI_CHECK_FAIL;
+    }
     return blocked;
 }
 
