@@ -459,6 +459,67 @@ static void a_handshake_is_stored_only_from_the_gateway_of_the_device(void **sta
     assert_true(settings_contain(s, "198.51.100.7:4500"));
 }
 
+static void open_session_from(struct scene *s, uint32_t n, const struct admin *who,
+                              const char *claimed)
+{
+    char egress[UUID_TEXT_MAX];
+    struct cmd c = fsm_envelope(s->w, CMD_SESSION_REPORT);
+    uuid_format(&s->other, egress);
+    c.actor_kind = blob_str(ACTOR_NODE);
+    c.actor_id = blob_str(egress);
+    const struct session_report r = {.session_id = fsm_fake_id(25, n),
+                                     .event = SESSION_OPENED,
+                                     .egress_node_id = s->other,
+                                     .entry_node_id = s->gateway,
+                                     .lease_id = fsm_fake_id(26, n),
+                                     .resource_id = fsm_fake_id(23, 1),
+                                     .login = blob_str("ana"),
+                                     .device_key = blob_of(who->public_key, PKI_KEY_BYTES),
+                                     .opened_at_ms = s->w->now_ms,
+                                     .peer_address = blob_str("192.0.2.26"),
+                                     .browser_address = blob_str(claimed)};
+    fsm_must(s->w, fsm_do_cmd(s->w, c, &r));
+}
+
+/* The fields are those of the latest event of that type. */
+static void expect_audited(struct scene *s, const char *event, const char *address, const char *via)
+{
+    char *sql = xasprintf(
+        "SELECT coalesce(details ->> 'source_address', '') = '%s' AND coalesce(details ->> 'via', "
+        "'') = '%s'"
+        " FROM cluster_audit_events WHERE event_type = '%s' ORDER BY rowid DESC LIMIT 1",
+        address, via, event);
+    assert_int_equal(fsm_count(s->w, sql), 1);
+    free(sql);
+}
+
+static void the_address_of_a_gateway_is_never_audited_as_that_of_its_device(void **state)
+{
+    struct scene *s = *state;
+    struct gateway_report r = {.node = GATEWAY,
+                               .device = s->phone.device,
+                               .handshake_from = "[2001:db8::7]:4500",
+                               .handshake_at_ms = s->w->now_ms};
+    expect_audited(s, "lease_issued", "", "wireguard");
+    open_session_from(s, 1, &s->phone, ""); /* as a gateway of release 0.2.0 does */
+    expect_audited(s, "access_opened", "", "wireguard");
+    fsm_must(s->w, gateway_report(s->w, &r));
+    open_session_from(s, 2, &s->phone, "");
+    expect_audited(s, "access_opened", "2001:db8::7", "wireguard");
+    open_session_from(s, 3, &s->phone, "198.51.100.7");
+    expect_audited(s, "access_opened", "198.51.100.7", "wireguard");
+
+    const char *const endpoints[] = {"[2001:db8::7]:9", "198.51.100.7:4500", "198.51.100.7:9"};
+    for (size_t i = 0; i < ARRAY_SIZE(endpoints); i++) {
+        r.handshake_from = endpoints[i];
+        fsm_must(s->w, gateway_report(s->w, &r));
+    }
+    expect_audited(s, "device_address_changed", "198.51.100.7", "");
+    assert_int_equal(fsm_count(s->w, "SELECT count(*) FROM cluster_audit_events WHERE event_type ="
+                                     " 'device_address_changed'"),
+                     1);
+}
+
 static void a_limited_login_adds_only_limited_devices_within_a_quota(void **state)
 {
     struct scene *s = *state;
@@ -560,6 +621,7 @@ int main(void)
         TEST(a_temporary_grant_follows_the_setting_of_its_parent),
         TEST(a_pending_request_names_no_ssh_account),
         TEST(a_handshake_is_stored_only_from_the_gateway_of_the_device),
+        TEST(the_address_of_a_gateway_is_never_audited_as_that_of_its_device),
         TEST(a_limited_login_adds_only_limited_devices_within_a_quota),
         TEST(a_peer_cluster_receives_only_client_devices),
         TEST(revoked_devices_do_not_accumulate),

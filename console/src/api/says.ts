@@ -90,6 +90,7 @@ const SAYS: Record<string, Says> = {
   device_accreditation_ended: (s, d) => `ended the trust in the device ${s}, because ${d("login")} gained a privilege`,
   device_accredited: phrase("marked a device as trusted"),
   device_added: (s) => `added the WireGuard device ${s}`,
+  device_address_changed: (s, d) => `moved the WireGuard device ${s} from ${d("previous_address")} to ${d("source_address")}`,
   device_bound: (s, d) => `registered a device for ${d("login")}: ${s}`,
   device_renewed: phrase("renewed a device or its login"),
   device_revoked: (s) => `revoked the device ${s}`,
