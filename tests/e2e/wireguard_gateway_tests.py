@@ -10,6 +10,7 @@ import subprocess
 import time
 
 from api_tests import Laptop
+from doctor_tests import doctor
 from lib import expect, items, wait_until
 from namespace_sockets import TCP, UDP, connect, listen, on_readable, repeat, serve_udp, socket_in
 from netns import ip
@@ -369,7 +370,7 @@ def test_wireguard_device_reaches_what_is_granted_until_its_access_ends(env):
     check_local_names(c, ana)
     check_larger_mtu(ana)
     check_early_renewal(cy)
-    wait_until(lambda: "active devices: 3, connected: 3" in c.n1.cli("doctor").out, "rap doctor to count the devices")
+    wait_until(lambda: "active devices: 3, connected: 3" in str(doctor(c.n1)), "rap doctor to count the devices")
     check_outages(c, ana)
     check_expiry(c, ana)
     check_datagrams(c, cy)
