@@ -72,7 +72,7 @@ def test_doctor_reports_service_names_that_are_closed_or_reach_the_local_host(en
     expect(ana.address("wiki.rap") == "", "a name without a listener has no address")
     expect(no_filter in ana.ok("names", "wiki").out, "`rap names` gives the cause")
     with listen(space, "0.0.0.0", 22), listen(space, "::", 8080):
-        expect_findings(DEGRADED, names_port_closed=("fail: wiki.rap", no_filter), names_local_server=("warn: ", "ports: 22, 8080"))
+        expect_findings(DEGRADED, names_port_closed=("fail: wiki.rap", no_filter), names_local_server=("warn: NAME.rap:22 ", "ports: 22, 8080"))
         expect("other ports: 22, 8080." in ana.ok("names").err, "`rap names` lists the local servers")
 
 

@@ -265,9 +265,6 @@ __attribute__((noreturn)) static void become(const struct child_start *c, const 
         fail(to, "cannot reset the OOM score");
     }
     bool engine = s->image != NULL; /* which sets the container's limits, and needs its rights */
-    if (!close_files_on_exec()) {
-        fail(to, "cannot close the supervisor's files");
-    }
     if (!limit(RLIMIT_NOFILE, engine ? 0 : child_files(s)) ||
         !limit(RLIMIT_DATA, engine || c->group->memory ? 0 : s->memory_bytes)) {
         fail(to, "cannot set the workload's resource limits");
@@ -306,6 +303,9 @@ __attribute__((noreturn)) static void become(const struct child_start *c, const 
     struct errmsg em = ERRMSG_INIT;
     if (!engine && who->uid != 0 && confine_calls(&em) != 0) {
         tell(to, EPERM, "%s", em.text);
+    }
+    if (!close_files_on_exec()) {
+        fail(to, "cannot close the supervisor's files");
     }
     environ = (char **)env;
     if (engine && !c->probe) {

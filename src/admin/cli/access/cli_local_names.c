@@ -530,13 +530,13 @@ static void check_resolver(const struct names_doctor *d, const struct name_list 
     }
 }
 
-static void check_local_servers(const struct names_doctor *d, const char *lines)
+static void check_local_servers(const struct names_doctor *d)
 {
     struct local_servers servers;
     if (local_servers_find(&servers)) {
-        char *text = xasprintf("%.*s:%u reaches a server on this host instead of the service, as "
-                               "does every .rap name on these ports: %s",
-                               (int)strcspn(lines, " "), lines, servers.lowest_port, servers.ports);
+        char *text = xasprintf("NAME.rap:%u reaches a server on this host instead of the service, "
+                               "because local servers listen on all addresses on these ports: %s",
+                               servers.lowest_port, servers.ports);
         report(d, CLI_CHECK_WARN, "names_local_server", text,
                "bind these servers to specific addresses, or use only the ports that `rap names` "
                "lists");
@@ -595,7 +595,7 @@ void use_names_check(struct cli *c, void (*found)(void *data, const struct cli_c
             check_resolver(&d, &list, resolver.use_vc, nscd);
         }
         if (has_names && strcmp(list.mode, NAMES_MODE_LISTENERS) == 0) {
-            check_local_servers(&d, list.lines);
+            check_local_servers(&d);
             check_ports(&d, list.lines);
         }
     }
