@@ -19,7 +19,6 @@
 
 #define ANY_TUNNEL "rap*"
 #define DNS_PORT 53
-#define ICMP6_INFORMATIONAL 0x80 /* this bit of the type is clear in errors */
 #define SEEN_MS (5 * 60 * 1000)
 #define FIELD_ICMP_QUOTED_DADDR FIELD_TRANSPORT(24, 4)
 
@@ -95,7 +94,6 @@ int firewall_begin(const char *tun)
     nft_add_chain(INET("output"), HOOK("filter", NF_INET_LOCAL_OUT, -10));
     nft_add_chain(INET("allowed"), NULL);
     nft_add_chain(FIREWALL_ALLOWED6, NULL);
-    nft_add_chain(INET("unsolicited"), NULL);
     nft_add_chain(INET("ingress"), HOOK("filter", NF_INET_PRE_ROUTING, -310));
     nft_add_chain(INET("input"), HOOK("filter", NF_INET_LOCAL_IN, -10));
     nft_add_chain(INET("nat"), HOOK("nat", NF_INET_POST_ROUTING, 99));
@@ -109,11 +107,7 @@ int firewall_begin(const char *tun)
     DROP(INET("forward"), out_of(tun), unsolicited());
     NFT_APPEND(INET("forward"), from(tun), NFT_CLAMP_MSS);
     NFT_APPEND(INET("forward"), out_of(tun), NFT_CLAMP_MSS);
-    NFT_APPEND(INET("output"), out_of(tun), unsolicited(), nft_jump(INET("unsolicited")));
-    /* Connection tracking does not know a flow yet when this host answers its first packet with an ICMPv6 error. */
-    NFT_APPEND(INET("unsolicited"), nft_equals(FIELD_L4PROTO, IPPROTO_ICMPV6),
-               nft_masked_equals(FIELD_ICMP_TYPE, ICMP6_INFORMATIONAL, 0), nft_accept());
-    NFT_APPEND(INET("unsolicited"), nft_counter(), nft_drop());
+    DROP(INET("output"), out_of(tun), unsolicited());
     NFT_APPEND(INET("ingress"), from(tun), nft_prefix(FIELD_IP_SADDR, INNER),
                nft_jump(INET("allowed")));
     NFT_APPEND(INET("ingress"), from(tun), nft_ip6_prefix(FIELD_IP6_SADDR, &ip6_tunnel_range),
