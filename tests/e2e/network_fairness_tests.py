@@ -102,7 +102,7 @@ def narrow_router_link(c):
 
 
 def test_users_of_one_node_have_their_own_datagram_queues(env):
-    """The bound allows for a loaded machine. With one queue for both users, the call loses more than half."""
+    """The bound allows for a loaded machine. With one queue for both users, the call loses about half."""
     c = Site(env)
     c.init()
     c.enroll("n5")
