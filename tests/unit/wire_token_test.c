@@ -40,7 +40,7 @@ static void test_round_trip(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(addresses); i++) {
         struct join_token t = sample(addresses[i]);
         assert_round_trip(&t);
-        strcpy(t.https_addresses, "a:8443,[::2]:443");
+        text_copy(t.https_addresses, sizeof t.https_addresses, blob_str("a:8443,[::2]:443"));
         assert_round_trip(&t);
         t.pin = (struct set_pin){.epoch = 1, .seq = 1};
         assert_round_trip(&t);
