@@ -564,7 +564,7 @@ static void weigh_udp_failure(struct doctor *d, struct cli_check *c)
     }
     if (d->over_https) {
         c->result = CLI_CHECK_WARN;
-    } else if (is_authority_here(d) && strcmp(c->code, "unreachable_authority") != 0) {
+    } else if (is_authority_here(d)) {
         const size_t len = strlen(c->text);
         (void)snprintf(c->text + len, sizeof c->text - len,
                        "; authorities need UDP among themselves, and have no HTTPS fallback");
