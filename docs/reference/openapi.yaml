@@ -691,6 +691,9 @@ components:
       state_digest: {type: [string, 'null']}, membership_status: {type: [string, 'null']},
       health: {type: [string, 'null']}, connected_to: {type: [string, 'null']}, contact_error: {type: [string, 'null']},
       next_expiry_of: {type: [string, 'null']}, listen: {type: [string, 'null']}, version: {type: [string, 'null']},
+      transport: {type: [string, 'null'], description: "How this node reaches the authorities: udp or https; null
+      while neither works"}, https_fallback: {type: [object, 'null'], description: "null while UDP works; else state
+      (active, failing, inactive or off), and if they apply, authority, address, proxy, error and detail"},
       release_name: {type: [string, 'null'], description: "The version name of the release that the daemon runs;
       absent for the package's program"}, programs_version: {type: [string, 'null'], description: "The version of the
       host's other programs, such as the rap command and rap-net"}, programs_release: {type: [string, 'null'],
@@ -877,8 +880,10 @@ components:
       created_by_user_id: {type: [string, 'null']}, root_fingerprint: {type: [string, 'null']},
       scope: {type: [object, 'null']}, token: {type: [string, 'null'], description: "The token, which is returned
       once, and only if the caller sent no secret_hash"}, addresses: {type: [string, 'null'], description: "The
-      authorities, as comma-separated host:port"}, authority_set_pin: {type: [string, 'null'], description: "The
-      authority set as epoch.seq.hash; a joining host trusts this set or a later one"}}}
+      authorities, as comma-separated host:port"}, https_addresses: {type: [string, 'null'], description: "The
+      authorities' HTTPS listeners, as comma-separated host:port; absent if a joining host can derive them"},
+      authority_set_pin: {type: [string, 'null'], description: "The authority set as epoch.seq.hash; a joining host
+      trusts this set or a later one"}}}
     installer: {type: object, properties: {command: {type: [string, 'null'], description: "The shell command that adds
       a host when RAP_TOKEN=TOKEN precedes it; null if none can be offered"}, unavailable: {type: [string, 'null'],
       description: "Why the command is null, and how to fix that"}, warning: {type: [string, 'null'], description: "Why
@@ -902,9 +907,11 @@ components:
       reviewed_at: {type: [string, 'null'], format: date-time}}}
     node: {type: object, properties: {name: {type: [string, 'null']}, membership_status: {type: string},
       health_status: {type: string}, roles: {type: [array, 'null'], items: {type: string}},
-      address: {type: [string, 'null']}, last_heartbeat_at: {type: [string, 'null'], format: date-time, description: "The
-      time of the last heartbeat; null if the current leader has received none, or in a stale read on another
-      authority"}, id: {type: [string, 'null']}, group_name: {type: [string, 'null']}, identity_state: {type: string},
+      address: {type: [string, 'null']}, transport: {type: [string, 'null'], description: "udp, or https while the
+      node uses the HTTPS fallback; null if it is offline"},
+      last_heartbeat_at: {type: [string, 'null'], format: date-time, description: "The time of the last heartbeat;
+      null if the current leader has received none, or in a stale read on another authority"},
+      id: {type: [string, 'null']}, group_name: {type: [string, 'null']}, identity_state: {type: string},
       agent_version: {type: [string, 'null']}, release: {type: [string, 'null'], description: "The release that the
       node runs; null if its program is not a known release"}, load: {type: [object, 'null'], description: "cpus,
       cpu_percent, memory_bytes, memory_used_bytes, connections, received_bytes_per_second and sent_bytes_per_second
