@@ -5,9 +5,10 @@
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 
-#define FIRST_TRY_MS 1000
+#define FIRST_TRY_MS 500
 #define DNS_SERVER_PORT 53
 #define ANY_PORT 443
+#define ANY_PUBLIC_ADDRESS 0xc6336401 /* 198.51.100.1; the gateway process answers for it */
 
 struct gateway_tests {
     struct gateway_probe probe;
@@ -30,6 +31,8 @@ static const char *symptom_of(enum probe_kind kind)
             return "devices cannot reach the subnet with the address";
         case PROBE_OWN_ADDRESS:
             return "devices cannot reach this host's subnet address";
+        case PROBE_EXIT_NODE:
+            return "devices cannot reach their exit node with a packet for";
         case PROBE_SUBNET_DNS:
             return "the DNS servers of subnets are unreachable for the gateway's DNS server at";
     }
@@ -101,6 +104,9 @@ static void test_paths(struct gateway_tests *t)
     test(t, PROBE_DNS_TCP, dns, DNS_SERVER_PORT);
     for (size_t i = 0; i < plan->subnet_count; i++) {
         test_subnet(t, &plan->subnet[i], own);
+    }
+    if (plan->has_exit_node != 0) {
+        test(t, PROBE_EXIT_NODE, ANY_PUBLIC_ADDRESS, ANY_PORT);
     }
     if (plan->forwards_dns != 0) {
         test(t, PROBE_SUBNET_DNS, dns, DNS_SERVER_PORT);

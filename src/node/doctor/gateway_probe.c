@@ -215,6 +215,7 @@ bool gateway_probe_try(struct gateway_probe *p, const struct probe_target *targe
             return open_connection(p, &flow, true, deadline_ms);
         case PROBE_SUBNET:
         case PROBE_OWN_ADDRESS:
+        case PROBE_EXIT_NODE:
             return open_connection(p, &flow, false, deadline_ms);
     }
     return false;

@@ -21,6 +21,7 @@ enum probe_kind {
     PROBE_SERVICE,
     PROBE_SUBNET,
     PROBE_OWN_ADDRESS, /* an address of this host in a subnet */
+    PROBE_EXIT_NODE,
     PROBE_SUBNET_DNS,
 };
 

@@ -28,6 +28,7 @@ void probe_update_plan(struct gateway *g)
     text_copy(plan.endpoint, sizeof plan.endpoint, g->settings.endpoint);
     for (const struct gateway_service *s = g->services; s < g->services + g->service_count; s++) {
         plan.forwards_dns |= s->dns != NULL;
+        plan.has_exit_node |= vpn_is_internet(s->row.network);
         if (s->address != 0 && s->port != 0 && plan.service_count < GATEWAY_PLAN_TARGETS_MAX) {
             plan.service[plan.service_count].address = s->address;
             plan.service[plan.service_count++].port = s->port;

@@ -23,6 +23,7 @@ struct gateway_plan {
     char endpoint[WIREGUARD_ENDPOINT_MAX_BYTES + 1];
     struct vpn_network devices, services;
     uint32_t forwards_dns; /* to a subnet or an exit node */
+    uint32_t has_exit_node;
     uint32_t service_count, subnet_count;
     struct {
         uint32_t address, port;
