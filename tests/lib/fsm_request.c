@@ -230,6 +230,12 @@ int fsm_request_lease(struct fsm_world *w, const struct admin *who, const char *
 int fsm_request_lease_at(struct fsm_world *w, uint32_t node, const struct admin *who,
                          const char *resource)
 {
+    return fsm_request_lease_from(w, node, who, resource, "", "");
+}
+
+int fsm_request_lease_from(struct fsm_world *w, uint32_t node, const struct admin *who,
+                           const char *resource, const char *observed, const char *claimed)
+{
     uint8_t signature[PKI_SIG_BYTES];
     struct errmsg em = ERRMSG_INIT;
     struct fsm_fake entry;
@@ -237,6 +243,8 @@ int fsm_request_lease_at(struct fsm_world *w, uint32_t node, const struct admin 
     fsm_fake(node, &entry);
     struct lease_issue body = {.lease_id = fsm_fake_id(FAKE_ID_KIND, (uint32_t)w->index),
                                .entry_node_id = entry.id,
+                               .client_address = blob_str(observed),
+                               .claimed_address = blob_str(claimed),
                                .device_key = blob_of(who->public_key, PKI_KEY_BYTES),
                                .signature = blob_of(signature, sizeof signature)};
     int rc = query_resolve(w->fsm, &rows_resources, resource, &body.resource_id, &em);

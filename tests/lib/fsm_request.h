@@ -32,5 +32,8 @@ int fsm_request_lease(struct fsm_world *w, const struct admin *who, const char *
 /* The same from the node with this fsm_fake number. */
 int fsm_request_lease_at(struct fsm_world *w, uint32_t node, const struct admin *who,
                          const char *resource);
+/* The same, with the node's address as an authority observes it, and its client's address as the node claims it. */
+int fsm_request_lease_from(struct fsm_world *w, uint32_t node, const struct admin *who,
+                           const char *resource, const char *observed, const char *claimed);
 
 #endif

@@ -520,6 +520,22 @@ static void the_address_of_a_gateway_is_never_audited_as_that_of_its_device(void
                      1);
 }
 
+static void a_lease_has_the_claimed_address_only_for_a_device_of_the_gateway(void **state)
+{
+    struct scene *s = *state;
+    fsm_must(s->w,
+             fsm_request_lease_from(s->w, GATEWAY, &s->phone, "box", "192.0.2.26", "198.51.100.7"));
+    assert_int_equal(
+        fsm_count(s->w, "SELECT source_address IS '198.51.100.7' FROM service_channel_leases"), 1);
+    fsm_must(s->w,
+             fsm_request_lease_from(s->w, GATEWAY, &s->phone, "box", "192.0.2.26", "no address"));
+    assert_int_equal(fsm_count(s->w, "SELECT source_address IS NULL FROM service_channel_leases"),
+                     1);
+    fsm_must(s->w,
+             fsm_request_lease_from(s->w, OTHER, &s->ana, "box", "192.0.2.26", "198.51.100.7"));
+    expect_audited(s, "lease_issued", "192.0.2.26", "");
+}
+
 static void a_limited_login_adds_only_limited_devices_within_a_quota(void **state)
 {
     struct scene *s = *state;
@@ -622,6 +638,7 @@ int main(void)
         TEST(a_pending_request_names_no_ssh_account),
         TEST(a_handshake_is_stored_only_from_the_gateway_of_the_device),
         TEST(the_address_of_a_gateway_is_never_audited_as_that_of_its_device),
+        TEST(a_lease_has_the_claimed_address_only_for_a_device_of_the_gateway),
         TEST(a_limited_login_adds_only_limited_devices_within_a_quota),
         TEST(a_peer_cluster_receives_only_client_devices),
         TEST(revoked_devices_do_not_accumulate),
