@@ -564,6 +564,9 @@ static void weigh_udp_failure(struct doctor *d, struct cli_check *c)
     }
     if (d->over_https) {
         c->result = CLI_CHECK_WARN;
+        if (strcmp(c->code, "unreachable_authority") == 0) {
+            advise(c, "if that authority is running, allow UDP to it in the firewall", "");
+        }
     } else if (is_authority_here(d)) {
         const size_t len = strlen(c->text);
         (void)snprintf(c->text + len, sizeof c->text - len,
