@@ -113,11 +113,13 @@ static void test_a_handshake_with_only_small_replies_is_silent(void **state)
     struct fabric_node *n = echo_add(w, (struct fabric_node_opts){.issuer = w->a});
     w->a->f->cfg.limits.retry_above = 0; /* Each dial gets a Retry, which is small. */
     fabric_node_net(n)->drop_above = CARRIED_PROBE_BYTES - 1;
-    fabric_set_carry(n->f, carry, &way);
     fabric_world_introduce(n, w->a);
     fabric_peer_keep(n->f, &w->a->id, true);
-    run_for_ms(w, n, 1000);
-    assert_true(n->f->counters.packets_in > 0);
+    while (n->f->counters.packets_in == 0) {
+        assert_true(fabric_world_turn(&w->w));
+    }
+    fabric_set_carry(n->f, carry, &way);
+    run_for_ms(w, n, 700);
     assert_int_equal(way.asked, 1);
     record_pipe_close(way.pipe, RECORD_END_THREAD);
 }
