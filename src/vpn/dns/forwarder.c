@@ -15,6 +15,7 @@
 #define IDLE_MS 10000
 #define SWEEP_MS 1000
 #define PREFERRED_MS 30000
+#define OVERDUE_MS 500
 #define TYPE_IXFR 251
 #define TYPE_AXFR 252
 #define OPTION_ORIGINAL_DST 80 /* SO_ORIGINAL_DST and IP6T_SO_ORIGINAL_DST */
@@ -22,6 +23,14 @@
 struct listener {
     struct dns_forwarder *forwarder;
     struct dns_socket *socket;
+};
+
+/* The pending queries of one host for one upstream, the oldest first. An empty queue is freed. */
+struct queue {
+    struct addr host, upstream; /* the first server of the route */
+    size_t count;
+    TAILQ_HEAD(, client) clients;
+    LIST_ENTRY(queue) link;
 };
 
 /* A pending UDP query, or a TCP connection. A connection has one query at a time. */
@@ -38,6 +47,8 @@ struct client {
     struct buf output;
     size_t output_sent;
     uint64_t active_ms;
+    struct queue *queue; /* NULL: it waits for no server */
+    TAILQ_ENTRY(client) in_queue;
     LIST_ENTRY(client) link;
 };
 
@@ -45,10 +56,64 @@ struct dns_forwarder {
     struct dns_forwarder_config cfg;
     struct listener listeners[LISTENERS_MAX];
     LIST_HEAD(, client) clients;
+    LIST_HEAD(, queue) queues;
     struct addr preferred;
     uint64_t preferred_until_ms;
     uv_timer_t sweep;
 };
+
+/* --- queues --- */
+
+static struct queue *find_queue(const struct dns_forwarder *f, const struct addr *host,
+                                const struct addr *upstream)
+{
+    struct queue *q = LIST_FIRST(&f->queues);
+    while (q != NULL && !(addr_same_host(&q->host, host) && addr_equal(&q->upstream, upstream))) {
+        q = LIST_NEXT(q, link);
+    }
+    return q;
+}
+
+/* If `host` is not NULL, only its queues count. */
+static struct queue *longest_queue(const struct dns_forwarder *f, const struct addr *host)
+{
+    struct queue *longest = NULL;
+    for (struct queue *q = LIST_FIRST(&f->queues); q != NULL; q = LIST_NEXT(q, link)) {
+        if ((host == NULL || addr_same_host(&q->host, host)) &&
+            (longest == NULL || q->count > longest->count)) {
+            longest = q;
+        }
+    }
+    return longest;
+}
+
+static void join_queue(struct client *c, const struct addr *upstream)
+{
+    c->queue = find_queue(c->forwarder, &c->address, upstream);
+    if (c->queue == NULL) {
+        c->queue = xcalloc(1, sizeof *c->queue);
+        *c->queue = (struct queue){.host = c->address, .upstream = *upstream};
+        TAILQ_INIT(&c->queue->clients);
+        LIST_INSERT_HEAD(&c->forwarder->queues, c->queue, link);
+    }
+    TAILQ_INSERT_TAIL(&c->queue->clients, c, in_queue);
+    c->queue->count++;
+}
+
+static void end_exchange(struct client *c)
+{
+    struct queue *q = c->queue;
+    dns_exchange_free(c->exchange);
+    c->exchange = NULL;
+    c->queue = NULL;
+    if (q != NULL) {
+        TAILQ_REMOVE(&q->clients, c, in_queue);
+        if (--q->count == 0) {
+            LIST_REMOVE(q, link);
+            free(q);
+        }
+    }
+}
 
 /* --- clients --- */
 
@@ -65,7 +130,7 @@ static struct client *client_new(struct dns_forwarder *f, const struct addr *fro
 static void client_free(struct client *c)
 {
     LIST_REMOVE(c, link);
-    dns_exchange_free(c->exchange);
+    end_exchange(c);
     dns_socket_close(c->connection);
     buf_fini(&c->output);
     free(c);
@@ -84,25 +149,6 @@ static struct client *find_idle(const struct dns_forwarder *f, const struct addr
     return oldest;
 }
 
-static bool make_room(struct dns_forwarder *f, const struct addr *from)
-{
-    size_t all = 0, same_host = 0;
-    for (const struct client *c = LIST_FIRST(&f->clients); c != NULL; c = LIST_NEXT(c, link)) {
-        all++;
-        same_host += addr_same_host(&c->address, from);
-    }
-    const bool host_is_full = same_host >= f->cfg.clients_per_host_max;
-    if (!host_is_full && all < f->cfg.clients_max) {
-        return true;
-    }
-    struct client *idle = find_idle(f, host_is_full ? from : NULL);
-    if (idle == NULL) {
-        return false;
-    }
-    client_free(idle);
-    return true;
-}
-
 static void send_datagram(const struct dns_forwarder *f, int fd, const struct addr *to,
                           struct blob response)
 {
@@ -111,6 +157,52 @@ static void send_datagram(const struct dns_forwarder *f, int fd, const struct ad
     } else if (response.len > 0) { /* the client repeats a query whose response is lost */
         (void)sendto(fd, response.data, response.len, 0, (const struct sockaddr *)&to->ss, to->len);
     }
+}
+
+/* Fails the oldest query of the queue, in favour of a query for the queue `own`. In a burst for a working server, the earlier queries
+ * stay, because their responses are on the way. */
+static bool displace(const struct dns_forwarder *f, const struct queue *q, const struct queue *own)
+{
+    struct client *oldest = q == NULL ? NULL : TAILQ_FIRST(&q->clients);
+    if (oldest == NULL || (q->count <= (own == NULL ? 0 : own->count) + 1 &&
+                           uv_now(f->cfg.loop) - oldest->active_ms < OVERDUE_MS)) {
+        return false;
+    }
+    if (oldest->connection == NULL) {
+        send_datagram(f, oldest->udp_fd, &oldest->address,
+                      blob_of(oldest->failure, oldest->failure_bytes));
+    }
+    client_free(oldest);
+    return true;
+}
+
+static bool make_room_in_queue(const struct dns_forwarder *f, const struct addr *from,
+                               const struct addr *upstream)
+{
+    const struct queue *q = find_queue(f, from, upstream);
+    return q == NULL || f->cfg.queries_per_upstream_max == 0 ||
+           q->count < f->cfg.queries_per_upstream_max || displace(f, q, q);
+}
+
+/* For a new client. `upstream` is NULL for a connection, which has no query yet. */
+static bool make_room(struct dns_forwarder *f, const struct addr *from, const struct addr *upstream)
+{
+    size_t all = 0, same_host = 0;
+    for (const struct client *c = LIST_FIRST(&f->clients); c != NULL; c = LIST_NEXT(c, link)) {
+        all++;
+        same_host += addr_same_host(&c->address, from);
+    }
+    const struct addr *full_host = same_host >= f->cfg.clients_per_host_max ? from : NULL;
+    if (full_host == NULL && all < f->cfg.clients_max) {
+        return true;
+    }
+    struct client *idle = find_idle(f, full_host);
+    if (idle != NULL) {
+        client_free(idle);
+        return true;
+    }
+    return displace(f, longest_queue(f, full_host),
+                    upstream == NULL ? NULL : find_queue(f, from, upstream));
 }
 
 static void flush_output(struct client *c)
@@ -161,8 +253,7 @@ static void on_response(void *data, struct blob response, const struct addr *ser
     dns_frame_add(&c->output, response);
     c->failure_bytes = 0;
     if (!c->transfer || server == NULL) {
-        dns_exchange_free(c->exchange);
-        c->exchange = NULL;
+        end_exchange(c);
     }
     flush_output(c);
 }
@@ -198,44 +289,76 @@ static void put_preferred_first(const struct dns_forwarder *f, struct dns_server
     }
 }
 
-static void forward(struct client *c, struct blob message)
+/* What happens to one query. */
+struct plan {
+    struct dns_route route;
+    uint8_t response[DNS_MESSAGE_MAX]; /* if the route has no servers, or none answers */
+    size_t response_bytes;
+    bool transfer;
+};
+
+static void make_plan(const struct dns_forwarder *f, const struct addr *from,
+                      const struct dns_socket *connection, struct blob message, struct plan *ret)
 {
-    const struct dns_forwarder *f = c->forwarder;
     struct dns_query query = {.type = 0};
-    struct dns_route route = {.hop_limit = 0};
     struct addr original;
     const bool parsed = dns_parse_query(message.data, message.len, &query);
-    c->transfer = query.type == TYPE_AXFR || query.type == TYPE_IXFR;
+    *ret = (struct plan){.transfer = query.type == TYPE_AXFR || query.type == TYPE_IXFR};
     struct dns_request request = {.name = query.name,
-                                  .client = &c->address,
-                                  .tcp = c->connection != NULL,
-                                  .lookup = parsed && !c->transfer};
-    if (c->connection != NULL && read_original_destination(c->connection->fd, &original)) {
+                                  .client = from,
+                                  .tcp = connection != NULL,
+                                  .lookup = parsed && !ret->transfer};
+    if (connection != NULL && read_original_destination(connection->fd, &original)) {
         request.original = &original;
     }
-    const enum dns_rcode rcode = !f->cfg.route(f->cfg.data, &request, &route) ? DNS_NXDOMAIN
-                                 : route.local_answer != 0                    ? DNS_NOERROR
-                                                                              : DNS_SERVFAIL;
-    c->failure_bytes = parsed ? dns_build_response(message.data, &query, rcode, route.local_answer,
-                                                   c->failure)
-                              : 0;
-    put_preferred_first(f, &route.servers);
-    c->first_server = route.servers.at[0];
-    dns_exchange_free(c->exchange); /* a new query ends a zone transfer */
-    c->exchange = dns_exchange_start(f->cfg.loop, &route, request.tcp, message, c, on_response);
+    const enum dns_rcode rcode = !f->cfg.route(f->cfg.data, &request, &ret->route) ? DNS_NXDOMAIN
+                                 : ret->route.local_answer != 0                    ? DNS_NOERROR
+                                                                                   : DNS_SERVFAIL;
+    if (parsed) {
+        ret->response_bytes = dns_build_response(message.data, &query, rcode,
+                                                 ret->route.local_answer, ret->response);
+    }
+}
+
+static void forward(struct client *c, struct blob message, struct plan *plan)
+{
+    const struct dns_forwarder *f = c->forwarder;
+    c->transfer = plan->transfer;
+    c->failure_bytes = plan->response_bytes;
+    memcpy(c->failure, plan->response, plan->response_bytes);
+    if (plan->route.servers.count > 0) {
+        join_queue(c, &plan->route.servers.at[0]);
+    }
+    put_preferred_first(f, &plan->route.servers);
+    c->first_server = plan->route.servers.at[0];
+    c->exchange = dns_exchange_start(f->cfg.loop, &plan->route, c->connection != NULL, message, c,
+                                     on_response);
 }
 
 static void forward_datagram(struct dns_forwarder *f, int fd, const struct addr *from,
                              struct blob message)
 {
-    struct dns_query query;
-    uint8_t response[DNS_MESSAGE_MAX];
-    if (message.len <= UDP_QUERY_MAX_BYTES && make_room(f, from)) {
-        forward(client_new(f, from, fd), message);
-    } else if (dns_parse_query(message.data, message.len, &query)) {
-        const size_t n = dns_build_response(message.data, &query, DNS_SERVFAIL, 0, response);
-        send_datagram(f, fd, from, blob_of(response, n));
+    struct plan plan;
+    make_plan(f, from, NULL, message, &plan);
+    const struct addr *upstream = &plan.route.servers.at[0];
+    if (plan.route.servers.count > 0 && message.len <= UDP_QUERY_MAX_BYTES &&
+        make_room_in_queue(f, from, upstream) && make_room(f, from, upstream)) {
+        forward(client_new(f, from, fd), message, &plan);
+    } else {
+        send_datagram(f, fd, from, blob_of(plan.response, plan.response_bytes));
     }
+}
+
+static void forward_from_connection(struct client *c, struct blob message)
+{
+    struct plan plan;
+    end_exchange(c); /* a new query ends a zone transfer */
+    make_plan(c->forwarder, &c->address, c->connection, message, &plan);
+    if (plan.route.servers.count > 0 &&
+        !make_room_in_queue(c->forwarder, &c->address, &plan.route.servers.at[0])) {
+        plan.route.servers.count = 0;
+    }
+    forward(c, message, &plan);
 }
 
 void dns_forwarder_submit(struct dns_forwarder *f, const struct addr *client, struct blob query)
@@ -273,7 +396,7 @@ static void on_connection_ready(void *data)
     } else if (rc > 0) {
         c->active_ms = uv_now(c->forwarder->cfg.loop);
         dns_socket_wait(c->connection, 0);
-        forward(c, message);
+        forward_from_connection(c, message);
     }
 }
 
@@ -306,7 +429,7 @@ static void start_sweeping(struct dns_forwarder *f)
 
 void dns_forwarder_adopt(struct dns_forwarder *f, int fd, const struct addr *client)
 {
-    if (!make_room(f, client)) {
+    if (!make_room(f, client, NULL)) {
         (void)close(fd);
         return;
     }
@@ -399,6 +522,7 @@ struct dns_forwarder *dns_forwarder_new(const struct dns_forwarder_config *cfg)
     struct dns_forwarder *f = xcalloc(1, sizeof *f);
     f->cfg = *cfg;
     LIST_INIT(&f->clients);
+    LIST_INIT(&f->queues);
     CHECK(uv_timer_init(cfg->loop, &f->sweep) == 0);
     f->sweep.data = f;
     return f;

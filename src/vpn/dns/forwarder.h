@@ -2,7 +2,10 @@
  *
  * A query is forwarded over the protocol that it arrived on. It gets SERVFAIL if no server answers or the forwarder is
  * full, because silence makes resolvers try other servers. A server that answered in place of the first is asked first
- * for a while. A full forwarder first closes the TCP connection that has been idle longest. */
+ * for a while.
+ *
+ * The pending queries of one host for one list of servers form a queue. A full forwarder first closes the TCP connection that has
+ * been idle longest, and then fails the oldest query of the longest queue. Silent servers therefore delay only their own names. */
 #ifndef RAP_VPN_DNS_FORWARDER_H
 #define RAP_VPN_DNS_FORWARDER_H
 
@@ -19,8 +22,9 @@ struct dns_request {
 
 struct dns_forwarder_config {
     uv_loop_t *loop;
-    size_t clients_max;          /* pending UDP queries plus TCP connections */
-    size_t clients_per_host_max; /* the same, for one source address */
+    size_t clients_max;              /* pending UDP queries plus TCP connections */
+    size_t clients_per_host_max;     /* the same, for one source address */
+    size_t queries_per_upstream_max; /* in one queue; 0: no limit of its own */
     void *data;
     /* Fills the zeroed route. Returns false if the name does not exist. */
     bool (*route)(void *data, const struct dns_request *request, struct dns_route *ret);
