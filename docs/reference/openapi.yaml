@@ -1234,7 +1234,8 @@ components:
       proof: {type: [string, 'null']}}}
     device: {type: object, properties: {login: {type: [string, 'null']}, name: {type: [string, 'null']},
       kind: {type: [string, 'null'], description: "client or wireguard"}, node_name: {type: [string, 'null'],
-      description: "The node of the login, or the gateway of a WireGuard device"},
+      description: "The node of the login, or the gateway of a WireGuard device"}, exit_name: {type: [string, 'null'],
+      description: "The exit node of a WireGuard device"},
       last_handshake_at: {type: [string, 'null'], format: date-time}, last_endpoint: {type: [string, 'null'],
       description: "The last address of a WireGuard device"}, trust_state: {type: string},
       created_at: {type: [string, 'null'], format: date-time}, expires_at: {type: [string, 'null'], format: date-time},
@@ -1248,17 +1249,22 @@ components:
       authorities has not reached yet"}}}
     id_token: {type: object, properties: {id_token: {type: [string, 'null']}}}
     wireguard_device: {type: object, properties: {name: {type: [string, 'null']},
-      gateway_name: {type: [string, 'null']}, state: {type: string, description: "active, expired, suspended (the
-      gateway is disabled or lacks its role) or revoked"}, expires_at: {type: [string, 'null'], format: date-time},
+      gateway_name: {type: [string, 'null']}, exit_name: {type: [string, 'null']}, exit_state: {type: string,
+      description: "granted, not granted, disabled or deleted; null without an exit node"}, state: {type: string,
+      description: "active, expired, suspended (the gateway is disabled, lacks its role or is too old for the exit
+      node) or revoked"}, expires_at: {type: [string, 'null'], format: date-time},
       last_handshake_at: {type: [string, 'null'], format: date-time}, last_endpoint: {type: [string, 'null']},
       id: {type: [string, 'null']}, created_at: {type: [string, 'null'], format: date-time},
       mtu: {type: [integer, 'null']}, login: {type: [string, 'null']}, public_key: {type: [string, 'null']},
       gateway_id: {type: [string, 'null']}, endpoint: {type: [string, 'null']},
       gateway_public_key: {type: [string, 'null']}, address: {type: [string, 'null']}, dns: {type: [string, 'null']},
-      allowed_ips: {type: [array, 'null'], items: {type: string}, description: "The gateway's networks and the subnets
-      that are granted now"}}}
+      address6: {type: [string, 'null'], description: "With an exit node: the address from which the gateway refuses
+      IPv6"}, allowed_ips: {type: [array, 'null'], items: {type: string}, description: "The gateway's networks and the
+      subnets that are granted now, without the gateway's endpoint; with an exit node, all addresses"}}}
     wireguard_gateway: {type: object, properties: {name: {type: [string, 'null']}, endpoint: {type: [string, 'null']},
-      health: {type: string}, id: {type: [string, 'null']}, public_key: {type: [string, 'null']}}}
+      health: {type: string}, exit_nodes: {type: [array, 'null'], items: {type: string}, description: "The exit nodes
+      that the caller can select for a device on this gateway"}, id: {type: [string, 'null']},
+      public_key: {type: [string, 'null']}}}
     computer: {type: object, properties: {id: {type: [string, 'null']}, cluster_id: {type: [string, 'null'],
       description: "A part of the join token other than the secret"}, root_fingerprint: {type: [string, 'null'],
       description: "A part of the join token other than the secret"}, addresses: {type: [string, 'null'], description:
@@ -2960,7 +2966,8 @@ paths:
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [name, public_key],
       properties: {name: {type: string, description: "The name of the device"}, public_key: {type: string,
       description: "The device's WireGuard public key, in base64"}, gateway: {type: string, description: "The gateway
-      that the device uses (default: the only one)"}, for: {type: string, examples: [15m], description: "Time until
+      that the device uses (default: the only one)"}, exit: {type: string, description: "Route the device's internet
+      traffic and DNS queries through this exit node"}, for: {type: string, examples: [15m], description: "Time until
       the device expires, at most 30d (default: 12h)"}}}}}},
       responses: {'201': {$ref: '#/components/responses/wireguard_device'},
       default: {$ref: '#/components/responses/problem'}}}

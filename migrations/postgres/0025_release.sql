@@ -76,3 +76,7 @@ ALTER TABLE rap.access_requests ADD COLUMN "access_rules" text;
 
 ALTER TABLE rap.vpn_connections ADD COLUMN "dns_search" text;
 ALTER TABLE rap.vpn_connections ADD COLUMN "network6" text;
+
+ALTER TABLE rap.admin_devices ADD COLUMN "exit_resource_id" text;
+ALTER TABLE rap.wireguard_gateways ADD COLUMN "supports_exits" bigint;
+ALTER TABLE rap.wireguard_gateways ADD COLUMN "endpoint_addresses" bytea;

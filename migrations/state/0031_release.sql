@@ -92,3 +92,8 @@ ALTER TABLE vpn_connections ADD COLUMN dns_search TEXT;
 
 -- The IPv6 prefix of a subnet, in canonical form. The resource of a subnet without IPv4 has the target 'ipv6-only'.
 ALTER TABLE vpn_connections ADD COLUMN network6 TEXT;
+
+-- Exit nodes of WireGuard devices, and the addresses of a gateway's host name (nouns/identity/wireguard/).
+ALTER TABLE admin_devices ADD COLUMN exit_resource_id TEXT;
+ALTER TABLE wireguard_gateways ADD COLUMN supports_exits INTEGER;  -- 1 or NULL
+ALTER TABLE wireguard_gateways ADD COLUMN endpoint_addresses BLOB; -- 4 bytes each

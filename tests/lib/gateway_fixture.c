@@ -34,7 +34,9 @@ int gateway_report(struct fsm_world *w, const struct gateway_report *r)
         .endpoint = blob_str(r->endpoint != NULL ? r->endpoint : "gw.example:51820"),
         .public_key = blob_of(public_key, sizeof public_key),
         .device_network = blob_str("100.96.0.0/16"),
-        .service_network = blob_str("100.97.0.0/16")};
+        .service_network = blob_str("100.97.0.0/16"),
+        .supports_exits = r->supports_exits,
+        .endpoint_addresses = r->endpoint_addresses};
     buf_init(&delegations, 1024);
     buf_init(&handshakes, 1024);
     if (r->key != NULL) {

@@ -13,6 +13,8 @@ struct gateway_report {
     const uint8_t *claimed_key; /* the public key in the delegation; NULL: that of `key` */
     const char *handshake_from; /* NULL: the report has no handshake */
     int64_t handshake_at_ms;
+    bool supports_exits;
+    struct blob endpoint_addresses;
 };
 int gateway_report(struct fsm_world *w, const struct gateway_report *r);
 

@@ -343,7 +343,8 @@ static bool settings_contain(struct scene *s, const char *text)
     buf_init(&doc, 4096);
     mp_writer_init(&w, &doc);
     uuid_format(&s->phone.device, id);
-    assert_int_equal(wireguard_device_put(fsm_db(s->w->fsm), id, s->w->now_ms, &w), 0);
+    assert_int_equal(wireguard_device_put(fsm_db(s->w->fsm), fsm_levels(), id, s->w->now_ms, &w),
+                     0);
     const bool found = memmem(doc.data, doc.len, text, strlen(text)) != NULL;
     buf_fini(&doc);
     return found;
@@ -360,13 +361,13 @@ static bool router_leases_contain(struct scene *s, const char *text)
     return found;
 }
 
-static void subnets_and_their_rules_come_only_from_grants_that_allow_wireguard(void **state)
+static const char *const networks[][2] = {{"office", "10.20.0.0/16"},
+                                          {"denied", "10.30.0.0/16"},
+                                          {"ungranted", "10.40.0.0/16"},
+                                          {"exit", "internet"}};
+
+static void create_networks(struct scene *s)
 {
-    static const char *const networks[][2] = {{"office", "10.20.0.0/16"},
-                                              {"denied", "10.30.0.0/16"},
-                                              {"ungranted", "10.40.0.0/16"},
-                                              {"exit", "internet"}};
-    struct scene *s = *state;
     fsm_must(s->w, fsm_do(s->w, CMD_NODE_HEALTH,
                           &(struct node_health){.node_id = s->other,
                                                 .health = blob_str("healthy"),
@@ -377,6 +378,66 @@ static void subnets_and_their_rules_come_only_from_grants_that_allow_wireguard(v
                          "{\"name\":\"%s\",\"network\":\"%s\",\"nodes\":[\"web1\"]}",
                          networks[i][0], networks[i][1]);
     }
+}
+
+static int add_with_exit(struct scene *s, const char *exit_node)
+{
+    char key[WIREGUARD_KEY_TEXT_BYTES + 1], json[200];
+    wireguard_key_format((const uint8_t[WIREGUARD_KEY_BYTES]){7}, key);
+    (void)snprintf(json, sizeof json, "{\"name\":\"pad\",\"public_key\":\"%s\",\"exit\":\"%s\"}",
+                   key, exit_node);
+    return fsm_request(s->w, &s->ana, "device.add", "", json);
+}
+
+static void an_exit_node_needs_a_grant_and_a_gateway_that_supports_it(void **state)
+{
+    static const char *const refused[] = {"exit", "office", "box", "missing"};
+    struct scene *s = *state;
+    create_networks(s);
+    fsm_request_must(s->w, "grant.create", "", "{\"user\":\"ana\",\"resource\":\"office\"}");
+    fsm_request_must(
+        s->w, "grant.create", "",
+        "{\"user\":\"ana\",\"resource\":\"exit\",\"name\":\"e\",\"wireguard\":\"deny\"}");
+    for (size_t i = 0; i < ARRAY_SIZE(refused); i++) {
+        assert_int_equal(add_with_exit(s, refused[i]), -ERR_NOT_FOUND);
+        assert_string_equal(fsm_doc_text(s->w, "reason"), "wireguard_exit_not_found");
+    }
+    fsm_request_must(s->w, "grant.set", "e", "{\"wireguard\":\"allow\"}");
+    assert_int_equal(add_with_exit(s, "exit"), -ERR_UNSUPPORTED);
+    fsm_must(s->w, gateway_report(
+                       s->w, &(struct gateway_report){.node = GATEWAY, .supports_exits = true}));
+    assert_int_equal(listed(s), 2);
+    fsm_must(s->w, add_with_exit(s, "exit"));
+    assert_string_equal(fsm_doc_text(s->w, "address6"), "fd72:6170:7767::6460:3/128");
+    assert_int_equal(listed(s), 3); /* an earlier release sees only the phone */
+    assert_int_equal(uuid_parse(fsm_doc_text(s->w, "id"), &s->phone.device), 0);
+    fsm_request_must(s->w, "vpn.delete", "exit", "{}");
+    fsm_request_must(s->w, "vpn.create", "",
+                     "{\"name\":\"exit\",\"network\":\"internet\",\"nodes\":[\"web1\"]}");
+    assert_true(settings_contain(s, "0.0.0.0/0") && settings_contain(s, "(deleted)"));
+}
+
+static void allowed_ips_leave_out_the_endpoint(void **state)
+{
+    static const uint8_t resolved[] = {10, 20, 1, 5, 100, 97, 0, 9, 1};
+    struct scene *s = *state;
+    struct gateway_report r = {.node = GATEWAY,
+                               .endpoint_addresses = blob_of(resolved, sizeof resolved)};
+    create_networks(s);
+    fsm_request_must(s->w, "grant.create", "", "{\"user\":\"ana\",\"resource\":\"office\"}");
+    fsm_must(s->w, report(s, GATEWAY, "10.20.7.7:51820", NULL));
+    assert_true(settings_contain(s, "10.20.7.6/32") && !settings_contain(s, "10.20.0.0/16"));
+    assert_int_equal(gateway_report(s->w, &r), -ERR_INVALID);
+    r.endpoint_addresses.len--;
+    fsm_must(s->w, gateway_report(s->w, &r));
+    assert_true(settings_contain(s, "10.20.1.4/32") && settings_contain(s, "100.97.0.8/32"));
+    assert_false(settings_contain(s, "10.20.7.6/32"));
+}
+
+static void subnets_and_their_rules_come_only_from_grants_that_allow_wireguard(void **state)
+{
+    struct scene *s = *state;
+    create_networks(s);
     fsm_request_must(s->w, "team.create", "", "{\"name\":\"ops\"}");
     fsm_request_must(s->w, "team.add", "ops", "{\"user\":\"ana\"}");
     fsm_request_must(s->w, "grant.create", "", "{\"user\":\"ana\",\"resource\":\"exit\"}");
@@ -634,6 +695,8 @@ int main(void)
         TEST(a_device_does_not_outlive_an_sso_login_or_its_provider),
         TEST(a_required_recording_is_refused_even_on_an_authority),
         TEST(subnets_and_their_rules_come_only_from_grants_that_allow_wireguard),
+        TEST(an_exit_node_needs_a_grant_and_a_gateway_that_supports_it),
+        TEST(allowed_ips_leave_out_the_endpoint),
         TEST(a_temporary_grant_follows_the_setting_of_its_parent),
         TEST(a_pending_request_names_no_ssh_account),
         TEST(a_handshake_is_stored_only_from_the_gateway_of_the_device),

@@ -34,11 +34,12 @@ static const struct {
     {"user", " id cluster_id login status roles devices team_names resources factor created_at"
              " updated_at team_resources "},
     {"device", " id cluster_id user_id login name public_key trust_state created_at expires_at"
-               " revoked_at kind "},
+               " revoked_at kind exit_name "},
     {"wireguard_device",
      " id name login public_key state created_at expires_at gateway_id gateway_name endpoint "
-     "gateway_public_key address dns mtu allowed_ips last_handshake_at last_endpoint "},
-    {"wireguard_gateway", " id name endpoint public_key health "},
+     "gateway_public_key address dns mtu allowed_ips last_handshake_at last_endpoint "
+     "address6 exit_name exit_state "},
+    {"wireguard_gateway", " id name endpoint public_key health exit_nodes "},
     {"client_download", " name system format version sha256 size_bytes available "},
     {"computer", " id cluster_id root_fingerprint addresses authority_set_pin "},
     {"factor", " id kind name site has_totp credential_id created_at "},

@@ -313,6 +313,7 @@ const struct reference reference_rules[] = {
     RULE(RESOURCE, "service_channel_leases", "resource_id", CALL, KEEP, .call = end_leases),
     OPEN_REQUESTS_END(RESOURCE, "resource_id", KEEP),
     KEPT(RESOURCE, "access_sessions", "resource_id", ),
+    KEPT(RESOURCE, "admin_devices", "exit_resource_id", .since = LEVEL_31), /* or the gateway would resolve the device's names */
 
     RULE(NETWORK, "vpn_connection_route_policies", "vpn_connection_id", DELETE, KEEP, ),
     RULE(NETWORK, "access_grants", "subject_id", CALL, KEEP, .call = end_grants, .only = "subject_kind = 'network'"),

@@ -76,6 +76,7 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
                                         "targets",
                                         "allowed_ips",
                                         "dns_search",
+                                        "exit_nodes",
                                         NULL};
     static const char *const flags[] = {
         "authority",    "high_risk", "verified",      "test_telemetry",

@@ -96,6 +96,8 @@ static const struct visible_table visible_tables[] = {
      .columns = " id cluster_id login status created_at updated_at "},
     {.name = "admin_role_bindings", .rows = OWN("t.organization_id"),
      .columns = " id user_id role organization_id "},
+    {.name = "admin_devices", .since = LEVEL_31, .rows = MEMBER("t.user_id"), .columns = DEVICE_COLUMNS,
+     .masks = {DEVICE_NAME(HOST_NAMED), ONLY_IF(OWN_RESOURCE("t.exit_resource_id"), exit_resource_id)}},
     {.name = "admin_devices", .since = LEVEL_30, .rows = MEMBER("t.user_id"),
      .columns = DEVICE_COLUMNS, .masks = {DEVICE_NAME(HOST_NAMED)}},
     {.name = "admin_devices", .rows = MEMBER("t.user_id"),

@@ -13,6 +13,8 @@
 #define GATEWAY_WIREGUARD "rapgw"
 #define GATEWAY_TUN "rapgwtun"
 #define GATEWAY_ROUTING_TABLE 7402
+/* A device's IPv6 address is this /96 and its IPv4 address. The address exists so that the gateway can refuse IPv6. */
+#define GATEWAY_IPV6_PREFIX "fd72:6170:7767::"
 #define GATEWAY_PEERS_MAX 500 /* the devices, and as many that were just revoked */
 #define GATEWAY_MESSAGE_MAX_BYTES (96u << 10)
 #define GATEWAY_FIRST_PORT 1024 /* wireguard-go runs without CAP_NET_BIND_SERVICE */

@@ -14,6 +14,8 @@
 #define WIREGUARD_ENDPOINT_MAX_BYTES 259
 #define WIREGUARD_SOURCE_MAX_BYTES 64
 #define WIREGUARD_MTU 1280
+#define WIREGUARD_ADDRESSES_MAX 8 /* IPv4 addresses of the host name in an endpoint */
+#define WIREGUARD_ADDRESSES_MAX_BYTES (4 * WIREGUARD_ADDRESSES_MAX)
 
 #define WIREGUARD_DEVICES_MAX 250 /* of one gateway; expired devices count */
 #define WIREGUARD_USER_DEVICES_MAX 10
@@ -37,7 +39,9 @@
     X(T, 4, STR, device_network, VPN_NETWORK_MAX_BYTES, MSG_REQUIRED)                           \
     X(T, 5, STR, service_network, VPN_NETWORK_MAX_BYTES, MSG_REQUIRED)                          \
     X(T, 6, LIST, delegations, WIREGUARD_DELEGATIONS_MAX, 0) /* of bin: wireguard_delegation */ \
-    X(T, 7, LIST, handshakes, WIREGUARD_HANDSHAKES_MAX, 0)   /* of bin: wireguard_handshake */
+    X(T, 7, LIST, handshakes, WIREGUARD_HANDSHAKES_MAX, 0)   /* of bin: wireguard_handshake */ \
+    X(T, 8, FLAG, supports_exits, 0, MSG_SINCE(LEVEL_31))                                       \
+    X(T, 9, BIN, endpoint_addresses, WIREGUARD_ADDRESSES_MAX_BYTES, MSG_SINCE(LEVEL_31)) /* of the host name, 4 bytes each */
 MSG_DECLARE(wireguard_report, WIREGUARD_REPORT_FIELDS)
 
 /* The Ed25519 key with which the gateway asks for one device's leases. */
@@ -55,7 +59,9 @@ MSG_DECLARE(wireguard_handshake, WIREGUARD_HANDSHAKE_FIELDS)
 
 /* --- in the gateway's signed configuration --- */
 
-/* The first four fields repeat the last committed report, and are empty before the first one. */
+/* The fields that wireguard_report also has repeat the last committed report, and are empty before the first one.
+ * Release 0.2.0 would resolve the names of a device with an exit node on the gateway's host. Such devices therefore have their own
+ * list, which that release skips. */
 #define CONFIG_WIREGUARD_FIELDS(X, T)                                                           \
     X(T, 1, STR, endpoint, WIREGUARD_ENDPOINT_MAX_BYTES, 0)                                     \
     X(T, 2, FIX, public_key, WIREGUARD_KEY_BYTES, 0)                                            \
@@ -64,7 +70,11 @@ MSG_DECLARE(wireguard_handshake, WIREGUARD_HANDSHAKE_FIELDS)
     X(T, 5, LIST, devices, WIREGUARD_DEVICES_MAX, 0)   /* of bin: config_wireguard_device */    \
     X(T, 6, LIST, services, WIREGUARD_SERVICES_MAX, 0) /* of bin: config_wireguard_service */   \
     X(T, 7, FLAG, services_omitted, 0, 0) /* the devices have more services than the list holds */ \
-    X(T, 8, FLAG, enabled, 0, 0)          /* always set, so that the message is never empty */
+    X(T, 8, FLAG, enabled, 0, 0)          /* always set, so that the message is never empty */ \
+    X(T, 9, LIST, exit_devices, WIREGUARD_DEVICES_MAX, 0) /* of bin: config_wireguard_device */ \
+    X(T, 10, FLAG, level_31, 0, 0)        /* a report may have the fields of that level */      \
+    X(T, 11, FLAG, supports_exits, 0, 0)                                                        \
+    X(T, 12, BIN, endpoint_addresses, WIREGUARD_ADDRESSES_MAX_BYTES, 0)
 MSG_DECLARE(config_wireguard, CONFIG_WIREGUARD_FIELDS)
 
 /* A revoked device and a device of a disabled user are not listed. The gateway evaluates the expiry. */
@@ -76,7 +86,8 @@ MSG_DECLARE(config_wireguard, CONFIG_WIREGUARD_FIELDS)
     X(T, 5, STR, login, NAME_MAX_BYTES, MSG_REQUIRED)              \
     X(T, 6, I64, expires_at_ms, 0, MSG_REQUIRED)                   \
     X(T, 7, FIX, delegated_key, 32, 0)                             \
-    X(T, 8, BIN, services, WIREGUARD_SERVICES_MAX / 8, 0) /* see wireguard_device_may_use */
+    X(T, 8, BIN, services, WIREGUARD_SERVICES_MAX / 8, 0) /* see wireguard_device_may_use */ \
+    X(T, 9, ID, exit_id, 0, 0) /* in exit_devices; the resource may be deleted or not granted */
 MSG_DECLARE(config_wireguard_device, CONFIG_WIREGUARD_DEVICE_FIELDS)
 
 #define CONFIG_WIREGUARD_SERVICE_FIELDS(X, T)                      \
@@ -86,7 +97,7 @@ MSG_DECLARE(config_wireguard_device, CONFIG_WIREGUARD_DEVICE_FIELDS)
     X(T, 4, STR, protocol, PROTOCOL_MAX_BYTES, MSG_REQUIRED)       \
     X(T, 5, U64, port, 0, 0)                                       \
     X(T, 6, FLAG, self_service, 0, 0)                              \
-    X(T, 7, STR, network, VPN_NETWORK_MAX_BYTES, 0) /* of a subnet */ \
+    X(T, 7, STR, network, VPN_NETWORK_MAX_BYTES, 0) /* of a subnet, or VPN_INTERNET */ \
     X(T, 8, STR, dns, SPLIT_DNS_LEASE_MAX_BYTES, 0) /* of a subnet: wire/split_dns.h */ \
     X(T, 12, STR, dns_more, SPLIT_DNS_LEASE_MAX_BYTES, 0) /* the rest of `dns` (split_dns_parts) */
 MSG_DECLARE(config_wireguard_service, CONFIG_WIREGUARD_SERVICE_FIELDS)

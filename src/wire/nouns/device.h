@@ -4,6 +4,7 @@
 
 ANSWER(device, COL("USER", "login", TEXT) COL("DEVICE", "name", TEXT) COL("KIND", "kind", TEXT, "client or wireguard")
        COL("NODE", "node_name", TEXT, "The node of the login, or the gateway of a WireGuard device")
+       COL("EXIT NODE", "exit_name", TEXT, "The exit node of a WireGuard device")
        KEYS(TIME, "last_handshake_at") KEYS(TEXT, "last_endpoint", "The last address of a WireGuard device")
        COL("STATE", "trust_state", STATE) COL("CREATED", "created_at", TIME) COL("EXPIRES", "expires_at", TIME)
        COL("ID", "id", ID)
@@ -23,12 +24,17 @@ CHANGE(device, accredit, DEVICE_ACCREDIT, ORGANIZATION_ADMIN, "POST", "/v1/devic
     .done = "Marked device [{answer.login}/{answer.name}|{id}] as trusted.")
 
 ANSWER(wireguard_device, COL("DEVICE", "name", TEXT) COL("GATEWAY", "gateway_name", TEXT)
-       COL("STATE", "state", STATE, "active, expired, suspended (the gateway is disabled or lacks its role) or revoked")
+       COL("EXIT NODE", "exit_name", TEXT)
+       COL("EXIT STATE", "exit_state", STATE, "granted, not granted, disabled or deleted; null without an exit node")
+       COL("STATE", "state", STATE, "active, expired, suspended (the gateway is disabled, lacks its role or is too old for the exit node) or revoked")
        COL("EXPIRES", "expires_at", TIME) COL("LAST HANDSHAKE", "last_handshake_at", TIME)
        COL("FROM", "last_endpoint", TEXT) COL("ID", "id", ID) KEYS(TIME, "created_at") KEYS(NUMBER, "mtu")
        KEYS(TEXT, "login public_key gateway_id endpoint gateway_public_key address dns")
-       KEYS(LIST, "allowed_ips", "The gateway's networks and the subnets that are granted now"))
+       KEYS(TEXT, "address6", "With an exit node: the address from which the gateway refuses IPv6")
+       KEYS(LIST, "allowed_ips", "The gateway's networks and the subnets that are granted now, without the gateway's endpoint; "
+            "with an exit node, all addresses"))
 ANSWER(wireguard_gateway, COL("GATEWAY", "name", TEXT) COL("ENDPOINT", "endpoint", TEXT) COL("HEALTH", "health", STATE)
+       COL("EXIT NODES", "exit_nodes", LIST, "The exit nodes that the caller can select for a device on this gateway")
        COL("ID", "id", ID) KEYS(TEXT, "public_key"))
 
 CHANGE(device, add, WIREGUARD_ADD, SELF, "POST", "/v1/person/devices", 201, "Add a device that uses a WireGuard app",
@@ -36,6 +42,7 @@ CHANGE(device, add, WIREGUARD_ADD, SELF, "POST", "/v1/person/devices", 201, "Add
         WORD("name", "NAME", "The name of the device"),
         NEED("public_key", NULL, "The device's WireGuard public key, in base64"),
         OPTION("gateway", "NODE", "The gateway that the device uses (default: the only one)"),
+        OPTION("exit", "NAME", "Route the device's internet traffic and DNS queries through this exit node"),
         TIME("for", "T", "Time until the device expires, at most 30d (default: 12h)", .key = "for_ms")},
     .answer = "wireguard_device", .done = "Added WireGuard device {name}.")
 
@@ -100,13 +107,14 @@ MSG_DECLARE(device_sign_in, DEVICE_SIGN_IN_FIELDS)
 #define DEVICE_ACCREDIT_FIELDS(X, T) X(T, 1, ID, device_id, 0, MSG_REQUIRED)
 MSG_DECLARE(device_accredit, DEVICE_ACCREDIT_FIELDS)
 
-/* A user's own WireGuard devices. `gateway` and `device` are names or ids, as the user signed them. */
+/* A user's own WireGuard devices. `gateway`, `exit_node` and `device` are names or ids, as the user signed them. */
 #define WIREGUARD_ADD_FIELDS(X, T)           \
     X(T, 1, ID, device_id, 0, MSG_REQUIRED)  \
     X(T, 2, STR, name, NAME_MAX_BYTES, 0)    \
     X(T, 3, STR, public_key, 64, 0)          \
     X(T, 4, STR, gateway, NAME_MAX_BYTES, 0) \
-    X(T, 5, I64, life_ms, 0, 0) /* 0: SIGN_IN_LIFE_MS */
+    X(T, 5, I64, life_ms, 0, 0) /* 0: SIGN_IN_LIFE_MS */ \
+    X(T, 6, STR, exit_node, ORGANIZATION_MAX_BYTES + 1 + NAME_MAX_BYTES, MSG_SINCE(LEVEL_31))
 MSG_DECLARE(wireguard_add, WIREGUARD_ADD_FIELDS)
 
 #define WIREGUARD_RENEW_FIELDS(X, T)                   \

@@ -6,13 +6,14 @@ static int put_answer(struct pending_call *pc, struct mp_writer *w, struct errms
 {
     const struct wireguard_owner owner = {pc->who.user, pc->who.reach};
     struct db *db = state_db(pc->a);
+    const unsigned level = fsm_level(pc->a->fsm);
     char name[128], id[UUID_TEXT_MAX];
-    if (fsm_level(pc->a->fsm) < LEVEL_30) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(pc->a->fsm),
-                          "a WireGuard device", LEVEL_30);
+    if (level < LEVEL_30) {
+        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level, "a WireGuard device",
+                          LEVEL_30);
     }
     if (strcmp(pc->method, "device.gateways") == 0) {
-        return wireguard_gateways_put(db, w);
+        return wireguard_gateways_put(db, level, &owner, authority_now_ms(pc->a), w);
     }
     if (pc->who.user[0] == '\0') {
         return errmsg_set(em, -ERR_DENIED,
@@ -20,7 +21,7 @@ static int put_answer(struct pending_call *pc, struct mp_writer *w, struct errms
                           "device list` to see all devices");
     }
     if (strcmp(pc->method, "device.mine") == 0) {
-        return wireguard_devices_put(db, &owner, authority_now_ms(pc->a), w);
+        return wireguard_devices_put(db, level, &owner, authority_now_ms(pc->a), w);
     }
     mp_find_str(buf_blob(&pc->args), "id", name, sizeof name);
     int rc = wireguard_device_find(db, &owner, blob_str(name), id);
@@ -29,7 +30,7 @@ static int put_answer(struct pending_call *pc, struct mp_writer *w, struct errms
                         "you have no WireGuard device with this name: see `rap device mine`");
         errmsg_set_reason(em, "wireguard_device_not_found");
     }
-    return rc < 0 ? rc : wireguard_device_put(db, id, authority_now_ms(pc->a), w);
+    return rc < 0 ? rc : wireguard_device_put(db, level, id, authority_now_ms(pc->a), w);
 }
 
 static void answer(struct pending_call *pc)

@@ -31,19 +31,22 @@
     " LEFT JOIN nodes n ON n.id = d.node_id"
 
 /* From level 30, the node of a WireGuard device is its gateway. */
-#define FSM_SQL_DEVICE_30                                                                      \
+#define FSM_SQL_DEVICE_WITH(more)                                                                 \
     "SELECT d.id, d.cluster_id, d.user_id, u.login, d.name, coalesce(d.gateway_node_id,"       \
     " d.node_id) AS node_id, n.name AS node_name, d.public_key, CASE WHEN d.trust_state ="     \
     " 'known' AND d.accredited_at IS NOT NULL THEN 'accredited' ELSE d.trust_state END AS"     \
     " trust_state, d.created_at, d.expires_at, d.revoked_at, iif(d.wireguard_host IS NULL,"    \
-    " 'client', 'wireguard') AS kind, d.last_handshake_at, d.last_endpoint FROM admin_devices" \
+    " 'client', 'wireguard') AS kind, d.last_handshake_at, d.last_endpoint" more " FROM admin_devices" \
     " d LEFT JOIN admin_users u ON u.id = d.user_id LEFT JOIN nodes n ON n.id ="               \
     " coalesce(d.gateway_node_id, d.node_id)"
+#define FSM_SQL_DEVICE_30 FSM_SQL_DEVICE_WITH("")
+#define FSM_SQL_DEVICE_31 FSM_SQL_DEVICE_WITH(", " SQL_EXIT_NAME("d") " AS exit_name")
 
 int fsm_device_put(struct fsm_ctx *x, const char *id)
 {
     return fsm_doc_put(x,
-                       x->v->level >= LEVEL_30        ? FSM_SQL_DEVICE_30 " WHERE d.id = ?"
+                       x->v->level >= LEVEL_31        ? FSM_SQL_DEVICE_31 " WHERE d.id = ?"
+                       : x->v->level >= LEVEL_30      ? FSM_SQL_DEVICE_30 " WHERE d.id = ?"
                        : x->v->level >= LEVEL_FACTORS ? FSM_SQL_DEVICE_NOW " WHERE d.id = ?"
                                                       : FSM_SQL_DEVICE " WHERE d.id = ?",
                        id);
@@ -274,15 +277,19 @@ int fsm_device_audit(struct fsm_ctx *x, const char *event, const char *id, struc
 {
     struct fsm_json j;
     fsm_json_begin(&j);
-    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_30
-                                               ? FSM_SQL_DEVICE_30 " WHERE d.id = ?"
-                                               : FSM_SQL_DEVICE " WHERE d.id = ?");
+    struct db_stmt *st = db_prepare(x->db,
+                                    x->v->level >= LEVEL_31   ? FSM_SQL_DEVICE_31 " WHERE d.id = ?"
+                                    : x->v->level >= LEVEL_30 ? FSM_SQL_DEVICE_30 " WHERE d.id = ?"
+                                                              : FSM_SQL_DEVICE " WHERE d.id = ?");
     db_bind_text(st, id);
     int rc = db_step(st);
     if (rc == 1) {
         fsm_json_text(&j, "login", db_col_text(st, "login"));
         fsm_json_text(&j, "name", db_col_text(st, "name"));
         fsm_json_text(&j, "node", db_col_text(st, "node_name"));
+        if (x->v->level >= LEVEL_31 && !db_col_is_null(st, "exit_name")) {
+            fsm_json_text(&j, "exit", db_col_text(st, "exit_name"));
+        }
     }
     db_done(st);
     if (reason.len > 0) {
@@ -584,7 +591,10 @@ ROWS(devices,
                   "SELECT d.id FROM admin_devices d JOIN admin_users u ON u.id = d.user_id WHERE"
                   " u.login || '/' || d.name = ?1 AND d.trust_state <> 'revoked' LIMIT 2",
               .by_part = PART_OF("admin_devices", "id")},
-     .query = {{.level = LEVEL_30,
+     .query = {{.level = LEVEL_31,
+                .one = FSM_SQL_DEVICE_31 " WHERE d.id = ?",
+                .page = FSM_SQL_DEVICE_31 " WHERE d.id > ?1 ORDER BY d.id LIMIT ?2"},
+               {.level = LEVEL_30,
                 .one = FSM_SQL_DEVICE_30 " WHERE d.id = ?",
                 .page = FSM_SQL_DEVICE_30 " WHERE d.id > ?1 ORDER BY d.id LIMIT ?2"},
                {.level = LEVEL_FACTORS,

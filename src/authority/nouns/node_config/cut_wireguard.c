@@ -11,8 +11,9 @@
 #define SLOTS (2 * WIREGUARD_SERVICES_MAX)
 
 struct builder {
+    const char *node_id;
     unsigned level;
-    struct buf services, devices;
+    struct buf services, devices, exit_devices;
     struct config_wireguard config;
     struct node_ids device_ids;
     struct uuid service_ids[WIREGUARD_SERVICES_MAX];
@@ -33,11 +34,20 @@ struct builder {
     DEVICES(GRANT_OF_DEVICE, " JOIN team_members m ON m.user_id = u.id JOIN access_grants g ON"   \
             " g.subject_kind = 'team' AND g.subject_id = m.team_id")                              \
     " AND " COVERAGE_FOR_WIREGUARD " ORDER BY wildcard, grant_id, organization"
-#define RESOURCES_OF_GRANT                                                                        \
+#define RESOURCES_OF_GRANT(or_exit)                                                                 \
     "SELECT r.id, r.name, r.organization_id, r.protocol, coalesce(r.target_ref, '') AS target,"   \
     " r.self_service FROM " COVERAGE_PAIRS                                                        \
-    " WHERE g.id = ?1 AND ?2 IN ('', r.organization_id) AND NOT (r.protocol = 'network' AND"      \
-    " coalesce(r.target_ref, '') IN ('internet', 'ipv6-only')) ORDER BY r.id"
+    " WHERE g.id = ?1 AND ?2 IN ('', r.organization_id) AND (NOT (r.protocol = 'network' AND"     \
+    " coalesce(r.target_ref, '') IN ('internet', 'ipv6-only'))" or_exit ") ORDER BY r.id"
+#define OR_SELECTED_EXIT                                                                          \
+    " OR r.id IN (SELECT exit_resource_id FROM admin_devices WHERE gateway_node_id = ?3 AND"      \
+    " trust_state <> 'revoked')"
+#define DEVICE_ROWS(exit_id)                                                                      \
+    DEVICES("d.id, d.name, d.public_key, d.wireguard_host, d.expires_at, d.delegated_key,"        \
+            " u.login, " exit_id " AS exit_id", "") " ORDER BY d.id"
+#define GATEWAY_ROW(more)                                                                         \
+    "SELECT endpoint, public_key, device_network, device_base, service_network" more " FROM"      \
+    " wireguard_gateways WHERE node_id = ?"
 /* clang-format on */
 
 static int append_service(struct db *state, struct db_stmt *row, const struct uuid *id,
@@ -97,8 +107,13 @@ static int mark_service(struct db *state, struct db_stmt *row, struct builder *b
 static int mark_grant(struct db *state, struct db_stmt *grant, struct builder *b, uint8_t *bitmap)
 {
     int rc;
-    struct db_stmt *st = fsm_select(state, RESOURCES_OF_GRANT, db_col_text(grant, "grant_id"));
+    struct db_stmt *st = fsm_select(
+        state, b->level < LEVEL_31 ? RESOURCES_OF_GRANT("") : RESOURCES_OF_GRANT(OR_SELECTED_EXIT),
+        db_col_text(grant, "grant_id"));
     db_bind_text(st, db_col_text(grant, "organization"));
+    if (b->level >= LEVEL_31) {
+        db_bind_text(st, b->node_id);
+    }
     memset(bitmap, 0, BITMAP_BYTES);
     while ((rc = db_step(st)) == 1 && (rc = mark_service(state, st, b, bitmap)) == 0) {
     }
@@ -120,12 +135,12 @@ static uint8_t *bitmap_of(struct builder *b, const char *device_id)
 }
 
 /* The resources of a grant are read once, however many devices share the grant. */
-static int collect_services(struct db *state, const char *node_id, struct builder *b)
+static int collect_services(struct db *state, struct builder *b)
 {
     char previous[UUID_TEXT_MAX + ORGANIZATION_MAX_BYTES + 1] = "", current[sizeof previous];
     uint8_t of_grant[BITMAP_BYTES] = {0};
     int rc = 0;
-    struct db_stmt *st = fsm_select(state, GRANTS_OF_DEVICES, node_id);
+    struct db_stmt *st = fsm_select(state, GRANTS_OF_DEVICES, b->node_id);
     while (rc >= 0 && (rc = db_step(st)) == 1) {
         (void)snprintf(current, sizeof current, "%s%s", db_col_text(st, "grant_id"),
                        db_col_text(st, "organization"));
@@ -160,32 +175,37 @@ static int append_device(struct db_stmt *row, int64_t base, struct builder *b)
     if (hex_decode(db_col_text(row, "delegated_key"), delegated, sizeof delegated) == 0) {
         d.delegated_key = blob_of(delegated, sizeof delegated);
     }
-    msg_list_add(&config_wireguard_device_desc, &d, &b->devices, &b->config.devices.count);
-    return b->devices.err;
+    if (db_col_is_null(row, "exit_id")) {
+        msg_list_add(&config_wireguard_device_desc, &d, &b->devices, &b->config.devices.count);
+        return b->devices.err;
+    }
+    if (uuid_parse(db_col_text(row, "exit_id"), &d.exit_id) != 0) {
+        return -ERR_CORRUPT;
+    }
+    msg_list_add(&config_wireguard_device_desc, &d, &b->exit_devices,
+                 &b->config.exit_devices.count);
+    return b->exit_devices.err;
 }
 
-static int collect_devices(struct db *state, const char *node_id, int64_t base, struct builder *b)
+static int collect_devices(struct db *state, int64_t base, struct builder *b)
 {
-    int rc = node_ids_read(fsm_select(state, DEVICES("d.id", "") " ORDER BY d.id", node_id), "id",
-                           &b->device_ids);
+    int rc = node_ids_read(fsm_select(state, DEVICES("d.id", "") " ORDER BY d.id", b->node_id),
+                           "id", &b->device_ids);
     if (rc != 0 || b->device_ids.count == 0) {
         return rc;
     }
-    rc = b->device_ids.count > WIREGUARD_DEVICES_MAX ? -ERR_CORRUPT
-                                                     : collect_services(state, node_id, b);
+    rc = b->device_ids.count > WIREGUARD_DEVICES_MAX ? -ERR_CORRUPT : collect_services(state, b);
     if (rc != 0) {
         return rc;
     }
     struct db_stmt *st = fsm_select(
-        state,
-        DEVICES("d.id, d.name, d.public_key, d.wireguard_host, d.expires_at, d.delegated_key,"
-                " u.login",
-                "") " ORDER BY d.id",
-        node_id);
+        state, b->level < LEVEL_31 ? DEVICE_ROWS("NULL") : DEVICE_ROWS("d.exit_resource_id"),
+        b->node_id);
     while ((rc = db_step(st)) == 1 && (rc = append_device(st, base, b)) == 0) {
     }
     db_done(st);
     b->config.devices.raw = buf_blob(&b->devices);
+    b->config.exit_devices.raw = buf_blob(&b->exit_devices);
     b->config.services.raw = buf_blob(&b->services);
     return rc;
 }
@@ -201,20 +221,27 @@ static int cut_wireguard(struct db *state, unsigned level, const char *node_id,
     struct builder *b = xcalloc(1, sizeof *b);
     buf_init(&b->services, WIREGUARD_CONFIG_MAX_BYTES);
     buf_init(&b->devices, WIREGUARD_CONFIG_MAX_BYTES);
+    buf_init(&b->exit_devices, WIREGUARD_CONFIG_MAX_BYTES);
+    b->node_id = node_id;
     b->level = level;
     b->config.enabled = true;
-    struct db_stmt *st = fsm_select(state,
-                                    "SELECT endpoint, public_key, device_network, device_base,"
-                                    " service_network FROM wireguard_gateways WHERE node_id = ?",
-                                    node_id);
+    b->config.level_31 = level >= LEVEL_31;
+    struct db_stmt *st = fsm_select(
+        state,
+        level < LEVEL_31 ? GATEWAY_ROW("") : GATEWAY_ROW(", supports_exits, endpoint_addresses"),
+        node_id);
     rc = db_step(st);
+    if (rc == 1 && level >= LEVEL_31) {
+        b->config.supports_exits = !db_col_is_null(st, "supports_exits");
+        b->config.endpoint_addresses = db_col_blob(st, "endpoint_addresses");
+    }
     if (rc == 1) {
         b->config.endpoint = blob_str(db_col_text(st, "endpoint"));
         b->config.public_key = blob_of(key, sizeof key);
         b->config.device_network = blob_str(db_col_text(st, "device_network"));
         b->config.service_network = blob_str(db_col_text(st, "service_network"));
         rc = wireguard_key_parse(blob_str(db_col_text(st, "public_key")), key)
-                 ? collect_devices(state, node_id, db_col_int(st, "device_base"), b)
+                 ? collect_devices(state, db_col_int(st, "device_base"), b)
                  : -ERR_CORRUPT;
     }
     if (rc == 0) {
@@ -225,6 +252,7 @@ static int cut_wireguard(struct db *state, unsigned level, const char *node_id,
     node_ids_fini(&b->device_ids);
     buf_fini(&b->services);
     buf_fini(&b->devices);
+    buf_fini(&b->exit_devices);
     free(b);
     return rc;
 }
@@ -255,10 +283,12 @@ static int tell_gateway(struct fsm_ctx *x, const struct told_row *row)
 
 static const struct told_way ways[] = {
     {"wireguard_gateways",
-     " node_id endpoint public_key device_network device_base service_network ", tell_gateway},
+     " node_id endpoint public_key device_network device_base service_network supports_exits"
+     " endpoint_addresses ",
+     tell_gateway},
     {"admin_devices",
      " id user_id name public_key trust_state expires_at organization_id gateway_node_id"
-     " wireguard_host delegated_key ",
+     " wireguard_host delegated_key exit_resource_id ",
      tell_gateway_of_device},
     {"admin_users", " id login status ", tell_gateways_with_devices},
     {"team_members", " team_id user_id ", tell_gateways_with_devices},

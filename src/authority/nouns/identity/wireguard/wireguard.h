@@ -10,6 +10,11 @@
     " a.node_id WHERE a.node_id = " node " AND a.role = '" WIREGUARD_ROLE "' AND a.status ="    \
     " 'active' AND a.organization_id IS NULL AND m.membership_status = 'active')"
 
+/* SQL, from level 31: the name of the exit node of device d, or NULL if it has none. */
+#define SQL_EXIT_NAME(d)                                                                    \
+    "iif(" d ".exit_resource_id IS NULL, NULL, coalesce((SELECT e.name FROM"                \
+    " organization_resources e WHERE e.id = " d ".exit_resource_id), '(deleted)'))"
+
 /* These two return 1, 0 or an error, and 0 below level 30. device_id may be NULL or "". */
 int wireguard_is_device(struct db *db, unsigned level, const char *device_id);
 int wireguard_key_is_delegated(struct db *db, unsigned level, const char *key_hex);
@@ -27,10 +32,15 @@ struct wireguard_owner {
 /* Finds a device that is not revoked by its name or id. Returns 1, 0 or an error. */
 int wireguard_device_find(struct db *db, const struct wireguard_owner *owner, struct blob name,
                           char ret_id[UUID_TEXT_MAX]);
-int wireguard_device_put(struct db *db, const char *id, int64_t now_ms, struct mp_writer *w);
-int wireguard_devices_put(struct db *db, const struct wireguard_owner *owner, int64_t now_ms,
-                          struct mp_writer *w);
-int wireguard_gateways_put(struct db *db, struct mp_writer *w);
+/* Finds an exit node that the owner's devices may use, by NAME, ORGANIZATION/NAME or id. Returns 1, 0 or an error. */
+int wireguard_exit_find(struct db *db, const struct wireguard_owner *owner, struct blob name,
+                        int64_t now_ms, char ret_id[UUID_TEXT_MAX]);
+int wireguard_device_put(struct db *db, unsigned level, const char *id, int64_t now_ms,
+                         struct mp_writer *w);
+int wireguard_devices_put(struct db *db, unsigned level, const struct wireguard_owner *owner,
+                          int64_t now_ms, struct mp_writer *w);
+int wireguard_gateways_put(struct db *db, unsigned level, const struct wireguard_owner *owner,
+                           int64_t now_ms, struct mp_writer *w);
 /* Selects `id` and `name` of the gateways that have reached their limit of devices. */
 struct db_stmt *wireguard_full_gateways(struct db *db, int64_t limit);
 

@@ -62,7 +62,7 @@ static int activate(struct fsm_ctx *x, const char *id, int64_t life_ms)
 static int finish(struct fsm_ctx *x, const char *event, const char *id)
 {
     const int rc = fsm_device_audit(x, event, id, blob_of(NULL, 0));
-    return rc != 0 ? rc : wireguard_device_put(x->db, id, x->now_ms, &x->doc);
+    return rc != 0 ? rc : wireguard_device_put(x->db, x->v->level, id, x->now_ms, &x->doc);
 }
 
 static int find_gateway(struct fsm_ctx *x, struct blob name, char ret_id[UUID_TEXT_MAX])
@@ -197,6 +197,38 @@ static int insert_device(struct fsm_ctx *x, const struct wireguard_add *b, const
     return db_run(st);
 }
 
+/* An exit node that does not exist and one that is not granted get the same refusal. */
+static int find_exit(struct fsm_ctx *x, struct blob name, const char *gateway_id,
+                     char ret_id[UUID_TEXT_MAX])
+{
+    const struct wireguard_owner owner = {x->person.id, x->person.reach};
+    int rc = wireguard_exit_find(x->db, &owner, name, x->now_ms, ret_id);
+    if (rc == 0) {
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY_NEW(wireguard_exit_not_found),
+                          "your WireGuard devices have no grant for an exit node with this name: "
+                          "see `rap device gateways`");
+    }
+    if (rc == 1) {
+        rc = fsm_exists(fsm_select(
+            x->db, "SELECT 1 FROM wireguard_gateways WHERE node_id = ? AND supports_exits",
+            gateway_id));
+    }
+    if (rc == 0) {
+        return fsm_refuse(x, -ERR_UNSUPPORTED, WHY_NEW(wireguard_gateway_outdated),
+                          "the gateway needs an upgrade before it supports exit nodes: see `rap "
+                          "device gateways`");
+    }
+    return rc < 0 ? rc : 0;
+}
+
+static int set_exit(struct fsm_ctx *x, const char *id, const char *exit_id)
+{
+    struct db_stmt *st = fsm_select(
+        x->db, "UPDATE admin_devices SET exit_resource_id = ?2 WHERE id = ?1", id);
+    db_bind_text(st, exit_id);
+    return db_run(st);
+}
+
 static int check_name_and_key(struct fsm_ctx *x, const struct wireguard_add *b)
 {
     static const char allowed[] =
@@ -219,20 +251,22 @@ static int check_name_and_key(struct fsm_ctx *x, const struct wireguard_add *b)
 COMMAND(wireguard_add, FOR_THEMSELF, WIDENS, .about_people = true,
         .asked = {ASKED(wireguard_add, device, add, FRESH(device_id), TEXT(name, "name"),
                         TEXT(public_key, "public_key"), TEXT(gateway, "gateway"),
-                        TIME(life_ms, "for"))});
+                        TIME(life_ms, "for"), TEXT(exit_node, "exit", .since = LEVEL_31))});
 
 int fsm_wireguard_add(struct fsm_ctx *x, const struct wireguard_add *b)
 {
-    char id[UUID_TEXT_MAX], gateway_id[UUID_TEXT_MAX] = "";
+    char id[UUID_TEXT_MAX], gateway_id[UUID_TEXT_MAX] = "", exit_id[UUID_TEXT_MAX] = "";
     (void)fsm_id(&b->device_id, id);
     int rc = check_user(x, b->life_ms);
     rc = rc != 0 ? rc : check_name_and_key(x, b);
     rc = rc != 0 ? rc : find_gateway(x, b->gateway, gateway_id);
+    rc = rc != 0 || b->exit_node.len == 0 ? rc : find_exit(x, b->exit_node, gateway_id, exit_id);
     rc = rc != 0 ? rc : check_room(x, b, gateway_id);
     rc = rc != 0 ? rc : check_organization_quota(x, gateway_id);
     rc = rc != 0 ? rc : delete_old_revoked_devices(x);
     rc = rc != 0 ? rc : advance_host(x, gateway_id);
     rc = rc != 0 ? rc : insert_device(x, b, id, gateway_id);
+    rc = rc != 0 || b->exit_node.len == 0 ? rc : set_exit(x, id, exit_id);
     rc = rc != 0 ? rc : activate(x, id, b->life_ms);
     return rc != 0 ? rc : finish(x, "device_added", id);
 }

@@ -1,6 +1,9 @@
 /* Lookups and API answers about WireGuard devices and gateways. */
 #include "authority/nouns/access/grants/coverage.h"
 #include "authority/nouns/identity/wireguard/wireguard.h"
+#include "base/net/addr.h"
+#include "wire/messages/allowed_ips.h"
+#include "wire/messages/gateway_host.h"
 
 int wireguard_is_device(struct db *db, unsigned level, const char *device_id)
 {
@@ -26,24 +29,50 @@ int wireguard_key_is_delegated(struct db *db, unsigned level, const char *key_he
     " gateway_node_id IS NOT NULL AND trust_state <> 'revoked'"
 #define ADDRESS(host) "printf('%d.%d.%d.%d', w.device_base >> 24, (w.device_base >> 16) & 255," \
     " ((w.device_base + " host ") >> 8) & 255, (w.device_base + " host ") & 255)"
-#define DEVICE                                                                                    \
+#define GRANTED_NETWORKS                                                                          \
+    COVERAGE_WIREGUARD_RESOURCES("(SELECT user_id FROM admin_devices WHERE id = ?1)", "?2")       \
+    " AND r.protocol = 'network' AND coalesce(d.organization_id = r.organization_id, 1)"
+#define NETWORKS                                                                                  \
+    "(SELECT json_group_array(network) FROM (SELECT 1 AS place, w.device_network AS network"      \
+    " UNION SELECT 2, w.service_network UNION SELECT 3, r.target_ref FROM " GRANTED_NETWORKS      \
+    " AND r.target_ref NOT IN ('internet', 'ipv6-only') ORDER BY 1, 2))"
+#define DEVICE_AND_GATEWAY                                                                        \
+    "admin_devices d JOIN wireguard_gateways w ON w.node_id = d.gateway_node_id"
+#define DEVICE(suspended, allowed_ips, more)                                                      \
     "SELECT d.id, d.name, u.login, d.public_key, CASE WHEN d.trust_state = 'revoked' THEN"        \
-    " 'revoked' WHEN NOT " SQL_IS_GATEWAY("d.gateway_node_id") " THEN 'suspended' WHEN"           \
+    " 'revoked' WHEN NOT " SQL_IS_GATEWAY("d.gateway_node_id") suspended " THEN 'suspended' WHEN" \
     " d.expires_at <= ?2 THEN 'expired' ELSE 'active' END AS state, d.created_at, d.expires_at,"  \
     " n.id AS gateway_id, n.name AS gateway_name, w.endpoint, w.public_key AS gateway_public_key, " \
-    ADDRESS("d.wireguard_host") " || '/32' AS address, " ADDRESS("1") " AS dns, 1280 AS mtu,"     \
-    " (SELECT json_group_array(network) FROM (SELECT 1 AS place, w.device_network AS network"     \
-    " UNION SELECT 2, w.service_network UNION SELECT 3, r.target_ref FROM "                       \
-    COVERAGE_WIREGUARD_RESOURCES("(SELECT user_id FROM admin_devices WHERE id = ?1)", "?2")       \
-    " AND r.protocol = 'network' AND r.target_ref NOT IN ('internet', 'ipv6-only') AND"               \
-    " coalesce(d.organization_id = r.organization_id, 1)"                                         \
-    " ORDER BY 1, 2)) AS allowed_ips, d.last_handshake_at, d.last_endpoint FROM admin_devices d"  \
-    " JOIN admin_users u ON u.id = d.user_id JOIN nodes n ON n.id = d.gateway_node_id"            \
-    " JOIN wireguard_gateways w ON w.node_id = n.id WHERE d.id = ?1"
-#define GATEWAYS                                                                                  \
+    ADDRESS("d.wireguard_host") " || '/32' AS address, " ADDRESS("1") " AS dns, 1280 AS mtu, "    \
+    allowed_ips " AS allowed_ips, d.last_handshake_at, d.last_endpoint" more " FROM "             \
+    DEVICE_AND_GATEWAY " JOIN admin_users u ON u.id = d.user_id JOIN nodes n ON n.id = w.node_id" \
+    " WHERE d.id = ?1"
+#define DEVICE_30 DEVICE("", NETWORKS, "")
+/* The apps keep their own packets out of a default route, and the Windows app blocks other interfaces only with one. */
+#define DEVICE_31                                                                                 \
+    DEVICE(" OR (d.exit_resource_id IS NOT NULL AND w.supports_exits IS NULL)",                   \
+           "iif(d.exit_resource_id IS NULL, ?3, json_array('0.0.0.0/0', '::/0'))",                \
+           ", " SQL_EXIT_NAME("d") " AS exit_name, " EXIT_STATE " AS exit_state, " ADDRESS6 " AS address6")
+#define EXIT_STATE                                                                                \
+    "iif(d.exit_resource_id IS NULL, NULL, coalesce((SELECT CASE WHEN NOT EXISTS (SELECT 1 FROM " \
+    GRANTED_NETWORKS " AND r.id = v.id) THEN 'not granted' WHEN v.desired_state = 'disabled' THEN" \
+    " 'disabled' ELSE 'granted' END FROM vpn_connections v WHERE v.id = d.exit_resource_id), 'deleted'))"
+#define ADDRESS6                                                                                  \
+    "iif(d.exit_resource_id IS NULL, NULL, printf('" GATEWAY_IPV6_PREFIX "%x:%x/128',"            \
+    " w.device_base >> 16, (w.device_base + d.wireguard_host) & 65535))"
+/* The exit nodes of user ?1 at the time ?2, in the organization ?3. A label has the organization if two share a name. */
+#define EXITS                                                                                     \
+    "(SELECT id, path, iif(count(*) OVER (PARTITION BY name) > 1, path, name) AS label FROM"      \
+    " (SELECT DISTINCT r.id, r.name, coalesce(nullif(r.organization_id, '') || '/', '') || r.name" \
+    " AS path FROM " COVERAGE_WIREGUARD_RESOURCES("?1", "?2") " AND r.protocol = 'network' AND"   \
+    " r.target_ref = 'internet' AND ?3 IN ('', r.organization_id)) ORDER BY label)"
+#define GATEWAYS(more)                                                                            \
     "SELECT n.id, n.name, w.endpoint, w.public_key, CASE n.health_status WHEN 'healthy' THEN"     \
-    " 'healthy' WHEN 'stale' THEN 'offline' ELSE 'degraded' END AS health FROM wireguard_gateways" \
-    " w JOIN nodes n ON n.id = w.node_id WHERE " SQL_IS_GATEWAY("n.id") " ORDER BY n.name"
+    " 'healthy' WHEN 'stale' THEN 'offline' ELSE 'degraded' END AS health" more " FROM"           \
+    " wireguard_gateways w JOIN nodes n ON n.id = w.node_id WHERE " SQL_IS_GATEWAY("n.id")        \
+    " ORDER BY n.name"
+#define GATEWAYS_31 \
+    GATEWAYS(", (SELECT json_group_array(label) FROM " EXITS " WHERE w.supports_exits) AS exit_nodes")
 /* clang-format on */
 _Static_assert(WIREGUARD_MTU == 1280 && WIREGUARD_GATEWAY_HOST == 1, "DEVICE must match");
 
@@ -57,21 +86,89 @@ int wireguard_device_find(struct db *db, const struct wireguard_owner *owner, st
     return fsm_one_text(st, ret_id, UUID_TEXT_MAX);
 }
 
-int wireguard_device_put(struct db *db, const char *id, int64_t now_ms, struct mp_writer *w)
+static struct db_stmt *select_with_exits(struct db *db, const char *sql,
+                                         const struct wireguard_owner *owner, int64_t now_ms)
 {
-    struct db_stmt *st = fsm_select(db, DEVICE, id);
+    struct db_stmt *st = fsm_select(db, sql, owner->user_id);
     db_bind_int(st, now_ms);
-    const int rc = db_step(st);
+    db_bind_text(st, owner->organization);
+    return st;
+}
+
+int wireguard_exit_find(struct db *db, const struct wireguard_owner *owner, struct blob name,
+                        int64_t now_ms, char ret_id[UUID_TEXT_MAX])
+{
+    struct db_stmt *st = select_with_exits(
+        db, "SELECT id FROM " EXITS " WHERE ?4 IN (id, path, label) ORDER BY id <> ?4, id", owner,
+        now_ms);
+    db_bind_opt(st, name);
+    return fsm_one_text(st, ret_id, UUID_TEXT_MAX);
+}
+
+static void exclude_endpoint(struct db_stmt *gateway, struct allowed_ips *list)
+{
+    const struct blob addresses = db_col_blob(gateway, "endpoint_addresses");
+    struct addr literal;
+    uint32_t address;
+    if (addr_parse(db_col_text(gateway, "endpoint"), &literal, NULL) == 0 &&
+        addr_ipv4(&literal, &address)) {
+        allowed_ips_exclude(list, address);
+    }
+    for (size_t at = 0; at + sizeof address <= addresses.len; at += sizeof address) {
+        const uint8_t *a = addresses.data + at;
+        allowed_ips_exclude(list, (uint32_t)a[0] << 24 | (uint32_t)a[1] << 16 |
+                                      (uint32_t)a[2] << 8 | a[3]);
+    }
+}
+
+/* Appends a JSON array. */
+static int format_allowed_ips(struct db *db, const char *id, int64_t now_ms, struct buf *out)
+{
+    struct allowed_ips list = {.count = 0};
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT j.value AS network, w.endpoint, w.endpoint_addresses,"
+        " lead(0) OVER (ORDER BY j.key) IS NULL AS is_last FROM " DEVICE_AND_GATEWAY
+        ", json_each(" NETWORKS ") j WHERE d.id = ?1 ORDER BY j.key",
+        id);
+    db_bind_int(st, now_ms);
+    int rc;
+    while ((rc = db_step(st)) == 1) {
+        (void)allowed_ips_add(&list, blob_str(db_col_text(st, "network"))); /* each is valid, and all fit */
+        if (db_col_int(st, "is_last") != 0) {
+            exclude_endpoint(st, &list);
+        }
+    }
+    db_done(st);
+    buf_add_str(out, "[\"");
+    allowed_ips_format(&list, "\",\"", out);
+    buf_add_str(out, "\"]");
+    return rc != 0 ? rc : out->err;
+}
+
+int wireguard_device_put(struct db *db, unsigned level, const char *id, int64_t now_ms,
+                         struct mp_writer *w)
+{
+    struct buf allowed_ips;
+    buf_init(&allowed_ips, (size_t)ALLOWED_IPS_MAX * (VPN_NETWORK_MAX_BYTES + 4));
+    int rc = level < LEVEL_31 ? 0 : format_allowed_ips(db, id, now_ms, &allowed_ips);
+    struct db_stmt *st = fsm_select(db, level < LEVEL_31 ? DEVICE_30 : DEVICE_31, id);
+    db_bind_int(st, now_ms);
+    if (level >= LEVEL_31) {
+        db_bind_opt(st, buf_blob(&allowed_ips));
+    }
+    rc = rc != 0 ? rc : db_step(st);
     if (rc == 1) {
         fsm_doc_row(st, w);
     }
     db_done(st);
+    buf_fini(&allowed_ips);
     return rc == 1 ? 0 : rc == 0 ? -ERR_CORRUPT : rc;
 }
 
 /* Writes a page with the statement's rows or, with as_devices, the devices that it names. Takes over the statement. */
-static int put_list(struct db *db, struct db_stmt *st, bool as_devices, int64_t now_ms,
-                    struct mp_writer *w)
+static int put_list(struct db *db, unsigned level, struct db_stmt *st, bool as_devices,
+                    int64_t now_ms, struct mp_writer *w)
 {
     struct mp_doc d;
     uint32_t count = 0;
@@ -81,7 +178,7 @@ static int put_list(struct db *db, struct db_stmt *st, bool as_devices, int64_t 
     const size_t at = mp_list_begin(w);
     for (; rc >= 0 && (rc = db_step(st)) == 1; count++) {
         if (as_devices) {
-            rc = wireguard_device_put(db, db_col_text(st, "id"), now_ms, w);
+            rc = wireguard_device_put(db, level, db_col_text(st, "id"), now_ms, w);
         } else {
             fsm_doc_row(st, w);
         }
@@ -93,17 +190,20 @@ static int put_list(struct db *db, struct db_stmt *st, bool as_devices, int64_t 
     return rc;
 }
 
-int wireguard_devices_put(struct db *db, const struct wireguard_owner *owner, int64_t now_ms,
-                          struct mp_writer *w)
+int wireguard_devices_put(struct db *db, unsigned level, const struct wireguard_owner *owner,
+                          int64_t now_ms, struct mp_writer *w)
 {
     struct db_stmt *st = fsm_select(db, OWN_DEVICES " ORDER BY name", owner->user_id);
     db_bind_text(st, owner->organization);
-    return put_list(db, st, true, now_ms, w);
+    return put_list(db, level, st, true, now_ms, w);
 }
 
-int wireguard_gateways_put(struct db *db, struct mp_writer *w)
+int wireguard_gateways_put(struct db *db, unsigned level, const struct wireguard_owner *owner,
+                           int64_t now_ms, struct mp_writer *w)
 {
-    return put_list(db, db_prepare(db, GATEWAYS), false, 0, w);
+    struct db_stmt *st = level < LEVEL_31 ? db_prepare(db, GATEWAYS(""))
+                                          : select_with_exits(db, GATEWAYS_31, owner, now_ms);
+    return put_list(db, level, st, false, now_ms, w);
 }
 
 struct db_stmt *wireguard_full_gateways(struct db *db, int64_t limit)

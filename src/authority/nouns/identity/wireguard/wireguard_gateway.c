@@ -83,6 +83,21 @@ static int store_settings(struct fsm_ctx *x, const struct wireguard_report *b, c
                             b->endpoint);
 }
 
+static int store_support_and_addresses(struct fsm_ctx *x, const struct wireguard_report *b,
+                                       const char *node_id)
+{
+    if (b->endpoint_addresses.len % 4 != 0) {
+        return refuse_report(x, "the endpoint's addresses are malformed");
+    }
+    struct db_stmt *st = fsm_select(x->db,
+                                    "UPDATE wireguard_gateways SET supports_exits = nullif(?2, 0),"
+                                    " endpoint_addresses = nullif(?3, x'') WHERE node_id = ?1",
+                                    node_id);
+    db_bind_int(st, b->supports_exits);
+    db_bind_blob(st, b->endpoint_addresses);
+    return db_run(st);
+}
+
 /* The signature proves that the gateway holds the key, so it cannot claim the key of another device. */
 static int store_delegation(struct fsm_ctx *x, const struct uuid *gateway, struct blob encoded)
 {
@@ -206,6 +221,7 @@ int fsm_wireguard_report(struct fsm_ctx *x, const struct wireguard_report *b)
                           "node %s does not have the role " WIREGUARD_ROLE, n.name);
     }
     rc = rc < 0 ? rc : store_settings(x, b, n.id);
+    rc = rc != 0 || x->v->level < LEVEL_31 ? rc : store_support_and_addresses(x, b, n.id);
     mp_reader_init(&r, b->delegations.raw);
     for (uint32_t i = 0; rc == 0 && i < b->delegations.count; i++) {
         rc = store_delegation(x, &b->node_id, mp_get_bin(&r, CMD_BODY_MAX));
