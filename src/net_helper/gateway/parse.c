@@ -79,7 +79,9 @@ bool gateway_parse_peers(char *text, const struct gateway_settings *settings, ch
             return false;
         }
         used += (size_t)snprintf(ret_conf + used, size - used,
-                                 "[Peer]\nPublicKey = %s\nAllowedIPs = %s/32\n", key, line);
+                                 "[Peer]\nPublicKey = %s\nAllowedIPs = %s/32, " GATEWAY_IPV6_PREFIX
+                                 "%x:%x/128\n",
+                                 key, line, address >> 16, address & UINT16_MAX);
     }
     return used < size;
 }

@@ -7,6 +7,7 @@
 #include "wire/messages/gateway_host.h"
 
 #include <linux/rtnetlink.h>
+#include <netinet/icmp6.h>
 #include <netinet/ip_icmp.h>
 #include <netinet/tcp.h>
 
@@ -104,6 +105,9 @@ int gateway_rules_set(const struct gateway_settings *settings, uid_t node_uid)
     NFT_APPEND(CHAIN("refuse"), IS_TCP, nft_reject_with_reset());
     NFT_APPEND(CHAIN("refuse"), nft_reject());
 
+    /* A device with an exit node sends its IPv6 here. A host that does not forward IPv6 would drop it silently after this hook. */
+    NFT_APPEND(CHAIN("track"), FROM_DEVICE, nft_equals(FIELD_NFPROTO, NFPROTO_IPV6), REFUSE);
+
     /* Only admitted connections are tracked, so a device cannot fill the conntrack table with other packets. */
     NFT_APPEND(CHAIN("track"), FROM_DEVICE, to_services, IS_TCP, no_syn, nft_accept());
     NFT_APPEND(CHAIN("track"), FROM_DEVICE, to_dns, IS_TCP, no_syn, nft_accept());
@@ -133,6 +137,8 @@ int gateway_rules_set(const struct gateway_settings *settings, uid_t node_uid)
                nft_accept());
     NFT_APPEND(CHAIN("output"), TO_DEVICE, nft_equals(FIELD_L4PROTO, IPPROTO_ICMP),
                nft_equals(FIELD_ICMP_TYPE, ICMP_DEST_UNREACH), nft_accept());
+    NFT_APPEND(CHAIN("output"), TO_DEVICE, nft_equals(FIELD_L4PROTO, IPPROTO_ICMPV6),
+               nft_equals(FIELD_ICMP_TYPE, ICMP6_DST_UNREACH), nft_accept());
     NFT_APPEND(CHAIN("output"), TO_TUN, nft_equals(FIELD_SKUID, node_uid), nft_accept());
     NFT_APPEND(CHAIN("output"), TO_TUN, nft_any_bit(FIELD_CT_STATE, CT_KNOWN), nft_accept());
     NFT_APPEND(CHAIN("output"), TO_EITHER, nft_drop());

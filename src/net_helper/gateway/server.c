@@ -3,6 +3,7 @@
 #include "net_helper/cidr.h"
 #include "net_helper/gateway/rules.h"
 #include "net_helper/incoming.h"
+#include "net_helper/links6.h"
 #include "net_helper/nftables/ruleset.h"
 #include "net_helper/others.h"
 #include "net_helper/routing_rules.h"
@@ -110,6 +111,17 @@ static void remove_interfaces(void)
     (void)unlink(at.sun_path);
 }
 
+/* The firewall's refusals need a route and a source address. Both fail on a host without IPv6, which `rap doctor` reports. */
+static void set_ipv6_route(void)
+{
+    static const uint8_t link_local[16] = {0xfe, 0x80, [15] = 1};
+    struct ip6_prefix devices;
+    if (ip6_prefix_parse(GATEWAY_IPV6_PREFIX "/96", &devices)) {
+        (void)links6_address(GATEWAY_WIREGUARD, link_local);
+        (void)links6_route(LINKS_MAIN, GATEWAY_WIREGUARD, &devices);
+    }
+}
+
 /* Sets what other programs may take away: the address, the routes and the interfaces' settings. */
 static int set_routes(void)
 {
@@ -124,6 +136,7 @@ static int set_routes(void)
             return rc;
         }
     }
+    set_ipv6_route();
     struct routing_rule detour = from_devices;
     detour.priority = DETOUR_PRIORITY;
     detour.to = (struct cidr){gateway_detour_address(&settings), 32};

@@ -32,9 +32,11 @@ static void describe(struct gateway_service *s)
     }
     struct errmsg em = ERRMSG_INIT;
     struct split_dns dns;
-    if (vpn_subnet_parse(s->row.network, &s->subnet, &em) != 0) {
-        s->subnet = (struct vpn_network){.mask = 0};
-    } else if (access_dns_parse(s->row.dns, s->row.dns_more, &dns)) {
+    s->is_network = vpn_network_parse(s->row.network, &s->subnet, &em) == 0;
+    if (s->is_network && s->subnet.mask == 0) {
+        s->dns = xcalloc(1, sizeof *s->dns);
+        s->dns->servers[s->dns->server_count++] = VPN_DNS;
+    } else if (s->is_network && access_dns_parse(s->row.dns, s->row.dns_more, &dns)) {
         s->dns = xmalloc(sizeof *s->dns);
         *s->dns = dns;
     }
@@ -121,6 +123,11 @@ void catalog_update(struct gateway *g)
     assign_addresses(g);
 }
 
+static bool is_exit_node(const struct gateway_service *s)
+{
+    return s->is_network && s->subnet.mask == 0;
+}
+
 /* Iterates over the services that the device may use now. Begin with NULL. */
 static const struct gateway_service *next_granted(const struct gateway_device *d,
                                                   const struct gateway_service *previous)
@@ -133,8 +140,10 @@ static const struct gateway_service *next_granted(const struct gateway_device *d
     }
     for (size_t i = previous == NULL ? 0 : (size_t)(previous - g->services) + 1;
          i < g->service_count; i++) {
-        if (wireguard_device_may_use(&row, i)) {
-            return &g->services[i];
+        const struct gateway_service *s = &g->services[i];
+        if (wireguard_device_may_use(&row, i) &&
+            (!is_exit_node(s) || uuid_equal(&s->row.resource_id, &d->exit_id))) {
+            return s;
         }
     }
     return NULL;
@@ -153,14 +162,14 @@ const struct gateway_service *catalog_find_address(const struct gateway_device *
 {
     const bool is_service = vpn_network_has(&d->gateway->service_network, address);
     const struct gateway_service *found = NULL;
-    if (vpn_network_has(&d->gateway->device_network, address)) {
+    if (vpn_network_has(&d->gateway->device_network, address) || address == VPN_DNS) {
         return NULL;
     }
     for (const struct gateway_service *s = next_granted(d, NULL); s != NULL;
          s = next_granted(d, s)) {
         if (is_service ? s->address == address
-                       : s->subnet.mask > (found == NULL ? 0 : found->subnet.mask) &&
-                             (address & s->subnet.mask) == s->subnet.base) {
+                       : s->is_network && vpn_network_has(&s->subnet, address) &&
+                             (found == NULL || s->subnet.mask > found->subnet.mask)) {
             found = s;
         }
     }

@@ -83,6 +83,7 @@ static void apply_row(struct gateway *g, const struct config_wireguard_device *r
         subnets_renew_leases(d);
     }
     d->expires_at_ms = row->expires_at_ms;
+    d->exit_id = row->exit_id;
     memset(d->services, 0, sizeof d->services);
     if (row->services.len > 0) {
         memcpy(d->services, row->services.data, row->services.len);
@@ -121,15 +122,19 @@ void devices_update(struct gateway *g)
         d->unlisted_ms = d->listed ? uv_now(&g->loop) : d->unlisted_ms;
         d->listed = false;
     }
-    config_iter_init(&it, g->listed.devices);
-    while (config_next(&it, &config_wireguard_device_desc, &row) == 1) {
-        apply_row(g, &row);
+    const struct mp_list lists[] = {g->listed.devices, g->listed.exit_devices};
+    for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+        config_iter_init(&it, lists[i]);
+        while (config_next(&it, &config_wireguard_device_desc, &row) == 1) {
+            apply_row(g, &row);
+        }
     }
     LIST_FOREACH(d, &g->devices, link)
     {
         d->has_peer = d->has_peer && (d->listed || !is_replaced(d));
     }
-    g->status.registered = blob_equal(g->listed.endpoint, g->settings.endpoint) &&
+    g->status.registered = g->listed.supports_exits == g->listed.level_31 &&
+                           blob_equal(g->listed.endpoint, g->settings.endpoint) &&
                            blob_equal(g->listed.device_network, g->settings.device_network) &&
                            blob_equal(g->listed.service_network, g->settings.service_network) &&
                            blob_equal(g->listed.public_key,
@@ -268,15 +273,21 @@ void devices_put_report(struct gateway *g, struct buf *out)
     struct wireguard_report report = {.endpoint = g->settings.endpoint,
                                       .public_key = blob_of(g->public_key, sizeof g->public_key),
                                       .device_network = g->settings.device_network,
-                                      .service_network = g->settings.service_network};
+                                      .service_network = g->settings.service_network,
+                                      .supports_exits = g->listed.level_31};
     if (!g->status.serving || uv_now(&g->loop) - g->reported_ms < REPORT_RETRY_MS) {
         return;
+    }
+    if (g->listed.level_31) {
+        report.endpoint_addresses = endpoint_addresses(g);
     }
     buf_init(&delegations, GATEWAY_FRAME_MAX_BYTES);
     buf_init(&handshakes, GATEWAY_FRAME_MAX_BYTES);
     put_delegations(g, &delegations, &report.delegations);
     put_handshakes(g, &handshakes, &report.handshakes);
-    if (!g->status.registered || report.delegations.count + report.handshakes.count > 0) {
+    if (!g->status.registered ||
+        !blob_equal(report.endpoint_addresses, g->listed.endpoint_addresses) ||
+        report.delegations.count + report.handshakes.count > 0) {
         g->reported_ms = uv_now(&g->loop);
         msg_encode(&wireguard_report_desc, &report, out);
     }

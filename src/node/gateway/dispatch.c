@@ -28,7 +28,7 @@ static void submit_query(const struct gateway_device *d, const struct flow *flow
     struct addr client = {.len = sizeof in};
     memcpy(&client.ss, &in, sizeof in);
     if (query.len > 0) {
-        resolver_submit(d, &client, query);
+        dns_forwarder_submit(d->gateway->forwarder, &client, query);
     }
 }
 
@@ -42,7 +42,7 @@ static void from_device(struct gateway_device *d, uint8_t *frame, size_t size,
     const struct gateway_service *s = to_dns ? NULL : catalog_find_address(d, flow->to);
     if (to_dns && flow->protocol == IPPROTO_UDP) {
         submit_query(d, flow, flow_udp_payload(packet));
-    } else if (s != NULL && s->subnet.mask != 0) {
+    } else if (s != NULL && s->is_network) {
         subnets_send(d, s, frame, size, flow);
     } else if (ipv4_opens_connection(packet) &&
                (to_dns || (s != NULL && s->port == flow->to_port && connections_have_room(d)))) {

@@ -18,7 +18,8 @@ struct gateway_service {
     struct config_wireguard_service row; /* a view of gateway.config */
     uint32_t address;                    /* 0 for a subnet, and if the service network is full */
     uint16_t port;
-    struct vpn_network subnet; /* the mask is 0 unless it is a subnet */
+    bool is_network;           /* a subnet or an exit node */
+    struct vpn_network subnet; /* the mask is 0 for an exit node */
     struct split_dns *dns;     /* NULL: it has no domains */
 };
 
@@ -32,6 +33,7 @@ struct gateway_device {
     uint8_t user_bytes;                 /* of USER */
     int64_t expires_at_ms;
     uint8_t services[WIREGUARD_SERVICES_MAX / 8];
+    struct uuid exit_id;  /* nil: the device has no exit node */
     bool listed;          /* in the configuration */
     bool registered;      /* the configuration has the delegated key */
     bool has_peer;        /* false once a revoked device's resets have had time to leave */
@@ -48,6 +50,15 @@ struct gateway_device {
     LIST_ENTRY(gateway_device) link;
 };
 
+/* The IPv4 addresses of the host name in the gateway's endpoint. */
+struct gateway_endpoint {
+    uv_getaddrinfo_t lookup;
+    bool looking_up, resolved, warned;
+    uint64_t lookup_due_ms; /* of the loop */
+    uint8_t addresses[WIREGUARD_ADDRESSES_MAX_BYTES];
+    size_t bytes;
+};
+
 struct gateway {
     uv_loop_t loop;
     const char *data_dir;
@@ -55,6 +66,7 @@ struct gateway {
     struct gateway_input settings;
     struct config_wireguard listed;
     struct vpn_network device_network, service_network;
+    struct gateway_endpoint endpoint;
     struct pki_key *secret;
     uint8_t public_key[WIREGUARD_KEY_BYTES];
     int tun, listener;
@@ -97,7 +109,7 @@ void catalog_update(struct gateway *g);
 /* The following functions consider only the services that the device may use now, and return NULL if none matches. */
 const struct gateway_service *catalog_find_id(const struct gateway_device *d,
                                               const struct uuid *id);
-/* The service with that address, or the narrowest subnet that contains it. */
+/* The service with that address, the narrowest subnet that contains it, or the device's exit node for a public address. */
 const struct gateway_service *catalog_find_address(const struct gateway_device *d,
                                                    uint32_t address);
 /* NAME or NAME.ORGANIZATION. */
@@ -124,6 +136,12 @@ void devices_note_handshakes(struct gateway *g, char *dump);
 /* Appends a wireguard_report if one is due. */
 void devices_put_report(struct gateway *g, struct buf *out);
 
+/* --- endpoint.c --- */
+/* Starts a lookup if one is due. */
+void endpoint_tick(struct gateway *g);
+/* For wireguard_report.endpoint_addresses. */
+struct blob endpoint_addresses(const struct gateway *g);
+
 /* --- connections.c --- */
 int connections_listen(struct gateway *g, uint16_t *ret_port, struct errmsg *em);
 /* Whether the device may open another connection. */
@@ -138,7 +156,7 @@ void connections_sweep(struct gateway_device *d);
 /* `frame` has PACKETS_HEAD bytes of room before a packet of `size` bytes, which the device sent to the subnet. */
 void subnets_send(struct gateway_device *d, const struct gateway_service *subnet, uint8_t *frame,
                   size_t size, const struct flow *flow);
-/* Routes a query of the forwarder to the subnet's DNS servers, through the device's tunnel. */
+/* Routes a query of the forwarder to the DNS servers of the subnet or exit node, through the device's tunnel. */
 void subnets_route_query(struct gateway_device *d, const struct gateway_service *subnet,
                          struct dns_route *ret);
 /* As subnets_send, for a packet that the forwarder sent on such a route. */
@@ -151,9 +169,6 @@ void subnets_sweep(struct gateway_device *d);
 
 /* --- resolver.c --- */
 void resolver_open(struct gateway *g);
-/* Answers or forwards a UDP query. */
-void resolver_submit(const struct gateway_device *d, const struct addr *client,
-                     struct blob message);
 
 /* --- probe.c --- */
 void probe_open(struct gateway *g);

@@ -99,6 +99,7 @@ static void on_tick(uv_timer_t *timer)
     const uint64_t now_ms = uv_now(&g->loop);
     struct buf report;
     connections_resume(g);
+    endpoint_tick(g);
     devices_tick(g);
     if (!p->helper_busy) {
         sync_peers(p);

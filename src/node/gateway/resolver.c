@@ -6,7 +6,8 @@
 #include <arpa/inet.h>
 
 #define CLIENTS_MAX 2048
-#define CLIENTS_PER_DEVICE_MAX 64
+#define CLIENTS_PER_DEVICE_MAX 256
+#define QUERIES_PER_UPSTREAM_MAX 64 /* of one device */
 #define TIMEOUT_MS 4000 /* resolvers wait for 5 s */
 #define REREAD_MS 1000
 #define SERVICE_DOMAIN "rap"
@@ -88,9 +89,13 @@ static bool on_route(void *data, const struct dns_request *request, struct dns_r
         return true;
     }
     const struct gateway_service *subnet = catalog_find_domain(d, request->name);
+    const bool has_exit = !uuid_is_nil(&d->exit_id);
+    if (subnet == NULL && has_exit) {
+        subnet = catalog_find_id(d, &d->exit_id);
+    }
     if (subnet != NULL) {
         subnets_route_query(d, subnet, ret);
-    } else {
+    } else if (!has_exit) { /* also while the device cannot use its exit node */
         ret->servers = *public_resolvers(g);
     }
     return true;
@@ -116,30 +121,13 @@ static void on_response(void *data, const struct addr *client, struct blob respo
     free(packet);
 }
 
-/* A local answer bypasses the forwarder, where queries for a silent server may have used up the device's share. */
-void resolver_submit(const struct gateway_device *d, const struct addr *client, struct blob message)
-{
-    struct gateway *g = d->gateway;
-    struct dns_query query;
-    uint8_t response[DNS_MESSAGE_MAX];
-    uint32_t address = 0;
-    if (!dns_parse_query(message.data, message.len, &query) ||
-        !is_local_name(d, query.name, &address)) {
-        dns_forwarder_submit(g->forwarder, client, message);
-        return;
-    }
-    const size_t size = dns_build_response(
-        message.data, &query, address != 0 ? DNS_NOERROR : DNS_NXDOMAIN, address, response);
-    g->status.dns_queries++;
-    on_response(g, client, blob_of(response, size));
-}
-
 void resolver_open(struct gateway *g)
 {
     g->forwarder = dns_forwarder_new(
         &(struct dns_forwarder_config){.loop = &g->loop,
                                        .clients_max = CLIENTS_MAX,
                                        .clients_per_host_max = CLIENTS_PER_DEVICE_MAX,
+                                       .queries_per_upstream_max = QUERIES_PER_UPSTREAM_MAX,
                                        .data = g,
                                        .route = on_route,
                                        .respond = on_response});

@@ -1,4 +1,4 @@
-/* Tunnels from devices to subnets. A tunnel opens at the first packet, and has a stream to each of the subnet's routers.
+/* Tunnels from devices to subnets and exit nodes. A tunnel opens at the first packet, and has a stream to each router.
  * Packets take the stream of the active router, with the device's address translated to one in VPN_INNER.
  *
  * The DNS forwarder reaches a subnet's servers through the same tunnel. It sends to the device's address on the TUN
@@ -13,16 +13,20 @@
 
 #include <netinet/in.h>
 
-#define WAITING_MAX 16 /* packets that wait for the active router */
+#define WAITING_MAX 64 /* packets that wait for the active router */
 #define WAITING_MAX_BYTES 2048
 #define OPENING_WAIT_MS 5000 /* of UDP and ICMP in a new tunnel, which may need a lease first */
 #define RETRY_MS 1000
 #define FIRST_PAUSE_MS 250
 #define PAUSE_MAX_MS 8000
+#define REOPEN_MAX_MS 15000
+#define REOPEN_SHARE 8 /* a tunnel waits for this fraction of its outage before it opens again */
+#define FAILOVER_MS 3000
 #define IDLE_MS 600000
 #define FRESH_MS 500
 #define QUERIES_MAX 256
 #define QUERY_MS 5000
+#define ANSWERED_QUERY_MS 500 /* for the remaining fragments */
 #define ACK_REPEATS 3
 #define PORTS_PER_TUNNEL 4
 #define TUNNEL_NUMBERS (UINT16_MAX / PORTS_PER_TUNNEL)
@@ -47,9 +51,11 @@ struct subnet_tunnel {
     size_t router_count;
     struct router *active;
     bool established; /* a router has accepted the address */
-    bool closed;      /* it is freed at closed_until_ms */
+    bool closed;      /* from closed_until_ms, a packet replaces it with a new tunnel */
     bool refused;     /* until then, the device's packets are refused and not just dropped */
     uint64_t created_ms, used_ms, closed_until_ms;
+    /* When this tunnel, or one that it replaced, last had an active router. */
+    uint64_t down_since_ms;
     struct acks *acks; /* before translation */
     unsigned ack_repeats;
     struct waiting_packet {
@@ -115,6 +121,35 @@ static void send_frame(struct subnet_tunnel *t, uint8_t *frame, size_t size, str
     }
 }
 
+static uint16_t query_port(const struct subnet_tunnel *t, size_t server)
+{
+    return (uint16_t)((size_t)t->number * PORTS_PER_TUNNEL + server);
+}
+
+/* As with a client's kill switch, a device without a working exit node fails to connect at once, and its open connections wait. */
+static bool refuses(const struct subnet_tunnel *t, struct blob packet)
+{
+    const bool exit_is_down = t->subnet.mask == 0 && t->active == NULL &&
+                              (t->closed ||
+                               (t->established && now_of(t) - t->down_since_ms >= FAILOVER_MS));
+    return t->refused ||
+           (exit_is_down && (ipv4_opens_connection(packet) || ipv4_is_datagram(packet)));
+}
+
+/* A query of the forwarder gets its original destination back, so that the refusal reaches its socket. */
+static void refuse_frame(const struct subnet_tunnel *t, uint8_t *frame, size_t size,
+                         struct flow flow)
+{
+    for (size_t i = 0; i < SPLIT_DNS_SERVERS_MAX && flow.from != t->device->address; i++) {
+        if (t->dns_servers[i] == flow.to) {
+            flow.to = t->device->address;
+            flow.to_port = query_port(t, i);
+            flow_write(frame + PACKETS_HEAD, size, &flow, &t->device->next_ip_id);
+        }
+    }
+    dispatch_refusal(t->device->gateway, blob_of(frame + PACKETS_HEAD, size));
+}
+
 /* Sends the waiting packets, or refuses or drops them if the tunnel is closed. */
 static void release_waiting(struct subnet_tunnel *t)
 {
@@ -126,8 +161,8 @@ static void release_waiting(struct subnet_tunnel *t)
         CHECK(flow_read(packet, &flow));
         if (t->active != NULL) {
             send_frame(t, frame->data, packet.len, flow);
-        } else if (t->refused && flow.from == t->device->address) {
-            dispatch_refusal(t->device->gateway, packet);
+        } else if (refuses(t, packet)) {
+            refuse_frame(t, frame->data, packet.len, flow);
         }
         buf_fini(frame);
     }
@@ -156,6 +191,9 @@ static void choose_router(struct subnet_tunnel *t)
         }
     }
     const bool changed = best != t->active;
+    if (t->active != NULL) {
+        t->down_since_ms = now_of(t);
+    }
     t->active = best;
     if (changed && best != NULL) {
         t->ack_repeats = t->acks->notes == 0 ? 0 : ACK_REPEATS;
@@ -166,9 +204,17 @@ static void choose_router(struct subnet_tunnel *t)
 
 /* --- from the subnet --- */
 
-static uint16_t query_port(const struct subnet_tunnel *t, size_t server)
+/* Returns the entry of the forwarder's socket, or else the entry that expires first. */
+static struct query *query_entry(struct subnet_tunnel *t, uint16_t port, uint8_t protocol)
 {
-    return (uint16_t)((size_t)t->number * PORTS_PER_TUNNEL + server);
+    struct query *first = t->queries;
+    for (struct query *q = t->queries; q < t->queries + QUERIES_MAX; q++) {
+        if (q->port == port && q->protocol == protocol) {
+            return q;
+        }
+        first = q->until_ms < first->until_ms ? q : first;
+    }
+    return first;
 }
 
 /* Addresses a response to the forwarder if the forwarder sent the query. */
@@ -177,8 +223,9 @@ static bool redirect_response(struct subnet_tunnel *t, struct flow *flow)
     const bool continues = flow->later_fragment && flow->id == t->fragmented.id &&
                            flow->from == t->fragmented.from;
     const struct flow *head = continues ? &t->fragmented : flow;
-    const struct query *q = &t->queries[head->to_port % QUERIES_MAX];
-    if (head->from_port != DNS_PORT || q->port != head->to_port || q->protocol != flow->protocol ||
+    struct query *q = head->from_port == DNS_PORT ? query_entry(t, head->to_port, flow->protocol)
+                                                  : NULL;
+    if (q == NULL || q->port != head->to_port || q->protocol != flow->protocol ||
         now_of(t) >= q->until_ms) {
         return false;
     }
@@ -186,6 +233,9 @@ static bool redirect_response(struct subnet_tunnel *t, struct flow *flow)
         if (t->dns_servers[i] == flow->from) {
             if (flow->first_fragment) {
                 t->fragmented = *flow;
+            }
+            if (flow->protocol == IPPROTO_UDP) {
+                q->until_ms = now_of(t) + ANSWERED_QUERY_MS;
             }
             flow->from = t->device->address;
             flow->from_port = query_port(t, i);
@@ -196,13 +246,23 @@ static bool redirect_response(struct subnet_tunnel *t, struct flow *flow)
     return false;
 }
 
+/* An exit node must not answer for a granted subnet that has public addresses. */
+static bool serves_address(const struct subnet_tunnel *t, uint32_t address)
+{
+    if (t->subnet.mask != 0 || address == VPN_DNS) {
+        return vpn_network_has(&t->subnet, address);
+    }
+    const struct gateway_service *s = catalog_find_address(t->device, address);
+    return s != NULL && uuid_equal(&s->row.resource_id, &t->resource_id);
+}
+
 /* A router is not trusted: it may send only replies from its subnet, and never from the gateway's own networks. */
 static bool may_be_reply(const struct subnet_tunnel *t, struct blob packet, const struct flow *flow)
 {
     const struct gateway *g = t->device->gateway;
     uint32_t remote = flow->from;
     (void)ipv4_returned(packet, &remote); /* an ICMP error counts as from the quoted destination */
-    return flow->to == t->address && vpn_network_has(&t->subnet, remote) &&
+    return flow->to == t->address && serves_address(t, remote) &&
            !vpn_network_has(&g->device_network, flow->from) &&
            !vpn_network_has(&g->service_network, flow->from) && !ipv4_opens_connection(packet);
 }
@@ -309,11 +369,13 @@ static void close_tunnel(struct subnet_tunnel *t, bool refused)
 {
     t->closed = true;
     t->refused = refused;
-    t->closed_until_ms = now_of(t) + RETRY_MS;
     t->device->gateway->status.subnet_tunnels--;
     for (size_t i = 0; i < t->router_count; i++) {
         close_router(&t->routers[i]);
     }
+    /* Apps retry without pause, and each attempt uses up the sessions that the device may open to its other resources. */
+    const uint64_t pause_ms = RETRY_MS + (now_of(t) - t->down_since_ms) / REOPEN_SHARE;
+    t->closed_until_ms = now_of(t) + (pause_ms < REOPEN_MAX_MS ? pause_ms : REOPEN_MAX_MS);
     release_waiting(t);
     for (size_t i = 0; refused && i < ACKS_MAX; i++) {
         if (t->acks->of[i].used) { /* an idle connection is reset, too */
@@ -368,6 +430,13 @@ static void open_router(struct router *r)
 
 /* --- tunnels --- */
 
+static void free_tunnel(struct subnet_tunnel *t)
+{
+    LIST_REMOVE(t, link);
+    free(t->acks);
+    free(t);
+}
+
 /* Returns NULL if the device opens too many sessions. */
 static struct subnet_tunnel *tunnel_for(struct gateway_device *d, const struct gateway_service *s)
 {
@@ -375,13 +444,21 @@ static struct subnet_tunnel *tunnel_for(struct gateway_device *d, const struct g
     LIST_FOREACH(t, &d->tunnels, link)
     {
         if (uuid_equal(&t->resource_id, &s->row.resource_id)) {
-            return t;
+            break;
         }
+    }
+    if (t != NULL && (!t->closed || now_of(t) < t->closed_until_ms)) {
+        return t;
     }
     if (!device_may_open_session(d)) {
         return NULL;
     }
+    const uint64_t down_since_ms = t != NULL ? t->down_since_ms : uv_now(&d->gateway->loop);
+    if (t != NULL) {
+        free_tunnel(t);
+    }
     t = xcalloc(1, sizeof *t);
+    t->down_since_ms = down_since_ms;
     t->device = d;
     t->resource_id = s->row.resource_id;
     uuid_format(&t->resource_id, t->resource);
@@ -402,7 +479,7 @@ void subnets_send(struct gateway_device *d, const struct gateway_service *subnet
 {
     const struct blob packet = blob_of(frame + PACKETS_HEAD, size);
     struct subnet_tunnel *t = tunnel_for(d, subnet);
-    if (t == NULL || t->refused) {
+    if (t == NULL || refuses(t, packet)) {
         dispatch_refusal(d->gateway, packet);
         return;
     }
@@ -436,10 +513,14 @@ void subnets_send_query(struct gateway_device *d, uint8_t *frame, size_t size,
     struct flow query = *flow;
     query.to = t->dns_servers[server];
     query.to_port = DNS_PORT;
-    t->queries[flow->from_port % QUERIES_MAX] = (struct query){
+    *query_entry(t, flow->from_port, flow->protocol) = (struct query){
         .until_ms = now_of(t) + QUERY_MS, .port = flow->from_port, .protocol = flow->protocol};
     flow_write(frame + PACKETS_HEAD, size, &query, &d->next_ip_id);
-    send_frame(t, frame, size, query);
+    if (refuses(t, blob_of(frame + PACKETS_HEAD, size))) {
+        refuse_frame(t, frame, size, query);
+    } else {
+        send_frame(t, frame, size, query);
+    }
 }
 
 void subnets_flush(struct gateway_device *d)
@@ -502,17 +583,15 @@ void subnets_sweep(struct gateway_device *d)
         const struct gateway_service *s = catalog_find_id(d, &t->resource_id);
         next = LIST_NEXT(t, link);
         if (t->closed) {
-            if (now_of(t) >= t->closed_until_ms) {
-                LIST_REMOVE(t, link);
-                free(t->acks);
-                free(t);
+            if (s == NULL || now_of(t) >= t->closed_until_ms + REOPEN_MAX_MS) {
+                free_tunnel(t);
             }
         } else if (s == NULL || s->subnet.base != t->subnet.base ||
                    s->subnet.mask != t->subnet.mask) {
             close_tunnel(t, true);
         } else if (is_idle(t)) {
             close_tunnel(t, false);
-            t->closed_until_ms = 0;
+            t->closed_until_ms = 0; /* the next sweep frees it */
         } else {
             maintain_routers(t);
         }
