@@ -89,5 +89,18 @@ await run(async (given, browser) => {
   await button(page, "Revoke phone").click();
   await dialog.getByRole("button", { name: "Revoke", exact: true }).click();
   await page.getByRole("heading", { name: "No WireGuard devices" }).waitFor();
-  return { found, errors: [...errors, ...admin.errors], file, fileName: download.suggestedFilename(), requests, remains };
+
+  rap("grant", "create", "--user", "ana", "--resource", "out");
+  await page.reload();
+  await button(page, "Add a device").click();
+  await dialog.getByLabel("Device name").fill("travel");
+  await dialog.getByLabel("Exit node").selectOption("out");
+  await dialog.getByText("--exit out").waitFor();
+  await button(page, "Add").click();
+  const [second] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: /^Download/ }).click()]);
+  const exitFile = readFileSync(await second.path(), "utf8");
+  await button(page, "Done").click();
+  rap("vpn", "disable", "out");
+  await page.getByRole("region", { name: "Device travel" }).getByText("The exit node is disabled").waitFor();
+  return { exitFile, found, errors: [...errors, ...admin.errors], file, fileName: download.suggestedFilename(), requests, remains };
 });

@@ -17,9 +17,10 @@ def test_a_browser_adds_renews_and_revokes_a_wireguard_device(env):
     a1.environment = {"RAP_NET_SOCKET": start_helper(env)}
     a1.run_args += ["--wireguard", endpoint]
     a1.start()
-    for role in ("wireguard-gateway", "vpn-connector"):
+    for role in ("wireguard-gateway", "vpn-connector", "vpn-exit"):
         a1.ok("role", "assign", "a1", role, "--yes")
     a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "a1")
+    a1.ok("vpn", "create", "out", "--network", "internet", "--node", "a1")
     a1.ok("resource", "create", "vault", "--node", "a1", "--protocol", "tcp", "--target", "10.20.0.9:7000")
     ana, boss = (a1.ok("user", "create", *args)["code"] for args in (["ana"], ["boss", "--role", "cluster_admin"]))
     a1.ok("grant", "create", "--user", "ana", "--resource", "vault", "--approval")
@@ -33,6 +34,8 @@ def test_a_browser_adds_renews_and_revokes_a_wireguard_device(env):
     settings = dict(re.findall(r"^(\w+) = (.+)$", seen["file"], re.MULTILINE))
     expect(settings.get("PersistentKeepalive") == "25", "the file keeps a NAT open", seen["file"])
     expect((settings["Endpoint"], settings["Address"], settings["DNS"]) == (endpoint, "100.96.0.2/32", "100.96.0.1"), "the settings", settings)
+    expect("Address = 100.96.0.3/32, fd72:6170:7767::6460:3/128\n" in seen["exitFile"] and "AllowedIPs = 0.0.0.0/0, ::/0\n" in seen["exitFile"],
+           "the file of a device with an exit node", seen["exitFile"])
 
     private = settings["PrivateKey"]
     public = subprocess.run(["wg", "pubkey"], input=private, capture_output=True, text=True, check=True).stdout.strip()
@@ -43,5 +46,5 @@ def test_a_browser_adds_renews_and_revokes_a_wireguard_device(env):
     for form in (private[:-1], base64.urlsafe_b64encode(raw).decode()[:-1], raw.hex()):
         expect(form not in sent, "no request contains the private key")
         expect(form not in seen["remains"], "the browser does not keep the private key")
-    device, = (d for d in items(a1.cli("device", "list")) if d["kind"] == "wireguard")
+    device, = (d for d in items(a1.cli("device", "list")) if d["name"] == "phone")
     expect(device["trust_state"] == "revoked", "the device is revoked", device)

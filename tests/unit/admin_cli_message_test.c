@@ -195,14 +195,14 @@ static void test_device_add_writes_a_private_file_and_sends_only_the_public_key(
     (void)state;
     (void)snprintf(path, sizeof path, "%s/phone.conf", fake_admin_dir(fake));
     (void)snprintf(words, sizeof words, "device add phone --wireguard --for 7d --file %s", path);
-    fake_admin_rule(fake, "device.add", 0, PHONE("gw:51820"), 1);
+    fake_admin_rule(fake, "device.add", 0, PHONE("192.0.2.1:51820"), 1);
     assert_int_equal(rap(words), 0);
     assert_true(stat(path, &st) == 0 && (st.st_mode & 0777) == 0600);
     FILE *file = fopen(path, "r");
     assert_true(file != NULL && fread(text, 1, sizeof text - 1, file) > 0 && fclose(file) == 0);
     assert_int_equal(sscanf(text, "[Interface]\nPrivateKey = %44s", key), 1);
     contains(text, "=\nAddress = 100.96.0.2/32\nDNS = 100.96.0.1\nMTU = 1280\n\n[Peer]\nPublicKey "
-                   "= KEY=\nEndpoint = gw:51820\nAllowedIPs = 100.96.0.0/16, 10.20.0.0/16\n"
+                   "= KEY=\nEndpoint = 192.0.2.1:51820\nAllowedIPs = 100.96.0.0/16, 10.20.0.0/16\n"
                    "PersistentKeepalive = 25\n");
     assert_null(strstr(o.err, "rename the file"));
     fake_admin_call(fake, 0, call, sizeof call);
@@ -215,14 +215,18 @@ static void test_device_add_writes_a_private_file_and_sends_only_the_public_key(
     for (size_t i = 0; i < ARRAY_SIZE(refused); i++) {
         (void)snprintf(path, sizeof path, "%s/%s", fake_admin_dir(fake), refused[i]);
         (void)snprintf(words, sizeof words, "device add phone --wireguard --file %s", path);
-        fake_admin_rule(fake, "device.add", 0, PHONE("gw:51820"), 1);
+        fake_admin_rule(fake, "device.add", 0, PHONE("192.0.2.1:51820"), 1);
         assert_int_equal(rap(words), 0);
         contains(o.err, "rename the file");
         assert_int_equal(remove(path), 0);
     }
-    fake_admin_rule(fake, "device.config", 0, PHONE("gw:51820"), 1);
+    fake_admin_rule(fake, "device.config", 0, PHONE("192.0.2.1:51820"), 1);
     assert_int_equal(rap("device config phone"), 0);
     contains(o.out, "AllowedIPs = 100.96.0.0/16, 10.20.0.0/16\n");
+    fake_admin_rule(fake, "device.config", 0, PHONE("10.20.255.255:51820"), 1);
+    assert_int_equal(rap("device config phone"), 0);
+    contains(o.out, "AllowedIPs = 100.96.0.0/16, 10.20.0.0/17, 10.20.128.0/18, ");
+    contains(o.out, ", 10.20.255.254/32\n");
     fake_admin_rule(fake, "device.config", 0, PHONE("gw:1\\nPostUp = id"), 1);
     assert_int_not_equal(rap("device config phone"), 0);
     assert_null(strstr(o.out, "PostUp"));
@@ -235,7 +239,7 @@ static void test_device_add_without_a_name_writes_a_file_that_the_apps_accept(vo
     struct stat st;
     (void)state;
     assert_true(getcwd(before, sizeof before) != NULL && chdir(fake_admin_dir(fake)) == 0);
-    fake_admin_rule(fake, "device.add", 0, PHONE("gw:51820"), 0);
+    fake_admin_rule(fake, "device.add", 0, PHONE("192.0.2.1:51820"), 0);
     assert_int_equal(rap("device add"), 0);
     assert_true(glob("*-wg.conf", 0, NULL, &files) == 0 && files.gl_pathc == 1);
     const char *file = files.gl_pathv[0];

@@ -57,24 +57,32 @@ export function AddDevice({ gateways }: { gateways: WireguardGateway[] }) {
   const [name, setName] = useState("");
   const [gateway, setGateway] = useState((gateways.find((g) => g.health === "healthy") ?? gateways[0]!).name);
   const [lifetime, setLifetime] = useState(DEFAULT_LIFETIME);
+  const [chosenExit, setExit] = useState("");
+  const exits = gateways.find((g) => g.name === gateway)?.exit_nodes ?? [];
+  const exit = exits.includes(chosenExit) ? chosenExit : "";
   const add = async () => {
     const keys = await newWireguardKeys();
-    const device = await send<WireguardDevice>("POST", "/v1/person/devices", { name: name.trim(), public_key: keys.publicKey, gateway, for: lifetime });
+    const device = await send<WireguardDevice>("POST", "/v1/person/devices", { name: name.trim(), public_key: keys.publicKey, gateway, ...(exit === "" ? {} : { exit }), for: lifetime });
     show(<Setup device={device} text={configurationText(device, keys.privateKey)} />);
   };
   return (
     <Modal label="Add a device" look="form" close={() => show(null)} ignoresBackdrop>
       <h2>Add a device</h2>
-      <RequestForm verb="Add" send={add} equivalent={command("device add", [name.trim() || "NAME"], ["--wireguard", "--gateway", gateway, "--for", lifetime])}>
+      <RequestForm verb="Add" send={add} equivalent={command("device add", [name.trim() || "NAME"], ["--wireguard", "--gateway", gateway, ...(exit === "" ? [] : ["--exit", exit]), "--for", lifetime])}>
         <FieldInput field={NAME} value={name} set={setName} disabled={false} />
         {gateways.length > 1 && (
           <FieldInput value={gateway} set={setGateway} disabled={false}
             field={{ key: "gateway", label: "Gateway", choices: gateways.map((g) => [g.name, `${g.name} (${g.health})`]) }} />
         )}
+        {exits.length > 0 && (
+          <FieldInput value={exit} set={setExit} disabled={false}
+            field={{ key: "exit", label: "Exit node", choices: [["", "None"], ...exits.map((e): [string, string] => [e, e])] }} />
+        )}
         <FieldInput field={LIFETIME} value={lifetime} set={setLifetime} disabled={false} />
         <ul class="effects">
           <li>The gateway {gateway} can use your grants for this device until the device expires.</li>
           <li>The gateway sees the device's DNS queries, and any traffic to your resources that has no encryption of its own.</li>
+          {exit !== "" && <li>All internet traffic goes through {exit}. While the device cannot use {exit}, it has no internet access until you turn the tunnel off.</li>}
         </ul>
       </RequestForm>
     </Modal>

@@ -40,7 +40,7 @@ export const allowedIps = (device: WireguardDevice): string => device.allowed_ip
 
 /** The same text as `rap device add` writes. */
 export const configurationText = (device: WireguardDevice, privateKey: string): string => [
-  "[Interface]", `PrivateKey = ${privateKey}`, `Address = ${device.address}`, `DNS = ${device.dns}`, `MTU = ${device.mtu}`, "",
+  "[Interface]", `PrivateKey = ${privateKey}`, `Address = ${[device.address, device.address6].filter(Boolean).join(", ")}`, `DNS = ${device.dns}`, `MTU = ${device.mtu}`, "",
   "[Peer]", `PublicKey = ${device.gateway_public_key}`, `Endpoint = ${device.endpoint}`, `AllowedIPs = ${allowedIps(device)}`,
   "PersistentKeepalive = 25", "",
 ].join("\n");

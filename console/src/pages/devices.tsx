@@ -19,7 +19,7 @@ const isWireguard = (d: Device): boolean => d.kind === "wireguard";
 
 const Kind = ({ of: d }: { of: Device }) => !isWireguard(d) ? <>client</> : (
   <>
-    WireGuard{d.node_name != null && ` through ${d.node_name}`}
+    WireGuard{d.node_name != null && ` through ${d.node_name}`}{d.exit_name != null && `, exit node ${d.exit_name}`}
     {d.last_handshake_at != null && <div class="note">last handshake <Ago at={d.last_handshake_at} /> from {d.last_endpoint}</div>}
   </>
 );

@@ -74,17 +74,21 @@ function DeviceSection({ device: d, gateway }: { device: WireguardDevice; gatewa
     <section class="card device" aria-label={`Device ${d.name}`}>
       <div class="row"><h2>{d.name}</h2><State of={MARKS[state] ?? "unknown"} label={state} /></div>
       {state === "expired" && <p class="banner">Renew the device to reach your services again.</p>}
-      {state === "suspended" && <p class="banner">The gateway is disabled or no longer has its role. Ask an administrator.</p>}
+      {state === "suspended" && <p class="banner">The gateway is disabled, has lost its role, or needs an upgrade. Ask an administrator.</p>}
+      {d.exit_state != null && d.exit_state !== "granted" &&
+        <p class="banner">The exit node is {d.exit_state}, so the device has no internet access while its tunnel is on.</p>}
       <Facts of={[
         until(d.expires_at) > 0 ? ["Expires", `in ${duration(until(d.expires_at))}, on ${exact(d.expires_at)}`] : ["Expired", exact(d.expires_at)],
         ["Last handshake", d.last_handshake_at == null ? "none reported" : <Ago at={d.last_handshake_at} />],
         ["Last endpoint", d.last_endpoint],
         ["Gateway", gateway === undefined ? d.gateway_name : `${gateway.name} at ${gateway.endpoint} (${gateway.health})`],
+        ["Exit node", d.exit_name],
         ["Address", d.address],
       ]} />
       <h3>AllowedIPs</h3>
       <Command wide noun="text" text={allowedIps(d)} />
-      <p class="hint">This list changes when you are granted a subnet. If the tunnel in your app has other allowed IPs, copy this list into the tunnel.</p>
+      {d.exit_name == null &&
+        <p class="hint">This list changes when you are granted a subnet. If the tunnel in your app has other allowed IPs, copy this list into the tunnel.</p>}
       <div class="actions">
         <button type="button" class={state === "expired" ? "primary" : ""} aria-label={`Renew ${d.name}`} onClick={() => show(<RenewDevice device={d} />)}>Renew</button>
         <ActButton act={revoke(d)} />

@@ -341,6 +341,7 @@ const struct cli_cmd cli_access_commands[] = {
      CLI_CONFIRMS, cli_run_device_add,
      {{"wireguard", NULL, "The device uses a WireGuard app (the default)", false, false},
       {"gateway", "NODE", "The gateway that the device uses (default: the only one)", false, false},
+      {"exit", "NAME", "Route the device's internet traffic and DNS queries through this exit node", false, false},
       {"for", "T", "Time until the device expires, at most 30d (default: 12h)", false, false},
       {"file", "F", "Write the configuration to this new file", false, false}}},
     {"device", "config", "NAME", NULL,

@@ -164,6 +164,7 @@ const struct help_example help_examples[] = {
     {"device add",
      "rap device add\n"
      "rap device add phone\n"
+     "rap device add travel --exit out\n"
      "rap device add mac --for 7d --file mac.conf\n"},
     {"device renew", "rap device renew phone\n"},
     {"device revoke",

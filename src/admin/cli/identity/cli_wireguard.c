@@ -3,10 +3,12 @@
 
 #include "admin/cli/access/cli_use.h"
 #include "base/file.h"
+#include "base/net/addr.h"
 #include "base/os/files.h"
 #include "base/os/terminal.h"
 #include "base/subprocess.h"
 #include "pki/sealed.h"
+#include "wire/messages/allowed_ips.h"
 #include "wire/messages/wireguard_msg.h"
 
 #include <ctype.h>
@@ -15,7 +17,7 @@
 #include <unistd.h>
 
 #define DEVICES_PATH "/v1/person/devices"
-#define FILE_MAX_BYTES 4000
+#define FILE_MAX_BYTES 16000
 /* The apps name a tunnel after its file. Android and wg-quick have the strictest limit. The Windows app accepts 32 characters,
  * and the macOS app any name. */
 #define TUNNEL_NAME_MAX 15
@@ -41,29 +43,72 @@ static void add_field(struct buf *out, const char *prefix, struct blob device, c
     add_value(out, prefix, blob_str(value));
 }
 
+/* The authority has left out the addresses that the gateway finds for its endpoint. This computer may find others, and it is often the
+ * device or on the device's network. */
+static void exclude_resolved_endpoint(struct blob device, struct allowed_ips *list)
+{
+    char endpoint[WIREGUARD_ENDPOINT_MAX_BYTES + 1];
+    struct addr found[ADDR_RESOLVE_MAX];
+    size_t count = 0;
+    mp_find_str(device, "endpoint", endpoint, sizeof endpoint);
+    if (!wireguard_endpoint_is_valid(blob_str(endpoint)) ||
+        addr_resolve_all(endpoint, found, &count, &ERRMSG_INIT) != 0) {
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        uint32_t address;
+        if (addr_ipv4(&found[i], &address)) {
+            allowed_ips_exclude(list, address);
+        }
+    }
+}
+
+/* Default routes pass unchanged, because the apps keep their own packets out of those. */
+static void add_allowed_ips(struct buf *out, struct blob device)
+{
+    struct allowed_ips list = {.count = 0};
+    const char *prefix = "\nAllowedIPs = ";
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(device, "allowed_ips"));
+    const uint32_t count = mp_get_array(&r, ALLOWED_IPS_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct blob network = mp_get_str(&r, IP6_PREFIX_TEXT_MAX);
+        if (!allowed_ips_add(&list, network)) {
+            add_value(out, prefix, network);
+            prefix = ", ";
+        }
+    }
+    if (list.count > 0) {
+        exclude_resolved_endpoint(device, &list);
+        buf_add_str(out, prefix);
+        allowed_ips_format(&list, ", ", out);
+    } else if (count == 0) {
+        out->err = -ERR_MALFORMED;
+    }
+}
+
 /* private_key NULL: the line is left out. Exit code. */
 static int format_file(struct cli *c, struct blob device, const char *private_key, struct buf *out)
 {
-    struct mp_reader r;
+    char address6[IP6_PREFIX_TEXT_MAX];
     buf_add_str(out, "[Interface]");
     if (private_key != NULL) {
         add_value(out, "\nPrivateKey = ", blob_str(private_key));
     }
     add_field(out, "\nAddress = ", device, "address");
+    mp_find_str(device, "address6", address6, sizeof address6);
+    if (address6[0] != '\0') {
+        add_value(out, ", ", blob_str(address6));
+    }
     add_field(out, "\nDNS = ", device, "dns");
     buf_addf(out, "\nMTU = %lld\n\n[Peer]", (long long)mp_find_int(device, "mtu"));
     add_field(out, "\nPublicKey = ", device, "gateway_public_key");
     add_field(out, "\nEndpoint = ", device, "endpoint");
-    mp_reader_init(&r, mp_find(device, "allowed_ips"));
-    const uint32_t count = mp_get_array(&r, VPNS_MAX + 2);
-    for (uint32_t i = 0; i < count; i++) {
-        add_value(out, i == 0 ? "\nAllowedIPs = " : ", ", mp_get_str(&r, VPN_NETWORK_MAX_BYTES));
-    }
+    add_allowed_ips(out, device);
     buf_addf(out, "\nPersistentKeepalive = %d\n", KEEPALIVE_S);
-    return out->err == 0 && count > 0
-               ? CLI_OK
-               : cli_fail(c, -ERR_MALFORMED, "run `rap doctor` on the gateway",
-                          "the authority sent invalid settings for the WireGuard device");
+    return out->err == 0 ? CLI_OK
+                         : cli_fail(c, -ERR_MALFORMED, "run `rap doctor` on the gateway",
+                                    "the authority sent invalid settings for the WireGuard device");
 }
 
 /* The text goes through a pipe, because other users can read a program's arguments. */
@@ -209,7 +254,7 @@ static int check_destination(struct cli *c, const char *path)
 static int send_add(struct cli *c, const char *name, const uint8_t public_key[WIREGUARD_KEY_BYTES],
                     struct buf *doc)
 {
-    static const char *const options[] = {"gateway", "for"};
+    static const char *const options[] = {"gateway", "exit", "for"};
     char key[WIREGUARD_KEY_TEXT_BYTES + 1];
     struct util_body body;
     struct buf path;
