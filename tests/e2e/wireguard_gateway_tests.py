@@ -111,7 +111,7 @@ def dns_query(name, flags=0x100, kind=1):
 
 
 class Device:
-    def __init__(self, c, user, *grants):
+    def __init__(self, c, user, *grants, options=()):
         self.c, self.user, self.space = c, user, c.net.host(user)
         prefix = ["ip", "netns", "exec", self.space]
         self.laptop = Laptop(c.env, prefix, user).log_in(c.a1, f"{c.net.addresses['a1']}:{API_PORT}", user)
@@ -119,7 +119,7 @@ class Device:
         self.grants = {name: c.a1.ok("grant", "create", "--user", user, "--resource", name, *more)["id"]
                        for name, *more in map(str.split, grants)}
         path = os.path.join(self.laptop.home, "phone.conf")
-        self.laptop.ok("device", "add", "phone", "--wireguard", "--file", path, "--password-file", c.password)
+        self.laptop.ok("device", "add", "phone", "--wireguard", *options, "--file", path, "--password-file", c.password)
         self.bring_up(c.env, path)
 
     def bring_up(self, env, path):
