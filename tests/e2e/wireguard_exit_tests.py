@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 
-from lib import OK, expect, items, wait_until
+from lib import OK, expect, items, run_rap, wait_until
 from namespace_sockets import TCP, UDP, ask, connect, listen, on_readable, serve_udp
 from netns import ip
 from network_dns_tests import LAB, LOCAL, OFFICE, PUBLIC, Server
@@ -81,6 +81,9 @@ class ExitCluster(Site):
                 self.visitors.add(client[0])
                 s.sendall(client[0].encode())
         on_readable(self.env, server, accept)
+
+    def doctor_reports(self, code):
+        return code in run_rap(*self.n1.prefix, self.env.rap, "doctor", "-o", "json", "--data-dir", self.n1.dir).out
 
     def expect_no_leak(self):
         expect(self.visitors <= {self.net.addresses["n5"]}, "only the exit node reaches the web server", self.visitors)
@@ -191,6 +194,7 @@ def check_withdrawals(c, ana):
         ana.grants["out"] = c.a1.ok("grant", "create", "--user", "ana", "--resource", "out", *options)["id"]
     c.a1.ok("vpn", "disable", "out", "--yes")
     ana.expect_blocked("the exit node is disabled", "disabled")
+    wait_until(lambda: ana.browse() == "refused" and c.doctor_reports("wireguard_exit_unreachable"), "rap doctor to name the exit node")
     c.a1.ok("vpn", "enable", "out", "--yes")
     ana.wait_for_internet()
     day = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=3)
@@ -238,6 +242,14 @@ def test_wireguard_device_uses_its_exit_node_or_nothing(env):
     cy = Phone(c, "cy", "db1", "office", "here").wait_active()
     check_endpoint_in_subnet(c, cy)
     check_silent_subnet_server(c, cy, LOCAL)
+
+    expect(not any(map(c.doctor_reports, ("wireguard_ipv6_disabled", "wireguard_endpoint_unresolved"))), "rap doctor has no such warning")
+    c.net.inside(c.gateway, "sysctl", "-qw", "net.ipv6.conf.rapgw.disable_ipv6=1")
+    expect(c.doctor_reports("wireguard_ipv6_disabled"), "rap doctor reports that IPv6 cannot be refused")
+    with open(f"/etc/netns/{c.gateway}/hosts", "w", encoding="ascii") as f:
+        f.write("127.0.1.1 gw.example\n")
+    os.kill(Cluster.gateway_pid(c), signal.SIGKILL)  # the next process resolves the name at once
+    wait_until(lambda: c.doctor_reports("wireguard_endpoint_unresolved"), "rap doctor to report the name")
 
 
 def test_gateway_of_an_earlier_release_serves_no_device_with_an_exit_node(env):

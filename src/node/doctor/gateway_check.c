@@ -1,9 +1,12 @@
 /* `rap doctor` on a WireGuard gateway: reports its state, and tests the paths of devices' packets through this host. */
+#include "base/file.h"
 #include "node/doctor/gateway_cause.h"
 #include "node/node.h"
+#include "wire/messages/gateway_host.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
+#include <net/if.h>
 
 #define FIRST_TRY_MS 500
 #define DNS_SERVER_PORT 53
@@ -148,6 +151,53 @@ static void check_running_gateway(const struct cli_doctor *o)
     gateway_probe_close(&t.probe);
 }
 
+static bool gateway_has_ipv6(void)
+{
+    struct buf text;
+    buf_init(&text, 16);
+    const bool has = file_read("/proc/sys/net/ipv6/conf/" GATEWAY_WIREGUARD "/disable_ipv6", &text,
+                               NULL) == 0 &&
+                     buf_cstr(&text)[0] == '0';
+    buf_fini(&text);
+    return has;
+}
+
+static void check_exit_nodes(const struct cli_doctor *o)
+{
+    struct cli_check c = {.check = NULL};
+    const long long without_exit = mp_find_int(o->gateway, "devices_without_exit");
+    if (without_exit > 0) {
+        doctor_check_set(
+            &c, "wireguard_exit", CLI_CHECK_FAIL, "wireguard_exit_unreachable",
+            "an exit node is offline, blocked or disabled; devices without internet access: %lld",
+            without_exit);
+        (void)snprintf(c.next, sizeof c.next, "run `rap vpn list` on an authority");
+        o->found(o->data, &c);
+    } else if (mp_find_int(o->gateway, "exit_devices") > 0 &&
+               if_nametoindex(GATEWAY_WIREGUARD) != 0 && !gateway_has_ipv6()) {
+        doctor_check_set(&c, "wireguard_exit", CLI_CHECK_WARN, "wireguard_ipv6_disabled",
+                         "IPv6 is disabled on " GATEWAY_WIREGUARD
+                         ", so the IPv6 connections of devices with an exit node time out");
+        (void)snprintf(c.next, sizeof c.next,
+                       "set the sysctl net.ipv6.conf." GATEWAY_WIREGUARD ".disable_ipv6 to 0");
+        o->found(o->data, &c);
+    }
+}
+
+static void check_endpoint_name(const struct cli_doctor *o)
+{
+    struct cli_check c = {.check = NULL};
+    if (mp_find_bool(o->gateway, "endpoint_unresolved")) {
+        doctor_check_set(
+            &c, "wireguard_endpoint", CLI_CHECK_WARN, "wireguard_endpoint_unresolved",
+            "this host finds no IPv4 address other than loopback for the gateway's host name; a "
+            "granted subnet that contains the address would break devices' tunnels");
+        (void)snprintf(c.next, sizeof c.next,
+                       "give the name the address that devices use, in DNS or in /etc/hosts");
+        o->found(o->data, &c);
+    }
+}
+
 void node_doctor_gateway(const struct cli_doctor *o)
 {
     struct cli_check c = {.check = NULL};
@@ -157,6 +207,8 @@ void node_doctor_gateway(const struct cli_doctor *o)
     }
     if (mp_find_bool(o->gateway, "running")) {
         check_running_gateway(o);
+        check_exit_nodes(o);
+        check_endpoint_name(o);
         return;
     }
     mp_find_str(o->gateway, "problem", problem, sizeof problem);

@@ -145,12 +145,15 @@ void devices_tick(struct gateway *g)
 {
     const int64_t now_ms = clock_wall_ms();
     g->status.active_devices = g->status.expired_devices = g->status.connected_devices = 0;
+    g->status.exit_devices = g->status.devices_without_exit = 0;
     for (struct gateway_device *d = LIST_FIRST(&g->devices), *next; d != NULL; d = next) {
         next = LIST_NEXT(d, link);
         connections_sweep(d);
         subnets_sweep(d);
         if (d->listed) {
             g->status.active_devices += device_is_active(d);
+            g->status.exit_devices += !uuid_is_nil(&d->exit_id);
+            g->status.devices_without_exit += subnets_exit_is_unreachable(d);
             g->status.expired_devices += now_ms >= d->expires_at_ms;
             g->status.connected_devices += now_ms - d->handshake_ms < CONNECTED_MS;
         } else if (uv_now(&g->loop) - d->unlisted_ms >= RESET_MS) {

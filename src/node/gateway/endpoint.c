@@ -2,7 +2,6 @@
  * Replicas cannot resolve names, and neither can the web console. */
 #include "node/gateway/gateway_impl.h"
 
-#include "base/log.h"
 #include "base/text.h"
 
 #include <netinet/in.h>
@@ -44,11 +43,7 @@ static void on_endpoint_resolved(uv_getaddrinfo_t *lookup, int status, struct ad
         uv_freeaddrinfo(list);
     }
     e->lookup_due_ms = uv_now(&g->loop) + (status == UV_EAI_AGAIN ? LOOKUP_RETRY_MS : LOOKUP_MS);
-    if (e->bytes == 0 && !e->warned) {
-        log_warn(LOG_AGENT, "cannot find the IPv4 address of the gateway's endpoint", "why=\"%s\"",
-                 status == 0 ? "the name has only loopback addresses" : uv_strerror(status));
-    }
-    e->warned = e->bytes == 0;
+    g->status.endpoint_unresolved = e->bytes == 0;
 }
 
 void endpoint_tick(struct gateway *g)

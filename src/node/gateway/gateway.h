@@ -34,7 +34,10 @@ MSG_DECLARE(gateway_input, GATEWAY_INPUT_FIELDS)
     X(T, 10, U64, subnet_tunnels, 0, 0)                                              \
     X(T, 11, U64, refused_packets, 0, 0)                                             \
     X(T, 12, U64, limited_connections, 0, 0)                                         \
-    X(T, 13, U64, dns_queries, 0, 0)
+    X(T, 13, U64, dns_queries, 0, 0)                                                 \
+    X(T, 14, U64, exit_devices, 0, 0)                                                \
+    X(T, 15, U64, devices_without_exit, 0, 0) /* their exit node is granted, but does not answer */ \
+    X(T, 16, FLAG, endpoint_unresolved, 0, 0)
 MSG_DECLARE(gateway_status, GATEWAY_STATUS_FIELDS)
 
 /* `rap __gateway DATA-DIR`. Returns the exit code. */

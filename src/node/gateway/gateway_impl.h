@@ -53,7 +53,7 @@ struct gateway_device {
 /* The IPv4 addresses of the host name in the gateway's endpoint. */
 struct gateway_endpoint {
     uv_getaddrinfo_t lookup;
-    bool looking_up, resolved, warned;
+    bool looking_up, resolved;
     uint64_t lookup_due_ms; /* of the loop */
     uint8_t addresses[WIREGUARD_ADDRESSES_MAX_BYTES];
     size_t bytes;
@@ -162,6 +162,8 @@ void subnets_route_query(struct gateway_device *d, const struct gateway_service 
 /* As subnets_send, for a packet that the forwarder sent on such a route. */
 void subnets_send_query(struct gateway_device *d, uint8_t *frame, size_t size,
                         const struct flow *flow);
+/* Whether the device has tried its exit node lately, and found no active router. */
+bool subnets_exit_is_unreachable(const struct gateway_device *d);
 void subnets_flush(struct gateway_device *d);
 void subnets_renew_leases(struct gateway_device *d);
 /* Closes the tunnels that the device may no longer have or does not use, and reconnects to routers. */

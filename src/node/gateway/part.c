@@ -256,6 +256,9 @@ static void document(struct node *n, struct mp_writer *w, struct mp_doc *doc)
     mp_doc_int(w, &d, "active_devices", (int64_t)status->active_devices);
     mp_doc_int(w, &d, "connected_devices", (int64_t)status->connected_devices);
     mp_doc_int(w, &d, "connections", (int64_t)status->connections);
+    mp_doc_int(w, &d, "exit_devices", (int64_t)status->exit_devices);
+    mp_doc_int(w, &d, "devices_without_exit", (int64_t)status->devices_without_exit);
+    mp_doc_bool(w, &d, "endpoint_unresolved", status->endpoint_unresolved);
     mp_doc_end(w, &d);
 }
 
@@ -271,10 +274,12 @@ static void metrics(struct node *n, struct prom *p)
     prom_labelled(p, "state", "expired", s->expired_devices);
     prom_gauge(p, "rap_wireguard_connected_devices",
                "Devices with a handshake in the last three minutes.", s->connected_devices);
+    prom_gauge(p, "rap_wireguard_devices_without_exit",
+               "Devices whose exit node is granted but unreachable.", s->devices_without_exit);
     prom_gauge(p, "rap_wireguard_connections", "Open connections of devices to services.",
                s->connections);
-    prom_gauge(p, "rap_wireguard_subnet_tunnels", "Open tunnels of devices to subnets.",
-               s->subnet_tunnels);
+    prom_gauge(p, "rap_wireguard_subnet_tunnels",
+               "Open tunnels of devices to subnets and exit nodes.", s->subnet_tunnels);
     prom_counter(p, "rap_wireguard_refused_packets_total",
                  "Packets of devices that the gateway process refused.", s->refused_packets);
     prom_counter(p, "rap_wireguard_limited_total",

@@ -523,6 +523,19 @@ void subnets_send_query(struct gateway_device *d, uint8_t *frame, size_t size,
     }
 }
 
+bool subnets_exit_is_unreachable(const struct gateway_device *d)
+{
+    const struct subnet_tunnel *t;
+    LIST_FOREACH(t, &d->tunnels, link)
+    {
+        if (t->subnet.mask == 0 && t->active == NULL && !t->refused &&
+            now_of(t) - t->down_since_ms >= FAILOVER_MS) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void subnets_flush(struct gateway_device *d)
 {
     const struct subnet_tunnel *t;

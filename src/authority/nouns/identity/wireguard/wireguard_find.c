@@ -134,7 +134,8 @@ static int format_allowed_ips(struct db *db, const char *id, int64_t now_ms, str
     db_bind_int(st, now_ms);
     int rc;
     while ((rc = db_step(st)) == 1) {
-        (void)allowed_ips_add(&list, blob_str(db_col_text(st, "network"))); /* each is valid, and all fit */
+        (void)allowed_ips_add(
+            &list, blob_str(db_col_text(st, "network"))); /* each is valid, and all fit */
         if (db_col_int(st, "is_last") != 0) {
             exclude_endpoint(st, &list);
         }
