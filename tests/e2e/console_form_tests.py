@@ -92,7 +92,8 @@ COMPARED = {
                   "identity", "tls_verify", "sso_callbacks"),
     "grants": ("name", "subject_name", "resource_name", "ssh_logins", "approval", "record", "hours", "max_session_ms", "clipboard", "access_rules",
                "reviewers"),
-    "vpn-connections": ("name", "network", "real_network", "node_names", "dns_servers", "dns_domains", "dns_search", "route_count", "desired_state"),
+    "vpn-connections": ("name", "network", "real_network", "node_names", "dns_servers", "dns_domains", "dns_search", "route_count", "desired_state",
+                        "network6"),
     "idps": ("name", "issuer", "client_id", "local_allowed", "type", "scopes", "groups_claim", "auth_params"),
     "tokens": ("max_uses", "auto_approve", "scope_name", "scope_sources", "scope_roles", "publish_ssh", "labels"),
 }

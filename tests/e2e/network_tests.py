@@ -177,7 +177,11 @@ def test_people_are_told_what_is_wrong_with_a_network(env):
     for network, why in (("0.0.0.0/0", "--network internet"), ("10.20.0.9/32", "For single hosts"), ("10.20.0.0/24,10.21.0.0/24", "a subnet for each range")):
         refused(why, "office", "--network", network, "--node", "n5")
     refused("missing option: --network", "office", "--node", "n5")
-    refused("rap resource create", "office", "--network", "2001:db8:1234:5678::/64", "--node", "n5")
+    for why, *more in (("use 2001:db8:1234:5678::/64", "2001:db8:1234:5678::1/64"), ("--network internet", "::/0"),
+                       ("once for IPv6", "fd00:1::/64", "--network", "fd00:2::/64"),
+                       ("--address supports only IPv4", "fd00:1::/64", "--address", "fd00:1::4"),
+                       ("--as supports only IPv4", "fd00:1::/64", "--as", "10.30.0.0/16")):
+        refused(why, "office", "--network", *more, "--node", "n5")
     sent = os.path.join(env.folder, "sent.conf")
     for text, why in (("nonsense", "is not a WireGuard configuration"), ("[Interface]\nPrivateKey = k\nAddress = 10.50.0.2\n[Peer]\nPublicKey = p\n"
                                                                 "AllowedIPs = 10.50.0.0/16, 10.60.0.0/16", "has 2 networks")):

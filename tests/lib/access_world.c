@@ -81,14 +81,6 @@ static const struct world_device device_rows[WORLD_DEVICES] = {
     {.name = "host", .subject = 8, .entry = NODE_HOST, .terms = {.kind = DEVICE_CLIENT}},
 };
 
-/* Below level 31, a step with an IPv6 rule is refused. */
-static void add_ipv6_prefix(struct fsm_world *w)
-{
-    if (fsm_level(w->fsm) >= LEVEL_31) {
-        fsm_request_must(w, "vpn.set", "office", "{\"network6\":\"fd00:1::/64\"}");
-    }
-}
-
 static void create_nodes_and_resources(struct access_world *world)
 {
     static const char *const commands[][3] = {
@@ -134,7 +126,9 @@ static void create_nodes_and_resources(struct access_world *world)
     fsm_must(w, fsm_request(w, &boss, "resource.create", "",
                             "{\"name\":\"shell\",\"pool\":\"lent\",\"protocol\":\"ssh\",\"target_"
                             "ref\":\"10.1.0.1\"}"));
-    add_ipv6_prefix(w);
+    if (fsm_level(w->fsm) >= LEVEL_31) {
+        fsm_request_must(w, "vpn.set", "office", WORLD_IPV6_PREFIX);
+    }
     fsm_must(w, gateway_report(w, &(struct gateway_report){.node = NODE_GATEWAY}));
     pki_key_free(boss.key);
 }
@@ -547,7 +541,6 @@ static int apply_to(const struct access_world *world, struct fsm_world *w,
     }
     if (strcmp(step->method, "raise") == 0) {
         fsm_world_raise(w);
-        add_ipv6_prefix(w);
     }
     return strchr(step->method, '.') == NULL
                ? 0

@@ -95,6 +95,9 @@ struct world_step {
     char id[64], json[1024];
 };
 
+/* The body of the vpn.set that lets the subnet "office" have IPv6 rules, from level 31. */
+#define WORLD_IPV6_PREFIX "{\"network6\":\"fd00:1::/64\"}"
+
 struct access_world {
     struct fsm_signed *cluster;
     struct fsm_world *w;

@@ -96,6 +96,7 @@ static const char *const words[][9] = {
     {"region", "eu", "us", ""},
     {"role", "relay-node", "core-mesh", "update-cache", "vpn-connector"},
     {"network", "10.20.0.0/16", "10.30.0.0/16", "10.20.7.0/24"},
+    {"network6", "", "", "fd00:1::/64", "fd00:2::/64"},
     {"cidr", "10.20.7.0/25", "10.20.7.0/25", "10.30.7.0/24"},
     {"action", "reach", "around", "refuse"},
     {"protocol", "ssh", "https", "http"},

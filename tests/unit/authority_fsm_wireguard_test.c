@@ -448,6 +448,11 @@ static void subnets_and_their_rules_come_only_from_grants_that_allow_wireguard(v
     fsm_request_must(s->w, "grant.create", "",
                      "{\"team\":\"ops\",\"resource\":\"office\",\"name\":\"admin\",\"to\":"
                      "[\"10.20.9.9:22\"],\"wireguard\":\"deny\"}");
+    fsm_request_must(s->w, "vpn.set", "office", "{\"network6\":\"fd00:1::/64\"}");
+    fsm_request_must(s->w, "vpn.create", "",
+                     "{\"name\":\"lab\",\"network6\":\"fd00:2::/64\",\"nodes\":[\"web1\"]}");
+    fsm_request_must(s->w, "grant.create", "", "{\"user\":\"ana\",\"resource\":\"lab\"}");
+    assert_false(settings_contain(s, "fd00:") || settings_contain(s, "ipv6-only"));
     assert_true(settings_contain(s, "100.96.0.0/16") && settings_contain(s, "100.97.0.0/16"));
     for (size_t i = 0; i < ARRAY_SIZE(networks); i++) {
         assert_int_equal(settings_contain(s, networks[i][1]), i == 0);
