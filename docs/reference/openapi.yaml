@@ -1259,8 +1259,10 @@ components:
       gateway_id: {type: [string, 'null']}, endpoint: {type: [string, 'null']},
       gateway_public_key: {type: [string, 'null']}, address: {type: [string, 'null']}, dns: {type: [string, 'null']},
       address6: {type: [string, 'null'], description: "With an exit node: the address from which the gateway refuses
-      IPv6"}, allowed_ips: {type: [array, 'null'], items: {type: string}, description: "The gateway's networks and the
-      subnets that are granted now, without the gateway's endpoint; with an exit node, all addresses"}}}
+      IPv6"}, dns_search: {type: [array, 'null'], items: {type: string}, description: "The search domains of the
+      subnets that are granted now"}, allowed_ips: {type: [array, 'null'], items: {type: string}, description: "The
+      gateway's networks and the subnets that are granted now, without the gateway's endpoint; with an exit node, all
+      addresses"}}}
     wireguard_gateway: {type: object, properties: {name: {type: [string, 'null']}, endpoint: {type: [string, 'null']},
       health: {type: string}, exit_nodes: {type: [array, 'null'], items: {type: string}, description: "The exit nodes
       that the caller can select for a device on this gateway"}, id: {type: [string, 'null']},

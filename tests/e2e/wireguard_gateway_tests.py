@@ -128,7 +128,7 @@ class Device:
         with open(path, encoding="ascii") as f:
             settings = dict(line.strip().split(" = ") for line in f if " = " in line)
         self.address = settings["Address"].split("/")[0]
-        expect(settings["DNS"] == DNS, "the file's DNS server", settings["DNS"])
+        expect(settings["DNS"].split(", ")[0] == DNS, "the file's DNS server", settings["DNS"])
         script = f"""mkdir -p /run/wireguard; mount -t tmpfs none /run/wireguard
             (until wg show wg0 >/dev/null 2>&1; do sleep 0.05; done
              grep -Ev '^(Address|DNS|MTU) ' {path} | wg setconf wg0 /dev/stdin; echo ready >&3) &
@@ -254,6 +254,23 @@ def check_refusals(c, ana, bob):
            "neither a borrowed address nor an invalid message reaches the resolver", c.public.names())
 
 
+def check_short_names(c, ana, bob):
+    """The C library gets the DNS line as wg-quick would pass it on. Only ana is granted the subnet."""
+    def dns_line(device):
+        text = device.laptop.rap("device", "config", "phone", "-o", "table").out
+        return next(line for line in text.splitlines() if line.startswith("DNS = "))[6:].split(", ")
+    c.a1.ok("vpn", "set", "office", "--domain", "corp.example", "--domain", "lan", "--search", "Lan.", "--search", "eng.example")
+    wait_until(lambda: ana.lookup("nas.lan") == OFFICE, "the gateway to resolve the private top-level domain")
+    expect(ana.lookup("NAS.Lan", TCP) == ana.lookup("ci.eng.example") == OFFICE, "the subnet resolves its domains and search domains")
+    expect(bob.lookup("nas.lan") == PUBLIC and dns_line(bob) == [DNS], "another user gets neither the domain nor the search domains")
+    expect((line := dns_line(ana)) == [DNS, "lan", "eng.example"], "the DNS line has the search domains in order", line)
+    path = os.path.join(c.env.folder, "device-resolv.conf")
+    with open(path, "w", encoding="ascii") as f:
+        f.write(f"nameserver {line[0]}\nsearch {' '.join(line[1:])}\n")
+    seen = ip("netns", "exec", ana.space, "sh", "-c", f"mount --bind {path} /etc/resolv.conf && getent -s dns ahostsv4 wiki").split()
+    expect(seen[:3] == [OFFICE, "STREAM", "wiki.lan"], "a short name resolves on the device", seen)
+
+
 def check_local_names(c, ana):
     for name in ("_dns.resolver.arpa", "use-application-dns.net", "1.0.96.100.in-addr.arpa", "9.8.97.100.in-addr.arpa", "rap"):
         for kind in (UDP, TCP):
@@ -368,6 +385,7 @@ def test_wireguard_device_reaches_what_is_granted_until_its_access_ends(env):
     c.signal_helpers(signal.SIGCONT)
     cy.wait_active()
     check_local_names(c, ana)
+    check_short_names(c, ana, bob)
     check_larger_mtu(ana)
     check_early_renewal(cy)
     wait_until(lambda: "active devices: 3, connected: 3" in str(doctor(c.n1)), "rap doctor to count the devices")

@@ -7,7 +7,7 @@ import { href } from "../base/address";
 import { duration, exact, until } from "../base/format";
 import { command } from "../forms/form";
 import { AddDevice, RenewDevice } from "../forms/wireguard";
-import { allowedIps } from "../keys/wireguard";
+import { allowedIps, dnsLine } from "../keys/wireguard";
 import { Ago } from "../parts/ago";
 import { Command } from "../parts/command";
 import { ActButton, useDialogs } from "../parts/deciding";
@@ -89,6 +89,11 @@ function DeviceSection({ device: d, gateway }: { device: WireguardDevice; gatewa
       <Command wide noun="text" text={allowedIps(d)} />
       {d.exit_name == null &&
         <p class="hint">This list changes when you are granted a subnet. If the tunnel in your app has other allowed IPs, copy this list into the tunnel.</p>}
+      {(d.dns_search ?? []).length > 0 && <>
+        <h3>DNS</h3>
+        <Command wide noun="text" text={dnsLine(d)} />
+        <p class="hint">Short names work if the tunnel in your app has these entries.</p>
+      </>}
       <div class="actions">
         <button type="button" class={state === "expired" ? "primary" : ""} aria-label={`Renew ${d.name}`} onClick={() => show(<RenewDevice device={d} />)}>Renew</button>
         <ActButton act={revoke(d)} />

@@ -31,6 +31,7 @@ ANSWER(wireguard_device, COL("DEVICE", "name", TEXT) COL("GATEWAY", "gateway_nam
        COL("FROM", "last_endpoint", TEXT) COL("ID", "id", ID) KEYS(TIME, "created_at") KEYS(NUMBER, "mtu")
        KEYS(TEXT, "login public_key gateway_id endpoint gateway_public_key address dns")
        KEYS(TEXT, "address6", "With an exit node: the address from which the gateway refuses IPv6")
+       KEYS(LIST, "dns_search", "The search domains of the subnets that are granted now")
        KEYS(LIST, "allowed_ips", "The gateway's networks and the subnets that are granted now, without the gateway's endpoint; "
             "with an exit node, all addresses"))
 ANSWER(wireguard_gateway, COL("GATEWAY", "name", TEXT) COL("ENDPOINT", "endpoint", TEXT) COL("HEALTH", "health", STATE)

@@ -345,7 +345,7 @@ const struct cli_cmd cli_access_commands[] = {
       {"for", "T", "Time until the device expires, at most 30d (default: 12h)", false, false},
       {"file", "F", "Write the configuration to this new file", false, false}}},
     {"device", "config", "NAME", NULL,
-     "The output omits the private key. Copy the AllowedIPs line into the app after you are granted another subnet.",
+     "The output omits the private key. Copy the AllowedIPs and DNS lines into the app after you are granted another subnet.",
      CLI_READS, cli_run_device_config, {{0}}},
     {"device", "revoke", "ID|USER/HOST", NULL,
      "USER/HOST selects every login of that user on that host.\n\n"

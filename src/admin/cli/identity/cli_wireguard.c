@@ -87,6 +87,17 @@ static void add_allowed_ips(struct buf *out, struct blob device)
     }
 }
 
+/* The apps take each entry of the DNS line that is not an address as a search domain. Below level 31, there is no list. */
+static void add_search_domains(struct buf *out, struct blob device)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(device, "dns_search"));
+    const uint32_t count = mp_get_array(&r, SPLIT_DNS_SEARCH_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        add_value(out, ", ", mp_get_str(&r, SPLIT_DNS_DOMAIN_MAX_BYTES));
+    }
+}
+
 /* private_key NULL: the line is left out. Exit code. */
 static int format_file(struct cli *c, struct blob device, const char *private_key, struct buf *out)
 {
@@ -101,6 +112,7 @@ static int format_file(struct cli *c, struct blob device, const char *private_ke
         add_value(out, ", ", blob_str(address6));
     }
     add_field(out, "\nDNS = ", device, "dns");
+    add_search_domains(out, device);
     buf_addf(out, "\nMTU = %lld\n\n[Peer]", (long long)mp_find_int(device, "mtu"));
     add_field(out, "\nPublicKey = ", device, "gateway_public_key");
     add_field(out, "\nEndpoint = ", device, "endpoint");

@@ -52,7 +52,14 @@ int wireguard_key_is_delegated(struct db *db, unsigned level, const char *key_he
 #define DEVICE_31                                                                                 \
     DEVICE(" OR (d.exit_resource_id IS NOT NULL AND w.supports_exits IS NULL)",                   \
            "iif(d.exit_resource_id IS NULL, ?3, json_array('0.0.0.0/0', '::/0'))",                \
-           ", " SQL_EXIT_NAME("d") " AS exit_name, " EXIT_STATE " AS exit_state, " ADDRESS6 " AS address6")
+           ", " SQL_EXIT_NAME("d") " AS exit_name, " EXIT_STATE " AS exit_state, " ADDRESS6 " AS address6, " \
+           SEARCH_DOMAINS " AS dns_search")
+/* Those of older subnets come first, so that a new subnet does not change what a short name means. */
+#define SEARCH_DOMAINS                                                                            \
+    "(SELECT json_group_array(domain) FROM (SELECT domain FROM (SELECT s.value AS domain,"        \
+    " row_number() OVER (ORDER BY v.created_at, v.id, s.key) AS place FROM vpn_connections v,"    \
+    " json_each(v.dns_search) s WHERE v.id IN (SELECT r.id FROM " GRANTED_NETWORKS "))"           \
+    " GROUP BY domain ORDER BY min(place) LIMIT 16))"
 #define EXIT_STATE                                                                                \
     "iif(d.exit_resource_id IS NULL, NULL, coalesce((SELECT CASE WHEN NOT EXISTS (SELECT 1 FROM " \
     GRANTED_NETWORKS " AND r.id = v.id) THEN 'not granted' WHEN v.desired_state = 'disabled' THEN" \
@@ -75,6 +82,7 @@ int wireguard_key_is_delegated(struct db *db, unsigned level, const char *key_he
     GATEWAYS(", (SELECT json_group_array(label) FROM " EXITS " WHERE w.supports_exits) AS exit_nodes")
 /* clang-format on */
 _Static_assert(WIREGUARD_MTU == 1280 && WIREGUARD_GATEWAY_HOST == 1, "DEVICE must match");
+_Static_assert(SPLIT_DNS_SEARCH_MAX == 16, "SEARCH_DOMAINS must match");
 
 int wireguard_device_find(struct db *db, const struct wireguard_owner *owner, struct blob name,
                           char ret_id[UUID_TEXT_MAX])
