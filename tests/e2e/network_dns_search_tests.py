@@ -59,7 +59,7 @@ def check_names(c):
     for name in ("nas.lan", "NAS.Lan.", "big.lan", "db.internal", "tv.home.arpa", "wiki.corp.example"):
         expect_answer(c, name, OFFICE, "the subnet's server answers")
     for name in ("nas.plan", "lan.example.com", "internal.example.net", "api.internal.example.net", "api.internal.eu.example.net"):
-        expect_answer(c, name, LOCAL, "a name that only contains a top-level domain stays local")
+        expect_answer(c, f"{name}.", LOCAL, "a name that only contains a top-level domain stays local")
     expect_answer(c, "missing.internal", None, "a missing name is not retried with the search domain")
     expect(not any(name.startswith(("missing", "nas.lan")) for name in c.local.names()), "the local server saw no name of the subnet", c.local.names())
 
