@@ -7,8 +7,8 @@
  *     backlog.c   packets of handshakes wait (pure)
  *     demux.c     connection ids, reset tokens; packets of strangers: accept, Retry, resets
  *     session.c   one QUIC connection: dial, accept, timers, closing (session_glue.c: what the
- *                 library calls; session_write.c: packets out; packet_size.c: how large; pace.c: when)
- *     stall.c     sessions that hear their peer, but deliver nothing
+ *                 library calls; session_write.c: packets out; pace.c: when)
+ *     mtu/        how large packets may be, and sessions whose path is too narrow
  *     dormancy.c  fewer keep-alives on the idle sessions of a node that has many
  *     told.c      when to come again
  *     tls.c       credentials, verification, ALPN
@@ -53,7 +53,7 @@
 #include "fabric/handshake.h"
 #include "fabric/nat/driver.h"
 #include "fabric/pace.h"
-#include "fabric/packet_size.h"
+#include "fabric/mtu/packet_size.h"
 #include "fabric/path.h"
 #include "fabric/peer.h"
 #include "fabric/peer_exit.h"
@@ -63,7 +63,7 @@
 #include "fabric/resume.h"
 #include "fabric/seam.h"
 #include "fabric/source_limit.h"
-#include "fabric/stall.h"
+#include "fabric/mtu/stall.h"
 #include "fabric/timers.h"
 #include "fabric/tls.h"
 #include "wire/msg.h"
