@@ -647,6 +647,7 @@ void entry_tick(struct access *a, uint64_t now_ms)
             c->stream = NULL;
             end(c);
         }
+        entry_notify_path(c);
         if (entry_serving_node_is_silent(c, now_ms)) {
             fabric_stream_reset(c->stream, -ERR_CANCELED);
             on_stream_closed(NULL, c, -ERR_UNREACHABLE);

@@ -39,6 +39,7 @@ struct client {
     bool asked;    /* for a lease: once is enough */
     bool asking;   /* an authority has our question: the client waits for it even when it is gone */
     bool gone;
+    bool path_lost;    /* as the client was last notified */
     bool awaits_loan;  /* the stream is paused until the client has answered LOAN_READY */
     struct loan *loan; /* NULL: the client reads and writes its own socket */
     bool connection;   /* to a service; otherwise a control stream, such as the hold of a session */
@@ -70,6 +71,8 @@ void entry_paths_document(const struct client *asker, struct buf *doc);
 /* Whether a new connection has waited too long for a session with the serving node. A node that answers has more time,
  * for a handshake on a lossy link or for a slow service. So has a connection that resumes. */
 bool entry_serving_node_is_silent(const struct client *c, uint64_t now_ms);
+/* Notifies the client when its stream has waited for a session with the serving node, and when it resumes. */
+void entry_notify_path(struct client *c);
 /* Explains why no authority answered a request. */
 const char *entry_authority_error(int rc);
 

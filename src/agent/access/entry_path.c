@@ -6,6 +6,7 @@
 #define PATH_DOC_MAX 96
 #define PATHS_MAX 128 /* pairs of a resource and a serving node in one report */
 #define SILENT_MS 7000
+#define LOST_AFTER_MS 5000 /* A session that moves to another path takes less. */
 
 struct path_search {
     const struct uuid *node_id;
@@ -145,6 +146,25 @@ bool entry_serving_node_is_silent(const struct client *c, uint64_t now_ms)
     }
     CHECK(msg_decode(&access_request_desc, MSG_LENIENT, buf_blob(&c->request), &request) == 0);
     return !request.resume;
+}
+
+void entry_notify_path(struct client *c)
+{
+    struct access_request request;
+    /* `back` may hold the answer, which must be the client's first frame. */
+    if (c->state != CL_RELAYING || c->stream == NULL || c->back.len > 0) {
+        return;
+    }
+    const bool lost = fabric_stream_away_ms(c->stream) > LOST_AFTER_MS;
+    if (lost == c->path_lost) {
+        return;
+    }
+    c->path_lost = lost;
+    CHECK(msg_decode(&access_request_desc, MSG_LENIENT, buf_blob(&c->request), &request) == 0);
+    if (request.path_notices) {
+        const uint8_t notice = lost ? ACCESS_PATH_LOST : ACCESS_PATH_RESTORED;
+        (void)frame_pipe_send_always(&c->pipe, blob_of(&notice, sizeof notice));
+    }
 }
 
 /* The settings include the target, so only the node's own reverse proxy gets them. The serving node has no say in them. */

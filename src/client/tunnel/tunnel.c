@@ -283,6 +283,7 @@ static void send_request(struct talk *k)
         .verb = k->number == RENEWAL ? ACCESS_LEASE : ACCESS_OPEN,
         .stream = is_stream(k) ? k->number : 0,
         .resume = k->was_open,
+        .path_notices = true,
         .received = is_stream(k) ? k->duct.received : 0,
         .speaks = t->cfg.network ? DUCT_DATAGRAMS : DUCT_EXACT,
         .desk = t->cfg.desk && is_stream(k),
@@ -460,6 +461,10 @@ static void on_frame(void *data, struct blob frame)
         on_renewed(k, frame);
     } else if (!k->answered) {
         on_answer(k, frame);
+    } else if (frame.len == 1 &&
+               (frame.data[0] == ACCESS_PATH_LOST || frame.data[0] == ACCESS_PATH_RESTORED)) {
+        k->lost_ms = frame.data[0] == ACCESS_PATH_LOST ? clock_mono_ms() : 0;
+        report_path(k->t);
     } else if (is_stream(k)) {
         rc = OS_HAS_LOANS ? lending_receive(&k->lending, frame) : duct_frame(&k->duct, frame);
         if (rc != 0) {

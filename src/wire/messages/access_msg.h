@@ -90,6 +90,7 @@ enum access_verb {
     X(T, 28, STR, ssh_login_long, SSH_LOGIN_MAX_BYTES, 0) /* replaces ssh_login if that is too short; older nodes skip it */ \
     X(T, 40, STR, cursor, RESOURCES_CURSOR_MAX, 0) /* WHOAMI: the previous page's resources_cursor */ \
     X(T, 60, STR, web_host, WEB_PUBLIC_HOST_MAX, 0) /* OPEN, by the reverse proxy: the public HOST[:PORT] of the application */ \
+    X(T, 61, FLAG, path_notices, 0, 0)     /* OPEN: the client reads enum access_path_notice */ \
     X(T, 145, U64, speaks, 0, 0)           /* OPEN: DUCT_EXACT; an old entry node leaves it out */ \
     X(T, 146, FLAG, look, 0, 0)            /* OPEN of stream 0: nothing is opened; the answer says where it would be */ \
     X(T, 147, U64, egress_count, 0, 0)     /* set by the entry node: so many nodes serve it */ \
@@ -99,6 +100,9 @@ enum access_verb {
     X(T, 155, STR, client_address, IP_TEXT_MAX_BYTES, 0) /* of the browser or WireGuard device that the entry node serves; an authority overwrites it */ \
     X(T, 156, STR, claimed_address, IP_TEXT_MAX_BYTES, 0) /* LEASE: set by an authority, to the entry node's client_address */
 MSG_DECLARE(access_request, ACCESS_REQUEST_FIELDS) /* NOLINT(*.Padding): key order */
+
+/* A frame of one byte that the entry node inserts between the frames of an open stream. */
+enum access_path_notice { ACCESS_PATH_LOST = '-', ACCESS_PATH_RESTORED = '+' };
 
 /* It can record: -ERR_RECORDED says that it has to, or should; it says what came of that, and asks again. */
 enum access_recorder { RECORDER_NONE = 0, RECORDER_THERE = 1, RECORDER_TRIED = 2 };
