@@ -379,6 +379,11 @@ def test_exit_carries_ipv6_while_it_offers_it_and_nothing_leaks(env):
     ip("-n", n5, "route", "add", "default", "via", "2001:db8:5::1")
     expect_ipv6("after its default route has returned")
     out.expect_note("IPv6 internet traffic is routed through exit node out")
+    c.a1.ok("vpn", "route", "out", "198.51.100.77", "--action", "refuse")
+    expect_refusal("while the exit has a route policy")
+    wait_until(lambda: "route policies" in (c.a1.ok("vpn", "show", "out")["detail"] or ""), "the cause to be shown")
+    c.a1.ok("vpn", "unroute", "out", "198.51.100.77")
+    expect_ipv6("after the policy was removed")
     out.close()
 
     out = Connection(c, "out", "--kill-switch")

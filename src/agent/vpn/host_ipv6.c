@@ -31,7 +31,8 @@ static void set_ipv6_state(struct vpn *n, enum vpn_ipv6_state state, const char 
 static void send_ipv6_request(const struct vpn *n, const char *verb, bool renewal)
 {
     char text[REQUEST_MAX];
-    if (n->valid && n->ipv6.text[0] != '\0' && n->v->helper_ipv6 == HELPER_IPV6_SUPPORTED) {
+    if (n->valid && n->ipv6.text[0] != '\0' && !n->ipv6.withheld &&
+        n->v->helper_ipv6 == HELPER_IPV6_SUPPORTED) {
         (void)snprintf(text, sizeof text, "ipv6 %s %s", verb, n->ipv6.text);
         (void)vpn_host_send(n->v, text, renewal);
     }
@@ -55,7 +56,10 @@ void vpn_ipv6_hang_up(struct vpns *v)
 
 void vpn_ipv6_prepare(struct vpn *n)
 {
-    if (n->ipv6.text[0] != '\0' && n->v->helper_ipv6 == HELPER_IPV6_UNSUPPORTED) {
+    if (n->ipv6.withheld) {
+        set_ipv6_state(n, VPN_IPV6_UNAVAILABLE,
+                       "IPv6 would bypass the route policies of this exit node");
+    } else if (n->ipv6.text[0] != '\0' && n->v->helper_ipv6 == HELPER_IPV6_UNSUPPORTED) {
         set_ipv6_state(n, VPN_IPV6_FAILED, HELPER_TOO_OLD);
     }
     send_ipv6_request(n, "add", false);
@@ -68,13 +72,18 @@ void vpn_ipv6_hold(const struct vpn *n, int64_t left_ms)
     send_ipv6_request(n, verb, left_ms > 0);
 }
 
+static bool uses_prefix(const struct vpn *n, const char *prefix)
+{
+    return !n->ipv6.withheld && strcmp(n->ipv6.text, prefix) == 0;
+}
+
 void vpn_ipv6_forget(struct vpn *n)
 {
     const struct vpn *other;
     bool shared = false; /* with another exit, or with a subnet that replaces this one */
     LIST_FOREACH(other, &n->v->all, link)
     {
-        shared = shared || (other != n && strcmp(other->ipv6.text, n->ipv6.text) == 0);
+        shared = shared || (other != n && uses_prefix(other, n->ipv6.text));
     }
     if (!shared) {
         send_ipv6_request(n, "forget", false);
@@ -116,7 +125,7 @@ bool vpn_ipv6_take_answer(struct vpns *v, const char *text)
                                                                          : VPN_IPV6_FAILED;
     LIST_FOREACH(n, &v->all, link) /* all exits have the same prefix */
     {
-        if (strcmp(n->ipv6.text, prefix) == 0) {
+        if (uses_prefix(n, prefix)) {
             set_ipv6_state(n, state, text + why_at);
         }
     }

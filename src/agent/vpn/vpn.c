@@ -348,10 +348,12 @@ static void take_routes(struct vpn *n, struct config_vpn *c)
     }
 }
 
-/* An exit node offers IPv6 whenever its host can. */
-static struct vpn_ipv6 ipv6_part_of(const struct config_vpn *c)
+/* An exit node offers IPv6 whenever its host can, unless a route policy refuses or excludes a site. Policies name IPv4
+ * addresses, and the site's IPv6 addresses are unknown. */
+static struct vpn_ipv6 ipv6_part_of(const struct config_vpn *c, const struct vpn_routes *routes)
 {
-    struct vpn_ipv6 part = {.prefix = ip6_internet};
+    struct vpn_ipv6 part = {.prefix = ip6_internet,
+                            .withheld = vpn_is_internet(c->network) && vpn_routes_restrict(routes)};
     if (vpn_is_internet(c->network) ||
         vpn_subnet6_parse(c->network6, &part.prefix, &ERRMSG_INIT) == 0) {
         ip6_prefix_format(&part.prefix, part.text);
@@ -379,8 +381,8 @@ static void take(struct vpns *v, struct config_vpn *c)
     text_copy(address, sizeof address, c->address);
     text_copy(peer, sizeof peer, c->peer);
     text_copy(n->credential, sizeof n->credential, c->credential_ref);
-    const struct vpn_ipv6 ipv6 = ipv6_part_of(c);
-    const bool new_ipv6 = strcmp(ipv6.text, n->ipv6.text) != 0;
+    const struct vpn_ipv6 ipv6 = ipv6_part_of(c, &n->routes);
+    const bool new_ipv6 = strcmp(ipv6.text, n->ipv6.text) != 0 || ipv6.withheld != n->ipv6.withheld;
     if (new_ipv6) { /* the connections of the IPv4 part stay open */
         vpn_ipv6_forget(n);
         n->ipv6 = ipv6;

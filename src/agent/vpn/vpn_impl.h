@@ -18,6 +18,7 @@ enum vpn_ipv6_state {
 struct vpn_ipv6 {
     char text[IP6_PREFIX_TEXT_MAX]; /* "": the network has no IPv6 part */
     struct ip6_prefix prefix;
+    bool withheld; /* IPv6 would bypass the route policies of this exit node */
     enum vpn_ipv6_state state;
     char why[VPN_DETAIL_MAX + 1]; /* why it is not on; while it is on, a warning or "" */
 };
