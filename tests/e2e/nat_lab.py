@@ -125,22 +125,27 @@ class NatPair:
         self.echo()
         return self
 
-    def connect_tunnel(self, network):
-        """Connects to "internet" or to the office's "lan". Returns a function that sends a datagram there and returns the answer."""
-        a1, name = self.lab.a1, f"{network}-{self.node.name}"
-        if network == "internet":
-            space, host, roles = self.lab.net.router, WEB, ("vpn-connector", "vpn-exit")
-            self.lab.sh(space, f"ip address add {WEB} dev lo")
-        else:
-            space, host, roles, network = self.office.router, self.office.ip(1), ("vpn-connector",), f"{self.office.lan}/29"
-        serve_udp(self.lab.env, space, host, UDP_PORT)
-        for role in roles:
+    def publish(self, network):
+        """Makes the node the router of "internet" or of the office's "lan", and returns the name of that resource."""
+        a1, name, is_exit = self.lab.a1, f"{network}-{self.node.name}", network == "internet"
+        for role in ("vpn-connector", "vpn-exit") if is_exit else ("vpn-connector",):
             a1.ok("role", "assign", self.node.name, role, "--yes")
-        a1.ok("vpn", "create", name, "--network", network, "--node", self.node.name)
+        a1.ok("vpn", "create", name, "--network", network if is_exit else f"{self.office.lan}/29", "--node", self.node.name)
         a1.ok("grant", "create", "--user", self.user, "--resource", name)
-        wait_until(lambda: all(v["state"] == "running" for v in a1.get("/v1/vpn-connections")["items"]), "an active gateway")
+        wait_until(lambda: a1.ok("vpn", "show", name)["state"] == "running", "an active gateway")
+        return name
+
+    def open_tunnel(self, name):
         self.tunnel = self.client.start("connect", name)
         expect(line := self.tunnel.stdout.readline(), "the tunnel opens", line or self.tunnel.stderr.read())
+
+    def connect_tunnel(self, network):
+        """Connects to "internet" or to the office's "lan". Returns a function that sends a datagram there and returns the answer."""
+        space, host = (self.lab.net.router, WEB) if network == "internet" else (self.office.router, self.office.ip(1))
+        if network == "internet":
+            self.lab.sh(space, f"ip address add {WEB} dev lo")
+        serve_udp(self.lab.env, space, host, UDP_PORT)
+        self.open_tunnel(self.publish(network))
         return lambda: ask(self.client_space, host, UDP_PORT)
 
     def echo(self):
