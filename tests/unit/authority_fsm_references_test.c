@@ -387,7 +387,10 @@ static void scene_init(struct scene *s, struct fsm_world *w, unsigned level)
     MUST(s, ROLLOUT_PIN, rollout_pin, .node_id = s->id[OBJECT_NODE], .pinned = true);
     if (level >= LEVEL_30) {
         run_sql(w, "UPDATE idp_people SET issuer = '" ISSUER "'");
-        run_sql(w, "INSERT INTO wireguard_gateways VALUES ('%s', '', '', '', '', 0, '', 2)",
+        run_sql(w,
+                "INSERT INTO wireguard_gateways (node_id, cluster_id, endpoint, public_key,"
+                " device_network, device_base, service_network, last_host) VALUES ('%s', '', '', "
+                "'', '', 0, '', 2)",
                 id_text(s, OBJECT_NODE, idp));
         run_sql(w,
                 "INSERT INTO admin_devices (id, cluster_id, user_id, name, public_key, "

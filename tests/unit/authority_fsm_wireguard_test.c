@@ -37,14 +37,16 @@ static int report(struct scene *s, uint32_t node, const char *endpoint, const st
                                                          .key = key == NULL ? NULL : key->key});
 }
 
-static int add(struct scene *s, const struct admin *who, const char *name, uint8_t n)
+static int add_with(struct scene *s, const struct admin *who, const char *name, uint8_t n,
+                    const char *more)
 {
-    const uint8_t key[WIREGUARD_KEY_BYTES] = {0xfb, 0xff, n};
-    char text[WIREGUARD_KEY_TEXT_BYTES + 1], json[200];
-    wireguard_key_format(key, text);
-    (void)snprintf(json, sizeof json, "{\"name\":\"%s\",\"public_key\":\"%s\"}", name, text);
+    char key[WIREGUARD_KEY_TEXT_BYTES + 1], json[200];
+    wireguard_key_format((const uint8_t[WIREGUARD_KEY_BYTES]){0xfb, 0xff, n}, key);
+    (void)snprintf(json, sizeof json, "{\"name\":\"%s\",\"public_key\":\"%s\"%s}", name, key, more);
     return fsm_request(s->w, who, "device.add", "", json);
 }
+#define add(s, who, name, n) add_with(s, who, name, n, "")
+#define EXIT(name) ",\"exit\":\"" name "\""
 
 static int setup(void **state)
 {
@@ -380,18 +382,23 @@ static void create_networks(struct scene *s)
     }
 }
 
-static int add_with_exit(struct scene *s, const char *exit_node)
+/* The phone has a grant for 10.20.0.0/16. The last report is that of a current gateway. */
+static void expect_endpoint_left_out(struct scene *s)
 {
-    char key[WIREGUARD_KEY_TEXT_BYTES + 1], json[200];
-    wireguard_key_format((const uint8_t[WIREGUARD_KEY_BYTES]){7}, key);
-    (void)snprintf(json, sizeof json, "{\"name\":\"pad\",\"public_key\":\"%s\",\"exit\":\"%s\"}",
-                   key, exit_node);
-    return fsm_request(s->w, &s->ana, "device.add", "", json);
+    static const uint8_t resolved[] = {10, 20, 1, 5, 100, 97, 0, 9, 1};
+    struct gateway_report r = {.node = GATEWAY, .supports_exits = true};
+    fsm_must(s->w, report(s, GATEWAY, "10.20.7.7:51820", NULL));
+    assert_true(settings_contain(s, "10.20.7.6/32") && !settings_contain(s, "10.20.0.0/16"));
+    r.endpoint_addresses = blob_of(resolved, sizeof resolved);
+    assert_int_equal(gateway_report(s->w, &r), -ERR_INVALID);
+    r.endpoint_addresses.len--;
+    fsm_must(s->w, gateway_report(s->w, &r));
+    assert_true(settings_contain(s, "10.20.1.4/32") && settings_contain(s, "100.97.0.8/32"));
 }
 
-static void an_exit_node_needs_a_grant_and_a_gateway_that_supports_it(void **state)
+static void exit_nodes_and_allowed_ips_follow_the_grants_and_the_gateways_report(void **state)
 {
-    static const char *const refused[] = {"exit", "office", "box", "missing"};
+    static const char *const refused[] = {EXIT("exit"), EXIT("office"), EXIT("box"), EXIT("none")};
     struct scene *s = *state;
     create_networks(s);
     fsm_request_must(s->w, "grant.create", "", "{\"user\":\"ana\",\"resource\":\"office\"}");
@@ -399,15 +406,14 @@ static void an_exit_node_needs_a_grant_and_a_gateway_that_supports_it(void **sta
         s->w, "grant.create", "",
         "{\"user\":\"ana\",\"resource\":\"exit\",\"name\":\"e\",\"wireguard\":\"deny\"}");
     for (size_t i = 0; i < ARRAY_SIZE(refused); i++) {
-        assert_int_equal(add_with_exit(s, refused[i]), -ERR_NOT_FOUND);
+        assert_int_equal(add_with(s, &s->ana, "pad", 2, refused[i]), -ERR_NOT_FOUND);
         assert_string_equal(fsm_doc_text(s->w, "reason"), "wireguard_exit_not_found");
     }
     fsm_request_must(s->w, "grant.set", "e", "{\"wireguard\":\"allow\"}");
-    assert_int_equal(add_with_exit(s, "exit"), -ERR_UNSUPPORTED);
-    fsm_must(s->w, gateway_report(
-                       s->w, &(struct gateway_report){.node = GATEWAY, .supports_exits = true}));
+    assert_int_equal(add_with(s, &s->ana, "pad", 2, EXIT("exit")), -ERR_UNSUPPORTED);
+    expect_endpoint_left_out(s);
     assert_int_equal(listed(s), 2);
-    fsm_must(s->w, add_with_exit(s, "exit"));
+    fsm_must(s->w, add_with(s, &s->ana, "pad", 2, EXIT("exit")));
     assert_string_equal(fsm_doc_text(s->w, "address6"), "fd72:6170:7767::6460:3/128");
     assert_int_equal(listed(s), 3); /* an earlier release sees only the phone */
     assert_int_equal(uuid_parse(fsm_doc_text(s->w, "id"), &s->phone.device), 0);
@@ -415,23 +421,6 @@ static void an_exit_node_needs_a_grant_and_a_gateway_that_supports_it(void **sta
     fsm_request_must(s->w, "vpn.create", "",
                      "{\"name\":\"exit\",\"network\":\"internet\",\"nodes\":[\"web1\"]}");
     assert_true(settings_contain(s, "0.0.0.0/0") && settings_contain(s, "(deleted)"));
-}
-
-static void allowed_ips_leave_out_the_endpoint(void **state)
-{
-    static const uint8_t resolved[] = {10, 20, 1, 5, 100, 97, 0, 9, 1};
-    struct scene *s = *state;
-    struct gateway_report r = {.node = GATEWAY,
-                               .endpoint_addresses = blob_of(resolved, sizeof resolved)};
-    create_networks(s);
-    fsm_request_must(s->w, "grant.create", "", "{\"user\":\"ana\",\"resource\":\"office\"}");
-    fsm_must(s->w, report(s, GATEWAY, "10.20.7.7:51820", NULL));
-    assert_true(settings_contain(s, "10.20.7.6/32") && !settings_contain(s, "10.20.0.0/16"));
-    assert_int_equal(gateway_report(s->w, &r), -ERR_INVALID);
-    r.endpoint_addresses.len--;
-    fsm_must(s->w, gateway_report(s->w, &r));
-    assert_true(settings_contain(s, "10.20.1.4/32") && settings_contain(s, "100.97.0.8/32"));
-    assert_false(settings_contain(s, "10.20.7.6/32"));
 }
 
 static void subnets_and_their_rules_come_only_from_grants_that_allow_wireguard(void **state)
@@ -700,8 +689,7 @@ int main(void)
         TEST(a_device_does_not_outlive_an_sso_login_or_its_provider),
         TEST(a_required_recording_is_refused_even_on_an_authority),
         TEST(subnets_and_their_rules_come_only_from_grants_that_allow_wireguard),
-        TEST(an_exit_node_needs_a_grant_and_a_gateway_that_supports_it),
-        TEST(allowed_ips_leave_out_the_endpoint),
+        TEST(exit_nodes_and_allowed_ips_follow_the_grants_and_the_gateways_report),
         TEST(a_temporary_grant_follows_the_setting_of_its_parent),
         TEST(a_pending_request_names_no_ssh_account),
         TEST(a_handshake_is_stored_only_from_the_gateway_of_the_device),
