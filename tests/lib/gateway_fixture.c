@@ -1,4 +1,5 @@
 #include "lib/gateway_fixture.h"
+#include "lib/fsm_request.h"
 
 #include "authority/state/fsm_impl.h"
 #include "wire/node_msg.h"
@@ -56,6 +57,21 @@ int gateway_report(struct fsm_world *w, const struct gateway_report *r)
     buf_fini(&handshakes);
     buf_fini(&delegations);
     return rc;
+}
+
+void gateway_create_networks(struct fsm_world *w, const struct uuid *web1,
+                             const char *const networks[][2], size_t count)
+{
+    fsm_must(w, fsm_do(w, CMD_NODE_HEALTH,
+                       &(struct node_health){.node_id = *web1,
+                                             .health = blob_str("healthy"),
+                                             .capabilities = FSM_LIST("can_run_vpn_exit")}));
+    fsm_request_must(w, "role.assign", "", "{\"node\":\"web1\",\"role\":\"vpn-exit\"}");
+    for (size_t i = 0; i < count; i++) {
+        fsm_request_must(w, "vpn.create", "",
+                         "{\"name\":\"%s\",\"network\":\"%s\",\"nodes\":[\"web1\"]}",
+                         networks[i][0], networks[i][1]);
+    }
 }
 
 void gateway_insert_device(struct fsm_world *w, uint32_t node, const struct uuid *id,

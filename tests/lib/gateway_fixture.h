@@ -18,6 +18,10 @@ struct gateway_report {
 };
 int gateway_report(struct fsm_world *w, const struct gateway_report *r);
 
+/* Makes the node web1 the router of these pairs of a name and a network. */
+void gateway_create_networks(struct fsm_world *w, const struct uuid *web1,
+                             const char *const networks[][2], size_t count);
+
 /* Inserts a device named "phone" that is active for 12 hours, whether or not the user has a factor. */
 void gateway_insert_device(struct fsm_world *w, uint32_t node, const struct uuid *id,
                            const char *login);

@@ -368,20 +368,6 @@ static const char *const networks[][2] = {{"office", "10.20.0.0/16"},
                                           {"ungranted", "10.40.0.0/16"},
                                           {"exit", "internet"}};
 
-static void create_networks(struct scene *s)
-{
-    fsm_must(s->w, fsm_do(s->w, CMD_NODE_HEALTH,
-                          &(struct node_health){.node_id = s->other,
-                                                .health = blob_str("healthy"),
-                                                .capabilities = FSM_LIST("can_run_vpn_exit")}));
-    fsm_request_must(s->w, "role.assign", "", "{\"node\":\"web1\",\"role\":\"vpn-exit\"}");
-    for (size_t i = 0; i < ARRAY_SIZE(networks); i++) {
-        fsm_request_must(s->w, "vpn.create", "",
-                         "{\"name\":\"%s\",\"network\":\"%s\",\"nodes\":[\"web1\"]}",
-                         networks[i][0], networks[i][1]);
-    }
-}
-
 /* The phone has a grant for 10.20.0.0/16. The last report is that of a current gateway. */
 static void expect_endpoint_left_out(struct scene *s)
 {
@@ -400,7 +386,7 @@ static void exit_nodes_and_allowed_ips_follow_the_grants_and_the_gateways_report
 {
     static const char *const refused[] = {EXIT("exit"), EXIT("office"), EXIT("box"), EXIT("none")};
     struct scene *s = *state;
-    create_networks(s);
+    gateway_create_networks(s->w, &s->other, networks, ARRAY_SIZE(networks));
     fsm_request_must(s->w, "grant.create", "", "{\"user\":\"ana\",\"resource\":\"office\"}");
     fsm_request_must(
         s->w, "grant.create", "",
@@ -426,7 +412,7 @@ static void exit_nodes_and_allowed_ips_follow_the_grants_and_the_gateways_report
 static void subnets_and_their_rules_come_only_from_grants_that_allow_wireguard(void **state)
 {
     struct scene *s = *state;
-    create_networks(s);
+    gateway_create_networks(s->w, &s->other, networks, ARRAY_SIZE(networks));
     fsm_request_must(s->w, "team.create", "", "{\"name\":\"ops\"}");
     fsm_request_must(s->w, "team.add", "ops", "{\"user\":\"ana\"}");
     fsm_request_must(s->w, "grant.create", "", "{\"user\":\"ana\",\"resource\":\"exit\"}");
