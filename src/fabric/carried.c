@@ -13,6 +13,7 @@
  * A session that looks up proves nothing, because its keep-alives are small, and those of a dormant one are rare. So when a
  * dial is silent or a session with an authority is lost, the remaining authorities get that question. */
 #include "fabric/fabric_impl.h"
+#include "fabric/around_known.h"
 
 #include "base/log.h"
 #include "base/os/udp.h"
@@ -286,13 +287,16 @@ static void send_question(struct fabric *f, const struct addr *address, bool spa
     p += CARRIED_PROBE_ID;
     *p++ = CARRIED_PROBE_ID;
     memcpy(p, c->probe_id, CARRIED_PROBE_ID);
+    /* An answer that came through a tunnel of this host would prove nothing about UDP. */
+    const struct udp_local local = {.ifindex = OS_HAS_TUN ? around_way(&f->ep, &to) : 0};
     const struct udp_outgoing m = {.to = &to.ss,
                                    .to_len = to.len,
+                                   .local = local,
                                    .data = packet,
                                    .len = sizeof packet,
                                    .segment = sizeof packet};
-    (void)os_udp_send(spare ? f->ep.spare_fd : f->ep.fd, &m,
-                      1); /* The next probe repeats a lost one. */
+    /* The next probe repeats a lost one. */
+    (void)os_udp_send(spare ? f->ep.spare_fd : f->ep.fd, &m, 1);
 }
 
 size_t carried_pad_answer(uint32_t version, uint8_t answer[CARRIED_PROBE_BYTES], size_t len)

@@ -1,6 +1,7 @@
 """A person's own computer where nothing but HTTPS goes out, or only a proxy's: it works all the same, and what is open goes on
 when it comes into a better network."""
 
+import json
 import os
 import shutil
 import signal
@@ -29,6 +30,19 @@ l = socket.create_server(("127.0.0.1", 7))
 print("ready", flush=True)
 while True:
     threading.Thread(target=serve, args=(l.accept()[0],), daemon=True).start()
+"""
+
+# Counts the packets with which the node tests UDP. They have a reserved QUIC version.
+COUNT_PROBES = """
+table ip probes {
+    counter direct {}
+    counter tunnelled {}
+    chain out {
+        type filter hook output priority 0;
+        meta l4proto udp @th,72,32 0x1a2a3a4a oifname "eth0" counter name direct
+        meta l4proto udp @th,72,32 0x1a2a3a4a oifname != "eth0" counter name tunnelled
+    }
+}
 """
 
 
@@ -108,9 +122,16 @@ def test_a_network_that_the_authority_is_in_does_not_swallow_the_way_by_https(en
     def reaches():
         return subprocess.run([*c.laptop.prefix, sys.executable, PEER, "reach", c.net.addresses["n1"], "1"], check=False).returncode == 0
     wait_until(reaches, "a host of the network to answer")
+    nft = [*c.laptop.prefix, "nft"]
+    subprocess.run([*nft, COUNT_PROBES], check=True)
     c.let_out(f"ip daddr {c.at} tcp dport {HTTPS}")
     c.goes_by("https", 1)
     wait_until(reaches, "it to answer by HTTPS")
+
+    def probes(name):
+        return json.loads(subprocess.check_output([*nft, "-j", f"list counter ip probes {name}"]))["nftables"][1]["counter"]["packets"]
+    wait_until(lambda: probes("direct") + probes("tunnelled"), "a probe of UDP")
+    expect(probes("tunnelled") == 0, "no probe enters the tunnel, where an answer would end the fallback")
     p.send_signal(signal.SIGINT)
     said = p.communicate(timeout=20)[1].decode()
     expect("is routed through" in said and "is reachable again" not in said.partition("no active router")[0], "what the person is told", said)
