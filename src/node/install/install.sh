@@ -189,8 +189,9 @@
     }
 
     # Prints the value for curl's --noproxy. The proxy is used only if the authority cannot be reached directly.
+    # Any response counts, also the 503 of a busy authority.
     choose_route() {
-        if ! has_proxy || curl -q -fs --max-time 10 --insecure --pinnedpubkey "$pin" --connect-to "::$authority" \
+        if ! has_proxy || curl -q -s --max-time 10 --insecure --pinnedpubkey "$pin" --connect-to "::$authority" \
             --noproxy node.rap -o /dev/null https://node.rap/install.sh; then
             echo node.rap
         fi
