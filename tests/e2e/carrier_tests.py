@@ -7,7 +7,6 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 
 from access_tests import offer
@@ -16,9 +15,10 @@ from enduring import Shell
 from lib import OK, expect, wait_until
 from netns import NetCluster
 from network_tests import PEER, Site
+from node_fallback_tests import PROXY_PORT as PROXY, Squid
 from services import Sshd, spawn, talk
 
-HTTPS, PROXY = 7443, 3128
+HTTPS = 7443
 
 ECHO = """
 import socket, threading
@@ -138,35 +138,8 @@ def test_a_network_that_the_authority_is_in_does_not_swallow_the_way_by_https(en
 
 
 def squid(env, c):
-    """A proxy that lets nobody through without a password; its address."""
-    prefix = ["ip", "netns", "exec", c.net.host("proxy")]
-    folder = tempfile.mkdtemp(prefix="rap-squid-")
-    env.at_end.append(lambda: shutil.rmtree(folder))
-    os.chmod(folder, 0o755)  # squid reads as a user of its own
-    hashed = subprocess.run(["openssl", "passwd", "-apr1", "s3cret"], capture_output=True, text=True, check=True).stdout
-    with open(f"{folder}/people", "w", encoding="ascii") as f:
-        f.write(f"ana:{hashed}")
-    with open(f"{folder}/conf", "w", encoding="ascii") as f:
-        f.write(f"""http_port {PROXY}
-auth_param basic program /usr/lib/squid/basic_ncsa_auth {folder}/people
-acl known proxy_auth REQUIRED
-acl https port {HTTPS}
-http_access allow known https
-http_access deny all
-pid_filename none
-cache_log /dev/null
-access_log none
-cache deny all
-pinger_enable off
-shutdown_lifetime 0 seconds
-""")
-    spawn(env, [*prefix, "/usr/sbin/squid", "-N", "-f", f"{folder}/conf"], stdout=subprocess.DEVNULL,
-          stderr=subprocess.DEVNULL)
-
-    def listens():
-        return f":{PROXY}" in subprocess.run([*prefix, "ss", "-ltn"], capture_output=True, text=True, check=True).stdout
-    wait_until(listens, "squid to listen")
-    return f"{c.net.addresses['proxy']}:{PROXY}"
+    """Starts a proxy that requires a password, and returns its address."""
+    return Squid(env, c.net, HTTPS, password="s3cret").address
 
 
 def test_a_computer_works_where_only_a_proxy_goes_out(env):

@@ -13,6 +13,7 @@ from doctor_tests import doctor
 from enduring import Shell
 from lib import OK, clean_env, expect, items, run_rap, wait_until
 from netns import ip
+from network_ipv6_router_tests import RELEASE_0_2_0
 from network_tests import Site, reaches
 from services import Person, Sshd, spawn
 
@@ -22,17 +23,17 @@ PROXY_PORT, PASSWORD = 3128, "s3cret-of-the-proxy"
 class Squid:
     """A proxy on its own host, which requires a password."""
 
-    def __init__(self, env, net, port, hosts=""):
+    def __init__(self, env, net, port, hosts="", password=PASSWORD):
         self.env, self.process = env, None
         self.prefix = ["ip", "netns", "exec", net.host("proxy")]
         self.host = net.addresses["proxy"]
         self.address = f"{self.host}:{PROXY_PORT}"
-        self.url = f"http://ana:{PASSWORD}@{self.address}"
+        self.url = f"http://ana:{password}@{self.address}"
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="rap-squid-"))
         env.at_end.append(lambda: shutil.rmtree(self.folder))
         self.folder.chmod(0o755)  # squid runs as its own user
         (self.folder / "hosts").write_text(hosts)
-        self.start(port)
+        self.start(port, password)
 
     def start(self, port, password=PASSWORD):
         hashed = subprocess.run(["openssl", "passwd", "-apr1", password], capture_output=True, text=True, check=True).stdout
@@ -278,3 +279,13 @@ def test_the_install_line_downloads_through_a_proxy(env):
     done = subprocess.run([*c.n5.prefix, "sh", "-c", f"{line} --unknown"], capture_output=True, text=True, check=False,
                           stdin=subprocess.DEVNULL, env=clean_env() | {"HTTPS_PROXY": proxy.url, "HOME": os.devnull})
     expect(done.returncode == 1 and "the only options" in done.stderr, "the script arrives and runs", done)
+
+
+def test_a_host_of_0_2_0_joins_with_a_token_that_has_https_addresses(env):
+    c = Walled(env, 8443)
+    c.n5.rap = env.release(RELEASE_0_2_0)
+    token, answer = c.token("--auto-approve")
+    expect(answer["https_addresses"] == f"{c.net.addresses['a1']}:8443", "the token has the address", answer)
+    c.firewall(f"ip saddr {c.host} numgen inc mod 1000000 < 3 drop")  # The host also tries the entry that it cannot read.
+    done = c.on_n5("join", "--token-file", token, "--name", "n5")
+    expect(done.rc == OK, "n5 joins", done)
