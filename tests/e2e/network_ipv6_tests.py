@@ -384,6 +384,13 @@ def test_exit_carries_ipv6_while_it_offers_it_and_nothing_leaks(env):
     wait_until(lambda: "route policies" in (c.a1.ok("vpn", "show", "out")["detail"] or ""), "the cause to be shown")
     c.a1.ok("vpn", "unroute", "out", "198.51.100.77")
     expect_ipv6("after the policy was removed")
+    serve_udp(env, web, "2001:db8:5::1", PORT)
+    ip("-n", n5, "address", "delete", "10.99.0.5/16", "dev", "wan")
+    wait_until(lambda: ask(space, "2001:db8:5::1", PORT) == EXIT6, "a link with only public IPv4 addresses to count as the internet")
+    c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
+    c.a1.ok("vpn", "create", "campus", "--network", "203.0.113.16/28", "--node", "n5")
+    wait_until(lambda: ask(space, "2001:db8:5::1", PORT) == "refused", "the exit to refuse the IPv6 addresses of a subnet's hosts")
+    expect(ask(space, WEB6, PORT) == EXIT6, "the internet behind that link stays reachable")
     out.close()
 
     out = Connection(c, "out", "--kill-switch")

@@ -91,6 +91,27 @@ void vpn_ipv6_forget(struct vpn *n)
     set_ipv6_state(n, VPN_IPV6_PENDING, "");
 }
 
+/* The hosts of a public IPv4 subnet may be on any link, and an exit node must not expose their IPv6 addresses. */
+static void send_link_policy(struct vpns *v)
+{
+    if (v->helper_ipv6 == HELPER_IPV6_SUPPORTED) {
+        (void)vpn_host_send(v, v->has_public_subnet ? "ipv6 links local" : "ipv6 links by-ipv4",
+                            false); /* a failure closes the connection */
+    }
+}
+
+void vpn_ipv6_set_subnets(struct vpns *v, const struct vpn_network *all, size_t count)
+{
+    bool has_public = false;
+    for (size_t i = 0; i < count; i++) {
+        has_public = has_public || !vpn_is_private(&all[i]);
+    }
+    if (has_public != v->has_public_subnet) {
+        v->has_public_subnet = has_public;
+        send_link_policy(v);
+    }
+}
+
 static bool take_probe_answer(struct vpns *v, const char *text)
 {
     struct vpn *n;
@@ -101,6 +122,7 @@ static bool take_probe_answer(struct vpns *v, const char *text)
     } else {
         return false;
     }
+    send_link_policy(v);
     LIST_FOREACH(n, &v->all, link)
     {
         vpn_ipv6_prepare(n);

@@ -430,7 +430,7 @@ static void prepare_same(struct vpns *v, const char *real)
     }
 }
 
-static void tell_networks(const struct vpns *v, struct mp_list disabled)
+static void tell_networks(struct vpns *v, struct mp_list disabled)
 {
     struct errmsg em = ERRMSG_INIT;
     struct vpn_network all[2 * VPNS_MAX];
@@ -447,6 +447,7 @@ static void tell_networks(const struct vpns *v, struct mp_list disabled)
         count += vpn_subnet_parse(blob_str(n->real), &all[count], &em) == 0;
     }
     vswitch_networks(v->sw, all, count);
+    vpn_ipv6_set_subnets(v, all, count);
 }
 
 static void tell_prefixes6(const struct vpns *v, struct mp_list disabled)

@@ -67,6 +67,7 @@ struct vpns {
     uint64_t helper_ms;
     bool dns_port_sent, dns_answer_due; /* on this connection to rap-net */
     enum helper_ipv6 helper_ipv6;       /* likewise */
+    bool has_public_subnet;             /* in IPv4, enabled or not */
     int unread_bytes;                   /* of the requests to rap-net, when last measured */
     uint64_t read_ms;                   /* when rap-net last read a request, or had none to read */
     unsigned questions;                 /* under way */
@@ -104,6 +105,8 @@ void vpn_ipv6_prepare(struct vpn *n);
 /* left_ms 0 releases the network. */
 void vpn_ipv6_hold(const struct vpn *n, int64_t left_ms);
 void vpn_ipv6_forget(struct vpn *n);
+/* Takes all IPv4 subnets of this node. */
+void vpn_ipv6_set_subnets(struct vpns *v, const struct vpn_network *all, size_t count);
 /* Returns true if this message of rap-net was about IPv6. */
 bool vpn_ipv6_take_answer(struct vpns *v, const char *text);
 

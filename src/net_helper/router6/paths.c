@@ -26,10 +26,13 @@ static bool is_own_or_loopback(const char *device)
     return device[0] == '\0' || strcmp(device, "lo") == 0 || strncmp(device, "rap", 3) == 0;
 }
 
-/* An exit node's clients reach the neighbours on such a link over IPv4, so the link counts as the internet. */
-static bool has_only_public_ipv4(const char *device)
+/* An exit node's clients reach the neighbours on a link with only public IPv4 networks, so that link counts as the internet. */
+static bool is_internet_link(const struct path6 *path, const char *device)
 {
     static struct cidr_route routes[IPV4_ROUTES_MAX];
+    if (path->all_links_local) {
+        return false;
+    }
     const size_t count = cidr_routes((struct cidr){0, 0}, routes, IPV4_ROUTES_MAX);
     bool public = false;
     for (size_t i = 0; i < count; i++) {
@@ -54,7 +57,7 @@ static void add_local_network(struct route_scan *scan, const struct ip6_prefix *
     }
     if (local->count == PREFIX6_SET_MAX) {
         scan->full = true;
-    } else if (!has_only_public_ipv4(device)) {
+    } else if (!is_internet_link(scan->path, device)) {
         local->prefix[local->count++] = *network;
     }
 }
@@ -91,7 +94,7 @@ static void note_route(const struct route6 *route, void *data)
         if (exit_link) {
             add_local_network(scan, &route->to, route->device);
         }
-        if (!exit_link || has_only_public_ipv4(route->device)) {
+        if (!exit_link || is_internet_link(scan->path, route->device)) {
             scan->full |= !device_set_add(&scan->inside, route->device);
         }
     }

@@ -15,6 +15,7 @@ struct prefix6_set {
 
 struct path6 {
     struct ip6_prefix prefix; /* ip6_internet: an exit node */
+    bool all_links_local;     /* for an exit node, even the links with only public IPv4 networks */
     char direct[IF_NAMESIZE]; /* the last device with a route that was no default route; "": none */
     bool by_default_route;    /* the subnet has no route of its own */
     char why[PATH6_WHY_MAX];  /* "": the path is usable */

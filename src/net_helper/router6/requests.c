@@ -31,6 +31,7 @@ static const char *tunnel6;
 static struct network6 networks6[NETWORKS6_MAX];
 static size_t networks6_count;
 static long long update_due_ms;
+static bool all_links_local;
 
 void router6_begin(int fd, const char *tun)
 {
@@ -82,6 +83,12 @@ bool router6_request(char *const *words, int count)
         (void)send(node_fd, "ok ipv6", strlen("ok ipv6"), MSG_NOSIGNAL);
         return true;
     }
+    if (count == 2 && strcmp(words[0], "links") == 0 &&
+        (strcmp(words[1], "local") == 0 || strcmp(words[1], "by-ipv4") == 0)) {
+        all_links_local = strcmp(words[1], "local") == 0;
+        update_due_ms = 0;
+        return true;
+    }
     if (count < 2 || !ip6_prefix_parse(words[count - 1], &prefix) ||
         (prefix.length < SUBNET6_MIN_BITS && memcmp(&prefix, &ip6_internet, sizeof prefix) != 0)) {
         return false;
@@ -123,6 +130,7 @@ static void plan_network6(struct path6 *path, struct rules6 *rules, struct devic
                        path6_is_exit(path) ? "::/0" : "the prefix");
         return;
     }
+    path->all_links_local = all_links_local;
     path6_update(path, devices, &rules->local);
     if (path->why[0] == '\0' && path6_is_exit(path)) {
         rules->exit_node = true;

@@ -4,6 +4,8 @@
  *   ipv6 add PREFIX       prepares forwarding to a subnet, or to the internet (2000::/3); answered with a report
  *   ipv6 hold MS PREFIX   the tunnel forwards for MS from when this was sent, as after `hold`; 0 ends that
  *   ipv6 forget PREFIX    undoes `add`
+ *   ipv6 links local      an exit node refuses the IPv6 networks of all its links
+ *   ipv6 links by-ipv4    the default: a link with only public IPv4 networks counts as the internet
  *
  * rap-net follows the host's routes and settings, and sends a report after each change:
  *
