@@ -111,7 +111,10 @@ static int divert_dns_and_ipv6(unsigned mark)
     dns_client_add_exit_rules(CHAIN("names"));
 
     NFT_APPEND(CHAIN("six"), nft_equals(FIELD_PRIORITY, mark), nft_accept());
-    NFT_APPEND(CHAIN("six"), nft_device(FIELD_OIFNAME, "rap*"), nft_accept());
+    /* A query that was not diverted to the forwarder would reach a server that the local network has chosen. */
+    NFT_APPEND(CHAIN("six"), nft_device(FIELD_OIFNAME, tun), nft_not(dns), nft_accept());
+    NFT_APPEND(CHAIN("six"), nft_device(FIELD_OIFNAME, "rap*"),
+               nft_not(nft_device(FIELD_OIFNAME, tun)), nft_accept());
     for (size_t i = 0; i < sizeof dns_ports / sizeof dns_ports[0]; i++) {
         const struct nft_step port = nft_equals(FIELD_DPORT, dns_ports[i]);
         NFT_APPEND(CHAIN("six"), leaves, ipv6, tcp, port, nft_reject_with_reset());

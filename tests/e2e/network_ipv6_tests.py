@@ -76,6 +76,7 @@ def test_rap_net_routes_ipv6_only_for_connections_of_the_tunnel(env):
     wait_until(lambda: {device_to(h.space, a) for a in (WEB6, "2001:db8:1::1")} == {"rap0"}, "the exit to precede other routes and rules", 10)
     ip("-n", h.space, "-6", "rule", "delete", "priority", "7401", "table", "main")
     expect(h.seen_by(WEB6, source=OWN6) == "refused", "a socket with the uplink's address is blocked")
+    expect(ask(h.space, WEB6, 53) == "refused", "without a forwarder, no query goes to an IPv6 resolver")
     expect([h.seen_by(a) for a in TRANSLATED] == ["refused"] * 3 and h.seen_by(NEIGHBOUR6) == "fd00:1::2", "only the local network bypasses the exit")
     expect(ask(h.router, OWN6, PORT, source=WEB6, timeout=10) == WEB6, "a UDP server answers on the path of the request")
     with connect(h.router, OWN6, 22, source=WEB6) as there, sshd.accept()[0] as here:
