@@ -1,6 +1,7 @@
 #include "net_helper/links.h"
 
 #include "net_helper/cidr.h"
+#include "net_helper/links6.h"
 #include "net_helper/lro.h"
 
 #include <arpa/inet.h>
@@ -121,6 +122,19 @@ int links_tun(char ret_name[IF_NAMESIZE])
     return fd;
 }
 
+/* The unprivileged holder of the descriptor could otherwise advertise routes that /etc/rap/networks does not allow. A
+ * firewall rule would end with this process, but the device lasts as long as the descriptor. */
+static void ignore_router_advertisements(const char *device)
+{
+    const int rc = links6_read_setting(device, "accept_ra") > '0'
+                       ? links6_write_setting(device, "accept_ra", '0')
+                       : 0;
+    if (rc != 0) {
+        (void)fprintf(stderr, "%s: cannot turn off IPv6 router advertisements: %s\n", device,
+                      strerror(-rc));
+    }
+}
+
 int links_named_tun(const char *name, char ret_name[IF_NAMESIZE])
 {
     struct ifreq r = {.ifr_flags = IFF_TUN | IFF_NO_PI | IFF_VNET_HDR};
@@ -134,6 +148,7 @@ int links_named_tun(const char *name, char ret_name[IF_NAMESIZE])
         return -error;
     }
     (void)snprintf(ret_name, IF_NAMESIZE, "%.*s", IF_NAMESIZE - 1, r.ifr_name);
+    ignore_router_advertisements(ret_name);
     return fd;
 }
 

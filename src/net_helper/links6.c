@@ -4,9 +4,11 @@
 #include "wire/own_traffic.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/rtnetlink.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define ADDRESS_BYTES 16
 
@@ -14,6 +16,34 @@ struct route6_listing {
     void (*found)(const struct route6 *route, void *data);
     void *data;
 };
+
+static int open_setting(const char *device, const char *setting, int flags)
+{
+    char path[96];
+    (void)snprintf(path, sizeof path, LINKS6_CONF "/%.*s/%s", IF_NAMESIZE - 1, device, setting);
+    return open(path, flags | O_CLOEXEC);
+}
+
+char links6_read_setting(const char *device, const char *setting)
+{
+    char value = 0;
+    const int fd = open_setting(device, setting, O_RDONLY);
+    if (fd >= 0) {
+        (void)!read(fd, &value, 1);
+        (void)close(fd);
+    }
+    return value;
+}
+
+int links6_write_setting(const char *device, const char *setting, char value)
+{
+    const int fd = open_setting(device, setting, O_WRONLY);
+    const int rc = fd < 0 || write(fd, &value, 1) != 1 ? -errno : 0;
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return rc;
+}
 
 static int change_address6(uint16_t type, uint16_t flags, const char *device,
                            const uint8_t address[ADDRESS_BYTES])

@@ -1,9 +1,15 @@
-/* IPv6 addresses and routes. Call links_open first. Functions return 0 or a negative errno. */
+/* IPv6 settings, addresses and routes. Call links_open first. Functions return 0 or a negative errno. */
 #ifndef RAP_NET_LINKS6_H
 #define RAP_NET_LINKS6_H
 
 #include "net_helper/links.h"
 #include "wire/ip6_prefix.h"
+
+#define LINKS6_CONF "/proc/sys/net/ipv6/conf"
+
+/* Returns the first digit of a device's sysctl, or 0 if the setting does not exist. */
+char links6_read_setting(const char *device, const char *setting);
+int links6_write_setting(const char *device, const char *setting, char value);
 
 /* Adds a /128 address that is usable at once. -EEXIST: the device has it. -EACCES: IPv6 is disabled on the device.
  * -EOPNOTSUPP: the kernel has no IPv6. The kernel removes the address when the device goes down. */

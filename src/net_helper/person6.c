@@ -15,6 +15,7 @@
 
 static struct {
     char device[IF_NAMESIZE];  /* "": the tunnel may have no IPv6 part */
+    unsigned index;            /* another tunnel may get the name of a closed device */
     struct ip6_prefix address; /* a /128 */
     struct ip6_prefix routed;  /* length 0: none */
     bool is_exit, exit_in_use;
@@ -134,8 +135,8 @@ static const char *route_prefix6(const struct ip6_prefix *prefix)
                    : "the IPv6 prefix is not allowed on this host: root must add it to " ALLOWED;
     }
     part6.routed = *prefix;
-    (void)links_up(
-        part6.device); /* another program may have turned it off; install6 reports a failure */
+    /* Another program may have turned the device off. install6 reports a failure. */
+    (void)links_up(part6.device);
     const int rc = install6(false);
     if (rc != 0) {
         uninstall6();
@@ -146,6 +147,7 @@ static const char *route_prefix6(const struct ip6_prefix *prefix)
 void person6_begin(const char *device, uint32_t inner, bool is_exit)
 {
     (void)snprintf(part6.device, sizeof part6.device, "%s", device);
+    part6.index = links_index(device);
     ip6_tunnel_address(inner, part6.address.address);
     part6.address.length = 128;
     part6.is_exit = is_exit;
@@ -157,7 +159,7 @@ const char *person6_request(const char *argument)
     const bool none = strcmp(argument, "none") == 0;
     const bool valid = none || (ip6_prefix_parse(argument, &prefix) &&
                                 ip6_prefix_is_within(&ip6_internet, &prefix) == part6.is_exit);
-    if (!valid || links_index(part6.device) == 0) {
+    if (!valid || part6.index == 0 || links_index(part6.device) != part6.index) {
         return "rap-net received an invalid or unsupported request";
     }
     uninstall6();
@@ -179,7 +181,7 @@ void person6_use_exit(bool in_use)
 void person6_mend(void)
 {
     static int last_rc;
-    if (part6.routed.length == 0) {
+    if (part6.routed.length == 0 || links_index(part6.device) != part6.index) {
         return;
     }
     int rc = install6(true);

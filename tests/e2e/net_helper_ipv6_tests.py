@@ -28,12 +28,12 @@ s.sendto(struct.pack(">BBHBBHII", 134, 0, 0, 64, 0, int(sys.argv[1]), 0, 0), ("f
 """
 
 
-def echo_request(source, destination, size):
+def icmp_packet(source, destination, body):
+    """Fills in the checksum."""
     addresses = socket.inet_pton(socket.AF_INET6, source) + socket.inet_pton(socket.AF_INET6, destination)
-    body = struct.pack(">BBH", 128, 0, 0) + os.urandom(4) + bytes(size - 48)
     total = sum(struct.unpack(f">{16 + len(body) // 2}H", addresses + body)) + len(body) + socket.IPPROTO_ICMPV6
     body = body[:2] + struct.pack(">H", 0xffff - total % 0xffff) + body[4:]
-    return bytes(10) + struct.pack(">IHBB", 6 << 28, len(body), socket.IPPROTO_ICMPV6, 64) + addresses + body
+    return bytes(10) + struct.pack(">IHBB", 6 << 28, len(body), socket.IPPROTO_ICMPV6, 255) + addresses + body
 
 
 class Router(Host):
@@ -90,7 +90,7 @@ class Router(Host):
 
     def ping(self, destination, source=CLIENT, size=64):
         """Returns the type and code of the answer that enters the tunnel, or None."""
-        request = echo_request(source, destination, size)
+        request = icmp_packet(source, destination, struct.pack(">BBH", 128, 0, 0) + os.urandom(4) + bytes(size - 48))
         os.write(self.tunnels[-1], request)
         while select.select([self.tunnels[-1]], [], [], 0.3)[0]:
             answer = os.read(self.tunnels[-1], 65536)

@@ -16,6 +16,7 @@ from kill_switch_tests import AUTHORITY, AUTHORITY_NAME, EXIT, Uplink, dns_answe
 from lib import clean_env, expect, run_rap, wait_until
 from namespace_sockets import TCP, UDP, ask, connect, listen, on_readable, serve_udp, socket_in
 from net_helper_argument_tests import UNKNOWN, host_with_list
+from net_helper_ipv6_tests import icmp_packet
 from netns import ip
 from network_tests import FAR, Site, internet, reaches
 from upgrading import using_release
@@ -104,6 +105,17 @@ def test_list_of_networks_allows_ipv6_only_by_ipv6_lines(env):
     with open(listed, "w", encoding="ascii") as f:
         f.write("::/0\n")
     expect((seen := [allowed(*r) for r in requests]) == [False, False, True, True], "::/0 allows no unique local prefix", seen)
+
+    advertisement = icmp_packet("fe80::9", "ff02::1", struct.pack(">BBHBBHII", 134, 0, 0, 64, 0, 600, 0, 0))
+    os.write(tunnels[0], advertisement)
+    wait_until(lambda: ip("netns", "exec", h.space, "awk", "/Icmp6InRouterAdv/ { print $2 }", "/proc/net/dev_snmp6/rap0").strip() == "1",
+               "the kernel to receive the advertisement")
+    expect("fe80::9" not in (routes := ip("-n", h.space, "-6", "route")), "an advertisement from a tunnel adds no route", routes)
+
+    os.close(tunnels.pop(0))
+    expect(h.ask("person 198.18.0.7 ipv6-only", kept=tunnels)[1] == "ok rap0", "a new tunnel gets the name of the closed one")
+    subnet.send(b"ipv6 2001:db8::/32")
+    expect(UNKNOWN in subnet.recv(500).decode(), "a connection cannot change the tunnel of another")
 
 
 class Site6(Site):

@@ -133,9 +133,9 @@ struct nft_step nft_update(struct nft_name set);
 
 /* Does not correct any checksum. */
 struct nft_step nft_assign(struct nft_field field, uint32_t value);
-/* For both IP versions in an inet table. */
 /* The same, with the operand as the value. */
 struct nft_step nft_store(struct nft_field field);
+/* For both IP versions in an inet table. */
 struct nft_step nft_masquerade(void);
 /* Both send a TCP or UDP packet of this host to a local port: on the loopback address, or on the source address. */
 struct nft_step nft_redirect(uint16_t port);

@@ -1,18 +1,17 @@
 #include "net_helper/router6/forwarding.h"
 
+#include "net_helper/links6.h"
 #include "net_helper/lro.h"
 #include "net_helper/state.h"
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define CONF "/proc/sys/net/ipv6/conf"
 #define FORCE "force_forwarding"
 #define ACCEPT_RA_ALWAYS '2'
 /* No device can have these names. In the record, ALL stands for the global setting, and DEFAULT means that
@@ -44,49 +43,21 @@ bool device_set_add(struct device_set *set, const char *device)
 
 /* --- settings --- */
 
-static int open_setting(const char *device, const char *setting, int flags)
-{
-    char path[96];
-    (void)snprintf(path, sizeof path, CONF "/%.*s/%s", IF_NAMESIZE - 1, device, setting);
-    return open(path, flags | O_CLOEXEC);
-}
-
-/* Returns the first digit, or 0 if the setting does not exist. */
-static char read_setting(const char *device, const char *setting)
-{
-    char value = 0;
-    const int fd = open_setting(device, setting, O_RDONLY);
-    if (fd >= 0) {
-        (void)!read(fd, &value, 1);
-        (void)close(fd);
-    }
-    return value;
-}
-
 static bool is_on(const char *device, const char *setting)
 {
-    return read_setting(device, setting) > '0';
-}
-
-static int write_setting(const char *device, const char *setting, char value)
-{
-    const int fd = open_setting(device, setting, O_WRONLY);
-    const int rc = fd < 0 || write(fd, &value, 1) != 1 ? -errno : 0;
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return rc;
+    return links6_read_setting(device, setting) > '0';
 }
 
 bool ipv6_is_disabled(void)
 {
-    return read_setting(ALL, "disable_ipv6") != '0';
+    return links6_read_setting(ALL, "disable_ipv6") != '0';
 }
 
 void ipv6_enable_on(const char *device)
 {
     if (is_on(device, "disable_ipv6")) {
-        (void)write_setting(device, "disable_ipv6", '0'); /* the device's route fails otherwise */
+        (void)links6_write_setting(device, "disable_ipv6",
+                                   '0'); /* the device's route fails otherwise */
     }
 }
 
@@ -137,7 +108,7 @@ static int is_device_or_default(const struct dirent *e)
 static int set_global(char value)
 {
     struct dirent **entries;
-    const int count = scandir(CONF, &entries, is_device_or_default, NULL);
+    const int count = scandir(LINKS6_CONF, &entries, is_device_or_default, NULL);
     if (count < 0) {
         return -errno;
     }
@@ -147,21 +118,21 @@ static int set_global(char value)
     } *before = calloc((size_t)count + 1, sizeof *before);
     for (int i = 0; before != NULL && i < count; i++) {
         const char *device = entries[i]->d_name;
-        before[i].forwarding = read_setting(device, "forwarding");
+        before[i].forwarding = links6_read_setting(device, "forwarding");
         before[i].accepts_ra = before[i].forwarding == '0' && strcmp(device, DEFAULT) != 0 &&
-                               read_setting(device, "accept_ra") == '1' &&
-                               write_setting(device, "accept_ra", ACCEPT_RA_ALWAYS) == 0;
+                               links6_read_setting(device, "accept_ra") == '1' &&
+                               links6_write_setting(device, "accept_ra", ACCEPT_RA_ALWAYS) == 0;
     }
-    const int rc = before == NULL ? -ENOMEM : write_setting(ALL, "forwarding", value);
+    const int rc = before == NULL ? -ENOMEM : links6_write_setting(ALL, "forwarding", value);
     /* A write fails only for a device that has been deleted meanwhile. */
     for (int i = 0; rc == 0 && i < count; i++) {
         if (before[i].forwarding != value && before[i].forwarding != 0) {
-            (void)write_setting(entries[i]->d_name, "forwarding", before[i].forwarding);
+            (void)links6_write_setting(entries[i]->d_name, "forwarding", before[i].forwarding);
         }
     }
     for (int i = 0; i < count; i++) {
         if (before != NULL && before[i].accepts_ra) {
-            (void)write_setting(entries[i]->d_name, "accept_ra", '1');
+            (void)links6_write_setting(entries[i]->d_name, "accept_ra", '1');
         }
         free(entries[i]);
     }
@@ -180,14 +151,14 @@ static bool host_is_router(const struct device_set *record)
 
 static bool kernel_forwards_per_device(void)
 {
-    return read_setting(ALL, FORCE) != 0;
+    return links6_read_setting(ALL, FORCE) != 0;
 }
 
 /* --- both kinds of kernel --- */
 
 static void find_bridges(struct device_set *ret)
 {
-    DIR *devices = opendir(CONF);
+    DIR *devices = opendir(LINKS6_CONF);
     if (devices == NULL) {
         return;
     }
@@ -221,7 +192,7 @@ void forwarding6_plan(const struct device_set *wanted, struct forwarding6_guard 
 static int enable_device(struct device_set *record, const char *device)
 {
     int rc = device_set_add(record, device) ? write_record(record) : -ENOSPC;
-    rc = rc != 0 ? rc : write_setting(device, FORCE, '1');
+    rc = rc != 0 ? rc : links6_write_setting(device, FORCE, '1');
     const int fd = rc != 0 ? -1 : socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd >= 0) {
         lro_disable(fd, device);
@@ -251,7 +222,7 @@ int forwarding6_enable(const struct device_set *wanted)
     }
     read_record(&record);
     for (size_t i = 0; rc == 0 && i < wanted->count; i++) {
-        if (read_setting(wanted->name[i], FORCE) == '0') {
+        if (links6_read_setting(wanted->name[i], FORCE) == '0') {
             rc = enable_device(&record, wanted->name[i]);
         }
     }
@@ -269,7 +240,7 @@ void forwarding6_reduce(const struct device_set *wanted)
         if (!router && (global ? wanted->count > 0 : device_set_has(wanted, name))) {
             (void)device_set_add(&kept, name);
         } else if (!global) {
-            (void)write_setting(name, FORCE, '0'); /* fails if the device has been deleted */
+            (void)links6_write_setting(name, FORCE, '0'); /* fails if the device has been deleted */
         } else if (!router && is_on(ALL, "forwarding")) {
             (void)set_global('0');
         }
