@@ -270,9 +270,13 @@ def test_client_reaches_dual_stack_and_ipv6_only_subnets(env):
     expect((out := office.output()) == f"10.20.0.0/16\n{OFFICE6}\n" and device_to(space, FAR6) == "rap0", "both prefixes are reported", out)
     expect_all_protocols(space, FAR6)
     expect(reaches(c), "IPv4 works beside IPv6")
-    c.a1.ok("vpn", "set", "office", "--network6", "none", "--yes")
+
+    def warns(*command):
+        return "route policies apply only to IPv4" in str(c.a1.ok("vpn", *command, "--yes").get("warnings"))
+    expect(warns("route", "office", "10.20.7.0/24", "--action", "refuse"), "a policy on a dual-stack subnet gives a warning")
+    expect(not warns("set", "office", "--network6", "none"), "an IPv4 subnet gives no warning")
     wait_until(lambda: device_to(space, FAR6) == "eth0", "the removed prefix to leave the tunnel")
-    c.a1.ok("vpn", "set", "office", "--network6", OFFICE6, "--yes")
+    expect(warns("set", "office", "--network6", OFFICE6), "a prefix for a subnet with a policy gives a warning")
     wait_until(lambda: echo(space, UDP, FAR6, ECHO, timeout=1) is True, "the open tunnel to get the added prefix")
     c.move("office", "n6")
     wait_until(lambda: echo(space, TCP, FAR6, ECHO, timeout=1) is True, "IPv6 to work after a failover")

@@ -62,6 +62,8 @@ int fsm_vpn_network6(struct db *state, const char *vpn_id, char out[IP6_PREFIX_T
 bool vpn_router_predates_ipv6(struct db *state, const char *node_id);
 /* Validates and stores the prefix. "" keeps the stored one, and "none" removes it. */
 int fsm_vpn_ipv6_update(struct fsm_ctx *x, const char *vpn_id, struct blob text);
+/* Warns if the subnet has both an IPv6 prefix and a restricting route policy. */
+int fsm_vpn_warn_of_unrestricted_ipv6(struct fsm_ctx *x, const char *vpn_id);
 /* Refuses the options that a subnet without an IPv4 prefix cannot have. */
 int fsm_vpn_check_ipv6_only(struct fsm_ctx *x, const struct vpn_create *b);
 /* The judge of vpn_create. */

@@ -131,17 +131,22 @@ static int end_approvals_if_wider(struct fsm_ctx *x, const char *vpn_id,
                                              "route_opened");
 }
 
-static int warn_of_route_policies(struct fsm_ctx *x, const char *vpn_id, const char *canonical)
+int fsm_vpn_warn_of_unrestricted_ipv6(struct fsm_ctx *x, const char *vpn_id)
 {
-    const int rc = fsm_exists(fsm_select(x->db,
-                                         "SELECT 1 FROM vpn_connection_route_policies WHERE "
-                                         "vpn_connection_id = ? AND action <> 'reach'",
-                                         vpn_id));
+    char network6[IP6_PREFIX_TEXT_MAX];
+    int rc = fsm_vpn_network6(x->db, vpn_id, network6);
+    if (rc != 0 || network6[0] == '\0') {
+        return rc;
+    }
+    rc = fsm_exists(fsm_select(x->db,
+                               "SELECT 1 FROM vpn_connection_route_policies WHERE "
+                               "vpn_connection_id = ? AND action <> 'reach'",
+                               vpn_id));
     if (rc == 1) {
         fsm_warn(x,
                  "the subnet's route policies apply only to IPv4, so a grant without --to allows "
                  "all of %s",
-                 canonical);
+                 network6);
     }
     return rc < 0 ? rc : 0;
 }
@@ -166,5 +171,5 @@ int fsm_vpn_ipv6_update(struct fsm_ctx *x, const char *vpn_id, struct blob text)
     rc = check_prefix_is_free(x, vpn_id, &prefix);
     rc = rc != 0 ? rc : end_approvals_if_wider(x, vpn_id, &prefix);
     rc = rc != 0 ? rc : store_prefix(x, vpn_id, canonical);
-    return rc != 0 ? rc : warn_of_route_policies(x, vpn_id, canonical);
+    return rc != 0 ? rc : fsm_vpn_warn_of_unrestricted_ipv6(x, vpn_id);
 }

@@ -239,6 +239,7 @@ int fsm_vpn_route(struct fsm_ctx *x, const struct vpn_route *b)
     db_bind_opt(st, b->qos_class);
     db_bind_int(st, x->now_ms);
     rc = change_policy(x, p.vpn_id, st);
+    rc = rc != 0 ? rc : fsm_vpn_warn_of_unrestricted_ipv6(x, p.vpn_id);
     return rc != 0 ? rc : tell_of(x, "vpn_route_set", &p);
 }
 
