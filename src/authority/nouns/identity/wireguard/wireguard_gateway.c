@@ -10,16 +10,16 @@
 /* SQL: the host of HOST:PORT or [HOST]:PORT. */
 #define HOST_OF(endpoint) \
     "trim(substr(" endpoint ", 1, length(rtrim(" endpoint ", '0123456789')) - 1), '[]')"
+#define LAST_HOST HOST_OF("last_endpoint")
+#define REPORTED_HOST HOST_OF("?3")
 
 int wireguard_last_address(struct db *db, const char *gateway_id, const char *key_hex,
                            char ret[IP_TEXT_MAX_BYTES + 1])
 {
-    struct db_stmt *st = fsm_select(
-        db,
-        "SELECT coalesce(" HOST_OF(
-            "last_endpoint") ", '') FROM"
-                             " admin_devices WHERE gateway_node_id = ? AND delegated_key = ?",
-        gateway_id);
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT coalesce(" LAST_HOST ", '') FROM admin_devices"
+                                    " WHERE gateway_node_id = ? AND delegated_key = ?",
+                                    gateway_id);
     db_bind_text(st, key_hex);
     return fsm_one_text(st, ret, IP_TEXT_MAX_BYTES + 1);
 }
@@ -153,11 +153,10 @@ static int audit_move(struct fsm_ctx *x, const char *gateway_id, const char *id,
     struct fsm_json j;
     struct db_stmt *st = fsm_select(
         x->db,
-        "SELECT u.login, d.name, " HOST_OF("?3") " AS source_address, " HOST_OF(
-            "d.last_endpoint") " AS previous_address FROM admin_devices d JOIN admin_users u ON"
-                               " u.id = d.user_id WHERE d.id = ?1 AND d.gateway_node_id = ?2 AND "
-                               "source_address <>"
-                               " previous_address",
+        "SELECT u.login, d.name, " REPORTED_HOST " AS source_address, " LAST_HOST
+        " AS previous_address"
+        " FROM admin_devices d JOIN admin_users u ON u.id = d.user_id"
+        " WHERE d.id = ?1 AND d.gateway_node_id = ?2 AND source_address <> previous_address",
         id);
     db_bind_text(st, gateway_id);
     db_bind_opt(st, endpoint);
