@@ -112,7 +112,7 @@ class Trial:
     def __init__(self, lab, case):
         self.lab, self.case = lab, case
         nat = "keep" if case.path == "direct" else "random"
-        office = NatSite(lab, nat, f"10.20.{next(lab.numbers)}")
+        office = NatSite(lab, nat, f"10.20.{TABLE.index(case)}")
         self.pair = pair = NatPair(lab, nat, office, tunnels=True)
         for space in (pair.client_space, pair.node_space):
             send_packets_singly(lab, space)
