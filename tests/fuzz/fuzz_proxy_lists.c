@@ -18,6 +18,14 @@ static void check_servers(const char *servers)
     free(url);
 }
 
+/* `rap` finds the end of the password at the only `@`. */
+static void check_variable(const char *value)
+{
+    char *url = proxy_lists_from_variable(value);
+    CHECK(strchr(url, '@') == strrchr(url, '@') && strpbrk(url, " \r\n") == NULL);
+    free(url);
+}
+
 /* No entry cancels a later one. */
 static void check_bypass(const char *bypass)
 {
@@ -33,6 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct proxy_settings s;
     char *text = xasprintf("%.*s", (int)size, size == 0 ? "" : (const char *)data);
     check_servers(text);
+    check_variable(text);
     check_bypass(text);
     proxy_lists_from_scutil(text, &s);
     check_servers(s.servers == NULL ? "" : s.servers);

@@ -1,3 +1,4 @@
+#include "client/https/https_proxy.h"
 #include "client/https/proxy_lists.h"
 
 #include <setjmp.h>
@@ -67,6 +68,44 @@ static void test_the_bypass_list_matches_whole_names(void **state)
             fail_msg("%s for %s", cases[i].list, cases[i].host);
         }
     }
+}
+
+static void check_variables(const char *proxy, const char *no_proxy, const char *want)
+{
+    assert_int_equal(setenv("https_proxy", proxy, 1), 0);
+    assert_int_equal(setenv("no_proxy", no_proxy, 1), 0);
+    char *url = https_proxy_to("192.0.2.10:7443");
+    assert_string_equal(url, want);
+    free(url);
+}
+
+static void test_the_proxy_variable_is_read_as_users_type_it(void **state)
+{
+    static const char *const cases[][2] = {
+        {"proxy:3128", "proxy:3128"},
+        {"http://bob:p%40ss@proxy:3128/", "http://bob:p%40ss@proxy:3128/"},
+        {"http://bob:p@ss#w/rd%@proxy:3128", "http://bob:p%40ss%23w%2Frd%25@proxy:3128"},
+        {"CORP\\bob:a b://\xc3\xa4@proxy:3128", "CORP%5Cbob:a%20b:%2F%2F%C3%A4@proxy:3128"},
+        {" \"http://proxy:3128\"\r", "http://proxy:3128"},
+        {"http://proxy:3128 # office", "http://proxy:3128"},
+        {"http://proxy/", "http://proxy:1080/"},
+        {"HTTPS://[2001:db8::1]", "HTTPS://[2001:db8::1]:443"},
+        {"socks5h://[2001:db8::1]:9", "socks5h://[2001:db8::1]:9"},
+        {"\"\"", ""},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        check_variables(cases[i][0], "other.example", cases[i][1]);
+    }
+}
+
+static void test_no_proxy_takes_ports_wildcards_and_semicolons(void **state)
+{
+    (void)state;
+    check_variables("proxy:1", "192.0.2.10:7443", "");
+    check_variables("proxy:1", "192.0.2.*", "");
+    check_variables("proxy:1", "localhost;192.0.2.10\r", "");
+    check_variables("proxy:1", "192.0.2.10:443, 192.0.3.*, 192.0.2.1", "proxy:1");
 }
 
 static void check_scutil(const char *text, const char *servers, const char *bypass,
@@ -142,6 +181,8 @@ int main(void)
         cmocka_unit_test(test_the_entry_for_https_is_chosen),
         cmocka_unit_test(test_malformed_servers_are_skipped),
         cmocka_unit_test(test_the_bypass_list_matches_whole_names),
+        cmocka_unit_test(test_the_proxy_variable_is_read_as_users_type_it),
+        cmocka_unit_test(test_no_proxy_takes_ports_wildcards_and_semicolons),
         cmocka_unit_test(test_scutil_gives_the_https_proxy_and_its_exceptions),
         cmocka_unit_test(test_scutil_settings_that_are_off_or_scoped_do_not_count),
         cmocka_unit_test(test_scutil_gives_a_socks_proxy_and_a_pac_file),

@@ -79,15 +79,16 @@ static bool may_use_proxy(char *hostport, const char *no_proxy, char **ret_host,
         }
         p += len;
     }
-    return true;
+    return !proxy_lists_bypass(no_proxy, *ret_host, *ret_port); /* ports, wildcards, semicolons */
 }
 
-const char *https_proxy_to(const char *hostport)
+char *https_proxy_to(const char *hostport)
 {
     char text[HOSTPORT_MAX + 1];
     char *host, *port;
     (void)snprintf(text, sizeof text, "%s", hostport);
-    return may_use_proxy(text, no_proxy_variable(), &host, &port) ? proxy_variable() : "";
+    return proxy_lists_from_variable(
+        may_use_proxy(text, no_proxy_variable(), &host, &port) ? proxy_variable() : "");
 }
 
 /* --- the system's settings --- */
@@ -146,7 +147,7 @@ void https_proxy_find(const char *hostport, struct https_proxy *ret)
         find_system_proxy(hostport, host, port, ret);
     }
     if (ret->url == NULL) {
-        ret->url = xstrdup(https_proxy_to(hostport));
+        ret->url = https_proxy_to(hostport);
     }
 }
 
@@ -178,7 +179,8 @@ void https_proxy_use_saved(const char *hostport, const struct https_proxy_saved 
 {
     if (https_proxy_saved_applies(hostport, saved)) {
         free(proxy->url);
-        *proxy = (struct https_proxy){.url = xstrdup(saved->url), .source = HTTPS_PROXY_SAVED};
+        *proxy = (struct https_proxy){.url = proxy_lists_from_variable(saved->url),
+                                      .source = HTTPS_PROXY_SAVED};
     }
 }
 

@@ -4,8 +4,8 @@
 
 #include "base/err.h"
 
-/* The proxy by which this host goes there (HTTPS_PROXY, ALL_PROXY, but for NO_PROXY and loopback); "": none. */
-const char *https_proxy_to(const char *hostport);
+/* The proxy by which this host goes there (HTTPS_PROXY, ALL_PROXY, but for NO_PROXY and loopback); "": none. The caller frees it. */
+char *https_proxy_to(const char *hostport);
 
 enum https_proxy_source {
     HTTPS_PROXY_VARIABLE,

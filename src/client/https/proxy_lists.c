@@ -9,7 +9,9 @@
 
 #define ENTRY_MAX 512
 #define SEPARATORS "; ,\t\r\n"
-#define HOST_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:"
+#define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+#define HOST_CHARACTERS ALPHANUMERIC ".-_:"
+#define QUOTES_AND_SPACES "\"' \t\r\n"
 
 /* Copies the next entry and moves *list behind it. An overlong entry becomes empty. Returns false at the end. */
 static bool next_entry(const char **list, const char *separators, char ret[ENTRY_MAX])
@@ -91,6 +93,50 @@ char *proxy_lists_choose(const char *servers)
         }
     }
     return url;
+}
+
+/* --- the variable --- */
+
+/* Keeps the escapes that the login already has. */
+static void add_encoded_login(struct buf *url, const char *login, const char *end)
+{
+    for (const char *p = login; p < end; p++) {
+        const bool escape = *p == '%' && isxdigit((unsigned char)p[1]) &&
+                            isxdigit((unsigned char)p[2]);
+        if (escape || strchr(HOST_CHARACTERS, *p) != NULL) {
+            buf_add(url, p, 1);
+        } else {
+            buf_addf(url, "%%%02X", (unsigned)(unsigned char)*p);
+        }
+    }
+}
+
+char *proxy_lists_from_variable(const char *value)
+{
+    struct buf url;
+    value += strspn(value, QUOTES_AND_SPACES);
+    const bool uses_tls = strncasecmp(value, "https://", 8) == 0;
+    const size_t word_len = strspn(value, ALPHANUMERIC);
+    const size_t scheme_len = strncmp(value + word_len, "://", 3) == 0 ? word_len + 3 : 0;
+    const char *login_end = strrchr(value, '@');
+    const char *server = login_end != NULL ? login_end + 1 : value + scheme_len;
+    const size_t server_len = strcspn(server, QUOTES_AND_SPACES);
+    const size_t host_len = strcspn(server, QUOTES_AND_SPACES "/");
+    buf_init(&url, 3 * strlen(value) + ENTRY_MAX);
+    buf_add(&url, value, scheme_len);
+    if (login_end != NULL) {
+        add_encoded_login(&url, value + scheme_len, login_end);
+        buf_add_str(&url, "@");
+    }
+    buf_add(&url, server, host_len);
+    const bool has_port = memchr(server, ':', host_len) != NULL && server[host_len - 1] != ']';
+    if (value[0] != '\0' && !has_port) {
+        buf_add_str(&url, uses_tls ? ":443" : ":1080");
+    }
+    buf_add(&url, server + host_len, server_len - host_len);
+    char *ret = xstrdup(buf_cstr(&url));
+    buf_fini(&url);
+    return ret;
 }
 
 /* --- the bypass list --- */

@@ -42,7 +42,7 @@ static int choose_route(CURL *curl, const struct webhook *hook, struct address_c
     struct addr numeric;
     char *server = xasprintf(strchr(hook->host, ':') != NULL ? "[%s]:%u" : "%s:%u", hook->host,
                              hook->port);
-    const char *proxy = https_proxy_to(server);
+    char *proxy = https_proxy_to(server);
     const bool is_numeric = addr_parse(server, &numeric, NULL) == 0;
     free(server);
     SETOPT(curl, CURLOPT_PROXY, proxy);
@@ -51,6 +51,7 @@ static int choose_route(CURL *curl, const struct webhook *hook, struct address_c
         SETOPT(curl, CURLOPT_OPENSOCKETFUNCTION, open_socket);
         SETOPT(curl, CURLOPT_OPENSOCKETDATA, check);
     }
+    free(proxy);
     return is_numeric ? place_check_receiver(&numeric, hook->local_allowed, em) : 0;
 }
 

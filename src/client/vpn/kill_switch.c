@@ -91,14 +91,10 @@ static void add_login_hosts(char hosts[HOSTS_BYTES], const struct uuid *cluster_
     }
     add_hosts(hosts, login.address);
     login.address[strcspn(login.address, ",")] = '\0';
-    const char *proxy = https_proxy_to(login.address);
-    const char *scheme_end = strstr(proxy, "://"), *password_end = strrchr(proxy, '@');
-    if (password_end != NULL) {
-        proxy = password_end + 1;
-    } else if (scheme_end != NULL) {
-        proxy = scheme_end + 3;
-    }
-    add_host(hosts, blob_str(proxy));
+    char *url = https_proxy_to(login.address);
+    const char *proxy = https_proxy_name(url), *scheme_end = strstr(proxy, "://");
+    add_host(hosts, blob_str(scheme_end != NULL ? scheme_end + 3 : proxy));
+    free(url);
 }
 
 static void add_node_hosts(char hosts[HOSTS_BYTES], const struct uuid *cluster_id,

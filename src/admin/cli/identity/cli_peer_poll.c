@@ -40,7 +40,10 @@ static int choose_addresses(const char *address, bool local_allowed, char ret[HO
 {
     struct addr found[ADDR_RESOLVE_MAX];
     size_t count = 0, len = 0;
-    if (https_proxy_to(address)[0] != '\0') { /* the proxy resolves a name */
+    char *proxy = https_proxy_to(address);
+    const bool proxied = proxy[0] != '\0';
+    free(proxy);
+    if (proxied) { /* the proxy resolves a name */
         text_copy(ret, HOSTPORT_MAX + 1, blob_str(address));
         return addr_parse(address, &found[0], NULL) != 0
                    ? 0
