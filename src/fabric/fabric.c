@@ -518,6 +518,9 @@ int fabric_open(const struct fabric_config *config, struct fabric **ret, struct 
     (void)uv_prepare_start(&f->prepare, on_prepare);
     fabric_watch_sockets(f);
     follow_init(f);
+    if (OS_HAS_TUN) {
+        around_sweep(&f->ep); /* the first packets must also bypass the tunnels */
+    }
     f->sweep.run = on_sweep;
     timer_set(f, &f->sweep, f->now_ns + SWEEP_MS * NS_PER_MS);
     *ret = f;

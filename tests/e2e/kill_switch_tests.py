@@ -208,6 +208,14 @@ def test_kill_switch_lets_nothing_leak_until_disconnect(env):
     client.send_signal(signal.SIGCONT)
     expect_tunnel("after a suspend")
 
+    def nft(command):
+        return ip("netns", "exec", space, "nft", command)
+    nft("add table ip seen; add chain ip seen out { type filter hook postrouting priority 0; }; "
+        f"add rule ip seen out oifname rap0 ip daddr {AUTHORITY} meta l4proto udp counter")
+    expect("mtu" in rap("doctor", "--wide").stdout, "`rap doctor` probes the authority")
+    expect("packets 0 " in (seen := nft("list table ip seen")), "its probes measure the uplink and not the tunnel", seen)
+    nft("delete table ip seen")
+
     injected = [f"0.0.0.0/1 via {uplink.router}", f"128.0.0.0/1 via {uplink.router}", f"{WEB} via {uplink.router}",
                 "::/1 via 2001:db8:1::1", "fd00:64::/96 via fd00:1::1"]
     for route in injected:
