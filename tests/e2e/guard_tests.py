@@ -9,7 +9,7 @@ from access_tests import offer
 from carrier_tests import HTTPS, Office
 from lib import DEGRADED, OK, expect, need_root
 from names_tests import Installed
-from namespace_sockets import listen
+from namespace_sockets import TCP, listen, socket_in
 from refusing import refusing
 from workload_runtime_tests import wait_detail
 from workload_tests import apply, cluster
@@ -67,7 +67,10 @@ def test_doctor_reports_service_names_that_are_closed_or_reach_the_local_host(en
 
     no_filter = "this kernel refuses the socket filter that guards ports below 1024"
     expect(ana.run("env", "--ignore-signal=CHLD", "getent", "ahosts", "db1.rap").stdout, "a program that ignores SIGCHLD starts the name service")
-    with listen(space, "127.0.0.1", 631):
+    with listen(space, "127.0.0.1", 631), socket_in(space, socket.AF_INET6, TCP) as ipv6_only:
+        ipv6_only.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)  # as the DNS forwarder of `rap connect` listens
+        ipv6_only.bind(("::", 631))
+        ipv6_only.listen()
         expect_findings(OK, names_port_closed=("warn: wiki.rap", no_filter))
     expect(ana.address("wiki.rap") == "", "a name without a listener has no address")
     expect(no_filter in ana.ok("names", "wiki").out, "`rap names` gives the cause")

@@ -12,7 +12,8 @@ struct local_servers {
     char ports[LOCAL_SERVERS_TEXT_MAX]; /* "22, 631", which may end in ", ..." */
 };
 
-/* Returns false if there is none. A server on all IPv6 addresses counts, because most of them also accept IPv4. */
+/* Returns false if there is none. A server on all IPv6 addresses counts, because most of them also accept IPv4. It cannot
+ * accept IPv4 if an IPv4 listener has the same port. */
 bool local_servers_find(struct local_servers *ret);
 
 #endif
