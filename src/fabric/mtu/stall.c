@@ -33,13 +33,24 @@ static bool needs_proof(const struct session *ss)
     return ss->dialled && !ss->dormancy.on && age_ns >= PROVE_IDLE_NS;
 }
 
+/* A connection that carries relayed packets is probed at their size. Otherwise, the hops of a path that has become narrow
+ * would notice one after the other, each when relayed packets reach it again. */
+static size_t probe_bytes(const struct session *ss)
+{
+    size_t max;
+    session_max_datagram(ss, &max);
+    const size_t wanted = ss->path.carried_ns > ss->stall.proved_ns
+                              ? OVERLAY_PACKET_MAX
+                              : NGTCP2_MAX_UDP_PAYLOAD_SIZE - DATAGRAM_OVERHEAD;
+    return wanted < max ? wanted : max;
+}
+
 static void send_full_probes(struct session *ss, unsigned count)
 {
-    static const uint8_t padding[NGTCP2_MAX_UDP_PAYLOAD_SIZE - DATAGRAM_OVERHEAD] = {
-        OVERLAY_PADDING};
+    static const uint8_t padding[OVERLAY_PACKET_MAX] = {OVERLAY_PADDING};
+    const struct blob probe = blob_of(padding, probe_bytes(ss));
     struct stall *s = &ss->stall;
-    for (unsigned i = 0; i < count && session_datagram(ss, blob_of(padding, sizeof padding)) == 0;
-         i++) {
+    for (unsigned i = 0; i < count && session_datagram(ss, probe) == 0; i++) {
         s->doubt_ns = s->probes++ == 0 ? ss->f->now_ns : s->doubt_ns;
     }
 }
