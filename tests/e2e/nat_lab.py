@@ -53,7 +53,7 @@ class NatSite:
         above, routed = lab.net.router, []
         for kind in kinds.split("+"):
             n = next(lab.numbers)
-            prefix = f"100.64.{n}" if self.outside else ("198.51.100", "192.0.2", "100.65.0")[n // 120]
+            prefix = f"100.64.{n}" if self.outside else ("198.51.100", "192.0.2", "203.0.113")[n // 120]
             up, own = (f"{prefix}.{2 * (n % 120) + i}" for i in (2, 3))
             self.router, self.wire = lab.space(f"r{n}"), f"w{n}"
             lab.sh(above, f"ip link add w{n} type veth peer name wan netns {self.router}; ip address add {up}/31 dev w{n}; ip link set w{n} up")
