@@ -671,7 +671,7 @@ int doctor_run_with(struct cli *c, doctor_checks more)
         c->ops->doctor(&o);
     }
     if (o.running) {
-        doctor_fallback_check(c, take, &r);
+        doctor_fallback_check(c, buf_blob(&r.rows), take, &r);
     }
     if (OS_HAS_TUN) {
         keep_check(take, &r);

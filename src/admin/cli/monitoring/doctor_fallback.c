@@ -126,15 +126,35 @@ static bool lacks_relay(struct cli *c, struct blob status, struct cli_check *ret
     return lacks;
 }
 
-void doctor_fallback_check(struct cli *c, void (*found)(void *data, const struct cli_check *check),
-                           void *data)
+/* The check "identity" exists only for an authority with which doctor began a handshake over UDP. */
+static bool udp_handshake_passed(struct blob checks)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, checks);
+    for (struct blob check = mp_skip(&r); r.err == 0; check = mp_skip(&r)) {
+        char name[16], result[8];
+        mp_find_str(check, "check", name, sizeof name);
+        mp_find_str(check, "result", result, sizeof result);
+        if (strcmp(name, "identity") == 0 && strcmp(result, "pass") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void doctor_fallback_check(struct cli *c, struct blob earlier,
+                           void (*found)(void *data, const struct cli_check *check), void *data)
 {
     struct buf status;
     struct cli_check check;
+    char text[FALLBACK_TEXT_MAX];
+    /* Just after an outage, the node may still report a failed attempt that no longer matters. */
+    const bool udp_works = udp_handshake_passed(earlier);
     buf_init(&status, CLIENT_DOC_MAX);
     /* The path checks took seconds, in which the node has made further attempts. */
     if (client_once(c, "GET", "/v1/status?stale=true", blob_of(NULL, 0), NULL, FALLBACK_ASK_MS,
                     &status) == 0 &&
+        (!udp_works || doctor_fallback_describe(buf_blob(&status), text)) &&
         judge_fallback(buf_blob(&status),
                        computer_is(c->data_dir) ? FALLBACK_OF_CLIENT : FALLBACK_OF_HOST, &check)) {
         found(data, &check);

@@ -15,8 +15,8 @@ const char *doctor_fallback_advice(const char *code, enum fallback_user user);
 /* Returns whether the status document shows an active fallback, and then describes its address and proxy. */
 bool doctor_fallback_describe(struct blob status, char ret[FALLBACK_TEXT_MAX]);
 
-/* Asks the running node. Reports nothing while UDP works. */
-void doctor_fallback_check(struct cli *c, void (*found)(void *data, const struct cli_check *check),
-                           void *data);
+/* Asks the running node. Reports nothing while UDP works. `earlier` holds the documents of the checks so far. */
+void doctor_fallback_check(struct cli *c, struct blob earlier,
+                           void (*found)(void *data, const struct cli_check *check), void *data);
 
 #endif
