@@ -17,6 +17,7 @@ from netns import ip
 from network_tests import Site, internet
 
 AUTHORITY, AUTHORITY_NAME, EXIT = "192.0.2.10", "authority-1.cluster.example.test", "203.0.113.5"
+FALLBACK_PORTS = (443, 7443)
 ETH_P_ALL, ETH_P_IP, ETH_P_IPV6 = 3, 0x0800, 0x86dd
 OUTAGE_S = 8
 PROBES_PER_S = 10
@@ -73,7 +74,7 @@ class Uplink:
             own = str(to) == self.router
             self.markers.add(rest[8:])
         else:
-            own = ((str(to), protocol) == (AUTHORITY, socket.IPPROTO_UDP) or to.is_multicast or to.is_link_local
+            own = (str(to) == AUTHORITY and (protocol == socket.IPPROTO_UDP or port in FALLBACK_PORTS) or to.is_multicast or to.is_link_local
                    or (to.version == 4 and to in ipaddress.ip_network("10.77.0.0/16"))
                    or (protocol == socket.IPPROTO_ICMPV6 and rest[0] in (135, 136)))
         if not own:
