@@ -3,7 +3,6 @@
 #include "net_helper/request.h"
 #include "wire/messages/gateway_host.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -29,7 +28,6 @@
 static pid_t programs[DEVICES + 1]; /* wireguard-go, by the number of its device */
 static int services[DEVICES + 1];   /* connections to wireguard_serve; 0: none */
 static uint32_t addresses[DEVICES];
-static uint32_t gaps[DEVICES]; /* the peer's endpoint, if the routes leave it out; otherwise 0 */
 
 static unsigned number_of(const char *device)
 {
@@ -337,45 +335,6 @@ static int set_mtu(const char *device, const char *conf)
     return at == NULL ? 0 : links_mtu(device, (uint32_t)strtoul(at + strlen(line), NULL, 10));
 }
 
-/* Returns 0 unless the endpoint is an IPv4 address. */
-static uint32_t endpoint_of(const char *conf)
-{
-    static const char line[] = "\nEndpoint = ";
-    char text[INET_ADDRSTRLEN];
-    struct in_addr address;
-    const char *at = strstr(conf, line);
-    if (at == NULL) {
-        return 0;
-    }
-    at += strlen(line);
-    (void)snprintf(text, sizeof text, "%.*s", (int)strcspn(at, ":\n"), at);
-    return inet_pton(AF_INET, text, &address) == 1 ? ntohl(address.s_addr) : 0;
-}
-
-/* The network of this length next to the one that contains the address. */
-static struct cidr beside(uint32_t address, unsigned len)
-{
-    const uint32_t bit = 1u << (32 - len);
-    return (struct cidr){(address ^ bit) & ~(bit - 1), len};
-}
-
-/* If the route would send WireGuard's own packets into the tunnel, narrower routes cover the rest of the network. */
-static int route_around_endpoint(const char *device, struct cidr network, uint32_t endpoint)
-{
-    char way[IF_NAMESIZE];
-    int rc = links_route(device, network);
-    const bool loops = rc == 0 && endpoint != 0 && links_way(endpoint, way) == 0 &&
-                       strcmp(way, device) == 0;
-    gaps[number_of(device)] = loops ? endpoint : 0;
-    if (loops) {
-        rc = links_route_end(LINKS_MAIN, device, network);
-    }
-    for (unsigned len = network.len + 1; loops && rc == 0 && len <= 32; len++) {
-        rc = links_route(device, beside(endpoint, len));
-    }
-    return rc;
-}
-
 bool wireguard_begin(const char *conf, uint32_t address, struct cidr network,
                      char ret_device[IF_NAMESIZE], char *ret_why, size_t size)
 {
@@ -386,7 +345,7 @@ bool wireguard_begin(const char *conf, uint32_t address, struct cidr network,
     int rc = links_address(ret_device, address, 32, 0);
     rc = rc != 0 ? rc : set_mtu(ret_device, conf);
     rc = rc != 0 ? rc : links_up(ret_device);
-    rc = rc != 0 ? rc : route_around_endpoint(ret_device, network, endpoint_of(conf));
+    rc = rc != 0 ? rc : links_route(ret_device, network);
     if (rc != 0) {
         (void)snprintf(ret_why, size, "%s", strerror(-rc));
         wireguard_end(ret_device);
@@ -397,12 +356,7 @@ bool wireguard_begin(const char *conf, uint32_t address, struct cidr network,
 bool wireguard_mend(const char *device, struct cidr network)
 {
     links_address_mend(device, addresses[number_of(device)]);
-    const uint32_t gap = gaps[number_of(device)];
-    bool mended = gap == 0 && links_mend(device, links_index(device), network);
-    for (unsigned len = network.len + 1; gap != 0 && len <= 32; len++) {
-        mended = links_mend(device, links_index(device), beside(gap, len)) || mended;
-    }
-    return mended;
+    return links_mend(device, links_index(device), network);
 }
 
 void wireguard_end(const char *device)

@@ -525,18 +525,12 @@ def test_partner_is_reached_by_the_file_that_they_sent_and_by_one_node_at_a_time
         c.a1.ok("vpn", verb, "partner", "10.50.0.1", *more)
         wait_until(lambda reached=reached: reaches_from(c.net.space_of("n1"), "10.50.0.1") == reached, f"the partner to follow {verb}", 10)
     c.a1.ok("vpn", "delete", "partner", "--yes")
-    # The endpoint now lies in the partner's subnet, and n5 has only a wider route to it.
-    ip("-n", c.lan, "address", "add", "10.50.7.7", "dev", "sw0")
-    ip("-n", c.net.space_of("n5"), "route", "add", "10.48.0.0/12", "via", FAR)
-    file = pathlib.Path(env.folder, "partner.conf")
-    file.write_text(file.read_text().replace(FAR, "10.50.7.7"))
     c.a1.ok("vpn", "create", "partner", "--wireguard", f"{env.folder}/partner.conf", "--as", "10.150.0.0/16", "--node", "n5")
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "partner")
     wait_until(lambda: c.vpn()["state"] == "running", "n5 to lead there")
     c.connect("partner", "10.150.0.0/16")
     wait_until(lambda: reaches_from(c.net.space_of("n1"), "10.150.0.1"), "the partner to be reached by other addresses")
     c.a1.ok("vpn", "delete", "partner", "--yes")
-    ip("-n", c.net.space_of("n5"), "route", "delete", "10.48.0.0/12")
     for name, was in before.items():
         wait_until(lambda name=name, was=was: c.looks(name) == was, f"{name} to be as it was")
 
