@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #define TIME_LIMIT_S 7 /* the client waits for 10 s */
-#define WORDS_MAX (3 + SPLIT_DNS_SUBNET_SEARCH_MAX + SPLIT_DNS_DOMAINS_MAX + 1)
+#define WORDS_MAX (3 + SPLIT_DNS_SUBNET_SEARCH_MAX + SPLIT_DNS_DOMAINS_MAX + 2)
 
 static char configured[SPLIT_DNS_TEXT_MAX_BYTES + 1];
 static time_t deadline;
@@ -58,6 +58,16 @@ static bool run(char *const *words)
     return pid > 0 && waitpid(pid, &status, 0) == pid && status == 0;
 }
 
+/* resolved rewrites resolv.conf only when a domain is added or removed, and not when one starts or stops being a search
+ * domain. A change therefore passes through a list with one more domain. `end` is the list's terminating NULL. */
+static bool run_set_domains(char **words, char **end)
+{
+    *end = "~rap.invalid";
+    const bool done = configured[0] == '\0' || run(words);
+    *end = NULL;
+    return done && run(words);
+}
+
 static bool set_link(char *device, struct split_dns *dns)
 {
     char servers[SPLIT_DNS_SERVERS_MAX][INET_ADDRSTRLEN];
@@ -84,8 +94,8 @@ static bool set_link(char *device, struct split_dns *dns)
     /* The servers come last, so that they never receive other names. */
     return run((char *[]){"resolvectl", "default-route", device, "no", NULL}) &&
            run((char *[]){"resolvectl", "dnsovertls", device, "no", NULL}) &&
-           run((char *[]){"resolvectl", "dnssec", device, "no", NULL}) && run(set_domains) &&
-           run(set_servers);
+           run((char *[]){"resolvectl", "dnssec", device, "no", NULL}) &&
+           run_set_domains(set_domains, word) && run(set_servers);
 }
 
 bool resolved_configure(char *device, const struct split_dns *dns)
