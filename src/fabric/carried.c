@@ -7,7 +7,7 @@
  * Nothing changes for the QUIC library: a packet has the same address whichever way it takes. The other end sees its
  * peer come from another address, as behind a router that forgot its mapping, and follows (RFC 9000 section 9.3). The
  * question over UDP is a packet of a version that nobody speaks. Every node answers such a packet with its own
- * version (section 6), and pads the answer to the question's size, so that an answer proves both directions. Release 0.2.0
+ * version (section 6), and pads the answer to 1,200 bytes, so that an answer proves both directions. Release 0.2.0
  * does not pad it.
  *
  * A session that looks up proves nothing, because its keep-alives are small, and those of a dormant one are rare. So when a
@@ -277,7 +277,7 @@ static void send_question(struct fabric *f, const struct addr *address, bool spa
     if (is_dummy_address(address) || endpoint_map(f, address, &to) != 0) {
         return;
     }
-    uint8_t packet[CARRIED_PROBE_BYTES] = {0xc0};
+    uint8_t packet[CARRIED_PROBE_BYTES + 1] = {0xc0}; /* larger than its answer */
     uint8_t *p = packet + 1;
     for (int i = 3; i >= 0; i--) {
         *p++ = (uint8_t)(PROBE_VERSION >> 8 * i);

@@ -133,7 +133,11 @@ static void send_version_negotiation(struct fabric *f, const struct addr *from,
         out, sizeof out, (uint8_t)rng_u64(), vc->scid, vc->scidlen, vc->dcid, vc->dcidlen, versions,
         ARRAY_SIZE(versions));
     if (n > 0) {
-        endpoint_send_copy(f, from, src, out, carried_pad_answer(vc->version, out, (size_t)n));
+        /* A reply to a stranger stays smaller than the request. */
+        const size_t len = trigger_len > sizeof out
+                               ? carried_pad_answer(vc->version, out, (size_t)n)
+                               : (size_t)n;
+        endpoint_send_copy(f, from, src, out, len);
     }
 }
 
