@@ -4,7 +4,7 @@
 
 ANSWER(node, COL("NAME", "name", TEXT) COL("MEMBER", "membership_status", STATE) COL("HEALTH", "health_status", STATE)
        COL("ROLES", "roles", LIST) COL("ADDRESS", "address", TEXT)
-       COL("TRANSPORT", "transport", TEXT, "udp, or https while the node uses the HTTPS fallback; null if it is offline")
+       WIDE("TRANSPORT", "transport", TEXT, "udp, or https while the node uses the HTTPS fallback; null if it is offline")
        COL("LAST SEEN", "last_heartbeat_at", TIME,
            "The time of the last heartbeat; null if the current leader has received none, or in a stale read on "
            "another authority")
