@@ -9,14 +9,14 @@
 #define UNBOUND_SOURCE ((struct cidr){0, 32})
 
 struct routing_rule {
+    const char *input; /* only packets from this device match; NULL: any */
     uint32_t priority, table;
+    unsigned min_length;  /* the rule ignores a route with a shorter prefix */
     struct cidr from, to; /* len 0: any */
     bool local_only;      /* forwarded packets do not match */
-    const char *input;    /* only packets from this device match; NULL: any */
     bool ipv6;            /* the rule uses from6 and to6 */
     /* from6 also matches an unbound socket if the route that the table finds would give it such a source address. */
     struct ip6_prefix from6, to6;
-    unsigned min_length; /* the rule ignores a route with a shorter prefix */
 };
 
 /* Succeeds if the rule exists already. */
