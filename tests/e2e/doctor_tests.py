@@ -73,11 +73,11 @@ def test_doctor_names_what_the_network_does(env):
     with Filter(c.net, f"ip daddr {c.net.addresses['n1']} meta length > 1000"):
         expect("do not" in fails(n1, "mtu_black_hole")["mtu_black_hole"]["text"],
                "the way back is the small one")
-    wait_connected(n1)
     with Filter(c.net, "meta length > 1280"):
-        healthy(n1)
+        wait_until(lambda: not doctor(n1)[0], "n1 to be healthy with an MTU of 1,280")
     c.net.cut(n1, c.a1)
     fails(n1, "unreachable_authority")
+    wait_until(lambda: not n1.status()["connected"], "n1 to notice the outage")
     c.net.mend(n1, c.a1)
     healthy(wait_connected(n1))
     c.a1.stop()
