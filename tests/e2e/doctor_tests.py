@@ -73,6 +73,8 @@ def test_doctor_names_what_the_network_does(env):
     with Filter(c.net, f"ip daddr {c.net.addresses['n1']} meta length > 1000"):
         expect("do not" in fails(n1, "mtu_black_hole")["mtu_black_hole"]["text"],
                "the way back is the small one")
+    for name in c.nodes:  # Otherwise the filter takes a burst of small packets for one large packet.
+        subprocess.run(["ip", "-n", c.net.space_of(name), "link", "set", "eth0", "gso_max_segs", "1"], check=True)
     with Filter(c.net, "meta length > 1280"):
         wait_until(lambda: not doctor(n1)[0], "n1 to be healthy with an MTU of 1,280")
     c.net.cut(n1, c.a1)
