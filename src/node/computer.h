@@ -4,6 +4,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include "base/base.h"
+
 #include <uv.h>
 
 struct computer {
