@@ -133,7 +133,7 @@ static void send_version_negotiation(struct fabric *f, const struct addr *from,
         out, sizeof out, (uint8_t)rng_u64(), vc->scid, vc->scidlen, vc->dcid, vc->dcidlen, versions,
         ARRAY_SIZE(versions));
     if (n > 0) {
-        /* A reply to a stranger stays smaller than the request. */
+        /* A reply to an unauthenticated peer stays smaller than the request. */
         const size_t len = trigger_len > sizeof out
                                ? carried_pad_answer(vc->version, out, (size_t)n)
                                : (size_t)n;

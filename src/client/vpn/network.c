@@ -66,7 +66,7 @@ struct network {
     uv_timer_t acks_timer;
     bool internet;
     struct vpn_routes routes; /* that this host follows */
-    bool here;                /* the node of this host leads there */
+    bool here;                /* this host's node is the active router */
     uv_timer_t through, patience;
     bool lost;            /* and people know */
     struct tunnel *scout; /* asks for any node; NULL: not now */

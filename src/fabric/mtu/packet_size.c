@@ -42,7 +42,7 @@ static size_t found(const struct session *ss)
 size_t packet_size_for(struct session *ss)
 {
     if (ss->size.limit != 0 && ss->size.limit >= found(ss)) {
-        /* The path has changed, and the library begins anew with small packets. */
+        /* The path has changed, and the library starts again with small packets. */
         ss->size.limit = 0;
         ss->size.probe_due = false;
     }

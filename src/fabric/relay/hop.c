@@ -4,7 +4,7 @@
 #include "fabric/fabric_impl.h"
 
 #define RELAYED_MIN (OVERLAY_HEADER_BYTES + NGTCP2_MAX_UDP_PAYLOAD_SIZE)
-/* A session whose packets are too small for relayed ones is opened anew after ANEW_AFTER_NS, and again after pauses
+/* A session whose packets are too small for relayed ones is replaced after ANEW_AFTER_NS, and again after pauses
  * that double. */
 #define ANEW_AFTER_NS (2000 * NS_PER_MS)
 #define ANEW_PAUSE_NS (10000 * NS_PER_MS)

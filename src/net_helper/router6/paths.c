@@ -146,7 +146,7 @@ static const char *check_path(struct path6 *path, struct route_scan *scan)
     if (!exit_node && !path->by_default_route) {
         memcpy(path->direct, device, IF_NAMESIZE);
     }
-    /* The default route is what remains when the subnet's device has lost its routes, and it does not lead there. */
+    /* If the subnet's device has lost its routes, the lookup finds the default route, which does not reach the subnet. */
     const bool lost = path->by_default_route && path->direct[0] != '\0' &&
                       !scan->direct_has_address;
     device = lost ? path->direct : device;

@@ -70,7 +70,7 @@ static void add_prefix(const char *text, struct buf *raw, struct mp_list *list)
     }
 }
 
-/* A node is told nothing else of a network that is disabled, and as an exit would lead everybody to its public addresses. */
+/* A disabled subnet is otherwise absent from the configuration, so an exit node would route to its public addresses. */
 static int put_disabled(struct db *state, const char *node_id, struct buf *raw, struct buf *raw6,
                         struct config_vpn *v)
 {
