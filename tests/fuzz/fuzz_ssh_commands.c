@@ -4,7 +4,7 @@
 #include "fuzz/fuzz.h"
 
 #include "admin/cli/ssh/restricted_key.h"
-#include "agent/access/ssh_recording.h"
+#include "agent/access/session_recording.h"
 #include "base/text.h"
 #include "client/ssh/sftp_audit.h"
 

@@ -1,6 +1,6 @@
 /* A serving node under a lease that lists several grants. The target is a listening socket, and the test asks in place of sshd. */
 #include "agent/access/egress_impl.h"
-#include "agent/access/ssh_recording.h"
+#include "agent/access/session_recording.h"
 #include "agent/behind.h"
 #include "base/clock.h"
 #include "base/file.h"
@@ -89,7 +89,7 @@ static void on_close(void *data)
 static void recheck(struct world *w)
 {
     egress_recheck(&w->a);
-    ssh_recordings_tick(&w->a, clock_mono_ms());
+    session_recordings_tick(&w->a, clock_mono_ms());
     for (int i = 0; i < 4; i++) { /* a stream closes its handles in turn */
         (void)uv_run(&w->loop, UV_RUN_NOWAIT);
     }

@@ -88,7 +88,7 @@ struct blob lease_ssh_logins(const struct config_lease *l, struct blob wanted,
 /* Where who has this key may come from, as this user of the host: [{from, port, login}], a row for each open connection. */
 void ssh_server_answer(struct access *a, const struct access_request *rq, struct buf *out);
 
-/* --- ssh_channel.c: the recorder of one SSH channel (ssh_recording.h) --- */
+/* --- ssh_channel.c: the recorder of one SSH channel (session_recording.h) --- */
 struct ssh_channel;
 /* Answers a request ACCESS_RECORD. *owner is the channel for as long as one exists. A refusal closes the pipe. */
 void ssh_channel_open(struct access *a, const struct access_request *rq, struct frame_pipe *pipe,

@@ -1,7 +1,7 @@
 /* From a resource to a connection: what was checked is what is dialled, for a name may say something else the next
  * time. Addresses are tried one after the other. */
 #include "agent/access/egress_impl.h"
-#include "agent/access/ssh_recording.h"
+#include "agent/access/session_recording.h"
 #include "agent/access/target_lookup.h"
 
 #include "base/clock.h"
@@ -229,7 +229,7 @@ void egress_dial(struct stream *st, const struct config_lease *l)
     int rc = target_parse(l, &d->target, &d->em);
     if (rc == 0) {
         rc = ssh_recording_prepare(st, l, &d->target, &d->em);
-        d->recorded = ssh_recording_is_required(st->session);
+        d->recorded = session_recording_is_required(st->session);
     }
     if (rc != 0) {
         finish(d, rc);

@@ -10,7 +10,7 @@
  * A session ends with its last stream, unless it is held; a stream without a way ends after ACCESS_WAIT_MS; all end when the
  * lease does. */
 #include "agent/access/egress_impl.h"
-#include "agent/access/ssh_recording.h"
+#include "agent/access/session_recording.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -143,10 +143,10 @@ static void set_reason(struct session *s, const char *reason)
 void egress_session_look(struct session *s)
 {
     struct session_report r;
-    if (!LIST_EMPTY(&s->streams) || s->held || ssh_recording_lingers(s)) {
+    if (!LIST_EMPTY(&s->streams) || s->held || session_recording_lingers(s)) {
         return;
     }
-    ssh_recording_close(s);
+    session_recording_close(s);
     if (s->reported && !s->left) {
         set_reason(s, "done");
         egress_session_report(s, SESSION_CLOSED, &r);

@@ -1,7 +1,7 @@
 /* Whether a lease covers the request that an entry node brings, and the sessions that are open. */
 #include "agent/access/egress_impl.h"
 
-#include "agent/access/ssh_recording.h"
+#include "agent/access/session_recording.h"
 #include "agent/desktop/launch.h"
 #include "base/clock.h"
 

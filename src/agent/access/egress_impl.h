@@ -85,8 +85,8 @@ struct session {
     struct uuid recording;           /* at the entry node; nil: none */
     enum access_record entry_record; /* the mode of that recording */
     bool record_by_list;             /* the lease's list of grants chose how this node records */
-    struct ssh_recording *ssh_recording; /* at this node; NULL: none is wanted */
-    bool recording_missed;               /* the entry node could not start its recording */
+    struct session_recording *own_recording; /* at this node; NULL: none is wanted */
+    bool recording_missed;                   /* the entry node could not start its recording */
     char resource_name[NAME_MAX_BYTES + 1];
     char organization[ORGANIZATION_MAX_BYTES + 1];
     /* For the audit log (session_report). */

@@ -1,6 +1,6 @@
 /* What is open at targets, from the process that stops to the next one. */
 #include "agent/access/egress_impl.h"
-#include "agent/access/ssh_recording.h"
+#include "agent/access/session_recording.h"
 #include "agent/access/keep.h"
 
 #include "base/clock.h"
@@ -27,7 +27,7 @@
     X(T, 14, LIST, streams, SESSION_STREAMS_MAX, 0) /* of bin: kept_stream; each has the next descriptor */ \
     X(T, 15, ID, asked_id, 0, 0) /* nil: the client's name for it is session_id */ \
     X(T, 30, ID, recording_id, 0, 0)                               \
-    X(T, 31, BIN, ssh_recording, 256, 0) /* ssh_recording_state */ \
+    X(T, 31, BIN, ssh_recording, 256, 0) /* session_recording_state */ \
     X(T, 32, FLAG, entry_only_tries, 0, 0) /* the recording of recording_id may fail */ \
     X(T, 33, FLAG, record_by_list, 0, 0)
 MSG_DECLARE(kept_session, KEPT_SESSION_FIELDS)
@@ -98,7 +98,7 @@ static void leave_session(struct leaving *l, struct session *s)
     if (count > 0 || s->held) {
         struct buf recording;
         buf_init(&recording, 256);
-        ssh_recording_save(s, &recording);
+        session_recording_save(s, &recording);
         const struct kept_session m = {.session_id = s->id,
                                        .asked_id = s->asked,
                                        .entry_node_id = s->entry,
@@ -220,7 +220,7 @@ static void take_session(struct access *a, struct blob bytes, const int *fds, si
     if (!uuid_is_nil(&m.recording_id)) {
         s->entry_record = m.entry_only_tries ? RECORD_TRY : RECORD_MUST;
     }
-    ssh_recording_restore(s, m.ssh_recording);
+    session_recording_restore(s, m.ssh_recording);
     s->hold_lost_ms = clock_mono_ms();
     mp_reader_init(&r, m.streams.raw);
     for (uint32_t i = 0; i < m.streams.count && *at < count; i++) {

@@ -1,6 +1,6 @@
 /* The serving side as a whole: sessions, their reports, SSH recordings and desktops. */
 #include "agent/access/egress_impl.h"
-#include "agent/access/ssh_recording.h"
+#include "agent/access/session_recording.h"
 
 #include "base/clock.h"
 
@@ -16,7 +16,7 @@ static void serving_tick(struct access *a, uint64_t now_ms)
 {
     egress_tick(a, now_ms);
     access_config_changed(a); /* leases end by the clock, too */
-    ssh_recordings_tick(a, now_ms);
+    session_recordings_tick(a, now_ms);
     report_marks(a, now_ms);
     reports_tick(a, now_ms);
     adapters_tick(a->desks, clock_wall_ms());

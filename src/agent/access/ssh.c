@@ -8,7 +8,7 @@
  * grant names its user of the host, though another grant keeps the lease. Two shells of a person have
  * one key, and sshd does not say about which it asks: so each says itself as whom it comes. */
 #include "agent/access/egress_impl.h"
-#include "agent/access/ssh_recording.h"
+#include "agent/access/session_recording.h"
 
 #include "base/clock.h"
 #include "base/file.h"
@@ -186,7 +186,7 @@ static bool awaits_restricted_key(const struct session *s, struct blob login)
     LIST_FOREACH(st, &s->streams, entry_)
     {
         if (is_logging_in_as(st, login)) {
-            return ssh_recording_is_required(s);
+            return session_recording_is_required(s);
         }
     }
     return false;

@@ -1,6 +1,6 @@
 /* The connection of one recorder, which sshd starts for each channel of a recorded session. The recorder runs as the account that
  * logged in, so everything that it sends is untrusted. */
-#include "agent/access/ssh_recording.h"
+#include "agent/access/session_recording.h"
 
 #include "base/text.h"
 #include "wire/messages/ssh_login.h"
@@ -13,7 +13,7 @@
 #define TERMINAL_SIZE_MAX 9999
 
 struct ssh_channel {
-    struct ssh_recording *recording;
+    struct session_recording *recording;
     struct frame_pipe *pipe;
     struct ssh_channel **owner;
     uint64_t number;
@@ -43,7 +43,7 @@ static bool has_uid(const char *account, uid_t uid)
 }
 
 /* Whether sshd has admitted this user in the session. If so, r->account is the user's name. */
-static bool find_account(struct ssh_recording *r, uid_t uid)
+static bool find_account(struct session_recording *r, uid_t uid)
 {
     const struct stream *st;
     if (r->account[0] != '\0' && r->uid == uid) {
@@ -67,13 +67,13 @@ static bool find_account(struct ssh_recording *r, uid_t uid)
     return false;
 }
 
-static struct ssh_recording *find_recording(const struct access *a, const struct uuid *id)
+static struct session_recording *find_recording(const struct access *a, const struct uuid *id)
 {
     const struct session *s;
     LIST_FOREACH(s, &a->sessions, entry_)
     {
         if (uuid_equal(&s->id, id)) {
-            return s->ssh_recording;
+            return s->own_recording;
         }
     }
     return NULL;
@@ -82,7 +82,7 @@ static struct ssh_recording *find_recording(const struct access *a, const struct
 void ssh_channel_open(struct access *a, const struct access_request *rq, struct frame_pipe *pipe,
                       struct ssh_channel **owner)
 {
-    struct ssh_recording *r = find_recording(a, &rq->recording_id);
+    struct session_recording *r = find_recording(a, &rq->recording_id);
     const char *refusal = NULL;
     if (r == NULL || !find_account(r, frame_pipe_user(pipe))) {
         refusal = "the node has no such session for this account";
@@ -132,7 +132,7 @@ static uint64_t add_marker(struct ssh_channel *ch, const char *what, struct blob
 
 static uint64_t add_output(struct ssh_channel *ch, struct blob output)
 {
-    struct ssh_recording *r = ch->recording;
+    struct session_recording *r = ch->recording;
     const uint64_t gap = r->shown_channel == ch->number ? 0 : add_marker(ch, "", blob_of(NULL, 0));
     return gap != 0 ? gap : cast_add(&r->cast, 'o', output);
 }
@@ -183,11 +183,11 @@ static uint64_t record_command(struct ssh_channel *ch, const struct recorder_eve
 
 static uint64_t record_event(struct ssh_channel *ch, const struct recorder_event *e)
 {
-    struct ssh_recording *r = ch->recording;
+    struct session_recording *r = ch->recording;
     const unsigned columns = terminal_size(e->columns, 80);
     const unsigned rows = terminal_size(e->rows, 24);
     const bool was_open = cast_is_open(&r->cast);
-    uint64_t gap = ssh_recording_start(r, columns, rows);
+    uint64_t gap = session_recording_start(r, columns, rows);
     if (gap == 0 && was_open && e->columns != 0) {
         gap = cast_resize(&r->cast, columns, rows);
     }
@@ -202,7 +202,7 @@ static uint64_t record_event(struct ssh_channel *ch, const struct recorder_event
         case RECORDER_TRUNCATED:
             gap = add_caption(ch, "further output of this command is not recorded",
                               blob_of(NULL, 0));
-            ssh_recording_add_gap(r, RECORDING_GAP_OUTPUT_TRUNCATED);
+            session_recording_add_gap(r, RECORDING_GAP_OUTPUT_TRUNCATED);
             return gap;
         case RECORDER_RESIZE:
             return 0;
@@ -219,7 +219,7 @@ static bool is_valid(const struct recorder_event *e)
 
 void ssh_channel_frame(struct ssh_channel *ch, struct blob frame)
 {
-    struct ssh_recording *r = ch->recording;
+    struct session_recording *r = ch->recording;
     struct recorder_event e;
     if (msg_decode(&recorder_event_desc, MSG_LENIENT, frame, &e) != 0 || !is_valid(&e)) {
         frame_pipe_close(ch->pipe);
@@ -242,7 +242,7 @@ void ssh_channel_frame(struct ssh_channel *ch, struct blob frame)
     }
     send_answer(ch->pipe, &(struct access_answer){.error = ERR_RECORDED,
                                                   .detail = blob_str(recording_gap_text(gap))});
-    ssh_recording_stop(r, gap);
+    session_recording_stop(r, gap);
 }
 
 /* --- the end --- */
@@ -257,20 +257,20 @@ static void channel_free(struct ssh_channel *ch)
 
 void ssh_channel_closed(struct ssh_channel *ch)
 {
-    struct ssh_recording *r = ch->recording;
+    struct session_recording *r = ch->recording;
     struct session *s = r->session;
     /* Without a connection, the user sees nothing that a stopped recorder could have missed. */
     const bool stopped = !ch->exited && !s->a->closing && !LIST_EMPTY(&s->streams) &&
                          r->state.stopped_by == 0;
     channel_free(ch);
     if (stopped) {
-        ssh_recording_fail(r, RECORDING_GAP_RECORDER_STOPPED);
+        session_recording_fail(r, RECORDING_GAP_RECORDER_STOPPED);
     } else if (r->lingers_ms != 0) {
         egress_session_look(s);
     }
 }
 
-void ssh_channels_close(struct ssh_recording *r)
+void ssh_channels_close(struct session_recording *r)
 {
     struct ssh_channel *next;
     for (struct ssh_channel *ch = LIST_FIRST(&r->channels); ch != NULL; ch = next) {

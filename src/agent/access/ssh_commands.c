@@ -1,5 +1,5 @@
 /* Collects the commands and file transfers of a recorded SSH session into reports for the audit log. */
-#include "agent/access/ssh_recording.h"
+#include "agent/access/session_recording.h"
 
 #include "base/clock.h"
 #include "base/text.h"
@@ -41,7 +41,7 @@ bool ssh_command_escape(struct blob text, struct buf *out)
     return true;
 }
 
-void ssh_commands_flush(struct ssh_recording *r)
+void ssh_commands_flush(struct session_recording *r)
 {
     struct session_report report;
     if (r->pending_count == 0 && r->omitted == 0) {
@@ -98,7 +98,7 @@ static enum ssh_quota quota_of(const struct ssh_command *entry, struct blob text
 }
 
 /* Counts one more entry, and returns the new count. */
-static uint64_t use_quota(struct ssh_recording_state *s, enum ssh_quota quota)
+static uint64_t use_quota(struct session_recording_state *s, enum ssh_quota quota)
 {
     uint64_t *const counts[] = {
         [SSH_QUOTA_COMMANDS] = &s->commands,   [SSH_QUOTA_EXITS] = &s->exits,
@@ -107,7 +107,7 @@ static uint64_t use_quota(struct ssh_recording_state *s, enum ssh_quota quota)
     return ++*counts[quota];
 }
 
-static void queue_entry(struct ssh_recording *r, struct ssh_command entry, struct blob text)
+static void queue_entry(struct session_recording *r, struct ssh_command entry, struct blob text)
 {
     struct buf clean;
     buf_init(&clean, SSH_COMMAND_MAX_BYTES);
@@ -122,7 +122,7 @@ static void queue_entry(struct ssh_recording *r, struct ssh_command entry, struc
 }
 
 /* An authority that ignores the field `limit` lists the text as a file operation. */
-static void queue_limit(struct ssh_recording *r, uint64_t channel, enum ssh_quota quota)
+static void queue_limit(struct session_recording *r, uint64_t channel, enum ssh_quota quota)
 {
     char text[64];
     (void)snprintf(text, sizeof text, "[limit] further %s are not listed", ssh_quota_name(quota));
@@ -131,7 +131,7 @@ static void queue_limit(struct ssh_recording *r, uint64_t channel, enum ssh_quot
                 blob_str(text));
 }
 
-void ssh_commands_add(struct ssh_recording *r, const char *account, struct ssh_command entry,
+void ssh_commands_add(struct session_recording *r, const char *account, struct ssh_command entry,
                       struct blob text)
 {
     if (r->pending_count > 0 && strcmp(account, r->pending_account) != 0) {
@@ -155,7 +155,7 @@ void ssh_commands_add(struct ssh_recording *r, const char *account, struct ssh_c
     }
 }
 
-void ssh_commands_tick(struct ssh_recording *r, uint64_t now_ms)
+void ssh_commands_tick(struct session_recording *r, uint64_t now_ms)
 {
     if (now_ms - r->pending_ms >= (r->pending_count > 0 ? REPORT_AFTER_MS : COUNT_AFTER_MS)) {
         ssh_commands_flush(r);

@@ -1,4 +1,5 @@
-#include "agent/access/ssh_recording.h"
+/* Decides whether an SSH session is recorded, and whether the host's sshd can record it. */
+#include "agent/access/session_recording.h"
 
 #include "base/clock.h"
 #include "base/file.h"
@@ -8,16 +9,11 @@
 #include "wire/messages/ssh_login.h"
 
 #define RAP_CONF_MAX (1U << 20)
-#define LINGER_MS 3000
 #define EXPLAIN_MS 500 /* for the message of a recorder to reach the user */
 #define RECONNECT_MS 30000
 /* No SSH handshake takes this long or sends this much. */
 #define HANDSHAKE_MS 120000
 #define HANDSHAKE_BYTES (64U << 10)
-
-MSG_DEFINE(ssh_recording_state, SSH_RECORDING_STATE_FIELDS)
-
-/* --- what sshd can record --- */
 
 enum listing { LIST_MISSING, LIST_LACKS, LIST_HAS };
 
@@ -40,12 +36,6 @@ static enum listing find_in_rap_conf(const struct access *a, const char *heading
     buf_fini(&text);
     free(path);
     return found;
-}
-
-static struct recording_limits current_limits(const struct access *a)
-{
-    const struct config *c = a->cfg.config(a->cfg.data);
-    return recording_limits_of(c == NULL ? NULL : &c->body);
 }
 
 static bool is_authority(const struct access *a, const struct uuid *node_id)
@@ -97,15 +87,15 @@ enum access_record ssh_recording_mode(const struct session *s)
     if (!uuid_is_nil(&s->recording)) {
         return s->entry_record;
     }
-    if (s->ssh_recording != NULL) {
-        return ssh_recording_is_required(s) ? RECORD_MUST : RECORD_TRY;
+    if (s->own_recording != NULL) {
+        return session_recording_is_required(s) ? RECORD_MUST : RECORD_TRY;
     }
     return LIST_EMPTY(&s->streams) ? RECORD_MUST : RECORD_OFF;
 }
 
 static uint64_t check_spool(const struct access *a)
 {
-    const struct recording_limits limits = current_limits(a);
+    const struct recording_limits limits = session_recording_limits(a);
     char *spool = path_join(a->cfg.member->data_dir, RECORDING_SPOOL);
     const uint64_t gap = recordings_check_space(spool, recordings_usage(spool), 1, &limits);
     free(spool);
@@ -140,22 +130,12 @@ static int check_host(const struct stream *st, const struct target *target, stru
         return REFUSE("this connection does not use keyless SSH: connect with `rap ssh`, or with "
                       "ssh after `rap ssh-config`");
     }
-    if (!ssh_recording_is_required(s)) {
+    if (!session_recording_is_required(s)) {
         return REFUSE("this session began without that requirement: run the command again");
     }
-    const uint64_t stopped_by = s->ssh_recording->state.stopped_by;
+    const uint64_t stopped_by = s->own_recording->state.stopped_by;
     const uint64_t gap = stopped_by != 0 ? stopped_by : check_spool(s->a);
     return gap == 0 ? 0 : REFUSE("%s", recording_gap_text(gap));
-}
-
-static struct ssh_recording *recording_new(struct session *s, uint64_t mode)
-{
-    struct ssh_recording *r = xcalloc(1, sizeof *r);
-    r->session = s;
-    r->state.mode = mode;
-    LIST_INIT(&r->channels);
-    buf_init(&r->pending, CMD_BODY_MAX);
-    return r;
 }
 
 int ssh_recording_prepare(struct stream *st, const struct config_lease *l,
@@ -164,30 +144,25 @@ int ssh_recording_prepare(struct stream *st, const struct config_lease *l,
     struct session *s = st->session;
     const bool listed = l->grants.count > 0, alone = s->streams_now == 1;
     const enum access_record wanted = wanted_mode(s, l, blob_str(st->ssh_login));
-    const bool must = wanted == RECORD_MUST || (listed && ssh_recording_is_required(s));
+    const bool must = wanted == RECORD_MUST || (listed && session_recording_is_required(s));
     if (!uuid_is_nil(&s->recording)) {
         return 0;
     }
     s->record_by_list = s->record_by_list || listed;
     /* Under a list, a further stream must not make the unrecorded ones of its session appear recorded. */
-    if (s->ssh_recording == NULL && wanted != RECORD_OFF && (alone || !listed)) {
-        s->ssh_recording = recording_new(s, must && alone ? RECORD_MUST : RECORD_TRY);
+    if (s->own_recording == NULL && wanted != RECORD_OFF && (alone || !listed)) {
+        s->own_recording = session_recording_new(s, must && alone ? RECORD_MUST : RECORD_TRY);
     }
-    if (s->ssh_recording != NULL) {
-        s->ssh_recording->lingers_ms = 0;
+    if (s->own_recording != NULL) {
+        s->own_recording->lingers_ms = 0;
     }
     return must ? check_host(st, target, em) : 0;
-}
-
-bool ssh_recording_is_required(const struct session *s)
-{
-    return s->ssh_recording != NULL && s->ssh_recording->state.mode == RECORD_MUST;
 }
 
 bool ssh_recording_admits(const struct session *s, struct blob account, bool has_recorder,
                           enum access_record *ret_mode)
 {
-    struct ssh_recording *r = s->ssh_recording;
+    struct session_recording *r = s->own_recording;
     *ret_mode = RECORD_OFF;
     if (r == NULL) {
         return true;
@@ -198,129 +173,6 @@ bool ssh_recording_admits(const struct session *s, struct blob account, bool has
     r->state.admitted = true;
     *ret_mode = r->state.mode == RECORD_MUST ? RECORD_MUST : RECORD_TRY;
     return true;
-}
-
-/* --- the recording --- */
-
-static void report_recording(const struct session *s, const struct uuid *recording, uint64_t gap)
-{
-    struct session_report report;
-    egress_session_report(s, SESSION_RECORDING, &report);
-    report.recording_id = *recording;
-    report.recording_gaps = gap;
-    report_session(s->a, &report);
-}
-
-void report_recording_gap(const struct session *s, uint64_t gap)
-{
-    report_recording(s, &UUID_NIL, gap);
-}
-
-void ssh_recording_add_gap(struct ssh_recording *r, uint64_t gap)
-{
-    if ((r->state.gaps & gap) == 0) {
-        r->state.gaps |= gap;
-        report_recording_gap(r->session, gap);
-    }
-    cast_mark_gap(&r->cast, gap);
-}
-
-void ssh_recording_fail(struct ssh_recording *r, uint64_t gap)
-{
-    char why[DUCT_WHY_MAX];
-    ssh_recording_add_gap(r, gap);
-    if (r->state.mode == RECORD_MUST) {
-        (void)snprintf(why, sizeof why, "session recording is required, and %s",
-                       recording_gap_text(gap));
-        egress_session_end(r->session, -ERR_RECORDED, "recording_failed", why);
-    }
-}
-
-void ssh_recording_stop(struct ssh_recording *r, uint64_t gap)
-{
-    struct session *s = r->session;
-    if (r->stopped_ms != 0) {
-        return;
-    }
-    r->stopped_ms = clock_mono_ms();
-    r->state.stopped_by = gap;
-    cast_stop(&r->cast, gap);
-    ssh_recording_add_gap(r, gap);
-    if (r->state.mode == RECORD_MUST && s->reason[0] == '\0') {
-        text_copy(s->reason, sizeof s->reason, blob_str("recording_failed"));
-    }
-}
-
-static uint64_t open_file(struct ssh_recording *r, unsigned columns, unsigned rows)
-{
-    const struct session *s = r->session;
-    char *title = xasprintf("%s@%s", r->account, s->resource_name);
-    const uint64_t gap = cast_open(&r->cast,
-                                   &(struct cast_options){.data_dir = s->a->cfg.member->data_dir,
-                                                          .title = title,
-                                                          .limits = current_limits(s->a),
-                                                          .id = s->id,
-                                                          .began_ms = r->state.began_ms,
-                                                          .gaps = r->state.gaps,
-                                                          .columns = columns,
-                                                          .rows = rows,
-                                                          .upload = true});
-    free(title);
-    return gap;
-}
-
-uint64_t ssh_recording_start(struct ssh_recording *r, unsigned columns, unsigned rows)
-{
-    const uint64_t refusal = r->session->a->upload_refusal;
-    if (r->state.stopped_by != 0) {
-        return r->state.stopped_by;
-    }
-    if (cast_is_open(&r->cast)) {
-        /* The limit of sessions does not affect recordings that have begun. */
-        return refusal == RECORDING_GAP_SESSION_LIMIT ? 0 : refusal;
-    }
-    if (refusal != 0) {
-        return refusal;
-    }
-    r->state.began_ms = clock_wall_ms();
-    const uint64_t gap = open_file(r, columns, rows);
-    if (gap == 0) {
-        report_recording(r->session, &r->session->id, 0);
-    } else {
-        r->state.began_ms = 0;
-    }
-    return gap;
-}
-
-bool ssh_recording_lingers(struct session *s)
-{
-    struct ssh_recording *r = s->ssh_recording;
-    if (r == NULL || r->channels_count == 0 || s->a->closing) {
-        return false;
-    }
-    if (r->lingers_ms == 0) {
-        r->lingers_ms = clock_mono_ms();
-    }
-    return clock_mono_ms() - r->lingers_ms < LINGER_MS;
-}
-
-void ssh_recording_close(struct session *s)
-{
-    struct ssh_recording *r = s->ssh_recording;
-    if (r == NULL) {
-        return;
-    }
-    ssh_channels_close(r);
-    ssh_commands_flush(r);
-    /* Where recording is required, a session that sshd did not admit has shown nothing. */
-    if (s->reported && !s->left && r->state.began_ms == 0 && r->state.gaps == 0 &&
-        s->streams_total > 0 && (r->state.mode != RECORD_MUST || r->state.admitted)) {
-        report_recording_gap(s, RECORDING_GAP_NOT_STARTED);
-    }
-    cast_close(&r->cast, !s->left);
-    buf_fini(&r->pending);
-    free(r);
-    s->ssh_recording = NULL;
 }
 
 /* An sshd that does not use rap.conf could have admitted the connection by another login method. */
@@ -342,15 +194,14 @@ static bool has_unverified_login(const struct session *s, uint64_t now_ms)
 static bool began_before_requirement(const struct session *s)
 {
     const struct lease_line *l;
-    return !ssh_recording_is_required(s) && !LIST_EMPTY(&s->streams) &&
+    return !session_recording_is_required(s) && !LIST_EMPTY(&s->streams) &&
            lease_look(&s->a->leases, &s->lease_id, 0, &l) == 0 && l->ssh_record >= RECORD_MUST &&
            l->grants.count == 0 && (s->record_by_list || !is_authority(s->a, &s->entry));
 }
 
-/* May free the session. */
-static void check_session(struct session *s, uint64_t now_ms)
+void ssh_recording_check(struct session *s, uint64_t now_ms)
 {
-    struct ssh_recording *r = s->ssh_recording;
+    struct session_recording *r = s->own_recording;
     if (began_before_requirement(s)) {
         egress_session_end(s, -ERR_RECORDED, "recording_required",
                            "this resource now requires session recording: run the command again");
@@ -359,53 +210,15 @@ static void check_session(struct session *s, uint64_t now_ms)
     if (r == NULL) {
         return;
     }
-    r->cast.limits = current_limits(s->a);
-    ssh_commands_tick(r, now_ms);
     if (r->state.away > 0 && now_ms - r->restored_ms > RECONNECT_MS) {
         r->state.away = 0;
-        ssh_recording_fail(r, RECORDING_GAP_RECORDER_STOPPED);
+        session_recording_fail(r, RECORDING_GAP_RECORDER_STOPPED);
     } else if (r->state.mode == RECORD_MUST && has_unverified_login(s, now_ms)) {
-        ssh_recording_fail(r, RECORDING_GAP_NOT_STARTED);
+        session_recording_fail(r, RECORDING_GAP_NOT_STARTED);
     } else if (r->state.mode == RECORD_MUST && r->stopped_ms != 0 &&
                now_ms - r->stopped_ms > EXPLAIN_MS) {
-        ssh_recording_fail(r, r->state.stopped_by);
+        session_recording_fail(r, r->state.stopped_by);
     } else if (r->lingers_ms != 0) {
         egress_session_look(s);
-    }
-}
-
-void ssh_recordings_tick(struct access *a, uint64_t now_ms)
-{
-    struct session *next;
-    for (struct session *s = LIST_FIRST(&a->sessions); s != NULL; s = next) {
-        next = LIST_NEXT(s, entry_);
-        check_session(s, now_ms);
-    }
-}
-
-void ssh_recording_save(struct session *s, struct buf *out)
-{
-    struct ssh_recording *r = s->ssh_recording;
-    if (r != NULL) {
-        ssh_commands_flush(r);
-        struct ssh_recording_state state = r->state;
-        state.away += r->channels_count;
-        msg_encode(&ssh_recording_state_desc, &state, out);
-    }
-}
-
-void ssh_recording_restore(struct session *s, struct blob saved)
-{
-    struct ssh_recording_state state;
-    if (saved.len == 0 || msg_decode(&ssh_recording_state_desc, MSG_LENIENT, saved, &state) != 0) {
-        return;
-    }
-    struct ssh_recording *r = recording_new(s, state.mode);
-    s->ssh_recording = r;
-    r->state = state;
-    r->restored_ms = clock_mono_ms();
-    const uint64_t gap = state.began_ms == 0 ? 0 : open_file(r, 80, 24);
-    if (state.stopped_by == 0) {
-        r->state.stopped_by = gap; /* the next event of a recorder reports it */
     }
 }

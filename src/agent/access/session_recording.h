@@ -5,14 +5,14 @@
  *
  * SSH encrypts the session, so the node cannot read it. Instead, the key that ssh.c gives to sshd forces the recorder as the command
  * of every channel. The recorder shows output only after the node has written it. */
-#ifndef RAP_AGENT_ACCESS_SSH_RECORDING_H
-#define RAP_AGENT_ACCESS_SSH_RECORDING_H
+#ifndef RAP_AGENT_ACCESS_SESSION_RECORDING_H
+#define RAP_AGENT_ACCESS_SESSION_RECORDING_H
 
 #include "agent/access/egress_impl.h"
 #include "agent/recording/writer.h"
 
 /* What a node that restarts hands over to the next process. */
-#define SSH_RECORDING_STATE_FIELDS(X, T)                                                         \
+#define SESSION_RECORDING_STATE_FIELDS(X, T)                                                         \
     X(T, 1, U64, mode, 0, MSG_REQUIRED) /* enum access_record */                                 \
     X(T, 2, I64, began_ms, 0, 0)        /* 0: no recorder has connected yet */                   \
     X(T, 3, U64, gaps, 0, 0)                                                                     \
@@ -27,11 +27,11 @@
     X(T, 12, U64, changes, 0, 0)                                                                 \
     X(T, 13, U64, downloads, 0, 0)                                                               \
     X(T, 14, U64, failures, 0, 0)
-MSG_DECLARE(ssh_recording_state, SSH_RECORDING_STATE_FIELDS)
+MSG_DECLARE(session_recording_state, SESSION_RECORDING_STATE_FIELDS)
 
-struct ssh_recording {
+struct session_recording {
     struct session *session;
-    struct ssh_recording_state state;
+    struct session_recording_state state;
     struct cast_writer cast;
     LIST_HEAD(, ssh_channel) channels;
     uint64_t channels_count;
@@ -60,39 +60,45 @@ enum access_record ssh_recording_mode(const struct session *s);
 /* Call before a stream is dialled. Refuses a stream that must be recorded and cannot be. */
 int ssh_recording_prepare(struct stream *st, const struct config_lease *l,
                           const struct target *target, struct errmsg *em);
-bool ssh_recording_is_required(const struct session *s);
 /* Whether sshd may admit this account, and in *ret_mode how it is recorded. has_recorder: the key command can force the recorder. */
 bool ssh_recording_admits(const struct session *s, struct blob account, bool has_recorder,
                           enum access_record *ret_mode);
+/* Closes a session that must be recorded and is not. The session may be freed. */
+void ssh_recording_check(struct session *s, uint64_t now_ms);
+
+/* --- session_recording.c --- */
+struct recording_limits session_recording_limits(const struct access *a);
+struct session_recording *session_recording_new(struct session *s, uint64_t mode);
+bool session_recording_is_required(const struct session *s);
 /* Call for a session that is about to end. Returns true while its recorders may still report their last events. */
-bool ssh_recording_lingers(struct session *s);
+bool session_recording_lingers(struct session *s);
 /* Ends and frees the recording of the session, if there is one. */
-void ssh_recording_close(struct session *s);
-void ssh_recordings_tick(struct access *a, uint64_t now_ms);
-void ssh_recording_save(struct session *s, struct buf *out);
-void ssh_recording_restore(struct session *s, struct blob saved);
+void session_recording_close(struct session *s);
+void session_recordings_tick(struct access *a, uint64_t now_ms);
+void session_recording_save(struct session *s, struct buf *out);
+void session_recording_restore(struct session *s, struct blob saved);
 /* Creates the file, unless it exists. Returns 0 or the gap. */
-uint64_t ssh_recording_start(struct ssh_recording *r, unsigned columns, unsigned rows);
-void ssh_recording_add_gap(struct ssh_recording *r, uint64_t gap);
+uint64_t session_recording_start(struct session_recording *r, unsigned columns, unsigned rows);
+void session_recording_add_gap(struct session_recording *r, uint64_t gap);
 /* Adds the gap, and closes the session if it must be recorded. The session may be freed unless it has a channel. */
-void ssh_recording_fail(struct ssh_recording *r, uint64_t gap);
+void session_recording_fail(struct session_recording *r, uint64_t gap);
 /* Adds the gap, after which nothing more is recorded. If the session must be recorded, its recorders exit with the reason as soon as
  * they have something to show, and the session closes shortly afterwards. */
-void ssh_recording_stop(struct ssh_recording *r, uint64_t gap);
+void session_recording_stop(struct session_recording *r, uint64_t gap);
 /* Reports a gap of any session to the audit log. */
 void report_recording_gap(const struct session *s, uint64_t gap);
 
 /* --- ssh_commands.c --- */
 /* Queues an entry for the audit log, or only counts it if its quota is used up. `text` may contain any bytes. */
-void ssh_commands_add(struct ssh_recording *r, const char *account, struct ssh_command entry,
+void ssh_commands_add(struct session_recording *r, const char *account, struct ssh_command entry,
                       struct blob text);
-void ssh_commands_tick(struct ssh_recording *r, uint64_t now_ms);
-void ssh_commands_flush(struct ssh_recording *r);
+void ssh_commands_tick(struct session_recording *r, uint64_t now_ms);
+void ssh_commands_flush(struct session_recording *r);
 /* Appends `text` with control and formatting characters and invalid bytes escaped. Returns false if `out` has no room for all. */
 bool ssh_command_escape(struct blob text, struct buf *out);
 
 /* --- ssh_channel.c --- */
 /* Closes the connections of all recorders. */
-void ssh_channels_close(struct ssh_recording *r);
+void ssh_channels_close(struct session_recording *r);
 
 #endif
