@@ -44,6 +44,19 @@ bool protocol_is_page(struct blob protocol)
     return is_one_of(protocol, pages, ARRAY_SIZE(pages));
 }
 
+enum protocol_family protocol_family(struct blob protocol)
+{
+    static const char *const postgres[] = {"postgres", "postgresql"};
+    static const char *const mysql[] = {"mysql", "mariadb"};
+    if (is_one_of(protocol, postgres, ARRAY_SIZE(postgres))) {
+        return FAMILY_POSTGRES;
+    }
+    if (is_one_of(protocol, mysql, ARRAY_SIZE(mysql))) {
+        return FAMILY_MYSQL;
+    }
+    return blob_equal(protocol, blob_str("kubernetes")) ? FAMILY_KUBERNETES : FAMILY_OTHER;
+}
+
 int protocol_judge(struct blob protocol, struct errmsg *em)
 {
     static const char *const datagrams[] = {"udp",  "quic", "http3", "dtls", "ntp",       "snmp",

@@ -13,6 +13,9 @@ uint16_t protocol_service_port(struct blob protocol, struct blob target);
 void protocol_target_host(struct blob target, char ret[RESOURCE_REF_MAX_BYTES + 1]);
 /* Whether browsers show it without TLS: http, and protocols that are spoken over http. */
 bool protocol_is_page(struct blob protocol);
+/* The protocols for which a serving node that injects a credential also applies roles and records requests. */
+enum protocol_family { FAMILY_OTHER, FAMILY_KUBERNETES, FAMILY_POSTGRES, FAMILY_MYSQL };
+enum protocol_family protocol_family(struct blob protocol);
 /* -ERR_INVALID for a protocol that no connection carries; em lists those that there are. */
 int protocol_judge(struct blob protocol, struct errmsg *em);
 /* -ERR_INVALID for what is no HOST:PORT, such as the address of a page; em says what to write instead. */

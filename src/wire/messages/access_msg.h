@@ -191,6 +191,9 @@ MSG_DECLARE(config_lease, CONFIG_LEASE_FIELDS)
 enum lease_feature {
     LEASE_FEATURE_SSH_RECORDING = 1,
     LEASE_FEATURE_IDENTITY_HEADERS = 2,
+    /* With either of these, `grants` alone decides the groups or roles and the recording of each connection. */
+    LEASE_FEATURE_KUBERNETES = 4,
+    LEASE_FEATURE_DATABASE = 8,
 };
 /* Makes a node's lease line require a feature. Call it once `serves` and `serves_restricted` are set. */
 void config_lease_require(struct config_lease *lease, bool is_entry_node,
@@ -208,8 +211,8 @@ bool config_lease_is_served(const struct config_lease *lease);
     X(T, 2, I64, expires_at_ms, 0, 0)                    /* 0: with the lease */                \
     X(T, 3, I64, max_session_ms, 0, 0)                   /* from the session's start; 0: no limit */ \
     X(T, 4, STR, hours, GRANT_HOURS_MAX_BYTES, 0)        /* wire/grant_hours.h */               \
-    X(T, 5, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, 0)    /* of an SSH resource: "dev,root" */   \
-    X(T, 6, U64, ssh_record, 0, 0)                       /* of an SSH resource: enum access_record */ \
+    X(T, 5, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, 0)    /* SSH accounts, Kubernetes groups or database roles: "dev,root" */ \
+    X(T, 6, U64, ssh_record, 0, 0)                       /* enum access_record: how the serving node records */ \
     X(T, 7, STR, zone_rule, ZONE_RULE_MAX_BYTES, 0)      /* of the zone in `hours`: base/time_zone.h */
 MSG_DECLARE(lease_grant, LEASE_GRANT_FIELDS)
 

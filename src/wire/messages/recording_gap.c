@@ -13,6 +13,7 @@ static const struct {
     {"output_truncated",
      "a command without a terminal exceeded the 256 KiB of output that are kept"},
     {"session_limit", "the cluster has reached its limit of 100,000 recorded sessions"},
+    {"unreadable", "the serving node could not read the protocol of a connection"},
     {"unknown", "the reason is unknown"},
 };
 

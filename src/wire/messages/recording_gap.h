@@ -13,8 +13,9 @@ enum recording_gap {
     RECORDING_GAP_NODE_LOST = 1 << 5,
     RECORDING_GAP_OUTPUT_TRUNCATED = 1 << 6,
     RECORDING_GAP_SESSION_LIMIT = 1 << 7,
+    RECORDING_GAP_UNREADABLE = 1 << 8,
 };
-#define RECORDING_GAPS_COUNT 8
+#define RECORDING_GAPS_COUNT 9
 
 /* The name of the lowest gap in the set, such as "disk_full"; "unknown" if there is none. */
 const char *recording_gap_name(uint64_t gaps);
