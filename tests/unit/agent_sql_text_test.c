@@ -1,0 +1,159 @@
+/* The masking of passwords in recorded statements, and the format of recorded events. */
+#include "agent/observer/sql_text.h"
+
+#include <setjmp.h>
+
+#include <cmocka.h>
+
+struct joined {
+    struct transcript base;
+    struct buf text;
+};
+
+static void join(struct transcript *t, enum event_verb verb, struct blob name, struct blob text)
+{
+    (void)name;
+    assert_true(verb == EVENT_PART ? text.len == EVENT_TEXT_MAX : text.len <= EVENT_TEXT_MAX);
+    buf_add(&container_of(t, struct joined, base)->text, text.data, text.len);
+}
+
+/* The padding moves the statement across the end of the first part. */
+static void expect_recorded(enum sql_dialect dialect, const char *sql, const char *expected)
+{
+    for (size_t pad = EVENT_TEXT_MAX - 100; pad <= EVENT_TEXT_MAX; pad++) {
+        struct joined out = {.base.event = join};
+        struct sql_text t;
+        char *padding = xasprintf("%*s", (int)pad, "");
+        buf_init(&out.text, SIZE_MAX);
+        sql_text_begin(&t, &out.base, dialect);
+        sql_text_add(&t, blob_str(padding));
+        sql_text_add(&t, blob_str(sql));
+        sql_text_end(&t, EVENT_QUERY, blob_str(""));
+        assert_string_equal(buf_cstr(&out.text) + pad, expected);
+        buf_fini(&out.text);
+        free(padding);
+    }
+}
+
+/* Each case marks its passwords with < and >. */
+static void expect_masked(enum sql_dialect dialect, const char *const *cases, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct buf sql, expected;
+        bool hidden = false;
+        buf_init(&sql, SIZE_MAX);
+        buf_init(&expected, SIZE_MAX);
+        for (const char *c = cases[i]; *c != '\0'; c++) {
+            const bool is_mark = *c == '<' || *c == '>';
+            hidden = *c == '<' || (hidden && *c != '>');
+            buf_add(&sql, c, !is_mark);
+            buf_add(&expected, *c == '>' ? "***" : c, *c == '>' ? 3 : !hidden);
+        }
+        expect_recorded(dialect, buf_cstr(&sql), buf_cstr(&expected));
+        buf_fini(&sql);
+        buf_fini(&expected);
+    }
+}
+
+static void test_postgresql_passwords_are_masked(void **state)
+{
+    (void)state;
+    static const char *const cases[] = {
+        "CREATE ROLE a PASSWORD '<x>'; GRANT b TO a; ALTER ROLE b password '<two words>'",
+        "alter user a encrypted password'<it''s; DROP>' valid until '2030-01-01'",
+        "ALTER ROLE a PASSWORD /* a /* nested */ comment */ -- another\n E'<a\\'b>'",
+        "ALTER ROLE a PASSWORD U&'<d\\0061t>'",
+        "ALTER ROLE a PASSWORD '<first>'\n'<second>' LOGIN",
+        "ALTER ROLE a PASSWORD $$<a'b>$$; ALTER ROLE b PASSWORD $x$<a$$b$xy>$x$",
+        "DO $$ BEGIN CREATE ROLE a PASSWORD '<x y>'; END $$",
+        "DO $b$ALTER ROLE a PASSWORD '<x>'$b$",
+        "DO 'BEGIN CREATE ROLE a PASSWORD ''<x''''y>''; END'",
+        "DO $$ BEGIN EXECUTE 'ALTER ROLE a PASSWORD ''<x>'''; END $$",
+        "CREATE USER MAPPING FOR a SERVER s OPTIONS (user 'u', password '<p>')",
+        "UPDATE users SET user_password = '<p>' WHERE id = $1 AND name = 'ana'",
+        "ALTER ROLE a PASSWORD '<no closing quote;>",
+    };
+    expect_masked(SQL_POSTGRES, cases, ARRAY_SIZE(cases));
+}
+
+static void test_mysql_passwords_are_masked(void **state)
+{
+    (void)state;
+    static const char *const cases[] = {
+        "CREATE USER 'a'@'%' IDENTIFIED BY '<x>', b IDENTIFIED WITH p BY \"<y z>\" COMMENT 'c'",
+        "ALTER USER a IDENTIFIED BY '<n\\'ew>' REPLACE '<old>'; SELECT 1 ORDER BY 'z'",
+        "CREATE USER a IDENTIFIED WITH 'p' AS '<$A$005$hash>'",
+        "CREATE USER a IDENTIFIED VIA ed25519 USING PASSWORD('<x>')",
+        "SET PASSWORD FOR 'a'@'h' = '<x>' REPLACE '<y>'",
+        "CHANGE MASTER TO MASTER_USER='r', MASTER_PASSWORD='<x>' # a comment",
+        "/*!80000 CREATE USER a IDENTIFIED BY '<x>' */",
+        "PREPARE s FROM 'CREATE USER a IDENTIFIED BY ''<x>'''",
+    };
+    expect_masked(SQL_MYSQL, cases, ARRAY_SIZE(cases));
+}
+
+static void test_a_statement_cannot_pose_as_a_password(void **state)
+{
+    (void)state;
+    static const char *const postgres[] = {
+        "SELECT * FROM settings WHERE kind = 'password' AND owner = 'ana'",
+        "SELECT password, 'x' FROM \"password\" WHERE password IN ('a')",
+        "SELECT 1; -- password '\nDELETE FROM orders; -- '",
+        "DELETE FROM /* password '*/ orders /*' */",
+        "SELECT $$password '$$; DELETE FROM orders; SELECT $$'$$",
+        "SELECT 1 AS \"password '\"; DELETE FROM orders; --'",
+        /* These run the DELETE with standard_conforming_strings=off. */
+        "SELECT '\\' password '; DELETE FROM orders; --'",
+        "SELECT '\\' password ';TRUNCATE\"orders\";--'",
+        "CREATE FUNCTION identified() RETURNS void AS 'DELETE FROM orders' LANGUAGE sql",
+    };
+    static const char *const mysql[] = {
+        "SELECT 1; # password '\nDELETE FROM orders; -- '",
+        "SELECT 1 AS `password '`; DELETE FROM orders; -- '",
+        "/*!99999 password ' */ DELETE FROM orders; -- ' */",
+        /* This one runs it with NO_BACKSLASH_ESCAPES. */
+        "SET @password = 'x\\'; DELETE FROM orders; -- '",
+    };
+    expect_masked(SQL_POSTGRES, postgres, ARRAY_SIZE(postgres));
+    expect_masked(SQL_MYSQL, mysql, ARRAY_SIZE(mysql));
+    char *too_long = xasprintf("ALTER ROLE a PASSWORD '%*s'", SQL_PASSWORD_MAX + 1, "x");
+    expect_recorded(SQL_POSTGRES, too_long, too_long);
+    free(too_long);
+}
+
+static void test_an_event_keeps_every_byte(void **state)
+{
+    (void)state;
+    static const char text[] = "select 'gr\xc3\xbcn \xff\\x41'\n\0 ";
+    const struct recording_event event = {.connection = 7,
+                                          .verb = EVENT_PREPARE,
+                                          .name = blob_str("a name"),
+                                          .text = blob_of(text, sizeof text - 1)};
+    struct recording_event parsed;
+    struct buf line, memory;
+    buf_init(&line, EVENT_LINE_MAX);
+    buf_init(&memory, EVENT_LINE_MAX);
+    recording_event_put(&event, &line);
+    assert_string_equal(buf_cstr(&line),
+                        "7 prepare a\\x20name select 'gr\xc3\xbcn \\xff\\x5cx41'\n\\x00 ");
+    assert_int_equal(recording_event_parse(buf_blob(&line), &memory, &parsed), 0);
+    assert_true(parsed.connection == 7 && parsed.verb == EVENT_PREPARE);
+    assert_true(blob_equal(parsed.name, event.name) && blob_equal(parsed.text, event.text));
+    assert_int_equal(recording_event_parse(blob_str("7 dance"), &memory, &parsed),
+                     -ERR_UNSUPPORTED);
+    assert_int_equal(recording_event_parse(blob_str("7 query  \\x4"), &memory, &parsed),
+                     -ERR_MALFORMED);
+    buf_fini(&line);
+    buf_fini(&memory);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_postgresql_passwords_are_masked),
+        cmocka_unit_test(test_mysql_passwords_are_masked),
+        cmocka_unit_test(test_a_statement_cannot_pose_as_a_password),
+        cmocka_unit_test(test_an_event_keeps_every_byte),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
