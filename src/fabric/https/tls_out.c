@@ -22,6 +22,7 @@ struct tls_out {
     gnutls_certificate_credentials_t cred;
     struct tls_out_options options; /* without its strings */
     char host[HOST_MAX], server_name[HOST_MAX];
+    struct buf cas;
     int service;
     uv_poll_t service_poll, plain_poll;
     uv_timer_t deadline;
@@ -37,6 +38,7 @@ static void on_handle_closed(uv_handle_t *h)
         gnutls_certificate_free_credentials(t->cred);
         (void)close(t->service);
         (void)close(t->p.plain);
+        buf_fini(&t->cas);
         free(t);
     }
 }
@@ -51,11 +53,28 @@ static void end(struct tls_out *t)
     }
 }
 
+void tls_out_stop_waiting(struct tls_out_waiter *w)
+{
+    if (w->pending != NULL) {
+        w->pending->options.waiter = NULL;
+        w->pending = NULL;
+    }
+}
+
+static void notify_waiter(const struct tls_out *t, int rc, const struct errmsg *em)
+{
+    struct tls_out_waiter *w = t->options.waiter;
+    if (w != NULL) {
+        tls_out_stop_waiting(w);
+        w->done(w, rc, em);
+    }
+}
+
 static void fail_handshake(struct tls_out *t, const struct errmsg *em)
 {
     static struct log_limit limit;
     struct buf out;
-    if (log_allow(&limit, 20)) {
+    if (t->options.waiter == NULL && log_allow(&limit, 20)) {
         log_info(LOG_FABRIC, "TLS handshake with a service failed", "host=%s why=\"%s\"", t->host,
                  em->text);
     }
@@ -66,6 +85,7 @@ static void fail_handshake(struct tls_out *t, const struct errmsg *em)
         (void)send(t->p.plain, out.data, out.len, MSG_NOSIGNAL);
         buf_fini(&out);
     }
+    notify_waiter(t, -ERR_CRYPTO, em);
     end(t);
 }
 
@@ -114,7 +134,7 @@ static int verify(const struct tls_out *t, struct errmsg *em)
         case TLS_VERIFY_NOTHING:
             return 0;
         case TLS_VERIFY_CHAIN:
-            return tls_verify_chain(t->p.tls, t->host, t->server_name, em);
+            return tls_verify_chain(t->p.tls, t->host, t->server_name, buf_blob(&t->cas), em);
         case TLS_VERIFY_FINGERPRINT:
             break;
     }
@@ -134,6 +154,7 @@ static void shake(struct tls_out *t)
     } else if (rv == 0) {
         t->shaken = true;
         CHECK(uv_timer_stop(&t->deadline) == 0);
+        notify_waiter(t, 0, &em);
         move(t);
     } else if (rv == GNUTLS_E_FATAL_ALERT_RECEIVED) {
         const char *alert = gnutls_alert_get_name(gnutls_alert_get(t->p.tls));
@@ -191,6 +212,9 @@ int tls_out_open(uv_loop_t *loop, int service, const struct tls_out_options *opt
     t->service = service;
     t->options = *options;
     t->options.host = t->options.fallback_name = NULL;
+    t->options.cas = blob_of(NULL, 0);
+    buf_init(&t->cas, options->cas.len);
+    buf_add(&t->cas, options->cas.data, options->cas.len);
     t->p.plain = pair[0];
     CHECK(fcntl(service, F_SETFL, fcntl(service, F_GETFL) | O_NONBLOCK) == 0);
     CHECK(gnutls_certificate_allocate_credentials(&t->cred) == 0);
@@ -206,6 +230,11 @@ int tls_out_open(uv_loop_t *loop, int service, const struct tls_out_options *opt
     t->handles = 3;
     CHECK(uv_timer_start(&t->deadline, on_deadline, HANDSHAKE_MS, 0) == 0);
     *ret = pair[1];
-    shake(t);
+    if (options->waiter == NULL) {
+        shake(t);
+    } else {
+        options->waiter->pending = t;
+        watch(&t->service_poll, UV_WRITABLE);
+    }
     return 0;
 }

@@ -17,6 +17,15 @@ enum tls_verify {
     TLS_VERIFY_FINGERPRINT,
 };
 
+/* Lets the caller wait for the end of the handshake and the verification. */
+struct tls_out_waiter {
+    /* Called once, and never within tls_out_open. After an error, the stream ends. */
+    void (*done)(struct tls_out_waiter *w, int rc, const struct errmsg *em);
+    struct tls_out *pending; /* private */
+};
+/* `done` is not called after this. */
+void tls_out_stop_waiting(struct tls_out_waiter *w);
+
 /* The strings are copied. */
 struct tls_out_options {
     const char *host; /* the name or IP address of the service */
@@ -24,7 +33,10 @@ struct tls_out_options {
     const char *fallback_name;
     /* Writes what the caller reads in place of a response if the handshake or the verification fails. NULL: nothing. */
     void (*put_failure)(const char *why, struct buf *out);
+    struct tls_out_waiter *waiter; /* may be NULL */
     enum tls_verify verify;
+    struct blob
+        cas; /* with TLS_VERIFY_CHAIN: PEM certificates that replace the CAs of this host; may be empty */
     uint8_t fingerprint[32]; /* SHA-256 of the certificate */
 };
 

@@ -64,10 +64,11 @@ static int load_trusted(struct errmsg *em)
     return rc;
 }
 
-static const char *describe(unsigned status)
+static const char *describe(unsigned status, bool by_file)
 {
     if ((status & GNUTLS_CERT_SIGNER_NOT_FOUND) != 0) {
-        return "the certificate is not issued by a CA that the authority trusts";
+        return by_file ? "the certificate is not issued by a CA in the CA file"
+                       : "the certificate is not issued by a CA that the authority trusts";
     }
     if ((status & (GNUTLS_CERT_EXPIRED | GNUTLS_CERT_NOT_ACTIVATED)) != 0) {
         return "the certificate has expired or is not yet valid";
@@ -75,25 +76,41 @@ static const char *describe(unsigned status)
     return "the certificate chain is not valid for a TLS server";
 }
 
-static int check_chain(gnutls_x509_crt_t *chain, unsigned count, struct errmsg *em)
+static int check_against(gnutls_x509_trust_list_t list, gnutls_x509_crt_t *chain, unsigned count,
+                         bool by_file, struct errmsg *em)
 {
     static char purpose[] = GNUTLS_KP_TLS_WWW_SERVER;
     gnutls_typed_vdata_st usage = {.type = GNUTLS_DT_KEY_PURPOSE_OID,
                                    .data = (unsigned char *)purpose};
     unsigned status = 0;
-    CHECK(pthread_mutex_lock(&trusted.lock) == 0);
-    int rc = load_trusted(em);
-    if (rc == 0 && (gnutls_x509_trust_list_verify_crt2(trusted.list, chain, count, &usage, 1, 0,
-                                                       &status, NULL) != 0 ||
-                    status != 0)) {
-        rc = errmsg_set(em, -ERR_BAD_CERT, "%s", describe(status));
+    const int rv = gnutls_x509_trust_list_verify_crt2(list, chain, count, &usage, 1, 0, &status,
+                                                      NULL);
+    return rv == 0 && status == 0 ? 0
+                                  : errmsg_set(em, -ERR_BAD_CERT, "%s", describe(status, by_file));
+}
+
+static int check_chain(gnutls_x509_crt_t *chain, unsigned count, struct blob cas, struct errmsg *em)
+{
+    int rc;
+    if (cas.len == 0) {
+        CHECK(pthread_mutex_lock(&trusted.lock) == 0);
+        rc = load_trusted(em);
+        rc = rc != 0 ? rc : check_against(trusted.list, chain, count, false, em);
+        CHECK(pthread_mutex_unlock(&trusted.lock) == 0);
+        return rc;
     }
-    CHECK(pthread_mutex_unlock(&trusted.lock) == 0);
+    gnutls_x509_trust_list_t list;
+    const gnutls_datum_t pem = {(unsigned char *)(uintptr_t)cas.data, (unsigned)cas.len};
+    CHECK(gnutls_x509_trust_list_init(&list, 0) == 0);
+    rc = gnutls_x509_trust_list_add_trust_mem(list, &pem, NULL, GNUTLS_X509_FMT_PEM, 0, 0) > 0
+             ? check_against(list, chain, count, true, em)
+             : errmsg_set(em, -ERR_BAD_CERT, "the CA file contains no valid PEM certificate");
+    gnutls_x509_trust_list_deinit(list, 1);
     return rc;
 }
 
 int tls_verify_chain(gnutls_session_t tls, const char *host, const char *other_name,
-                     struct errmsg *em)
+                     struct blob cas, struct errmsg *em)
 {
     gnutls_x509_crt_t chain[SERVER_CHAIN_MAX];
     unsigned sent = 0, count = 0;
@@ -111,7 +128,7 @@ int tls_verify_chain(gnutls_session_t tls, const char *host, const char *other_n
                 gnutls_x509_crt_check_hostname(chain[0], other_name) == 0)) {
         (void)errmsg_set(em, rc, "the certificate is not for the host of the resource's target");
     } else {
-        rc = check_chain(chain, count, em);
+        rc = check_chain(chain, count, cas, em);
     }
     for (unsigned i = 0; i < count; i++) {
         gnutls_x509_crt_deinit(chain[i]);

@@ -9,9 +9,10 @@
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
 
-/* The certificate must chain to a CA of this host, and must be for `host` or for `other_name`, which may be "". */
+/* The certificate must be for `host` or for `other_name`, which may be "". It must chain to one of the PEM certificates in `cas`,
+ * or to a CA of this host if `cas` is empty. */
 int tls_verify_chain(gnutls_session_t tls, const char *host, const char *other_name,
-                     struct errmsg *em);
+                     struct blob cas, struct errmsg *em);
 int tls_verify_fingerprint(gnutls_session_t tls, const uint8_t sha256[32], struct errmsg *em);
 /* Adds the CAs of the host's store to a list. -ERR_BAD_CERT: the store has none. */
 int tls_verify_add_cas(gnutls_x509_trust_list_t list, const struct ca_store *store,
