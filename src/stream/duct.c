@@ -173,7 +173,9 @@ static bool wants_input(const struct duct *d)
 static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
 {
     struct duct *d = s->data;
-    (void)buf;
+    if (n > 0 && d->inspect != NULL && !d->over) {
+        d->inspect(d->cfg.data, blob_of(buf->base, (size_t)n));
+    }
     if (d->over || n == 0) {
         return;
     }

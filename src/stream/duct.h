@@ -66,6 +66,8 @@ struct duct {
     size_t hearing;        /* bytes added to `heard` that do not count as written yet */
     /* Returns how many of these bytes are written to `out`. The rest is discarded. NULL: all are written. */
     size_t (*admit)(void *data, struct blob bytes);
+    /* Sees the bytes from `in` before they are sent, and may call duct_end to withhold them. May be NULL. */
+    void (*inspect)(void *data, struct blob bytes);
     uv_timer_t confirm;
     struct duct_ring kept;    /* from `confirmed` on */
     uint64_t confirmed, sent; /* positions of what was read here; sent >= confirmed */

@@ -12,6 +12,7 @@
 
 #define EVENT_MAX (6 * CAST_DATA_MAX + 128) /* \u0001 stands for one byte */
 _Static_assert(EVENT_MAX <= RECORDING_PART_MAX, "a line must fit in one part");
+#define QUEUE_BYTES (64U << 10)
 /* Other writers use the same directory, so its size is measured again after this much output. */
 #define CHECK_EVERY_BYTES (1U << 20)
 /* The state file has a fixed size, so that it can be rewritten on a full disk. */
@@ -68,6 +69,11 @@ int cast_state_read(const char *path, struct cast_state *ret)
     return 0;
 }
 
+static bool is_plain(uint8_t c)
+{
+    return c >= 0x20 && c < 0x7f && c != '"' && c != '\\';
+}
+
 /* The CLI's player relies on \uXXXX being the only escape. */
 static void put_json(struct buf *out, struct blob text)
 {
@@ -75,7 +81,15 @@ static void put_json(struct buf *out, struct blob text)
     for (size_t i = 0; i < text.len;) {
         size_t next = i;
         const uint8_t c = text.data[i];
-        if (c < 0x20 || c == '"' || c == '\\' || c == 0x7f) {
+        while (next < text.len && is_plain(text.data[next])) {
+            next++;
+        }
+        if (next > i) {
+            buf_add(out, text.data + i, next - i);
+            i = next;
+            continue;
+        }
+        if (c < 0x80) {
             const char escaped[] = {'\\', 'u', '0', '0', digits[c >> 4], digits[c & 15]};
             buf_add(out, escaped, sizeof escaped);
             i++;
@@ -87,13 +101,21 @@ static void put_json(struct buf *out, struct blob text)
     }
 }
 
+/* Events have microseconds, because their times give the duration of a statement. */
 static void put_event(const struct cast_writer *w, char kind, struct blob data, struct buf *out)
 {
-    const uint64_t ms = clock_mono_ms() - w->began_ms;
+    const uint64_t us = clock_mono_ns() / 1000 - w->began_ms * 1000;
+    char rest[] = ".000000, \"?\", \"";
+    uint64_t fraction = us;
     CHECK(data.len <= CAST_DATA_MAX);
-    buf_init(out, EVENT_MAX);
-    buf_addf(out, "[%llu.%03u, \"%c\", \"", (unsigned long long)(ms / 1000), (unsigned)(ms % 1000),
-             kind);
+    for (size_t i = 6; i > 0; i--, fraction /= 10) {
+        rest[i] = (char)('0' + fraction % 10);
+    }
+    rest[10] = kind;
+    buf_add(out, "[", 1);
+    buf_add_int(out, (int64_t)(us / 1000000));
+    buf_add(out, rest, kind == 'e' ? 7 : 4);
+    buf_add_str(out, rest + 7);
     put_json(out, data);
     buf_add_str(out, "\"]\n");
 }
@@ -122,6 +144,7 @@ uint64_t cast_open(struct cast_writer *w, const struct cast_options *o)
                               .began_ms = clock_mono_ms() -
                                           (uint64_t)(elapsed_ms > 0 ? elapsed_ms : 0),
                               .gaps = o->gaps};
+    buf_init(&w->queue, QUEUE_BYTES + EVENT_MAX);
     uint64_t gap = continued ? 0
                              : recordings_check_space(dir, recordings_usage(dir), 1, &o->limits);
     if (gap == 0 && (recording_file_open(&w->file, dir, &o->id) != 0 ||
@@ -141,12 +164,13 @@ void cast_mark_gap(struct cast_writer *w, uint64_t gap)
     char text[128];
     struct buf line;
     w->gaps |= gap;
-    if (!cast_is_open(w) || w->stopped_by != 0) {
+    if (!cast_is_open(w) || cast_flush(w) != 0) {
         return;
     }
     /* Both writes are optional: cast_close writes the state again, and the audit log has the gap. */
     (void)write_state(w, false);
     (void)snprintf(text, sizeof text, "gap: %s", recording_gap_text(gap));
+    buf_init(&line, EVENT_MAX);
     put_event(w, 'm', blob_str(text), &line);
     (void)recording_file_append(&w->file, buf_blob(&line));
     buf_fini(&line);
@@ -174,22 +198,37 @@ static uint64_t check_space(struct cast_writer *w, size_t more_bytes)
     return recordings_check_space(w->file.dir, used, more_bytes, &w->limits);
 }
 
-uint64_t cast_add(struct cast_writer *w, char kind, struct blob data)
+uint64_t cast_flush(struct cast_writer *w)
 {
-    struct buf line;
-    if (w->stopped_by != 0) {
+    if (w->queue.len == 0) {
         return w->stopped_by;
     }
-    put_event(w, kind, data, &line);
-    uint64_t gap = check_space(w, line.len);
-    if (gap == 0 && recording_file_append(&w->file, buf_blob(&line)) != 0) {
+    uint64_t gap = check_space(w, w->queue.len);
+    if (gap == 0 && recording_file_append(&w->file, buf_blob(&w->queue)) != 0) {
         gap = RECORDING_GAP_DISK_FULL;
     }
-    buf_wipe(&line);
+    explicit_bzero(w->queue.data, w->queue.len);
+    buf_clear(&w->queue);
     if (gap != 0) {
         cast_stop(w, gap);
     }
     return gap;
+}
+
+void cast_queue(struct cast_writer *w, char kind, struct blob data)
+{
+    if (w->queue.len >= QUEUE_BYTES) {
+        (void)cast_flush(w); /* a failure sets stopped_by */
+    }
+    if (w->stopped_by == 0) {
+        put_event(w, kind, data, &w->queue);
+    }
+}
+
+uint64_t cast_add(struct cast_writer *w, char kind, struct blob data)
+{
+    cast_queue(w, kind, data);
+    return cast_flush(w);
 }
 
 uint64_t cast_resize(struct cast_writer *w, unsigned columns, unsigned rows)
@@ -202,6 +241,7 @@ uint64_t cast_resize(struct cast_writer *w, unsigned columns, unsigned rows)
 void cast_close(struct cast_writer *w, bool ended)
 {
     if (cast_is_open(w)) {
+        buf_wipe(&w->queue);
         recording_file_close(&w->file);
         (void)write_state(w, ended); /* after a failure, the recording counts as interrupted */
         close(w->state_fd);

@@ -33,6 +33,7 @@ struct cast_writer {
     uint64_t checked_bytes; /* up to this size, the space is checked */
     uint64_t gaps;
     uint64_t stopped_by;
+    struct buf queue; /* lines for the next write */
     int state_fd;
 };
 
@@ -42,8 +43,12 @@ static inline bool cast_is_open(const struct cast_writer *w)
 {
     return w->file.dir != NULL;
 }
-/* kind: 'o' output, 'r' size, 'm' marker, or 'd' desktop data. Bytes that are not UTF-8 become U+FFFD. */
+/* kind: 'o' output, 'r' size, 'm' marker, 'd' desktop data, or 'e' an event (wire/messages/recording_event.h). Bytes
+ * that are not UTF-8 become U+FFFD. */
 uint64_t cast_add(struct cast_writer *w, char kind, struct blob data);
+/* The two halves of cast_add, so that several lines take one system call. cast_flush also reports a failure of cast_queue. */
+void cast_queue(struct cast_writer *w, char kind, struct blob data);
+uint64_t cast_flush(struct cast_writer *w);
 uint64_t cast_resize(struct cast_writer *w, unsigned columns, unsigned rows);
 /* Marks a gap, after which the recording continues. */
 void cast_mark_gap(struct cast_writer *w, uint64_t gap);
