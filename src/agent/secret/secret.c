@@ -15,9 +15,9 @@ struct secret_ask {
     char *name;
     struct buf question; /* JSON */
     char resource_id[UUID_TEXT_MAX], target[RESOURCE_REF_MAX_BYTES + 1];
-    bool elsewhere;
+    bool elsewhere, with_ca, role_follows;
     atomic_bool cancelled;
-    struct buf secret;
+    struct buf secret, ca;
     int rc;
     struct errmsg em;
     secret_cb cb;
@@ -53,6 +53,9 @@ static int fetch(struct secret_ask *a)
                                 "this node has no secrets directory: set one with --secrets-dir")
                    : fetch_file(a);
     }
+    if (a->kind == CREDENTIAL_EXEC && a->role_follows) {
+        return 0;
+    }
     if (a->kind == CREDENTIAL_EXEC) {
         return a->from.program == NULL
                    ? errmsg_set(&a->em, -ERR_NOT_FOUND,
@@ -69,7 +72,10 @@ static int fetch(struct secret_ask *a)
 static void *thread_main(void *arg)
 {
     struct secret_ask *a = arg;
-    a->rc = fetch(a);
+    if (a->with_ca && a->from.dir != NULL) {
+        a->rc = secret_file_ca(a->from.dir, a->name, &a->ca, &a->em);
+    }
+    a->rc = a->rc != 0 ? a->rc : fetch(a);
     wake_send(&a->wake);
     return NULL;
 }
@@ -78,6 +84,7 @@ static void on_closed(struct wake *w)
 {
     struct secret_ask *a = container_of(w, struct secret_ask, wake);
     buf_wipe(&a->secret);
+    buf_fini(&a->ca);
     buf_fini(&a->question);
     free(a->name);
     free(a);
@@ -101,6 +108,7 @@ struct secret_ask *secret_ask(uv_loop_t *loop, const struct secret_source *from,
     a->kind = credential_kind(q->credential, &name);
     a->name = xasprintf("%.*s", (int)name.len, (const char *)name.data);
     buf_init(&a->secret, SECRET_MAX_BYTES);
+    buf_init(&a->ca, SECRET_CA_MAX_BYTES);
     buf_init(&a->question, SECRET_MAX_BYTES);
     put_text(&a->question, "name", name);
     put_text(&a->question, "resource", q->resource);
@@ -109,13 +117,23 @@ struct secret_ask *secret_ask(uv_loop_t *loop, const struct secret_source *from,
     put_text(&a->question, "login", q->login);
     put_text(&a->question, "resource_id", q->resource_id);
     put_text(&a->question, "target", q->target);
+    if (q->role.len > 0) {
+        put_text(&a->question, "role", q->role);
+    }
     text_copy(a->resource_id, sizeof a->resource_id, q->resource_id);
     text_copy(a->target, sizeof a->target, q->target);
     a->elsewhere = q->elsewhere;
+    a->with_ca = q->with_ca;
+    a->role_follows = q->role_follows;
     buf_add_str(&a->question, "}\n");
     wake_init(&a->wake, loop, on_done);
     a->thread = thread_start(thread_main, a);
     return a;
+}
+
+struct blob secret_ca(const struct secret_ask *a)
+{
+    return buf_blob(&a->ca);
 }
 
 void secret_cancel(struct secret_ask *a)

@@ -10,6 +10,7 @@
 #include <uv.h>
 
 #define SECRET_MAX_BYTES 4096
+#define SECRET_CA_MAX_BYTES (1U << 20)
 
 /* Where; both may be NULL. They have to outlive what is asked. */
 struct secret_source {
@@ -22,6 +23,9 @@ struct secret_question {
     struct blob resource, organization, protocol, login;
     struct blob resource_id, target; /* as the resource names it; "localhost": the node itself */
     bool elsewhere;                  /* this secret was told to another target before */
+    struct blob role;                /* of a database; may be empty */
+    bool with_ca;                    /* also read the CA file NAME.ca, if it exists */
+    bool role_follows;               /* a program is not asked yet, and its secret is empty */
 };
 
 struct secret_ask;
@@ -31,6 +35,8 @@ typedef void (*secret_cb)(void *data, int rc, struct blob secret, const struct e
  * another host. */
 struct secret_ask *secret_ask(uv_loop_t *loop, const struct secret_source *from,
                               const struct secret_question *q, secret_cb cb, void *data);
+/* Valid within cb. Empty if there is no CA file. */
+struct blob secret_ca(const struct secret_ask *a);
 /* cb comes with -ERR_CANCELED soon, unless it was about to come otherwise. */
 void secret_cancel(struct secret_ask *a);
 
@@ -43,6 +49,8 @@ int secret_from_file(const char *dir, const char *name, struct buf *ret, struct 
 /* As secret_from_file, for a file of at most max_bytes that is returned unchanged. The caller wipes ret, also on errors. */
 int secret_file_bytes(const char *dir, const char *name, size_t max_bytes, struct buf *ret,
                       struct errmsg *em);
+/* Appends the text of the CA file of a secret, which all users may read. Appends nothing if that file does not exist. */
+int secret_file_ca(const char *dir, const char *name, struct buf *out, struct errmsg *em);
 /* Whether this secret may be told to this target: NAME.for beside it lists targets and ids of resources, a line each. Without
  * one it may, unless it was told `elsewhere` before. 0, -ERR_DENIED, or why the list cannot be read. */
 int secret_file_is_for(const char *dir, const char *name, const struct secret_question *q,

@@ -27,7 +27,7 @@ static int judge(const char *path, const struct stat *st, mode_t others, struct 
     }
     if ((st->st_mode & others) != 0) {
         return errmsg_set(em, -ERR_DENIED, "%s is accessible to other users: run chmod %s %s", path,
-                          S_ISDIR(st->st_mode) ? "go-w" : "g-w,o=", path);
+                          (others & S_IROTH) == 0 ? "go-w" : "g-w,o=", path);
     }
     return 0;
 }
@@ -120,6 +120,49 @@ int secret_from_file(const char *dir, const char *name, struct buf *ret, struct 
     }
     buf_wipe(&bytes);
     free(path);
+    return rc;
+}
+
+/* Only the owner may write the file, but it is no secret. A symbolic link may lead to it, as to a bundle of the system. */
+static int read_ca_file(const char *dir, const char *path, struct buf *out, struct errmsg *em)
+{
+    struct stat st;
+    struct buf text;
+    int rc = stat(dir, &st) != 0 ? cannot_read(dir, em) : judge(dir, &st, S_IWGRP | S_IWOTH, em);
+    if (rc == 0) {
+        rc = stat(path, &st) != 0 ? cannot_read(path, em) : judge(path, &st, S_IWGRP | S_IWOTH, em);
+    }
+    if (rc == 0 && !S_ISREG(st.st_mode)) {
+        rc = errmsg_set(em, -ERR_INVALID, "%s is not a regular file", path);
+    }
+    rc = rc != 0 ? rc : text_file_read(path, out->max, &text, em);
+    if (rc != 0) {
+        return rc;
+    }
+    if (strstr(buf_cstr(&text), "-----BEGIN CERTIFICATE-----") == NULL) {
+        rc = errmsg_set(em, -ERR_INVALID, "%s contains no certificate in PEM format", path);
+    }
+    buf_add(out, text.data, text.len);
+    buf_fini(&text);
+    return rc;
+}
+
+int secret_file_ca(const char *dir, const char *name, struct buf *out, struct errmsg *em)
+{
+    struct stat st;
+    char *file = xasprintf("%s.ca", name);
+    for (char *slash = file; (slash = strchr(slash, '/')) != NULL;) {
+        *slash = '_'; /* the name of a program's secret may be a path */
+    }
+    char *path = path_join(dir, file);
+    int rc = 0;
+    if (lstat(path, &st) == 0) {
+        rc = read_ca_file(dir, path, out, em);
+    } else if (errno != ENOENT && errno != ENAMETOOLONG) {
+        rc = cannot_read(path, em);
+    }
+    free(path);
+    free(file);
     return rc;
 }
 
