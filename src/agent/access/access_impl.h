@@ -8,6 +8,7 @@
 #include "stream/duct.h"
 #include "base/net/frame_pipe.h"
 #include "wire/nouns/session.h"
+#include "wire/protocol.h"
 
 #include <sys/queue.h>
 
@@ -132,7 +133,8 @@ struct leases {
         int64_t expires_at_ms, max_session_ms; /* the latter as lease_max_session_ms */
         struct mp_list grants;                 /* in text */
         uint64_t ssh_record, clipboard_shut;
-        bool serves;
+        enum protocol_family family; /* as lease_family */
+        bool serves, lists_grants;
         const char *ssh_logins, *ssh_logins_after, *ssh_login_ends; /* in text */
         int64_t ssh_logins_ms;
     } *line;
@@ -167,9 +169,10 @@ struct access {
     uint64_t looks;   /* at those that wait */
     uint32_t dialled; /* from addresses of this host: the next one */
     struct leases leases;
-    int64_t rechecked_at_ms;   /* wall clock: when sessions were last compared with their leases */
-    uint64_t upload_refusal;   /* access_set_upload_refusal */
-    LIST_HEAD(, signing) asks; /* those that wait for a secret */
+    int64_t rechecked_at_ms; /* wall clock: when sessions were last compared with their leases */
+    uint64_t upload_refusal; /* access_set_upload_refusal */
+    LIST_HEAD(, signing)
+    asks, queued_asks;                  /* those that wait for a secret, or for their turn to ask */
     LIST_HEAD(, target_lookup) lookups; /* in progress */
     struct adapters *desks;             /* that browsers show */
     unsigned open;                      /* things that end later: the last one out frees it all */

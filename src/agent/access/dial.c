@@ -227,7 +227,7 @@ void egress_dial(struct stream *st, const struct config_lease *l)
     d->lookup.cb = on_looked_up;
     d->own_count = place_own_addresses(d->own);
     int rc = target_parse(l, &d->target, &d->em);
-    if (rc == 0) {
+    if (rc == 0 && lease_family(l) == FAMILY_OTHER) {
         rc = ssh_recording_prepare(st, l, &d->target, &d->em);
         d->recorded = session_recording_is_required(st->session);
     }

@@ -257,6 +257,8 @@ static void on_ended(void *data, int rc, const char *why)
         way_close(st->way);
     }
     LIST_REMOVE(st, entry_);
+    stream_transcript_close(st);
+    free(st->rights.accounts);
     free(st->tcp);
     free(st);
     s->streams_now--;

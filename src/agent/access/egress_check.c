@@ -68,7 +68,10 @@ int egress_check_grants(const struct session *s, const struct config_lease *l, s
 enum lease_cover egress_session_cover(const struct session *s, const struct lease_line *l,
                                       int64_t now_ms)
 {
-    const struct lease_use use = egress_session_use(s, blob_of(NULL, 0));
+    struct lease_use use = egress_session_use(s, blob_of(NULL, 0));
+    if (l->family != FAMILY_OTHER) {
+        use.record = RECORD_MUST; /* stream_rights_cover checks each connection */
+    }
     if (l->max_session_ms != 0 && now_ms - s->opened_at_ms >= l->max_session_ms) {
         return COVER_SESSION_LIMIT;
     }
@@ -111,9 +114,13 @@ const char *egress_stream_refusal(const struct stream *st, const struct lease_li
     if ((l->clipboard_shut & ~st->clipboard_shut) != 0) {
         return "the grant now restricts the clipboard: open the desktop again in the web console";
     }
-    const enum lease_cover cover = ssh_server_cover(st, l, now_ms);
+    const enum lease_cover cover = l->family == FAMILY_OTHER ? ssh_server_cover(st, l, now_ms)
+                                                             : stream_rights_cover(st, l, now_ms);
     if (cover == COVER_NO_GRANT) {
-        return "the grant no longer allows this SSH account";
+        return l->family == FAMILY_OTHER ? "the grant no longer allows this SSH account"
+               : l->family == FAMILY_KUBERNETES
+                   ? "the grants no longer include a Kubernetes group of this connection"
+                   : "the grants no longer allow this database role";
     }
     return cover == COVER_APPLIES ? NULL : egress_ending_of(st->session, cover).why;
 }

@@ -23,7 +23,9 @@ struct way {
 };
 
 struct dial;
+struct observer;
 struct signing;
+struct transcript;
 struct stream {
     struct session *session;
     uint64_t number;
@@ -45,6 +47,13 @@ struct stream {
                     1]; /* ssh.c: sshd let it in as one of these, by its lease; "": it did not */
     /* The account for which sshd has accepted a restricted key on this stream, or "". */
     char restricted_login[SSH_LOGIN_MAX_BYTES + 1];
+    struct { /* of a Kubernetes or database connection */
+        char *
+            accounts; /* the groups, or the role; "": none, or the default role; NULL: not chosen */
+        enum access_record record;
+    } rights;
+    struct transcript *transcript; /* may be NULL, as the next */
+    struct observer *observer;
     bool left; /* the next process goes on with it */
     bool
         by_tls; /* this process speaks it with the service, or filters the stream: nobody can go on */
@@ -136,6 +145,21 @@ enum lease_cover ssh_server_cover(const struct stream *st, const struct lease_li
 /* Audits a denial if the client announced an account that its lease does not allow. Such a client offers no key of RAP's, so sshd
  * does not ask. */
 void ssh_server_check_claim(const struct stream *st);
+
+/* stream_rights.c. The first two set st->rights, or write a message for the user. */
+int stream_choose_groups(struct stream *st, const struct config_lease *l, struct errmsg *em);
+int stream_choose_role(struct stream *st, const struct config_lease *l, struct blob wanted,
+                       struct errmsg *em);
+enum lease_cover stream_rights_cover(const struct stream *st, const struct lease_line *l,
+                                     int64_t now_ms);
+
+/* stream_transcript.c. The first two return -ERR_RECORDED if the stream must be recorded and cannot be. */
+int stream_transcript_open(struct stream *st, struct errmsg *em);
+int stream_transcript_flush(struct stream *st, struct errmsg *em);
+/* Takes the observer, and shows it the bytes that have arrived already. Shortens `from_client` to what may pass. May end the duct. */
+void stream_observe(struct stream *st, struct observer *observer, struct buf *from_client,
+                    struct blob from_server);
+void stream_transcript_close(struct stream *st);
 
 /* login_audit.c */
 /* Reports that a connection was refused with rc, or that one succeeded after a refusal. */

@@ -75,6 +75,8 @@ void leases_refresh(struct leases *all, const struct config *c)
                                                       .max_session_ms = lease_max_session_ms(&l),
                                                       .ssh_record = l.ssh_record,
                                                       .clipboard_shut = l.clipboard_shut,
+                                                      .family = lease_family(&l),
+                                                      .lists_grants = lease_lists_grants(&l),
                                                       .serves = config_lease_is_served(&l),
                                                       .ssh_logins = text,
                                                       .ssh_logins_ms = l.ssh_logins_ms,

@@ -8,7 +8,8 @@ enum lease_cover lease_grant_cover(const struct lease_grant *grant, const struct
                                    int64_t now_ms)
 {
     int64_t until_ms;
-    if (use->account.len > 0 && !account_list_has(grant->ssh_logins, use->account)) {
+    if (use->account.len > 0 ? !account_list_has(grant->ssh_logins, use->account)
+                             : use->without_accounts && grant->ssh_logins.len > 0) {
         return COVER_NO_GRANT;
     }
     if (grant->expires_at_ms != 0 && now_ms >= grant->expires_at_ms) {
@@ -95,18 +96,45 @@ enum access_record lease_ssh_record(const struct config_lease *lease, const stru
     return tried.record;
 }
 
+void lease_grants_add_accounts(struct mp_list grants, const struct lease_use *use, int64_t now_ms,
+                               char *list, size_t room)
+{
+    const struct lease_use session = {.opened_at_ms = use->opened_at_ms, .record = use->record};
+    for (struct lease_grant grant; lease_grants_next(&grants, &grant);) {
+        const bool applies = lease_grant_cover(&grant, &session, now_ms) == COVER_APPLIES;
+        for (struct blob account; applies && account_list_next(&grant.ssh_logins, &account);) {
+            (void)account_list_add(list, room, account);
+        }
+    }
+}
+
 void lease_grants_accounts(struct mp_list grants, const struct lease_use *use, int64_t now_ms,
                            char ret[SSH_LOGINS_MAX_BYTES + 1])
 {
-    const struct lease_use session = {.opened_at_ms = use->opened_at_ms, .record = use->record};
     ret[0] = '\0';
     if (lease_grants_cover(grants, use, now_ms, now_ms) == COVER_APPLIES) {
         (void)account_list_add(ret, SSH_LOGINS_MAX_BYTES, use->account);
     }
-    for (struct lease_grant grant; lease_grants_next(&grants, &grant);) {
-        const bool applies = lease_grant_cover(&grant, &session, now_ms) == COVER_APPLIES;
-        for (struct blob account; applies && account_list_next(&grant.ssh_logins, &account);) {
-            (void)account_list_add(ret, SSH_LOGINS_MAX_BYTES, account);
-        }
-    }
+    lease_grants_add_accounts(grants, use, now_ms, ret, SSH_LOGINS_MAX_BYTES);
+}
+
+/* --- Kubernetes and databases --- */
+
+static bool requires_grants(const struct config_lease *lease)
+{
+    return (lease->serves_if & (LEASE_FEATURE_KUBERNETES | LEASE_FEATURE_DATABASE)) != 0;
+}
+
+/* Authorities of earlier releases require no feature, and expect credential injection only for PostgreSQL. */
+enum protocol_family lease_family(const struct config_lease *lease)
+{
+    const enum protocol_family family = protocol_family(lease->protocol);
+    const bool injects = lease->credential.len > 0 &&
+                         (family == FAMILY_POSTGRES || requires_grants(lease));
+    return injects ? family : FAMILY_OTHER;
+}
+
+bool lease_lists_grants(const struct config_lease *lease)
+{
+    return lease->grants.count > 0 || requires_grants(lease);
 }

@@ -3,12 +3,15 @@
 #define RAP_AGENT_ACCESS_LEASE_GRANTS_H
 
 #include "wire/messages/ssh_login.h"
+#include "wire/protocol.h"
 
 /* A session, or one SSH account in it. */
 struct lease_use {
     int64_t opened_at_ms;
     enum access_record record; /* how the session is recorded */
     struct blob account;       /* empty: any grant will do */
+    bool
+        without_accounts; /* only a grant that names no account will do, as for a database's default role */
 };
 
 enum lease_cover {
@@ -37,5 +40,13 @@ enum access_record lease_ssh_record(const struct config_lease *lease, const stru
 /* Lists the accounts of the grants that apply, as far as they fit. use->account is always listed if it can be used. */
 void lease_grants_accounts(struct mp_list grants, const struct lease_use *use, int64_t now_ms,
                            char ret[SSH_LOGINS_MAX_BYTES + 1]);
+/* Adds those accounts to a list of room + 1 bytes. Ignores use->account. */
+void lease_grants_add_accounts(struct mp_list grants, const struct lease_use *use, int64_t now_ms,
+                               char *list, size_t room);
+
+/* FAMILY_OTHER unless the serving node is to log in to a Kubernetes cluster or a database for the user. */
+enum protocol_family lease_family(const struct config_lease *lease);
+/* Whether the list decides. It can be empty if it did not fit into the configuration, and then allows nothing. */
+bool lease_lists_grants(const struct config_lease *lease);
 
 #endif

@@ -5,6 +5,7 @@
 #include "wire/messages/recording_gap.h"
 
 #define LINGER_MS 3000
+#define EXPLAIN_MS 500 /* for the reason to reach the user */
 
 MSG_DEFINE(session_recording_state, SESSION_RECORDING_STATE_FIELDS)
 
@@ -81,7 +82,8 @@ void session_recording_stop(struct session_recording *r, uint64_t gap)
 static uint64_t open_file(struct session_recording *r, unsigned columns, unsigned rows)
 {
     const struct session *s = r->session;
-    char *title = xasprintf("%s@%s", r->account, s->resource_name);
+    char *title = xasprintf("%s@%s", r->state.of_requests ? s->person->login : r->account,
+                            s->resource_name);
     const uint64_t gap = cast_open(&r->cast,
                                    &(struct cast_options){.data_dir = s->a->cfg.member->data_dir,
                                                           .title = title,
@@ -160,7 +162,12 @@ void session_recordings_tick(struct access *a, uint64_t now_ms)
             r->cast.limits = session_recording_limits(s->a);
             ssh_commands_tick(r, now_ms);
         }
-        ssh_recording_check(s, now_ms);
+        if (session_recording_is_required(s) && r->stopped_ms != 0 &&
+            now_ms - r->stopped_ms > EXPLAIN_MS) {
+            session_recording_fail(r, r->state.stopped_by);
+        } else if (r == NULL || !r->state.of_requests) {
+            ssh_recording_check(s, now_ms);
+        }
     }
 }
 

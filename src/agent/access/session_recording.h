@@ -1,4 +1,5 @@
-/* Recording of native SSH sessions at the serving node.
+/* The recording that a serving node makes of a session. For Kubernetes and databases, the node reads the connections itself
+ * (stream_transcript.c). For SSH, a recorder on the same host reports to it:
  *
  *   sshd ── forced command: rap __record ── use.sock ── ssh_channel.c ── spool ── node/recording/upload.c ── authority
  *                                                            └── ssh_commands.c ── report.c ── audit log
@@ -26,7 +27,8 @@
     X(T, 11, U64, deletions, 0, 0)                                                               \
     X(T, 12, U64, changes, 0, 0)                                                                 \
     X(T, 13, U64, downloads, 0, 0)                                                               \
-    X(T, 14, U64, failures, 0, 0)
+    X(T, 14, U64, failures, 0, 0)                                                                \
+    X(T, 15, FLAG, of_requests, 0, 0) /* of a Kubernetes or database session */
 MSG_DECLARE(session_recording_state, SESSION_RECORDING_STATE_FIELDS)
 
 struct session_recording {

@@ -9,7 +9,6 @@
 #include "wire/messages/ssh_login.h"
 
 #define RAP_CONF_MAX (1U << 20)
-#define EXPLAIN_MS 500 /* for the message of a recorder to reach the user */
 #define RECONNECT_MS 30000
 /* No SSH handshake takes this long or sends this much. */
 #define HANDSHAKE_MS 120000
@@ -215,9 +214,6 @@ void ssh_recording_check(struct session *s, uint64_t now_ms)
         session_recording_fail(r, RECORDING_GAP_RECORDER_STOPPED);
     } else if (r->state.mode == RECORD_MUST && has_unverified_login(s, now_ms)) {
         session_recording_fail(r, RECORDING_GAP_NOT_STARTED);
-    } else if (r->state.mode == RECORD_MUST && r->stopped_ms != 0 &&
-               now_ms - r->stopped_ms > EXPLAIN_MS) {
-        session_recording_fail(r, r->state.stopped_by);
     } else if (r->lingers_ms != 0) {
         egress_session_look(s);
     }

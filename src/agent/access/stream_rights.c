@@ -1,0 +1,103 @@
+/* The groups or the role with which a Kubernetes or database connection acts, and how it must be recorded. The choice is made once
+ * for each connection, which closes when the lease no longer allows that choice. */
+#include "agent/access/egress_impl.h"
+
+#include "base/clock.h"
+
+static struct lease_use use_of(const struct stream *st, enum protocol_family family,
+                               struct blob account, enum access_record record)
+{
+    return (struct lease_use){.opened_at_ms = st->session->opened_at_ms,
+                              .record = record,
+                              .account = account,
+                              .without_accounts = account.len == 0 && family != FAMILY_KUBERNETES};
+}
+
+/* Raises use->record as far as necessary. Returns false if no grant applies with any recording. */
+static bool find_record(struct mp_list grants, struct lease_use *use, int64_t now_ms)
+{
+    while (lease_grants_cover(grants, use, now_ms, now_ms) != COVER_APPLIES) {
+        if (use->record == RECORD_MUST) {
+            return false;
+        }
+        use->record++;
+    }
+    return true;
+}
+
+/* The accounts of all grants that apply, separated by commas. The caller frees the result. */
+static char *list_accounts(const struct stream *st, struct mp_list grants, int64_t now_ms)
+{
+    const struct lease_use use = {.opened_at_ms = st->session->opened_at_ms, .record = RECORD_MUST};
+    char *list = xcalloc(grants.raw.len + 1, 1);
+    lease_grants_add_accounts(grants, &use, now_ms, list, grants.raw.len);
+    return list;
+}
+
+int stream_choose_groups(struct stream *st, const struct config_lease *l, struct errmsg *em)
+{
+    const int64_t now_ms = clock_wall_ms();
+    struct lease_use use = use_of(st, FAMILY_KUBERNETES, blob_str(""), RECORD_OFF);
+    if (!find_record(l->grants, &use, now_ms)) {
+        return errmsg_set(em, -ERR_NO_GRANT,
+                          "none of your grants for this resource applies now: run `rap ls` to see "
+                          "their schedules and limits");
+    }
+    st->rights.accounts = list_accounts(st, l->grants, now_ms);
+    for (struct blob rest = blob_str(st->rights.accounts);
+         account_list_next(&rest, &use.account);) {
+        CHECK(find_record(l->grants, &use, now_ms));
+    }
+    st->rights.record = use.record;
+    return 0;
+}
+
+static bool may_use_role(struct stream *st, const struct config_lease *l, struct blob role,
+                         int64_t now_ms)
+{
+    struct lease_use use = use_of(st, lease_family(l), role, RECORD_OFF);
+    if (lease_lists_grants(l) ? !find_record(l->grants, &use, now_ms) : role.len > 0) {
+        return false;
+    }
+    st->rights.accounts = xasprintf("%.*s", (int)role.len, (const char *)role.data);
+    st->rights.record = use.record;
+    return true;
+}
+
+int stream_choose_role(struct stream *st, const struct config_lease *l, struct blob wanted,
+                       struct errmsg *em)
+{
+    const int64_t now_ms = clock_wall_ms();
+    if ((wanted.len > 0 && may_use_role(st, l, wanted, now_ms)) ||
+        may_use_role(st, l, blob_str(""), now_ms)) {
+        return 0;
+    }
+    char *roles = list_accounts(st, l->grants, now_ms);
+    const int rc = errmsg_set(em, -ERR_NO_GRANT,
+                              "your grants do not allow this database user name; the roles that "
+                              "you can use now are: %s",
+                              roles[0] == '\0' ? "none" : roles);
+    free(roles);
+    return rc;
+}
+
+enum lease_cover stream_rights_cover(const struct stream *st, const struct lease_line *l,
+                                     int64_t now_ms)
+{
+    /* A database connection that an earlier process has handed over has the default role. */
+    struct blob rest = blob_str(st->rights.accounts == NULL ? "" : st->rights.accounts);
+    struct blob account = blob_str("");
+    if (st->rights.accounts == NULL && (st->dial != NULL || st->signing != NULL)) {
+        return COVER_APPLIES;
+    }
+    if (!l->lists_grants) {
+        return rest.len == 0 ? COVER_APPLIES : COVER_NO_GRANT;
+    }
+    enum lease_cover cover;
+    (void)account_list_next(&rest, &account);
+    do {
+        const struct lease_use use = use_of(st, l->family, account, st->rights.record);
+        cover = lease_grants_cover(l->grants, &use, st->session->a->rechecked_at_ms, now_ms);
+    } while (cover == COVER_APPLIES && account_list_next(&rest, &account));
+    return cover;
+}

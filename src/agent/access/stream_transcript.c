@@ -1,0 +1,151 @@
+/* Connects the observer of a Kubernetes or database connection to its duct and to the session's recording. */
+#include "agent/access/session_recording.h"
+
+#include "agent/observer/observer.h"
+
+struct stream_transcript {
+    struct transcript base;
+    struct stream *stream;
+    struct buf line;
+    uint64_t connection;
+    bool unreadable;
+};
+
+static struct stream_transcript *from_base(struct transcript *t)
+{
+    return container_of(t, struct stream_transcript, base);
+}
+
+static struct session_recording *recording_of(struct transcript *t)
+{
+    return from_base(t)->stream->session->own_recording;
+}
+
+static void on_terminal(struct transcript *t, char kind, struct blob data)
+{
+    struct session_recording *r = recording_of(t);
+    if (cast_is_open(&r->cast)) {
+        cast_queue(&r->cast, kind, data);
+    }
+}
+
+static void on_event(struct transcript *t, enum event_verb verb, struct blob name, struct blob text)
+{
+    struct stream_transcript *own = from_base(t);
+    const struct recording_event e = {
+        .connection = own->connection, .verb = verb, .name = name, .text = text};
+    buf_clear(&own->line);
+    recording_event_put(&e, &own->line);
+    on_terminal(t, 'e', buf_blob(&own->line));
+}
+
+static void on_audit(struct transcript *t, struct ssh_command entry, struct blob text)
+{
+    entry.channel = from_base(t)->connection;
+    ssh_commands_add(recording_of(t), "", entry, text);
+}
+
+static void on_gap(struct transcript *t, enum recording_gap gap)
+{
+    from_base(t)->unreadable = from_base(t)->unreadable || gap == RECORDING_GAP_UNREADABLE;
+    session_recording_add_gap(recording_of(t), gap);
+}
+
+int stream_transcript_flush(struct stream *st, struct errmsg *em)
+{
+    struct session_recording *r = st->session->own_recording;
+    if (st->transcript == NULL) {
+        return 0;
+    }
+    const bool must = st->rights.record == RECORD_MUST;
+    uint64_t gap = session_recording_start(r, 80, 24);
+    gap = gap != 0 ? gap : cast_flush(&r->cast);
+    if (gap != 0) {
+        /* The session then closes, so that the user's next connection begins a new recording. */
+        r->state.mode = must ? RECORD_MUST : r->state.mode;
+        session_recording_stop(r, gap);
+    } else if (from_base(st->transcript)->unreadable) {
+        gap = RECORDING_GAP_UNREADABLE;
+    }
+    return gap == 0 || !must
+               ? 0
+               : errmsg_set(em, -ERR_RECORDED, "session recording is required, and %s",
+                            recording_gap_text(gap));
+}
+
+int stream_transcript_open(struct stream *st, struct errmsg *em)
+{
+    struct session *s = st->session;
+    if (s->own_recording == NULL) {
+        s->own_recording = session_recording_new(s, RECORD_TRY);
+        s->own_recording->state.of_requests = true;
+    }
+    struct stream_transcript *t = xcalloc(1, sizeof *t);
+    *t = (struct stream_transcript){.base = {.record = st->rights.record,
+                                             .event = on_event,
+                                             .terminal = on_terminal,
+                                             .audit = on_audit,
+                                             .gap = on_gap},
+                                    .stream = st,
+                                    .connection = ++s->own_recording->state.last_channel};
+    buf_init(&t->line, EVENT_LINE_MAX);
+    st->transcript = &t->base;
+    return stream_transcript_flush(st, em);
+}
+
+/* Returns false after it has ended the stream. */
+static bool may_pass(struct stream *st)
+{
+    struct errmsg em = ERRMSG_INIT;
+    int rc = stream_transcript_flush(st, &em);
+    if (rc == 0 && st->observer->refusal != NULL) {
+        rc = errmsg_set(&em, -ERR_DENIED, "%s", st->observer->refusal);
+    }
+    if (rc != 0) {
+        duct_end(&st->duct, rc, em.text);
+    }
+    return rc == 0;
+}
+
+static size_t on_client_bytes(void *data, struct blob bytes)
+{
+    struct stream *st = data;
+    const size_t admitted = st->observer->from_client(st->observer, bytes);
+    return may_pass(st) ? admitted : 0;
+}
+
+static void on_server_bytes(void *data, struct blob bytes)
+{
+    struct stream *st = data;
+    st->observer->from_server(st->observer, bytes);
+    (void)may_pass(st);
+}
+
+void stream_observe(struct stream *st, struct observer *observer, struct buf *from_client,
+                    struct blob from_server)
+{
+    st->observer = observer;
+    st->by_tls = true;
+    st->duct.admit = on_client_bytes;
+    st->duct.inspect = on_server_bytes;
+    if (from_server.len > 0) {
+        on_server_bytes(st, from_server);
+    }
+    if (from_client->len > 0 && !st->duct.over) {
+        from_client->len = on_client_bytes(st, buf_blob(from_client));
+    }
+}
+
+void stream_transcript_close(struct stream *st)
+{
+    if (st->observer != NULL) {
+        st->observer->free(st->observer);
+    }
+    if (st->transcript != NULL) {
+        struct errmsg em = ERRMSG_INIT;
+        transcript_add(st->transcript, EVENT_CLOSE, blob_str(""), blob_str(""));
+        (void)stream_transcript_flush(st, &em); /* a failure is marked as a gap */
+        buf_fini(&from_base(st->transcript)->line);
+        free(from_base(st->transcript));
+    }
+}
