@@ -21,6 +21,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         buf_add(to, data + at, len);
         at += len;
         rc = sign_in_step(&s, &em);
+        while (rc == 0 && s.need != SIGN_IN_NEEDS_NOTHING) {
+            s.need = SIGN_IN_NEEDS_NOTHING;
+            rc = sign_in_step(&s, &em);
+        }
         if (s.work != NULL) {
             sign_in_work(&s);
             rc = sign_in_step(&s, &em);

@@ -43,6 +43,10 @@ static void expect_said(struct buf *b, const char *text, size_t len)
 static int step(struct sign_in *s, struct errmsg *em)
 {
     int rc = sign_in_step(s, em);
+    if (rc == 0 && s->need == SIGN_IN_NEEDS_RIGHTS) {
+        s->need = SIGN_IN_NEEDS_NOTHING;
+        rc = sign_in_step(s, em);
+    }
     if (rc == 0 && s->work != NULL) {
         sign_in_work(s);
         rc = sign_in_step(s, em);
@@ -57,6 +61,11 @@ static int play(const char *protocol, const char *secret, const struct turn turn
     assert_true(sign_in_begin(s, blob_str(protocol), blob_str(secret)));
     memset(s->nonce, 0, sizeof s->nonce);
     rc = sign_in_step(s, em);
+    if (strcmp(protocol, "postgres") == 0) {
+        expect_said(&s->to_service, "\0\0\0\x08\x04\xd2\x16/", 8);
+        buf_add_str(&s->from_service, "N");
+        rc = sign_in_step(s, em);
+    }
     for (size_t i = 0; i < TURNS_MAX && (turns[i].in_len > 0 || turns[i].out_len > 0); i++) {
         const struct turn *t = &turns[i];
         for (size_t k = 0; k < t->in_len && rc == 0; k++) {
@@ -418,7 +427,7 @@ static void test_a_program_finds_postgresql_open_and_the_node_proves_the_passwor
     assert_true(s.to_client.len > 5 && s.to_client.data[0] == 'E');
     sign_in_end(&s);
     assert_true(sign_in_begin(&s, blob_str("postgres"), blob_str("pencil")));
-    assert_int_equal(sign_in_step(&s, &em), -ERR_SECRET);
+    assert_int_equal(sign_in_select_role(&s, "", &em), -ERR_SECRET);
     sign_in_end(&s);
 }
 

@@ -4,14 +4,11 @@
  *
  * What keeps it from signing in is told to the operator of this node in full, by the log, and to the person without
  * details. */
-#include "agent/access/egress_impl.h"
-#include "agent/credential_injection/sign_in.h"
+#include "agent/access/signing_impl.h"
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/share.h"
 #include "base/text.h"
-#include "fabric/https/tls_out.h"
 #include "wire/credential.h"
 #include "wire/protocol.h"
 
@@ -19,35 +16,6 @@
 
 #define SERVICE_MS 5000 /* for it to let us in */
 #define UNWRITTEN_MAX ((size_t)1 << 20) /* that the service did not take yet: the program waits then */
-#define ASKS_MAX 128    /* at once, shared by the resources: each is a thread, and may be a process */
-#define NO_DETAILS                                                                              \
-    "the serving node cannot log in to the service: ask an administrator to check that node's log"
-
-struct writing;
-struct signing {
-    struct access *a;
-    struct stream *stream;  /* NULL: nobody waits any more */
-    struct secret_ask *ask; /* under way */
-    LIST_ENTRY(signing) ask_link;
-    struct uuid ask_resource_id;
-    uv_work_t work; /* of the talk, too: */
-    bool working;
-    struct sign_in talk;
-    struct buf secret;
-    char credential[RESOURCE_REF_MAX_BYTES + 1];
-    char protocol[PROTOCOL_MAX_BYTES + 1];
-    char target[RESOURCE_REF_MAX_BYTES + 1];
-    char hosts[SIGN_IN_HOSTS_MAX][RESOURCE_REF_MAX_BYTES + 1]; /* by which people know it */
-    char web_host[WEB_PUBLIC_HOST_MAX + 1];                    /* access_request */
-    bool has_secret, has_identity;
-    struct writing *writing; /* the last one; NULL: all is with the service */
-    uv_tcp_t *tcp;           /* the stream's own once all is said */
-    uint64_t until_ms;       /* 0: the service has all the time it wants */
-    bool open;               /* the client knows */
-    bool asks_tls;           /* the service has not said yet whether it speaks it */
-    bool asked;              /* the service was told something */
-    char read[4096];
-};
 
 struct writing {
     uv_write_t rq;
@@ -64,12 +32,13 @@ static void forget_writing(struct signing *g)
     }
 }
 
-static void signing_free(struct signing *g)
+void signing_free(struct signing *g)
 {
     struct access *a = g->a;
     forget_writing(g);
     sign_in_end(&g->talk);
     buf_wipe(&g->secret);
+    buf_fini(&g->ca);
     explicit_bzero(g->read, sizeof g->read);
     free(g);
     access_release(a);
@@ -95,27 +64,46 @@ void egress_sign_in_cancel(struct stream *st)
         g->tcp->data = g->a;
         uv_close((uv_handle_t *)g->tcp, on_closed);
     }
-    if (g->ask != NULL) { /* on_secret frees it */
-        secret_cancel(g->ask);
-    } else if (!g->working) { /* on_worked does */
+    tls_out_stop_waiting(&g->tls);
+    if (!signing_cancel_ask(g) && !g->working) { /* otherwise the callback frees it */
         signing_free(g);
     }
+}
+
+static bool names_roles(const struct config_lease *l)
+{
+    struct mp_list rest = l->grants;
+    for (struct lease_grant grant; lease_grants_next(&rest, &grant);) {
+        if (grant.ssh_logins.len > 0) {
+            return lease_family(l) == FAMILY_POSTGRES || lease_family(l) == FAMILY_MYSQL;
+        }
+    }
+    return false;
 }
 
 void egress_signing_new(struct stream *st, const struct config_lease *l, struct blob web_host)
 {
     struct blob name;
-    const bool has_secret = (st->desk[0] != '\0' || credential_fits(l->protocol)) &&
+    const bool injects = protocol_family(l->protocol) == FAMILY_OTHER
+                             ? credential_fits(l->protocol)
+                             : lease_family(l) != FAMILY_OTHER;
+    const bool has_secret = (st->desk[0] != '\0' || injects) &&
                             credential_kind(l->credential, &name) != CREDENTIAL_NONE;
     const bool has_identity = l->identity.len > 0 && protocol_is_page(l->protocol);
     if (!has_secret && !has_identity) {
         return;
     }
     struct signing *g = xcalloc(1, sizeof *g);
-    *g = (struct signing){
-        .a = st->session->a, .stream = st, .has_secret = has_secret, .has_identity = has_identity};
+    *g = (struct signing){.a = st->session->a,
+                          .stream = st,
+                          .family = lease_family(l),
+                          .role_follows = names_roles(l),
+                          .by_program = credential_kind(l->credential, &name) == CREDENTIAL_EXEC,
+                          .has_secret = has_secret,
+                          .has_identity = has_identity};
     text_copy(g->web_host, sizeof g->web_host, web_host);
     buf_init(&g->secret, SECRET_MAX_BYTES);
+    buf_init(&g->ca, SECRET_CA_MAX_BYTES);
     (void)snprintf(g->credential, sizeof g->credential, "%.*s", (int)l->credential.len,
                    (const char *)l->credential.data);
     (void)snprintf(g->protocol, sizeof g->protocol, "%.*s", (int)l->protocol.len,
@@ -133,36 +121,33 @@ bool egress_is_opening(const struct stream *st)
     return st->dial != NULL || (st->signing != NULL && !st->signing->open);
 }
 
-/* Once a session, however many connections it has. */
-static void report(struct signing *g, enum session_event event, int rc)
-{
-    struct session *s = g->stream->session;
-    struct session_report r;
-    if ((s->secret_told & 1u << event) == 0) {
-        s->secret_told |= 1u << event;
-        egress_session_report(s, event, &r);
-        r.credential = blob_str(g->credential);
-        r.reason = blob_str(rc == 0 ? "" : err_slug(rc));
-        report_session(g->a, &r);
-    }
-}
-
-static void fail(struct signing *g, int rc, const struct errmsg *em)
+static void log_failure(const struct signing *g, int rc, const struct errmsg *em)
 {
     static struct log_limit limit;
-    struct stream *st = g->stream;
+    const struct session *s = g->stream->session;
     if (log_allow(&limit, 20)) {
         log_warn(LOG_AGENT,
                  g->has_secret ? "credential injection failed" : "cannot add identity headers",
-                 "resource=%s credential=%s login=%s error=%s why=\"%s\"",
-                 st->session->resource_name, g->credential, st->session->person->login,
-                 err_slug(rc), em->text);
+                 "resource=%s credential=%s login=%s error=%s why=\"%s\"", s->resource_name,
+                 g->credential, s->person->login, err_slug(rc), em->text);
     }
-    if (g->open) {
+}
+
+static void go_on(struct signing *g);
+
+void signing_fail(struct signing *g, int rc, const struct errmsg *em)
+{
+    struct stream *st = g->stream;
+    log_failure(g, rc, em);
+    if (g->open && g->paused) { /* the client waits for an answer in its own protocol */
+        g->paused = false;
+        (void)sign_in_refuse(&g->talk, SIGN_IN_NO_DETAILS);
+        go_on(g);
+    } else if (g->open) {
         duct_end(&st->duct, rc,
                  rc == -ERR_MALFORMED ? em->text : "the service rejected the serving node's login");
     } else {
-        egress_opened(st, -ERR_SECRET, NO_DETAILS);
+        egress_opened(st, -ERR_SECRET, SIGN_IN_NO_DETAILS);
     }
 }
 
@@ -196,7 +181,7 @@ static void send_service(struct signing *g, struct buf *b)
     if (b->len == 0) {
         return;
     }
-    g->asked = true;
+    g->asked = g->open;
     struct writing *w = xmalloc(sizeof *w + b->len);
     w->len = b->len;
     w->g = g;
@@ -229,6 +214,13 @@ static void hand_over(struct signing *g)
 {
     struct stream *st = g->stream;
     (void)uv_read_stop((uv_stream_t *)g->tcp);
+    if (g->talk.observer != NULL) {
+        stream_observe(st, g->talk.observer, &g->talk.from_client, buf_blob(&g->talk.from_service));
+        g->talk.observer = NULL;
+    }
+    if (st->duct.over) {
+        return;
+    }
     send_service(g, &g->talk.from_client);
     send_client(g, &g->talk.from_service);
     if (g->has_identity && !g->talk.switched) {
@@ -252,8 +244,6 @@ static void turn_away(struct signing *g)
     }
 }
 
-static void go_on(struct signing *g);
-
 static void work(uv_work_t *rq)
 {
     sign_in_work(&container_of(rq, struct signing, work)->talk);
@@ -271,14 +261,94 @@ static void on_worked(uv_work_t *rq, int status)
     }
 }
 
+/* --- rights --- */
+
+static int find_lease(const struct signing *g, struct config_lease *ret)
+{
+    const struct access_config *cfg = &g->a->cfg;
+    return lease_find(cfg->config(cfg->data),
+                      &(struct lease_wanted){.id = &g->stream->session->lease_id}, clock_wall_ms(),
+                      ret);
+}
+
+/* The message is for the user. */
+static int choose_rights(struct signing *g, struct errmsg *em)
+{
+    struct stream *st = g->stream;
+    struct config_lease lease;
+    struct lease_identity identity;
+    if (find_lease(g, &lease) != 0 || !config_lease_is_served(&lease) ||
+        lease_family(&lease) != g->family) {
+        return errmsg_set(em, -ERR_LEASE_ENDED, "the serving node has no valid lease: try again");
+    }
+    if (g->family != FAMILY_KUBERNETES) {
+        return stream_choose_role(st, &lease, blob_str(g->talk.wanted_role), em);
+    }
+    if (msg_decode(&lease_identity_desc, MSG_LENIENT, lease.identity, &identity) != 0 ||
+        identity.user.len == 0) {
+        return errmsg_set(em, -ERR_MALFORMED, "the lease does not name a user");
+    }
+    const int rc = stream_choose_groups(st, &lease, em);
+    text_copy(g->user, sizeof g->user, identity.user);
+    g->talk.user = g->user;
+    g->talk.groups = st->rights.accounts;
+    return rc;
+}
+
+/* Returns false if it has to be called again with the secret. */
+static bool provide_rights(struct signing *g)
+{
+    struct stream *st = g->stream;
+    struct errmsg em = ERRMSG_INIT;
+    const bool kubernetes = g->family == FAMILY_KUBERNETES;
+    int rc = st->rights.accounts == NULL ? choose_rights(g, &em) : 0;
+    const char *accounts = st->rights.accounts;
+    /* A program that was asked before the lease named roles has answered with the default role. */
+    const bool asks_again = rc == 0 && !kubernetes && !g->asked_for_role &&
+                            (g->secret.len == 0 || (accounts[0] != '\0' && g->by_program));
+    if (asks_again) {
+        g->role_follows = false;
+        g->asked_for_role = g->paused = true;
+        signing_ask_secret(g);
+        return false;
+    }
+    if (rc == 0 && !kubernetes && (rc = sign_in_select_role(&g->talk, accounts, &em)) != 0) {
+        log_failure(g, rc, &em);
+        (void)errmsg_set(&em, rc, SIGN_IN_NO_DETAILS);
+    }
+    if (rc == 0 && (kubernetes || st->rights.record != RECORD_OFF)) {
+        rc = stream_transcript_open(st, &em);
+    }
+    if (rc != 0) {
+        (void)sign_in_refuse(&g->talk, em.text);
+        return true;
+    }
+    /* The next process would not know the role. */
+    st->by_tls = st->by_tls || accounts[0] != '\0' || st->transcript != NULL;
+    g->talk.transcript = st->transcript;
+    g->talk.need = SIGN_IN_NEEDS_NOTHING;
+    return true;
+}
+
+/* --- steps --- */
+
+static void start_tls(struct signing *g);
+
 static void go_on(struct signing *g)
 {
     struct errmsg em = ERRMSG_INIT;
     struct stream *st = g->stream;
-    if (g->working) {
+    if (g->working || g->paused) {
         return;
     }
     int rc = sign_in_step(&g->talk, &em);
+    while (rc == 0 && g->talk.need == SIGN_IN_NEEDS_RIGHTS && provide_rights(g)) {
+        rc = sign_in_step(&g->talk, &em);
+    }
+    if (rc == 0 && g->talk.state != SIGN_IN_REFUSED && stream_transcript_flush(st, &em) != 0) {
+        duct_end(&st->duct, -ERR_RECORDED, em.text);
+        return;
+    }
     /* What the client did not confirm yet is in the duct, which has to hold all that follows too. */
     if (rc == 0 && st->duct.kept.len + g->talk.to_client.len > SIGN_IN_TALK_MAX) {
         rc = errmsg_set(&em, -ERR_TOO_LARGE,
@@ -297,7 +367,10 @@ static void go_on(struct signing *g)
     }
     confirm(g);
     if (rc != 0) {
-        fail(g, rc, &em);
+        g->paused = false;
+        signing_fail(g, rc, &em);
+    } else if (g->talk.need == SIGN_IN_NEEDS_TLS) {
+        start_tls(g);
     } else if (g->talk.state == SIGN_IN_OVER) {
         hand_over(g);
     } else if (g->talk.state == SIGN_IN_REFUSED) {
@@ -312,20 +385,50 @@ static void go_on(struct signing *g)
 
 static void listen_to(struct signing *g);
 
+static void on_tls_done(struct tls_out_waiter *w, int rc, const struct errmsg *why)
+{
+    struct signing *g = container_of(w, struct signing, tls);
+    struct errmsg em = ERRMSG_INIT;
+    if (g->stream->duct.over) {
+        return;
+    }
+    if (rc != 0) {
+        signing_fail(g, errmsg_set(&em, -ERR_SECRET, "TLS with the service failed: %s", why->text),
+                     &em);
+        return;
+    }
+    g->paused = false;
+    g->talk.by_tls = true;
+    g->talk.need = SIGN_IN_NEEDS_NOTHING;
+    listen_to(g);
+    go_on(g);
+}
+
 /* Its socket goes to who speaks TLS there, and another one takes its place here. */
-static void go_by_tls(struct signing *g)
+static void start_tls(struct signing *g)
 {
     struct errmsg em = ERRMSG_INIT;
+    const struct tls_out_options options = {.host = g->hosts[2],
+                                            .waiter = &g->tls,
+                                            .verify = g->talk.requires_tls ? TLS_VERIFY_CHAIN
+                                                                           : TLS_VERIFY_NOTHING,
+                                            .cas = buf_blob(&g->ca)};
     uv_os_fd_t fd;
     int plain;
+    g->paused = true;
+    g->tls.done = on_tls_done;
+    (void)uv_read_stop((uv_stream_t *)g->tcp);
+    if (g->talk.from_service.len > 0 || uv_stream_get_write_queue_size((uv_stream_t *)g->tcp) > 0) {
+        signing_fail(g, errmsg_set(&em, -ERR_SECRET, "the service sent data before TLS began"),
+                     &em);
+        return;
+    }
     CHECK(uv_fileno((uv_handle_t *)g->tcp, &fd) == 0);
     int service = fcntl(fd, F_DUPFD_CLOEXEC, 0);
-    int rc = service < 0
-                 ? errmsg_set(&em, -ERR_IO, "out of file descriptors")
-                 : tls_out_open(g->a->cfg.loop, service,
-                                &(struct tls_out_options){.host = g->hosts[2]}, &plain, &em);
+    int rc = service < 0 ? errmsg_set(&em, -ERR_IO, "out of file descriptors")
+                         : tls_out_open(g->a->cfg.loop, service, &options, &plain, &em);
     if (rc != 0) {
-        fail(g, rc, &em);
+        signing_fail(g, rc, &em);
         return;
     }
     access_hold(g->a);
@@ -334,35 +437,6 @@ static void go_by_tls(struct signing *g)
     g->tcp = xcalloc(1, sizeof *g->tcp);
     CHECK(uv_tcp_init(g->a->cfg.loop, g->tcp) == 0 && uv_tcp_open(g->tcp, plain) == 0);
     g->stream->by_tls = true;
-    listen_to(g);
-    go_on(g);
-}
-
-static void ask_for_tls(struct signing *g)
-{
-    struct buf ask;
-    buf_init(&ask, 64);
-    buf_add(&ask, g->talk.asks_tls.data, g->talk.asks_tls.len);
-    g->asks_tls = true;
-    send_service(g, &ask);
-    g->asked = false; /* by nobody's program */
-    buf_fini(&ask);
-}
-
-/* More than the letter would be somebody's who writes into the connection before TLS begins (CVE-2021-23222). */
-static void hear_about_tls(struct signing *g, const char *said, size_t len)
-{
-    struct errmsg em = ERRMSG_INIT;
-    g->asks_tls = false;
-    if (len == 1 && said[0] == 'S') {
-        go_by_tls(g);
-    } else if (len == 1 && said[0] == 'N') {
-        go_on(g);
-    } else {
-        (void)uv_read_stop((uv_stream_t *)g->tcp);
-        fail(g, errmsg_set(&em, -ERR_SECRET, "the service is not a valid %s server", g->protocol),
-             &em);
-    }
 }
 
 static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
@@ -380,10 +454,6 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
         (void)uv_read_stop(s);
         return;
     }
-    if (n > 0 && g->asks_tls) {
-        hear_about_tls(g, buf->base, (size_t)n);
-        return;
-    }
     if (n > 0) {
         buf_add(&g->talk.from_service, buf->base, (size_t)n);
     }
@@ -393,7 +463,7 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
                  idle ? "" : "the service closed the connection without responding");
     } else if (n < 0 || g->talk.from_service.err != 0) {
         (void)uv_read_stop(s);
-        fail(g, sign_in_broken(&g->talk, &em), &em);
+        signing_fail(g, sign_in_broken(&g->talk, &em), &em);
     } else if (n > 0) {
         go_on(g);
     }
@@ -423,8 +493,7 @@ static int put_identity(struct sign_in *talk, struct buf *out)
     const struct access_config *cfg = &g->a->cfg;
     const struct session *s = g->stream->session;
     struct config_lease lease;
-    const int rc = lease_find(cfg->config(cfg->data), &(struct lease_wanted){.id = &s->lease_id},
-                              clock_wall_ms(), &lease);
+    const int rc = find_lease(g, &lease);
     if (rc != 0) {
         return rc;
     }
@@ -432,8 +501,25 @@ static int put_identity(struct sign_in *talk, struct buf *out)
                                          : cfg->identity_headers(cfg->data, &lease, &s->id, out);
 }
 
+/* These faults refuse the connection before the client has sent anything. */
+static int check_secret(struct signing *g, struct errmsg *em)
+{
+    if (g->family == FAMILY_KUBERNETES && g->ca.len == 0) {
+        return errmsg_set(em, -ERR_SECRET,
+                          "the API server cannot be verified: put the cluster's CA certificate "
+                          "into the secrets directory, under the secret's name with .ca appended");
+    }
+    if (g->family == FAMILY_OTHER || g->family == FAMILY_KUBERNETES || g->secret.len == 0) {
+        return 0;
+    }
+    const int rc = sign_in_select_role(&g->talk, "", em);
+    g->talk.secret = buf_blob(&g->secret);
+    return rc;
+}
+
 static void begin_talk(struct signing *g)
 {
+    struct errmsg em = ERRMSG_INIT;
     CHECK(sign_in_begin(&g->talk, blob_str(g->protocol), buf_blob(&g->secret)));
     for (size_t i = 0; i < SIGN_IN_HOSTS_MAX; i++) {
         g->talk.hosts[i] = g->hosts[i];
@@ -442,42 +528,17 @@ static void begin_talk(struct signing *g)
     g->talk.put_identity = g->has_identity ? put_identity : NULL;
     g->talk.without_secret = !g->has_secret;
     g->until_ms = clock_mono_ms() + SERVICE_MS;
-    listen_to(g);
-    if (g->talk.asks_tls.len > 0) {
-        ask_for_tls(g);
-    } else {
-        go_on(g);
+    g->talk.requires_tls = g->ca.len > 0 || g->family == FAMILY_KUBERNETES;
+    const int rc = check_secret(g, &em);
+    if (rc != 0) {
+        signing_fail(g, rc, &em);
+        return;
     }
+    listen_to(g);
+    go_on(g);
 }
 
 /* --- the secret --- */
-
-/* Whether it was told to another target than this one before. */
-static bool was_told_elsewhere(const struct signing *g)
-{
-    struct db_stmt *st = db_prepare(g->a->cfg.member->db,
-                                    "SELECT 1 FROM secret_targets WHERE credential = ? AND target"
-                                    " <> ?");
-    db_bind_text(st, g->credential);
-    db_bind_text(st, g->target);
-    bool found = db_step(st) == 1;
-    db_done(st);
-    return found;
-}
-
-static int remember_target(const struct signing *g, struct errmsg *em)
-{
-    struct db_stmt *st = db_prepare(g->a->cfg.member->db,
-                                    "INSERT INTO secret_targets (credential, target) VALUES (?, ?)"
-                                    " ON CONFLICT DO NOTHING");
-    db_bind_text(st, g->credential);
-    db_bind_text(st, g->target);
-    int rc = db_run(st);
-    return rc == 0 ? 0
-                   : errmsg_set(em, rc,
-                                "credential injection failed: cannot save the address that the "
-                                "secret is pinned to in node.db; check the serving node's disk");
-}
 
 /* Who shows a desktop speaks its protocol, and signs in there. */
 static void show_desk(struct signing *g, struct blob secret)
@@ -491,23 +552,8 @@ static void show_desk(struct signing *g, struct blob secret)
     egress_opened(st, rc, em.text);
 }
 
-static void on_secret(void *data, int rc, struct blob secret, const struct errmsg *why)
+void signing_take_secret(struct signing *g, struct blob secret, struct blob ca)
 {
-    struct signing *g = data;
-    struct errmsg own = *why;
-    const struct errmsg *em = &own;
-    g->ask = NULL;
-    LIST_REMOVE(g, ask_link);
-    if (g->stream == NULL) {
-        signing_free(g);
-        return;
-    }
-    rc = rc != 0 ? rc : remember_target(g, &own);
-    report(g, rc == 0 ? SESSION_SECRET_RESOLVED : SESSION_SECRET_REFUSED, rc);
-    if (rc != 0) {
-        fail(g, rc, em);
-        return;
-    }
     if (g->stream->desk[0] != '\0') {
         show_desk(g, secret);
         return;
@@ -515,52 +561,27 @@ static void on_secret(void *data, int rc, struct blob secret, const struct errms
     (void)buf_grow(&g->secret, secret.len); /* once: growing leaves copies behind */
     buf_clear(&g->secret);
     buf_add(&g->secret, secret.data, secret.len);
-    begin_talk(g);
-}
-
-/* The secret of one resource may be slow to come, and must not use up the requests of the others. */
-static bool may_ask_for_secret(const struct access *a, const struct uuid *resource_id)
-{
-    size_t all = 0;
-    size_t of_resource = 0;
-    const struct signing *g;
-    LIST_FOREACH(g, &a->asks, ask_link)
-    {
-        all++;
-        of_resource += uuid_equal(&g->ask_resource_id, resource_id);
+    if (g->paused) {
+        g->paused = false;
+        g->talk.secret = buf_blob(&g->secret);
+        go_on(g);
+    } else {
+        buf_add(&g->ca, ca.data, ca.len);
+        begin_talk(g);
     }
-    return has_share(of_resource, all, ASKS_MAX);
 }
 
 void egress_sign_in(struct stream *st)
 {
     struct signing *g = st->signing;
-    const struct session *s = st->session;
-    char resource_id[UUID_TEXT_MAX];
     g->tcp = st->tcp;
     st->tcp = NULL;
     duct_reset_on_close((uv_stream_t *)g->tcp, false); /* a refusal may be on its way there */
-    if (!g->has_secret) {
+    if (g->has_secret) {
+        signing_ask_secret(g);
+    } else {
         begin_talk(g);
-        return;
     }
-    if (!may_ask_for_secret(g->a, &s->resource_id)) {
-        egress_opened(st, -ERR_BUSY, "the serving node is handling too many logins: try again");
-        return;
-    }
-    g->ask_resource_id = s->resource_id;
-    LIST_INSERT_HEAD(&g->a->asks, g, ask_link);
-    uuid_format(&s->resource_id, resource_id);
-    g->ask = secret_ask(g->a->cfg.loop, &g->a->cfg.secrets,
-                        &(struct secret_question){.credential = blob_str(g->credential),
-                                                  .resource = blob_str(s->resource_name),
-                                                  .organization = blob_str(s->organization),
-                                                  .protocol = blob_str(g->protocol),
-                                                  .login = blob_str(s->person->login),
-                                                  .resource_id = blob_str(resource_id),
-                                                  .target = blob_str(g->target),
-                                                  .elsewhere = was_told_elsewhere(g)},
-                        on_secret, g);
 }
 
 void egress_sign_in_tick(struct stream *st, uint64_t now_ms)
@@ -569,6 +590,8 @@ void egress_sign_in_tick(struct stream *st, uint64_t now_ms)
     struct errmsg em = ERRMSG_INIT;
     if (g != NULL && g->until_ms != 0 && now_ms > g->until_ms) {
         g->until_ms = 0;
-        fail(g, sign_in_broken(&g->talk, &em), &em);
+        signing_fail(g, sign_in_broken(&g->talk, &em), &em);
+    } else if (g != NULL) {
+        signing_check_queue(g, now_ms);
     }
 }

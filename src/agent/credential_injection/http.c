@@ -151,21 +151,13 @@ static const char *refusal_of(const struct sign_in *s, const struct http1_head *
                                        : NULL;
 }
 
-static int sink(struct sign_in *s, struct errmsg *em)
-{
-    (void)em;
-    buf_clear(&s->from_client);
-    return 0;
-}
-
 static int refuse(struct sign_in *s, const char *status, const char *why)
 {
     buf_addf(&s->to_client,
              "HTTP/1.1 %s\r\nContent-Type: text/plain; charset=utf-8\r\nCache-Control: no-store\r\n"
              "Content-Length: %zu\r\nConnection: close\r\n\r\nrap: %s\n",
              status, strlen(why) + 6, why);
-    s->state = SIGN_IN_REFUSED;
-    return sign_in_next(s, sink);
+    return sign_in_refuse(s, why);
 }
 
 /* The value of Authorization, with its line end. A secret is "USER:PASSWORD", a token, or the whole value. */

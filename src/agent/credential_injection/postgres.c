@@ -202,16 +202,22 @@ static bool scram_end(struct sign_in *s, struct blob said)
 
 /* --- the service --- */
 
+static void put_refusal(struct sign_in *s, const char *why)
+{
+    static const char fields[] = "SFATAL\0C28000\0M";
+    uint8_t head[5] = {'E'};
+    write_u32(head + 1, 4 + sizeof fields + strlen(why) + 1);
+    buf_add(&s->to_client, head, 5);
+    buf_add(&s->to_client, fields, sizeof fields - 1);
+    buf_add_str(&s->to_client, why);
+    buf_add(&s->to_client, "\0", 2);
+}
+
 /* The person's program hears of it in its own language. */
 static int refused(struct sign_in *s, struct errmsg *em, const char *why, struct blob quote)
 {
-    static const char text[] = "SFATAL\0C28000\0Mthe serving node cannot log in to the service: "
-                               "ask an administrator to check that node's log\0";
     char quoted[104];
-    uint8_t head[5] = {'E'};
-    write_u32(head + 1, 4 + sizeof text);
-    buf_add(&s->to_client, head, 5);
-    buf_add(&s->to_client, text, sizeof text);
+    put_refusal(s, SIGN_IN_NO_DETAILS);
     return quote.len == 0
                ? errmsg_set(em, -ERR_SECRET, "%s", why)
                : errmsg_set(em, -ERR_SECRET, "%s: '%s'", why, sign_in_quote(quote, quoted));
@@ -372,6 +378,18 @@ static bool put_startup(struct sign_in *s, struct blob m)
     return at + 1 == m.len;
 }
 
+static int send_startup(struct sign_in *s, struct errmsg *em)
+{
+    const uint32_t len = read_u32(s->from_client.data);
+    if (!put_startup(s, blob_of(s->from_client.data, len))) {
+        buf_clear(&s->to_service);
+        return errmsg_set(em, -ERR_MALFORMED,
+                          "the client does not use version 3 of the PostgreSQL protocol");
+    }
+    sign_in_drop(&s->from_client, len);
+    return sign_in_next(s, service_asks);
+}
+
 static int client_begins(struct sign_in *s, struct errmsg *em)
 {
     while (s->from_client.len >= 8) {
@@ -395,24 +413,46 @@ static int client_begins(struct sign_in *s, struct errmsg *em)
         if (s->from_client.len < len) {
             return 0;
         }
-        if (!put_startup(s, blob_of(p, len))) {
-            buf_clear(&s->to_service);
-            return errmsg_set(em, -ERR_MALFORMED,
-                              "the client does not use version 3 of the PostgreSQL protocol");
-        }
-        sign_in_drop(&s->from_client, len);
-        return sign_in_next(s, service_asks);
+        const char *user = startup_value(blob_of(p, len), "user");
+        text_copy(s->wanted_role, sizeof s->wanted_role, blob_str(user == NULL ? "" : user));
+        return sign_in_await(s, SIGN_IN_NEEDS_RIGHTS, send_startup);
     }
     return 0;
 }
 
-int postgres_begin(struct sign_in *s, struct errmsg *em)
+static int await_client(struct sign_in *s, struct errmsg *em)
 {
-    const uint8_t *colon = memchr(s->secret.data, ':', s->secret.len);
-    if (colon == NULL || colon == s->secret.data ||
-        memchr(s->secret.data, 0, s->secret.len) != NULL) {
-        return errmsg_set(em, -ERR_SECRET, "a PostgreSQL secret must have the form USER:PASSWORD");
-    }
+    (void)em;
     s->state = SIGN_IN_CLIENT;
     return sign_in_next(s, client_begins);
+}
+
+/* Bytes after the letter could be an attacker's, who writes into the connection before TLS begins (CVE-2021-23222). */
+static int read_tls_answer(struct sign_in *s, struct errmsg *em)
+{
+    if (s->from_service.len == 0) {
+        return 0;
+    }
+    const uint8_t letter = s->from_service.data[0];
+    if (s->from_service.len > 1 || (letter != 'S' && letter != 'N')) {
+        return errmsg_set(em, -ERR_SECRET, "the service is not a valid postgres server");
+    }
+    if (letter == 'N' && s->requires_tls) {
+        return errmsg_set(em, -ERR_SECRET,
+                          "the PostgreSQL server does not offer TLS, which the CA file requires");
+    }
+    buf_clear(&s->from_service);
+    return sign_in_await(s, letter == 'S' ? SIGN_IN_NEEDS_TLS : SIGN_IN_NEEDS_NOTHING,
+                         await_client);
+}
+
+int postgres_begin(struct sign_in *s, struct errmsg *em)
+{
+    uint8_t request[8];
+    (void)em;
+    write_u32(request, sizeof request);
+    write_u32(request + 4, CODE_TLS);
+    buf_add(&s->to_service, request, sizeof request);
+    s->put_refusal = put_refusal;
+    return sign_in_next(s, read_tls_answer);
 }

@@ -3,18 +3,14 @@
 #include "base/rng.h"
 #include "wire/protocol.h"
 
-/* SSLRequest: its length, and 80877103. */
-static const uint8_t postgres_asks_tls[] = {0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f};
-
 static const struct {
     const char *protocol;
     sign_in_fn begin;
-    struct blob asks_tls;
 } known[] = {
-    {"http", http_begin, {NULL, 0}},
-    {"postgres", postgres_begin, {postgres_asks_tls, sizeof postgres_asks_tls}},
-    {"postgresql", postgres_begin, {postgres_asks_tls, sizeof postgres_asks_tls}},
-    {"vnc", vnc_begin, {NULL, 0}},
+    {"http", http_begin},
+    {"postgres", postgres_begin},
+    {"postgresql", postgres_begin},
+    {"vnc", vnc_begin},
 };
 
 bool sign_in_begin(struct sign_in *s, struct blob protocol, struct blob secret)
@@ -22,8 +18,7 @@ bool sign_in_begin(struct sign_in *s, struct blob protocol, struct blob secret)
     for (size_t i = 0; i < ARRAY_SIZE(known); i++) {
         if (blob_equal(protocol, blob_str(known[i].protocol)) ||
             (known[i].begin == http_begin && protocol_is_page(protocol))) {
-            *s = (struct sign_in){
-                .secret = secret, .step = known[i].begin, .asks_tls = known[i].asks_tls};
+            *s = (struct sign_in){.secret = secret, .step = known[i].begin};
             rng_bytes(s->nonce, sizeof s->nonce);
             buf_init(&s->from_service, SIGN_IN_TALK_MAX);
             buf_init(&s->to_service, DUCT_WINDOW + SIGN_IN_TALK_MAX);
@@ -42,6 +37,15 @@ void sign_in_end(struct sign_in *s)
     buf_wipe(&s->from_client);
     buf_wipe(&s->to_client);
     explicit_bzero(&s->stretch, sizeof s->stretch);
+    if (s->own != NULL) {
+        explicit_bzero(s->own, s->own_size);
+        free(s->own);
+    }
+    if (s->observer != NULL) {
+        s->observer->free(s->observer);
+    }
+    s->own = NULL;
+    s->observer = NULL;
     s->step = NULL;
 }
 
@@ -56,7 +60,7 @@ int sign_in_step(struct sign_in *s, struct errmsg *em)
     int rc = 0;
     sign_in_fn before = NULL;
     CHECK(s->work == NULL);
-    while (rc == 0 && s->step != NULL && s->step != before) {
+    while (rc == 0 && s->step != NULL && s->step != before && s->need == SIGN_IN_NEEDS_NOTHING) {
         before = s->step;
         rc = s->step(s, em);
     }
@@ -79,6 +83,56 @@ int sign_in_next(struct sign_in *s, sign_in_fn step)
 {
     s->step = step;
     return 0;
+}
+
+int sign_in_await(struct sign_in *s, enum sign_in_need need, sign_in_fn step)
+{
+    s->need = need;
+    return sign_in_next(s, step);
+}
+
+static int discard_client_bytes(struct sign_in *s, struct errmsg *em)
+{
+    (void)em;
+    buf_clear(&s->from_client);
+    return 0;
+}
+
+int sign_in_refuse(struct sign_in *s, const char *why)
+{
+    if (s->put_refusal != NULL) {
+        s->put_refusal(s, why);
+    }
+    s->state = SIGN_IN_REFUSED;
+    return sign_in_await(s, SIGN_IN_NEEDS_NOTHING, discard_client_bytes);
+}
+
+int sign_in_select_role(struct sign_in *s, const char *role, struct errmsg *em)
+{
+    unsigned number = 1;
+    for (size_t at = 0; at < s->secret.len; number++) {
+        const uint8_t *begin = s->secret.data + at;
+        const uint8_t *end = memchr(begin, '\n', s->secret.len - at);
+        const size_t len = end == NULL ? s->secret.len - at : (size_t)(end - begin);
+        const uint8_t *colon = memchr(begin, ':', len);
+        at += len + 1;
+        if (len == 0) {
+            continue;
+        }
+        if (colon == NULL || colon == begin || memchr(begin, '\0', len) != NULL) {
+            return errmsg_set(em, -ERR_SECRET,
+                              "a database secret must have the form USER:PASSWORD, but line %u "
+                              "does not",
+                              number);
+        }
+        if (role[0] == '\0' ||
+            blob_equal(blob_of(begin, (size_t)(colon - begin)), blob_str(role))) {
+            s->secret = blob_of(begin, len);
+            return 0;
+        }
+    }
+    return errmsg_set(em, -ERR_SECRET, "the secret has no line %s:PASSWORD",
+                      role[0] == '\0' ? "USER" : role);
 }
 
 void sign_in_drop(struct buf *b, size_t len)

@@ -9,18 +9,31 @@
 #ifndef RAP_AGENT_SIGN_IN_SIGN_IN_H
 #define RAP_AGENT_SIGN_IN_SIGN_IN_H
 
+#include "agent/observer/observer.h"
 #include "stream/duct.h"
 #include "wire/http/http1.h"
 
 #define SIGN_IN_SECRET_MAX 4096
 /* What a program says before it lets the other side speak. */
 #define SIGN_IN_TALK_MAX (256u << 10)
+/* The log has the cause, which may quote the service. */
+#define SIGN_IN_NO_DETAILS \
+    "the serving node cannot log in to the service: ask an administrator to check that node's log"
 
 enum sign_in_state {
     SIGN_IN_SERVICE, /* the service has to let us in before the person hears anything */
     SIGN_IN_CLIENT,  /* the person's program is heard */
     SIGN_IN_OVER,    /* from here on the two talk with each other */
     SIGN_IN_REFUSED, /* to_client is the last that the person's program is told; the service is not needed */
+};
+/* What the caller has to provide before the next step. It then resets `need`, or calls sign_in_refuse. */
+enum sign_in_need {
+    SIGN_IN_NEEDS_NOTHING,
+    /* The caller sends to_service, and starts TLS with the service. from_service must be empty. */
+    SIGN_IN_NEEDS_TLS,
+    /* The caller checks the lease and sets `transcript`. For Kubernetes, it sets `user` and `groups`. For a database, it narrows
+     * `secret` to the USER:PASSWORD that `wanted_role` leads to. */
+    SIGN_IN_NEEDS_RIGHTS,
 };
 #define SIGN_IN_HOSTS_MAX 3
 struct sign_in;
@@ -29,8 +42,18 @@ struct sign_in {
     struct buf from_service, to_service, from_client, to_client;
     struct blob secret; /* the caller's */
     enum sign_in_state state;
-    /* Said before all else. The service answers with one letter: S, by TLS from here on; N, as it is. */
-    struct blob asks_tls;
+    enum sign_in_need need;
+    bool requires_tls; /* the resource has a CA file, so nothing secret may be sent without TLS */
+    bool by_tls;
+    char wanted_role[SSH_LOGIN_MAX_BYTES + 2]; /* a longer name is cut, and matches no role */
+    const char *user, *groups;                 /* the caller's; commas separate the groups */
+    struct transcript
+        *transcript; /* the caller's; NULL for a database connection that is not recorded */
+    struct observer *observer; /* a step may set it; the caller takes it once the login is over */
+    /* Appends an error in the client's protocol to to_client. May be NULL. */
+    void (*put_refusal)(struct sign_in *s, const char *why);
+    void *own; /* a protocol's further state of own_size bytes, which sign_in_end wipes and frees */
+    size_t own_size;
     sign_in_fn step;   /* what is waited for; NULL: nothing */
     unsigned version;  /* of the protocol, as the other side speaks it */
     uint8_t nonce[18]; /* random */
@@ -66,6 +89,10 @@ int sign_in_step(struct sign_in *s, struct errmsg *em);
 /* When a step leaves `work`: a millisecond or more of it, for any thread, before the next step. Buffers may be filled
  * meanwhile. */
 void sign_in_work(struct sign_in *s);
+/* Ends the login with a message for the user. */
+int sign_in_refuse(struct sign_in *s, const char *why);
+/* Narrows a secret with USER:PASSWORD lines to the line of `role`, or to the first line if `role` is empty. -ERR_SECRET. */
+int sign_in_select_role(struct sign_in *s, const char *role, struct errmsg *em);
 /* The service closed, or says nothing more. */
 int sign_in_broken(const struct sign_in *s, struct errmsg *em);
 /* Wipes. */
@@ -74,6 +101,8 @@ void sign_in_end(struct sign_in *s);
 /* --- for the protocols --- */
 /* Goes to the next thing to wait for, and 0. */
 int sign_in_next(struct sign_in *s, sign_in_fn step);
+/* As sign_in_next, for a step that has to wait for the caller. */
+int sign_in_await(struct sign_in *s, enum sign_in_need need, sign_in_fn step);
 /* Takes the first bytes away. */
 void sign_in_drop(struct buf *b, size_t len);
 /* Text of a service, to be shown: up to 100 characters of it. */

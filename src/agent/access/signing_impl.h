@@ -1,0 +1,54 @@
+/* The login of a serving node for one stream. signing.c moves its bytes, and signing_secret.c obtains its secret. */
+#ifndef RAP_AGENT_ACCESS_SIGNING_IMPL_H
+#define RAP_AGENT_ACCESS_SIGNING_IMPL_H
+
+#include "agent/access/egress_impl.h"
+#include "agent/credential_injection/sign_in.h"
+#include "fabric/https/tls_out.h"
+
+struct writing;
+struct signing {
+    struct access *a;
+    struct stream *stream;        /* NULL: nobody waits any more */
+    struct secret_ask *ask;       /* under way */
+    uint64_t queued_ms;           /* since when it waits for its turn to ask; 0: it does not */
+    LIST_ENTRY(signing) ask_link; /* in either case */
+    struct uuid ask_resource_id;
+    uv_work_t work; /* of the talk, too: */
+    bool working;
+    struct sign_in talk;
+    struct buf secret, ca;
+    char credential[RESOURCE_REF_MAX_BYTES + 1];
+    char protocol[PROTOCOL_MAX_BYTES + 1];
+    char target[RESOURCE_REF_MAX_BYTES + 1];
+    char hosts[SIGN_IN_HOSTS_MAX][RESOURCE_REF_MAX_BYTES + 1]; /* by which people know it */
+    char web_host[WEB_PUBLIC_HOST_MAX + 1];                    /* access_request */
+    char user[IDENTITY_USER_MAX_BYTES + 1];
+    enum protocol_family family;
+    bool has_secret, has_identity;
+    bool role_follows; /* the lease names database roles, and the client has not chosen one yet */
+    bool by_program, asked_for_role;
+    bool paused; /* the next step waits for TLS or for the secret */
+    struct tls_out_waiter tls;
+    struct writing *writing; /* the last one; NULL: all is with the service */
+    uv_tcp_t *tcp;           /* the stream's own once all is said */
+    uint64_t until_ms;       /* 0: the service has all the time it wants */
+    bool open;               /* the client knows */
+    bool asked;              /* the service was told something */
+    char read[4096];
+};
+
+/* signing.c */
+void signing_free(struct signing *g);
+/* Logs the cause, and ends the stream without revealing it to the user. */
+void signing_fail(struct signing *g, int rc, const struct errmsg *em);
+void signing_take_secret(struct signing *g, struct blob secret, struct blob ca);
+
+/* signing_secret.c. signing_take_secret follows, unless the stream ends. */
+void signing_ask_secret(struct signing *g);
+/* Returns true if the question has yet to end, and `g` will be freed then. */
+bool signing_cancel_ask(struct signing *g);
+/* Refuses the stream if it has waited too long for its turn. */
+void signing_check_queue(struct signing *g, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,163 @@
+/* Obtains the secret and the CA file for a stream's login. A limited number of lookups run at once, and the others wait. */
+#include "agent/access/signing_impl.h"
+
+#include "base/clock.h"
+#include "base/share.h"
+
+#define ASKS_MAX 128 /* shared by the resources: each is a thread, and may be a process */
+#define QUEUE_MS 3000
+
+/* Once a session, however many connections it has. */
+static void report(struct signing *g, enum session_event event, int rc)
+{
+    struct session *s = g->stream->session;
+    struct session_report r;
+    if ((s->secret_told & 1u << event) == 0) {
+        s->secret_told |= 1u << event;
+        egress_session_report(s, event, &r);
+        r.credential = blob_str(g->credential);
+        r.reason = blob_str(rc == 0 ? "" : err_slug(rc));
+        report_session(g->a, &r);
+    }
+}
+
+/* Whether it was told to another target than this one before. */
+static bool was_told_elsewhere(const struct signing *g)
+{
+    struct db_stmt *st = db_prepare(g->a->cfg.member->db,
+                                    "SELECT 1 FROM secret_targets WHERE credential = ? AND target"
+                                    " <> ?");
+    db_bind_text(st, g->credential);
+    db_bind_text(st, g->target);
+    bool found = db_step(st) == 1;
+    db_done(st);
+    return found;
+}
+
+static int remember_target(const struct signing *g, struct errmsg *em)
+{
+    struct db_stmt *st = db_prepare(g->a->cfg.member->db,
+                                    "INSERT INTO secret_targets (credential, target) VALUES (?, ?)"
+                                    " ON CONFLICT DO NOTHING");
+    db_bind_text(st, g->credential);
+    db_bind_text(st, g->target);
+    int rc = db_run(st);
+    return rc == 0 ? 0
+                   : errmsg_set(em, rc,
+                                "credential injection failed: cannot save the address that the "
+                                "secret is pinned to in node.db; check the serving node's disk");
+}
+
+/* The secret of one resource may be slow to come, and must not use up the requests of the others. */
+static bool may_ask_for_secret(const struct signing *asker)
+{
+    size_t all = 0;
+    size_t of_resource = 0;
+    const struct signing *g;
+    LIST_FOREACH(g, &asker->a->asks, ask_link)
+    {
+        all++;
+        of_resource += uuid_equal(&g->ask_resource_id, &asker->ask_resource_id);
+    }
+    return has_share(of_resource, all, ASKS_MAX);
+}
+
+static void leave_queue(struct signing *g)
+{
+    LIST_REMOVE(g, ask_link);
+    g->queued_ms = 0;
+}
+
+/* The queue has the newest stream first. */
+static void ask_for_oldest(struct access *a, const struct uuid *resource_id)
+{
+    struct signing *g, *oldest = NULL;
+    LIST_FOREACH(g, &a->queued_asks, ask_link)
+    {
+        oldest = uuid_equal(&g->ask_resource_id, resource_id) ? g : oldest;
+    }
+    if (oldest != NULL && may_ask_for_secret(oldest)) {
+        leave_queue(oldest);
+        signing_ask_secret(oldest);
+    }
+}
+
+static void on_secret(void *data, int rc, struct blob secret, const struct errmsg *why)
+{
+    struct signing *g = data;
+    struct errmsg em = *why;
+    const struct blob ca = secret_ca(g->ask);
+    g->ask = NULL;
+    LIST_REMOVE(g, ask_link);
+    ask_for_oldest(g->a, &g->ask_resource_id);
+    if (g->stream == NULL) {
+        signing_free(g);
+        return;
+    }
+    if (g->stream->duct.over) {
+        return;
+    }
+    if (rc != 0 || secret.len > 0) {
+        rc = rc != 0 ? rc : remember_target(g, &em);
+        report(g, rc == 0 ? SESSION_SECRET_RESOLVED : SESSION_SECRET_REFUSED, rc);
+    }
+    if (rc != 0) {
+        signing_fail(g, rc, &em);
+    } else {
+        signing_take_secret(g, secret, ca);
+    }
+}
+
+void signing_ask_secret(struct signing *g)
+{
+    const struct session *s = g->stream->session;
+    const char *role = g->stream->rights.accounts;
+    char resource_id[UUID_TEXT_MAX];
+    g->ask_resource_id = s->resource_id;
+    if (!may_ask_for_secret(g)) {
+        g->queued_ms = clock_mono_ms();
+        LIST_INSERT_HEAD(&g->a->queued_asks, g, ask_link);
+        return;
+    }
+    LIST_INSERT_HEAD(&g->a->asks, g, ask_link);
+    uuid_format(&s->resource_id, resource_id);
+    const struct secret_question question = {.credential = blob_str(g->credential),
+                                             .resource = blob_str(s->resource_name),
+                                             .organization = blob_str(s->organization),
+                                             .protocol = blob_str(g->protocol),
+                                             .login = blob_str(s->person->login),
+                                             .resource_id = blob_str(resource_id),
+                                             .target = blob_str(g->target),
+                                             .elsewhere = was_told_elsewhere(g),
+                                             .role = blob_str(role == NULL ? "" : role),
+                                             .with_ca = g->family != FAMILY_OTHER && role == NULL,
+                                             .role_follows = g->role_follows};
+    g->ask = secret_ask(g->a->cfg.loop, &g->a->cfg.secrets, &question, on_secret, g);
+}
+
+bool signing_cancel_ask(struct signing *g)
+{
+    if (g->queued_ms != 0) {
+        leave_queue(g);
+    }
+    if (g->ask != NULL) {
+        secret_cancel(g->ask);
+    }
+    return g->ask != NULL;
+}
+
+void signing_check_queue(struct signing *g, uint64_t now_ms)
+{
+    static const char why[] = "the serving node is handling too many logins: try again";
+    if (g->queued_ms == 0) {
+        return;
+    }
+    if (may_ask_for_secret(g)) { /* the lookups of another resource have ended */
+        leave_queue(g);
+        signing_ask_secret(g);
+    } else if (now_ms > g->queued_ms + QUEUE_MS && g->open) {
+        duct_end(&g->stream->duct, -ERR_BUSY, why);
+    } else if (now_ms > g->queued_ms + QUEUE_MS) {
+        egress_opened(g->stream, -ERR_BUSY, why);
+    }
+}
