@@ -173,6 +173,37 @@ static void test_what_is_between_two_neighbours_goes_no_further(void **state)
     assert_string_equal(kept, "Host: a|X-Other: 2|");
 }
 
+static void test_only_websocket_and_spdy_upgrades_are_recognized(void **state)
+{
+#define UPGRADE(protocol) "Connection: Upgrade\r\nUpgrade: " protocol "\r\n"
+    (void)state;
+    static const struct {
+        const char *fields, *passed; /* NULL: no upgrade */
+    } cases[] = {
+        {UPGRADE("spdy/3.1"), UPGRADE("SPDY/3.1")},
+        {UPGRADE("SPDY/3.1, WebSocket"), UPGRADE("websocket")},
+        {UPGRADE("h2c"), NULL},
+        {UPGRADE("SPDY/3"), NULL},
+    };
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct http1_head h;
+        struct buf out;
+        char text[200];
+        (void)snprintf(text, sizeof text, "POST / HTTP/1.1\r\n%s\r\n", cases[i].fields);
+        assert_int_equal(http1_read_request(blob_str(text), &h), 1);
+        assert_int_equal(h.websocket + h.spdy, cases[i].passed != NULL);
+
+        buf_init(&out, sizeof text);
+        (void)snprintf(text, sizeof text, "HTTP/1.1 101 OK\r\n%s\r\n", cases[i].fields);
+        assert_int_equal(http1_read_answer(blob_str(text), blob_str("POST"), &h), 1);
+        http1_put_answer(&h, false, false, &out);
+        (void)snprintf(text, sizeof text, "HTTP/1.1 101 OK\r\n%s\r\n",
+                       cases[i].passed != NULL ? cases[i].passed : "Connection: close\r\n");
+        assert_string_equal(buf_cstr(&out), text);
+        buf_fini(&out);
+    }
+}
+
 static void test_a_sloppy_response_is_repaired_and_closes_the_connection(void **state)
 {
 #define REPAIRED(status, fields) "HTTP/1.1 " status "\r\nConnection: close\r\n" fields "\r\nbody"
@@ -322,6 +353,7 @@ int main(void)
         cmocka_unit_test(test_a_request_ends_where_it_says),
         cmocka_unit_test(test_an_answer_ends_where_its_request_and_its_status_say),
         cmocka_unit_test(test_what_is_between_two_neighbours_goes_no_further),
+        cmocka_unit_test(test_only_websocket_and_spdy_upgrades_are_recognized),
         cmocka_unit_test(test_a_sloppy_response_is_repaired_and_closes_the_connection),
         cmocka_unit_test(test_bare_line_feeds_between_chunks_of_a_response_become_crlf),
         cmocka_unit_test(test_only_the_addresses_of_the_application_are_rewritten),

@@ -197,7 +197,7 @@ struct said { /* by the fields, of the body and the connection */
     uint64_t length;
     unsigned lengths, encodings, encoding_fields, options;
     bool same_length, chunked_last, only_chunked;
-    bool close, keep, upgrade, websocket;
+    bool close, keep, upgrade, websocket, spdy;
 };
 
 static bool read_fields(struct blob rest, struct said *ret)
@@ -234,6 +234,7 @@ static bool read_fields(struct blob rest, struct said *ret)
             ret->upgrade = ret->upgrade || http1_lists(f.value, "upgrade");
         } else if (http1_is(f.name, "Upgrade")) {
             ret->websocket = http1_lists(f.value, "websocket");
+            ret->spdy = !ret->websocket && http1_lists(f.value, "SPDY/3.1");
         }
     }
     return rest.len == 0 && ret->options <= CONNECTION_OPTIONS_MAX;
@@ -339,6 +340,7 @@ int http1_read_request(struct blob in, struct http1_head *ret)
                                        : HTTP1_NO_BODY;
     ret->keeps = !said.close && (ret->minor > 0 || said.keep);
     ret->websocket = said.upgrade && said.websocket && ret->minor > 0;
+    ret->spdy = said.upgrade && said.spdy && ret->minor > 0;
     return 1;
 }
 
@@ -361,6 +363,7 @@ int http1_read_answer(struct blob in, struct blob method, struct http1_head *ret
     ret->reason = blob_of(line.data + 12, line.len - 12);
     ret->length = said.length;
     ret->websocket = status == 101 && said.websocket;
+    ret->spdy = status == 101 && said.spdy;
     bool none = status < 200 || status == 204 || status == 304 || http1_is(method, "HEAD") ||
                 (http1_is(method, "CONNECT") && status < 300);
     ret->framing = none                 ? HTTP1_NO_BODY
@@ -375,6 +378,13 @@ int http1_read_answer(struct blob in, struct blob method, struct http1_head *ret
     return 1;
 }
 
+const char *http1_upgrade_fields(const struct http1_head *h)
+{
+    return h->websocket ? "Connection: Upgrade\r\nUpgrade: websocket\r\n"
+           : h->spdy    ? "Connection: Upgrade\r\nUpgrade: SPDY/3.1\r\n"
+                        : NULL;
+}
+
 void http1_put_answer(const struct http1_head *h, bool old, bool keeps, struct buf *out)
 {
     http1_put_answer_with(h, old, keeps, NULL, NULL, out);
@@ -386,11 +396,12 @@ void http1_put_answer_with(const struct http1_head *h, bool old, bool keeps,
     struct blob rest = h->fields;
     struct http1_field f;
     bool chunked = h->framing == HTTP1_CHUNKED;
+    const char *upgrade = http1_upgrade_fields(h);
     buf_addf(out, "HTTP/1.1 %u%.*s\r\n%s", h->status, (int)h->reason.len,
              h->reason.len == 0 ? "" : (const char *)h->reason.data,
-             h->websocket ? "Connection: Upgrade\r\nUpgrade: websocket\r\n"
-             : keeps      ? ""
-                          : "Connection: close\r\n");
+             upgrade != NULL ? upgrade
+             : keeps         ? ""
+                             : "Connection: close\r\n");
     while (http1_next_field(&rest, &f)) {
         bool other = chunked && http1_is(f.name, old ? "Transfer-Encoding" : "Content-Length");
         if (http1_is_for_hop(h, &f) || other) {

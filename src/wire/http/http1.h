@@ -28,8 +28,10 @@ struct http1_head { /* views into what was read */
     struct blob fields; /* lines with their ends: http1_next_field */
     enum http1_framing framing;
     uint64_t length;
-    bool keeps;     /* the sender would use the connection for another message */
-    bool websocket; /* asks for one, or answers that it is one */
+    bool keeps; /* the sender would use the connection for another message */
+    /* The upgrade that a request asks for, or that a 101 response grants. At most one is set, and others (h2c) set neither. */
+    bool websocket;
+    bool spdy; /* SPDY/3.1, which Kubernetes uses for exec, attach and port-forward */
 };
 
 /* 1: the head is whole; 0: more of it has to come; -ERR_MALFORMED. May change *ret in every case. */
@@ -62,6 +64,9 @@ bool http1_lists(struct blob value, const char *word);
 /* Whether a field is for the next hop alone: Connection, the fields that it names, and the like. Not
  * Transfer-Encoding, which says how the body reads. */
 bool http1_is_for_hop(const struct http1_head *h, const struct http1_field *f);
+
+/* The Connection and Upgrade lines that pass the head's upgrade to the next hop, or NULL if it has none. */
+const char *http1_upgrade_fields(const struct http1_head *h);
 
 /* Writes the head of an answer for the next hop. old: that hop speaks HTTP/1.0, which knows no chunks; keeps: another
  * request may follow. */
