@@ -121,6 +121,21 @@ static void test_a_statement_cannot_pose_as_a_password(void **state)
     free(too_long);
 }
 
+static void test_adjacent_passwords_take_constant_memory(void **state)
+{
+    (void)state;
+    struct buf sql, expected;
+    buf_init(&sql, SIZE_MAX);
+    buf_init(&expected, SIZE_MAX);
+    for (int i = 0; i < 1000; i++) {
+        buf_addf(&sql, "%s'a'\"b\"", i == 0 ? "SET PASSWORD = " : "");
+        buf_addf(&expected, "%s'***'\"***\"", i == 0 ? "SET PASSWORD = " : "");
+    }
+    expect_recorded(SQL_MYSQL, buf_cstr(&sql), buf_cstr(&expected));
+    buf_fini(&sql);
+    buf_fini(&expected);
+}
+
 static void test_an_event_keeps_every_byte(void **state)
 {
     (void)state;
@@ -153,6 +168,7 @@ int main(void)
         cmocka_unit_test(test_postgresql_passwords_are_masked),
         cmocka_unit_test(test_mysql_passwords_are_masked),
         cmocka_unit_test(test_a_statement_cannot_pose_as_a_password),
+        cmocka_unit_test(test_adjacent_passwords_take_constant_memory),
         cmocka_unit_test(test_an_event_keeps_every_byte),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -293,7 +293,8 @@ void sql_text_begin(struct sql_text *t, struct transcript *transcript, enum sql_
 {
     t->transcript = transcript;
     t->dialect = dialect;
-    t->lexers[0] = (struct sql_lexer){.state = IN_CODE};
+    memset(t->lexers, 0, sizeof t->lexers);
+    t->hidden_from = 0;
     t->hiding = NULL;
     t->ambiguous = false;
     t->previous = ' ';
@@ -309,6 +310,18 @@ static bool is_ambiguous(const struct sql_text *t, uint8_t c)
     return c == '\\' || (c == '`' && t->previous >= 0x80);
 }
 
+/* An offset within the part becomes invalid. Only those within a password are still used. */
+static void add_part(struct sql_text *t)
+{
+    transcript_add(t->transcript, EVENT_PART, blob_str(""), blob_of(t->held, EVENT_TEXT_MAX));
+    t->len -= EVENT_TEXT_MAX;
+    memmove(t->held, t->held + EVENT_TEXT_MAX, t->len);
+    t->hidden_from -= EVENT_TEXT_MAX;
+    for (size_t i = 0; i < SQL_NESTING_MAX; i++) {
+        t->lexers[i].pending_at -= EVENT_TEXT_MAX;
+    }
+}
+
 void sql_text_add(struct sql_text *t, struct blob bytes)
 {
     for (size_t i = 0; i < bytes.len; i++) {
@@ -316,11 +329,8 @@ void sql_text_add(struct sql_text *t, struct blob bytes)
         if (t->hiding != NULL && t->len - t->hidden_from > SQL_PASSWORD_MAX) {
             t->hiding = NULL;
         }
-        while (t->hiding == NULL && t->len >= EVENT_TEXT_MAX) {
-            transcript_add(t->transcript, EVENT_PART, blob_str(""),
-                           blob_of(t->held, EVENT_TEXT_MAX));
-            t->len -= EVENT_TEXT_MAX;
-            memmove(t->held, t->held + EVENT_TEXT_MAX, t->len);
+        if ((t->hiding == NULL ? t->len : t->hidden_from) >= EVENT_TEXT_MAX) {
+            add_part(t);
         }
         t->ambiguous = t->ambiguous || is_ambiguous(t, c);
         t->previous = c;
