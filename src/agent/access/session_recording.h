@@ -20,7 +20,7 @@
     X(T, 4, U64, stopped_by, 0, 0)      /* the gap after which nothing is recorded */            \
     X(T, 5, U64, last_channel, 0, 0)                                                             \
     X(T, 6, U64, away, 0, 0)            /* channels whose recorders have yet to reconnect */     \
-    X(T, 7, U64, commands, 0, 0)        /* entries of this ssh_quota so far, as 10 to 14 */      \
+    X(T, 7, U64, commands, 0, 0)        /* entries of this ssh_quota so far, as 10 to 14 and 16 to 18 */ \
     X(T, 8, U64, batch, 0, 0)                                                                    \
     X(T, 9, FLAG, admitted, 0, 0)       /* sshd got a key for this session */                    \
     X(T, 10, U64, exits, 0, 0)                                                                   \
@@ -28,7 +28,10 @@
     X(T, 12, U64, changes, 0, 0)                                                                 \
     X(T, 13, U64, downloads, 0, 0)                                                               \
     X(T, 14, U64, failures, 0, 0)                                                                \
-    X(T, 15, FLAG, of_requests, 0, 0) /* of a Kubernetes or database session */
+    X(T, 15, FLAG, of_requests, 0, 0) /* of a Kubernetes or database session */                   \
+    X(T, 16, U64, secrets, 0, 0)                                                                 \
+    X(T, 17, U64, upgrades, 0, 0)                                                                \
+    X(T, 18, U64, reviews, 0, 0)
 MSG_DECLARE(session_recording_state, SESSION_RECORDING_STATE_FIELDS)
 
 struct session_recording {
@@ -44,6 +47,7 @@ struct session_recording {
     uint64_t pending_ms;    /* since when there is something to report */
     struct buf pending;     /* encoded ssh_command entries */
     uint64_t omitted;
+    struct ssh_command last_omitted; /* its type, channel and limit */
     uint32_t pending_count;
     uid_t uid;                             /* of `account`, once that is set */
     char account[SSH_LOGIN_MAX_BYTES + 1]; /* of the last recorder that connected */

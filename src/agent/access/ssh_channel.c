@@ -177,6 +177,12 @@ static uint64_t record_command(struct ssh_channel *ch, const struct recorder_eve
             return add_caption(ch, what, e->data);
         case SSH_COMMAND_FILE:
             return add_caption(ch, "sftp: ", e->data);
+        case SSH_COMMAND_KUBERNETES_EXEC: /* is_valid refuses these */
+        case SSH_COMMAND_KUBERNETES_SECRET:
+        case SSH_COMMAND_KUBERNETES_CHANGE:
+        case SSH_COMMAND_KUBERNETES_UPGRADE:
+        case SSH_COMMAND_KUBERNETES_REVIEW:
+            break;
     }
     return gap;
 }

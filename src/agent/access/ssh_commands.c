@@ -1,4 +1,4 @@
-/* Collects the commands and file transfers of a recorded SSH session into reports for the audit log. */
+/* Collects the commands and file transfers of a recorded SSH session, or the requests of a Kubernetes session, into reports for the audit log. */
 #include "agent/access/session_recording.h"
 
 #include "base/clock.h"
@@ -41,11 +41,35 @@ bool ssh_command_escape(struct blob text, struct buf *out)
     return true;
 }
 
+static void put_entry(struct session_recording *r, struct ssh_command entry, struct blob text)
+{
+    struct buf clean;
+    buf_init(&clean, SSH_COMMAND_MAX_BYTES);
+    entry.truncated = !ssh_command_escape(text, &clean);
+    entry.text = buf_blob(&clean);
+    entry.at_ms = clock_wall_ms();
+    msg_list_add(&ssh_command_desc, &entry, &r->pending, &r->pending_count);
+    buf_fini(&clean);
+}
+
+/* An authority that ignores the field `limit` lists the text as a file operation. */
+static void put_limit(struct session_recording *r)
+{
+    char text[64];
+    (void)snprintf(text, sizeof text, "[limit] further %s are not listed",
+                   ssh_quota_name(r->last_omitted.limit));
+    put_entry(r, r->last_omitted, blob_str(text));
+}
+
 void ssh_commands_flush(struct session_recording *r)
 {
     struct session_report report;
     if (r->pending_count == 0 && r->omitted == 0) {
         return;
+    }
+    /* The authority recognizes a Kubernetes report by its first entry. */
+    if (r->pending_count == 0 && ssh_command_is_kubernetes(r->last_omitted.type)) {
+        put_limit(r);
     }
     egress_session_report(r->session, SESSION_RECORDING, &report);
     report.ssh_commands = buf_blob(&r->pending);
@@ -93,6 +117,23 @@ static enum ssh_quota quota_of(const struct ssh_command *entry, struct blob text
                 quota = SSH_QUOTA_DELETIONS;
             }
             break;
+        case SSH_COMMAND_KUBERNETES_EXEC:
+            quota = SSH_QUOTA_COMMANDS;
+            break;
+        case SSH_COMMAND_KUBERNETES_SECRET:
+            quota = SSH_QUOTA_SECRETS;
+            break;
+        case SSH_COMMAND_KUBERNETES_CHANGE:
+            if (text.len >= strlen("DELETE") &&
+                memcmp(text.data, "DELETE", strlen("DELETE")) == 0) {
+                quota = SSH_QUOTA_DELETIONS;
+            }
+            break;
+        case SSH_COMMAND_KUBERNETES_UPGRADE:
+            quota = SSH_QUOTA_UPGRADES;
+            break;
+        case SSH_COMMAND_KUBERNETES_REVIEW:
+            return SSH_QUOTA_REVIEWS;
     }
     return failed ? SSH_QUOTA_FAILURES : quota;
 }
@@ -103,32 +144,10 @@ static uint64_t use_quota(struct session_recording_state *s, enum ssh_quota quot
     uint64_t *const counts[] = {
         [SSH_QUOTA_COMMANDS] = &s->commands,   [SSH_QUOTA_EXITS] = &s->exits,
         [SSH_QUOTA_DELETIONS] = &s->deletions, [SSH_QUOTA_CHANGES] = &s->changes,
-        [SSH_QUOTA_DOWNLOADS] = &s->downloads, [SSH_QUOTA_FAILURES] = &s->failures};
+        [SSH_QUOTA_DOWNLOADS] = &s->downloads, [SSH_QUOTA_FAILURES] = &s->failures,
+        [SSH_QUOTA_SECRETS] = &s->secrets,     [SSH_QUOTA_UPGRADES] = &s->upgrades,
+        [SSH_QUOTA_REVIEWS] = &s->reviews};
     return ++*counts[quota];
-}
-
-static void queue_entry(struct session_recording *r, struct ssh_command entry, struct blob text)
-{
-    struct buf clean;
-    buf_init(&clean, SSH_COMMAND_MAX_BYTES);
-    entry.truncated = !ssh_command_escape(text, &clean);
-    entry.text = buf_blob(&clean);
-    entry.at_ms = clock_wall_ms();
-    msg_list_add(&ssh_command_desc, &entry, &r->pending, &r->pending_count);
-    buf_fini(&clean);
-    if (r->pending_count == SSH_COMMANDS_BATCH_MAX || r->pending.len >= REPORT_BYTES) {
-        ssh_commands_flush(r);
-    }
-}
-
-/* An authority that ignores the field `limit` lists the text as a file operation. */
-static void queue_limit(struct session_recording *r, uint64_t channel, enum ssh_quota quota)
-{
-    char text[64];
-    (void)snprintf(text, sizeof text, "[limit] further %s are not listed", ssh_quota_name(quota));
-    queue_entry(r,
-                (struct ssh_command){.type = SSH_COMMAND_FILE, .channel = channel, .limit = quota},
-                blob_str(text));
 }
 
 void ssh_commands_add(struct session_recording *r, const char *account, struct ssh_command entry,
@@ -146,12 +165,19 @@ void ssh_commands_add(struct session_recording *r, const char *account, struct s
     const enum ssh_quota quota = quota_of(&entry, text);
     const uint64_t count = use_quota(&r->state, quota);
     if (count <= SSH_COMMANDS_MAX) {
-        queue_entry(r, entry, text);
-        return;
+        put_entry(r, entry, text);
+    } else {
+        r->omitted++;
+        r->last_omitted = (struct ssh_command){
+            .type = ssh_command_is_kubernetes(entry.type) ? entry.type : SSH_COMMAND_FILE,
+            .channel = entry.channel,
+            .limit = quota};
     }
-    r->omitted++;
     if (count == SSH_COMMANDS_MAX + 1) {
-        queue_limit(r, entry.channel, quota);
+        put_limit(r);
+    }
+    if (r->pending_count == SSH_COMMANDS_BATCH_MAX || r->pending.len >= REPORT_BYTES) {
+        ssh_commands_flush(r);
     }
 }
 

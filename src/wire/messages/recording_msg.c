@@ -56,6 +56,8 @@ const char *ssh_quota_name(uint64_t quota)
     static const char *const names[] = {
         [SSH_QUOTA_COMMANDS] = "commands",   [SSH_QUOTA_EXITS] = "exits",
         [SSH_QUOTA_DELETIONS] = "deletions", [SSH_QUOTA_CHANGES] = "changes",
-        [SSH_QUOTA_DOWNLOADS] = "downloads", [SSH_QUOTA_FAILURES] = "failures"};
+        [SSH_QUOTA_DOWNLOADS] = "downloads", [SSH_QUOTA_FAILURES] = "failures",
+        [SSH_QUOTA_SECRETS] = "secrets",     [SSH_QUOTA_UPGRADES] = "upgrades",
+        [SSH_QUOTA_REVIEWS] = "reviews"};
     return quota < ARRAY_SIZE(names) ? names[quota] : NULL;
 }

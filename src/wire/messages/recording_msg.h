@@ -75,7 +75,10 @@ enum ssh_quota {
     SSH_QUOTA_DELETIONS = 3, /* also renames */
     SSH_QUOTA_CHANGES = 4,   /* uploads and all other changes */
     SSH_QUOTA_DOWNLOADS = 5,
-    SSH_QUOTA_FAILURES = 6, /* file operations that were refused or failed */
+    SSH_QUOTA_FAILURES = 6, /* file operations and requests that were refused or failed */
+    SSH_QUOTA_SECRETS = 7,  /* this and the next two: of Kubernetes */
+    SSH_QUOTA_UPGRADES = 8,
+    SSH_QUOTA_REVIEWS = 9,
 };
 /* NULL for any other number. */
 const char *ssh_quota_name(uint64_t quota);

@@ -41,7 +41,7 @@ CALL(session, recording, LEADER, READ, RECORDING_VIEWER, "GET", "/v1/sessions/{i
 
 EVENTS("access_closed", "access_opened", "access_refused", "recording_watched", "secret_refused", "secret_resolved")
 EVENTS("recording_finished", "recording_gap", "recording_settings_changed", "ssh_commands")
-EVENTS("recording_deleted", "recording_moved")
+EVENTS("kubernetes_requests", "recording_deleted", "recording_moved")
 EVENTS("ssh_login_allowed", "ssh_login_denied", "access_recovered")
 /* clang-format on */
 
@@ -106,6 +106,12 @@ enum ssh_command_type {
     SSH_COMMAND_UPLOAD = 6,   /* number: bytes */
     SSH_COMMAND_DOWNLOAD = 7, /* number: bytes */
     SSH_COMMAND_FILE = 8,     /* any other operation of sftp-server */
+    /* From LEVEL_31 on, for the event kubernetes_requests. text: the method and the target. number: the HTTP status, or 0. */
+    SSH_COMMAND_KUBERNETES_EXEC = 9,    /* also attach, and the kubelet's own API */
+    SSH_COMMAND_KUBERNETES_SECRET = 10, /* any request for Secrets */
+    SSH_COMMAND_KUBERNETES_CHANGE = 11,
+    SSH_COMMAND_KUBERNETES_UPGRADE = 12, /* any other upgrade, such as port-forward */
+    SSH_COMMAND_KUBERNETES_REVIEW = 13,  /* a POST that only asks about the user's own rights */
 };
 #define SSH_COMMAND_FIELDS(X, T)                                \
     X(T, 1, U64, type, 0, MSG_REQUIRED)                         \
@@ -117,6 +123,11 @@ enum ssh_command_type {
     X(T, 7, U64, result, 0, 0) /* enum ssh_result; read from level 31 on */ \
     X(T, 8, U64, limit, 0, 0)  /* enum ssh_quota: this entry only reports that the quota is used up */
 MSG_DECLARE(ssh_command, SSH_COMMAND_FIELDS)
+
+static inline bool ssh_command_is_kubernetes(uint64_t type)
+{
+    return type >= SSH_COMMAND_KUBERNETES_EXEC && type <= SSH_COMMAND_KUBERNETES_REVIEW;
+}
 
 /* An authority reports that it stores a recording. With sha256, the recording is finished. */
 #define RECORDING_REPORT_FIELDS(X, T)                           \

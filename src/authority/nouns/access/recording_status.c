@@ -133,6 +133,11 @@ static const struct {
     [SSH_COMMAND_UPLOAD] = {"upload", "path", "bytes"},
     [SSH_COMMAND_DOWNLOAD] = {"download", "path", "bytes"},
     [SSH_COMMAND_FILE] = {"file", "operation", NULL},
+    [SSH_COMMAND_KUBERNETES_EXEC] = {"exec", "request", "status"},
+    [SSH_COMMAND_KUBERNETES_SECRET] = {"secret", "request", "status"},
+    [SSH_COMMAND_KUBERNETES_CHANGE] = {"change", "request", "status"},
+    [SSH_COMMAND_KUBERNETES_UPGRADE] = {"upgrade", "request", "status"},
+    [SSH_COMMAND_KUBERNETES_REVIEW] = {"review", "request", "status"},
 };
 
 static void put_command_details(const struct ssh_command *c, struct fsm_json *j)
@@ -166,7 +171,7 @@ static bool put_command(struct blob encoded, bool has_results, struct buf *out)
     known.count = has_results ? known.count : COMMAND_FIELDS_30;
     if (msg_decode(&known, MSG_LENIENT, encoded, &c) != 0 || c.type < SSH_COMMAND_SHELL ||
         c.type >= ARRAY_SIZE(command_shapes) || c.at_ms < 0 || c.at_ms > TIME_MAX_MS ||
-        c.channel > INT32_MAX) {
+        c.channel > INT32_MAX || (!has_results && c.type > SSH_COMMAND_FILE)) {
         return false;
     }
     if (has_results && c.type >= SSH_COMMAND_UPLOAD && c.result == 0) {
@@ -203,6 +208,16 @@ static bool put_commands(struct blob encoded, bool has_results, struct buf *out)
     return valid && out->err == 0;
 }
 
+/* Returns 0 if the report has no valid entry. */
+static uint64_t first_entry_type(const struct session_report *b)
+{
+    struct mp_reader r;
+    struct ssh_command c;
+    mp_reader_init(&r, b->ssh_commands);
+    const struct blob first = mp_get_bin(&r, b->ssh_commands.len);
+    return msg_decode(&ssh_command_desc, MSG_LENIENT, first, &c) == 0 ? c.type : 0;
+}
+
 static int audit_commands(struct fsm_ctx *x, const struct recorded_session *s,
                           const struct session_report *b)
 {
@@ -215,14 +230,18 @@ static int audit_commands(struct fsm_ctx *x, const struct recorded_session *s,
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(ssh_commands_invalid),
                           "the list of SSH commands is malformed or too long");
     }
+    const bool kubernetes = x->v->level >= LEVEL_31 &&
+                            ssh_command_is_kubernetes(first_entry_type(b));
     begin_event(s, &j);
-    fsm_json_str(&j, "account", b->ssh_account);
-    fsm_json_raw(&j, "commands", buf_cstr(&list));
+    if (!kubernetes) {
+        fsm_json_str(&j, "account", b->ssh_account);
+    }
+    fsm_json_raw(&j, kubernetes ? "requests" : "commands", buf_cstr(&list));
     if (b->ssh_omitted > 0) {
         fsm_json_int(&j, "omitted", (int64_t)b->ssh_omitted);
     }
     buf_fini(&list);
-    const int rc = add_event(x, s, "ssh_commands", &j);
+    const int rc = add_event(x, s, kubernetes ? "kubernetes_requests" : "ssh_commands", &j);
     if (rc != 0) {
         return rc;
     }
