@@ -6,7 +6,6 @@ import shlex
 from lib import CHECKOUT, NotRun
 
 NEWEST = os.path.join(CHECKOUT, "build-openssh")
-INSTALL = "micromamba create --yes --prefix ./build-openssh --override-channels --channel conda-forge openssh"
 # This sshd confines itself to /var/empty, which Debian does not have.
 PRIVATE_VAR = "mount -t tmpfs -o mode=755 tmpfs /var && mkdir /var/empty"
 
@@ -14,7 +13,7 @@ PRIVATE_VAR = "mount -t tmpfs -o mode=755 tmpfs /var && mkdir /var/empty"
 def use_newest(env):
     """Applies to the servers that the test starts later, and to its clients."""
     if not os.path.exists(f"{NEWEST}/bin/sshd"):
-        raise NotRun(f"the newest OpenSSH is not installed: run {INSTALL}")
+        raise NotRun("the newest OpenSSH is not installed: run ./dev deps test")
     if env.openssh:
         return
     env.openssh, path = NEWEST, os.environ["PATH"]
