@@ -325,6 +325,7 @@ static bool provide_rights(struct signing *g)
     }
     /* The next process would not know the role. */
     st->by_tls = st->by_tls || accounts[0] != '\0' || st->transcript != NULL;
+    g->talk.has_wanted_role = !kubernetes && accounts[0] != '\0';
     g->talk.transcript = st->transcript;
     g->talk.need = SIGN_IN_NEEDS_NOTHING;
     return true;

@@ -87,8 +87,9 @@ enum lease_cover stream_rights_cover(const struct stream *st, const struct lease
     /* A database connection that an earlier process has handed over has the default role. */
     struct blob rest = blob_str(st->rights.accounts == NULL ? "" : st->rights.accounts);
     struct blob account = blob_str("");
-    if (st->rights.accounts == NULL && (st->dial != NULL || st->signing != NULL)) {
-        return COVER_APPLIES;
+    if (st->rights.accounts == NULL &&
+        (st->dial != NULL || st->signing != NULL || st->observer != NULL)) {
+        return COVER_APPLIES; /* before the login, or a cancel request */
     }
     if (!l->lists_grants) {
         return rest.len == 0 ? COVER_APPLIES : COVER_NO_GRANT;

@@ -2,6 +2,7 @@
  * trusts everybody, and the node answers what that asks before it says that all is well. The secret is USER:PASSWORD. */
 #include "agent/credential_injection/sign_in.h"
 
+#include "agent/observer/postgres.h"
 #include "base/text.h"
 #include "pki/normal.h"
 #include "pki/password.h"
@@ -10,6 +11,7 @@
 #define STARTUP_MAX 10000 /* PostgreSQL's own bound */
 #define MESSAGE_MAX 4096  /* of signing in; errors may be longer */
 #define ITERATIONS_MAX 100000 /* 4096 are usual */
+#define CANCEL_MAX 512 /* protocol 3.2 has keys of up to 256 bytes */
 #define CODE_CANCEL 80877102
 #define CODE_TLS 80877103
 #define CODE_GSS 80877104
@@ -326,95 +328,209 @@ static int service_asks(struct sign_in *s, struct errmsg *em)
     return rc;
 }
 
-/* --- the person's program --- */
+/* --- the client --- */
 
-/* What the client says of itself under this name; NULL: nothing, or it is cut. */
-static const char *startup_value(struct blob m, const char *wanted)
+struct startup_parameter {
+    const char *name, *value;
+};
+
+/* Removes the next name and value from `rest`. Each ends with a NUL, and another NUL ends the list. */
+static bool next_parameter(struct blob *rest, struct startup_parameter *ret)
 {
-    const char *end = (const char *)m.data + m.len;
-    for (const char *key = (const char *)m.data + 8; key < end && *key != '\0';) {
-        const char *value = key + strnlen(key, (size_t)(end - key)) + 1;
-        size_t len = value < end ? strnlen(value, (size_t)(end - value)) : 0;
-        if (value >= end || value + len >= end) {
-            return NULL;
-        }
-        if (strcmp(key, wanted) == 0) {
-            return value;
-        }
-        key = value + len + 1;
+    const char *name = (const char *)rest->data;
+    const size_t value_at = strnlen(name, rest->len) + 1;
+    if (value_at == 1 || value_at >= rest->len) {
+        return false;
     }
-    return NULL;
+    const size_t end = value_at + strnlen(name + value_at, rest->len - value_at) + 1;
+    if (end >= rest->len) {
+        return false;
+    }
+    *ret = (struct startup_parameter){.name = name, .value = name + value_at};
+    *rest = blob_of(rest->data + end, rest->len - end);
+    return true;
 }
 
-/* The same, with the user of the secret. Names and values are texts, each with its NUL, and a NUL ends them. */
-static bool put_startup(struct sign_in *s, struct blob m)
+static struct blob startup_parameters(const struct sign_in *s)
 {
-    struct blob user = user_of(s);
-    const char *person = startup_value(m, "user"), *database = startup_value(m, "database");
-    /* Programs fill it in when nobody says a database: then it is the role's own. */
-    const bool filled_in = person != NULL && database != NULL && strcmp(person, database) == 0;
-    size_t begin = s->to_service.len;
-    size_t at = 8;
-    buf_add(&s->to_service, m.data, 8);
-    buf_add(&s->to_service, "user", 5);
-    buf_add(&s->to_service, user.data, user.len);
+    return blob_of(s->from_client.data + 8, read_u32(s->from_client.data) - 8);
+}
+
+static bool startup_is_valid(const struct sign_in *s)
+{
+    struct blob rest = startup_parameters(s);
+    for (struct startup_parameter p; next_parameter(&rest, &p);) {
+    }
+    return rest.len == 1 && rest.data[0] == '\0';
+}
+
+/* The last value of a name counts, as it does for the server. Returns "" if there is none. */
+static const char *startup_value(const struct sign_in *s, const char *name)
+{
+    const char *value = "";
+    struct blob rest = startup_parameters(s);
+    for (struct startup_parameter p; next_parameter(&rest, &p);) {
+        value = strcmp(p.name, name) == 0 ? p.value : value;
+    }
+    return value;
+}
+
+/* Clients use the user name if no database is specified. Unless that name selects the role, it means nothing to the server, whose
+ * default is the database with the name of the injected user. Returns "" for that default. */
+static const char *startup_database(const struct sign_in *s)
+{
+    const char *user = startup_value(s, "user"), *database = startup_value(s, "database");
+    if (s->has_wanted_role) {
+        return database[0] == '\0' ? user : database;
+    }
+    return strcmp(user, database) == 0 ? "" : database;
+}
+
+static bool is_one_of(const char *word, const char *const *words)
+{
+    while (*words != NULL && strcasecmp(word, *words) != 0) {
+        words++;
+    }
+    return *words != NULL;
+}
+
+static bool asks_for_replication(const struct sign_in *s)
+{
+    static const char *const disabled[] = {"false", "off", "no", "0", NULL};
+    struct blob rest = startup_parameters(s);
+    for (struct startup_parameter p; next_parameter(&rest, &p);) {
+        if (strcasecmp(p.name, "replication") == 0 && !is_one_of(p.value, disabled)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A parameter such as `options`, `role` or `search_path` changes what later statements do, so it is recorded. */
+static void observe_login(struct sign_in *s)
+{
+    static const char *const routine[] = {
+        "user",     "database",  "application_name",   "client_encoding",
+        "TimeZone", "DateStyle", "extra_float_digits", NULL};
+    const char *database = startup_database(s);
+    struct blob rest = startup_parameters(s);
+    struct buf settings;
+    buf_init(&settings, 2 * STARTUP_MAX);
+    for (struct startup_parameter p; next_parameter(&rest, &p);) {
+        if (!is_one_of(p.name, routine)) {
+            buf_addf(&settings, "%s%s=%s", settings.len == 0 ? "" : ", ", p.name, p.value);
+        }
+    }
+    s->observer = postgres_observer_new(
+        s->transcript,
+        &(struct postgres_login){.user = user_of(s),
+                                 .database = database[0] == '\0' ? user_of(s) : blob_str(database),
+                                 .settings = buf_blob(&settings)});
+    buf_fini(&settings);
+}
+
+static void put_parameter(struct sign_in *s, const char *name, struct blob value)
+{
+    buf_add(&s->to_service, name, strlen(name) + 1);
+    buf_add(&s->to_service, value.data, value.len);
     buf_add(&s->to_service, "", 1);
-    while (at < m.len && m.data[at] != '\0') {
-        size_t name = strnlen((const char *)m.data + at, m.len - at) + 1;
-        size_t value = at + name >= m.len
-                           ? 0
-                           : strnlen((const char *)m.data + at + name, m.len - at - name) + 1;
-        if (value == 0 || at + name + value >= m.len) {
-            return false;
+}
+
+/* The server receives exactly one user and at most one database, so it cannot choose others than the recorded ones. */
+static void put_startup(struct sign_in *s)
+{
+    const char *database = startup_database(s);
+    const size_t begin = s->to_service.len;
+    struct blob rest = startup_parameters(s);
+    buf_add(&s->to_service, s->from_client.data, 8);
+    put_parameter(s, "user", user_of(s));
+    if (database[0] != '\0') {
+        put_parameter(s, "database", blob_str(database));
+    }
+    for (struct startup_parameter p; next_parameter(&rest, &p);) {
+        if (strcmp(p.name, "user") != 0 && strcmp(p.name, "database") != 0) {
+            put_parameter(s, p.name, blob_str(p.value));
         }
-        const char *key = (const char *)m.data + at;
-        if (strcmp(key, "user") != 0 && !(filled_in && strcmp(key, "database") == 0)) {
-            buf_add(&s->to_service, m.data + at, name + value);
-        }
-        at += name + value;
     }
     buf_add(&s->to_service, "", 1);
     write_u32(s->to_service.data + begin, s->to_service.len - begin);
-    return at + 1 == m.len;
 }
 
 static int send_startup(struct sign_in *s, struct errmsg *em)
 {
-    const uint32_t len = read_u32(s->from_client.data);
-    if (!put_startup(s, blob_of(s->from_client.data, len))) {
-        buf_clear(&s->to_service);
-        return errmsg_set(em, -ERR_MALFORMED,
-                          "the client does not use version 3 of the PostgreSQL protocol");
+    (void)em;
+    if (s->transcript != NULL) {
+        observe_login(s);
+        if (s->transcript->record == RECORD_MUST && asks_for_replication(s)) {
+            return sign_in_refuse(s, "session recording is required, and a replication connection "
+                                     "cannot be recorded");
+        }
     }
-    sign_in_drop(&s->from_client, len);
+    put_startup(s);
+    sign_in_drop(&s->from_client, read_u32(s->from_client.data));
     return sign_in_next(s, service_asks);
+}
+
+static size_t admit_nothing(struct observer *o, struct blob bytes)
+{
+    (void)o;
+    (void)bytes;
+    return 0;
+}
+
+static void ignore_answers(struct observer *o, struct blob bytes)
+{
+    (void)o;
+    (void)bytes;
+}
+
+static void free_gate(struct observer *o)
+{
+    free(o);
+}
+
+/* A cancel request needs no login, because it has the key of its connection. Nothing may follow it, as that would not be recorded. */
+static int send_cancel_request(struct sign_in *s, size_t len)
+{
+    buf_add(&s->to_service, s->from_client.data, len);
+    buf_clear(&s->from_client);
+    s->observer = xmalloc(sizeof *s->observer);
+    *s->observer = (struct observer){
+        .from_client = admit_nothing, .from_server = ignore_answers, .free = free_gate};
+    s->state = SIGN_IN_OVER;
+    return sign_in_next(s, NULL);
+}
+
+static int refuse_other_protocol(struct errmsg *em)
+{
+    return errmsg_set(em, -ERR_MALFORMED,
+                      "the client does not use version 3 of the PostgreSQL protocol");
 }
 
 static int client_begins(struct sign_in *s, struct errmsg *em)
 {
     while (s->from_client.len >= 8) {
-        const uint8_t *p = s->from_client.data;
-        uint32_t len = read_u32(p);
-        uint32_t code = read_u32(p + 4);
-        if (len == 8 &&
-            (code == CODE_TLS || code == CODE_GSS)) { /* the way there is sealed already */
+        const uint32_t len = read_u32(s->from_client.data);
+        const uint32_t code = read_u32(s->from_client.data + 4);
+        const bool cancels = code == CODE_CANCEL && len >= 16 && len <= CANCEL_MAX;
+        if (len == 8 && (code == CODE_TLS || code == CODE_GSS)) { /* RAP encrypts this leg */
             buf_add_str(&s->to_client, "N");
             sign_in_drop(&s->from_client, 8);
             continue;
         }
-        if (len >= 16 && len <= 512 && code == CODE_CANCEL) { /* it proves itself */
-            s->state = SIGN_IN_OVER;
-            return sign_in_next(s, NULL);
-        }
-        if (len < 9 || len > STARTUP_MAX || code >> 16 != 3) {
-            return errmsg_set(em, -ERR_MALFORMED,
-                              "the client does not use version 3 of the PostgreSQL protocol");
+        if (!cancels && (len < 9 || len > STARTUP_MAX || code >> 16 != 3)) {
+            return refuse_other_protocol(em);
         }
         if (s->from_client.len < len) {
             return 0;
         }
-        const char *user = startup_value(blob_of(p, len), "user");
-        text_copy(s->wanted_role, sizeof s->wanted_role, blob_str(user == NULL ? "" : user));
+        if (cancels) {
+            return send_cancel_request(s, len);
+        }
+        if (!startup_is_valid(s)) {
+            return refuse_other_protocol(em);
+        }
+        text_copy(s->wanted_role, sizeof s->wanted_role, blob_str(startup_value(s, "user")));
         return sign_in_await(s, SIGN_IN_NEEDS_RIGHTS, send_startup);
     }
     return 0;

@@ -46,7 +46,8 @@ struct sign_in {
     bool requires_tls; /* the resource has a CA file, so nothing secret may be sent without TLS */
     bool by_tls;
     char wanted_role[SSH_LOGIN_MAX_BYTES + 2]; /* a longer name is cut, and matches no role */
-    const char *user, *groups;                 /* the caller's; commas separate the groups */
+    bool has_wanted_role;      /* the lease lists it; otherwise the secret's first line is used */
+    const char *user, *groups; /* the caller's; commas separate the groups */
     struct transcript
         *transcript; /* the caller's; NULL for a database connection that is not recorded */
     struct observer *observer; /* a step may set it; the caller takes it once the login is over */
