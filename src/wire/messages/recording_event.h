@@ -25,11 +25,11 @@ enum event_verb {
     /* Requests of the client. */
     EVENT_QUERY, /* TEXT runs. Any number of results or an error answer it, and then EVENT_READY */
     EVENT_PREPARE,   /* TEXT is to be the statement NAME. EVENT_PREPARED or an error answers it */
-    EVENT_PARAMETER, /* a value for the next EVENT_BIND or EVENT_RUN. NAME: "text", "hex" or "null", with "+" if TEXT is cut */
+    EVENT_PARAMETER, /* a value for the next EVENT_BIND, EVENT_RUN or EVENT_QUERY. NAME: "text", "hex" or "null", with "+" if TEXT is cut */
     EVENT_BIND, /* the portal NAME is to run the statement TEXT. EVENT_BOUND or an error answers it */
     EVENT_EXECUTE, /* the portal NAME runs. One result or an error answers it */
     EVENT_SYNC, /* EVENT_READY answers it. After an error, PostgreSQL skips all requests up to here */
-    EVENT_RUN,     /* the MySQL statement NAME runs. It is answered like EVENT_QUERY */
+    EVENT_RUN, /* the MySQL statement NAME runs, or without NAME the one that was prepared last. It is answered like EVENT_QUERY */
     EVENT_REQUEST, /* NAME: the HTTP method. TEXT: the path with its query. EVENT_RESPONSE answers it */
 
     /* Answers of the server. */
