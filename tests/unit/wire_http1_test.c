@@ -111,6 +111,44 @@ static void test_a_request_ends_where_it_says(void **state)
     }
 }
 
+static void test_a_request_that_parsers_could_read_differently_is_refused(void **state)
+{
+    (void)state;
+    static const char *const heads[] = {
+        "GET / HTTP/1.2\r\n\r\n",
+        "GET /a#b HTTP/1.1\r\n\r\n",
+        "GET / HTTP/1.1\r\nA: b\x01\r\n\r\n",
+        "GET / HTTP/1.1\r\nA: \x7f\r\n\r\n",
+        "PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\t\r\n\r\n",
+        "PUT / HTTP/1.1\r\nContent-Length: 0\t\r\n\r\n",
+    };
+    static const char *const bodies[] = {
+        "1 2\r\n",
+        "1 \r\n",
+        "1;\r\n",
+        "1; a\r\n",
+        "1;a=\r\n",
+        "1;a=\"b\r\n",
+        "1;a=\"b\"c\r\n",
+        "1;a=\"\\\"\r\n",
+        "1;a\x01\r\n",
+        "0\r\nGET / HTTP",
+        "0\r\nword\r\n",
+        "0\r\n: a\r\n",
+        "0\r\nA: \x01",
+        "0\r\nA: b\r\n c",
+        "0\r\ncontent-length:",
+        "0\r\nTransfer-Encoding:",
+    };
+    for (size_t i = 0; i < ARRAY_SIZE(heads); i++) {
+        read_request(&(struct message){.head = heads[i], .rest = ""});
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(bodies); i++) {
+        read_request(&(struct message){
+            .head = "PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", .rest = bodies[i]});
+    }
+}
+
 static void test_an_answer_ends_where_its_request_and_its_status_say(void **state)
 {
     (void)state;
@@ -120,6 +158,7 @@ static void test_an_answer_ends_where_its_request_and_its_status_say(void **stat
     } cases[] = {
         {"GET", {"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n", "okHTTP", "ok", 4, true, true}},
         {"HEAD", {"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n", "HTTP", "", 4, true, true}},
+        {"head", {"HTTP/1.1 501 No\r\nContent-Length: 2\r\n\r\n", "no", "no", 0, true, true}},
         {"GET",
          {"HTTP/1.1 304 Not Modified\r\nContent-Length: 2\r\n\r\n", "HTTP", "", 4, true, true}},
         {"GET", {"HTTP/1.1 204 No Content\r\n\r\n", "HTTP", "", 4, true, true}},
@@ -216,6 +255,7 @@ static void test_a_sloppy_response_is_repaired_and_closes_the_connection(void **
         {"\n HTTP/1.1 404\n\nbody", REPAIRED("404 ", "")},
         {"HTTP/1.1 200 OK\r\nA: b\r\n\t c\r\nD : e\rf\r\n\r\nbody",
          REPAIRED("200 OK", "A: b c\r\nD: e f\r\n")},
+        {"HTTP/1.2 200 O\x01K\r\nA: b\x1b[m\x7f\r\n\r\nbody", REPAIRED("200 O K", "A: b [m\r\n")},
         {"HTTP/1.1 200 OK\r\nno colon\r\nbad name: x\r\n: y\r\nA: b\r\n\r\nbody",
          REPAIRED("200 OK", "A: b\r\n")},
         {"HTTP/1.1 200 OK\r\nContent-Length: 4, 4\r\n\r\nbody",
@@ -245,10 +285,10 @@ static void test_a_sloppy_response_is_repaired_and_closes_the_connection(void **
     }
 }
 
-static void test_bare_line_feeds_between_chunks_of_a_response_become_crlf(void **state)
+static void test_sloppy_lines_between_chunks_of_a_response_are_repaired(void **state)
 {
     (void)state;
-    static const char sent[] = "2;a\n\n\r\n1\r\nx\r\n0\nA: b\n\n";
+    static const char sent[] = "2 ; a\n\n\r\n1  \r\nx\r\n0\nA: b\n\n";
     struct http1_body body;
     struct buf out;
     buf_init(&out, 100);
@@ -256,11 +296,10 @@ static void test_bare_line_feeds_between_chunks_of_a_response_become_crlf(void *
     for (size_t i = 0; i < strlen(sent); i++) {
         struct blob content;
         size_t taken;
-        assert_int_equal(http1_body_take(&body, blob_of(sent + i, 1), &content, &taken), 0);
-        http1_body_put(&body, blob_of(sent + i, taken), content, &out);
+        assert_int_equal(http1_body_copy(&body, blob_of(sent + i, 1), &out, &content, &taken), 0);
     }
     assert_true(body.over);
-    assert_string_equal(buf_cstr(&out), "2;a\r\n\n\r\r\n1\r\nx\r\n0\r\nA: b\r\n\r\n");
+    assert_string_equal(buf_cstr(&out), "2\r\n\n\r\r\n1\r\nx\r\n0\r\nA: b\r\n\r\n");
     buf_fini(&out);
 }
 
@@ -351,11 +390,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_request_ends_where_it_says),
+        cmocka_unit_test(test_a_request_that_parsers_could_read_differently_is_refused),
         cmocka_unit_test(test_an_answer_ends_where_its_request_and_its_status_say),
         cmocka_unit_test(test_what_is_between_two_neighbours_goes_no_further),
         cmocka_unit_test(test_only_websocket_and_spdy_upgrades_are_recognized),
         cmocka_unit_test(test_a_sloppy_response_is_repaired_and_closes_the_connection),
-        cmocka_unit_test(test_bare_line_feeds_between_chunks_of_a_response_become_crlf),
+        cmocka_unit_test(test_sloppy_lines_between_chunks_of_a_response_are_repaired),
         cmocka_unit_test(test_only_the_addresses_of_the_application_are_rewritten),
         cmocka_unit_test(test_a_head_has_at_most_256_header_lines),
         cmocka_unit_test(test_the_latest_ping_is_answered_unless_a_close_waits),

@@ -186,8 +186,9 @@ static int put_request(struct sign_in *s, const struct http1_head *h, struct buf
 {
     struct blob rest = h->fields;
     struct http1_field f;
-    buf_addf(out, "%.*s %.*s HTTP/1.%u\r\n", (int)h->method.len, (const char *)h->method.data,
-             (int)h->target.len, (const char *)h->target.data, h->minor);
+    buf_addf(out, "%.*s ", (int)h->method.len, (const char *)h->method.data);
+    http1_put_target(h->target, out);
+    buf_addf(out, " HTTP/1.%u\r\n", h->minor);
     while (http1_next_field(&rest, &f)) {
         if (!http1_is_for_hop(h, &f) && !is_replaced(s, f.name)) {
             buf_add(out, f.line.data, f.line.len);
@@ -292,7 +293,7 @@ static int client_head(struct sign_in *s, struct errmsg *em)
         return refuse(s, status, why);
     }
     (void)buf_grow(&s->to_service,
-                   h.len + 2 * s->secret.len +
+                   h.len + 2 * (h.target.len + s->secret.len) +
                        IDENTITY_HEADERS_MAX); /* once: growing leaves copies behind */
     buf_clear(&s->to_service);
     if (put_request(s, &h, &s->to_service) != 0) {

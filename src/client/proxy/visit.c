@@ -378,10 +378,12 @@ static void pass_down(struct visit *v)
         }
     }
     while (v->answering && !v->down.busy && w->heard.len > 0 && v->down.b.len < READ_ON_BELOW) {
+        const bool keeps_chunks = v->chunked && !v->old && v->state != VISIT_RAW;
         if (v->state == VISIT_RAW) {
             piece = buf_blob(&w->heard);
             taken = piece.len;
-        } else if (http1_body_take(&v->answers, buf_blob(&w->heard), &piece, &taken) != 0) {
+        } else if (http1_body_copy(&v->answers, buf_blob(&w->heard),
+                                   keeps_chunks ? &v->down.b : NULL, &piece, &taken) != 0) {
             break_off(v);
             return;
         }
@@ -391,9 +393,7 @@ static void pass_down(struct visit *v)
         if (v->wraps) {
             buf_addf(&v->down.b, "%zx\r\n", piece.len);
         }
-        if (v->chunked && !v->old && v->state != VISIT_RAW) {
-            http1_body_put(&v->answers, blob_of(w->heard.data, taken), piece, &v->down.b);
-        } else {
+        if (!keeps_chunks) {
             buf_add(&v->down.b, piece.data, piece.len);
         }
         buf_add_str(&v->down.b, v->wraps ? "\r\n" : "");

@@ -102,10 +102,9 @@ void web_put_head_with(const struct web_request *rq, bool (*omits)(struct blob n
     struct http1_field f;
     bool slash = rq->path.len > 0 && rq->path.data[0] == '/';
     struct blob host = rq->own ? http1_value(h, "Host") : rq->authority;
-    buf_addf(out, "%.*s %s%.*s HTTP/1.1\r\nHost: %.*s\r\n%s", (int)h->method.len,
-             (const char *)h->method.data, slash ? "" : "/", (int)rq->path.len,
-             rq->path.len == 0 ? "" : (const char *)rq->path.data, (int)host.len,
-             (const char *)host.data,
+    buf_addf(out, "%.*s %s", (int)h->method.len, (const char *)h->method.data, slash ? "" : "/");
+    http1_put_target(rq->path, out);
+    buf_addf(out, " HTTP/1.1\r\nHost: %.*s\r\n%s", (int)host.len, (const char *)host.data,
              h->websocket ? "Connection: Upgrade\r\nUpgrade: websocket\r\n"
              : h->keeps   ? ""
                           : "Connection: close\r\n");

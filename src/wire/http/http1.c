@@ -35,6 +35,21 @@ struct blob http1_trim(struct blob b)
     return b;
 }
 
+bool http1_is_control(uint8_t c)
+{
+    return (c < ' ' && c != '\t') || c == 0x7f;
+}
+
+static bool has_control(struct blob text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if (http1_is_control(text.data[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static size_t token_len(struct blob b)
 {
     size_t n = 0;
@@ -197,16 +212,27 @@ struct said { /* by the fields, of the body and the connection */
     uint64_t length;
     unsigned lengths, encodings, encoding_fields, options;
     bool same_length, chunked_last, only_chunked;
+    bool
+        has_tab; /* after a framing field's value, where some parsers take it for a part of the value */
     bool close, keep, upgrade, websocket, spdy;
 };
+
+bool http1_is_framing_field(struct blob name)
+{
+    return http1_is(name, "Content-Length") || http1_is(name, "Transfer-Encoding");
+}
 
 static bool read_fields(struct blob rest, struct said *ret)
 {
     struct http1_field f;
     *ret = (struct said){.same_length = true};
     while (http1_next_field(&rest, &f)) {
-        if (f.name.len == 0) {
+        if (f.name.len == 0 || has_control(f.value)) {
             return false;
+        }
+        if (http1_is_framing_field(f.name) && f.value.len > 0) {
+            const size_t after = (size_t)(f.line.data + f.line.len - f.value.data);
+            ret->has_tab = ret->has_tab || memchr(f.value.data, '\t', after) != NULL;
         }
         struct blob list = f.value;
         struct blob word;
@@ -240,12 +266,12 @@ static bool read_fields(struct blob rest, struct said *ret)
     return rest.len == 0 && ret->options <= CONNECTION_OPTIONS_MAX;
 }
 
-/* "HTTP/1.x" */
+/* "HTTP/1.0" or "HTTP/1.1" */
 static bool read_version(struct blob b, unsigned *ret)
 {
     static const char version[] = "HTTP/1.";
     if (b.len != sizeof version || memcmp(b.data, version, sizeof version - 1) != 0 ||
-        b.data[b.len - 1] < '0' || b.data[b.len - 1] > '9') {
+        b.data[b.len - 1] < '0' || b.data[b.len - 1] > '1') {
         return false;
     }
     *ret = (unsigned)(b.data[b.len - 1] - '0');
@@ -324,12 +350,13 @@ int http1_read_request(struct blob in, struct http1_head *ret)
     }
     ret->method = blob_of(line.data, method);
     line = blob_of(line.data + method + 1, line.len - method - 1);
-    while (target < line.len && line.data[target] > ' ' && line.data[target] != 0x7f) {
+    while (target < line.len && line.data[target] > ' ' && line.data[target] != 0x7f &&
+           line.data[target] != '#') {
         target++;
     }
     if (target == 0 || target == line.len || line.data[target] != ' ' ||
         !read_version(blob_of(line.data + target + 1, line.len - target - 1), &ret->minor) ||
-        !read_fields(ret->fields, &said) || said.lengths + said.encodings > 1 ||
+        !read_fields(ret->fields, &said) || said.lengths + said.encodings > 1 || said.has_tab ||
         (said.encoding_fields > 0 && (!said.only_chunked || ret->minor == 0))) {
         return -ERR_MALFORMED;
     }
@@ -355,8 +382,8 @@ int http1_read_answer(struct blob in, struct blob method, struct http1_head *ret
     }
     if (line.len < 12 || !read_version(blob_of(line.data, 8), &ret->minor) || line.data[8] != ' ' ||
         !read_number(blob_of(line.data + 9, 3), &status) || status < 100 ||
-        (line.len > 12 && line.data[12] != ' ') || !read_fields(ret->fields, &said) ||
-        !said.same_length) {
+        (line.len > 12 && line.data[12] != ' ') || has_control(line) ||
+        !read_fields(ret->fields, &said) || !said.same_length) {
         return -ERR_MALFORMED;
     }
     ret->status = (unsigned)status;
@@ -364,17 +391,18 @@ int http1_read_answer(struct blob in, struct blob method, struct http1_head *ret
     ret->length = said.length;
     ret->websocket = status == 101 && said.websocket;
     ret->spdy = status == 101 && said.spdy;
-    bool none = status < 200 || status == 204 || status == 304 || http1_is(method, "HEAD") ||
-                (http1_is(method, "CONNECT") && status < 300);
+    bool none = status < 200 || status == 204 || status == 304 ||
+                blob_equal(method, blob_str("HEAD")) ||
+                (blob_equal(method, blob_str("CONNECT")) && status < 300);
     ret->framing = none                 ? HTTP1_NO_BODY
                    : said.chunked_last  ? HTTP1_CHUNKED
                    : said.encodings > 0 ? HTTP1_TO_END
                    : said.lengths == 0  ? HTTP1_TO_END
                    : said.length == 0   ? HTTP1_NO_BODY
                                         : HTTP1_LENGTH;
-    /* Both at once: somebody before us may have read the other one. */
+    /* The sender may have meant another framing if it sent a coding with a length, or with HTTP/1.0. */
     ret->keeps = !said.close && (ret->minor > 0 || said.keep) && ret->framing != HTTP1_TO_END &&
-                 (said.encodings == 0 || said.lengths == 0);
+                 (said.encodings == 0 || (said.lengths == 0 && ret->minor > 0));
     return 1;
 }
 
@@ -383,6 +411,49 @@ const char *http1_upgrade_fields(const struct http1_head *h)
     return h->websocket ? "Connection: Upgrade\r\nUpgrade: websocket\r\n"
            : h->spdy    ? "Connection: Upgrade\r\nUpgrade: SPDY/3.1\r\n"
                         : NULL;
+}
+
+void http1_put_target(struct blob target, struct buf *out)
+{
+    for (size_t i = 0; i < target.len; i++) {
+        if (target.data[i] < 0x80) {
+            buf_add(out, &target.data[i], 1);
+        } else {
+            buf_addf(out, "%%%02X", target.data[i]);
+        }
+    }
+}
+
+/* Joins the transfer codings of all fields into one list, in which a final "chunked" appears only once. */
+static void put_codings(const struct http1_head *h, struct buf *out)
+{
+    const bool chunked = h->framing == HTTP1_CHUNKED;
+    const char *separator = "Transfer-Encoding: ";
+    struct http1_field f;
+    for (struct blob rest = h->fields, word; http1_next_field(&rest, &f);) {
+        while (http1_is(f.name, "Transfer-Encoding") && next_word(&f.value, &word)) {
+            if (http1_is_token(word) && !http1_is(word, "chunked")) {
+                buf_addf(out, "%s%.*s", separator, (int)word.len, (const char *)word.data);
+                separator = ", ";
+            }
+        }
+    }
+    if (chunked) {
+        buf_addf(out, "%schunked", separator);
+    }
+    buf_add_str(out, chunked || separator[0] == ',' ? "\r\n" : "");
+}
+
+/* Describes the framing that this parser has chosen, whatever combination of fields the sender used. */
+static void put_framing(const struct http1_head *h, bool old, struct buf *out)
+{
+    if (h->framing == HTTP1_CHUNKED || h->framing == HTTP1_TO_END) {
+        if (!old) {
+            put_codings(h, out);
+        }
+    } else if (h->status >= 200 && h->status != 204 && http1_value(h, "Content-Length").len > 0) {
+        buf_addf(out, "Content-Length: %llu\r\n", (unsigned long long)h->length);
+    }
 }
 
 void http1_put_answer(const struct http1_head *h, bool old, bool keeps, struct buf *out)
@@ -395,7 +466,7 @@ void http1_put_answer_with(const struct http1_head *h, bool old, bool keeps,
 {
     struct blob rest = h->fields;
     struct http1_field f;
-    bool chunked = h->framing == HTTP1_CHUNKED;
+    bool framed = false;
     const char *upgrade = http1_upgrade_fields(h);
     buf_addf(out, "HTTP/1.1 %u%.*s\r\n%s", h->status, (int)h->reason.len,
              h->reason.len == 0 ? "" : (const char *)h->reason.data,
@@ -403,11 +474,14 @@ void http1_put_answer_with(const struct http1_head *h, bool old, bool keeps,
              : keeps         ? ""
                              : "Connection: close\r\n");
     while (http1_next_field(&rest, &f)) {
-        bool other = chunked && http1_is(f.name, old ? "Transfer-Encoding" : "Content-Length");
-        if (http1_is_for_hop(h, &f) || other) {
+        if (http1_is_framing_field(f.name)) {
+            if (!framed) {
+                put_framing(h, old, out);
+            }
+            framed = true;
+        } else if (http1_is_for_hop(h, &f)) {
             continue;
-        }
-        if (put_field != NULL) {
+        } else if (put_field != NULL) {
             put_field(data, &f, out);
         } else {
             buf_add(out, f.line.data, f.line.len);
@@ -417,107 +491,4 @@ void http1_put_answer_with(const struct http1_head *h, bool old, bool keeps,
     /* RFC 4559 section 6: a sign-in of a connection works here, for each program has a connection of its own. */
     buf_add_str(out,
                 h->status == 401 ? "Proxy-Support: Session-Based-Authentication\r\n\r\n" : "\r\n");
-}
-
-/* --- bodies --- */
-
-enum { AT_SIZE, AT_REST, AT_SIZE_END, AT_DATA, AT_DATA_CR, AT_DATA_LF, AT_TRAILER, AT_TRAILER_LF };
-
-void http1_body_begin(const struct http1_head *h, struct http1_body *ret)
-{
-    *ret = (struct http1_body){.framing = h->framing,
-                               .left = h->framing == HTTP1_LENGTH ? h->length : 0,
-                               .over = h->framing == HTTP1_NO_BODY,
-                               .bare_lf = h->status != 0};
-}
-
-static int hex_of(uint8_t c)
-{
-    return c >= '0' && c <= '9'   ? c - '0'
-           : c >= 'a' && c <= 'f' ? c - 'a' + 10
-           : c >= 'A' && c <= 'F' ? c - 'A' + 10
-                                  : -1;
-}
-
-/* One byte between the pieces of content. line: of a size its digits; of the trailer those of its line, and of all before. */
-static bool step(struct http1_body *b, uint8_t c)
-{
-    int digit = hex_of(c);
-    switch (b->at) {
-        case AT_SIZE:
-            if (digit >= 0 && b->line < 15) {
-                b->left = b->left * 16 + (unsigned)digit;
-                b->line++;
-                return true;
-            }
-            b->at = c == '\r' ? AT_SIZE_END : AT_REST;
-            return b->line > 0 && (c == '\r' || c == ';' || is_blank(c));
-        case AT_REST: /* extensions, which nobody uses */
-            b->at = c == '\r' ? AT_SIZE_END : AT_REST;
-            return ++b->line < 4096 && c != '\n' && c != '\0';
-        case AT_SIZE_END:
-            b->at = b->left > 0 ? AT_DATA : AT_TRAILER;
-            b->line = 0;
-            return c == '\n';
-        case AT_DATA_CR:
-            b->at = AT_DATA_LF;
-            return c == '\r';
-        case AT_DATA_LF:
-            b->at = AT_SIZE;
-            return c == '\n';
-        case AT_TRAILER: /* `left` is the length of its line */
-            if (c == '\r') {
-                b->at = AT_TRAILER_LF;
-                return true;
-            }
-            b->left++;
-            b->has_trailer = true;
-            return ++b->line < HTTP1_HEAD_MAX && c != '\n' && c != '\0';
-        case AT_TRAILER_LF:
-            b->over = b->left == 0;
-            b->left = 0;
-            b->at = AT_TRAILER;
-            return c == '\n';
-    }
-    return false; /* content is no byte between pieces */
-}
-
-int http1_body_take(struct http1_body *b, struct blob in, struct blob *ret, size_t *ret_taken)
-{
-    size_t i = 0;
-    *ret = blob_of(NULL, 0);
-    *ret_taken = 0;
-    while (b->framing == HTTP1_CHUNKED && b->at != AT_DATA && !b->over && i < in.len) {
-        const uint8_t c = in.data[i++];
-        const bool lacks_cr = b->bare_lf && c == '\n' && b->at != AT_SIZE_END &&
-                              b->at != AT_DATA_LF && b->at != AT_TRAILER_LF;
-        if ((lacks_cr && !step(b, '\r')) || !step(b, c)) {
-            return -ERR_MALFORMED;
-        }
-    }
-    size_t n = in.len - i;
-    if (!b->over && n > 0) {
-        n = b->framing != HTTP1_TO_END && n > b->left ? (size_t)b->left : n;
-        *ret = blob_of(in.data + i, n);
-        i += n;
-        b->left -= b->framing != HTTP1_TO_END ? n : 0;
-        if (b->left == 0 && b->framing == HTTP1_CHUNKED) {
-            b->at = AT_DATA_CR;
-        }
-        b->over = b->left == 0 && b->framing == HTTP1_LENGTH;
-    }
-    *ret_taken = i;
-    return 0;
-}
-
-void http1_body_put(struct http1_body *b, struct blob taken, struct blob content, struct buf *out)
-{
-    for (size_t i = 0; i < taken.len - content.len; i++) {
-        if (taken.data[i] == '\n' && !b->put_cr) {
-            buf_add_str(out, "\r");
-        }
-        buf_add(out, &taken.data[i], 1);
-        b->put_cr = taken.data[i] == '\r';
-    }
-    buf_add(out, content.data, content.len);
 }

@@ -39,8 +39,8 @@ int http1_read_request(struct blob in, struct http1_head *ret);
 /* method: of the request that it answers. */
 int http1_read_answer(struct blob in, struct blob method, struct http1_head *ret);
 
-/* As http1_read_answer, but also accepts the faults of old servers that browsers accept: folded or invalid header lines, and a
- * sloppy status line or Content-Length. Such a head is replaced in `in` by a valid one that closes the connection. */
+/* As http1_read_answer, but also accepts the faults of old servers that browsers accept: folded or invalid header lines, control
+ * bytes, and a sloppy status line or Content-Length. Such a head is replaced in `in` by a valid one that closes the connection. */
 int http1_read_answer_tolerant(struct buf *in, struct blob method, struct http1_head *ret);
 /* Whether the head at the front of `in` exceeds HTTP1_HEAD_MAX. */
 bool http1_head_is_too_large(struct blob in);
@@ -59,19 +59,26 @@ bool http1_name_starts_with(struct blob name, const char *prefix);
 /* Removes blanks and tabs at both ends. */
 struct blob http1_trim(struct blob text);
 bool http1_is_token(struct blob text);
+/* Whether a byte is forbidden in a field value. A tab is allowed. */
+bool http1_is_control(uint8_t c);
+/* Content-Length or Transfer-Encoding. */
+bool http1_is_framing_field(struct blob name);
 /* Whether a list ("a, b") has this word. */
 bool http1_lists(struct blob value, const char *word);
 /* Whether a field is for the next hop alone: Connection, the fields that it names, and the like. Not
  * Transfer-Encoding, which says how the body reads. */
 bool http1_is_for_hop(const struct http1_head *h, const struct http1_field *f);
 
+/* Writes a request target for the next hop. Bytes outside ASCII, which curl sends as they were typed, are percent-encoded. */
+void http1_put_target(struct blob target, struct buf *out);
 /* The Connection and Upgrade lines that pass the head's upgrade to the next hop, or NULL if it has none. */
 const char *http1_upgrade_fields(const struct http1_head *h);
 
 /* Writes the head of an answer for the next hop. old: that hop speaks HTTP/1.0, which knows no chunks; keeps: another
  * request may follow. */
 void http1_put_answer(const struct http1_head *h, bool old, bool keeps, struct buf *out);
-/* As http1_put_answer, but put_field writes each end-to-end field, with its line end, or omits it. */
+/* As http1_put_answer, but put_field writes each end-to-end field, with its line end, or omits it. It does not get
+ * the framing fields. */
 typedef void (*http1_put_field)(void *data, const struct http1_field *f, struct buf *out);
 void http1_put_answer_with(const struct http1_head *h, bool old, bool keeps,
                            http1_put_field put_field, void *data, struct buf *out);
@@ -82,15 +89,17 @@ struct http1_body {
     size_t line;   /* bytes of a chunk's line, or of the trailer */
     unsigned at;
     bool over;
-    bool bare_lf;     /* of a response: LF alone may end the lines between chunks */
+    bool is_response; /* the lines between chunks may have padding, any extensions, and LF alone */
     bool has_trailer; /* a trailer field has begun */
-    bool put_cr;      /* http1_body_put: the last byte was a CR between chunks */
+    uint8_t name[sizeof "Transfer-Encoding"]; /* the start of a trailer field's name */
 };
 void http1_body_begin(const struct http1_head *h, struct http1_body *ret);
 /* Finds the next part of the body at the front of `in`: *ret_taken bytes belong to it, and *ret is the content among
  * them. Nothing is taken once the body is over (b->over). -ERR_MALFORMED. */
 int http1_body_take(struct http1_body *b, struct blob in, struct blob *ret, size_t *ret_taken);
-/* Appends the bytes that http1_body_take has just taken, with CRLF for each bare LF between chunks. */
-void http1_body_put(struct http1_body *b, struct blob taken, struct blob content, struct buf *out);
+/* As http1_body_take, and appends that part to `out`, unless it is NULL. A response's chunks lose their padding and extensions, and
+ * their lines end with CRLF. */
+int http1_body_copy(struct http1_body *b, struct blob in, struct buf *out, struct blob *ret,
+                    size_t *ret_taken);
 
 #endif

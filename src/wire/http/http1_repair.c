@@ -44,7 +44,7 @@ static size_t unfold(struct blob in, struct buf *out)
             line = http1_trim(line);
         }
         for (size_t i = 0; i < line.len; i++) {
-            const uint8_t c = line.data[i] == '\r' ? ' ' : line.data[i];
+            const uint8_t c = http1_is_control(line.data[i]) ? ' ' : line.data[i];
             buf_add(out, &c, 1);
         }
         buf_add_str(out, "\n");
