@@ -16,6 +16,24 @@ if(lib_sources)
   list(PREPEND RAP_LIBS rap_testlib)
 endif()
 
+# llhttp is the second HTTP parser of lib/http_differential.c. Debian's node-llhttp has its sources, and libllhttp-dev has a library.
+add_library(reference_http INTERFACE)
+find_path(LLHTTP_INCLUDE llhttp.h PATHS /usr/share/include/llhttp /usr/share/llhttp)
+find_library(LLHTTP_LIBRARY llhttp)
+find_path(LLHTTP_SOURCES llhttp.c PATHS /usr/share/llhttp)
+if(LLHTTP_INCLUDE AND (LLHTTP_LIBRARY OR LLHTTP_SOURCES))
+  set_source_files_properties(lib/http_differential.c PROPERTIES COMPILE_DEFINITIONS HAVE_LLHTTP
+                              COMPILE_OPTIONS "-idirafter;${LLHTTP_INCLUDE}")
+  if(LLHTTP_LIBRARY)
+    target_link_libraries(reference_http INTERFACE -Wl,--no-as-needed ${LLHTTP_LIBRARY})
+  else()
+    add_library(llhttp OBJECT EXCLUDE_FROM_ALL ${LLHTTP_SOURCES}/llhttp.c ${LLHTTP_SOURCES}/api.c ${LLHTTP_SOURCES}/http.c)
+    target_include_directories(llhttp PRIVATE ${LLHTTP_INCLUDE})
+    target_compile_options(llhttp PRIVATE -w -O0 -fno-sanitize=all)
+    target_link_libraries(reference_http INTERFACE $<TARGET_OBJECTS:llhttp> llhttp)
+  endif()
+endif()
+
 # Memory that is freed stays unused for a while, so that AddressSanitizer knows a late access. 16 MiB of it are more
 # than a test case frees between the two; the usual 256 MiB are touched page by page, which takes half of the time that
 # a test with SQLite needs. What is run by hand has the usual ones. For the tests of this directory that exist by now.
@@ -53,6 +71,7 @@ foreach(src ${fuzz_sources})
   target_link_libraries(${name} PRIVATE ${RAP_LIBS})
 endforeach()
 
+target_link_libraries(fuzz_http1 PRIVATE reference_http)
 target_sources(fuzz_names_request PRIVATE ${CMAKE_SOURCE_DIR}/src/net_helper/names/parse.c)
 target_sources(fuzz_net_helper_request PRIVATE ${CMAKE_SOURCE_DIR}/src/net_helper/request.c)
 target_sources(fuzz_gateway PRIVATE ${CMAKE_SOURCE_DIR}/src/net_helper/gateway/parse.c
@@ -111,6 +130,7 @@ if(RAP_TESTS)
                           -Wl,--undefined=__wrap_fsm_apply)
     endif()
   endforeach()
+  target_link_libraries(wire_http1_differential_test PRIVATE reference_http)
   target_link_libraries(pki_gnutls_test PRIVATE PkgConfig::NGTCP2)
   target_link_libraries(fabric_https_test PRIVATE PkgConfig::NGTCP2)
   # Preloaded into real processes by tests/e2e/storage_tests.py.

@@ -1,4 +1,5 @@
 #include "fuzz/fuzz.h"
+#include "lib/http_differential.h"
 #include "wire/app_settings.h"
 #include "wire/http/http1.h"
 #include "wire/http/rewrite.h"
@@ -72,6 +73,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct blob in = blob_of(data + 1, size - 1);
     check_forwarded_response(in);
     check_settings(in);
+    if (http_differential_is_available()) {
+        const enum http_comparison result = (data[0] & 1) == 0
+                                                ? http_compare_request(in)
+                                                : http_compare_response(in, (data[0] & 2) != 0,
+                                                                        (data[0] & 4) != 0);
+        CHECK(result != HTTP_DIFFERENT);
+    }
     int rc = (data[0] & 1) == 0 ? http1_read_request(in, &h)
                                 : http1_read_answer(in, blob_str(methods[data[0] >> 1 & 3]), &h);
     CHECK(rc == 0 || rc == 1 || rc == -ERR_MALFORMED);
