@@ -56,7 +56,7 @@ static bool is_control(const struct websocket_reader *r)
 }
 
 /* The head is whole. */
-static int begin_frame(struct websocket_reader *r)
+static int begin_frame(struct websocket_reader *r, size_t message_max)
 {
     unsigned kind = r->head[0] & 0x0f;
     bool final = (r->head[0] & FINAL) != 0;
@@ -78,7 +78,7 @@ static int begin_frame(struct websocket_reader *r)
             r->message_len = 0;
             r->in_message = true;
         }
-        if (length > sizeof r->message - r->message_len) {
+        if (length > message_max - r->message_len) {
             return -ERR_TOO_LARGE;
         }
     }
@@ -88,9 +88,19 @@ static int begin_frame(struct websocket_reader *r)
     return 0;
 }
 
-static void take_payload(struct websocket_reader *r, struct blob in)
+static int take_head_byte(struct websocket_reader *r, uint8_t byte, size_t message_max)
 {
-    uint8_t *to = is_control(r) ? r->control + r->at : r->message + r->message_len;
+    r->head[r->head_len++] = byte;
+    if (r->head_len == 2 && ((r->head[1] & MASKED) != 0) != r->masked) {
+        return -ERR_MALFORMED;
+    }
+    return r->head_len >= 2 && r->head_len == head_size(r) ? begin_frame(r, message_max) : 0;
+}
+
+/* offset: where the bytes of a data frame go in r->message. */
+static void take_payload(struct websocket_reader *r, struct blob in, size_t offset)
+{
+    uint8_t *to = is_control(r) ? r->control + r->at : r->message + offset;
     if (in.len > 0) {
         memcpy(to, in.data, in.len);
     }
@@ -128,16 +138,11 @@ int websocket_read(struct websocket_reader *r, struct blob in, size_t *ret_used,
     int rc = 0;
     while (rc == 0 && (at < in.len || (r->in_frame && r->left == 0))) {
         if (!r->in_frame) {
-            r->head[r->head_len++] = in.data[at++];
-            if (r->head_len == 2 && ((r->head[1] & MASKED) != 0) != r->masked) {
-                rc = -ERR_MALFORMED;
-            } else if (r->head_len >= 2 && r->head_len == head_size(r)) {
-                rc = begin_frame(r);
-            }
+            rc = take_head_byte(r, in.data[at++], sizeof r->message);
             continue;
         }
         size_t n = r->left < in.len - at ? r->left : in.len - at;
-        take_payload(r, blob_of(in.data + at, n));
+        take_payload(r, blob_of(in.data + at, n), r->message_len);
         at += n;
         if (r->left == 0 && end_frame(r, ret_kind, ret)) {
             rc = 1;
@@ -145,6 +150,32 @@ int websocket_read(struct websocket_reader *r, struct blob in, size_t *ret_used,
     }
     *ret_used = at;
     return rc;
+}
+
+int websocket_read_piece(struct websocket_reader *r, struct blob *in, struct websocket_piece *ret)
+{
+    while (in->len > 0 || (r->in_frame && r->left == 0)) {
+        if (!r->in_frame) {
+            if (take_head_byte(r, in->data[0], SIZE_MAX) != 0) {
+                return -ERR_MALFORMED;
+            }
+            *in = blob_of(in->data + 1, in->len - 1);
+            continue;
+        }
+        enum websocket_kind kind;
+        struct blob whole;
+        size_t n = r->left < in->len ? r->left : in->len;
+        n = n < sizeof r->message ? n : sizeof r->message;
+        const bool first = r->message_len == 0;
+        take_payload(r, blob_of(in->data, n), 0);
+        *in = blob_of(in->data + n, in->len - n);
+        const bool last = r->left == 0 && end_frame(r, &kind, &whole);
+        if (!is_control(r)) {
+            *ret = (struct websocket_piece){blob_of(r->message, n), first, last};
+            return 1;
+        }
+    }
+    return 0;
 }
 
 uint8_t *websocket_frame(enum websocket_kind kind, const uint8_t *mask, uint8_t *payload,

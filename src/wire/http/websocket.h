@@ -38,6 +38,16 @@ void websocket_reader_init(struct websocket_reader *r, bool masked);
  * may have more. 0: all was taken. -ERR_MALFORMED, -ERR_TOO_LARGE: the connection has to end. */
 int websocket_read(struct websocket_reader *r, struct blob in, size_t *ret_used,
                    enum websocket_kind *ret_kind, struct blob *ret);
+
+struct websocket_piece {
+    struct blob data; /* a view into the reader until the next call; may be empty */
+    bool first;       /* no data of its message has come before */
+    bool last;
+};
+/* In place of websocket_read, for messages of any length. Takes bytes from the front of `in`, and skips control frames. 1: *ret is the
+ * next part of a message. 0: all was taken. -ERR_MALFORMED. */
+int websocket_read_piece(struct websocket_reader *r, struct blob *in, struct websocket_piece *ret);
+
 /* Writes the head of a whole message of `len` bytes so that it ends right before payload, and masks payload if there
  * is a mask (4 bytes). Returns where the head begins. */
 uint8_t *websocket_frame(enum websocket_kind kind, const uint8_t *mask, uint8_t *payload,
