@@ -153,7 +153,7 @@ static void drop_words(struct client *c)
 static void move(struct client *c)
 {
     tls_pipes_move(&c->p);
-    if (c->p.broken) {
+    if (c->p.broken || c->p.mute) {
         client_close(c);
         return;
     }

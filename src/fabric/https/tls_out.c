@@ -8,11 +8,12 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define HANDSHAKE_MS 10000u
-#define LAST_WORDS_MS 10000u /* the service has so long to end after the caller did */
+#define LAST_WORDS_MS 10000u /* for the service to end after the caller has closed its socket */
 #define WARNINGS_MAX 4
 #define HOST_MAX 256
 #define FAILURE_MAX 4096
@@ -89,12 +90,21 @@ static void fail_handshake(struct tls_out *t, const struct errmsg *em)
     end(t);
 }
 
+/* A caller that has only shut down its output still waits for the service. */
+static bool caller_is_gone(const struct tls_out *t)
+{
+    struct pollfd p = {.fd = t->p.plain};
+    return poll(&p, 1, 0) == 1;
+}
+
 static void on_deadline(uv_timer_t *timer)
 {
     struct tls_out *t = timer->data;
     struct errmsg em = ERRMSG_INIT;
     if (t->shaken) {
-        end(t);
+        if (caller_is_gone(t)) {
+            end(t);
+        }
         return;
     }
     (void)errmsg_set(&em, -ERR_TIMEOUT, "the handshake exceeded the limit of %u seconds",
@@ -109,21 +119,31 @@ static void watch(uv_poll_t *p, int events)
     CHECK((events == 0 ? uv_poll_stop(p) : uv_poll_start(p, events, on_ready)) == 0);
 }
 
+/* After the service has ended, the caller's socket stays open until the caller ends too. Otherwise one more write, such as a ping,
+ * would fail, and the caller would drop the end of the response that it still holds for a slow reader. */
 static void move(struct tls_out *t)
 {
-    tls_pipes_move(&t->p);
     const struct pipe *in = &t->p.in, *out = &t->p.out;
-    if (t->p.broken || (in->ended && !pipe_waits(in))) {
+    tls_pipes_move(&t->p);
+    if (t->p.broken) {
+        t->p.broken = false;
+        t->p.in.ended = t->p.mute = true;
+        tls_pipes_move(&t->p);
+    }
+    const bool caller_ended = out->ended && !pipe_waits(out);
+    if (t->p.deaf || (t->p.told_end && caller_ended)) {
         end(t); /* the caller reads what is left, and then the end */
         return;
     }
-    if (out->ended && !pipe_waits(out) && !t->said_end) {
+    if (caller_ended && !t->said_end) {
         t->said_end = true;
         (void)gnutls_bye(t->p.tls, GNUTLS_SHUT_WR);
-        CHECK(uv_timer_start(&t->deadline, on_deadline, LAST_WORDS_MS, 0) == 0);
+    }
+    if ((caller_ended || in->ended) && !uv_is_active((uv_handle_t *)&t->deadline)) {
+        CHECK(uv_timer_start(&t->deadline, on_deadline, LAST_WORDS_MS, LAST_WORDS_MS) == 0);
     }
     watch(&t->service_poll,
-          (pipe_waits(in) ? 0 : UV_READABLE) | (pipe_waits(out) ? UV_WRITABLE : 0));
+          (pipe_waits(in) || in->ended ? 0 : UV_READABLE) | (pipe_waits(out) ? UV_WRITABLE : 0));
     watch(&t->plain_poll,
           (pipe_waits(out) || out->ended ? 0 : UV_READABLE) | (pipe_waits(in) ? UV_WRITABLE : 0));
 }

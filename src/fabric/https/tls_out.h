@@ -40,7 +40,7 @@ struct tls_out_options {
     uint8_t fingerprint[32]; /* SHA-256 of the certificate */
 };
 
-/* Takes service, a connected socket, also on an error. *ret: a non-blocking stream, the caller's. It ends when the service does or
+/* Takes service, a connected socket, also on an error. *ret: a non-blocking stream, the caller's. Its input ends when the service does or
  * there is no handshake within ten seconds; when the caller closes it, all ends. -ERR_IO: no files are left. */
 int tls_out_open(uv_loop_t *loop, int service, const struct tls_out_options *options, int *ret,
                  struct errmsg *em);

@@ -67,15 +67,13 @@ static bool write_tls(struct tls_pipes *t)
     if (!pipe_waits(p)) {
         return false;
     }
-    ssize_t n = gnutls_record_send(t->tls, p->data + p->at, p->len - p->at);
+    ssize_t n = t->mute ? GNUTLS_E_PUSH_ERROR
+                        : gnutls_record_send(t->tls, p->data + p->at, p->len - p->at);
     if (n == GNUTLS_E_AGAIN || n == GNUTLS_E_INTERRUPTED) {
         return false;
     }
-    if (n < 0) {
-        t->broken = true;
-        return false;
-    }
-    p->at += (size_t)n;
+    t->mute = n < 0;
+    p->at = t->mute ? p->len : p->at + (size_t)n;
     return true;
 }
 

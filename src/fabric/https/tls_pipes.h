@@ -20,7 +20,9 @@ struct tls_pipes {
     struct pipe in, out; /* from the other end of TLS, to it */
     bool told_end;       /* the plain side knows that nothing more comes */
     bool deaf;           /* the plain side listens no more; whoever speaks TLS may not have ended */
-    bool broken;         /* TLS cannot go on */
+    bool
+        mute; /* sending has failed, so `out` is discarded; the other end's last bytes can still be read */
+    bool broken; /* TLS cannot go on */
 };
 
 /* Moves all that can be moved now. This ends by itself: the plain socket holds only so much, and its other end is
