@@ -2,12 +2,14 @@
 #include "agent/access/session_recording.h"
 
 #include "agent/observer/observer.h"
+#include "base/text.h"
 
 struct stream_transcript {
     struct transcript base;
     struct stream *stream;
     struct buf line;
     uint64_t connection;
+    char size[16]; /* of its terminal; "": unknown */
     bool unreadable;
 };
 
@@ -21,11 +23,36 @@ static struct session_recording *recording_of(struct transcript *t)
     return from_base(t)->stream->session->own_recording;
 }
 
-static void on_terminal(struct transcript *t, char kind, struct blob data)
+static void queue_line(struct transcript *t, char kind, struct blob data)
 {
     struct session_recording *r = recording_of(t);
     if (cast_is_open(&r->cast)) {
         cast_queue(&r->cast, kind, data);
+    }
+}
+
+/* The terminals of a session share one screen. As for SSH, a marker names the channel whenever another one has output. */
+static void on_terminal(struct transcript *t, char kind, struct blob data)
+{
+    struct stream_transcript *own = from_base(t);
+    struct session_recording *r = recording_of(t);
+    const bool was_shown = r->shown_channel == own->connection;
+    r->shown_channel = own->connection;
+    if (kind == 'r') {
+        text_copy(own->size, sizeof own->size, data);
+    }
+    if (kind == 'm' || !was_shown) {
+        buf_clear(&own->line);
+        buf_addf(&own->line, "channel %llu%s", (unsigned long long)own->connection,
+                 kind == 'm' ? ": " : "");
+        buf_add(&own->line, data.data, kind == 'm' ? data.len : 0);
+        queue_line(t, 'm', buf_blob(&own->line));
+    }
+    if (own->size[0] != '\0' && (kind == 'r' || !was_shown)) {
+        queue_line(t, 'r', blob_str(own->size));
+    }
+    if (kind == 'o') {
+        queue_line(t, 'o', data);
     }
 }
 
@@ -36,7 +63,7 @@ static void on_event(struct transcript *t, enum event_verb verb, struct blob nam
         .connection = own->connection, .verb = verb, .name = name, .text = text};
     buf_clear(&own->line);
     recording_event_put(&e, &own->line);
-    on_terminal(t, 'e', buf_blob(&own->line));
+    queue_line(t, 'e', buf_blob(&own->line));
 }
 
 static void on_audit(struct transcript *t, struct ssh_command entry, struct blob text)
