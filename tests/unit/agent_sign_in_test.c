@@ -179,7 +179,7 @@ static void test_an_http_request_is_sent_with_credentials_of_the_node(void **sta
         {"Basic abc=",
          SAYS(CLIENT, GET "Connection: keep-alive, Upgrade\r\nUpgrade: websocket\r\n\r\n",
               GET
-              "Upgrade: websocket\r\nConnection: Upgrade\r\nAuthorization: Basic abc=\r\n\r\n")},
+              "Connection: Upgrade\r\nUpgrade: websocket\r\nAuthorization: Basic abc=\r\n\r\n")},
     };
     static const char *const refused[] = {
         "PRI * HTTP/2.0\r\n\r\n",

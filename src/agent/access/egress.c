@@ -313,7 +313,9 @@ void egress_opened(struct stream *st, int rc, const char *detail)
 {
     struct session *s = st->session;
     struct way *w = st->way;
-    egress_audit_outcome(s, rc);
+    if (rc != 0 || !st->outcome_follows) {
+        egress_audit_outcome(s, rc);
+    }
     if (rc != 0) {
         s->a->counts.refused++;
         st->way = NULL;

@@ -54,7 +54,8 @@ struct stream {
     } rights;
     struct transcript *transcript; /* may be NULL, as the next */
     struct observer *observer;
-    bool left; /* the next process goes on with it */
+    bool outcome_follows; /* the stream opens before its login is known to work */
+    bool left;            /* the next process goes on with it */
     bool
         by_tls; /* this process speaks it with the service, or filters the stream: nobody can go on */
     char desk[PROTOCOL_MAX_BYTES +

@@ -113,6 +113,7 @@ void egress_signing_new(struct stream *st, const struct config_lease *l, struct 
     text_copy(g->hosts[1], sizeof g->hosts[1], l->alias);
     protocol_target_host(l->target, g->hosts[2]);
     st->signing = g;
+    st->outcome_follows = g->family == FAMILY_KUBERNETES;
     access_hold(g->a);
 }
 
@@ -134,12 +135,42 @@ static void log_failure(const struct signing *g, int rc, const struct errmsg *em
 }
 
 static void go_on(struct signing *g);
+static void prepare_talk(struct signing *g);
+
+/* A Kubernetes client gets the failure as the response to its request, which is recorded like any other. */
+static void refuse_request(struct signing *g)
+{
+    if (g->talk.step == NULL) {
+        prepare_talk(g);
+    }
+    g->talk.failed = true;
+    g->talk.need = SIGN_IN_NEEDS_NOTHING;
+    g->paused = false;
+    go_on(g);
+}
+
+/* A Kubernetes login has succeeded only when the API server has accepted the token and the impersonation. */
+static void report_outcome(struct signing *g)
+{
+    struct errmsg em = ERRMSG_INIT;
+    if (g->talk.refusal != NULL) {
+        log_failure(g, errmsg_set(&em, -ERR_SECRET, "%s", g->talk.refusal), &em);
+    }
+    if (g->talk.failed || g->talk.refusal != NULL) {
+        egress_audit_outcome(g->stream->session, -ERR_SECRET);
+    } else if (g->talk.state == SIGN_IN_OVER) {
+        egress_audit_outcome(g->stream->session, 0);
+    }
+    g->talk.refusal = NULL;
+}
 
 void signing_fail(struct signing *g, int rc, const struct errmsg *em)
 {
     struct stream *st = g->stream;
     log_failure(g, rc, em);
-    if (g->open && g->paused) { /* the client waits for an answer in its own protocol */
+    if (g->family == FAMILY_KUBERNETES && !g->talk.failed && g->talk.state != SIGN_IN_OVER) {
+        refuse_request(g);
+    } else if (g->open && g->paused) { /* the client waits for an answer in its own protocol */
         g->paused = false;
         (void)sign_in_refuse(&g->talk, SIGN_IN_NO_DETAILS);
         go_on(g);
@@ -223,7 +254,7 @@ static void hand_over(struct signing *g)
     }
     send_service(g, &g->talk.from_client);
     send_client(g, &g->talk.from_service);
-    if (g->has_identity && !g->talk.switched) {
+    if (g->talk.put_identity != NULL && !g->talk.switched) {
         st->request_body = g->talk.asks;
         st->duct.admit = admit_request_body;
         st->by_tls = true;
@@ -367,6 +398,9 @@ static void go_on(struct signing *g)
         duct_writable(&st->duct);
     }
     confirm(g);
+    if (g->family == FAMILY_KUBERNETES) {
+        report_outcome(g);
+    }
     if (rc != 0) {
         g->paused = false;
         signing_fail(g, rc, &em);
@@ -386,23 +420,40 @@ static void go_on(struct signing *g)
 
 static void listen_to(struct signing *g);
 
+/* The client has closed its side without a request. During the handshake, a whole request may still be waiting. */
+static void end_if_client_left(struct stream *st)
+{
+    const struct signing *g = st->signing;
+    if (g != NULL && st->duct.peer_ended && !st->duct.over && !g->talk.passing &&
+        g->talk.state != SIGN_IN_REFUSED && g->tls.pending == NULL) {
+        duct_end(&st->duct, 0, "");
+    }
+}
+
 static void on_tls_done(struct tls_out_waiter *w, int rc, const struct errmsg *why)
 {
     struct signing *g = container_of(w, struct signing, tls);
+    struct stream *st = g->stream;
     struct errmsg em = ERRMSG_INIT;
-    if (g->stream->duct.over) {
+    if (st->duct.over) {
         return;
     }
     if (rc != 0) {
-        signing_fail(g, errmsg_set(&em, -ERR_SECRET, "TLS with the service failed: %s", why->text),
+        signing_fail(g,
+                     errmsg_set(&em, -ERR_SECRET, "TLS with the service failed: %s%s", why->text,
+                                g->ca.len == 0
+                                    ? ""
+                                    : "; check the resource's target, and that the secret's .ca "
+                                      "file has the service's CA certificate"),
                      &em);
-        return;
+    } else {
+        g->paused = false;
+        g->talk.by_tls = true;
+        g->talk.need = SIGN_IN_NEEDS_NOTHING;
+        listen_to(g);
+        go_on(g);
     }
-    g->paused = false;
-    g->talk.by_tls = true;
-    g->talk.need = SIGN_IN_NEEDS_NOTHING;
-    listen_to(g);
-    go_on(g);
+    end_if_client_left(st);
 }
 
 /* Its socket goes to who speaks TLS there, and another one takes its place here. */
@@ -459,7 +510,7 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
         buf_add(&g->talk.from_service, buf->base, (size_t)n);
     }
     bool idle = !g->asked && g->open; /* nobody wanted anything for too long */
-    if (n < 0 && (idle || g->talk.passing)) {
+    if (n < 0 && (idle || (g->talk.passing && g->family != FAMILY_KUBERNETES))) {
         duct_end(&g->stream->duct, -ERR_CLOSED,
                  idle ? "" : "the service closed the connection without responding");
     } else if (n < 0 || g->talk.from_service.err != 0) {
@@ -481,10 +532,7 @@ void egress_sign_in_heard(struct stream *st)
     if (st->signing != NULL && st->signing->open && !st->duct.over) {
         go_on(st->signing);
     }
-    if (st->signing != NULL && st->duct.peer_ended && !st->duct.over &&
-        !st->signing->talk.passing && st->signing->talk.state != SIGN_IN_REFUSED) {
-        duct_end(&st->duct, 0, ""); /* without a request */
-    }
+    end_if_client_left(st);
 }
 
 /* The lease is read for each request, because a browser may open a connection long before it uses it. */
@@ -518,9 +566,8 @@ static int check_secret(struct signing *g, struct errmsg *em)
     return rc;
 }
 
-static void begin_talk(struct signing *g)
+static void prepare_talk(struct signing *g)
 {
-    struct errmsg em = ERRMSG_INIT;
     CHECK(sign_in_begin(&g->talk, blob_str(g->protocol), buf_blob(&g->secret)));
     for (size_t i = 0; i < SIGN_IN_HOSTS_MAX; i++) {
         g->talk.hosts[i] = g->hosts[i];
@@ -530,6 +577,12 @@ static void begin_talk(struct signing *g)
     g->talk.without_secret = !g->has_secret;
     g->until_ms = clock_mono_ms() + SERVICE_MS;
     g->talk.requires_tls = g->ca.len > 0 || g->family == FAMILY_KUBERNETES;
+}
+
+static void begin_talk(struct signing *g)
+{
+    struct errmsg em = ERRMSG_INIT;
+    prepare_talk(g);
     const int rc = check_secret(g, &em);
     if (rc != 0) {
         signing_fail(g, rc, &em);

@@ -116,9 +116,8 @@ static unsigned count(const struct http1_head *h, const char *name)
     return n;
 }
 
-/* NULL: it is signed. Otherwise why not, and *ret_status. */
-static const char *refusal_of(const struct sign_in *s, const struct http1_head *h,
-                              const char **ret_status)
+const char *http_request_refusal(const struct sign_in *s, const struct http1_head *h,
+                                 const char **ret_status)
 {
     struct host host = {.name = "localhost", .port = "80"};
     *ret_status = "403 Forbidden";
@@ -132,10 +131,10 @@ static const char *refusal_of(const struct sign_in *s, const struct http1_head *
         *ret_status = "400 Bad Request";
         return "The request has a duplicate Host or Origin header, or its target is not a path.";
     }
-    /* A service that declines the WebSocket keeps the connection, and could read the body as another request. */
-    if (s->put_identity != NULL && h->websocket && h->framing != HTTP1_NO_BODY) {
+    /* A service that declines the upgrade keeps the connection, and could read the body as another request. */
+    if (s->put_identity != NULL && (h->websocket || h->spdy) && h->framing != HTTP1_NO_BODY) {
         *ret_status = "400 Bad Request";
-        return "A WebSocket request must not have a body.";
+        return "A request for an upgrade must not have a body.";
     }
     /* The reverse proxy has applied its own rules for origins, which include the SSO callbacks. */
     if (s->public_host != NULL && http1_is(http1_value(h, "Host"), s->public_host)) {
@@ -182,7 +181,8 @@ static bool is_replaced(const struct sign_in *s, struct blob name)
            (s->put_identity != NULL && http1_name_starts_with(name, "X-Rap-"));
 }
 
-static int put_request(struct sign_in *s, const struct http1_head *h, struct buf *out)
+static int put_request(struct sign_in *s, const struct http1_head *h,
+                       bool (*is_dropped)(struct blob name), struct buf *out)
 {
     struct blob rest = h->fields;
     struct http1_field f;
@@ -190,14 +190,15 @@ static int put_request(struct sign_in *s, const struct http1_head *h, struct buf
     http1_put_target(h->target, out);
     buf_addf(out, " HTTP/1.%u\r\n", h->minor);
     while (http1_next_field(&rest, &f)) {
-        if (!http1_is_for_hop(h, &f) && !is_replaced(s, f.name)) {
+        if (!http1_is_for_hop(h, &f) && !is_replaced(s, f.name) &&
+            (is_dropped == NULL || !is_dropped(f.name))) {
             buf_add(out, f.line.data, f.line.len);
             buf_add_str(out, "\r\n");
         }
     }
     /* Of other upgrades (h2c) the service would talk on in a protocol that nobody here follows. */
-    buf_add_str(out, h->websocket ? "Upgrade: websocket\r\nConnection: Upgrade\r\n"
-                                  : "Connection: close\r\n");
+    const char *upgrade = http1_upgrade_fields(h);
+    buf_add_str(out, upgrade != NULL ? upgrade : "Connection: close\r\n");
     const int rc = s->put_identity == NULL ? 0 : s->put_identity(s, out);
     if (rc != 0) {
         return rc;
@@ -207,6 +208,26 @@ static int put_request(struct sign_in *s, const struct http1_head *h, struct buf
         put_credentials(s->secret, out);
     }
     buf_add_str(out, "\r\n");
+    return 0;
+}
+
+int http_forward_head(struct sign_in *s, const struct http1_head *h,
+                      bool (*is_dropped)(struct blob name))
+{
+    /* The buffer grows only once, because growing would leave copies of the secret behind. */
+    (void)buf_grow(&s->to_service,
+                   h->len + 2 * (h->target.len + s->secret.len) + IDENTITY_HEADERS_MAX);
+    buf_clear(&s->to_service);
+    const int rc = put_request(s, h, is_dropped, &s->to_service);
+    if (rc != 0) {
+        buf_clear(&s->to_service);
+        return rc;
+    }
+    text_copy(s->method, sizeof s->method, h->method);
+    s->upgrades = h->websocket;
+    s->passing = true;
+    http1_body_begin(h, &s->asks);
+    sign_in_drop(&s->from_client, h->len);
     return 0;
 }
 
@@ -243,7 +264,7 @@ static void pass_answer(struct sign_in *s)
     }
 }
 
-static int passes(struct sign_in *s, struct errmsg *em)
+int http_forward_body(struct sign_in *s, struct errmsg *em)
 {
     struct blob piece;
     size_t at = 0;
@@ -261,6 +282,15 @@ static int passes(struct sign_in *s, struct errmsg *em)
         at += taken;
     }
     sign_in_drop(&s->from_client, at);
+    return 0;
+}
+
+static int passes(struct sign_in *s, struct errmsg *em)
+{
+    const int rc = http_forward_body(s, em);
+    if (rc != 0) {
+        return rc;
+    }
     pass_answer(s);
     if (s->state != SIGN_IN_OVER) {
         return 0;
@@ -288,24 +318,15 @@ static int client_head(struct sign_in *s, struct errmsg *em)
                                     "the client did not send a valid HTTP/1.1 request, which this "
                                     "resource requires");
     }
-    const char *why = refusal_of(s, &h, &status);
+    h.spdy = false; /* only Kubernetes may use it */
+    const char *why = http_request_refusal(s, &h, &status);
     if (why != NULL) {
         return refuse(s, status, why);
     }
-    (void)buf_grow(&s->to_service,
-                   h.len + 2 * (h.target.len + s->secret.len) +
-                       IDENTITY_HEADERS_MAX); /* once: growing leaves copies behind */
-    buf_clear(&s->to_service);
-    if (put_request(s, &h, &s->to_service) != 0) {
-        buf_clear(&s->to_service);
+    if (http_forward_head(s, &h, NULL) != 0) {
         return refuse(s, "403 Forbidden",
                       "The serving node has no valid lease with your identity. Try again.");
     }
-    text_copy(s->method, sizeof s->method, h.method);
-    s->upgrades = h.websocket;
-    s->passing = true;
-    http1_body_begin(&h, &s->asks);
-    sign_in_drop(&s->from_client, h.len);
     return sign_in_next(s, passes);
 }
 

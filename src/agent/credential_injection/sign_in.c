@@ -7,9 +7,8 @@ static const struct {
     const char *protocol;
     sign_in_fn begin;
 } known[] = {
-    {"http", http_begin},
-    {"postgres", postgres_begin},
-    {"postgresql", postgres_begin},
+    {"http", http_begin},         {"kubernetes", kubernetes_begin},
+    {"postgres", postgres_begin}, {"postgresql", postgres_begin},
     {"vnc", vnc_begin},
 };
 

@@ -45,6 +45,8 @@ struct sign_in {
     enum sign_in_need need;
     bool requires_tls; /* the resource has a CA file, so nothing secret may be sent without TLS */
     bool by_tls;
+    /* Kubernetes: the caller cannot log in, and has logged the cause. The steps continue, in order to refuse the client's request. */
+    bool failed;
     char wanted_role[SSH_LOGIN_MAX_BYTES + 2]; /* a longer name is cut, and matches no role */
     bool has_wanted_role;      /* the lease lists it; otherwise the secret's first line is used */
     const char *user, *groups; /* the caller's; commas separate the groups */
@@ -66,8 +68,9 @@ struct sign_in {
         size_t salt_len;
         int rounds;
         bool done;
-    } stretch;           /* a password, the work */
-    const char *refusal; /* the service has said no, and may still say why */
+    } stretch; /* a password, the work */
+    const char *
+        refusal; /* the service has said no, and may still say why; Kubernetes: for the caller's log */
     /* Of a web page: names by which people know it, beside those of this host itself (the caller's); and its request. */
     const char *hosts[SIGN_IN_HOSTS_MAX];
     const char
@@ -75,7 +78,7 @@ struct sign_in {
     /* Appends the identity headers of the request. NULL: the resource has no --identity. */
     int (*put_identity)(struct sign_in *s, struct buf *out);
     bool without_secret; /* the request keeps its own Authorization */
-    bool switched;       /* the service has accepted the WebSocket */
+    bool switched;       /* the service has accepted the upgrade */
     char method[16];
     struct http1_body asks;
     /* The request asks for a WebSocket; the service has the whole request, and the program may have ended. */
@@ -110,7 +113,17 @@ void sign_in_drop(struct buf *b, size_t len);
 const char *sign_in_quote(struct blob text, char out[104]);
 
 int postgres_begin(struct sign_in *s, struct errmsg *em);
+int kubernetes_begin(struct sign_in *s, struct errmsg *em);
 int http_begin(struct sign_in *s, struct errmsg *em);
+/* Returns NULL if the request may be sent with the node's credential. Otherwise returns the reason, and sets the status line. */
+const char *http_request_refusal(const struct sign_in *s, const struct http1_head *h,
+                                 const char **ret_status);
+/* Moves the head from from_client to to_service, without the fields that `is_dropped` selects, and with those of put_identity and the
+ * secret. `is_dropped` may be NULL. Returns the error of put_identity. */
+int http_forward_head(struct sign_in *s, const struct http1_head *h,
+                      bool (*is_dropped)(struct blob name));
+/* Moves as much of the request's body as has arrived. -ERR_MALFORMED. */
+int http_forward_body(struct sign_in *s, struct errmsg *em);
 /* With identity headers, the service must get nothing after the request, because the client could name any user there. Returns how
  * many bytes at the front of `in` still belong to the request's body. A malformed body, or one with trailer fields, is cut off. */
 size_t http_admit_body(struct http1_body *body, struct blob in);
