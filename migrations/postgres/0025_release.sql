@@ -88,3 +88,6 @@ ALTER TABLE rap.access_grants ADD COLUMN "zone_rule" text;
 
 ALTER TABLE rap.node_latest_state ADD COLUMN "services" text;
 ALTER TABLE rap.node_latest_state ADD COLUMN "services_reported_at" bigint;
+
+ALTER TABLE rap.access_grants ADD COLUMN "role_terms" bigint;
+ALTER TABLE rap.organization_resources ADD COLUMN "has_roles" bigint;

@@ -109,3 +109,7 @@ CREATE INDEX access_grants_by_zone_rule ON access_grants (zone_rule) WHERE zone_
 -- The states of a node's services in its last recorded report, as a JSON object (nouns/membership/heartbeat.h).
 ALTER TABLE node_latest_state ADD COLUMN services TEXT;
 ALTER TABLE node_latest_state ADD COLUMN services_reported_at INTEGER;
+
+-- Kubernetes groups and database roles (nouns/access/resource_credential.h).
+ALTER TABLE access_grants ADD COLUMN role_terms INTEGER;         -- enum role_term; NULL for a grant of an earlier level
+ALTER TABLE organization_resources ADD COLUMN has_roles INTEGER; -- 1 or NULL

@@ -100,9 +100,10 @@ static void judge_grant(const struct access_case *c, const struct access_questio
     const bool tries = g->record == RECORD_TRY || c->resource.record == RECORD_TRY;
     const bool keyless = ssh && !c->resource.self_service && !wireguard &&
                          q->device.organization[0] == '\0';
-    *p = (struct grant_part){.grant = g, .accounts = "", .expires_at_ms = g->expires_at_ms};
+    *p = (struct grant_part){.grant = g, .expires_at_ms = g->expires_at_ms};
     if (keyless && strcmp(g->ssh_logins, "none") != 0) {
-        p->accounts = g->ssh_logins[0] == '\0' ? c->subject.own_account : g->ssh_logins;
+        (void)snprintf(p->accounts, sizeof p->accounts, "%s",
+                       g->ssh_logins[0] == '\0' ? c->subject.own_account : g->ssh_logins);
     }
     p->record = must ? RECORD_MUST : tries && (ssh || desktop) ? RECORD_TRY : RECORD_OFF;
     p->clipboard_shut = desktop ? g->clipboard_shut : 0;

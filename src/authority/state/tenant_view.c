@@ -30,7 +30,8 @@
 
 #define GRANT_COLUMNS                                                                        \
     " id cluster_id subject_kind resource_id organization_id pattern expires_at max_session_ms" \
-    " hours zone_rule approval ssh_logins record clipboard access_rules wireguard selector parent_grant_id created_at "
+    " hours zone_rule approval ssh_logins record clipboard access_rules wireguard selector parent_grant_id created_at" \
+    " role_terms "
 /* A team's id joins its grants to the organization's users. The team itself is not visible. */
 #define GRANT_SUBJECT \
     ONLY_IF("t.subject_kind = 'team' OR " MEMBER("t.subject_id") " OR " OWN_RESOURCE("t.subject_id"), subject_id)
@@ -47,7 +48,8 @@
 #define RESOURCE_COLUMNS                                                                     \
     " id cluster_id organization_id name protocol target_ref local_allowed purpose"          \
     " identity tls_verify sso_callbacks"                                                     \
-    " legacy_rdp_allowed check_interval_ms self_service record labels created_at updated_at "
+    " legacy_rdp_allowed check_interval_ms self_service record labels created_at updated_at" \
+    " has_roles "
 
 /* A login in an audit event is visible if it belongs to a member who already existed at the time of the event. */
 #define MEMBER_NAMED(login)                                                                  \

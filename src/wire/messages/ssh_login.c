@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-bool ssh_login_is_valid(struct blob login)
+static bool is_valid(struct blob login, const char *more_letters)
 {
     static const char letters[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.@+-";
@@ -13,11 +13,22 @@ bool ssh_login_is_valid(struct blob login)
     for (size_t i = 0; i < login.len; i++) {
         if (login.data[i] == '\\' && !has_domain && i > 0 && i + 1 < login.len) {
             has_domain = true;
-        } else if (memchr(letters, login.data[i], sizeof letters - 1) == NULL) {
+        } else if (memchr(letters, login.data[i], sizeof letters - 1) == NULL &&
+                   memchr(more_letters, login.data[i], strlen(more_letters)) == NULL) {
             return false;
         }
     }
     return true;
+}
+
+bool ssh_login_is_valid(struct blob login)
+{
+    return is_valid(login, "");
+}
+
+bool role_name_is_valid(struct blob name)
+{
+    return is_valid(name, ":$/");
 }
 
 void access_request_set_ssh_login(struct access_request *rq, struct blob login)

@@ -7,6 +7,8 @@
 /* Accepts up to SSH_LOGIN_MAX_BYTES letters, digits and _ . @ + -, with no - at the start. One backslash may separate a domain
  * from the name, as in CORP\jane. OpenSSH reads such a name literally in its options and in a quoted ProxyCommand. */
 bool ssh_login_is_valid(struct blob login);
+/* A Kubernetes group or a database role can also contain : $ and /. Such a name must never reach ssh or sshd. */
+bool role_name_is_valid(struct blob name);
 
 /* Older nodes refuse a request whose ssh_login is too long, so a long name travels in a field that they skip. */
 void access_request_set_ssh_login(struct access_request *rq, struct blob login);

@@ -3,7 +3,7 @@
 /* clang-format off */
 
 ANSWER(access, COL("ID", "id", ID) COL("USER", "login", TEXT) COL("RESOURCE", "resource_name", TEXT)
-       COL("ACCOUNT", "account", TEXT, "The Unix accounts for keyless SSH, separated by commas; null if there are none")
+       COL("ACCOUNT", "account", TEXT, "The Unix accounts, Kubernetes groups or database roles, separated by commas; null if there are none")
        COL("DURATION", "duration", TEXT, "duration_ms as text, such as 90m")
        COL("REASON", "reason", TEXT, "The requester's reason; null if a connection attempt created the request")
        COL("STATUS", "status", STATE, "pending, approved, denied, cancelled, expired or revoked")
@@ -18,7 +18,7 @@ ANSWER(access, COL("ID", "id", ID) COL("USER", "login", TEXT) COL("RESOURCE", "r
             "The caller's relation to the request: requester, reviewer, administrator, organization_admin or auditor"))
 
 ANSWER(eligible, COL("RESOURCE", "resource_name", TEXT) COL("PROTOCOL", "protocol", TEXT)
-       COL("ACCOUNTS", "accounts", TEXT, "The Unix accounts that can be requested, separated by commas")
+       COL("ACCOUNTS", "accounts", TEXT, "The Unix accounts, Kubernetes groups or database roles that can be requested, separated by commas")
        COL("MAX DURATION", "max_duration", TEXT) COL("REVIEWERS", "reviewers", TEXT) COL("SCHEDULE", "hours", TEXT)
        KEYS(TEXT, "organization_id resource_id grant_id") KEYS(NUMBER, "max_duration_ms"))
 
@@ -29,7 +29,7 @@ ANSWER(explanation, KEYS(TEXT, "verdict", "allow, request or deny")
        KEYS(TEXT, "resource_verdict", "The verdict for a connection to the resource, whatever the account")
        KEYS(TEXT, "login resource account")
        KEYS(TEXT, "resource_id", "null if a user without a role has no grant for the resource, or it does not exist")
-       KEYS(TEXT, "accounts", "The Unix accounts for keyless SSH that need no request, separated by commas")
+       KEYS(TEXT, "accounts", "The Unix accounts, Kubernetes groups or database roles that need no request, separated by commas")
        KEYS(TIME, "at", "The time to which the answer applies")
        KEYS(TIME, "until", "With allow, the access lasts at least until this time; null if it has no end")
        KEYS(DOCS, "grants",
@@ -58,7 +58,7 @@ CHANGE(access, request, ACCESS_REQUEST_CREATE, SELF, "POST", "/v1/access-request
     .fields = {
         WORD("resource", "R", ""),
         NEED("reason", "TEXT", "Reason for the request, which the approver sees"),
-        OPTION("login", "ACCOUNT", "Unix account for keyless SSH (default: all accounts of the grant)"),
+        OPTION("login", "ACCOUNT", "Unix account for keyless SSH, Kubernetes group or database role (default: all of the grant)"),
         TIME("for", "T", "Duration of the access, counted from the approval (default: 1h)", .key = "for_ms")},
     .details = "You need a grant for the resource that requires approval: see `rap access eligible`. An approval applies "
         "to all of your devices.\n\n"
@@ -90,7 +90,7 @@ CALL(access, explain, INDEX, READ, SELF, "GET", "/v1/access-explanation", 200,
     .fields = {
         FILTER("resource", NULL, "The resource; required without refused"),
         FILTER("user", NULL, "The user, or node:NAME (default: the caller, on the calling device)"),
-        FILTER("account", NULL, "A Unix account for keyless SSH"),
+        FILTER("account", NULL, "A Unix account for keyless SSH, a Kubernetes group or a database role"),
         FILTER("refused", NULL, "With true, explain the last refused connection of the user or of the resource; 404 if there is none"),
         FILTER("at", "TIME", "Evaluate the current grants at this time, such as 2027-03-31T20:00:00+02:00")},
     .details = "The verdict is allow, request or deny. The answer also lists each grant that covers the resource, known "

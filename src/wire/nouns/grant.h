@@ -4,7 +4,8 @@
 
 ANSWER(grant, COL("NAME", "name", TEXT) COL("SUBJECT", "subject_name", TEXT) COL("KIND", "subject_kind", TEXT)
        COL("RESOURCE", "resource_name", TEXT, "The name of the resource, or the wildcard and labels that select resources")
-       COL("LOGINS", "ssh_logins", TEXT, "The Unix accounts for keyless SSH; null means the user's own name")
+       COL("LOGINS", "ssh_logins", TEXT,
+           "The Unix accounts for keyless SSH, the Kubernetes groups or the database roles; null selects the default")
        COL("RECORD", "record", TEXT, "try or must if sessions are recorded, otherwise null")
        COL("APPROVAL", "approval", FLAG) COL("EXPIRES", "expires_at", TIME) COL("SCHEDULE", "hours", TEXT)
        COL("MAX SESSION", "max_session", TEXT, "max_session_ms as a duration, such as 2h; null without a limit")
@@ -20,6 +21,9 @@ ANSWER(grant, COL("NAME", "name", TEXT) COL("SUBJECT", "subject_name", TEXT) COL
        KEYS(TEXT, "clipboard",
             "The clipboard restriction of browser desktops: in, out or none; null allows both directions")
        WIDE("WIREGUARD", "wireguard", TEXT, "deny if WireGuard devices cannot use the grant, otherwise null")
+       KEYS(TEXT, "ssh_only",
+            "The options that date from release 0.2.0 or earlier, and do not apply to databases and Kubernetes until they "
+            "are set again: login, record or login,record; otherwise null")
        WIDE("POLICY", "policy_name", TEXT, "The policy that owns the grant (see `rap help apply`); null if there is none"))
 
 QUERY(grant, list, grants, ORGANIZATION_ADMIN, "/v1/grants", "List grants",
@@ -40,7 +44,7 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
         OPTION("labels", "K=V", "Grant access to the resources that have all of these labels", .type = METHOD_STRS,
                .option = "label"),
         OPTION("name", "NAME", "Name of the grant, which also allows several grants for one subject, resource and account"),
-        OPTION("login", "L", "Unix accounts for keyless SSH, such as dev,root, or none (default: the user's own name)"),
+        OPTION("login", "L", "Unix accounts for keyless SSH, Kubernetes groups or database roles, such as dev,root, or none"),
         OPTION("to", "RULE",
                "Allow only these addresses and ports of a subnet, such as 10.20.3.0/24:22,443 (default: all)",
                .type = METHOD_STRS),
@@ -57,8 +61,11 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
         OPTION("record", "off|try|must",
                "Session recording; with must, a session that cannot be recorded is refused (default: off)")},
     .details = "Specify exactly one of --user, --team, --node, --group and --network. Specify --resource, --label or both: "
-        "`--resource 'ORG/*'` selects by label in an organization. The option --login applies to "
-        "hosts on which `rap ssh-server on` has enabled keyless SSH.\n\n"
+        "`--resource 'ORG/*'` selects by label in an organization.\n\n"
+        "The option --login applies to hosts on which `rap ssh-server on` has enabled keyless SSH, and to Kubernetes and "
+        "database resources that have a credential. Without it, a user gets the Unix account with the user's own name, no "
+        "Kubernetes group, and the first database role of the secret. The value none gives no Unix account, and otherwise "
+        "means the same.\n\n"
         "A schedule ends with a time zone, which follows daylight saving time, or with a fixed offset such as +01:00. "
         "Without either, its times are UTC.\n\n"
         "An access rule has the form [tcp:|udp:|icmp:]ADDRESS[:PORTS]. ADDRESS is an IP address or a CIDR. PORTS is "
@@ -79,7 +86,7 @@ CHANGE(grant, set, GRANT_SET, ORGANIZATION_ADMIN, "PATCH", "/v1/grants/{id}", 20
         OPTION("resource", "R", "Resource name or wildcard that the grant covers from now on"),
         OPTION("labels", "K=V", "Cover the resources that have all of these labels; replaces the grant's labels",
                .type = METHOD_STRS, .option = "label"),
-        OPTION("login", "L", "Unix accounts for keyless SSH, such as dev,root, or none"),
+        OPTION("login", "L", "Unix accounts for keyless SSH, Kubernetes groups or database roles, such as dev,root, or none"),
         OPTION("to", "RULE", "Allow only these addresses and ports of a subnet; replaces the grant's rules",
                .type = METHOD_STRS),
         TIME("for", "T", "Remaining lifetime of the grant, counted from now", .key = "for_ms"),
@@ -108,7 +115,7 @@ CHANGE(grant, delete, GRANT_DELETE, ORGANIZATION_ADMIN, "DELETE", "/v1/grants/{i
     "Delete a grant and close the sessions that depend on it", .fields = {ID("GRANT")},
     .details = "GRANT is the grant's name, its ID, SUBJECT/RESOURCE or SUBJECT/ACCOUNT@RESOURCE. If it matches several "
         "grants, the command lists them, deletes none and exits with 5.",
-    .done = "Deleted grant [{answer.name}|{answer.subject_name}/{answer.resource_name}|{id}][ (SSH accounts: {answer.ssh_logins})]. "
+    .done = "Deleted grant [{answer.name}|{answer.subject_name}/{answer.resource_name}|{id}][ (logins: {answer.ssh_logins})]. "
         "Sessions that depend on the grant close " REVOCATION_TIME ".")
 
 ANSWER(who, COL("USER", "login", TEXT) COL("TEAM", "team_name", TEXT) COL("RESOURCE", "resource_name", TEXT)
@@ -131,7 +138,7 @@ ANSWER(user_access, COL("RESOURCE", "resource_name", TEXT) COL("ORGANIZATION", "
        COL("SOURCE", "source", TEXT, "user, team, or request for an approved access request")
        COL("TEAM", "team_name", TEXT)
        WIDE("SELECTED BY", "selected_by", TEXT, "The grant's wildcard and labels; null if it names the resource")
-       COL("LOGINS", "ssh_logins", TEXT, "The Unix accounts for keyless SSH, or none; null for other protocols")
+       COL("LOGINS", "ssh_logins", TEXT, "The Unix accounts, Kubernetes groups or database roles, or none; null if the resource has no such names")
        COL("RECORD", "record", TEXT) COL("APPROVAL", "approval", FLAG) COL("EXPIRES", "expires_at", TIME)
        COL("SCHEDULE", "hours", TEXT) COL("MAX SESSION", "max_session", TEXT) COL("TO", "access_rules", TEXT)
        COL("WIREGUARD", "wireguard", TEXT, "deny if WireGuard devices cannot use the grant, otherwise null")

@@ -3,7 +3,7 @@
 /* clang-format off */
 
 ANSWER(lease, COL("USER", "login", TEXT) COL("RESOURCE", "resource_name", TEXT) COL("FROM", "entry_node_name", TEXT)
-       COL("ACCOUNT", "account", TEXT, "For a pending lease, the Unix accounts that an approval opens")
+       COL("ACCOUNT", "account", TEXT, "For a pending lease, the Unix accounts, Kubernetes groups or database roles that an approval opens")
        COL("DURATION", "duration", TEXT, "For a pending lease, how long an approval lasts, such as 8h")
        COL("STATUS", "status", STATE) COL("EXPIRES", "expires_at", TIME) COL("ID", "id", ID)
        KEYS(TEXT, "cluster_id user_id device_id device_name resource_id organization_id service_class")

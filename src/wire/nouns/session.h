@@ -9,7 +9,7 @@ ANSWER(session, COL("USER", "login", TEXT) COL("RESOURCE", "resource_name", TEXT
        KEYS(TEXT, "egress_node_name") KEYS(NUMBER, "bytes_in bytes_out")
        KEYS(TEXT, "account", "The Unix accounts of the session's keyless SSH logins, separated by commas")
        KEYS(TEXT, "source_address", "The client's IP address")
-       KEYS(TEXT, "approved_by", "The approver of the lease or of the access request")
+       KEYS(TEXT, "approved_by", "The approvers of the lease and of the access requests that the session could use, separated by commas")
        KEYS(TEXT, "recording", "The session recording, which `rap session watch` plays; null if there is none")
        WIDE("RECORDING", "recording_status", TEXT,
             "active, complete, incomplete, or unconfirmed if the end of the recording was not reported; null if the session was not to be recorded")

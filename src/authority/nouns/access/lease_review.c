@@ -22,7 +22,7 @@ struct input {
 #define USERS_OF_SUBJECT "(SELECT ?2 AS id UNION ALL SELECT user_id FROM team_members WHERE team_id = ?2) u"
 #define GRANT_INPUTS                                                                            \
     " subject_id resource_id organization_id pattern selector expires_at max_session_ms hours" \
-    " zone_rule approval ssh_logins record clipboard access_rules wireguard "
+    " zone_rule approval ssh_logins record clipboard access_rules wireguard role_terms "
 
 #define REQUESTS_OF_USER "SELECT id FROM access_requests WHERE +ended_at IS NULL AND user_id = ?1"
 #define REQUESTS_OF_RESOURCE "SELECT id FROM access_requests q WHERE ended_at IS NULL AND resource_id = ?1"
@@ -61,7 +61,7 @@ static const struct input lease_inputs[] = {
     {"idp_people", " user_id joined ", "user_id", OF_USER, "user_changed", NULL},
     {"admin_devices", " organization_id expires_at ", "user_id", OF_USER, "device_changed", NULL},
     {"organization_resources", " labels ", "id", OF_RESOURCE, "resource_labelled", NULL},
-    {"organization_resources", " organization_id name protocol record self_service ", "id", OF_RESOURCE,
+    {"organization_resources", " organization_id name protocol record self_service has_roles ", "id", OF_RESOURCE,
      "resource_changed", NULL},
     {"organization_resources", " egress_pool_id ", "egress_pool_id", OF_POOL_MEMBERS, "left_network", NULL},
     {"egress_pool_members", " pool_id node_id ", "node_id", OF_NODE, "left_network", NULL},

@@ -1,6 +1,7 @@
 #include "authority/nouns/policy/access.h"
 
 #include "authority/nouns/access/grants/candidates.h"
+#include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/summary.h"
 
 #define FAILED_TESTS_MAX 200
@@ -65,8 +66,12 @@ static int evaluate_subject(const struct access_state *s, enum policy_kind kind,
                                                                    : SUBJECT_USER,
                                      .subject_id = who->id,
                                      .resource_id = resource_id};
-    const int rc = kind == POLICY_NODE ? access_device_load(s->x->db, "", who->id, &q.device) : 0;
-    return rc != 0 ? rc : access_evaluate(s->x->db, &pair, &q, ret);
+    struct access_schema_view view;
+    access_schema_view_begin(&view, s->x->db, s->x->v->level);
+    int rc = kind == POLICY_NODE ? access_device_load(s->x->db, "", who->id, &q.device) : 0;
+    rc = rc != 0 ? rc : access_evaluate(s->x->db, &pair, &q, ret);
+    access_schema_view_end(&view, s->x->db);
+    return rc;
 }
 
 /* --- descriptions --- */

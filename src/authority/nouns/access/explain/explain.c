@@ -1,6 +1,7 @@
 /* The verdict, the grants and the devices of an explanation. Every statement about access comes from access_decide. */
 #include "authority/nouns/access/explain/explain_impl.h"
 
+#include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/grants/summary.h"
 #include "base/quantity.h"
@@ -432,6 +433,8 @@ int access_explain(struct fsm *f, const struct explain_query *query, struct mp_w
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(f), "rap access explain",
                           LEVEL_30);
     }
+    struct access_schema_view view;
+    access_schema_view_begin(&view, e.db, fsm_level(f));
     int rc = read_arguments(&e, em);
     rc = rc != 0 ? rc : find_pair(&e, em);
     rc = rc != 0 ? rc : load_device(&e);
@@ -447,5 +450,6 @@ int access_explain(struct fsm *f, const struct explain_query *query, struct mp_w
     }
     rc = rc != 0 ? rc : put_answer(&e, w);
     access_result_fini(&e.result);
+    access_schema_view_end(&view, e.db);
     return rc;
 }

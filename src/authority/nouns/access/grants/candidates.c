@@ -4,6 +4,7 @@
 #include "authority/nouns/access/grants/grant_schedule.h"
 #include "base/text.h"
 #include "wire/messages/workspace_batch.h"
+#include "wire/protocol.h"
 
 #include <stdlib.h>
 
@@ -42,6 +43,7 @@ int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_gran
                                  .max_session_ms = read_limit(row, "max_session_ms"),
                                  .record = read_record(row, "record"),
                                  .clipboard_shut = read_clipboard_shut(row),
+                                 .role_terms = (unsigned)db_col_int(row, "role_terms"),
                                  .of_team = strcmp(db_col_text(row, "subject_kind"), "team") == 0,
                                  .temporary = !db_col_is_null(row, "parent_grant_id"),
                                  .approval = db_col_int(row, "approval") != 0,
@@ -72,6 +74,10 @@ int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_gran
 static enum resource_kind read_resource_kind(struct db_stmt *row)
 {
     const char *protocol = db_col_text(row, "protocol");
+    if (db_col_int(row, "has_roles") != 0) {
+        return protocol_family(blob_str(protocol)) == FAMILY_KUBERNETES ? RESOURCE_KUBERNETES
+                                                                        : RESOURCE_DATABASE;
+    }
     return strcmp(protocol, "ssh") == 0                                   ? RESOURCE_SSH
            : strcmp(protocol, "vnc") == 0 || strcmp(protocol, "rdp") == 0 ? RESOURCE_DESKTOP
            : strcmp(protocol, "network") == 0                             ? RESOURCE_SUBNET
@@ -85,6 +91,7 @@ void candidates_read_resource(struct db_stmt *row, struct access_resource *ret)
               blob_str(db_col_text(row, "organization_id")));
     ret->kind = read_resource_kind(row);
     ret->record = read_record(row, "record");
+    ret->is_postgres = protocol_family(blob_str(db_col_text(row, "protocol"))) == FAMILY_POSTGRES;
     ret->self_service = db_col_int(row, "self_service") != 0;
 }
 

@@ -8,9 +8,9 @@
 #define GRANT_COLUMNS                                                                            \
     "g.id, g.subject_kind, g.subject_id, g.reviewers_team_id, g.hours, g.ssh_logins,"             \
     " g.access_rules, g.expires_at, g.max_session_ms, g.record, g.clipboard, g.parent_grant_id," \
-    " g.approval, g.wireguard"
+    " g.approval, g.wireguard, g.role_terms"
 
-#define RESOURCE_COLUMNS "r.id, r.organization_id, r.protocol, r.record, r.self_service"
+#define RESOURCE_COLUMNS "r.id, r.organization_id, r.protocol, r.record, r.self_service, r.has_roles"
 
 /* The caller frees ret->memory, also after an error. */
 int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_grant *ret);

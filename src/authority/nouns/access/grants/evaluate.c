@@ -1,5 +1,6 @@
 #include "authority/nouns/access/grants/evaluate.h"
 
+#include "base/text.h"
 #include "wire/grant_hours.h"
 
 #include <stdlib.h>
@@ -15,18 +16,66 @@ static int64_t earlier(int64_t a, int64_t b)
 
 /* --- each grant on its own --- */
 
+bool resource_has_roles(enum resource_kind kind)
+{
+    return kind == RESOURCE_KUBERNETES || kind == RESOURCE_DATABASE;
+}
+
 /* An organization administrator can log in with a code that they made for a user, but cannot grant SSH accounts. A device that is
  * limited to an organization therefore opens none. Nor does a WireGuard device, whose gateway could put its own SSH key into the
- * request. */
-static const char *accounts_of(const struct access_case *c, const struct access_device *device,
-                               const struct access_grant *g, const char *own_account)
+ * request. A grant for several resources can also name groups and roles that must not reach sshd. */
+static void find_ssh_accounts(const struct access_case *c, const struct access_device *device,
+                              struct grant_part *p)
 {
-    if (c->resource.kind != RESOURCE_SSH || c->resource.self_service ||
-        device->organization[0] != '\0' || device->kind == DEVICE_WIREGUARD ||
-        strcmp(g->ssh_logins, "none") == 0) {
-        return "";
+    if (c->resource.self_service || device->organization[0] != '\0' ||
+        device->kind == DEVICE_WIREGUARD) {
+        return;
     }
-    return g->ssh_logins[0] != '\0' ? g->ssh_logins : own_account;
+    if (p->grant->ssh_logins[0] == '\0') {
+        text_copy(p->accounts, sizeof p->accounts, blob_str(c->subject.own_account));
+    }
+    for (struct blob rest = blob_str(p->grant->ssh_logins), name;
+         account_list_next(&rest, &name);) {
+        if (ssh_login_is_valid(name)) {
+            (void)account_list_add(p->accounts, SSH_LOGINS_MAX_BYTES, name);
+        }
+    }
+}
+
+static void find_accounts(const struct access_case *c, const struct access_device *device,
+                          struct grant_part *p)
+{
+    if (strcmp(p->grant->ssh_logins, "none") == 0) {
+        return;
+    }
+    if (c->resource.kind == RESOURCE_SSH) {
+        find_ssh_accounts(c, device, p);
+    } else if (resource_has_roles(c->resource.kind) &&
+               (p->grant->role_terms & ROLE_TERM_LOGIN) != 0) {
+        accounts_add(p->accounts, SSH_LOGINS_MAX_BYTES, p->grant->ssh_logins);
+    }
+}
+
+bool access_accounts_include(enum resource_kind kind, const char *a, const char *b)
+{
+    return kind == RESOURCE_DATABASE && b[0] == '\0' ? a[0] == '\0' : accounts_include(a, b);
+}
+
+/* Whether the grant's own --record can take effect on this kind of resource. */
+static bool grant_can_record(enum resource_kind kind, const struct access_grant *g)
+{
+    switch (kind) {
+        case RESOURCE_SSH:
+        case RESOURCE_DESKTOP:
+            return true;
+        case RESOURCE_KUBERNETES:
+        case RESOURCE_DATABASE:
+            return g->record == RECORD_OFF || (g->role_terms & ROLE_TERM_RECORD) != 0;
+        case RESOURCE_SUBNET:
+        case RESOURCE_OTHER:
+            break;
+    }
+    return false;
 }
 
 static enum access_record record_of(const struct access_resource *r, const struct access_grant *g)
@@ -34,9 +83,10 @@ static enum access_record record_of(const struct access_resource *r, const struc
     if (g->record == RECORD_MUST || r->record == RECORD_MUST) {
         return RECORD_MUST;
     }
-    const bool recordable = r->kind == RESOURCE_SSH || r->kind == RESOURCE_DESKTOP;
-    return recordable && (g->record == RECORD_TRY || r->record == RECORD_TRY) ? RECORD_TRY
-                                                                              : RECORD_OFF;
+    if (grant_can_record(r->kind, g)) {
+        return g->record > r->record ? g->record : r->record;
+    }
+    return resource_has_roles(r->kind) ? r->record : RECORD_OFF;
 }
 
 /* When the grant stops applying, if it applies at at_ms. Otherwise the result is not after at_ms. */
@@ -51,18 +101,22 @@ static int64_t end_from(const struct grant_part *p, const struct access_question
     return earlier(p->expires_at_ms, span_ends_ms);
 }
 
-static bool can_record(enum resource_kind resource, enum device_kind device)
+static bool can_record(enum resource_kind kind, enum device_kind device,
+                       const struct access_grant *g)
 {
-    switch (resource) {
-        case RESOURCE_SSH:
-            return device != DEVICE_WIREGUARD; /* recording needs a keyless login */
-        case RESOURCE_DESKTOP:
-            return true;
-        case RESOURCE_SUBNET:
-        case RESOURCE_OTHER:
-            break;
+    if (kind == RESOURCE_SSH) {
+        return device != DEVICE_WIREGUARD; /* recording needs a keyless login */
     }
-    return false;
+    return grant_can_record(kind, g) || (resource_has_roles(kind) && g->record != RECORD_MUST);
+}
+
+/* A device that is limited to an organization gets no roles, for the same reason as it gets no SSH accounts. The whole grant is
+ * excluded, because a grant without its roles would open the default role. */
+static bool excludes_device(enum resource_kind kind, const struct access_device *device,
+                            const struct grant_part *p)
+{
+    return (p->grant->excludes_wireguard && device->kind == DEVICE_WIREGUARD) ||
+           (resource_has_roles(kind) && p->accounts[0] != '\0' && device->organization[0] != '\0');
 }
 
 static enum grant_state state_of(const struct access_case *c, const struct access_question *q,
@@ -71,10 +125,10 @@ static enum grant_state state_of(const struct access_case *c, const struct acces
     if (p->expires_at_ms <= q->now_ms) {
         return GRANT_EXPIRED;
     }
-    if (p->grant->excludes_wireguard && q->device.kind == DEVICE_WIREGUARD) {
+    if (excludes_device(c->resource.kind, &q->device, p)) {
         return GRANT_EXCLUDES_DEVICE;
     }
-    if (p->record == RECORD_MUST && !can_record(c->resource.kind, q->device.kind)) {
+    if (p->record == RECORD_MUST && !can_record(c->resource.kind, q->device.kind, p->grant)) {
         return GRANT_CANNOT_RECORD;
     }
     if (c->resource.kind == RESOURCE_DESKTOP && q->device.kind != DEVICE_BROWSER &&
@@ -98,15 +152,15 @@ int64_t grant_lease_life_ms(const struct access_grant *g)
 }
 
 static struct grant_part part_of(const struct access_case *c, const struct access_question *q,
-                                 const struct access_grant *g, const char *own_account)
+                                 const struct access_grant *g)
 {
     const bool approved = g->approval && is_held(q, g) && q->approved_until_ms > q->now_ms;
     struct grant_part p = {
         .grant = g,
-        .accounts = accounts_of(c, &q->device, g, own_account),
         .record = record_of(&c->resource, g),
         .clipboard_shut = c->resource.kind == RESOURCE_DESKTOP ? g->clipboard_shut : 0,
         .expires_at_ms = g->expires_at_ms};
+    find_accounts(c, &q->device, &p);
     if (approved) {
         const int64_t longest_ms = q->now_ms + grant_lease_life_ms(g);
         p.expires_at_ms = earlier(p.expires_at_ms, earlier(q->approved_until_ms, longest_ms));
@@ -180,13 +234,14 @@ static bool schedule_includes(const struct access_grant *a, const struct access_
 }
 
 /* Whether `a` allows all that `b` allows, at every time. */
-static bool includes(const struct grant_part *a, const struct grant_part *b)
+static bool includes(enum resource_kind kind, const struct grant_part *a,
+                     const struct grant_part *b)
 {
     return a->expires_at_ms >= b->expires_at_ms &&
            a->grant->max_session_ms >= b->grant->max_session_ms && a->record <= b->record &&
            schedule_includes(a->grant, b->grant) &&
            is_absent_or_same(a->grant->access_rules, b->grant->access_rules) &&
-           accounts_include(a->accounts, b->accounts);
+           access_accounts_include(kind, a->accounts, b->accounts);
 }
 
 static size_t bytes_in_lease(const struct grant_part *p)
@@ -211,7 +266,7 @@ static enum grant_state state_beside(const struct lease_members *lease, enum res
         return GRANT_SHADOWED;
     }
     for (size_t i = 0; i < lease->count; i++) {
-        if (includes(lease->parts[i], p)) {
+        if (includes(kind, lease->parts[i], p)) {
             return GRANT_REDUNDANT;
         }
     }
@@ -338,10 +393,9 @@ void access_decide(const struct access_case *c, const struct access_question *q,
     *ret = (struct access_decision){.verdict = ACCESS_DENY,
                                     .reason = check_subject(c, q),
                                     .parts = xcalloc(c->count + 1, sizeof *ret->parts),
-                                    .count = c->count,
-                                    .own_account = xstrdup(c->subject.own_account)};
+                                    .count = c->count};
     for (size_t i = 0; i < c->count; i++) {
-        ret->parts[i] = part_of(c, q, &c->grants[i], ret->own_account);
+        ret->parts[i] = part_of(c, q, &c->grants[i]);
     }
     qsort(ret->parts, ret->count, sizeof *ret->parts, compare_parts);
     build_lease(ret, c, q);
@@ -361,7 +415,5 @@ void access_decide(const struct access_case *c, const struct access_question *q,
 void access_decision_fini(struct access_decision *d)
 {
     free(d->parts);
-    free(d->own_account);
     d->parts = NULL;
-    d->own_account = NULL;
 }

@@ -23,7 +23,16 @@ struct access_subject {
     bool disabled;
 };
 
-enum resource_kind { RESOURCE_SSH, RESOURCE_DESKTOP, RESOURCE_SUBNET, RESOURCE_OTHER };
+enum resource_kind {
+    RESOURCE_SSH,
+    RESOURCE_DESKTOP,
+    RESOURCE_SUBNET,
+    RESOURCE_KUBERNETES, /* with credential injection; without it, RESOURCE_OTHER */
+    RESOURCE_DATABASE,   /* the same */
+    RESOURCE_OTHER,
+};
+/* Whether the accounts of such a resource are Kubernetes groups or database roles, and its serving node records requests. */
+bool resource_has_roles(enum resource_kind kind);
 
 struct access_resource {
     char id[UUID_TEXT_MAX];
@@ -31,7 +40,12 @@ struct access_resource {
     enum resource_kind kind;
     enum access_record record;
     bool self_service;
+    bool is_postgres; /* nodes of release 0.2.0 can log in to it, with the default role */
 };
+
+/* The options of a grant that apply to resources with roles. Below level 31 they had no such meaning, so a grant of that time has
+ * neither bit until the option is set again. */
+enum role_term { ROLE_TERM_LOGIN = 1, ROLE_TERM_RECORD = 2, ROLE_TERMS_ALL = 3 };
 
 /* A row of access_grants. No string is NULL, and "" stands for an option that is not set. */
 struct access_grant {
@@ -43,6 +57,7 @@ struct access_grant {
     int64_t max_session_ms; /* or ACCESS_NEVER */
     enum access_record record;
     unsigned clipboard_shut; /* enum batch_way */
+    unsigned role_terms;     /* enum role_term */
     bool of_team;
     bool temporary; /* an approved access request created it */
     bool approval, excludes_wireguard;
@@ -106,7 +121,7 @@ enum grant_state {
     GRANT_OUTSIDE_HOURS,
     GRANT_REQUIRES_BROWSER,
     GRANT_CANNOT_RECORD,
-    GRANT_EXCLUDES_DEVICE,
+    GRANT_EXCLUDES_DEVICE, /* a WireGuard device, or one that is limited to an organization and so gets no roles */
     GRANT_EXPIRED,
 };
 
@@ -114,7 +129,8 @@ enum grant_state {
 struct grant_part {
     const struct access_grant *grant;
     enum grant_state state;
-    const char *accounts;      /* "dev,root", or "" */
+    /* Unix accounts, Kubernetes groups or database roles: "dev,root". For a database, "" means the default role of its secret. */
+    char accounts[SSH_LOGINS_MAX_BYTES + 1];
     enum access_record record; /* includes what the resource requires */
     unsigned clipboard_shut;
     int64_t expires_at_ms; /* the grant's expiry, or the end of its approval */
@@ -134,7 +150,6 @@ struct access_decision {
     int64_t until_ms;
     struct grant_part *parts; /* one for each grant, the most permissive first */
     size_t count;
-    char *own_account; /* a copy, to which the parts can point */
 };
 
 /* The decision points to the case's grants, but not into the case, so both can be moved. */
@@ -143,6 +158,8 @@ void access_decide(const struct access_case *c, const struct access_question *q,
 /* The verdict and the reason stay valid. */
 void access_decision_fini(struct access_decision *d);
 
+/* Whether `a` includes all accounts of `b`. The default role of a database counts as an account of its own. */
+bool access_accounts_include(enum resource_kind kind, const char *a, const char *b);
 /* Whether the grant gives access now, without a request. */
 bool grant_applies(const struct grant_part *p);
 /* Whether a lease must end, because its open sessions may be unrecorded and its next grant requires a recording. */

@@ -11,10 +11,14 @@ static const struct {
     {LEVEL_30, " access_grants ",
      " (SELECT *, NULL AS organization_id, NULL AS pattern, NULL AS ssh_logins, NULL AS record,"
      " NULL AS clipboard, NULL AS access_rules, NULL AS name, NULL AS selector, NULL AS"
-     " parent_grant_id, NULL AS reviewers_team_id, NULL AS wireguard FROM access_grants) "},
+     " parent_grant_id, NULL AS reviewers_team_id, NULL AS wireguard, NULL AS role_terms FROM "
+     "access_grants) "},
+    {LEVEL_31, " access_grants ", " (SELECT *, NULL AS role_terms FROM access_grants) "},
     {LEVEL_30, " organization_resources ",
-     " (SELECT *, NULL AS purpose, NULL AS labels, NULL AS self_service, NULL AS record FROM"
-     " organization_resources) "},
+     " (SELECT *, NULL AS purpose, NULL AS labels, NULL AS self_service, NULL AS record, NULL AS"
+     " has_roles FROM organization_resources) "},
+    {LEVEL_31, " organization_resources ",
+     " (SELECT *, NULL AS has_roles FROM organization_resources) "},
     {LEVEL_30, " admin_devices ",
      " (SELECT *, NULL AS expires_at, NULL AS organization_id, NULL AS gateway_node_id FROM"
      " admin_devices) "},
@@ -59,14 +63,14 @@ void access_schema_view_begin(struct access_schema_view *v, struct db *db, unsig
 {
     *v = (struct access_schema_view){.base = {.rewrite = complete_tables, .allows = outer_allows},
                                      .level = level};
-    if (level < LEVEL_30) {
+    if (level < LEVEL_31) {
         v->outer = db_set_view(db, &v->base);
     }
 }
 
 void access_schema_view_end(struct access_schema_view *v, struct db *db)
 {
-    if (v->level < LEVEL_30) {
+    if (v->level < LEVEL_31) {
         (void)db_set_view(db, v->outer);
     }
 }

@@ -1,4 +1,4 @@
-/* Lets queries use candidates.h below level 30, during an upgrade. Statements read the tables and columns that do not exist yet as
+/* Lets queries use candidates.h below level 31, during an upgrade. Statements read the tables and columns that do not exist yet as
  * empty. The view also works inside a tenant's view. */
 #ifndef RAP_AUTHORITY_NOUN_SCHEMA_VIEW_H
 #define RAP_AUTHORITY_NOUN_SCHEMA_VIEW_H
