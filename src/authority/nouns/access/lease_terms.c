@@ -17,7 +17,8 @@
     X(T, 7, STR, ssh_logins_after, SSH_LOGINS_MAX_BYTES, 0) \
     X(T, 8, STR, ssh_login_ends, SSH_LOGINS_MAX_BYTES, 0)   \
     X(T, 9, FLAG, restricted, 0, 0) /* by access rules */   \
-    X(T, 10, LIST, grants, LEASE_GRANTS_MAX, 0)
+    X(T, 10, LIST, grants, LEASE_GRANTS_MAX, 0)             \
+    X(T, 11, U64, feature, 0, 0) /* enum lease_feature: the serving node must apply roles and record requests */
 MSG_DECLARE(lease_terms, LEASE_TERMS_FIELDS)
 MSG_DEFINE(lease_terms, LEASE_TERMS_FIELDS)
 
@@ -77,6 +78,18 @@ static bool needs_list(const struct members *m, enum resource_kind kind, int64_t
     return needed;
 }
 
+/* Returns 0 if the serving node need not apply roles or record requests. */
+static uint64_t role_feature(const struct members *m, const struct access_resource *r)
+{
+    bool needed = !r->is_postgres;
+    for (size_t i = 0; i < m->count; i++) {
+        needed = needed || m->parts[i]->accounts[0] != '\0' || m->parts[i]->record != RECORD_OFF;
+    }
+    return r->kind == RESOURCE_KUBERNETES           ? LEASE_FEATURE_KUBERNETES
+           : r->kind == RESOURCE_DATABASE && needed ? LEASE_FEATURE_DATABASE
+                                                    : 0;
+}
+
 static void list_grants(const struct members *m, enum resource_kind kind, struct buf *raw,
                         struct lease_terms *t)
 {
@@ -93,7 +106,7 @@ static void list_grants(const struct members *m, enum resource_kind kind, struct
             .hours = grant_hours_with_colon(blob_str(hours), hours_text),
             .zone_rule = hours[0] != '\0' ? p->grant->zone_rule : blob_str(""),
             .ssh_logins = blob_str(p->accounts),
-            .ssh_record = kind == RESOURCE_SSH ? p->record : RECORD_OFF};
+            .ssh_record = kind == RESOURCE_SSH || t->feature != 0 ? p->record : RECORD_OFF};
         msg_list_add(&lease_grant_desc, &entry, raw, &t->grants.count);
     }
     t->grants.raw = buf_blob(raw);
@@ -191,7 +204,9 @@ void lease_terms_encode(const struct access_case *c, enum device_kind device,
     if (device == DEVICE_BROWSER && d->chosen->record == RECORD_TRY) {
         record = RECORD_TRY; /* The authority records, and continues after a failure. */
     }
-    list_accounts(&m, max_session_ms, record, &logins);
+    if (c->resource.kind == RESOURCE_SSH) {
+        list_accounts(&m, max_session_ms, record, &logins);
+    }
     struct lease_terms t = {.record = d->chosen->record,
                             .ssh_record = c->resource.kind == RESOURCE_SSH ? record : RECORD_OFF,
                             .max_session_ms = zero_if_never(max_session_ms),
@@ -200,10 +215,11 @@ void lease_terms_encode(const struct access_case *c, enum device_kind device,
                             .ssh_logins_ms = logins.until_ms,
                             .ssh_logins_after = blob_str(logins.until_ms == 0 ? "" : logins.after),
                             .ssh_login_ends = blob_str(logins.ends),
-                            .restricted = is_restricted(&m)};
+                            .restricted = is_restricted(&m),
+                            .feature = role_feature(&m, &c->resource)};
     buf_init(&grants, LEASE_RULES_MAX_BYTES);
     buf_init(&out, sizeof offer->terms);
-    if (t.restricted || needs_list(&m, c->resource.kind, max_session_ms)) {
+    if (t.restricted || t.feature != 0 || needs_list(&m, c->resource.kind, max_session_ms)) {
         list_grants(&m, c->resource.kind, &grants, &t);
     }
     msg_encode(&lease_terms_desc, &t, &out);
@@ -236,7 +252,7 @@ static struct mp_list grants_within(const struct lease_terms *t, enum lease_rule
         case LEASE_RULES_ALL:
             return t->grants;
         case LEASE_RULES_OWN_GRANT:
-            if (t->restricted) {
+            if (t->restricted || t->feature != 0) {
                 return (struct mp_list){.raw = mp_skip(&r), .count = 1};
             }
             break;
@@ -255,6 +271,11 @@ int lease_terms_cut(const struct lease_cut *c, struct config_lease *ret)
     ret->max_session_ms = t.max_session_ms;
     ret->record = t.record;
     ret->ssh_record = c->serves ? t.ssh_record : t.record;
+    if (t.feature != 0) {
+        ret->record = ret->ssh_record =
+            RECORD_OFF; /* The entry node has no part in this recording. */
+        config_lease_require(ret, c->begins, (enum lease_feature)t.feature);
+    }
     if (!c->serves) {
         return 0;
     }

@@ -49,7 +49,7 @@ struct lease_offer {
 /* How much of its leases' lists of grants a node's configuration has room for. */
 enum lease_rules_scope {
     LEASE_RULES_ALL,
-    LEASE_RULES_OWN_GRANT, /* only the access rules of the grant under which each lease was issued */
+    LEASE_RULES_OWN_GRANT, /* only the access rules or roles of the grant under which each lease was issued */
     LEASE_RULES_NONE,
 };
 
@@ -60,8 +60,8 @@ struct lease_cut {
     const char *id;
     struct blob terms; /* the column of that name */
     enum lease_rules_scope scope;
-    bool serves;
-    struct buf *memory; /* for the strings and lists of the result */
+    bool begins, serves; /* the node is its entry node, or a serving node */
+    struct buf *memory;  /* for the strings and lists of the result */
 };
 
 /* The changes for which level 30 has a query that revokes. */

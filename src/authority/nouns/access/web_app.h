@@ -33,7 +33,7 @@ void web_app_put_settings(struct fsm *f, const struct uuid *lease_id, struct buf
 
 /* --- web_identity.c --- */
 
-/* Appends the encoded lease_identity of a lease, or nothing if its resource has no --identity. */
+/* Appends the encoded lease_identity of a lease, or nothing unless its resource has --identity or is a Kubernetes cluster. */
 int web_app_put_identity(struct db *state, const char *lease_id, struct buf *out);
 /* These renew the configuration of nodes that send identities: of the row's user_id, or of any user. */
 int web_app_tell_user(struct fsm_ctx *x, const struct told_row *row);

@@ -41,16 +41,19 @@ static int put_teams(struct db *state, const char *user_id, const char *resource
     " LEFT JOIN idps i ON i.id = p.idp_id WHERE p.user_id = u.id AND p.joined = 0 ORDER BY"    \
     " i.name IS NULL, i.name LIMIT 1), ''), 'node:' || e.name)"
 
+#define SENDS_IDENTITY "(r.identity = 1 OR (r.protocol = 'kubernetes' AND r.credential_ref IS NOT NULL))"
+
 int web_app_put_identity(struct db *state, const char *lease_id, struct buf *out)
 {
     struct lease_identity identity = {.teams_truncated = false};
     struct buf teams;
     struct db_stmt *st = fsm_select(
         state,
-        "SELECT coalesce(u.id, e.id) AS subject_id, l.resource_id, " USER_NAME " AS user FROM"
+        "SELECT coalesce(u.id, e.id) AS subject_id, l.resource_id, " USER_NAME
+        " AS user, r.identity FROM"
         " service_channel_leases l JOIN organization_resources r ON r.id = l.resource_id JOIN"
         " nodes e ON e.id = l.entry_node_id LEFT JOIN admin_users u ON u.id = l.user_id WHERE"
-        " l.id = ? AND r.identity = 1",
+        " l.id = ? AND " SENDS_IDENTITY,
         lease_id);
     int rc = db_step(st);
     if (rc != 1) {
@@ -59,10 +62,11 @@ int web_app_put_identity(struct db *state, const char *lease_id, struct buf *out
     }
     const char *subject_id = db_col_text(st, "subject_id");
     buf_init(&teams, IDENTITY_TEAMS_MAX_BYTES + 1);
-    rc = uuid_parse(subject_id, &identity.subject_id) != 0
-             ? -ERR_CORRUPT
-             : put_teams(state, subject_id, db_col_text(st, "resource_id"), &teams,
-                         &identity.teams_truncated);
+    rc = uuid_parse(subject_id, &identity.subject_id) != 0 ? -ERR_CORRUPT : 0;
+    if (rc == 0 && db_col_int(st, "identity") != 0) {
+        rc = put_teams(state, subject_id, db_col_text(st, "resource_id"), &teams,
+                       &identity.teams_truncated);
+    }
     if (rc == 0) {
         identity.user = blob_str(db_col_text(st, "user"));
         identity.teams = buf_blob(&teams);

@@ -79,6 +79,7 @@ static int cut_terms(struct db *state, unsigned level, struct db_stmt *row,
                                   .id = db_col_text(row, "id"),
                                   .terms = db_col_blob(row, "terms"),
                                   .scope = scope,
+                                  .begins = db_col_int(row, "begins") != 0,
                                   .serves = db_col_int(row, "serves") != 0,
                                   .memory = memory};
     int rc = access_rule_set(level)->cut_lease(&cut, m);
@@ -162,9 +163,12 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
         rc = web_app_put_identity(state, db_col_text(row, "id"), &identity);
     }
     if (identity.len > 0) {
-        m.identity = blob_of(identity.data, serves ? identity.len : 0);
         config_lease_require(&m, begins, LEASE_FEATURE_IDENTITY_HEADERS);
     }
+    if (rc == 0 && (m.serves_if & LEASE_FEATURE_KUBERNETES) != 0) {
+        rc = web_app_put_identity(state, db_col_text(row, "id"), &identity);
+    }
+    m.identity = blob_of(identity.data, serves ? identity.len : 0);
     buf_init(&egress, (size_t)LEASE_EGRESS_MAX * 32);
     rc = rc == 0 && begins ? cut_egress(state, db_col_text(row, "id"), &egress, &m.egress) : rc;
     if (rc == 0) {
