@@ -23,6 +23,10 @@ enum credential_kind credential_kind(struct blob ref, struct blob *ret_name)
     if (ref.len <= 5) {
         return CREDENTIAL_NONE;
     }
+    if (blob_equal(ref, blob_str(CREDENTIAL_POD_REF))) {
+        *ret_name = blob_of(ref.data + 4, ref.len - 4);
+        return CREDENTIAL_POD;
+    }
     struct blob name = blob_of(ref.data + 5, ref.len - 5);
     if (memcmp(ref.data, "file:", 5) == 0 && is_file_name(name)) {
         *ret_name = name;
@@ -37,16 +41,8 @@ enum credential_kind credential_kind(struct blob ref, struct blob *ret_name)
 
 bool credential_fits(struct blob protocol)
 {
-    static const char *const protocols[] = {"postgres", "postgresql", "vnc"};
-    if (protocol_is_page(protocol)) {
-        return true;
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(protocols); i++) {
-        if (blob_equal(protocol, blob_str(protocols[i]))) {
-            return true;
-        }
-    }
-    return false;
+    return protocol_is_page(protocol) || protocol_family(protocol) != FAMILY_OTHER ||
+           blob_equal(protocol, blob_str("vnc"));
 }
 
 /* What people do instead, where the node cannot do it for them. */
@@ -60,7 +56,7 @@ static const char *instead(struct blob protocol)
                : "users log in to the service directly";
 }
 
-int credential_judge(struct blob protocol, struct blob ref, struct errmsg *em)
+int credential_judge(struct blob protocol, struct blob target, struct blob ref, struct errmsg *em)
 {
     struct blob name;
     if (ref.len == 0) {
@@ -68,14 +64,22 @@ int credential_judge(struct blob protocol, struct blob ref, struct errmsg *em)
     }
     if (!credential_fits(protocol)) {
         return errmsg_set(em, -ERR_INVALID,
-                          "credential injection supports vnc, http and postgres, but not %.*s: "
-                          "omit the credential; %s",
+                          "credential injection supports vnc, http, postgres, mysql, mariadb and "
+                          "kubernetes, but not %.*s: omit the credential; %s",
                           (int)protocol.len, (const char *)protocol.data, instead(protocol));
     }
-    if (credential_kind(ref, &name) == CREDENTIAL_NONE) {
+    const enum credential_kind kind = credential_kind(ref, &name);
+    if (kind == CREDENTIAL_POD && (protocol_family(protocol) != FAMILY_KUBERNETES ||
+                                   !blob_equal(target, blob_str(CREDENTIAL_POD_TARGET)))) {
         return errmsg_set(em, -ERR_INVALID,
-                          "a credential must be file:NAME (a file in the node's --secrets-dir) or "
-                          "exec:NAME (a secret from the node's --secrets-program)");
+                          "the credential " CREDENTIAL_POD_REF " requires --protocol kubernetes "
+                          "and --target " CREDENTIAL_POD_TARGET);
+    }
+    if (kind == CREDENTIAL_NONE) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "a credential must be file:NAME (a file in the node's --secrets-dir), "
+                          "exec:NAME (a secret from the node's --secrets-program) or, for "
+                          "Kubernetes, " CREDENTIAL_POD_REF);
     }
     return 0;
 }

@@ -448,13 +448,19 @@ static void test_a_credential_is_taken_where_a_node_can_use_it(void **state)
         {"vnc", "file:/etc/shadow", "file:NAME"},
         {"vnc", "file:.hidden", "file:NAME"},
         {"vnc", "hunter2", "file:NAME"},
+        {"mariadb", "file:db1", NULL},
+        {"kubernetes", "exec:k1", NULL},
+        {"kubernetes", "pod:token", "pod:serviceaccount"},
+        {"kubernetes", "pod:serviceaccount", "--target kubernetes.default.svc:443"},
+        {"postgres", "pod:serviceaccount", "--protocol kubernetes"},
     };
     static const char *const protocols[] = {"vnc",      "http",       "https", "grafana",
                                             "postgres", "postgresql", "ssh",   "rdp",
                                             "mysql",    "redis",      ""};
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct errmsg em = ERRMSG_INIT;
-        int rc = credential_judge(blob_str(cases[i].protocol), blob_str(cases[i].ref), &em);
+        int rc = credential_judge(blob_str(cases[i].protocol), blob_str("host:1"),
+                                  blob_str(cases[i].ref), &em);
         if (cases[i].why == NULL ? rc != 0
                                  : rc != -ERR_INVALID || strstr(em.text, cases[i].why) == NULL) {
             fail_msg("%s %s: %s", cases[i].protocol, cases[i].ref, em.text);

@@ -23,6 +23,7 @@ ANSWER(resource, COL("NAME", "name", TEXT) COL("PROTOCOL", "protocol", TEXT) COL
        KEYS(NUMBER, "check_interval_ms", "The interval of the health check; null if the resource has no check")
        WIDE("ORGANIZATION", "organization_id", TEXT, "null if the resource belongs to no organization")
        WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID) KEYS(TEXT, "cluster_id egress_pool_id credential_ref")
+       KEYS(FLAG, "credential_ignored", "A release that could not use the credential has stored it; remove it and set it again")
        KEYS(FLAG, "local_allowed legacy_rdp_allowed") KEYS(TIME, "updated_at")
        KEYS(FLAG, "identity", "Requests to the web application carry the user's identity")
        KEYS(TEXT, "tls_verify", "ca or a SHA-256 fingerprint; null if the reverse proxy does not verify the target")
@@ -48,22 +49,25 @@ CHANGE(resource, create, RESOURCE_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/resou
     .fields = {
         WORD("name", "NAME", ""),
         OPTION("organization_id", "O", "Organization that owns the resource (default: none)", .option = "org"),
-        NEED("protocol", "P", "Protocol of the service, such as ssh, postgres, http, rdp or vnc"),
+        NEED("protocol", "P", "Protocol of the service, such as ssh, postgres, mysql, kubernetes, http, rdp or vnc"),
         OPTION("node", "N", "Node that serves the resource"),
         OPTION("pool", "P", "Pool whose nodes serve the resource, instead of --node"),
         OPTION("target_ref", "HOST:PORT", "Address that the serving node connects to", .option = "target"),
-        OPTION("credential_ref", "REF", "Secret with which the serving node logs in: file:NAME or exec:NAME",
+        OPTION("credential_ref", "REF", "Secret with which the serving node logs in: file:NAME, exec:NAME or pod:serviceaccount",
                .option = "credential"),
         SWITCH("local_allowed", "Allow a target on the serving node itself", .option = "allow-local"),
         SWITCH("legacy_rdp_allowed",
                "Allow browsers to log in to an RDP server without TLS, which can expose the password",
                .option = "allow-legacy-rdp"),
         WEB_APP_OPTIONS,
+        OPTION("record", "off|try|must", "Session recording for all users; a grant can only make it stricter"),
         OPTION("labels", "K=V", "Label by which grants select the resource, such as env=prod", .type = METHOD_STRS,
                .option = "label")},
     .details = "Without --target, the service is on the serving node itself, at the standard port of the protocol. "
         "Only the serving nodes receive the target's address. Users need a grant for the resource: see `rap help "
         "grants`.\n\n"
+        "The option --credential works for vnc, http, postgres, mysql, mariadb and kubernetes. The option --record works "
+        "for ssh, vnc and rdp, and for a database or a Kubernetes cluster that has a credential.\n\n"
         "An organization administrator creates a self-service resource, which needs --pool with a delegated pool and a "
         "--target within the address ranges of that pool. The resource belongs to the organization of the pool.",
     .done = "Created resource {name}[ in organization {organization_id}][, served by node {node}|, served by pool "
@@ -75,11 +79,11 @@ CHANGE(resource, set, RESOURCE_SET, ORGANIZATION_ADMIN, "PATCH", "/v1/resources/
     "Change a resource's protocol, serving node, target or other settings",
     .fields = {
         ID("R"),
-        OPTION("protocol", "P", "Protocol of the service, such as ssh, postgres, http, rdp or vnc"),
+        OPTION("protocol", "P", "Protocol of the service, such as ssh, postgres, mysql, kubernetes, http, rdp or vnc"),
         OPTION("node", "N", "Node that serves the resource"),
         OPTION("pool", "P", "Pool whose nodes serve the resource, instead of --node"),
         OPTION("target_ref", "HOST:PORT", "Address that the serving node connects to", .option = "target"),
-        OPTION("credential_ref", "REF", "Secret with which the serving node logs in: file:NAME, exec:NAME or none",
+        OPTION("credential_ref", "REF", "Secret with which the serving node logs in: file:NAME, exec:NAME, pod:serviceaccount or none",
                .option = "credential"),
         SWITCH("local_allowed", "Allow a target on the serving node itself", .option = "allow-local"),
         SWITCH("legacy_rdp_allowed",
@@ -157,6 +161,7 @@ EVENTS("resource_changed", "resource_check_set", "resource_created", "resource_d
     X(T, 9, FLAG, local_allowed, 0, 0) \
     X(T, 10, FLAG, legacy_rdp_allowed, 0, MSG_SINCE(LEVEL_30)) \
     X(T, 20, LIST, labels, LABEL_ITEMS_MAX, MSG_SINCE(LEVEL_30)) /* of str: KEY=VALUE */ \
+    X(T, 30, STR, record, 8, MSG_SINCE(LEVEL_31)) /* as in resource_set */ \
     WEB_APP_FIELDS(X, T)
 MSG_DECLARE(resource_create, RESOURCE_CREATE_FIELDS)
 

@@ -14,8 +14,11 @@ int fsm_recording_settings_set(struct fsm_ctx *x, const struct cluster_update *b
 bool recording_settings_are_changed(const struct cluster_update *b);
 /* Fills in the recording fields of a node's configuration. */
 int recording_settings_cut(struct db *state, unsigned level, struct config_body *ret);
-/* Applies the field `record` of a resource_set. */
-int fsm_resource_record_set(struct fsm_ctx *x, const char *id, const struct resource_set *b);
+/* Applies the field `record` of a resource_create or a resource_set. */
+int fsm_resource_record_set(struct fsm_ctx *x, const char *id, struct blob protocol,
+                            struct blob record);
+/* Refuses a protocol whose sessions cannot be recorded. */
+int recording_check_protocol(struct fsm_ctx *x, struct blob protocol);
 /* Deletes closed sessions whose recordings have passed their retention period. */
 int fsm_recordings_expire(struct fsm_ctx *x, int64_t settled_ms);
 bool recordings_overdue(struct fsm *f, int64_t settled_ms);

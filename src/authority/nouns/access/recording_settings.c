@@ -1,6 +1,7 @@
 /* The recording settings of the cluster and of resources, and the end of the retention period. */
 #include "authority/nouns/access/recording.h"
 
+#include "wire/protocol.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/state/command.h"
 #include "authority/state/fsm_person.h"
@@ -84,41 +85,46 @@ int recording_settings_cut(struct db *state, unsigned level, struct config_body 
     return rc < 0 ? rc : 0;
 }
 
-static bool is_recordable(struct blob protocol)
+int recording_check_protocol(struct fsm_ctx *x, struct blob protocol)
 {
-    return blob_equal(protocol, blob_str("ssh")) || blob_equal(protocol, blob_str("vnc")) ||
-           blob_equal(protocol, blob_str("rdp"));
+    const bool level_31 = x->v->level >= LEVEL_31;
+    if (blob_equal(protocol, blob_str("ssh")) || blob_equal(protocol, blob_str("vnc")) ||
+        blob_equal(protocol, blob_str("rdp")) ||
+        (level_31 && protocol_family(protocol) != FAMILY_OTHER)) {
+        return 0;
+    }
+    return fsm_refuse(x, -ERR_INVALID, WHY(recording_protocol_unsupported),
+                      "session recording supports only the protocols ssh, vnc%s",
+                      level_31 ? ", rdp, postgres, mysql, mariadb and kubernetes" : " and rdp");
 }
 
-int fsm_resource_record_set(struct fsm_ctx *x, const char *id, const struct resource_set *b)
+int fsm_resource_record_set(struct fsm_ctx *x, const char *id, struct blob protocol,
+                            struct blob record)
 {
-    const bool must = blob_equal(b->record, blob_str("must"));
+    const bool must = blob_equal(record, blob_str("must"));
     if (x->v->level < LEVEL_30) {
         return 0;
     }
-    if (b->record.len > 0 && !must && !blob_equal(b->record, blob_str("try"))) {
+    if (record.len > 0 && !must && !blob_equal(record, blob_str("try"))) {
         return fsm_refuse(x, -ERR_INVALID, WHY(recording_mode_invalid),
                           "--record must be one of off, try and must");
     }
-    if (b->record.len > 0 && !is_recordable(b->protocol)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(recording_protocol_unsupported),
-                          "session recording supports only the protocols ssh, vnc and rdp");
-    }
-    if (must) { /* The sessions of these leases may be unrecorded. */
+    int rc = record.len == 0 ? 0 : recording_check_protocol(x, protocol);
+    if (rc == 0 && must) { /* The sessions of these leases may be unrecorded. */
         struct db_stmt *unrecorded = fsm_select(
             x->db,
             "SELECT l.id FROM service_channel_leases l JOIN organization_resources r ON r.id ="
             " l.resource_id WHERE r.id = ? AND r.record IS NOT 'must' AND l.status = 'active'"
             " ORDER BY l.id",
             id);
-        const int rc = fsm_leases_end(x, unrecorded, "recording_required");
-        if (rc != 0) {
-            return rc;
-        }
+        rc = fsm_leases_end(x, unrecorded, "recording_required");
+    }
+    if (rc != 0) {
+        return rc;
     }
     struct db_stmt *st = db_prepare(
         x->db, "UPDATE organization_resources SET record = ?1 WHERE id = ?2 AND record IS NOT ?1");
-    db_bind_opt(st, b->record);
+    db_bind_opt(st, record);
     db_bind_text(st, id);
     return db_run(st);
 }

@@ -13,13 +13,13 @@
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/identity/organization.h"
 #include "authority/nouns/access/resource.h"
+#include "authority/nouns/access/resource_credential.h"
 #include "authority/nouns/access/resource_labels.h"
 #include "authority/nouns/access/resource_target.h"
 #include "authority/nouns/access/self_service.h"
 #include "authority/nouns/access/web_app.h"
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/references.h"
-#include "wire/credential.h"
 #include "wire/protocol.h"
 
 #define FSM_SQL_RESOURCE FSM_SQL_RESOURCE_("")
@@ -57,18 +57,22 @@ struct resource_row {
     char id[UUID_TEXT_MAX];
     char name[NAME_MAX_BYTES + 1];
     char organization[ORGANIZATION_MAX_BYTES + 1];
+    char protocol[PROTOCOL_MAX_BYTES + 1], credential[RESOURCE_REF_MAX_BYTES + 1];
 };
 
 static int get_resource(struct fsm_ctx *x, const struct uuid *resource_id, struct resource_row *ret)
 {
-    struct db_stmt *st = db_prepare(
-        x->db, "SELECT name, organization_id FROM organization_resources WHERE id = ?");
+    struct db_stmt *st = db_prepare(x->db, "SELECT name, organization_id, protocol, credential_ref "
+                                           "FROM organization_resources WHERE id = ?");
     db_bind_text(st, fsm_id(resource_id, ret->id));
     int rc = db_step(st);
     if (rc == 1) {
         (void)snprintf(ret->name, sizeof ret->name, "%s", db_col_text(st, "name"));
         (void)snprintf(ret->organization, sizeof ret->organization, "%s",
                        db_col_text(st, "organization_id"));
+        text_copy(ret->protocol, sizeof ret->protocol, blob_str(db_col_text(st, "protocol")));
+        text_copy(ret->credential, sizeof ret->credential,
+                  blob_str(db_col_text(st, "credential_ref")));
     }
     db_done(st);
     return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(resource_not_found, ret->id),
@@ -290,7 +294,9 @@ static int judge_create(struct prepare *p, const void *body)
     int rc = self_service_judge_pool(p, &b->egress_pool_id);
     rc = rc != 0 ? rc : protocol_judge(b->protocol, p->em);
     rc = rc != 0 ? rc : protocol_judge_target(b->target_ref, p->em);
-    rc = rc != 0 ? rc : credential_judge(b->protocol, b->credential_ref, p->em);
+    rc = rc != 0 ? rc
+                 : resource_credential_judge(p, &b->resource_id, b->protocol, b->target_ref,
+                                             b->credential_ref);
     rc = rc != 0 ? rc : web_app_judge_level(p);
     rc = rc != 0 ? rc : judge_legacy_rdp(p, b->protocol, b->legacy_rdp_allowed);
     return rc != 0 ? rc : judge_server(p, &b->node_id, &b->egress_pool_id);
@@ -306,7 +312,9 @@ COMMAND(resource_create, IN_ORGANIZATION_OF_POOL, WIDENS, .delegated_since = LEV
                         TEXT(credential_ref, "credential_ref", .none = "none"),
                         FLAG(local_allowed, "local_allowed", .since = LEVEL_ACCESS),
                         FLAG(legacy_rdp_allowed, "legacy_rdp_allowed", .since = LEVEL_30),
-                        LIST(labels, "labels", .since = LEVEL_30), WEB_APP_ASKED(false))});
+                        LIST(labels, "labels", .since = LEVEL_30),
+                        TEXT(record, "record", .none = "off", .since = LEVEL_31),
+                        WEB_APP_ASKED(false))});
 
 static int add_resource(struct fsm_ctx *x, const struct resource_create *b, bool self_service)
 {
@@ -345,6 +353,9 @@ static int add_resource(struct fsm_ctx *x, const struct resource_create *b, bool
     rc = rc != 0 ? rc : web_app_set(x, id, WEB_APP_OF(b));
     rc = rc != 0 ? rc : set_local_allowed(x, id, b->local_allowed);
     rc = rc != 0 ? rc : set_legacy_rdp_allowed(x, id, b->legacy_rdp_allowed);
+    rc = rc != 0 ? rc : resource_credential_apply(x, id, b->protocol, b->credential_ref);
+    rc = rc != 0 ? rc : fsm_resource_record_set(x, id, b->protocol, b->record);
+    rc = rc != 0 ? rc : resource_credential_check(x, id, NULL);
     rc = rc != 0 ? rc : fsm_resource_labels_init(x, id, &b->labels);
     rc = rc != 0 || !self_service ? rc : self_service_mark(x, id);
     rc = rc != 0 ? rc : fsm_organization_named(x, b->organization_id);
@@ -391,18 +402,12 @@ static int judge_set(struct prepare *p, const void *body)
 {
     const struct resource_set *b = body;
     char id[UUID_TEXT_MAX];
-    struct db_stmt *st = db_prepare(fsm_db(p->fsm),
-                                    "SELECT 1 FROM organization_resources WHERE id = ? AND protocol"
-                                    " = ? AND coalesce(credential_ref, '') = ?");
-    db_bind_text(st, fsm_id(&b->resource_id, id));
-    db_bind_textn(st, (const char *)b->protocol.data, b->protocol.len);
-    db_bind_textn(st, b->credential_ref.len == 0 ? "" : (const char *)b->credential_ref.data,
-                  b->credential_ref.len);
-    int rc = fsm_exists(st) == 1 ? 0 : credential_judge(b->protocol, b->credential_ref, p->em);
-    st = db_prepare(
+    int rc = resource_credential_judge(p, &b->resource_id, b->protocol, b->target_ref,
+                                       b->credential_ref);
+    struct db_stmt *st = db_prepare(
         fsm_db(p->fsm),
         "SELECT 1 FROM organization_resources WHERE id = ? AND coalesce(target_ref, '') = ?");
-    db_bind_text(st, id);
+    db_bind_text(st, fsm_id(&b->resource_id, id));
     db_bind_textn(st, b->target_ref.len == 0 ? "" : (const char *)b->target_ref.data,
                   b->target_ref.len);
     rc = fsm_exists(st) == 1 || rc != 0 ? rc : protocol_judge_target(b->target_ref, p->em);
@@ -494,7 +499,7 @@ int fsm_resource_set(struct fsm_ctx *x, const struct resource_set *b)
     rc = rc != 0 ? rc : check_protocol(x, b->protocol);
     rc = rc != 0 ? rc : fsm_vpn_is_none(x, row.id, row.name);
     rc = rc != 0 ? rc : check_server(x, &b->node_id, &b->egress_pool_id, row.organization);
-    rc = rc != 0 ? rc : fsm_resource_record_set(x, row.id, b);
+    rc = rc != 0 ? rc : fsm_resource_record_set(x, row.id, b->protocol, b->record);
     rc = rc != 0 ? rc : end_leases_elsewhere(x, row.id, b);
     rc = rc != 0 ? rc : end_access_to_previous_service(x, row.id, b);
     rc = rc != 0 ? rc : self_service_end_leases_if_moved(x, row.id, &b->egress_pool_id);
@@ -513,6 +518,11 @@ int fsm_resource_set(struct fsm_ctx *x, const struct resource_set *b)
     db_bind_int(st, x->now_ms);
     db_bind_text(st, row.id);
     rc = db_run(st);
+    if (rc == 0 && (!blob_equal(b->credential_ref, blob_str(row.credential)) ||
+                    !blob_equal(b->protocol, blob_str(row.protocol)))) {
+        rc = resource_credential_apply(x, row.id, b->protocol, b->credential_ref);
+    }
+    rc = rc != 0 ? rc : resource_credential_check(x, row.id, NULL);
     rc = rc != 0 ? rc : web_app_set(x, row.id, WEB_APP_OF(b));
     rc = rc != 0 ? rc : set_local_allowed(x, row.id, b->local_allowed);
     rc = rc != 0 ? rc : set_legacy_rdp_allowed(x, row.id, b->legacy_rdp_allowed);

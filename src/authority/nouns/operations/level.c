@@ -1,5 +1,6 @@
 /* Schema levels: the state changes its shape at an index of the log, on every replica alike. */
 #include "authority/nouns/access/lease_terms.h"
+#include "authority/nouns/access/resource_credential.h"
 #include "authority/nouns/membership/role.h"
 #include "authority/nouns/access/requests/request_rules.h"
 #include "authority/state/command.h"
@@ -121,6 +122,7 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
         rc = rc != 0 ? rc : fsm_tell_wireguard_gateways(x);
         rc = rc != 0 ? rc : requests_review_all(x);
         rc = rc != 0 ? rc : fsm_desktop_roles_upgrade(x);
+        rc = rc != 0 ? rc : resource_credentials_upgrade(x);
         rc = rc != 0 ? rc : leases_upgrade(x);
         rc = rc != 0 ? rc : fsm_idp_confirmations_upgrade(x);
     }

@@ -1,5 +1,6 @@
 /* Edits a grant in place. The command carries only the changes, so two edits of different terms do not undo each other. A session
  * stays open if its user could open it again under the new terms or under another grant. */
+#include "authority/nouns/access/grants/evaluate.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/grants/grant_schedule.h"
 #include "authority/nouns/access/grants/grant_terms.h"
@@ -297,6 +298,9 @@ static int store(struct fsm_ctx *x, const char *id, const struct edit *e)
     if (rc != 0) {
         return rc;
     }
+    checked.role_terms = e->changes->ssh_logins.len > 0 ? ROLE_TERMS_ALL
+                         : e->changes->record.len > 0   ? ROLE_TERM_RECORD
+                                                        : 0;
     struct db_stmt *st = db_prepare(
         x->db, "UPDATE access_grants SET resource_id = ?, expires_at = nullif(?, 0), max_session_ms"
                " = ?, hours = ?, approval = ?, ssh_logins = NULL, pattern = NULL, organization_id ="

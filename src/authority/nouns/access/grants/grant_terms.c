@@ -1,14 +1,28 @@
 /* Checks and stores the terms of a grant. */
 #include "authority/nouns/access/grants/grant_terms.h"
 
+#include "authority/nouns/access/grants/evaluate.h"
 #include "authority/nouns/access/grants/grant_rules.h"
 #include "authority/nouns/access/grants/grant_schedule.h"
 #include "authority/nouns/access/grants/grant_unique.h"
+#include "authority/nouns/access/recording.h"
+#include "authority/nouns/access/resource_credential.h"
 #include "authority/nouns/access/resource_labels.h"
 #include "authority/nouns/access/workspace.h"
 #include "authority/nouns/identity/organization.h"
 #include "authority/state/fsm_person.h"
 #include "wire/messages/ssh_login.h"
+#include "wire/protocol.h"
+
+/* The result is "" for a pattern. */
+static int load_protocol(struct fsm_ctx *x, const char *resource, char ret[PROTOCOL_MAX_BYTES + 1])
+{
+    ret[0] = '\0';
+    const int rc = fsm_one_text(
+        fsm_select(x->db, "SELECT protocol FROM organization_resources WHERE id = ?", resource),
+        ret, PROTOCOL_MAX_BYTES + 1);
+    return rc < 0 ? rc : 0;
+}
 
 /* As hosts and directories make them: dev, j.doe, jdoe@corp.example, _apt, and from level 30 CORP\jane. */
 static bool is_login(unsigned level, struct blob text)
@@ -20,15 +34,41 @@ static bool is_login(unsigned level, struct blob text)
            (text.len <= SSH_LOGIN_MAX_BYTES_29 && memchr(text.data, '\\', text.len) == NULL);
 }
 
-/* "dev,root". */
-static int check_logins(struct fsm_ctx *x, struct blob text)
+/* A colon would end the role in a line of a database's secret. */
+static int check_role(struct fsm_ctx *x, enum protocol_family family, struct blob name)
 {
+    const bool is_database = family == FAMILY_POSTGRES || family == FAMILY_MYSQL;
+    if (role_name_is_valid(name) && !(is_database && memchr(name.data, ':', name.len) != NULL)) {
+        return 0;
+    }
+    return fsm_refuse(x, -ERR_INVALID, WHY_NEW(grant_role_invalid),
+                      "--login must be none or a list of %s, and \"%.*s\" is not a valid name: the "
+                      "limit is 64 letters, digits and . _ - @ + $ /%s",
+                      is_database ? "database roles such as readonly,app"
+                      : family == FAMILY_KUBERNETES
+                          ? "Kubernetes groups such as viewers,team:dev"
+                          : "Unix accounts, Kubernetes groups or database roles",
+                      (int)name.len, (const char *)name.data, is_database ? "" : " :");
+}
+
+/* "dev,root". From level 31, a pattern can cover resources of every kind, and the evaluator keeps other names from sshd. */
+static int check_logins(struct fsm_ctx *x, const struct grant_create *b, const char *resource)
+{
+    const struct blob text = b->ssh_logins;
+    char protocol[PROTOCOL_MAX_BYTES + 1];
+    int rc = load_protocol(x, resource, protocol);
+    const enum protocol_family family = protocol_family(blob_str(protocol));
+    const bool has_roles = x->v->level >= LEVEL_31 &&
+                           (b->pattern.len > 0 || family != FAMILY_OTHER);
     size_t from = 0;
-    for (size_t i = 0; i <= text.len; i++) {
+    for (size_t i = 0; rc == 0 && i <= text.len; i++) {
         if (i < text.len && text.data[i] != ',') {
             continue;
         }
-        if (!is_login(x->v->level, blob_of(text.data + from, i - from))) {
+        const struct blob name = blob_of(text.data + from, i - from);
+        if (has_roles) {
+            rc = check_role(x, family, name);
+        } else if (!is_login(x->v->level, name)) {
             return fsm_refuse(
                 x, -ERR_INVALID,
                 WHY(grant_login_invalid, (int)(i - from), (const char *)text.data + from),
@@ -39,7 +79,7 @@ static int check_logins(struct fsm_ctx *x, struct blob text)
         }
         from = i + 1;
     }
-    return 0;
+    return rc;
 }
 
 /* "prod/web-*" -> "prod", "web-*"; without an organization it is for the platform's own. */
@@ -65,7 +105,7 @@ static int take_pattern(struct fsm_ctx *x, struct blob text, struct grant_patter
     return 0;
 }
 
-static int check_limits(struct fsm_ctx *x, const struct grant_create *b)
+static int check_limits(struct fsm_ctx *x, const struct grant_create *b, const char *resource)
 {
     if (b->expires_at_ms != 0 && b->expires_at_ms <= x->now_ms) {
         return fsm_refuse(x, -ERR_INVALID, WHY(grant_expiry_in_past),
@@ -77,7 +117,7 @@ static int check_limits(struct fsm_ctx *x, const struct grant_create *b)
                           "--max-session must be between 1m and 7d");
     }
     const int rc = grant_schedule_check(x, b);
-    return rc != 0 || b->ssh_logins.len == 0 ? rc : check_logins(x, b->ssh_logins);
+    return rc != 0 || b->ssh_logins.len == 0 ? rc : check_logins(x, b, resource);
 }
 
 static int check_count(struct fsm_ctx *x)
@@ -164,15 +204,15 @@ static int take_logins(struct fsm_ctx *x, const struct grant_create *b, struct b
         return rc < 0 ? rc : 0;
     }
     if (ret->len > 0 && !blob_equal(*ret, blob_str("none"))) {
-        return fsm_refuse(x, -ERR_DENIED, WHY(grant_login_requires_cluster_admin),
-                          "only a cluster administrator can use --login, because Unix accounts do "
-                          "not belong to an organization");
+        return fsm_refuse(
+            x, -ERR_DENIED, WHY(grant_login_requires_cluster_admin),
+            "only a cluster administrator can use --login, because accounts and roles do "
+            "not belong to an organization");
     }
     *ret = blob_str("none");
     return 0;
 }
 
-/* Only a terminal that a node serves to a browser can be recorded: what else there is, the ends have sealed. */
 static int check_record(struct fsm_ctx *x, const struct grant_create *b, const char *resource)
 {
     if (b->record.len == 0) {
@@ -191,14 +231,9 @@ static int check_record(struct fsm_ctx *x, const struct grant_create *b, const c
     if (b->pattern.len > 0) {
         return 0;
     }
-    struct db_stmt *st = db_prepare(
-        x->db,
-        "SELECT 1 FROM organization_resources WHERE id = ? AND protocol IN ('ssh', 'vnc', 'rdp')");
-    db_bind_text(st, resource);
-    int rc = fsm_exists(st);
-    return rc == 0 ? fsm_refuse(x, -ERR_INVALID, WHY(recording_protocol_unsupported),
-                                "session recording supports only the protocols ssh, vnc and rdp")
-                   : (rc < 0 ? rc : 0);
+    char protocol[PROTOCOL_MAX_BYTES + 1];
+    const int rc = load_protocol(x, resource, protocol);
+    return rc != 0 ? rc : recording_check_protocol(x, blob_str(protocol));
 }
 
 static int put_more(struct fsm_ctx *x, const struct grant_create *b, struct blob logins,
@@ -292,9 +327,9 @@ static int put_wireguard(struct fsm_ctx *x, const struct grant_create *b, const 
 int grant_terms_check(struct fsm_ctx *x, const struct grant_create *b, enum grant_change change,
                       struct grant_terms *ret)
 {
-    *ret = (struct grant_terms){.resource = ""};
+    *ret = (struct grant_terms){.role_terms = change == GRANT_NEW ? ROLE_TERMS_ALL : 0};
     (void)fsm_id(b->pattern.len > 0 ? &b->grant_id : &b->resource_id, ret->resource);
-    int rc = check_limits(x, b);
+    int rc = check_limits(x, b, ret->resource);
     rc = rc != 0 || change != GRANT_NEW ? rc : check_count(x);
     rc = rc != 0 ? rc : take_logins(x, b, &ret->logins);
     if (rc == 0 && change == GRANT_NEW && b->name.len > 0 && x->person.delegated) {
@@ -309,11 +344,25 @@ int grant_terms_check(struct fsm_ctx *x, const struct grant_create *b, enum gran
     return rc != 0 ? rc : check_record(x, b, ret->resource);
 }
 
+static int add_role_terms(struct fsm_ctx *x, const struct grant_terms *t, const char *id)
+{
+    if (x->v->level < LEVEL_31 || t->role_terms == 0) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db, "UPDATE access_grants SET role_terms = coalesce(role_terms, 0) | ?2 WHERE id = ?1",
+        id);
+    db_bind_int(st, t->role_terms);
+    return db_run(st);
+}
+
 int grant_terms_store(struct fsm_ctx *x, const struct grant_create *b, const struct grant_terms *t,
                       const char *id)
 {
     int rc = put_more(x, b, t->logins, &t->pattern, id);
     rc = rc != 0 ? rc : put_name_and_selector(x, b, &t->pattern, id);
+    rc = rc != 0 ? rc : add_role_terms(x, t, id);
+    rc = rc != 0 ? rc : resource_credential_check(x, t->resource, id);
     rc = rc != 0 ? rc : put_reviewers(x, b, id);
     rc = rc != 0 ? rc : put_wireguard(x, b, id);
     rc = rc != 0 ? rc : grant_store_zone_rule(x, b->zone_rule, id);

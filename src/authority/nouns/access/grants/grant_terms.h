@@ -18,6 +18,7 @@ struct grant_terms {
     struct blob logins;
     char resource[UUID_TEXT_MAX];
     struct grant_pattern pattern;
+    unsigned role_terms; /* enum role_term: those that the command sets */
 };
 
 enum grant_change { GRANT_NEW, GRANT_NEW_TARGET, GRANT_NEW_ACCOUNTS, GRANT_SAME_TARGET };

@@ -9,6 +9,10 @@
 
 /* Stands for the default of a grant without --login, if the subject is not one user. No account has this name. */
 #define OWN_ACCOUNTS "*"
+/* What a grant without --login means for the subject ?1 on the resource ?2. */
+#define DEFAULT_ACCOUNT                                                                    \
+    "SELECT coalesce((SELECT 'none' FROM organization_resources WHERE id = ?2 AND has_roles)," \
+    " (SELECT login FROM admin_users WHERE id = ?1), '" OWN_ACCOUNTS "')"
 
 /* The statement refers to these texts. */
 struct grant_ids {
@@ -41,19 +45,19 @@ static struct db_stmt *select_same_target(struct fsm_ctx *x, const struct grant_
     return st;
 }
 
-/* Returns 1 if accounts can tell the grants for this target apart. They mean nothing for a database or a subnet. */
+/* Returns 1 if accounts can tell the grants for this target apart. They mean nothing for a subnet or a plain TCP service. */
 static int accounts_distinguish(struct fsm_ctx *x, const struct grant_create *b,
                                 const struct grant_terms *t)
 {
     if (x->v->level < LEVEL_31 || blob_equal(b->subject_kind, blob_str("network"))) {
         return 0;
     }
-    return b->pattern.len > 0
-               ? 1
-               : fsm_exists(fsm_select(x->db,
-                                       "SELECT 1 FROM organization_resources WHERE id = ? AND"
-                                       " protocol = 'ssh' AND self_service IS NOT 1",
-                                       t->resource));
+    return b->pattern.len > 0 ? 1
+                              : fsm_exists(fsm_select(
+                                    x->db,
+                                    "SELECT 1 FROM organization_resources WHERE id = ? AND"
+                                    " (has_roles OR (protocol = 'ssh' AND self_service IS NOT 1))",
+                                    t->resource));
 }
 
 static bool find_shared_account(struct blob accounts, struct blob others, struct blob *ret)
@@ -87,9 +91,8 @@ static int check_accounts(struct fsm_ctx *x, const struct grant_create *b,
 {
     char own[2 * NAME_MAX_BYTES + 2];
     struct grant_ids ids;
-    struct db_stmt *st = fsm_select(
-        x->db, "SELECT coalesce((SELECT login FROM admin_users WHERE id = ?), '" OWN_ACCOUNTS "')",
-        fsm_id(&b->subject_id, ids.subject));
+    struct db_stmt *st = fsm_select(x->db, DEFAULT_ACCOUNT, fsm_id(&b->subject_id, ids.subject));
+    db_bind_text(st, t->resource);
     int rc = fsm_one_text(st, own, sizeof own);
     if (rc < 0) {
         return rc;

@@ -104,7 +104,7 @@ static int check_approval(struct fsm_ctx *x, const struct request_row *r, int64_
     if (r->relation == RELATION_ORGANIZATION_ADMIN && r->account[0] != '\0') {
         return fsm_refuse(x, -ERR_DENIED, WHY_NEW(account_approval_requires_reviewer),
                           "only a reviewer or a cluster administrator can approve this request, "
-                          "because it opens an SSH account");
+                          "because it opens an SSH account, a group or a role");
     }
     if (duration_ms < 0 || (duration_ms > 0 && duration_ms < 1000) ||
         duration_ms > r->duration_ms) {
@@ -148,6 +148,12 @@ static int insert_temporary_grant(struct fsm_ctx *x, const char *id, int64_t unt
     db_bind_opt(st, x->actor_id);
     db_bind_int(st, x->now_ms);
     int rc = db_run(st);
+    if (rc == 0 && x->v->level >= LEVEL_31) {
+        rc = db_run(fsm_select(x->db,
+                               "UPDATE access_grants AS t SET role_terms = (SELECT role_terms FROM"
+                               " access_grants WHERE id = t.parent_grant_id) WHERE id = ?",
+                               id));
+    }
     if (rc == 0) {
         rc = db_run(fsm_select(
             x->db, "UPDATE access_requests SET temporary_grant_id = id WHERE id = ?", id));

@@ -1,0 +1,117 @@
+#include "authority/nouns/access/resource_credential.h"
+
+#include "authority/nouns/access/grants/evaluate.h"
+#include "wire/credential.h"
+#include "wire/protocol.h"
+
+int resource_credential_judge(struct prepare *p, const struct uuid *resource_id,
+                              struct blob protocol, struct blob target, struct blob credential)
+{
+    char id[UUID_TEXT_MAX];
+    const enum protocol_family family = protocol_family(protocol);
+    struct db_stmt *st = fsm_select(
+        fsm_db(p->fsm),
+        "SELECT 1 FROM organization_resources WHERE id = ?1 AND protocol"
+        " = ?2 AND credential_ref IS ?3 AND (?3 IS NOT '" CREDENTIAL_POD_REF
+        "' OR target_ref IS ?4)",
+        fsm_id(resource_id, id));
+    db_bind_opt(st, protocol);
+    db_bind_opt(st, credential);
+    db_bind_opt(st, target);
+    if (fsm_exists(st) == 1 || credential.len == 0) {
+        return 0;
+    }
+    if (fsm_level(p->fsm) < LEVEL_31 && (family == FAMILY_KUBERNETES || family == FAMILY_MYSQL)) {
+        return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm),
+                          "a credential for MySQL or Kubernetes", (unsigned)LEVEL_31);
+    }
+    return credential_judge(protocol, target, credential, p->em);
+}
+
+int resource_credential_apply(struct fsm_ctx *x, const char *resource_id, struct blob protocol,
+                              struct blob credential)
+{
+    struct blob name;
+    if (x->v->level < LEVEL_31) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "UPDATE organization_resources SET has_roles = nullif(?2, 0) WHERE"
+        " id = ?1 AND has_roles IS NOT nullif(?2, 0)",
+        resource_id);
+    db_bind_int(st, protocol_family(protocol) != FAMILY_OTHER &&
+                        credential_kind(credential, &name) != CREDENTIAL_NONE);
+    return db_run(st);
+}
+
+/* The first release stored any credential for any protocol. Nodes have ignored those of MySQL and Kubernetes, and still must. */
+int resource_credentials_upgrade(struct fsm_ctx *x)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT id, protocol, credential_ref FROM organization_resources"
+               " WHERE credential_ref IS NOT NULL ORDER BY id");
+    int rc = 0, more = 0;
+    while (rc == 0 && (more = db_step(st)) == 1) {
+        const struct blob protocol = blob_str(db_col_text(st, "protocol"));
+        if (protocol_family(protocol) == FAMILY_POSTGRES) {
+            rc = resource_credential_apply(x, db_col_text(st, "id"), protocol,
+                                           blob_str(db_col_text(st, "credential_ref")));
+        }
+    }
+    db_done(st);
+    return more < 0 ? more : rc;
+}
+
+_Static_assert(ROLE_TERM_LOGIN == 1 && ROLE_TERM_RECORD == 2, "the statement below has these bits");
+#define GRANT_WITH(condition)                                                                  \
+    "(SELECT coalesce(g.name, g.id) FROM access_grants g WHERE g.resource_id = r.id AND g.id =" \
+    " coalesce(?2, g.id) AND g.parent_grant_id IS NULL AND " condition " ORDER BY g.id LIMIT 1)"
+/* clang-format off */
+#define DEPENDENTS                                                                                     \
+    "SELECT iif(organization_id = '', name, organization_id || '/' || name) AS name, protocol, record," \
+    GRANT_WITH("g.record IS NOT NULL AND g.role_terms & 2") " AS recorded_grant,"                       \
+    GRANT_WITH("g.ssh_logins <> 'none' AND g.role_terms & 1") " AS grant_with_roles"                    \
+    " FROM organization_resources r WHERE r.id = ?1 AND r.has_roles IS NULL"
+/* clang-format on */
+
+static int check_dependents(struct fsm_ctx *x, struct db_stmt *row, bool of_grant)
+{
+    const char *name = db_col_text(row, "name"), *grant = db_col_text(row, "recorded_grant");
+    if (!db_col_is_null(row, "record") || (of_grant && grant[0] != '\0')) {
+        return fsm_refuse(x, -ERR_INVALID, WHY_NEW(recording_requires_credential),
+                          "--record requires that %s has a credential, because the client's TLS "
+                          "would hide its requests; set --credential on the resource, or use "
+                          "--record off",
+                          name);
+    }
+    if (grant[0] != '\0') {
+        return fsm_refuse(x, -ERR_INVALID, WHY_NEW(credential_required_by_grant),
+                          "a grant has --record, which requires that %s has a credential; run `rap "
+                          "grant set %s --record off` first",
+                          name, grant);
+    }
+    if (!db_col_is_null(row, "grant_with_roles")) {
+        fsm_warn(
+            x,
+            "the --login of grant %s has no effect, because %s has no credential and its users "
+            "log in by themselves: run `rap resource set %s --credential file:NAME`",
+            db_col_text(row, "grant_with_roles"), name, name);
+    }
+    return 0;
+}
+
+int resource_credential_check(struct fsm_ctx *x, const char *resource_id, const char *grant_id)
+{
+    if (x->v->level < LEVEL_31) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(x->db, DEPENDENTS, resource_id);
+    db_bind_text(st, grant_id);
+    int rc = db_step(st);
+    if (rc == 1 && protocol_family(blob_str(db_col_text(st, "protocol"))) != FAMILY_OTHER) {
+        rc = check_dependents(x, st, grant_id != NULL);
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
