@@ -23,6 +23,7 @@ import sys
 import tarfile
 
 from lib import CHECKOUT, LIBC, Failure, NotRun, expect, need_root, parse_json, wait_until
+from services import spawn
 
 PROGRAMS = os.path.join(CHECKOUT, "build-kubernetes/bin")
 CNI_PLUGINS = "/usr/lib/cni"
@@ -109,7 +110,8 @@ def need_programs(with_kubelet):
 
 class KubernetesLab:
     """With kubelet=False, only etcd and the API server run. Otherwise the pod "box" runs when the constructor returns:
-    it prints a line each second and serves "hello" over HTTP on port 8080. A pod needs `nodeName: lab` (NODE).
+    it prints a line each second and serves "hello" over HTTP on port 8080. Without start_controllers(), a pod needs
+    `nodeName: lab` (NODE), and the roles view, edit and admin are empty.
 
     target is the API server's address, ca_file its CA, and kubeconfig the administrator's configuration. The API server
     is also the issuer of service account tokens (ES256), under the name url."""
@@ -120,7 +122,7 @@ class KubernetesLab:
     def __init__(self, env, kubelet=True, api_server_args=()):
         need_programs(kubelet)
         expect(not env.processes, "the lab is created before any node starts, because it has a network of its own")
-        self.folder, self.daemons = os.path.join(env.folder, "kubernetes"), {}
+        self.env, self.folder, self.daemons = env, os.path.join(env.folder, "kubernetes"), {}
         self.ca_file, self.kubeconfig = self.path("ca.crt"), self.path("admin.conf")
         os.mkdir(self.folder)
         self.create_namespaces(env)
@@ -182,7 +184,7 @@ class KubernetesLab:
                     roleRef={"kind": "ClusterRole", "name": role})
 
     def create_role(self, name, verbs, resources):
-        """Creates a ClusterRole for resources of the core API. The roles view, edit and admin are empty in the lab."""
+        """Creates a ClusterRole for resources of the core API."""
         self.create("/apis/rbac.authorization.k8s.io/v1/clusterroles", name,
                     rules=[{"apiGroups": [""], "verbs": verbs, "resources": resources}])
 
@@ -211,6 +213,32 @@ class KubernetesLab:
                    pod["status"].get("containerStatuses") or pod["status"])
             return pod
         return self.wait(ready, f"the pod {name}")
+
+    def start_controllers(self):
+        """Adds what a StatefulSet needs: a scheduler, its controllers, and a DNS server that resolves every name to the
+        Service "kubernetes". The roles view, edit and admin get their rules too."""
+        common = ("--kubeconfig=admin.conf", "--leader-elect=false", "--secure-port=0")
+        self.start("kube-controller-manager", *common, "--controllers=statefulset,persistentvolume-binder,clusterrole-aggregation")
+        self.start("kube-scheduler", *common)
+        dns = spawn(self.env, [sys.executable, f"{CHECKOUT}/tests/e2e/dns_server.py", NODE_ADDRESS, SERVICE_ADDRESS, self.path("dns.log")],
+                    stdout=subprocess.PIPE)
+        expect(dns.stdout.readline() == b"ready\n", "the DNS server starts")
+
+    def add_volume(self, name):
+        """Offers a PersistentVolume. Like a new disk, it belongs to root."""
+        self.ok(*self.inside, "mkdir", "-p", "-m755", f"/var/lib/volumes/{name}")
+        here = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [NODE]}]}
+        self.create("/api/v1/persistentvolumes", name, spec={
+            "capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "local": {"path": f"/var/lib/volumes/{name}"},
+            "nodeAffinity": {"required": {"nodeSelectorTerms": [here]}}})
+
+    def restart_kubelet(self):
+        """The pods keep running. The new kubelet replaces their service account tokens, which otherwise takes 8 minutes."""
+        nsenter = self.daemons.pop("kubelet")
+        with open(f"/proc/{nsenter.pid}/task/{nsenter.pid}/children", encoding="ascii") as f:
+            os.kill(int(f.read()), signal.SIGKILL)
+        nsenter.wait()
+        self.start_kubelet()
 
     def audit_events(self):
         """The API server's own record of all requests, except those of administrators and Kubernetes itself."""
@@ -348,11 +376,14 @@ class KubernetesLab:
             "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",
             "tlsCertFile": f"{FILES}/server.crt", "tlsPrivateKeyFile": f"{FILES}/server.key",
             "authentication": {"x509": {"clientCAFile": f"{FILES}/ca.crt"}, "webhook": {"enabled": False}},
-            "authorization": {"mode": "AlwaysAllow"}, "resolvConf": "", "volumePluginDir": "/var/lib/volume-plugins",
+            "authorization": {"mode": "AlwaysAllow"}, "volumePluginDir": "/var/lib/volume-plugins",
+            "resolvConf": "", "clusterDNS": [NODE_ADDRESS], "clusterDomain": "cluster.local",
             # The kubelet manages none of the host's resources, and does not react to their use.
             "featureGates": {"KubeletInUserNamespace": True}, "cgroupsPerQOS": False, "enforceNodeAllocatable": [],
             "failSwapOn": False, "makeIPTablesUtilChains": False, "localStorageCapacityIsolation": False,
             "imageGCHighThresholdPercent": 100, "evictionHard": {"memory.available": "0%"}})
+        # The kubelet exits if it cannot list a cgroup, such as that of another test. A cgroup may vanish during the search.
+        self.run(*self.inside, *"find /sys/fs/cgroup -type d ! -readable -prune -exec mount -t tmpfs tmpfs {} ;".split())
         self.start("kubelet", "--config=kubelet.json", "--kubeconfig=admin.conf", f"--hostname-override={NODE}",
                    f"--node-ip={NODE_ADDRESS}")
 
