@@ -36,17 +36,23 @@ void password_vnc(struct blob password, const uint8_t challenge[PASSWORD_VNC_BYT
     pki_wipe(key, sizeof key);
 }
 
+/* Hashes a || b, and returns the length of the digest. */
+static size_t hash_pair(const EVP_MD *md, struct blob a, struct blob b, uint8_t *out)
+{
+    unsigned len = 0;
+    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
+    CHECK(ctx != NULL && EVP_DigestInit_ex2(ctx, md, NULL) == 1 &&
+          EVP_DigestUpdate(ctx, a.data, a.len) == 1 && EVP_DigestUpdate(ctx, b.data, b.len) == 1 &&
+          EVP_DigestFinal_ex(ctx, out, &len) == 1);
+    EVP_MD_CTX_free(ctx);
+    return len;
+}
+
 /* md5(a || b), in hex. */
 static void md5_text(struct blob a, struct blob b, char out[33])
 {
     uint8_t digest[16];
-    unsigned len = 0;
-    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
-    CHECK(ctx != NULL && EVP_DigestInit_ex2(ctx, EVP_md5(), NULL) == 1 &&
-          EVP_DigestUpdate(ctx, a.data, a.len) == 1 && EVP_DigestUpdate(ctx, b.data, b.len) == 1 &&
-          EVP_DigestFinal_ex(ctx, digest, &len) == 1 && len == sizeof digest);
-    EVP_MD_CTX_free(ctx);
-    hex_encode(digest, sizeof digest, out);
+    hex_encode(digest, hash_pair(EVP_md5(), a, b, digest), out);
 }
 
 void password_md5(struct blob user, struct blob password, struct blob salt,
@@ -57,6 +63,24 @@ void password_md5(struct blob user, struct blob password, struct blob salt,
     md5_text(password, user, inner);
     md5_text(blob_of(inner, 32), salt, out + 3);
     pki_wipe(inner, sizeof inner);
+}
+
+size_t password_mysql(struct blob password, const uint8_t nonce[PASSWORD_MYSQL_NONCE_BYTES],
+                      bool sha2, uint8_t out[PASSWORD_MYSQL_PROOF_MAX])
+{
+    const EVP_MD *md = sha2 ? EVP_sha256() : EVP_sha1();
+    uint8_t twice[PASSWORD_MYSQL_PROOF_MAX], mask[PASSWORD_MYSQL_PROOF_MAX];
+    const size_t len = hash_pair(md, password, blob_str(""), out);
+    const struct blob stored = blob_of(twice,
+                                       hash_pair(md, blob_of(out, len), blob_str(""), twice));
+    const struct blob salt = blob_of(nonce, PASSWORD_MYSQL_NONCE_BYTES);
+    hash_pair(md, sha2 ? stored : salt, sha2 ? salt : stored, mask);
+    for (size_t i = 0; i < len; i++) {
+        out[i] ^= mask[i];
+    }
+    pki_wipe(twice, sizeof twice);
+    pki_wipe(mask, sizeof mask);
+    return len;
 }
 
 void password_stretch(struct blob password, struct blob salt, int rounds, uint8_t out[32])

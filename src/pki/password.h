@@ -16,6 +16,12 @@ void password_vnc(struct blob password, const uint8_t challenge[PASSWORD_VNC_BYT
 void password_md5(struct blob user, struct blob password, struct blob salt,
                   char out[PASSWORD_MD5_TEXT]);
 
+/* The proof of MySQL's mysql_native_password, or of caching_sha2_password. Returns its length. */
+#define PASSWORD_MYSQL_NONCE_BYTES 20
+#define PASSWORD_MYSQL_PROOF_MAX 32
+size_t password_mysql(struct blob password, const uint8_t nonce[PASSWORD_MYSQL_NONCE_BYTES],
+                      bool sha2, uint8_t out[PASSWORD_MYSQL_PROOF_MAX]);
+
 /* PBKDF2 with HMAC-SHA-256, as SCRAM has it. */
 void password_stretch(struct blob password, struct blob salt, int rounds, uint8_t out[32]);
 
