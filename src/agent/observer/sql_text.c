@@ -162,6 +162,7 @@ static void end_word(const struct sql_text *t, struct sql_lexer *x)
 static void read_symbol(struct sql_text *t, struct sql_lexer *x, uint8_t c, uint8_t previous)
 {
     const bool mysql = t->dialect == SQL_MYSQL;
+    t->placeholders += c == '?' && x == &t->lexers[0];
     if (c == '\'' || c == '"' || (mysql && c == '`')) {
         x->quote = c;
         open_string(t, x, IN_QUOTES, c == '`' || (c == '"' && !mysql));
@@ -297,6 +298,7 @@ void sql_text_begin(struct sql_text *t, struct transcript *transcript, enum sql_
     t->hidden_from = 0;
     t->hiding = NULL;
     t->ambiguous = false;
+    t->placeholders = 0;
     t->previous = ' ';
     t->len = 0;
 }
@@ -348,4 +350,9 @@ void sql_text_end(struct sql_text *t, enum event_verb verb, struct blob name)
         hide_password(t, t->len);
     }
     transcript_add(t->transcript, verb, name, blob_of(t->held, t->len));
+}
+
+size_t sql_text_placeholders(const struct sql_text *t)
+{
+    return t->ambiguous ? SIZE_MAX : t->placeholders;
 }

@@ -37,6 +37,7 @@ struct sql_text {
     size_t hidden_from;
     bool ambiguous; /* the server may read the quotes differently */
     uint8_t previous;
+    size_t placeholders;
     size_t len;
     uint8_t held[EVENT_TEXT_MAX + SQL_PASSWORD_MAX + 8];
 };
@@ -45,5 +46,7 @@ void sql_text_begin(struct sql_text *t, struct transcript *transcript, enum sql_
 void sql_text_add(struct sql_text *t, struct blob bytes);
 /* Adds the event whose text has been read. */
 void sql_text_end(struct sql_text *t, enum event_verb verb, struct blob name);
+/* The number of question marks outside strings and comments. SIZE_MAX: the server may count differently. */
+size_t sql_text_placeholders(const struct sql_text *t);
 
 #endif
