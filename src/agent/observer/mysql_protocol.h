@@ -1,0 +1,69 @@
+/* The parts of the MySQL and MariaDB client/server protocol that the login and the observer share. Names follow the vendors' manuals.
+ *
+ * A packet is a length of three bytes, a sequence number and a payload. A message continues in the next packet after a payload of
+ * MYSQL_PAYLOAD_MAX bytes. Integers are little-endian. */
+#ifndef RAP_AGENT_OBSERVER_MYSQL_PROTOCOL_H
+#define RAP_AGENT_OBSERVER_MYSQL_PROTOCOL_H
+
+#include "base/base.h"
+
+#define MYSQL_HEADER_BYTES 4
+#define MYSQL_PAYLOAD_MAX 0xffffffu
+
+/* The first byte of a server's message. */
+#define MYSQL_OK 0x00
+#define MYSQL_FILE_REQUEST 0xfb
+#define MYSQL_EOF 0xfe
+#define MYSQL_ERR 0xff
+
+#define CLIENT_MYSQL (UINT64_C(1) << 0) /* without it, a peer also sends bits 32 to 63 */
+#define CLIENT_CONNECT_WITH_DB (UINT64_C(1) << 3)
+#define CLIENT_COMPRESS (UINT64_C(1) << 5)
+#define CLIENT_PROTOCOL_41 (UINT64_C(1) << 9)
+#define CLIENT_SSL (UINT64_C(1) << 11)
+#define CLIENT_SECURE_CONNECTION (UINT64_C(1) << 15)
+#define CLIENT_PLUGIN_AUTH (UINT64_C(1) << 19)
+#define CLIENT_CONNECT_ATTRS (UINT64_C(1) << 20)
+#define CLIENT_PLUGIN_AUTH_LENENC_DATA (UINT64_C(1) << 21)
+#define CLIENT_SESSION_TRACK (UINT64_C(1) << 23)
+#define CLIENT_DEPRECATE_EOF (UINT64_C(1) << 24)
+#define CLIENT_OPTIONAL_RESULTSET_METADATA (UINT64_C(1) << 25)
+#define CLIENT_ZSTD_COMPRESSION (UINT64_C(1) << 26)
+#define CLIENT_QUERY_ATTRIBUTES (UINT64_C(1) << 27)
+#define MARIADB_CLIENT_PROGRESS (UINT64_C(1) << 32)
+#define MARIADB_CLIENT_STMT_BULK_OPERATIONS (UINT64_C(1) << 34)
+#define MARIADB_CLIENT_EXTENDED_METADATA (UINT64_C(1) << 35)
+#define MARIADB_CLIENT_CACHE_METADATA (UINT64_C(1) << 36)
+#define MARIADB_CLIENT_BULK_UNIT_RESULTS (UINT64_C(1) << 37)
+
+/* The capabilities that the observer can follow. A capability that a later server adds may change the framing, so it is not offered. */
+#define MYSQL_READABLE_CAPABILITIES                                                     \
+    ((((CLIENT_QUERY_ATTRIBUTES << 1) - 1) &                                            \
+      ~(CLIENT_COMPRESS | CLIENT_SSL | CLIENT_ZSTD_COMPRESSION)) |                      \
+     MARIADB_CLIENT_PROGRESS | MARIADB_CLIENT_STMT_BULK_OPERATIONS |                    \
+     MARIADB_CLIENT_EXTENDED_METADATA | MARIADB_CLIENT_CACHE_METADATA |                 \
+     MARIADB_CLIENT_BULK_UNIT_RESULTS)
+
+#define SERVER_MORE_RESULTS_EXISTS 0x0008
+#define SERVER_STATUS_CURSOR_EXISTS 0x0040
+#define SERVER_SESSION_STATE_CHANGED 0x4000
+
+/* Reads the fields of a message. After a field that is missing or invalid, `failed` is set and all fields are empty. */
+struct mysql_cursor {
+    struct blob rest;
+    bool failed;
+};
+struct blob mysql_take(struct mysql_cursor *c, uint64_t len);
+uint64_t mysql_take_int(struct mysql_cursor *c, size_t len);
+/* A length-encoded integer, and a string that begins with one. */
+uint64_t mysql_take_length(struct mysql_cursor *c);
+struct blob mysql_take_string(struct mysql_cursor *c);
+/* A string that ends with a NUL or with the message. */
+struct blob mysql_take_text(struct mysql_cursor *c);
+
+/* The integer in up to eight bytes. */
+uint64_t mysql_int(struct blob bytes);
+/* How many bytes follow the first byte of a length-encoded integer. -1: no integer begins with this byte. */
+int mysql_length_bytes(uint8_t first);
+
+#endif
