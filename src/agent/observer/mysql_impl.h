@@ -1,0 +1,148 @@
+/* The state that the files of the MySQL observer share.
+ *
+ *   mysql.c ──> mysql_commands.c ──> queue of requests ──> mysql_answers.c <── mysql.c
+ *   (packets)     └─> mysql_parameters.c <── mysql_statements.c <─┘            (packets)
+ */
+#ifndef RAP_AGENT_OBSERVER_MYSQL_IMPL_H
+#define RAP_AGENT_OBSERVER_MYSQL_IMPL_H
+
+#include "agent/observer/mysql_protocol.h"
+#include "agent/observer/sql_text.h"
+
+#define MYSQL_QUEUE_MAX_BYTES ((size_t)1 << 20)
+#define MYSQL_STATEMENTS_MAX_BYTES ((size_t)2 << 20)
+#define MYSQL_ANSWER_HEAD_BYTES 2048
+#define MYSQL_DATABASE_MAX 255
+#define MYSQL_LAST_STATEMENT UINT32_MAX /* MariaDB's id for the statement that was prepared last */
+#define MYSQL_COUNT_UNKNOWN SIZE_MAX
+
+struct mysql_observer;
+
+/* --- prepared statements --- */
+
+/* The beginning of a value. */
+struct mysql_value {
+    size_t len;
+    bool cut;
+    uint8_t data[EVENT_PARAMETER_MAX];
+};
+void mysql_value_add(struct mysql_value *v, struct blob bytes);
+
+/* What is needed to decode the parameters of an execution. */
+struct mysql_bindings {
+    size_t count;   /* of parameters, or MYSQL_COUNT_UNKNOWN */
+    uint8_t *types; /* two bytes for each, as the client last sent them; or NULL */
+    struct mysql_value **long_values; /* for each, what COM_STMT_SEND_LONG_DATA sent; or NULL */
+};
+void mysql_bindings_fini(struct mysql_bindings *b);
+
+struct mysql_statements {
+    struct mysql_statement *by_id;
+    size_t bytes;
+    size_t unanswered; /* COM_STMT_PREPARE commands */
+    uint32_t last_id;
+};
+/* The client has sent COM_STMT_PREPARE with this many placeholders. */
+void mysql_statements_begin(struct mysql_statements *all, size_t count);
+/* The server has answered the oldest of these commands. */
+void mysql_statements_confirm(struct mysql_statements *all, uint32_t id, size_t count);
+void mysql_statements_reject(struct mysql_statements *all);
+/* Returns a copy of the statement's bindings, and moves the long values into it. */
+struct mysql_bindings mysql_statements_use(struct mysql_statements *all, uint32_t id);
+void mysql_statements_set_types(struct mysql_statements *all, uint32_t id, struct blob types);
+/* Returns false if the value cannot be kept. */
+bool mysql_statements_add_long_value(struct mysql_statements *all, uint32_t id, size_t index,
+                                     const struct mysql_value *value);
+void mysql_statements_close(struct mysql_statements *all, uint32_t id);
+void mysql_statements_clear(struct mysql_statements *all);
+
+/* --- parameters --- */
+
+enum mysql_layout { LAYOUT_ATTRIBUTES, LAYOUT_EXECUTE, LAYOUT_BULK };
+typedef void (*mysql_field_fn)(struct mysql_observer *o, struct blob field);
+
+struct mysql_parameters {
+    enum mysql_layout layout;
+    mysql_field_fn on_field;  /* NULL: the parameters have ended, or cannot be decoded */
+    mysql_field_fn on_length; /* receives the field whose length is being read */
+    uint64_t missing;         /* bytes of the current field */
+    struct mysql_value field;
+    struct mysql_bindings bindings;
+    struct buf nulls, types;
+    size_t count, index;
+    uint32_t statement;
+    bool failed, opens_cursor;
+};
+/* The parameters begin after the command's first byte. */
+void mysql_parameters_begin(struct mysql_observer *o, enum mysql_layout layout);
+/* Records the values, and returns the bytes that follow the parameters. */
+struct blob mysql_parameters_add(struct mysql_observer *o, struct blob bytes);
+void mysql_parameters_put_bytes(struct mysql_observer *o, const struct mysql_value *v, bool binary);
+
+/* --- commands --- */
+
+enum mysql_answer {
+    ANSWER_NONE,
+    ANSWER_IGNORED, /* one message, for a command that is not recorded */
+    ANSWER_RESULTS,
+    ANSWER_CURSOR, /* as ANSWER_RESULTS, but the rows may be left for COM_STMT_FETCH */
+    ANSWER_ROWS,
+    ANSWER_PREPARED,
+};
+
+struct mysql_command {
+    const struct mysql_command_kind *kind; /* NULL before the first byte */
+    struct mysql_value head;               /* the bytes after the first byte and the parameters */
+    struct mysql_value long_value;
+};
+void mysql_command_add(struct mysql_observer *o, struct blob bytes);
+void mysql_command_end(struct mysql_observer *o);
+
+/* --- answers --- */
+
+enum mysql_stage { STAGE_FIRST, STAGE_DEFINITIONS, STAGE_METADATA_EOF, STAGE_ROWS };
+
+struct mysql_answers {
+    /* For each unanswered command: its enum mysql_answer, and the length and the name of the database that it selects. */
+    struct buf queue;
+    size_t queue_at;
+    enum mysql_stage stage;
+    uint64_t definitions, rows;
+    bool client_waits; /* it has sent nothing after the last command in the queue */
+    size_t len;        /* of the current message */
+    uint8_t head[MYSQL_ANSWER_HEAD_BYTES];
+};
+void mysql_answer_expect(struct mysql_observer *o, enum mysql_answer answer, struct blob database);
+void mysql_answer_add(struct mysql_observer *o, struct blob bytes);
+void mysql_answer_end(struct mysql_observer *o);
+
+/* --- the connection --- */
+
+struct mysql_packets {
+    uint8_t header[MYSQL_HEADER_BYTES];
+    size_t header_len;
+    size_t missing;   /* bytes of the payload */
+    bool continues;   /* the message does not end with this packet */
+    uint8_t sequence; /* of the next packet */
+};
+
+enum mysql_upload { UPLOAD_NONE, UPLOAD_REQUESTED, UPLOAD_RUNNING };
+
+struct mysql_observer {
+    struct observer base;
+    struct transcript *transcript;
+    uint64_t capabilities;
+    bool stopped;
+    struct mysql_packets client, server;
+    enum mysql_upload upload; /* of a file for LOAD DATA LOCAL */
+    bool upload_has_data;     /* in the current message */
+    struct mysql_command command;
+    struct mysql_parameters parameters;
+    struct mysql_statements statements;
+    struct mysql_answers answers;
+    struct sql_text text;
+};
+/* Marks the gap, and ignores the rest of the connection. */
+void mysql_lose_framing(struct mysql_observer *o);
+
+#endif

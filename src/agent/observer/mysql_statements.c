@@ -1,0 +1,170 @@
+/* The prepared statements of a MySQL connection, as far as their parameters depend on earlier messages. The text is not kept.
+ *
+ * A statement that the server has not confirmed yet has the id MYSQL_LAST_STATEMENT, under which MariaDB's clients already execute it.
+ * The oldest statements are forgotten beyond MYSQL_STATEMENTS_MAX_BYTES, and their parameters are then recorded without decoding. */
+#include "agent/observer/mysql_impl.h"
+
+#include <uthash.h>
+
+struct mysql_statement {
+    uint32_t id;
+    struct mysql_bindings bindings;
+    size_t long_bytes;
+    UT_hash_handle hh;
+};
+
+void mysql_value_add(struct mysql_value *v, struct blob bytes)
+{
+    const size_t room = sizeof v->data - v->len;
+    const size_t len = bytes.len < room ? bytes.len : room;
+    if (len > 0) {
+        memcpy(v->data + v->len, bytes.data, len);
+    }
+    v->len += len;
+    v->cut = v->cut || len < bytes.len;
+}
+
+void mysql_bindings_fini(struct mysql_bindings *b)
+{
+    for (size_t i = 0; b->long_values != NULL && i < b->count; i++) {
+        free(b->long_values[i]);
+    }
+    free(b->long_values);
+    free(b->types);
+    *b = (struct mysql_bindings){.count = 0};
+}
+
+/* Includes the types, whether or not they have arrived. */
+static size_t statement_bytes(const struct mysql_statement *s)
+{
+    return sizeof *s + 2 * s->bindings.count + s->long_bytes;
+}
+
+static struct mysql_statement *find_exactly(const struct mysql_statements *all, uint32_t id)
+{
+    struct mysql_statement *s = NULL;
+    HASH_FIND(hh, all->by_id, &id, sizeof id, s);
+    return s;
+}
+
+static struct mysql_statement *find_statement(const struct mysql_statements *all, uint32_t id)
+{
+    return find_exactly(all,
+                        id == MYSQL_LAST_STATEMENT && all->unanswered == 0 ? all->last_id : id);
+}
+
+static void forget_statement(struct mysql_statements *all, struct mysql_statement *s)
+{
+    if (s != NULL) {
+        HASH_DEL(all->by_id, s);
+        all->bytes -= statement_bytes(s);
+        mysql_bindings_fini(&s->bindings);
+        free(s);
+    }
+}
+
+static void add_statement(struct mysql_statements *all, uint32_t id, size_t count)
+{
+    struct mysql_statement *s = xcalloc(1, sizeof *s);
+    *s = (struct mysql_statement){.id = id, .bindings.count = count};
+    all->bytes += statement_bytes(s);
+    while (all->bytes > MYSQL_STATEMENTS_MAX_BYTES) {
+        forget_statement(all, all->by_id);
+    }
+    HASH_ADD(hh, all->by_id, id, sizeof s->id, s);
+}
+
+void mysql_statements_begin(struct mysql_statements *all, size_t count)
+{
+    all->unanswered++;
+    forget_statement(all, find_exactly(all, MYSQL_LAST_STATEMENT));
+    if (count <= UINT16_MAX) {
+        add_statement(all, MYSQL_LAST_STATEMENT, count);
+    }
+}
+
+void mysql_statements_confirm(struct mysql_statements *all, uint32_t id, size_t count)
+{
+    all->unanswered--;
+    all->last_id = id;
+    forget_statement(all, find_exactly(all, id));
+    struct mysql_statement *s = all->unanswered > 0 ? NULL
+                                                    : find_exactly(all, MYSQL_LAST_STATEMENT);
+    if (s != NULL && s->bindings.count == count) {
+        HASH_DEL(all->by_id, s);
+        s->id = id;
+        HASH_ADD(hh, all->by_id, id, sizeof s->id, s);
+    } else {
+        forget_statement(all, s);
+        add_statement(all, id, count);
+    }
+}
+
+void mysql_statements_reject(struct mysql_statements *all)
+{
+    all->unanswered--;
+    all->last_id = 0;
+}
+
+struct mysql_bindings mysql_statements_use(struct mysql_statements *all, uint32_t id)
+{
+    struct mysql_statement *s = find_statement(all, id);
+    if (s == NULL) {
+        return (struct mysql_bindings){.count = MYSQL_COUNT_UNKNOWN};
+    }
+    struct mysql_bindings copy = s->bindings;
+    if (copy.types != NULL) {
+        copy.types = memcpy(xmalloc(2 * copy.count), copy.types, 2 * copy.count);
+    }
+    all->bytes -= s->long_bytes;
+    s->long_bytes = 0;
+    s->bindings.long_values = NULL;
+    return copy;
+}
+
+void mysql_statements_set_types(struct mysql_statements *all, uint32_t id, struct blob types)
+{
+    struct mysql_statement *s = find_statement(all, id);
+    const size_t len = s == NULL ? 0 : 2 * s->bindings.count;
+    if (len > 0 && len <= types.len) { /* query attributes follow the statement's parameters */
+        free(s->bindings.types);
+        s->bindings.types = memcpy(xmalloc(len), types.data, len);
+    }
+}
+
+bool mysql_statements_add_long_value(struct mysql_statements *all, uint32_t id, size_t index,
+                                     const struct mysql_value *value)
+{
+    struct mysql_statement *s = find_statement(all, id);
+    if (s == NULL || index >= s->bindings.count) {
+        return false;
+    }
+    struct mysql_bindings *b = &s->bindings;
+    if (b->long_values == NULL || b->long_values[index] == NULL) {
+        const size_t table_bytes = b->count * sizeof(struct mysql_value *);
+        const size_t bytes = sizeof *value + (b->long_values == NULL ? table_bytes : 0);
+        if (all->bytes + bytes > MYSQL_STATEMENTS_MAX_BYTES) {
+            forget_statement(all, s);
+            return false;
+        }
+        all->bytes += bytes;
+        s->long_bytes += bytes;
+        b->long_values = b->long_values != NULL ? b->long_values : xcalloc(1, table_bytes);
+        b->long_values[index] = xcalloc(1, sizeof *value);
+    }
+    mysql_value_add(b->long_values[index], blob_of(value->data, value->len));
+    b->long_values[index]->cut = b->long_values[index]->cut || value->cut;
+    return true;
+}
+
+void mysql_statements_close(struct mysql_statements *all, uint32_t id)
+{
+    forget_statement(all, find_statement(all, id));
+}
+
+void mysql_statements_clear(struct mysql_statements *all)
+{
+    while (all->by_id != NULL) {
+        forget_statement(all, all->by_id);
+    }
+}
