@@ -426,7 +426,8 @@ static void end_if_client_left(struct stream *st)
     const struct signing *g = st->signing;
     if (g != NULL && st->duct.peer_ended && !st->duct.over && !g->talk.passing &&
         g->talk.state != SIGN_IN_REFUSED && g->tls.pending == NULL) {
-        duct_end(&st->duct, 0, "");
+        const char *advice = g->talk.advice;
+        duct_end(&st->duct, advice == NULL ? 0 : -ERR_UNSUPPORTED, advice == NULL ? "" : advice);
     }
 }
 

@@ -37,18 +37,6 @@ static void write_u32(uint8_t *p, size_t v)
     }
 }
 
-static struct blob user_of(const struct sign_in *s)
-{
-    const uint8_t *colon = memchr(s->secret.data, ':', s->secret.len);
-    return blob_of(s->secret.data, (size_t)(colon - s->secret.data));
-}
-
-static struct blob password_of(const struct sign_in *s)
-{
-    size_t before = user_of(s).len + 1;
-    return blob_of(s->secret.data + before, s->secret.len - before);
-}
-
 /* RFC 4648 section 4 */
 static int read_base64(struct blob text, struct buf *out)
 {
@@ -110,7 +98,7 @@ static void scram_begin(struct sign_in *s)
 static void stretch(struct sign_in *s)
 {
     struct sign_in_stretch *w = &s->stretch;
-    struct blob password = password_of(s);
+    struct blob password = sign_in_password(s);
     struct buf text; /* as the server had it when it was set */
     buf_init(&text, SIGN_IN_SECRET_MAX * 12);
     (void)normal_saslprep(password, &text);
@@ -254,7 +242,7 @@ static bool offers_scram(struct blob list)
 static int answer(struct sign_in *s, uint32_t kind, struct blob body, struct errmsg *em)
 {
     char text[PASSWORD_MD5_TEXT];
-    struct blob password = password_of(s);
+    struct blob password = sign_in_password(s);
     bool good = true;
     if (kind == AUTH_CLEARTEXT) {
         struct buf body_out;
@@ -266,7 +254,7 @@ static int answer(struct sign_in *s, uint32_t kind, struct blob body, struct err
         put_message(s, NULL, buf_blob(&body_out));
         buf_wipe(&body_out);
     } else if (kind == AUTH_MD5 && body.len == 4) {
-        password_md5(user_of(s), password, body, text);
+        password_md5(sign_in_user(s), password, body, text);
         put_message(s, NULL, blob_of(text, sizeof text));
     } else if (kind == AUTH_SASL && offers_scram(body)) {
         scram_begin(s);
@@ -422,10 +410,10 @@ static void observe_login(struct sign_in *s)
         }
     }
     s->observer = postgres_observer_new(
-        s->transcript,
-        &(struct postgres_login){.user = user_of(s),
-                                 .database = database[0] == '\0' ? user_of(s) : blob_str(database),
-                                 .settings = buf_blob(&settings)});
+        s->transcript, &(struct postgres_login){
+                           .user = sign_in_user(s),
+                           .database = database[0] == '\0' ? sign_in_user(s) : blob_str(database),
+                           .settings = buf_blob(&settings)});
     buf_fini(&settings);
 }
 
@@ -443,7 +431,7 @@ static void put_startup(struct sign_in *s)
     const size_t begin = s->to_service.len;
     struct blob rest = startup_parameters(s);
     buf_add(&s->to_service, s->from_client.data, 8);
-    put_parameter(s, "user", user_of(s));
+    put_parameter(s, "user", sign_in_user(s));
     if (database[0] != '\0') {
         put_parameter(s, "database", blob_str(database));
     }

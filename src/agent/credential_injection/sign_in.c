@@ -9,6 +9,7 @@ static const struct {
 } known[] = {
     {"http", http_begin},         {"kubernetes", kubernetes_begin},
     {"postgres", postgres_begin}, {"postgresql", postgres_begin},
+    {"mysql", mysql_begin},       {"mariadb", mysql_begin},
     {"vnc", vnc_begin},
 };
 
@@ -132,6 +133,18 @@ int sign_in_select_role(struct sign_in *s, const char *role, struct errmsg *em)
     }
     return errmsg_set(em, -ERR_SECRET, "the secret has no line %s:PASSWORD",
                       role[0] == '\0' ? "USER" : role);
+}
+
+struct blob sign_in_user(const struct sign_in *s)
+{
+    const uint8_t *colon = memchr(s->secret.data, ':', s->secret.len);
+    return blob_of(s->secret.data, (size_t)(colon - s->secret.data));
+}
+
+struct blob sign_in_password(const struct sign_in *s)
+{
+    size_t before = sign_in_user(s).len + 1;
+    return blob_of(s->secret.data + before, s->secret.len - before);
 }
 
 void sign_in_drop(struct buf *b, size_t len)

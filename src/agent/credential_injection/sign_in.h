@@ -55,6 +55,7 @@ struct sign_in {
     struct observer *observer; /* a step may set it; the caller takes it once the login is over */
     /* Appends an error in the client's protocol to to_client. May be NULL. */
     void (*put_refusal)(struct sign_in *s, const char *why);
+    const char *advice; /* for the user, if the client disconnects at this step; may be NULL */
     void *own; /* a protocol's further state of own_size bytes, which sign_in_end wipes and frees */
     size_t own_size;
     sign_in_fn step;   /* what is waited for; NULL: nothing */
@@ -112,6 +113,11 @@ void sign_in_drop(struct buf *b, size_t len);
 /* Text of a service, to be shown: up to 100 characters of it. */
 const char *sign_in_quote(struct blob text, char out[104]);
 
+/* The parts of a database secret that has been narrowed to one line. */
+struct blob sign_in_user(const struct sign_in *s);
+struct blob sign_in_password(const struct sign_in *s);
+
+int mysql_begin(struct sign_in *s, struct errmsg *em);
 int postgres_begin(struct sign_in *s, struct errmsg *em);
 int kubernetes_begin(struct sign_in *s, struct errmsg *em);
 int http_begin(struct sign_in *s, struct errmsg *em);
