@@ -5,7 +5,7 @@
 /* The first byte chooses the protocol; then pieces, each behind a byte that says whose it is and how long. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const char *const protocols[] = {"vnc", "http", "postgres"};
+    static const char *const protocols[] = {"vnc", "http", "postgres", "mysql"};
     struct errmsg em;
     struct sign_in s;
     struct transcript_log log;
