@@ -59,6 +59,19 @@ static int read_time(const char *name, const char *text, int64_t *ret_ms, struct
     return 0;
 }
 
+int query_period(const struct query_args *args, int64_t *ret_since_ms, int64_t *ret_until_ms,
+                 struct errmsg *em)
+{
+    if (read_time("since", args->since, ret_since_ms, em) != 0 ||
+        read_time("until", args->until, ret_until_ms, em) != 0) {
+        return -ERR_INVALID;
+    }
+    if (*ret_until_ms <= *ret_since_ms) {
+        return errmsg_set(em, -ERR_INVALID, "the time range is empty: until must be after since");
+    }
+    return 0;
+}
+
 /* A session that is still open has no event that spans the time range, so its first events represent it. */
 static int find_open_sessions(struct audit_selection *s, struct db *db)
 {
@@ -102,12 +115,8 @@ int audit_selection_init(struct audit_selection *s, struct db *db, const struct 
     read_name(args->user, f->user);
     read_name(args->resource, f->resource);
     read_name(args->account, f->account);
-    if (read_time("since", args->since, &f->since_ms, em) != 0 ||
-        read_time("until", args->until, &f->until_ms, em) != 0) {
+    if (query_period(args, &f->since_ms, &f->until_ms, em) != 0) {
         return -ERR_INVALID;
-    }
-    if (f->until_ms <= f->since_ms) {
-        return errmsg_set(em, -ERR_INVALID, "the time range is empty: until must be after since");
     }
     s->scan_from_ms = f->since_ms;
     const bool overlaps = audit_filter_spans_sessions(f) && f->since_ms > 0 &&

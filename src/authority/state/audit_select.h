@@ -16,6 +16,10 @@ struct audit_selection {
     int64_t scan_from_ms; /* no earlier event can match */
 };
 
+/* Reads `since` and `until`. The output of an absent one is unchanged. */
+int query_period(const struct query_args *args, int64_t *ret_since_ms, int64_t *ret_until_ms,
+                 struct errmsg *em);
+
 /* Registers the SQL function behind AUDIT_SELECTED. */
 void audit_select_register(struct db *db);
 
