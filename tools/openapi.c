@@ -347,6 +347,8 @@ static void put_components(struct buf *out)
             put_schema_of(out, name, cols);
         }
     }
+    /* No method answers with a single statement. */
+    put_schema_of(out, "statement", method_answer(&(struct method){.answer = "statement"}));
 }
 
 static void put_operation(struct buf *out, const struct method *m)

@@ -546,6 +546,12 @@ components:
     recording: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/recording'}}}}
+    statements: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/statements'}}}}
+    statement_text: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/statement_text'}}}}
     workload_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
@@ -1430,18 +1436,31 @@ components:
       entry_node_id: {type: [string, 'null']}, egress_node_id: {type: [string, 'null']},
       egress_node_name: {type: [string, 'null']}, bytes_in: {type: [integer, 'null']},
       bytes_out: {type: [integer, 'null']}, account: {type: [string, 'null'], description: "The Unix accounts of the
-      session's keyless SSH logins, separated by commas"}, source_address: {type: [string, 'null'], description: "The
-      client's IP address"}, approved_by: {type: [string, 'null'], description: "The approver of the lease or of the
-      access request"}, recording: {type: [string, 'null'], description: "The session recording, which `rap session
-      watch` plays; null if there is none"}, recording_status: {type: [string, 'null'], description: "active,
-      complete, incomplete, or unconfirmed if the end of the recording was not reported; null if the session was not
-      to be recorded"}, recording_gaps: {type: [string, 'null'], description: "The reasons that the recording is
-      incomplete, separated by commas"}, recording_sha256: {type: [string, 'null'], description: "The SHA-256 of the
-      finished recording"}, recording_node_id: {type: [string, 'null'], description: "The authority that stores the
-      recording"}}}
+      session's keyless SSH logins, separated by commas"}, protocol: {type: [string, 'null'], description: "In
+      session.list and session.show, the resource's current protocol; null if it was deleted"},
+      source_address: {type: [string, 'null'], description: "The client's IP address"},
+      approved_by: {type: [string, 'null'], description: "The approver of the lease or of the access request"},
+      recording: {type: [string, 'null'], description: "The session recording, which `rap session watch` plays; null
+      if there is none"}, recording_status: {type: [string, 'null'], description: "active, complete, incomplete, or
+      unconfirmed if the end of the recording was not reported; null if the session was not to be recorded"},
+      recording_gaps: {type: [string, 'null'], description: "The reasons that the recording is incomplete, separated
+      by commas"}, recording_sha256: {type: [string, 'null'], description: "The SHA-256 of the finished recording"},
+      recording_node_id: {type: [string, 'null'], description: "The authority that stores the recording"}}}
     recording: {type: object, properties: {text: {type: [string, 'null'], description: "Lines in the asciicast format,
       version 2"}, next: {type: [integer, 'null'], description: "The position at which the next part starts"},
       more: {type: [boolean, 'null'], description: "Whether more data is already available"}}}
+    statements: {type: object, properties: {items: {type: [array, 'null'], items: {type: object}, description: "Objects
+      of the schema statement, in the order in which they ended"},
+      pending: {type: [array, 'null'], items: {type: object}, description: "At the current end of an open recording,
+      the statements that have not ended; each appears in items later"}, pending_omitted: {type: [integer, 'null']},
+      next_cursor: {type: [string, 'null'], description: "Null once the recording has ended and has been read; a page
+      can be empty although this is set"}, more: {type: [boolean, 'null'], description: "Whether more data is already
+      available; otherwise wait a second before the next request"}, protocol: {type: [string, 'null'], description: "postgres,
+      mysql or kubernetes; null for the recording of a terminal or desktop"},
+      recording_status: {type: [string, 'null'], description: "As in the session"},
+      recording_gaps: {type: [string, 'null'], description: "As in the session"}}}
+    statement_text: {type: object, properties: {text: {type: [string, 'null'], description: "The next part of the text"},
+      next_cursor: {type: [string, 'null'], description: "Null after the last part"}}}
     workload: {type: object, properties: {name: {type: [string, 'null']}, state: {type: string, description: "The
       worst state on any node"}, running_count: {type: [integer, 'null'], description: "The number of nodes on which
       the workload is running and ready"}, nodes_count: {type: [integer, 'null'], description: "The number of nodes
@@ -1613,6 +1632,27 @@ components:
       storage node, with the state of its copy in parentheses unless the copy is current"},
       node_id: {type: [string, 'null']}}}
     config_copies: {type: object, properties: {copies: {type: [integer, 'null']}}}
+    statement: {type: object, properties: {number: {type: [integer, 'null'], description: "The position among the
+      session's statements, in the order in which they were sent"}, at: {type: [string, 'null'], format: date-time,
+      description: "When the statement was sent"}, connection: {type: [integer, 'null'], description: "The number of
+      the connection in the session"}, type: {type: [string, 'null'], description: "query; execute, for a prepared
+      statement; prepare, if that failed or the statement never ran; commit, for an error at the end of an implicit
+      transaction; request, for Kubernetes; or gap, whose text says what is missing"}, role: {type: [string, 'null']},
+      database: {type: [string, 'null']}, groups: {type: [string, 'null'], description: "The Kubernetes groups"},
+      method: {type: [string, 'null'], description: "The HTTP method"}, name: {type: [string, 'null'], description: "The
+      name of the prepared statement or portal"}, text: {type: [string, 'null'], description: "The SQL, or the path
+      with its query; null if the name is unknown. A NUL or a byte that is not UTF-8 is written as a backslash, x and
+      two hex digits"}, text_bytes: {type: [integer, 'null'], description: "The size of the whole text"},
+      text_cursor: {type: [string, 'null'], description: "Set if text has only the first 16 KiB;
+      session.statement_text returns the whole"}, parameters: {type: [array, 'null'], items: {type: object},
+      description: "Each has format (text, hex or null), value and truncated"},
+      parameters_omitted: {type: [integer, 'null']}, result: {type: [string, 'null'], description: "ok; error;
+      skipped, after an earlier error; unknown, if no answer was recorded; or running"},
+      sqlstate: {type: [string, 'null']}, status: {type: [integer, 'null'], description: "The HTTP status"},
+      audit_id: {type: [string, 'null'], description: "The Audit-Id of the API server"},
+      results: {type: [array, 'null'], items: {type: object}, description: "Each has tag and rows"},
+      results_omitted: {type: [integer, 'null']}, rows: {type: [integer, 'null'], description: "The sum over all
+      results"}, duration_us: {type: [integer, 'null']}}}
 paths:
   /livez:
     get: {operationId: live.show, tags: [live], x-right: self, summary: "Check that the process serves requests",
@@ -3331,8 +3371,13 @@ paths:
       {name: q, in: query, schema: {type: string}, description: "Show only entries that contain these words; -word
       excludes a word"}, {name: status, in: query, schema: {type: string, enum: ["open", "recorded"]}, description: "Show
       only open sessions, or only those with a recording"}, {name: order, in: query, schema: {type: string,
-      enum: ["oldest", "newest"]}, description: "Which sessions come first"}, {$ref: '#/components/parameters/stale'},
-      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/session_page'},
+      enum: ["oldest", "newest"]}, description: "Which sessions come first"}, {name: user, in: query, schema: {type: string},
+      description: "Show only sessions of this user"}, {name: resource, in: query, schema: {type: string},
+      description: "Show only sessions of this resource; * and ? are wildcards"}, {name: since, in: query, schema: {type: string},
+      description: "Show only sessions that were open at or after this time (RFC 3339, in UTC)"},
+      {name: until, in: query, schema: {type: string}, description: "Show only sessions that opened before this time
+      (RFC 3339, in UTC)"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/session_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/sessions/{id}:
     get: {operationId: session.show, tags: [session], x-right: organization_admin, summary: "Show a session",
@@ -3360,6 +3405,25 @@ paths:
       parameters: [{$ref: '#/components/parameters/id'}, {name: from, in: query, schema: {type: integer, minimum: 0},
       description: "The value of next in the previous response"}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/recording'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/sessions/{id}/statements:
+    get: {operationId: session.statements, tags: [session], x-right: recording_viewer, summary: "List the SQL
+      statements or Kubernetes requests of a recording; the caller must have called session.watch within the last
+      hour, or the reason of the error is playback_not_audited", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'}, {name: q, in: query, schema: {type: string},
+      description: "Show only gaps and the statements that contain all of these words, in any order and letter case;
+      word* matches a prefix, and -word excludes a word"}, {name: since, in: query, schema: {type: string},
+      description: "Show only statements that were sent at or after this time (RFC 3339, in UTC)"},
+      {name: until, in: query, schema: {type: string}, description: "Show only statements that were sent before this
+      time (RFC 3339, in UTC)"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/statements'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/sessions/{id}/statement-text:
+    get: {operationId: session.statement_text, tags: [session], x-right: recording_viewer, summary: "Read the whole
+      text of a long statement; the caller must have called session.watch within the last hour",
+      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/cursor'},
+      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/statement_text'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workloads:
     get: {operationId: workload.list, tags: [workload], x-right: auditor, summary: "List workloads and their states",

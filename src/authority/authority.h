@@ -61,6 +61,9 @@ struct authority_config {
                            void (*cb)(void *cb_data, int rc, struct blob answer), void *cb_data);
     /* "recording.read", at once: wire/messages/recording_msg.h. May be NULL. */
     int (*recording)(void *data, struct blob ask, struct buf *answer);
+    /* As workload_log, for the service "recording.statements". */
+    int (*statements)(void *data, struct blob ask,
+                      void (*cb)(void *cb_data, int rc, struct blob answer), void *cb_data);
     /* People are to hear of this: a row as `rap alert list` has it; "told" is ALERT_TELLING, or ALERT_TELLING_OVER when it is
      * over. Then authority_told. NULL: nobody is told. */
     void (*tell)(void *data, struct blob alert);

@@ -58,7 +58,8 @@ MISTYPED = {"organizations": "riva", "users": "user-riva", "resources": "db-riva
 # What these look for there is not: whoever may ask is told so.
 FINDS_NOTHING = {"batch.apply", "policy.preview", "policy.apply", "install.script", "install.package",
                  "role.unassign", "role.disable", "role.enable", "user.role_remove", "authority.transfer", "partition.merge", "mirror.disable", "login.provider", "rollout.start", "rollout.back", "workspace.probe",
-                 "access.explain", "access.request", "resource.jwks", "login.token", "user.readmit", "user.unlink", "session.watch", "session.recording"}
+                 "access.explain", "access.request", "resource.jwks", "login.token", "user.readmit", "user.unlink", "session.watch", "session.recording",
+                 "session.statements", "session.statement_text"}
 
 
 class Method:

@@ -39,6 +39,7 @@ const struct msg_catalog_entry msg_catalog[] = {
     {&recorder_event_desc, false},
     {&recording_upload_desc, false},
     {&recording_receipt_desc, false},
+    {&statements_ask_desc, false},
     {&peer_anchor_desc, false},
     {&peer_token_desc, false},
     {&peer_terms_desc, false},

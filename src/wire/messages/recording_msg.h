@@ -2,7 +2,8 @@
  *
  *   use.sock, after ACCESS_RECORD      SSH recorder -> serving node: recorder_event -> access_answer (one for each)
  *   service "recording.write"  rpc, serving node -> authority: recording_upload -> recording_receipt
- *   service "recording.read"   rpc, authority -> node: recording_ask -> recording_part */
+ *   service "recording.read"   rpc, authority -> node: recording_ask -> recording_part
+ *   service "recording.statements"  rpc, authority -> authority: statements_ask -> the document of the API's answer */
 #ifndef RAP_WIRE_RECORDING_MSG_H
 #define RAP_WIRE_RECORDING_MSG_H
 
@@ -18,6 +19,20 @@ MSG_DECLARE(recording_ask, RECORDING_ASK_FIELDS)
     X(T, 1, BIN, lines, RECORDING_PART_MAX, 0) \
     X(T, 2, FLAG, more, 0, 0)
 MSG_DECLARE(recording_part, RECORDING_PART_FIELDS)
+
+#define STATEMENTS_SEARCH_MAX 256
+#define STATEMENTS_CURSOR_MAX 64
+#define STATEMENTS_ASK_FIELDS(X, T)                                          \
+    X(T, 1, ID, recording_id, 0, MSG_REQUIRED)                               \
+    X(T, 2, STR, actor_id, 128, 0) /* each caller has a queue */             \
+    X(T, 3, STR, cursor, STATEMENTS_CURSOR_MAX, 0)                           \
+    X(T, 4, FLAG, text, 0, 0) /* session.statement_text */                   \
+    X(T, 5, FLAG, ended, 0, 0) /* the recording does not grow any more */    \
+    X(T, 6, STR, search, STATEMENTS_SEARCH_MAX, 0)                           \
+    X(T, 7, I64, since_ms, 0, 0)                                             \
+    X(T, 8, I64, until_ms, 0, 0)                                             \
+    X(T, 9, U64, limit, 0, 0)
+MSG_DECLARE(statements_ask, STATEMENTS_ASK_FIELDS)
 
 /* The authority appends the lines only if `offset` is the size that it has. */
 #define RECORDING_UPLOAD_FIELDS(X, T)                                  \

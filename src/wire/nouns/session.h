@@ -8,6 +8,7 @@ ANSWER(session, COL("USER", "login", TEXT) COL("RESOURCE", "resource_name", TEXT
        KEYS(TEXT, "cluster_id user_id device_name resource_id lease_id entry_node_id egress_node_id")
        KEYS(TEXT, "egress_node_name") KEYS(NUMBER, "bytes_in bytes_out")
        KEYS(TEXT, "account", "The Unix accounts of the session's keyless SSH logins, separated by commas")
+       KEYS(TEXT, "protocol", "In session.list and session.show, the resource's current protocol; null if it was deleted")
        KEYS(TEXT, "source_address", "The client's IP address")
        KEYS(TEXT, "approved_by", "The approvers of the lease and of the access requests that the session could use, separated by commas")
        KEYS(TEXT, "recording", "The session recording, which `rap session watch` plays; null if there is none")
@@ -19,10 +20,38 @@ ANSWER(session, COL("USER", "login", TEXT) COL("RESOURCE", "resource_name", TEXT
 ANSWER(recording, KEYS(TEXT, "text", "Lines in the asciicast format, version 2")
        KEYS(NUMBER, "next", "The position at which the next part starts")
        KEYS(FLAG, "more", "Whether more data is already available"))
+ANSWER(statement, KEYS(NUMBER, "number", "The position among the session's statements, in the order in which they were sent")
+       KEYS(TIME, "at", "When the statement was sent") KEYS(NUMBER, "connection", "The number of the connection in the session")
+       KEYS(TEXT, "type", "query; execute, for a prepared statement; prepare, if that failed or the statement never ran; commit, for an "
+            "error at the end of an implicit transaction; request, for Kubernetes; or gap, whose text says what is missing")
+       KEYS(TEXT, "role database") KEYS(TEXT, "groups", "The Kubernetes groups") KEYS(TEXT, "method", "The HTTP method")
+       KEYS(TEXT, "name", "The name of the prepared statement or portal")
+       KEYS(TEXT, "text", "The SQL, or the path with its query; null if the name is unknown. A NUL or a byte that is not UTF-8 is "
+            "written as a backslash, x and two hex digits")
+       KEYS(NUMBER, "text_bytes", "The size of the whole text")
+       KEYS(TEXT, "text_cursor", "Set if text has only the first 16 KiB; session.statement_text returns the whole")
+       KEYS(DOCS, "parameters", "Each has format (text, hex or null), value and truncated")
+       KEYS(NUMBER, "parameters_omitted")
+       KEYS(TEXT, "result", "ok; error; skipped, after an earlier error; unknown, if no answer was recorded; or running")
+       KEYS(TEXT, "sqlstate") KEYS(NUMBER, "status", "The HTTP status") KEYS(TEXT, "audit_id", "The Audit-Id of the API server")
+       KEYS(DOCS, "results", "Each has tag and rows") KEYS(NUMBER, "results_omitted")
+       KEYS(NUMBER, "rows", "The sum over all results") KEYS(NUMBER, "duration_us"))
+ANSWER(statements, KEYS(DOCS, "items", "Objects of the schema statement, in the order in which they ended")
+       KEYS(DOCS, "pending", "At the current end of an open recording, the statements that have not ended; each appears in items later")
+       KEYS(NUMBER, "pending_omitted")
+       KEYS(TEXT, "next_cursor", "Null once the recording has ended and has been read; a page can be empty although this is set")
+       KEYS(FLAG, "more", "Whether more data is already available; otherwise wait a second before the next request")
+       KEYS(TEXT, "protocol", "postgres, mysql or kubernetes; null for the recording of a terminal or desktop")
+       KEYS(TEXT, "recording_status recording_gaps", "As in the session"))
+ANSWER(statement_text, KEYS(TEXT, "text", "The next part of the text") KEYS(TEXT, "next_cursor", "Null after the last part"))
 
 QUERY(session, list, sessions, ORGANIZATION_ADMIN, "/v1/sessions", "List sessions",
     .fields = {PAGE, SEARCH, FILTER("status", "open|recorded", "Show only open sessions, or only those with a recording"),
-               FILTER("order", "oldest|newest", "Which sessions come first")},
+               FILTER("order", "oldest|newest", "Which sessions come first"),
+               FILTER("user", "USER", "Show only sessions of this user"),
+               FILTER("resource", "R", "Show only sessions of this resource; * and ? are wildcards"),
+               FILTER("since", "TIME", "Show only sessions that were open at or after this time (RFC 3339, in UTC)"),
+               FILTER("until", "TIME", "Show only sessions that opened before this time (RFC 3339, in UTC)")},
     .many = true)
 
 QUERY(session, show, sessions, ORGANIZATION_ADMIN, "/v1/sessions/{id}", "Show a session", .fields = {ID("ID")})
@@ -38,6 +67,21 @@ CALL(session, recording, LEADER, READ, RECORDING_VIEWER, "GET", "/v1/sessions/{i
     "Read a terminal recording; the caller must have called session.watch within the last hour",
     .fields = {ID("ID"), FILTER("from", "N", "The value of next in the previous response", .type = METHOD_UINT)},
     .bare = true, .answer = "recording")
+
+CALL(session, statements, LEADER, READ, RECORDING_VIEWER, "GET", "/v1/sessions/{id}/statements", 200,
+    "List the SQL statements or Kubernetes requests of a recording; the caller must have called session.watch within the last hour, "
+    "or the reason of the error is playback_not_audited",
+    .fields = {ID("ID"), PAGE,
+               FILTER("q", "TEXT", "Show only gaps and the statements that contain all of these words, in any order and letter case; "
+                      "word* matches a prefix, and -word excludes a word"),
+               FILTER("since", "TIME", "Show only statements that were sent at or after this time (RFC 3339, in UTC)"),
+               FILTER("until", "TIME", "Show only statements that were sent before this time (RFC 3339, in UTC)")},
+    .bare = true, .answer = "statements")
+
+CALL(session, statement_text, LEADER, READ, RECORDING_VIEWER, "GET", "/v1/sessions/{id}/statement-text", 200,
+    "Read the whole text of a long statement; the caller must have called session.watch within the last hour",
+    .fields = {ID("ID"), FILTER("cursor", "C", "The statement's text_cursor, and then the next_cursor of the previous response")},
+    .bare = true, .answer = "statement_text")
 
 EVENTS("access_closed", "access_opened", "access_refused", "recording_watched", "secret_refused", "secret_resolved")
 EVENTS("recording_finished", "recording_gap", "recording_settings_changed", "ssh_commands")

@@ -53,7 +53,7 @@ bool session_is_watched(struct db *db, const char *id, const char *actor_id, int
 #define STORING_NODE "coalesce(s.recording_node_id, iif(s.recording = s.id, NULL, s.entry_node_id))"
 #define CURRENT_AUTHORITIES "(SELECT node_id FROM cluster_authorities WHERE status <> 'removed')"
 #define LOCATION_(node)                                                                          \
-    "SELECT s.recording, n.id AS node_id, n.name AS node_name, " node " IS NULL AS pending, " node \
+    "SELECT s.*, n.id AS node_id, n.name AS node_name, " node " IS NULL AS pending, " node \
     " NOT IN " CURRENT_AUTHORITIES " AS removed FROM access_sessions s LEFT JOIN nodes n ON"     \
     " n.id = " node " WHERE s.id = ? AND s.recording IS NOT NULL"
 

@@ -2,6 +2,7 @@
  * row for the beginning and one for the end of each, whatever else is forgotten. A report that comes twice says nothing
  * new. */
 #include "authority/state/command.h"
+#include "authority/state/audit_select.h"
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/access/recording.h"
@@ -362,28 +363,42 @@ int fsm_sessions_forget_node(struct fsm_ctx *x, const char *node_id, const char 
 
 /* --- what is told of them --- */
 
-/* ?3 is the status. Every id sorts below "g". */
-#define WITH_STATUS \
-    " AND (?3 <> 'open' OR s.closed_at IS NULL) AND (?3 <> 'recorded' OR s.recording IS NOT NULL)"
-#define OLDEST_FIRST FSM_SQL_SESSION_30 " WHERE s.id > ?1" WITH_STATUS " ORDER BY s.id LIMIT ?2"
-#define NEWEST_FIRST                                                                   \
-    FSM_SQL_SESSION_30 " WHERE s.id < iif(?1 = '', 'g', ?1)" WITH_STATUS " ORDER BY s.id DESC LIMIT ?2"
+#define WITH_PROTOCOL                                                                             \
+    "SELECT s.*, r.protocol FROM (" FSM_SQL_SESSION_30 ") s LEFT JOIN organization_resources r ON" \
+    " r.id = s.resource_id"
+/* ?3 is the status, ?4 the user, ?5 the resource, and ?6 and ?7 are the period. */
+#define FILTERED                                                                                   \
+    " AND (?3 <> 'open' OR s.closed_at IS NULL) AND (?3 <> 'recorded' OR s.recording IS NOT NULL)"  \
+    " AND (?4 IS NULL OR s.login = ?4 COLLATE NOCASE) AND (?5 IS NULL OR lower(s.resource_name)"    \
+    " GLOB lower(?5) OR lower(r.organization_id || '/' || s.resource_name) GLOB lower(?5))"         \
+    " AND coalesce(s.closed_at, ?6) >= ?6 AND s.opened_at <= ?7"
+#define OLDEST_FIRST WITH_PROTOCOL " WHERE s.id > ?1" FILTERED " ORDER BY s.id LIMIT ?2"
+/* Every id sorts below "g". */
+#define NEWEST_FIRST \
+    WITH_PROTOCOL " WHERE s.id < iif(?1 = '', 'g', ?1)" FILTERED " ORDER BY s.id DESC LIMIT ?2"
 
 static int query_sessions(struct db *db, const struct query_args *args, struct mp_writer *w,
                           struct errmsg *em)
 {
     struct query_page page = {.cursor_column = "id", .search = args->q};
     if (args->id != NULL) {
-        return query_one(db, &rows_sessions.find, FSM_SQL_SESSION_30 " WHERE s.id = ?", args->id, w,
-                         em);
+        return query_one(db, &rows_sessions.find, WITH_PROTOCOL " WHERE s.id = ?", args->id, w, em);
     }
-    const int rc = query_page_limit(args, &page.limit, em);
+    int64_t since_ms = INT64_MIN, until_ms = INT64_MAX;
+    int rc = query_page_limit(args, &page.limit, em);
+    if (rc == 0) {
+        rc = query_period(args, &since_ms, &until_ms, em);
+    }
     if (rc != 0) {
         return rc;
     }
     struct db_stmt *st = query_begin_page(db, args->newest ? NEWEST_FIRST : OLDEST_FIRST, args,
                                           args->q != NULL ? UINT32_MAX : page.limit);
     db_bind_text(st, args->status == NULL ? "" : args->status);
+    db_bind_text(st, args->user);
+    db_bind_text(st, args->resource);
+    db_bind_int(st, since_ms);
+    db_bind_int(st, until_ms);
     return query_put_page(&page, st, w, em);
 }
 

@@ -27,7 +27,7 @@ int fsm_sessions_forget_node(struct fsm_ctx *x, const char *node_id, const char 
 bool query_knows_session(struct fsm *f, const struct session_report *r);
 /* Whether the audit says that this actor began to watch the session's recording after since_ms. */
 bool session_is_watched(struct db *db, const char *id, const char *actor_id, int64_t since_ms);
-/* Where the session's recording is stored: recording, node_id, node_name, pending if no authority has it yet, and removed if
+/* Where the session's recording is stored: the session's columns, node_id, node_name, pending if no authority has it yet, and removed if
  * that node is no longer an authority. No row if the session has no recording. */
 struct db_stmt *session_recording_location(struct fsm *f, const char *id);
 /* From level 30: id, login, egress_node_id, recording_gaps, recording_sha256, stored_at if an authority stores the recording,
