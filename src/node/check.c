@@ -1,6 +1,7 @@
 /* `rap agent run --check`: opens what the service will open, and closes it again. */
 #include "node/node.h"
 
+#include "agent/secret/secret.h"
 #include "base/net/addr.h"
 #include "base/clock.h"
 #include "fabric/https/https.h"
@@ -80,6 +81,8 @@ void node_check(const struct cli_run *o, cli_door_closed closed, void *data)
     try_page(&k);
     try_file(&k, "secrets-dir", o->secrets_dir, R_OK | X_OK);
     try_file(&k, "secrets-program", o->secrets_program, X_OK);
+    try_file(&k, "pod-service-account", o->pod_service_account ? SECRET_POD_DIR "/token" : NULL,
+             R_OK);
     if (o->socket_group != NULL && getgrnam(o->socket_group) == NULL) {
         tell(&k, "group", o->socket_group, -ERR_NOT_FOUND, "no such group on this host");
     }

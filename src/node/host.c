@@ -79,8 +79,10 @@ static void on_web_settings(void *data, const struct uuid *lease_id, struct buf 
 static void add_serving(struct node *n, struct access_config *config)
 {
     config->serving = &access_serving;
-    config->secrets = (struct secret_source){.dir = n->options->secrets_dir,
-                                             .program = n->options->secrets_program};
+    config->secrets = (struct secret_source){
+        .dir = n->options->secrets_dir,
+        .program = n->options->secrets_program,
+        .pod_dir = n->options->pod_service_account ? SECRET_POD_DIR : NULL};
     config->web_settings = on_web_settings;
     config->identity_headers = web_identity_headers;
     config->desk = workspaces_open;

@@ -1,6 +1,7 @@
 /* Secrets as their owners keep them: files as editors save them, programs as people write them. */
 #include "agent/secret/secret.h"
 #include "base/file.h"
+#include "base/text.h"
 
 #include <setjmp.h>
 #include <signal.h>
@@ -254,6 +255,80 @@ static void test_an_answer_is_one_object_with_one_of_the_two(void **state)
     }
 }
 
+struct answer {
+    int rc;
+    char secret[32], ca[32];
+    struct errmsg em;
+    struct secret_ask *ask;
+};
+
+static void on_answer(void *data, int rc, struct blob secret, const struct errmsg *em)
+{
+    struct answer *a = data;
+    a->rc = rc;
+    a->em = *em;
+    text_copy(a->secret, sizeof a->secret, secret);
+    text_copy(a->ca, sizeof a->ca, secret_ca(a->ask));
+}
+
+static void ask_pod(const struct secret_source *from, const char *protocol, const char *target,
+                    struct answer *ret)
+{
+    uv_loop_t loop;
+    const struct secret_question q = {.credential = blob_str("pod:serviceaccount"),
+                                      .protocol = blob_str(protocol),
+                                      .target = blob_str(target),
+                                      .with_ca = true};
+    assert_int_equal(uv_loop_init(&loop), 0);
+    ret->ask = secret_ask(&loop, from, &q, on_answer, ret);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
+static void test_the_token_of_a_pod_goes_only_to_its_own_api_server(void **state)
+{
+    static const char api_server[] = "kubernetes.default.svc:443";
+    static const char *const others[][2] = {{"http", api_server},
+                                            {"wireguard", api_server},
+                                            {"vnc", api_server},
+                                            {"kubernetes", "kubernetes.default.svc:4430"},
+                                            {"kubernetes", "kubernetes.default.svc.example:443"},
+                                            {"kubernetes", "localhost"}};
+    const struct place *p = *state;
+    const struct secret_source pod = {.dir = p->dir, .pod_dir = p->dir};
+    struct answer a;
+    char *link = path_join(p->dir, "token");
+    assert_int_equal(chmod(p->dir, 01777), 0);
+    assert_int_equal(symlink("current", link), 0);
+    free(link);
+    free(put(p, "current", blob_str("first"), 0644));
+    free(put(p, "serviceaccount.ca", blob_str("another CA"), 0644));
+
+    ask_pod(&pod, "kubernetes", api_server, &a);
+    assert_int_equal(a.rc, -ERR_NOT_FOUND);
+    assert_non_null(strstr(a.em.text, "ca.crt"));
+    assert_string_equal(a.secret, "");
+
+    free(put(p, "ca.crt", blob_str("the CA\n"), 0644));
+    ask_pod(&pod, "kubernetes", api_server, &a);
+    assert_int_equal(a.rc, 0);
+    assert_string_equal(a.secret, "first");
+    assert_string_equal(a.ca, "the CA");
+
+    free(put(p, "current", blob_str("second"), 0644));
+    ask_pod(&pod, "kubernetes", api_server, &a);
+    assert_string_equal(a.secret, "second");
+
+    for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+        ask_pod(&pod, others[i][0], others[i][1], &a);
+        assert_int_equal(a.rc, -ERR_DENIED);
+        assert_string_equal(a.secret, "");
+    }
+    ask_pod(&(struct secret_source){.dir = p->dir}, "kubernetes", api_server, &a);
+    assert_int_equal(a.rc, -ERR_DENIED);
+    assert_non_null(strstr(a.em.text, "--pod-service-account"));
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -262,6 +337,7 @@ int main(void)
         T(test_a_file_that_others_could_read_or_choose_is_refused),
         T(test_a_list_beside_a_secret_says_what_it_is_for),
         T(test_the_client_secret_of_a_provider_goes_only_to_listed_targets),
+        T(test_the_token_of_a_pod_goes_only_to_its_own_api_server),
         T(test_a_program_is_asked_and_its_answer_taken),
         T(test_a_program_that_nobody_waits_for_ends),
         cmocka_unit_test(test_a_program_that_is_not_there_is_named),

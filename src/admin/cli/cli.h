@@ -60,6 +60,7 @@ struct cli_run {
     const char *https_fallback; /* wire/http/fallback_addresses.h; NULL: as `rap join` saved it */
     const char *socket_group;   /* may use the API too; NULL: the daemon's user alone */
     const char *secrets_dir, *secrets_program; /* for services behind this node; NULL: none */
+    bool pod_service_account;  /* resources may use the credential pod:serviceaccount */
     const char *wireguard;     /* HOST:PORT of the WireGuard gateway; NULL: not set */
     const char *wireguard_dns; /* its resolvers; NULL: those of the host */
     const char *wireguard_devices, *wireguard_services; /* its two networks */

@@ -15,6 +15,7 @@ struct secret_ask {
     char *name;
     struct buf question; /* JSON */
     char resource_id[UUID_TEXT_MAX], target[RESOURCE_REF_MAX_BYTES + 1];
+    char protocol[RESOURCE_REF_MAX_BYTES + 1];
     bool elsewhere, with_ca, role_follows;
     atomic_bool cancelled;
     struct buf secret, ca;
@@ -36,22 +37,26 @@ static void put_text(struct buf *b, const char *key, struct blob text)
     buf_add_str(b, "\"");
 }
 
-static int fetch_file(struct secret_ask *a)
+static int fetch_file(struct secret_ask *a, const struct secret_question *q)
 {
-    const struct secret_question q = {.resource_id = blob_str(a->resource_id),
-                                      .target = blob_str(a->target),
-                                      .elsewhere = a->elsewhere};
-    int rc = secret_file_is_for(a->from.dir, a->name, &q, &a->em);
+    int rc = secret_file_is_for(a->from.dir, a->name, q, &a->em);
     return rc != 0 ? rc : secret_from_file(a->from.dir, a->name, &a->secret, &a->em);
 }
 
 static int fetch(struct secret_ask *a)
 {
+    const struct secret_question q = {.resource_id = blob_str(a->resource_id),
+                                      .protocol = blob_str(a->protocol),
+                                      .target = blob_str(a->target),
+                                      .elsewhere = a->elsewhere};
+    if (a->kind == CREDENTIAL_POD) {
+        return secret_from_pod(a->from.pod_dir, &q, &a->secret, &a->ca, &a->em);
+    }
     if (a->kind == CREDENTIAL_FILE) {
         return a->from.dir == NULL
                    ? errmsg_set(&a->em, -ERR_NOT_FOUND,
                                 "this node has no secrets directory: set one with --secrets-dir")
-                   : fetch_file(a);
+                   : fetch_file(a, &q);
     }
     if (a->kind == CREDENTIAL_EXEC && a->role_follows) {
         return 0;
@@ -72,7 +77,7 @@ static int fetch(struct secret_ask *a)
 static void *thread_main(void *arg)
 {
     struct secret_ask *a = arg;
-    if (a->with_ca && a->from.dir != NULL) {
+    if (a->with_ca && a->from.dir != NULL && a->kind != CREDENTIAL_POD) {
         a->rc = secret_file_ca(a->from.dir, a->name, &a->ca, &a->em);
     }
     a->rc = a->rc != 0 ? a->rc : fetch(a);
@@ -122,6 +127,7 @@ struct secret_ask *secret_ask(uv_loop_t *loop, const struct secret_source *from,
     }
     text_copy(a->resource_id, sizeof a->resource_id, q->resource_id);
     text_copy(a->target, sizeof a->target, q->target);
+    text_copy(a->protocol, sizeof a->protocol, q->protocol);
     a->elsewhere = q->elsewhere;
     a->with_ca = q->with_ca;
     a->role_follows = q->role_follows;

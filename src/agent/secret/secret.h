@@ -12,10 +12,13 @@
 #define SECRET_MAX_BYTES 4096
 #define SECRET_CA_MAX_BYTES (1U << 20)
 
-/* Where; both may be NULL. They have to outlive what is asked. */
+#define SECRET_POD_DIR "/var/run/secrets/kubernetes.io/serviceaccount"
+
+/* Where; each may be NULL. They have to outlive what is asked. */
 struct secret_source {
     const char *dir;     /* "file:NAME": NAME in it */
     const char *program; /* "exec:NAME" */
+    const char *pod_dir; /* "pod:serviceaccount": SECRET_POD_DIR, if the node's options allow it */
 };
 /* Who wants what for what. Views: copied where they are needed for longer. */
 struct secret_question {
@@ -55,6 +58,10 @@ int secret_file_ca(const char *dir, const char *name, struct buf *out, struct er
  * one it may, unless it was told `elsewhere` before. 0, -ERR_DENIED, or why the list cannot be read. */
 int secret_file_is_for(const char *dir, const char *name, const struct secret_question *q,
                        struct errmsg *em);
+/* Appends the token and the CA certificates of a pod's service account. -ERR_DENIED if dir is NULL, or if the question is not
+ * for the API server of the pod's own cluster. Otherwise the errors of text_file_value. */
+int secret_from_pod(const char *dir, const struct secret_question *q, struct buf *out_token,
+                    struct buf *out_ca, struct errmsg *em);
 /* Runs it, without a shell. On its standard input it has the question, a line of JSON; on its standard output it says
  * {"secret": "..."}, or {"error": "..."}. -ERR_NOT_FOUND (it says so), -ERR_IO, -ERR_TIMEOUT, -ERR_CANCELED, -ERR_MALFORMED, -ERR_TOO_LARGE. */
 #define SECRET_PROGRAM_MS 8000

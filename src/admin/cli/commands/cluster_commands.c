@@ -92,6 +92,7 @@ const struct cli_cmd cli_cluster_commands[] = {
       {"socket-group", "G", "Unix group whose members are also local administrators", false, false},
       {"secrets-dir", "DIR", "Directory of the secret files that resources refer to as file:NAME", false, false},
       {"secrets-program", "F", "Program that returns the secrets that resources refer to as exec:NAME", false, false},
+      {"pod-service-account", NULL, "In a Kubernetes pod, let resources use its service account as pod:serviceaccount", false, false},
       {"wireguard", "HOST:PORT", "On a WireGuard gateway, the UDP address that devices connect to", false, false},
       {"wireguard-dns", "IP,...", "DNS servers for the other lookups of WireGuard devices (default: those of the host)", false, false},
       {"wireguard-devices", "CIDR", "Addresses for WireGuard devices (default: 100.96.0.0/16)", false, false},

@@ -247,6 +247,7 @@ static int read_options(struct cli *c, struct cli_run *o, struct buf *authority)
     o->socket_group = cli_get(c, "socket-group");
     o->secrets_dir = cli_get(c, "secrets-dir");
     o->secrets_program = cli_get(c, "secrets-program");
+    o->pod_service_account = cli_get(c, "pod-service-account") != NULL;
     rc = rc != CLI_OK ? rc : whole_path(c, "secrets-dir");
     rc = rc != CLI_OK ? rc : whole_path(c, "secrets-program");
     rc = rc != CLI_OK ? rc : alert_options(c, o);
