@@ -57,14 +57,16 @@ static int part_open(struct node *n, struct errmsg *em)
     const char *spawner = getenv("RAP_WORKLOAD_SPAWNER");
     const char *given = getenv("RAP_WORKLOAD_DIR");
     char *dir = given != NULL ? xstrdup(given) : path_join(n->member->data_dir, "workloads");
-    n->workloads.work = work_open(&(struct work_config){.loop = &n->loop,
-                                                        .dir = dir,
-                                                        .spawner = spawner,
-                                                        .node_name = n->member->node_name,
-                                                        .secrets_dir = n->options->secrets_dir,
-                                                        .data = n,
-                                                        .changed = on_changed,
-                                                        .offer_release = workload_releases_offer});
+    n->workloads.work = work_open(
+        &(struct work_config){.loop = &n->loop,
+                              .dir = dir,
+                              .spawner = spawner,
+                              .node_name = n->member->node_name,
+                              .secrets_dir = n->options->secrets_dir,
+                              .has_pod_token = n->options->pod_service_account,
+                              .data = n,
+                              .changed = on_changed,
+                              .offer_release = workload_releases_offer});
     free(dir);
     buf_init(&n->workloads.samples, SAMPLES_MAX);
     fabric_serve(n->fabric, &(struct fabric_service){.name = "workload.log",

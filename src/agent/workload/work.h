@@ -21,6 +21,7 @@ struct work_config {
     const char *spawner; /* a socket on which a service manager starts parents; NULL: we do */
     const char *node_name;
     const char *secrets_dir; /* NULL: none; it must outlive the work */
+    bool has_pod_token;      /* a workload could read it, so none starts */
     void *data;
     void (*changed)(void *data); /* something is otherwise than it was reported */
     /* Appends the artifact_offer for a workload that names a release. Returns its verified archive, which the caller

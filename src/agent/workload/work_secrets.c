@@ -6,6 +6,20 @@
 
 #define SECRETS_AGAIN_MS 1000
 
+static int create_bundle(const struct work *work, const char *name,
+                         const struct workload_spec *spec, int *ret_fd, struct errmsg *em)
+{
+    if (work->cfg.has_pod_token) {
+        return errmsg_set(em, -ERR_DENIED,
+                          "a node with --pod-service-account runs no workloads, because they could "
+                          "read its token");
+    }
+    if (!text_is_name(name, strlen(name))) {
+        return errmsg_set(em, -ERR_INVALID, "the workload's name is invalid");
+    }
+    return secret_bundle_create(work->cfg.secrets_dir, name, spec, ret_fd, em);
+}
+
 bool work_read_secrets(struct item *it, int *ret_fd)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -19,9 +33,7 @@ bool work_read_secrets(struct item *it, int *ret_fd)
         msg_decode(&config_workload_desc, MSG_LENIENT, buf_blob(&it->order), &w) == 0 &&
         !w.stopped && workload_spec_parse(w.manifest, &spec, NULL, NULL) == 0) {
         text_copy(name, sizeof name, w.name);
-        rc = text_is_name(name, strlen(name))
-                 ? secret_bundle_create(it->work->cfg.secrets_dir, name, &spec, ret_fd, &em)
-                 : errmsg_set(&em, -ERR_INVALID, "the workload's name is invalid");
+        rc = create_bundle(it->work, name, &spec, ret_fd, &em);
         workload_spec_fini(&spec);
     }
     const char *error = rc == 0 ? "" : em.text;
