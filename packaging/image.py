@@ -159,6 +159,10 @@ def add_image(layout: Layout, layer: bytes, arch: str, version: str, time: int) 
     return layout.add("manifest.v1+json", manifest) | {"platform": target}
 
 
+def tag(version: str) -> str:
+    return re.sub(r"[^\w.-]", "-", version)
+
+
 def write(directory: Path, architectures: list[str]) -> Path:
     layout, manifests, versions, times = Layout(), [], set(), []
     for arch in sorted(set(architectures)):
@@ -170,7 +174,7 @@ def write(directory: Path, architectures: list[str]) -> Path:
         times.append(time)
     if len(versions) != 1:
         raise ValueError(f"the bundles have different versions: {', '.join(sorted(versions))}")
-    name = "localhost/rap:" + re.sub(r"[^\w.-]", "-", version)
+    name = f"localhost/rap:{tag(version)}"
     index = layout.add("index.v1+json", document("index.v1+json", manifests=manifests))
     index["annotations"] = {"org.opencontainers.image.ref.name": name, "io.containerd.image.name": name}
     layout.files["index.json"] = Entry(document("index.v1+json", manifests=[index]))
