@@ -20,6 +20,7 @@ struct builder {
     struct yaml_events events;
     struct name *anchors; /* of the current document */
     size_t expanded_bytes;
+    size_t read_bytes; /* up to the end of the last scalar, alias or closing bracket */
 };
 
 int yaml_wrong(const struct yaml_file *f, size_t line, const char *fmt, ...)
@@ -288,11 +289,13 @@ static int read_node(struct builder *b, const yaml_event_t *e, struct yaml_entry
         anchor = e->data.sequence_start.anchor;
         tag = e->data.sequence_start.tag;
         v = new_value(b, YAML_LIST, ret->line);
+        v->flow = e->data.sequence_start.style == YAML_FLOW_SEQUENCE_STYLE;
         rc = read_list(b, v);
     } else {
         anchor = e->data.mapping_start.anchor;
         tag = e->data.mapping_start.tag;
         v = new_value(b, YAML_MAP, ret->line);
+        v->flow = e->data.mapping_start.style == YAML_FLOW_MAPPING_STYLE;
         rc = read_map(b, v);
     }
     if (rc != 0 || (rc = check_tag(b, tag, v->line)) != 0) {
@@ -319,11 +322,18 @@ static int read_entry(struct builder *b, struct yaml_entry *ret)
         return rc;
     }
     ret->line = e.start_mark.line + 1;
+    ret->begin = yaml_events_offset(&b->events, e.start_mark);
     if (e.type == YAML_ALIAS_EVENT) {
         rc = read_alias(b, &e, ret);
     } else if (e.type != YAML_SEQUENCE_END_EVENT && e.type != YAML_MAPPING_END_EVENT) {
         rc = read_node(b, &e, ret);
     }
+    /* The end of an indented list or map has no text, and its mark lies after any comments that follow. */
+    if (e.type != YAML_SEQUENCE_START_EVENT && e.type != YAML_MAPPING_START_EVENT &&
+        (e.type == YAML_SCALAR_EVENT || e.end_mark.index > e.start_mark.index)) {
+        b->read_bytes = yaml_events_offset(&b->events, e.end_mark);
+    }
+    ret->end = b->read_bytes;
     yaml_event_delete(&e);
     return rc;
 }
@@ -361,15 +371,13 @@ static int read_documents(struct builder *b)
 int yaml_file_parse(const char *name, struct blob text, struct yaml_file *ret, struct errmsg *em)
 {
     struct builder b = {.file = ret};
-    struct buf prepared;
     *ret = (struct yaml_file){.name = name, .em = em, .documents = {.kind = YAML_LIST}};
-    int rc = yaml_prepare_text(ret, text, &prepared);
+    int rc = yaml_prepare_text(ret, text, &ret->text);
     if (rc == 0) {
-        yaml_events_init(&b.events, ret, buf_blob(&prepared));
+        yaml_events_init(&b.events, ret, buf_blob(&ret->text));
         rc = read_documents(&b);
         yaml_events_fini(&b.events);
     }
-    buf_fini(&prepared);
     return rc;
 }
 
@@ -382,6 +390,7 @@ void yaml_file_fini(struct yaml_file *f)
         free(v->entries);
         free(v);
     }
+    buf_fini(&f->text);
     free(f->documents.entries);
     f->documents = (struct yaml_value){.kind = YAML_LIST};
 }

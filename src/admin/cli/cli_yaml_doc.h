@@ -3,6 +3,7 @@
 #ifndef RAP_ADMIN_CLI_YAML_DOC_H
 #define RAP_ADMIN_CLI_YAML_DOC_H
 
+#include "base/buf.h"
 #include "base/err.h"
 
 #define YAML_DEPTH_MAX 32
@@ -12,8 +13,9 @@
 enum yaml_kind { YAML_NULL, YAML_TEXT, YAML_LIST, YAML_MAP };
 
 struct yaml_entry {
-    const char *key; /* NULL in a list */
-    size_t line;     /* of the key, the list item or the start of the document */
+    const char *key;   /* NULL in a list */
+    size_t line;       /* of the key, the list item or the start of the document */
+    size_t begin, end; /* of the value, as offsets into the file's `text` */
     const struct yaml_value *value;
 };
 
@@ -24,6 +26,7 @@ struct yaml_value {
     bool blank;         /* a null that is written as `key:` with no value */
     bool single_quoted; /* written as 'text' */
     bool folded;        /* YAML may have replaced line breaks in the text with spaces */
+    bool flow;          /* a list or map in brackets */
     struct yaml_entry *entries;
     size_t count;
 
@@ -35,6 +38,7 @@ struct yaml_value {
 struct yaml_file {
     const char *name;
     struct errmsg *em;
+    struct buf text;             /* in UTF-8, with LF line ends */
     struct yaml_value documents; /* a list, without the empty documents */
     struct yaml_value *allocated;
 };
