@@ -1,6 +1,7 @@
 /* The YAML reader, and the formats that are built on it. */
 #include "fuzz/fuzz.h"
 
+#include "admin/cli/access/kubeconfig.h"
 #include "admin/cli/cli_yaml.h"
 #include "admin/cli/deployment/cli_manifest.h"
 #include "admin/cli/fault_injection/cli_scenario.h"
@@ -17,6 +18,28 @@ static void check_canonical(struct blob manifest)
     CHECK(workload_manifest_canonical(manifest, &again));
     CHECK(blob_equal(manifest, buf_blob(&again)));
     buf_fini(&again);
+}
+
+/* An edit either fails, or its result is a file that needs no second edit. */
+static void check_kubeconfig(struct blob text)
+{
+    static const struct kube_target target = {.name = "k1.rap", .server = "http://k1.rap:6443"};
+    struct errmsg em = ERRMSG_INIT;
+    struct kubeconfig k;
+    struct buf edited;
+    buf_init(&edited, SIZE_MAX);
+    int rc = kubeconfig_parse("f", text, &k, &em);
+    if (rc == 0 && kubeconfig_lacks_contexts(&k)) {
+        rc = kubeconfig_select(&k, target.name);
+    }
+    if (rc == 0 && kubeconfig_set(&k, KUBE_CLUSTERS, &target) == 0) {
+        kubeconfig_put(&k, &edited);
+        kubeconfig_fini(&k);
+        CHECK(kubeconfig_parse("f", buf_blob(&edited), &k, &em) == 0);
+        CHECK(kubeconfig_check(&k, KUBE_CLUSTERS, &target) == KUBE_ENTRY_CURRENT);
+    }
+    kubeconfig_fini(&k);
+    buf_fini(&edited);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -37,6 +60,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK(cli_yaml_parse("f", text, cli_find("agent", "run"), &config, &em) == 0 ||
           strncmp(em.text, "f:", 2) == 0);
     cli_yaml_fini(&config);
+    check_kubeconfig(text);
 
     /* The state machine compares manifests that no reader has checked. */
     const struct blob other = blob_str("{\"run\": [\"x\"]}");
