@@ -282,7 +282,7 @@ static struct stream *find_stream(const struct session *s, uint64_t number)
 }
 
 static void put_open_answer(struct way *w, const struct session *s, uint64_t received,
-                            struct blob protocol)
+                            struct blob protocol, struct blob doc)
 {
     answer(w, &(struct access_answer){.received = received,
                                       .egress_count = w->egress_count,
@@ -292,6 +292,7 @@ static void put_open_answer(struct way *w, const struct session *s, uint64_t rec
                                       .lease_id = s->lease_id,
                                       .speaks = w->speaks,
                                       .recorded = true,
+                                      .doc = doc,
                                       .protocol = protocol});
 }
 
@@ -331,7 +332,7 @@ void egress_opened(struct stream *st, int rc, const char *detail)
     ssh_server_check_claim(st);
     s->streams_total++;
     if (w != NULL) {
-        put_open_answer(w, s, 0, s->network ? blob_str("network") : blob_of(NULL, 0));
+        put_open_answer(w, s, 0, s->network ? blob_str("network") : blob_str(""), blob_str(""));
     }
     if (st->plug != NULL) {
         duct_plug_in(&st->duct, st->plug);
@@ -399,14 +400,14 @@ static void resume_stream(struct way *w, struct session *s, const struct access_
     if (egress_is_opening(st)) { /* egress_opened answers */
         return;
     }
-    put_open_answer(w, s, st->duct.received, blob_of(NULL, 0));
+    put_open_answer(w, s, st->duct.received, blob_str(""), blob_str(""));
     if (duct_link(&st->duct, rq->received, w->speaks) != 0) {
         duct_end(&st->duct, -ERR_MALFORMED,
                  "protocol error: the peer acknowledged data that was never sent");
     }
 }
 
-static void hold_session(struct way *w, struct session *s, struct blob protocol)
+static void hold_session(struct way *w, struct session *s, const struct config_lease *l)
 {
     if (s->hold != NULL) {
         way_close(s->hold);
@@ -416,7 +417,9 @@ static void hold_session(struct way *w, struct session *s, struct blob protocol)
     s->hold_lost_ms = 0;
     w->session = s;
     session_opened(s);
-    put_open_answer(w, s, 0, protocol);
+    struct buf doc = session_describe_login(s, l);
+    put_open_answer(w, s, 0, l->protocol, buf_blob(&doc));
+    buf_fini(&doc);
 }
 
 /* --- a request --- */
@@ -505,7 +508,7 @@ static int decide(struct way *w)
         egress_note_client(s, &rq);
         ssh_recording_note_entry(s, &rq, &l);
         if (rq.stream == 0) {
-            hold_session(w, s, l.protocol);
+            hold_session(w, s, &l);
         } else {
             open_stream(w, s, &rq, &l);
         }

@@ -153,6 +153,8 @@ int stream_choose_role(struct stream *st, const struct config_lease *l, struct b
                        struct errmsg *em);
 enum lease_cover stream_rights_cover(const struct stream *st, const struct lease_line *l,
                                      int64_t now_ms);
+/* Returns the document {injects_credential, roles} for the client, which the caller frees. It is empty for other protocols. */
+struct buf session_describe_login(const struct session *s, const struct config_lease *l);
 
 /* stream_transcript.c. The first two return -ERR_RECORDED if the stream must be recorded and cannot be. */
 int stream_transcript_open(struct stream *st, struct errmsg *em);

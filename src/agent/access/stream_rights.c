@@ -102,3 +102,22 @@ enum lease_cover stream_rights_cover(const struct stream *st, const struct lease
     } while (cover == COVER_APPLIES && account_list_next(&rest, &account));
     return cover;
 }
+
+struct buf session_describe_login(const struct session *s, const struct config_lease *l)
+{
+    const struct lease_use use = {.opened_at_ms = s->opened_at_ms, .record = RECORD_MUST};
+    char roles[SSH_LOGINS_MAX_BYTES + 1];
+    struct buf doc;
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(&doc, 2 * sizeof roles);
+    if (lease_family(l) != FAMILY_OTHER) {
+        lease_grants_accounts(l->grants, &use, clock_wall_ms(), roles);
+        mp_writer_init(&w, &doc);
+        mp_doc_begin(&w, &d);
+        mp_doc_bool(&w, &d, "injects_credential", true);
+        mp_doc_str(&w, &d, "roles", roles);
+        mp_doc_end(&w, &d);
+    }
+    return doc;
+}

@@ -70,6 +70,8 @@ struct tunnel {
     struct uuid recording;
     bool record_tried;
     char protocol[PROTOCOL_MAX_BYTES + 1];
+    bool injects_credential;
+    char roles[SSH_LOGINS_MAX_BYTES + 1];
     char web_host[WEB_PUBLIC_HOST_MAX + 1];
     struct buf web_settings;
     char leased_network[VPN_NETWORK_MAX_BYTES + 1];
@@ -443,6 +445,8 @@ static void on_answer(struct talk *k, struct blob frame)
         text_copy(t->organization, sizeof t->organization,
                   blob_of(m.resource.data, slash == NULL ? 0 : (size_t)(slash - m.resource.data)));
         text_copy(t->protocol, sizeof t->protocol, m.protocol);
+        t->injects_credential = mp_find_bool(m.doc, "injects_credential");
+        mp_find_str(m.doc, "roles", t->roles, sizeof t->roles);
         buf_add(&t->web_settings, m.web_settings.data, m.web_settings.len);
         t->cfg.opened(t->cfg.data, 0, "", &t->lease_id);
     }
@@ -608,6 +612,16 @@ void tunnel_add(struct tunnel *t, const struct tunnel_stream *s)
 const char *tunnel_protocol(const struct tunnel *t)
 {
     return t->protocol;
+}
+
+bool tunnel_injects_credential(const struct tunnel *t)
+{
+    return t->injects_credential;
+}
+
+const char *tunnel_roles(const struct tunnel *t)
+{
+    return t->roles;
 }
 
 struct blob tunnel_web_settings(const struct tunnel *t)

@@ -58,6 +58,10 @@ struct tunnel_stream {
 void tunnel_add(struct tunnel *t, const struct tunnel_stream *s);
 /* With many, once it is open: what is spoken there. "": the node that dials it is older, and does not say. */
 const char *tunnel_protocol(const struct tunnel *t);
+/* With many, once it is open: whether the serving node logs in to a database or a Kubernetes cluster for the user. */
+bool tunnel_injects_credential(const struct tunnel *t);
+/* The database roles or Kubernetes groups that the user had at that time, separated by commas. */
+const char *tunnel_roles(const struct tunnel *t);
 /* With web_host, once the tunnel is open: an encoded web_settings. Empty: the local node does not know the resource. */
 struct blob tunnel_web_settings(const struct tunnel *t);
 /* Once a stream is open: the subnet that the signed lease names, or "internet". "": the cluster is below level 30. */
