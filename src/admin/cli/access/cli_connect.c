@@ -2,6 +2,7 @@
 #include "admin/cli/access/cli_connect.h"
 
 #include "admin/cli/access/cli_access_request.h"
+#include "admin/cli/access/client_program.h"
 #include "admin/cli/cli_features.h"
 #include "admin/cli/vpn/cli_keep.h"
 #include "admin/cli/ssh/cli_ssh.h"
@@ -97,6 +98,9 @@ static void on_opened(void *data, int rc, const char *detail, const struct uuid 
     fflush(n->c->out);
     cli_note(n->c, "forwarding %s at %s for your %s only; press Ctrl-C to stop", n->resource,
              n->port.text, PORT_USER);
+    if (cli_get(n->c, "socket") == NULL) {
+        client_program_suggest(n->c, n->tunnel, strrchr(n->port.text, ':') + 1);
+    }
     path_watch_start(&n->path, &n->loop, n->c, n->resource);
 }
 

@@ -1,6 +1,7 @@
 /* A program of this host that reaches a service by a port that is there as long as it runs. */
 #include "admin/cli/access/cli_use.h"
 
+#include "admin/cli/access/client_program.h"
 #include "base/os/process.h"
 #include "client/tunnel/ending.h"
 #include "client/tunnel/port.h"
@@ -8,7 +9,6 @@
 
 #include <signal.h>
 
-#define HOST "127.0.0.1"
 #define HAND_OVER_MS 60000 /* somebody may type a password first */
 
 struct run {
@@ -17,6 +17,7 @@ struct run {
     uv_loop_t loop;
     struct port port;
     struct tunnel *tunnel;
+    struct client_program program;
     uv_process_t process;
     struct ending ending;
     uv_timer_t patience; /* for the first connection of a program that handed over */
@@ -119,58 +120,24 @@ static void on_refused(void *data, const char *text)
     cli_note(r->c, "%s", text);
 }
 
-/* {host} and {port}, wherever they stand. */
-static char *fill_in(const char *arg, const char *port)
-{
-    struct buf out;
-    buf_init(&out, SIZE_MAX);
-    while (*arg != '\0') {
-        if (strncmp(arg, "{port}", 6) == 0) {
-            buf_add_str(&out, port);
-            arg += 6;
-        } else if (strncmp(arg, "{host}", 6) == 0) {
-            buf_add_str(&out, HOST);
-            arg += 6;
-        } else {
-            buf_add(&out, arg++, 1);
-        }
-    }
-    char *text = xstrdup(buf_cstr(&out));
-    buf_fini(&out);
-    return text;
-}
-
-/* Where the clients of databases look when nothing on their command line says otherwise. */
-static void set_environment(const char *port)
-{
-    static const char *const hosts[] = {"RAP_HOST", "PGHOST", "MYSQL_HOST"};
-    static const char *const ports[] = {"RAP_PORT", "PGPORT", "MYSQL_TCP_PORT"};
-    for (size_t i = 0; i < ARRAY_SIZE(hosts); i++) {
-        CHECK(setenv(hosts[i], HOST, 1) == 0 && setenv(ports[i], port, 1) == 0);
-    }
-    (void)unsetenv("PGHOSTADDR"); /* it would win */
-}
-
 static void on_opened(void *data, int rc, const char *detail, const struct uuid *lease_id)
 {
     struct run *r = data;
     const char *port = strrchr(r->port.text, ':') + 1;
     uv_stdio_container_t io[3];
-    size_t n = 0;
+    struct errmsg em = ERRMSG_INIT;
     (void)rc;
     (void)detail;
     (void)lease_id;
-    while (r->with->argv[n] != NULL) {
-        n++;
+    if (client_program_prepare(r->with->argv, r->tunnel, port, &r->program, &em) != 0) {
+        r->rc = cli_fail(r->c, -ERR_IO, NULL, "%s", em.text);
+        close_all(r);
+        return;
     }
-    char **argv = xcalloc(n + 1, sizeof *argv);
-    for (size_t i = 0; i < n; i++) {
-        argv[i] = fill_in(r->with->argv[i], port);
-    }
+    char **argv = r->program.argv;
     for (int i = 0; i < 3; i++) {
         io[i] = (uv_stdio_container_t){.flags = UV_INHERIT_FD, .data.fd = i};
     }
-    set_environment(port);
     char *program = os_program_path(argv[0]);
     const uv_process_options_t options = {.file = program,
                                           .args = argv,
@@ -192,10 +159,6 @@ static void on_opened(void *data, int rc, const char *detail, const struct uuid 
     } else if (r->with->note != NULL) {
         cli_note(r->c, "%s", r->with->note);
     }
-    for (size_t i = 0; i < n; i++) {
-        free(argv[i]);
-    }
-    free(argv);
 }
 
 int use_with_port(struct cli *c, const struct use *u, const struct with_port *w)
@@ -227,5 +190,6 @@ int use_with_port(struct cli *c, const struct use *u, const struct with_port *w)
                                                    .ended = on_ended});
     (void)uv_run(&r.loop, UV_RUN_DEFAULT);
     CHECK(uv_loop_close(&r.loop) == 0);
+    client_program_fini(&r.program);
     return r.rc;
 }
