@@ -202,12 +202,12 @@ static const struct web_site *find_site(const struct cluster *cluster,
                                         const struct qualified_name *name,
                                         const struct web_request *rq)
 {
-    for (size_t i = 0; name->context[0] != '\0' && i < cluster->sites.count; i++) {
-        if (strcmp(cluster->sites.item[i].name, name->resource) == 0) {
-            return &cluster->sites.item[i];
-        }
-    }
-    return cluster == &cluster->p->own ? web_find(&cluster->sites, rq) : NULL;
+    /* The host starts with NAME.ORGANIZATION, which has the length of ORGANIZATION/NAME. */
+    const struct web_site *site = name->context[0] == '\0'
+                                      ? NULL
+                                      : web_find_name(&cluster->sites,
+                                                      blob_of(rq->host, strlen(name->resource)));
+    return site == NULL && cluster == &cluster->p->own ? web_find(&cluster->sites, rq) : site;
 }
 
 static void answer(struct visitor *v)

@@ -8,6 +8,8 @@
 #include "client/tunnel/port.h"
 #include "client/proxy/sites.h"
 
+#define PROXY_PORT 7480
+
 struct proxy_config {
     uv_loop_t *loop;
     const char *data_dir;

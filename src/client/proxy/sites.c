@@ -16,9 +16,11 @@ void sites_read(struct blob doc, struct web_sites *ret)
         mp_find_str(item, "protocol", protocol, sizeof protocol);
         mp_find_str(item, "id", s->id, sizeof s->id);
         mp_find_str(item, "name", s->name, sizeof s->name);
+        mp_find_str(item, "organization_id", s->organization, sizeof s->organization);
         mp_find_str(item, "alias", s->alias, sizeof s->alias);
         s->alias_port = (uint16_t)mp_find_int(item, "alias_port");
         s->tls = strcmp(protocol, "https") == 0;
-        ret->count += s->tls || protocol_is_page(blob_str(protocol));
+        s->kubernetes = mp_find_bool(item, "impersonates");
+        ret->count += s->tls || s->kubernetes || protocol_is_page(blob_str(protocol));
     }
 }

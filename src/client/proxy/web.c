@@ -125,6 +125,28 @@ void web_put_head(const struct web_request *rq, struct buf *out)
 
 /* --- sites --- */
 
+const struct web_site *web_find_name(const struct web_sites *s, struct blob name)
+{
+    const struct web_site *found = NULL;
+    for (size_t i = 0; i < s->count; i++) {
+        const struct web_site *w = &s->item[i];
+        const size_t len = strlen(w->name);
+        if (name.len < len || memcmp(name.data, w->name, len) != 0) {
+            continue;
+        }
+        const bool bare = name.len == len;
+        if (bare && w->organization[0] == '\0') {
+            return w;
+        }
+        if (found == NULL && (bare || (name.data[len] == '.' &&
+                                       http1_is(blob_of(name.data + len + 1, name.len - len - 1),
+                                                w->organization)))) {
+            found = w;
+        }
+    }
+    return found;
+}
+
 const struct web_site *web_find(const struct web_sites *s, const struct web_request *rq)
 {
     char name[WEB_HOST_MAX + 1];
@@ -133,11 +155,15 @@ const struct web_site *web_find(const struct web_sites *s, const struct web_requ
     if (len > 4 && strcmp(name + len - 4, ".rap") == 0) {
         name[len - 4] = '\0';
     }
+    const struct web_site *by_name = web_find_name(s, blob_str(name));
+    if (by_name != NULL && (strcmp(name, rq->host) != 0 || strcmp(by_name->name, name) == 0)) {
+        return by_name; /* Without ".rap", NAME.ORGANIZATION may be a host on the internet. */
+    }
     const struct web_site *by_alias = NULL, *by_host = NULL;
     size_t host = strcspn(name, ".");
     for (size_t i = 0; i < s->count; i++) {
         const struct web_site *w = &s->item[i];
-        if (strcmp(w->name, name) == 0 || strcmp(w->name, rq->host) == 0) {
+        if (strcmp(w->name, rq->host) == 0) {
             return w;
         }
         if (by_alias == NULL && w->alias_port == rq->port && strcmp(w->alias, rq->host) == 0) {
@@ -159,7 +185,9 @@ void web_put_pac(const struct web_sites *s, const char *address, struct buf *out
     buf_init(&body, 4096 + s->count * 1024);
     buf_add_str(&body, "var names = {");
     for (size_t i = 0; i < s->count; i++) {
-        buf_addf(&body, "\"%s\":1,", s->item[i].name);
+        if (!s->item[i].kubernetes) {
+            buf_addf(&body, "\"%s\":1,", s->item[i].name);
+        }
     }
     buf_add_str(&body, "};\nvar places = {");
     for (size_t i = 0; i < s->count; i++) {

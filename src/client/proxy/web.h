@@ -15,9 +15,11 @@
 struct web_site {
     char id[UUID_TEXT_MAX];
     char name[NAME_MAX_BYTES + 1];
-    char alias[ALIAS_MAX_BYTES + 1]; /* "": none */
+    char organization[ORGANIZATION_MAX_BYTES + 1]; /* "": none */
+    char alias[ALIAS_MAX_BYTES + 1];               /* "": none */
     uint16_t alias_port;
     bool tls;
+    bool kubernetes; /* an API server with credential injection, which is not for browsers */
 };
 struct web_sites {
     struct web_site *item;
@@ -42,6 +44,8 @@ void web_put_head(const struct web_request *rq, struct buf *out);
 void web_put_head_with(const struct web_request *rq, bool (*omits)(struct blob name),
                        const char *lines, struct buf *out);
 
+/* Finds NAME or NAME.ORGANIZATION. A bare name prefers the resource without an organization. Returns NULL if there is none. */
+const struct web_site *web_find_name(const struct web_sites *s, struct blob name);
 /* NULL: none that this person may use. */
 const struct web_site *web_find(const struct web_sites *s, const struct web_request *rq);
 /* For browsers: what goes through the proxy at `address`, and that all else does not. */

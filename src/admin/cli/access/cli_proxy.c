@@ -5,8 +5,6 @@
 #include "client/tunnel/ending.h"
 #include "client/proxy/proxy.h"
 
-#define PROXY_PORT 7480
-
 struct running {
     struct cli *c;
     struct proxy *proxy;
@@ -43,6 +41,10 @@ static void say_where(struct cli *c, const char *address, const struct web_sites
     fflush(c->out);
     for (size_t i = 0; i < sites->count; i++) {
         const struct web_site *s = &sites->item[i];
+        if (s->kubernetes) {
+            cli_note(c, "%s, for kubectl: see `rap help kubeconfig`", s->name);
+            continue;
+        }
         cli_note(c, "%s://%s/%s%s", s->tls ? "https" : "http", s->name,
                  s->alias_port != 0 ? ", also known as " : "", s->alias_port != 0 ? s->alias : "");
     }
