@@ -17,6 +17,7 @@ const struct cli_habit cli_habits[] = {
     {"exec|shell|sh|attach|console", {"ssh"}},
     {"cp|copy|file|sftp|upload|download", {"scp"}},
     {"rsync|ansible|config ssh", {"ssh-config"}},
+    {"kube|k8s|kubernetes|kubectl|helm|kube login", {"kubeconfig", "connect"}},
     {"port-forward|forward|tunnel|nc|subnet up|subnet connect|subnet select|route select", {"connect"}},
     {"db connect|db login|database connect|psql|mysql", {"connect"}},
     {"subnet down|subnet disconnect|subnet deselect|route deselect", {"disconnect"}},

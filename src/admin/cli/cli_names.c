@@ -57,6 +57,7 @@ static const struct {
     {"scp", NULL, "TARGET", "granted"},
     {"ping", NULL, "NAME", "granted"},
     {"connect", NULL, "R", "granted"},
+    {"kubeconfig", NULL, "R", "granted"},
     {"desktop", NULL, "R", "granted"},
     {"access", "request", "R", "granted"},
     {"access", "explain", "U", "explained"},

@@ -340,6 +340,21 @@ static struct name_list parse_list(char *text)
                               .lines = text};
 }
 
+bool use_names_resolve_by_dns(void)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct buf answer;
+    bool resolves = false;
+    buf_init(&answer, LIST_MAX);
+    if (file_exists(NAMES_RULES_SOCKET) && ask_names(NAMES_ALL, &answer, &em) == 0) {
+        const struct name_list list = parse_list((char *)(uintptr_t)buf_cstr(&answer));
+        resolves = strcmp(list.mode, NAMES_MODE_NFTABLES) == 0 &&
+                   is_heard(NAMES_PROBE "." NAMES_DOMAIN, list.probe_address);
+    }
+    buf_fini(&answer);
+    return resolves;
+}
+
 static void explain(struct cli *c, const struct name_list *list, bool heard)
 {
     const bool nftables = strcmp(list->mode, NAMES_MODE_NFTABLES) == 0;

@@ -35,6 +35,8 @@ void use_connection_ended(struct cli *c, const char *resource, int rc, const cha
 /* --- cli_local_names.c --- */
 /* Ends the service names of a login that was just removed. */
 void use_names_logged_out(void);
+/* Whether the service names also resolve for static programs, such as kubectl, which do not load the NSS module. */
+bool use_names_resolve_by_dns(void);
 /* A check of `rap doctor`. Reports what keeps the user's service names from resolving, or leads them to this host. */
 void use_names_check(struct cli *c, void (*found)(void *data, const struct cli_check *check),
                      void *data);

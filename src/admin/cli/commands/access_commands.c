@@ -2,6 +2,7 @@
 #include "admin/cli/commands/commands.h"
 #include "admin/cli/identity/cli_peer.h"
 #include "admin/cli/access/cli_access_request.h"
+#include "admin/cli/access/cli_kubeconfig.h"
 #include "admin/cli/access/cli_ping.h"
 #include "admin/cli/policy/cli_policy.h"
 #include "admin/cli/ssh/cli_scp.h"
@@ -15,7 +16,8 @@
     "programs. A session resumes after sleep, a network change or a restart of the node, if the interruption is " \
     "shorter than five minutes.\n\n" \
     "`rap connect R -- PROGRAM ...` runs a program with the forwarded address in PGHOST, PGPORT, MYSQL_HOST, " \
-    "MYSQL_TCP_PORT, RAP_HOST and RAP_PORT. It also replaces {host} and {port} in the program's arguments.\n\n"
+    "MYSQL_TCP_PORT, RAP_HOST and RAP_PORT. It also replaces {host} and {port} in the program's arguments. " \
+    "For a Kubernetes resource with a credential, it sets KUBECONFIG, so that kubectl and helm need no setup.\n\n"
 
 const struct cli_cmd cli_access_commands[] = {
     {"login", NULL, "[URL]", "Log in with an invite code, a password or single sign-on",
@@ -115,6 +117,18 @@ const struct cli_cmd cli_access_commands[] = {
      {{"gateway", "HOST",
        "For a computer without RAP, connect through this jump host, on which you are logged in; HOST,HOST lists "
        "alternatives", false, false}}},
+
+    {"kubeconfig", NULL, "[R]", "Print a kubeconfig for your Kubernetes resources, or merge it into yours",
+     "The configuration contains no secret. It covers R, or all of your Kubernetes resources that have a credential.\n\n"
+     "If kubectl can resolve .rap names on this computer, the configuration uses them. Otherwise, as on Windows and "
+     "macOS, `rap proxy` must be running while you use it. `rap connect R -- kubectl ...` needs neither a "
+     "configuration nor the proxy.\n\n"
+     "With --merge, the command edits the files in KUBECONFIG, or ~/.kube/config. It keeps all other entries and the "
+     "current context.",
+     CLI_OFFLINE, cli_run_kubeconfig,
+     {{"merge", NULL, "Add the entries to your kubeconfig instead of printing them", false, false},
+      {"overwrite", NULL, "With --merge, replace entries of the same name that lead to another server", false, false},
+      {"proxy-port", "N", "Use `rap proxy` on this port, even if .rap names work (default: 7480)", false, false}}},
 
     {"team", "add", "T U...", NULL, NULL, CLI_MUTATES | CLI_MORE, cli_run_team_member, {{0}}},
     {"team", "remove", "T U...", NULL, NULL, CLI_MUTATES | CLI_MORE, cli_run_team_member, {{0}}},

@@ -5,6 +5,8 @@
 #define FORWARDING_EXAMPLES \
     "# Run a database client through RAP.\n" \
     "rap connect db1 -- psql -U app\n" \
+    "# Run kubectl through RAP.\n" \
+    "rap connect k1 -- kubectl get pods\n" \
     "# Forward a fixed local port.\n" \
     "rap connect db1 --port 5433\n"
 
@@ -47,6 +49,11 @@ const struct help_example help_examples[] = {
     {"ssh-config",
      "# Write a file to include from ~/.ssh/config.\n"
      "rap ssh-config > ~/.ssh/rap.conf\n"},
+    {"kubeconfig",
+     "# Add all of your clusters to ~/.kube/config.\n"
+     "rap kubeconfig --merge\n"
+     "# Write a separate file for one cluster.\n"
+     "rap kubeconfig k1 > k1.yaml\n"},
     {"connect",
      !OS_HAS_TUN ? FORWARDING_EXAMPLES :
      FORWARDING_EXAMPLES

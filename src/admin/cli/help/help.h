@@ -8,7 +8,7 @@
 /* --- content --- */
 
 /* A heading of `rap help all`. Each listed noun belongs to exactly one section. */
-#define HELP_SECTION_NOUNS_MAX 16
+#define HELP_SECTION_NOUNS_MAX 17
 struct help_section {
     const char *title;
     const char *nouns[HELP_SECTION_NOUNS_MAX + 1]; /* ends with NULL */

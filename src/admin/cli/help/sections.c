@@ -3,8 +3,8 @@
 
 const struct help_section help_sections[] = {
     {"Everyday commands",
-     {"login", "logout", "ls", "ssh", "scp", "ssh-config", "connect", "proxy", "desktop", "access",
-      "names", "kept", "disconnect", "ping", "status", "doctor"}},
+     {"login", "logout", "ls", "ssh", "scp", "ssh-config", "kubeconfig", "connect", "proxy",
+      "desktop", "access", "names", "kept", "disconnect", "ping", "status", "doctor"}},
     {"Your account", {"mfa", "context", "ui"}},
     {"Resources and access", {"resource", "grant", "lease", "session", "ssh-server"}},
     {"Policy as code", {"export", "apply"}},
