@@ -1149,19 +1149,20 @@ components:
       resource has no check"}, organization_id: {type: [string, 'null'], description: "null if the resource belongs to
       no organization"}, created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
       cluster_id: {type: [string, 'null']}, egress_pool_id: {type: [string, 'null']},
-      credential_ref: {type: [string, 'null']}, local_allowed: {type: [boolean, 'null']},
-      legacy_rdp_allowed: {type: [boolean, 'null']}, updated_at: {type: [string, 'null'], format: date-time},
-      identity: {type: [boolean, 'null'], description: "Requests to the web application carry the user's identity"},
-      tls_verify: {type: [string, 'null'], description: "ca or a SHA-256 fingerprint; null if the reverse proxy does
-      not verify the target"}, sso_callbacks: {type: [string, 'null'], description: "The comma-separated paths that
-      accept a form from another site"}, node_id: {type: [string, 'null'], description: "The serving node; if this and
-      egress_pool_id are both null, no node serves the resource"}, self_service: {type: [boolean, 'null'],
-      description: "An organization administrator created the resource and can change it"},
-      record: {type: [string, 'null'], description: "try or must if the sessions of all users are recorded, otherwise
-      null"}, purpose: {type: [string, 'null'], description: "A one-line description"},
-      policy_name: {type: [string, 'null'], description: "The policy that owns the resource (see `rap help apply`);
-      null if there is none"}, warnings: {type: [array, 'null'], items: {type: string}, description: "After a change,
-      a notice if a policy owns the resource"}}}
+      credential_ref: {type: [string, 'null']}, credential_ignored: {type: [boolean, 'null'], description: "A release
+      that could not use the credential has stored it; remove it and set it again"},
+      local_allowed: {type: [boolean, 'null']}, legacy_rdp_allowed: {type: [boolean, 'null']},
+      updated_at: {type: [string, 'null'], format: date-time}, identity: {type: [boolean, 'null'], description: "Requests
+      to the web application carry the user's identity"}, tls_verify: {type: [string, 'null'], description: "ca or a
+      SHA-256 fingerprint; null if the reverse proxy does not verify the target"},
+      sso_callbacks: {type: [string, 'null'], description: "The comma-separated paths that accept a form from another
+      site"}, node_id: {type: [string, 'null'], description: "The serving node; if this and egress_pool_id are both
+      null, no node serves the resource"}, self_service: {type: [boolean, 'null'], description: "An organization
+      administrator created the resource and can change it"}, record: {type: [string, 'null'], description: "try or
+      must if the sessions of all users are recorded, otherwise null"}, purpose: {type: [string, 'null'], description:
+      "A one-line description"}, policy_name: {type: [string, 'null'], description: "The policy that owns the resource
+      (see `rap help apply`); null if there is none"}, warnings: {type: [array, 'null'], items: {type: string},
+      description: "After a change, a notice if a policy owns the resource"}}}
     jwks: {type: object, properties: {keys: {type: [array, 'null'], items: {type: object}, description: "A JSON Web
       Key (RFC 7517) for each serving node"}}}
     user: {type: object, properties: {login: {type: [string, 'null']}, status: {type: string},
@@ -1301,24 +1302,26 @@ components:
     grant: {type: object, properties: {name: {type: [string, 'null']}, subject_name: {type: [string, 'null']},
       subject_kind: {type: [string, 'null']}, resource_name: {type: [string, 'null'], description: "The name of the
       resource, or the wildcard and labels that select resources"}, ssh_logins: {type: [string, 'null'], description:
-      "The Unix accounts for keyless SSH; null means the user's own name"}, record: {type: [string, 'null'],
-      description: "try or must if sessions are recorded, otherwise null"}, approval: {type: [boolean, 'null']},
-      expires_at: {type: [string, 'null'], format: date-time}, hours: {type: [string, 'null']},
-      max_session: {type: [string, 'null'], description: "max_session_ms as a duration, such as 2h; null without a
-      limit"}, access_rules: {type: [string, 'null'], description: "The access rules for a subnet, separated by
-      spaces; null allows all of it"}, id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
-      subject_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']}, protocol: {type: [string, 'null']},
-      organization_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
-      warnings: {type: [array, 'null'], items: {type: string}, description: "For a new grant, the SSO account of its
-      user, or the problems that keep a subnet's hosts from the other subnet"}, reviewers: {type: [string, 'null'],
-      description: "The team that reviews access requests under this grant"}, pattern: {type: [string, 'null'],
-      description: "The wildcard that the name of a resource must match; null for one resource"},
-      labels: {type: [array, 'null'], items: {type: string}, description: "The labels that a resource must have, as
-      KEY=VALUE"}, parent_grant_id: {type: [string, 'null'], description: "For a temporary grant, the grant under
-      which it was requested"}, max_session_ms: {type: [integer, 'null']},
+      "The Unix accounts for keyless SSH, the Kubernetes groups or the database roles; null selects the default"},
+      record: {type: [string, 'null'], description: "try or must if sessions are recorded, otherwise null"},
+      approval: {type: [boolean, 'null']}, expires_at: {type: [string, 'null'], format: date-time},
+      hours: {type: [string, 'null']}, max_session: {type: [string, 'null'], description: "max_session_ms as a
+      duration, such as 2h; null without a limit"}, access_rules: {type: [string, 'null'], description: "The access
+      rules for a subnet, separated by spaces; null allows all of it"}, id: {type: [string, 'null']},
+      cluster_id: {type: [string, 'null']}, subject_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']},
+      protocol: {type: [string, 'null']}, organization_id: {type: [string, 'null']},
+      created_by_user_id: {type: [string, 'null']}, warnings: {type: [array, 'null'], items: {type: string},
+      description: "For a new grant, the SSO account of its user, or the problems that keep a subnet's hosts from the
+      other subnet"}, reviewers: {type: [string, 'null'], description: "The team that reviews access requests under
+      this grant"}, pattern: {type: [string, 'null'], description: "The wildcard that the name of a resource must
+      match; null for one resource"}, labels: {type: [array, 'null'], items: {type: string}, description: "The labels
+      that a resource must have, as KEY=VALUE"}, parent_grant_id: {type: [string, 'null'], description: "For a
+      temporary grant, the grant under which it was requested"}, max_session_ms: {type: [integer, 'null']},
       created_at: {type: [string, 'null'], format: date-time}, clipboard: {type: [string, 'null'], description: "The
       clipboard restriction of browser desktops: in, out or none; null allows both directions"},
       wireguard: {type: [string, 'null'], description: "deny if WireGuard devices cannot use the grant, otherwise null"},
+      ssh_only: {type: [string, 'null'], description: "The options that date from release 0.2.0 or earlier, and do not
+      apply to databases and Kubernetes until they are set again: login, record or login,record; otherwise null"},
       policy_name: {type: [string, 'null'], description: "The policy that owns the grant (see `rap help apply`); null
       if there is none"}}}
     who: {type: object, properties: {login: {type: [string, 'null']}, team_name: {type: [string, 'null']},
@@ -1338,9 +1341,10 @@ components:
       source: {type: [string, 'null'], description: "user, team, or request for an approved access request"},
       team_name: {type: [string, 'null']}, selected_by: {type: [string, 'null'], description: "The grant's wildcard
       and labels; null if it names the resource"}, ssh_logins: {type: [string, 'null'], description: "The Unix
-      accounts for keyless SSH, or none; null for other protocols"}, record: {type: [string, 'null']},
-      approval: {type: [boolean, 'null']}, expires_at: {type: [string, 'null'], format: date-time},
-      hours: {type: [string, 'null']}, max_session: {type: [string, 'null']}, access_rules: {type: [string, 'null']},
+      accounts, Kubernetes groups or database roles, or none; null if the resource has no such names"},
+      record: {type: [string, 'null']}, approval: {type: [boolean, 'null']},
+      expires_at: {type: [string, 'null'], format: date-time}, hours: {type: [string, 'null']},
+      max_session: {type: [string, 'null']}, access_rules: {type: [string, 'null']},
       wireguard: {type: [string, 'null'], description: "deny if WireGuard devices cannot use the grant, otherwise null"},
       grant_name: {type: [string, 'null']}, grant_id: {type: [string, 'null']}, user_id: {type: [string, 'null']},
       resource_id: {type: [string, 'null']}, position: {type: [string, 'null'], description: "The cursor that
@@ -1369,25 +1373,27 @@ components:
     batch: {type: object, properties: {results: {type: [array, 'null'], items: {type: object}, description: "The
       answer of each request, in order"}, warnings: {type: [array, 'null'], items: {type: string}}}}
     access: {type: object, properties: {id: {type: [string, 'null']}, login: {type: [string, 'null']},
-      resource_name: {type: [string, 'null']}, account: {type: [string, 'null'], description: "The Unix accounts for
-      keyless SSH, separated by commas; null if there are none"}, duration: {type: [string, 'null'], description: "duration_ms
-      as text, such as 90m"}, reason: {type: [string, 'null'], description: "The requester's reason; null if a
-      connection attempt created the request"}, status: {type: string, description: "pending, approved, denied,
-      cancelled, expired or revoked"}, reviewers: {type: [string, 'null'], description: "The teams that review the
-      request, separated by commas; null if only administrators do"},
-      created_at: {type: [string, 'null'], format: date-time}, expires_at: {type: [string, 'null'], format: date-time,
-      description: "The end of a pending request, or of the approved access"}, approved_by: {type: [string, 'null']},
-      ended_by: {type: [string, 'null']}, end_reason: {type: [string, 'null'], description: "The reason that ended_by
-      gave, or the cause if no user ended the request"}, organization_id: {type: [string, 'null']},
-      resource_id: {type: [string, 'null']}, grant_id: {type: [string, 'null']}, duration_ms: {type: [integer, 'null']},
+      resource_name: {type: [string, 'null']}, account: {type: [string, 'null'], description: "The Unix accounts,
+      Kubernetes groups or database roles, separated by commas; null if there are none"},
+      duration: {type: [string, 'null'], description: "duration_ms as text, such as 90m"},
+      reason: {type: [string, 'null'], description: "The requester's reason; null if a connection attempt created the
+      request"}, status: {type: string, description: "pending, approved, denied, cancelled, expired or revoked"},
+      reviewers: {type: [string, 'null'], description: "The teams that review the request, separated by commas; null
+      if only administrators do"}, created_at: {type: [string, 'null'], format: date-time},
+      expires_at: {type: [string, 'null'], format: date-time, description: "The end of a pending request, or of the
+      approved access"}, approved_by: {type: [string, 'null']}, ended_by: {type: [string, 'null']},
+      end_reason: {type: [string, 'null'], description: "The reason that ended_by gave, or the cause if no user ended
+      the request"}, organization_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']},
+      grant_id: {type: [string, 'null']}, duration_ms: {type: [integer, 'null']},
       approved_at: {type: [string, 'null'], format: date-time}, ended_at: {type: [string, 'null'], format: date-time},
       lease_id: {type: [string, 'null'], description: "If a connection attempt created the request, the only lease
       that an approval activates"}, relation: {type: [string, 'null'], description: "The caller's relation to the
-      request: requester, reviewer, administrator, organization_admin or auditor"}}}
+      request: requester, reviewer, administrator, organization_admin or auditor"}, protocol: {type: [string, 'null'],
+      description: "In access.list and access.show, the resource's current protocol"}}}
     eligible: {type: object, properties: {resource_name: {type: [string, 'null']}, protocol: {type: [string, 'null']},
-      accounts: {type: [string, 'null'], description: "The Unix accounts that can be requested, separated by commas"},
-      max_duration: {type: [string, 'null']}, reviewers: {type: [string, 'null']}, hours: {type: [string, 'null']},
-      organization_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']},
+      accounts: {type: [string, 'null'], description: "The Unix accounts, Kubernetes groups or database roles that can
+      be requested, separated by commas"}, max_duration: {type: [string, 'null']}, reviewers: {type: [string, 'null']},
+      hours: {type: [string, 'null']}, organization_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']},
       grant_id: {type: [string, 'null']}, max_duration_ms: {type: [integer, 'null']}}}
     explanation: {type: object, properties: {verdict: {type: [string, 'null'], description: "allow, request or deny"},
       reason: {type: [string, 'null'], description: "granted, no_grant, no_account, user_disabled, or the state of the
@@ -1396,7 +1402,7 @@ components:
       the account"}, login: {type: [string, 'null']}, resource: {type: [string, 'null']},
       account: {type: [string, 'null']}, resource_id: {type: [string, 'null'], description: "null if a user without a
       role has no grant for the resource, or it does not exist"}, accounts: {type: [string, 'null'], description: "The
-      Unix accounts for keyless SSH that need no request, separated by commas"},
+      Unix accounts, Kubernetes groups or database roles that need no request, separated by commas"},
       at: {type: [string, 'null'], format: date-time, description: "The time to which the answer applies"},
       until: {type: [string, 'null'], format: date-time, description: "With allow, the access lasts at least until
       this time; null if it has no end"}, grants: {type: [array, 'null'], items: {type: object}, description: "Up to
@@ -1417,9 +1423,9 @@ components:
       join_team), and object, which identifies the request, grant or team"}}}
     lease: {type: object, properties: {login: {type: [string, 'null']}, resource_name: {type: [string, 'null']},
       entry_node_name: {type: [string, 'null']}, account: {type: [string, 'null'], description: "For a pending lease,
-      the Unix accounts that an approval opens"}, duration: {type: [string, 'null'], description: "For a pending
-      lease, how long an approval lasts, such as 8h"}, status: {type: string},
-      expires_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
+      the Unix accounts, Kubernetes groups or database roles that an approval opens"},
+      duration: {type: [string, 'null'], description: "For a pending lease, how long an approval lasts, such as 8h"},
+      status: {type: string}, expires_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
       cluster_id: {type: [string, 'null']}, user_id: {type: [string, 'null']}, device_id: {type: [string, 'null']},
       device_name: {type: [string, 'null']}, resource_id: {type: [string, 'null']},
       organization_id: {type: [string, 'null']}, service_class: {type: [string, 'null']},
@@ -1439,13 +1445,14 @@ components:
       session's keyless SSH logins, separated by commas"}, protocol: {type: [string, 'null'], description: "In
       session.list and session.show, the resource's current protocol; null if it was deleted"},
       source_address: {type: [string, 'null'], description: "The client's IP address"},
-      approved_by: {type: [string, 'null'], description: "The approver of the lease or of the access request"},
-      recording: {type: [string, 'null'], description: "The session recording, which `rap session watch` plays; null
-      if there is none"}, recording_status: {type: [string, 'null'], description: "active, complete, incomplete, or
-      unconfirmed if the end of the recording was not reported; null if the session was not to be recorded"},
-      recording_gaps: {type: [string, 'null'], description: "The reasons that the recording is incomplete, separated
-      by commas"}, recording_sha256: {type: [string, 'null'], description: "The SHA-256 of the finished recording"},
-      recording_node_id: {type: [string, 'null'], description: "The authority that stores the recording"}}}
+      approved_by: {type: [string, 'null'], description: "The approvers of the lease and of the access requests that
+      the session could use, separated by commas"}, recording: {type: [string, 'null'], description: "The session
+      recording, which `rap session watch` plays; null if there is none"}, recording_status: {type: [string, 'null'],
+      description: "active, complete, incomplete, or unconfirmed if the end of the recording was not reported; null if
+      the session was not to be recorded"}, recording_gaps: {type: [string, 'null'], description: "The reasons that
+      the recording is incomplete, separated by commas"}, recording_sha256: {type: [string, 'null'], description: "The
+      SHA-256 of the finished recording"}, recording_node_id: {type: [string, 'null'], description: "The authority
+      that stores the recording"}}}
     recording: {type: object, properties: {text: {type: [string, 'null'], description: "Lines in the asciicast format,
       version 2"}, next: {type: [integer, 'null'], description: "The position at which the next part starts"},
       more: {type: [boolean, 'null'], description: "Whether more data is already available"}}}
@@ -2613,17 +2620,19 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [name, protocol], properties: {name: {type: string}, organization_id: {type: string, description: "Organization
       that owns the resource (default: none)"}, protocol: {type: string, description: "Protocol of the service, such
-      as ssh, postgres, http, rdp or vnc"}, node: {type: string, description: "Node that serves the resource"}, pool: {type: string,
-      description: "Pool whose nodes serve the resource, instead of --node"}, target_ref: {type: string, description:
-      "Address that the serving node connects to"}, credential_ref: {type: string, description: "Secret with which the
-      serving node logs in: file:NAME or exec:NAME"}, local_allowed: {type: boolean, description: "Allow a target on
-      the serving node itself"}, legacy_rdp_allowed: {type: boolean, description: "Allow browsers to log in to an RDP
-      server without TLS, which can expose the password"}, identity: {type: boolean, description: "Send the user's
-      identity to a web application in X-Rap-User, X-Rap-Teams and X-Rap-Jwt"}, tls_verify: {type: string,
-      description: "How the reverse proxy verifies an https target: ca, a certificate's SHA-256 fingerprint, or none"},
-      sso_callbacks: {type: string, description: "Paths of a web application to which its identity provider may post a
-      login form, or none"}, labels: {type: array, items: {type: string}, description: "Label by which grants select
-      the resource, such as env=prod"}}}}}}, responses: {'201': {$ref: '#/components/responses/resource'},
+      as ssh, postgres, mysql, kubernetes, http, rdp or vnc"}, node: {type: string, description: "Node that serves the
+      resource"}, pool: {type: string, description: "Pool whose nodes serve the resource, instead of --node"},
+      target_ref: {type: string, description: "Address that the serving node connects to"}, credential_ref: {type: string,
+      description: "Secret with which the serving node logs in: file:NAME, exec:NAME or pod:serviceaccount"},
+      local_allowed: {type: boolean, description: "Allow a target on the serving node itself"}, legacy_rdp_allowed: {type: boolean,
+      description: "Allow browsers to log in to an RDP server without TLS, which can expose the password"}, identity: {type: boolean,
+      description: "Send the user's identity to a web application in X-Rap-User, X-Rap-Teams and X-Rap-Jwt"},
+      tls_verify: {type: string, description: "How the reverse proxy verifies an https target: ca, a certificate's
+      SHA-256 fingerprint, or none"}, sso_callbacks: {type: string, description: "Paths of a web application to which
+      its identity provider may post a login form, or none"}, record: {type: string, enum: ["off", "try", "must"],
+      description: "Session recording for all users; a grant can only make it stricter"}, labels: {type: array,
+      items: {type: string}, description: "Label by which grants select the resource, such as env=prod"}}}}}},
+      responses: {'201': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/resources/{id}:
     get: {operationId: resource.show, tags: [resource], x-right: organization_admin, summary: "Show a resource",
@@ -2635,18 +2644,19 @@ paths:
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {protocol: {type: string,
-      description: "Protocol of the service, such as ssh, postgres, http, rdp or vnc"}, node: {type: string,
+      description: "Protocol of the service, such as ssh, postgres, mysql, kubernetes, http, rdp or vnc"}, node: {type: string,
       description: "Node that serves the resource"}, pool: {type: string, description: "Pool whose nodes serve the
       resource, instead of --node"}, target_ref: {type: string, description: "Address that the serving node connects
       to"}, credential_ref: {type: string, description: "Secret with which the serving node logs in: file:NAME,
-      exec:NAME or none"}, local_allowed: {type: boolean, description: "Allow a target on the serving node itself"},
-      legacy_rdp_allowed: {type: boolean, description: "Allow browsers to log in to an RDP server without TLS, which
-      can expose the password"}, identity: {type: boolean, description: "Send the user's identity to a web application
-      in X-Rap-User, X-Rap-Teams and X-Rap-Jwt"}, tls_verify: {type: string, description: "How the reverse proxy
-      verifies an https target: ca, a certificate's SHA-256 fingerprint, or none"}, sso_callbacks: {type: string,
-      description: "Paths of a web application to which its identity provider may post a login form, or none"},
-      record: {type: string, enum: ["off", "try", "must"], description: "Session recording for all users; a grant can
-      only make it stricter"}}}}}}, responses: {'200': {$ref: '#/components/responses/resource'},
+      exec:NAME, pod:serviceaccount or none"}, local_allowed: {type: boolean, description: "Allow a target on the
+      serving node itself"}, legacy_rdp_allowed: {type: boolean, description: "Allow browsers to log in to an RDP
+      server without TLS, which can expose the password"}, identity: {type: boolean, description: "Send the user's
+      identity to a web application in X-Rap-User, X-Rap-Teams and X-Rap-Jwt"}, tls_verify: {type: string,
+      description: "How the reverse proxy verifies an https target: ca, a certificate's SHA-256 fingerprint, or none"},
+      sso_callbacks: {type: string, description: "Paths of a web application to which its identity provider may post a
+      login form, or none"}, record: {type: string, enum: ["off", "try", "must"], description: "Session recording for
+      all users; a grant can only make it stricter"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
     delete: {operationId: resource.delete, tags: [resource], x-right: organization_admin, summary: "Delete a resource
       and its grants", parameters: [{$ref: '#/components/parameters/id'},
@@ -3165,8 +3175,8 @@ paths:
       name, or a wildcard such as 'web-*' that also matches resources created later"}, labels: {type: array,
       items: {type: string}, description: "Grant access to the resources that have all of these labels"}, name: {type: string,
       description: "Name of the grant, which also allows several grants for one subject, resource and account"},
-      login: {type: string, description: "Unix accounts for keyless SSH, such as dev,root, or none (default: the
-      user's own name)"}, to: {type: array, items: {type: string}, description: "Allow only these addresses and ports
+      login: {type: string, description: "Unix accounts for keyless SSH, Kubernetes groups or database roles, such as
+      dev,root, or none"}, to: {type: array, items: {type: string}, description: "Allow only these addresses and ports
       of a subnet, such as 10.20.3.0/24:22,443 (default: all)"}, for: {type: string, examples: [15m], description: "Lifetime
       of the grant, counted from its creation (default: no expiry)"}, until: {type: string, description: "Expiry with
       a time zone, such as 2027-03-31T18:00:00Z, instead of --for"}, max_session: {type: string, examples: [15m],
@@ -3188,18 +3198,18 @@ paths:
       description: "New name of the grant"}, resource: {type: string, description: "Resource name or wildcard that the
       grant covers from now on"}, labels: {type: array, items: {type: string}, description: "Cover the resources that
       have all of these labels; replaces the grant's labels"}, login: {type: string, description: "Unix accounts for
-      keyless SSH, such as dev,root, or none"}, to: {type: array, items: {type: string}, description: "Allow only
-      these addresses and ports of a subnet; replaces the grant's rules"}, for: {type: string, examples: [15m],
-      description: "Remaining lifetime of the grant, counted from now"}, until: {type: string, description: "Expiry
-      with a time zone, such as 2027-03-31T18:00:00Z, instead of --for"}, max_session: {type: string, examples: [15m],
-      description: "Maximum length of a session"}, clipboard: {type: string, description: "Restrict the clipboard of
-      browser desktops to in, out or none"}, hours: {type: string, description: "Schedule, such as \"mon-fri
-      08:00-18:00 Europe/Berlin\""}, approval: {type: boolean, description: "Require an approved access request; off
-      also removes the reviewers"}, reviewers: {type: string, description: "Require an access request, which this
-      team's members can approve; with admins, only administrators can"}, record: {type: string, enum: ["off", "try",
-      "must"], description: "Session recording"}, wireguard: {type: string, enum: ["allow", "deny"], description: "Whether
-      WireGuard devices can use the grant"}, unset: {type: array, items: {type: string}, description: "Restore the
-      default of an option, such as hours or for; approval removes the need for a request"}}}}}},
+      keyless SSH, Kubernetes groups or database roles, such as dev,root, or none"}, to: {type: array,
+      items: {type: string}, description: "Allow only these addresses and ports of a subnet; replaces the grant's
+      rules"}, for: {type: string, examples: [15m], description: "Remaining lifetime of the grant, counted from now"},
+      until: {type: string, description: "Expiry with a time zone, such as 2027-03-31T18:00:00Z, instead of --for"},
+      max_session: {type: string, examples: [15m], description: "Maximum length of a session"}, clipboard: {type: string,
+      description: "Restrict the clipboard of browser desktops to in, out or none"}, hours: {type: string,
+      description: "Schedule, such as \"mon-fri 08:00-18:00 Europe/Berlin\""}, approval: {type: boolean, description:
+      "Require an approved access request; off also removes the reviewers"}, reviewers: {type: string, description: "Require
+      an access request, which this team's members can approve; with admins, only administrators can"}, record: {type: string,
+      enum: ["off", "try", "must"], description: "Session recording"}, wireguard: {type: string, enum: ["allow",
+      "deny"], description: "Whether WireGuard devices can use the grant"}, unset: {type: array, items: {type: string},
+      description: "Restore the default of an option, such as hours or for; approval removes the need for a request"}}}}}},
       responses: {'200': {$ref: '#/components/responses/grant'}, default: {$ref: '#/components/responses/problem'}}}
     get: {operationId: grant.show, tags: [grant], x-right: organization_admin, summary: "Show a grant",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
@@ -3270,9 +3280,9 @@ paths:
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [resource, reason], properties: {resource: {type: string}, reason: {type: string, description: "Reason
-      for the request, which the approver sees"}, login: {type: string, description: "Unix account for keyless SSH
-      (default: all accounts of the grant)"}, for: {type: string, examples: [15m], description: "Duration of the
-      access, counted from the approval (default: 1h)"}}}}}},
+      for the request, which the approver sees"}, login: {type: string, description: "Unix account for keyless SSH,
+      Kubernetes group or database role (default: all of the grant)"}, for: {type: string, examples: [15m],
+      description: "Duration of the access, counted from the approval (default: 1h)"}}}}}},
       responses: {'201': {$ref: '#/components/responses/access'}, default: {$ref: '#/components/responses/problem'}}}
     get: {operationId: access.list, tags: [access], x-right: self, summary: "List your access requests and those that
       you can review", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
@@ -3300,10 +3310,10 @@ paths:
       resource", parameters: [{name: resource, in: query, schema: {type: string}, description: "The resource; required
       without refused"}, {name: user, in: query, schema: {type: string}, description: "The user, or node:NAME
       (default: the caller, on the calling device)"}, {name: account, in: query, schema: {type: string}, description:
-      "A Unix account for keyless SSH"}, {name: refused, in: query, schema: {type: string}, description: "With true,
-      explain the last refused connection of the user or of the resource; 404 if there is none"},
-      {name: at, in: query, schema: {type: string}, description: "Evaluate the current grants at this time, such as
-      2027-03-31T20:00:00+02:00"}, {$ref: '#/components/parameters/stale'},
+      "A Unix account for keyless SSH, a Kubernetes group or a database role"}, {name: refused, in: query, schema: {type: string},
+      description: "With true, explain the last refused connection of the user or of the resource; 404 if there is
+      none"}, {name: at, in: query, schema: {type: string}, description: "Evaluate the current grants at this time,
+      such as 2027-03-31T20:00:00+02:00"}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/explanation'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/access-requests/{id}/approve:

@@ -57,7 +57,7 @@ static const struct {
                     " access_rules wireguard grant_id user_id position applies state "},
     {"access", " id login resource_name account duration duration_ms reason status reviewers"
                " created_at expires_at approved_by approved_at ended_by ended_at end_reason"
-               " organization_id resource_id grant_id lease_id relation "},
+               " organization_id resource_id grant_id lease_id relation protocol "},
     {"eligible", " resource_name protocol accounts max_duration max_duration_ms reviewers hours"
                  " organization_id resource_id grant_id "},
     {"explanation", " verdict reason detail resource_verdict login resource resource_id account"

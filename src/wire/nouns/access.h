@@ -15,7 +15,8 @@ ANSWER(access, COL("ID", "id", ID) COL("USER", "login", TEXT) COL("RESOURCE", "r
        KEYS(TEXT, "organization_id resource_id grant_id") KEYS(NUMBER, "duration_ms") KEYS(TIME, "approved_at ended_at")
        KEYS(TEXT, "lease_id", "If a connection attempt created the request, the only lease that an approval activates")
        KEYS(TEXT, "relation",
-            "The caller's relation to the request: requester, reviewer, administrator, organization_admin or auditor"))
+            "The caller's relation to the request: requester, reviewer, administrator, organization_admin or auditor")
+       KEYS(TEXT, "protocol", "In access.list and access.show, the resource's current protocol"))
 
 ANSWER(eligible, COL("RESOURCE", "resource_name", TEXT) COL("PROTOCOL", "protocol", TEXT)
        COL("ACCOUNTS", "accounts", TEXT, "The Unix accounts, Kubernetes groups or database roles that can be requested, separated by commas")

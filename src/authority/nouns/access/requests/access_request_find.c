@@ -31,18 +31,22 @@ static const char *const relation_names[] = {[RELATION_REQUESTER] = "requester",
 #define VISIBLE_LOGIN(column) \
     "CASE WHEN " SEES_PLATFORM " OR " HAS_ROLE("(SELECT id FROM admin_users WHERE login = q." column ")", "") \
     " THEN " column " END AS " column
-#define REQUEST_DOCUMENTS(teams)                                                                                     \
+#define REQUEST_DOCUMENTS(teams, more)                                                                               \
     "SELECT id, login, resource_name, account, " SQL_DURATION_TEXT("duration_ms") " AS duration, duration_ms,"       \
     " reason, status, CASE WHEN " SEES_PLATFORM " THEN " SQL_REVIEWER_NAMES(teams) " END AS reviewers,"              \
     " created_at, expires_at, "                                                                                      \
     VISIBLE_LOGIN("approved_by") ", approved_at, " VISIBLE_LOGIN("ended_by") ", ended_at, end_reason,"               \
-    " nullif(organization_id, '') AS organization_id, resource_id, grant_id, lease_id, relation FROM " VISIBLE_REQUESTS(teams)
+    " nullif(organization_id, '') AS organization_id, resource_id, grant_id, lease_id, relation" more " FROM " VISIBLE_REQUESTS(teams)
+/* Only queries have this column, because replicas store the results of commands. */
+#define PROTOCOL_COLUMN ", (SELECT protocol FROM organization_resources r WHERE r.id = q.resource_id) AS protocol"
 #define RELATION_BY_ID(teams) "SELECT id, relation FROM " VISIBLE_REQUESTS(teams) " AND id = lower(?4)"
 #define RELATION_BY_SUFFIX(teams) \
     "SELECT id, relation FROM " VISIBLE_REQUESTS(teams) " AND length(?4) >= 4 AND substr(id, -length(?4)) = lower(?4)"
-#define ONE_REQUEST(teams) REQUEST_DOCUMENTS(teams) " AND id = ?4"
+#define COMMAND_RESULT(teams) REQUEST_DOCUMENTS(teams, "") " AND id = ?4"
+#define ONE_REQUEST(teams) REQUEST_DOCUMENTS(teams, PROTOCOL_COLUMN) " AND id = ?4"
 #define PAGE_OF_REQUESTS(teams)                                                                                      \
-    REQUEST_DOCUMENTS(teams) " AND coalesce(id < ?4, 1) AND coalesce(status = ?5, 1) AND coalesce(lower(?6) IN"      \
+    REQUEST_DOCUMENTS(teams, PROTOCOL_COLUMN)                                                                        \
+    " AND coalesce(id < ?4, 1) AND coalesce(status = ?5, 1) AND coalesce(lower(?6) IN"      \
     " (resource_id, resource_name, organization_id || '/' || resource_name), 1) AND coalesce(?7 = CASE WHEN relation" \
     " IN ('requester', 'auditor') THEN relation ELSE 'approver' END, 1) ORDER BY id DESC LIMIT ?8"
 #define PENDING_REQUESTS(teams)                                                                                      \
@@ -135,11 +139,11 @@ int access_request_find(struct db *db, const struct access_viewer *viewer, const
     return 0;
 }
 
-static int put_request(struct db *db, const struct access_viewer *viewer, const char *id,
-                       struct mp_writer *w)
+static int put_request(struct db *db, const struct access_viewer *viewer, const char *sql,
+                       const char *id, struct mp_writer *w)
 {
     struct db_stmt *st;
-    int rc = select_visible(db, viewer, WITH_REVIEWER_TEAMS(viewer->level, ONE_REQUEST), &st);
+    int rc = select_visible(db, viewer, sql, &st);
     if (rc != 0) {
         return rc;
     }
@@ -155,7 +159,7 @@ static int put_request(struct db *db, const struct access_viewer *viewer, const 
 int access_request_put_result(struct fsm_ctx *x, const char *id)
 {
     return put_request(x->db, &(struct access_viewer){x->person.id, x->person.reach, x->v->level},
-                       id, &x->doc);
+                       WITH_REVIEWER_TEAMS(x->v->level, COMMAND_RESULT), id, &x->doc);
 }
 
 static int check_filter(const char *name, const char *value, const char *choices, struct errmsg *em)
@@ -176,7 +180,9 @@ int access_requests_query(struct db *db, const struct access_viewer *viewer,
         char id[UUID_TEXT_MAX];
         enum access_relation relation;
         rc = access_request_find(db, viewer, args->id, id, &relation, em);
-        return rc != 0 ? rc : put_request(db, viewer, id, w);
+        return rc != 0 ? rc
+                       : put_request(db, viewer, WITH_REVIEWER_TEAMS(viewer->level, ONE_REQUEST),
+                                     id, w);
     }
     rc = check_filter("status", args->status, "pending,approved,denied,cancelled,expired,revoked",
                       em);
