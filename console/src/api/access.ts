@@ -2,6 +2,7 @@
 import type { Device } from "../keys/device";
 import { call } from "./call";
 import type { AccessRequest, Eligible, Explanation } from "./types";
+import { accountKindOf } from "./ways";
 
 export const REQUESTS = "/v1/access-requests";
 export const REASON_MAX = 200;
@@ -17,8 +18,12 @@ export const explain = (device: Device, question: { resource: string; account?: 
 export const resourceOf = (of: AccessRequest | Eligible): string =>
   of.organization_id == null ? of.resource_name : `${of.organization_id}/${of.resource_name}`;
 
-/** "web1 as root", or only the resource. */
-export const accessOf = (r: AccessRequest): string => (r.account == null ? resourceOf(r) : `${resourceOf(r)} as ${r.account}`);
+/** "web1 as root", "db1 with the database role app", or only the resource. */
+export function accessOf(r: AccessRequest | Eligible, account = "account" in r ? r.account : null): string {
+  const [kind, plural] = [accountKindOf(r), account?.includes(",") === true ? "s" : ""];
+  return !account ? resourceOf(r)
+    : `${resourceOf(r)} ${kind === "group" ? `with the Kubernetes group${plural}` : kind === "role" ? `with the database role${plural}` : "as"} ${account}`;
+}
 
 export const accountsIn = (list: string | null | undefined): string[] => list?.split(",") ?? [];
 

@@ -3,6 +3,7 @@ import type { Rights } from "../../openapi";
 import { accessOf, resourceOf } from "./access";
 import type { Method } from "./call";
 import type { AccessRequest, MethodName, Right } from "./types";
+import { accountKindOf } from "./ways";
 
 export interface Act {
   verb: string; // on its button
@@ -32,7 +33,8 @@ export const reasonOf = (r: AccessRequest): string => (r.reason == null ? "No re
 export const approveAccess = (r: AccessRequest): Act => act("access.approve", "self", {
   ...onRequest(r, "approve"), verb: "Approve",
   title: `Approve access to ${resourceOf(r)} for ${r.login}`,
-  effects: [`${r.login} can use ${accessOf(r)} for ${r.duration}, starting now.`, reasonOf(r)],
+  effects: [`${r.login} can use ${accessOf(r)} for ${r.duration}, starting now.`,
+    ...(accountKindOf(r) === "role" && r.account == null ? ["If the resource has a credential, the user gets its default role."] : []), reasonOf(r)],
   did: `approved access to ${resourceOf(r)} for ${r.login}`,
 });
 

@@ -26,7 +26,8 @@ export interface Service {
   expires_at?: string | null;
   purpose?: string | null;
   max_session_ms?: number | null;
-  ssh_logins?: string | null; // "dev,root": whom the grant lets them be there
+  impersonates?: boolean; // A Kubernetes resource with a credential.
+  ssh_logins?: string | null; // SSH accounts, Kubernetes groups or database roles, such as "dev,root".
   requestable_accounts?: string | null;
   access_rules?: string | null; // for a subnet: the allowed addresses and ports
   labels?: string[] | null;
@@ -173,6 +174,11 @@ export type Explanation = Sure<Schemas["explanation"], "login" | "resource" | "r
   commands: { command: string; action?: string; object?: string | null }[];
 }>;
 export type Session = Sure<Schemas["session"], "id" | "opened_at" | "bytes_in" | "bytes_out">;
+export type Statement = Sure<Schemas["statement"], "number" | "type", {
+  parameters?: { format: string; value?: string | null; truncated?: boolean }[] | null;
+  results?: { tag?: string | null }[] | null;
+}>;
+export type StatementPage = Sure<Schemas["statements"], never, { items: Statement[]; pending?: Statement[] | null }>;
 
 export interface Certificate {
   name?: string; // of the authority whose CA it is

@@ -1,5 +1,6 @@
 /** How a service is opened: with a click here, and by a command in programs of one's own. */
 import type { Service } from "../api/types";
+import { word } from "../base/format";
 import { keeps } from "../base/stored";
 
 const WEB = ["http", "https", "grafana", "prometheus", "elasticsearch"];
@@ -12,6 +13,15 @@ export const fullName = (s: Pick<Service, "name" | "organization_id">): string =
 type Typed = Pick<Service, "protocol">;
 export const isWeb = (s: Typed): boolean => WEB.includes(s.protocol);
 export const hasTerminal = (s: Typed): boolean => s.protocol === "ssh";
+
+export type AccountKind = "account" | "group" | "role";
+
+/** What a grant's --login names for this protocol. */
+export const accountKindOf = ({ protocol }: { protocol?: string | null }): AccountKind | undefined =>
+  protocol === "ssh" ? "account" : protocol === "kubernetes" ? "group" : /^(postgres(ql)?|mysql|mariadb)$/.test(protocol ?? "") ? "role" : undefined;
+
+/** These protocols have recordings of statements or requests. */
+export const hasStatements = (s: { protocol?: string | null }): boolean => ["group", "role"].includes(accountKindOf(s) ?? "");
 
 /** Where an internal page is: each has an origin of its own, and is signed in by this console (pages/open.tsx). pages: of the person;
  * null: whatever served this page has none. */
@@ -30,10 +40,20 @@ export function openingOf(s: Service, pages: string | null | undefined): { url: 
     : hasDesktop(s) ? { url: `desktop#${name}`, text: "Open desktop" } : page === null ? null : { url: page, text: "Open application" };
 }
 
+/** A database's own client. Without a role, the serving node logs in with the default role. */
+export function databaseClient(s: Typed, role: string | undefined): string {
+  const [program, option] = s.protocol.startsWith("postgres") ? ["psql", "-U"] : ["mysql", "-u"];
+  return role ? `${program} ${option} ${word(role)}` : program;
+}
+
 export function commandFor(s: Service): string {
   const name = fullName(s);
+  const role = accountKindOf(s) === "role" && s.ssh_logins !== "none" && s.ssh_logins?.split(",")[0];
   return hasTerminal(s) ? `rap ssh ${name}`
     : WEB.includes(s.protocol) ? "rap proxy"
     : hasDesktop(s) ? `rap desktop ${name}`
-    : `rap connect ${name}`;
+    : `rap connect ${name}${s.impersonates === true ? " -- kubectl get pods" : role ? ` -- ${databaseClient(s, role)}` : ""}`;
 }
+
+/** The usual command, and the one that sets up other programs. */
+export const commandsFor = (s: Service): string[] => [commandFor(s), ...(s.impersonates === true ? [`rap kubeconfig ${fullName(s)}`] : [])];

@@ -3,12 +3,14 @@ import { at, deleteGrant, deleteResource, disableUser, enableUser, removeUser, r
 import { optional, reads, withPages } from "../api/reads";
 import type { Answers, Reads } from "../api/read";
 import type { Device, Grant, MethodName, Person, Resource, Session, Team, Token, User } from "../api/types";
-import { fullName } from "../api/ways";
+import { accountKindOf, fullName, type AccountKind } from "../api/ways";
 import { count, list, named, word } from "../base/format";
 import { homeOf } from "../parts/peers";
+import { hasAccounts } from "./accounts";
 import { accessChanges, covers, selectingGrants } from "./coverage";
 import { command, Input, isClusterAdmin, sentences, splitItems, type Field, type Layout, type Plan, type Step, type Values } from "./form";
 import { createGrant } from "./grant";
+import { rowsOf } from "./grant_rows";
 import { suggest } from "./suggestions";
 import { deleteTeam } from "./team";
 import { membershipStep, teamAccess } from "./user";
@@ -57,17 +59,20 @@ function repeat<T>(rows: T[], act: (row: T) => Act, details: (row: T) => Partial
   };
 }
 
-/** The grant form, without the fields that `given` fills in for each row. The fields are those of the first row that `prefer` accepts. */
-const granting = <T>(title: string, did: string, given: (row: T) => Values, prefer: (row: T) => boolean = () => true): BulkAction<T> => ({
+/** The grant form, without the fields that `given` fills in for each row. The fields are those of the first row that has a kind of account,
+ * and only the rows of that kind get the names: an SSH account must not become a database role. */
+const granting = <T>(title: string, did: string, given: (row: T) => Values, kindOf: (row: T) => AccountKind | undefined = () => undefined): BulkAction<T> => ({
   method: "grant.create", button: "Grant access", title, did, result: "granted", reads: createGrant().reads,
   layout: (answers, person, rows) => {
-    const example = given(rows.find(prefer) ?? rows[0]!);
+    const first = rows.find(kindOf) ?? rows[0]!;
+    const example = given(first);
     const { initial = {}, fields, plan } = createGrant(example).layout(answers, person);
     return {
       initial,
       fields: (value) => fields(value).filter((field) => field && !(field.key in example) && field.key !== "name"),
       plan: (row, typed) => {
-        const values = { ...typed, ...given(row) };
+        const unnamed = kindOf(row) === kindOf(first) ? {} : { login: JSON.stringify([{ ...rowsOf(typed.login ?? "")[0], accounts: "" }]) };
+        const values: Values = { ...typed, ...unnamed, ...given(row) };
         return plan(new Input(fields((key) => (values[key] ?? "").trim()).filter((field) => field !== false), values));
       },
     };
@@ -112,7 +117,7 @@ export const resourceActions: Bulk<Resource> = {
   noun: "resource", name: fullName,
   actions: [
     relabel,
-    granting("Grant access to %", "granted access to %", (r) => ({ resource: fullName(r) }), (r) => r.protocol === "ssh"),
+    granting("Grant access to %", "granted access to %", (r) => ({ resource: fullName(r) }), (r) => (hasAccounts(r) ? accountKindOf(r) : undefined)),
     action<Resource>()({
       method: "resource.delete", button: "Delete", title: "Delete %", did: "deleted %", result: "deleted", danger: "permanent",
       skips: (r, person) => !isClusterAdmin(person) && r.self_service !== true && "Only a cluster administrator can delete this resource.",

@@ -6,6 +6,7 @@ import type { Grant, Person, Resource, Team } from "../api/types";
 import { fullName } from "../api/ways";
 import { count, durationOption, exact, list, named } from "../base/format";
 import { asAccounts } from "../parts/conditions";
+import { accountTerms, hasAccounts, type AccountTerms } from "./accounts";
 import { covers, selectorOf } from "./coverage";
 import { command, form, isClusterAdmin, sentences, splitItems, type Choice, type Field, type Input, type Values } from "./form";
 import { ALWAYS, BY_ADMINS, checkRows, GrantRows, rowsOf, type Row } from "./grant_rows";
@@ -56,8 +57,8 @@ function irrelevantKeys(subjectKind: string, value: (key: string) => string, res
   const isUnknown = covered.length === 0 && (value("resource") !== "" || value("labels") !== "");
   const hasProtocol = (...protocols: string[]) => isUnknown || covered.some((r) => protocols.includes(r.protocol));
   const applies = {
-    login: isClusterAdmin(person) && subjectKind !== "network" && (covered.length === 0 || covered.some((r) => r.protocol === "ssh" && r.self_service !== true)),
-    record: hasUsers(subjectKind) && (covered.length === 0 || hasProtocol("ssh", "vnc", "rdp")),
+    login: isClusterAdmin(person) && subjectKind !== "network" && (covered.length === 0 || covered.some(hasAccounts)),
+    record: hasUsers(subjectKind) && (covered.length === 0 || hasProtocol("ssh", "vnc", "rdp") || covered.some(hasAccounts)),
     clipboard: hasUsers(subjectKind) && hasProtocol("vnc", "rdp"),
     wireguard: hasUsers(subjectKind),
     to: isSingle(value("resource")) && covered.some((r) => r.protocol === "network"),
@@ -91,20 +92,18 @@ const targetFields = (value: (key: string) => string, person: Person): (Field | 
     hint: "Covers the resources that have all of these labels, such as `env=staging, tier=web`." },
 ];
 
-function rowEffect({ accounts, access }: Row, hasAccounts: boolean): string | false {
-  const logins = splitItems(accounts);
+function rowEffect({ accounts, access }: Row, terms: AccountTerms | null): string | false {
   const when = access === ALWAYS ? "always" : `on request, after ${reviewedBy(access)} approves`;
-  if (!hasAccounts) {
-    return access !== ALWAYS && `Access is available ${when}.`;
-  }
-  return logins[0] === "none" ? `A connection without keyless SSH login is available ${when}.`
-    : `Keyless SSH login as ${logins.length === 0 ? "the user's own name" : list(logins)} is available ${when}.`;
+  return (terms !== null || access !== ALWAYS) && `${terms?.access(splitItems(accounts)) ?? "Access"} is available ${when}.`;
 }
+
+export const recordingEffect = (input: Input): string | false =>
+  input.text("record") === "must" ? "Sessions are recorded. A connection that cannot be recorded is refused."
+    : input.text("record") === "try" && "Sessions are recorded if possible.";
 
 function conditionEffects(input: Input): string[] {
   return sentences(
-    input.text("record") === "must" && "Sessions are recorded. A connection that cannot be recorded is refused.",
-    input.text("record") === "try" && "Sessions are recorded if possible.",
+    recordingEffect(input),
     input.text("hours") !== "" && `Access is limited to ${input.text("hours")}.`,
     input.text("max_session") !== "" && `A session closes after ${input.text("max_session")}.`,
     input.text("clipboard") !== "" && `The clipboard of browser desktops is ${CLIPBOARD[input.text("clipboard")]}.`,
@@ -125,6 +124,8 @@ function coveredBy(value: (key: string) => string, resources: Resource[]): Resou
   return qualified.length > 0 ? qualified : resources.filter((r) => r.name === text);
 }
 
+const termsFor = (value: (key: string) => string, resources: Resource[]): AccountTerms => accountTerms(coveredBy(value, resources).filter(hasAccounts));
+
 const coverageEffect = (input: Input, covered: Resource[]): string | false => !isSingle(input.text("resource")) &&
   `The grant now covers ${named(covered.map(fullName), "resource") || "no resource"}. It also covers matching resources that are created later.`;
 
@@ -143,28 +144,28 @@ export const createGrant = (initial: Values = {}) => form({
     const shownRows = (value: (key: string) => string) => {
       const kind = value("kind") || "user";
       const hidden = irrelevantKeys(kind, value, resources.items, person);
-      const hasAccounts = !hidden.includes("login");
+      const terms = hidden.includes("login") ? null : termsFor(value, resources.items);
       const choices = accessChoices(kind, teamNames, person);
       const all = rowsOf(value("login")).map((row) => (choices.some(([access]) => access === row.access) ? row : { ...row, access: BY_ADMINS }));
-      return { kind, hidden, hasAccounts, choices, all, rows: hasAccounts ? all : [{ ...all[0]!, accounts: "" }] };
+      return { kind, hidden, terms, choices, all, rows: terms !== null ? all : [{ ...all[0]!, accounts: "" }] };
     };
     return {
       initial: { kind: "user", ...initial },
       fields: (value) => {
-        const { kind, hidden, hasAccounts, choices, all, rows } = shownRows(value);
+        const { kind, hidden, terms, choices, all, rows } = shownRows(value);
         return [
           isClusterAdmin(person) && { key: "kind", label: "Grant to", choices: Object.entries(SUBJECTS).map(([key, { label }]): Choice => [key, label]) },
           { key: kind, option: kind, label: SUBJECTS[kind]!.label, required: true, suggest: SUBJECTS[kind]!.names },
           ...targetFields(value, person),
-          { key: "login", kind: "custom", label: hasAccounts ? "SSH accounts" : "Access", ...(hasAccounts ? { validate: checkRows } : {}),
-            render: (props) => h(GrantRows, { ...props, value: JSON.stringify(all), choices, hasAccounts }) },
+          { key: "login", kind: "custom", label: terms?.label ?? "Access", validate: (text) => (terms === null ? undefined : checkRows(text, terms)),
+            render: (props) => h(GrantRows, { ...props, value: JSON.stringify(all), choices, terms }) },
           ...conditions().filter((field) => !hidden.includes(field.key)),
           isClusterAdmin(person) && rows.length === 1 && NAME,
         ];
       },
       plan: (input) => {
         const { body, words } = input.options();
-        const { kind, hasAccounts, rows } = shownRows(input.text);
+        const { kind, terms, rows } = shownRows(input.text);
         const subject = input.text(kind);
         const labels = list(input.items("labels"));
         const resource = labels === "" ? input.text("resource") : `${input.text("resource") || "resources"} labelled ${labels}`;
@@ -172,7 +173,7 @@ export const createGrant = (initial: Values = {}) => form({
           effects: sentences(
             accessEffect(kind, subject, teams?.items ?? [], resource),
             coverageEffect(input, coveredBy(input.text, resources.items)),
-            ...rows.map((row) => rowEffect(row, hasAccounts)),
+            ...rows.map((row) => rowEffect(row, terms)),
             ...conditionEffects(input)),
           steps: rows.map((row) => {
             const login = splitItems(row.accounts).join(",");
@@ -180,7 +181,7 @@ export const createGrant = (initial: Values = {}) => form({
             return {
               command: command("grant create", [], [...words, ...(login === "" ? [] : ["--login", login]), ...access.words]),
               request: ["POST", "/v1/grants", { ...body, ...(login === "" ? {} : { login }), ...access.body }],
-              field: hasAccounts ? "login" : "resource",
+              field: terms !== null ? "login" : "resource",
             };
           }),
           did: `granted ${subject} access to ${resource}`, about: subject,
@@ -200,7 +201,7 @@ function targetOf(g: Grant): string {
 export const isEditable = (g: Grant, person: Person): boolean =>
   g.parent_grant_id == null && (isClusterAdmin(person) || (g.subject_kind === "user" && g.pattern == null && (g.protocol !== "ssh" || g.ssh_logins === "none")));
 
-const LOGIN: Field = { key: "login", option: "login", label: "SSH accounts", placeholder: "the user's own name", hint: "Unix accounts for keyless SSH, such as deploy,root." };
+const loginField = ({ label, unset, hint }: AccountTerms): Field => ({ key: "login", option: "login", label, placeholder: unset, hint });
 
 function currentValues(g: Grant): Values {
   return {
@@ -223,7 +224,7 @@ export const editGrant = (g: Grant) => form({
       const isShown = ({ key }: Field) => !hidden.includes(key) || ((currentValues(g)[key] ?? "") !== "" && !(key === "login" && g.ssh_logins === "none"));
       return [
         ...(isClusterAdmin(person) && g.subject_kind !== "network" ? targetFields(value, person) : []),
-        ...[LOGIN, access, ...conditions(g.hours ?? "")].filter(isShown).flatMap((field): (Field | false)[] => field.key !== "for" || g.expires_at == null ? [field] : [
+        ...[loginField(termsFor(value, resources.items)), access, ...conditions(g.hours ?? "")].filter(isShown).flatMap((field): (Field | false)[] => field.key !== "for" || g.expires_at == null ? [field] : [
           value("permanent") === "" && { ...field, placeholder: "unchanged", hint: `The grant expires on ${exact(g.expires_at)}. A new duration counts from now.` },
           { key: "permanent", kind: "flag", label: "Remove the expiry" },
         ]),

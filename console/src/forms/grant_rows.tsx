@@ -1,5 +1,6 @@
-/** The rows of the grant form. Each row is a set of SSH accounts that is available always or on request, and becomes one grant. */
+/** The rows of the grant form. Each row is a set of accounts, groups or roles that is available always or on request, and becomes one grant. */
 import { useLayoutEffect, useRef } from "preact/hooks";
+import type { AccountTerms } from "./accounts";
 import { splitItems, type Choice, type ControlProps } from "./form";
 
 /** Besides these two values, `access` can be the name of the reviewers' team. */
@@ -16,11 +17,11 @@ const ROWS_MAX = 8;
 /** The field's value is JSON, or the accounts with which the form was opened. */
 export const rowsOf = (value: string): Row[] => (value.startsWith("[{") ? JSON.parse(value) as Row[] : [{ accounts: value, access: ALWAYS }]);
 
-export function checkRows(value: string): string | undefined {
+export function checkRows(value: string, { noun }: AccountTerms): string | undefined {
   const lists = rowsOf(value).map((row) => splitItems(row.accounts));
   const repeated = lists.flat().find((account, i, all) => all.indexOf(account) < i);
-  return repeated !== undefined ? `The account ${repeated} is in two rows. Keep it in one of them.`
-    : lists.filter((accounts) => accounts.length === 0).length > 1 ? "Enter the accounts of each row, or remove the empty row." : undefined;
+  return repeated !== undefined ? `The ${noun} ${repeated} is in two rows. Keep it in one of them.`
+    : lists.filter((accounts) => accounts.length === 0).length > 1 ? `Enter the ${noun}s of each row, or remove the empty row.` : undefined;
 }
 
 export function AccessMenu({ choices, value, set, ...attributes }: { choices: Choice[]; value: string; set: (value: string) => void; "aria-label"?: string }) {
@@ -31,8 +32,8 @@ export function AccessMenu({ choices, value, set, ...attributes }: { choices: Ch
   );
 }
 
-/** Without accounts, only the access of the first row can be chosen. */
-export function GrantRows({ value, set, control, choices, hasAccounts }: ControlProps & { choices: Choice[]; hasAccounts: boolean }) {
+/** Without `terms`, only the access of the first row can be chosen. */
+export function GrantRows({ value, set, control, choices, terms }: ControlProps & { choices: Choice[]; terms: AccountTerms | null }) {
   const rows = rowsOf(value);
   const root = useRef<HTMLDivElement>(null);
   const count = useRef(rows.length);
@@ -42,7 +43,7 @@ export function GrantRows({ value, set, control, choices, hasAccounts }: Control
   }, [rows.length]);
   const store = (all: Row[]) => set(JSON.stringify(all));
   const change = (index: number, part: Partial<Row>) => store(rows.map((row, i) => (i === index ? { ...row, ...part } : row)));
-  if (!hasAccounts) {
+  if (terms === null) {
     return <AccessMenu {...control} choices={choices} value={rows[0]!.access} set={(access) => change(0, { access })} />;
   }
   return (
@@ -51,14 +52,14 @@ export function GrantRows({ value, set, control, choices, hasAccounts }: Control
         const place = i === 0 ? "" : ` in row ${i + 1}`;
         return (
           <div key={i}>
-            <input type="text" {...(i === 0 ? control : { "aria-label": `SSH accounts${place}` })} value={row.accounts} spellcheck={false} autocomplete="off"
-              autocapitalize="none" placeholder={i === 0 ? "the user's own name" : "such as root"} onInput={(e) => change(i, { accounts: e.currentTarget.value })} />
+            <input type="text" {...(i === 0 ? control : { "aria-label": terms.label + place })} value={row.accounts} spellcheck={false} autocomplete="off"
+              autocapitalize="none" placeholder={i === 0 ? terms.unset : `such as ${terms.example}`} onInput={(e) => change(i, { accounts: e.currentTarget.value })} />
             <AccessMenu aria-label={`Access${place}`} choices={choices} value={row.access} set={(access) => change(i, { access })} />
             {rows.length > 1 && <button type="button" aria-label={`Remove row ${i + 1}`} onClick={() => store(rows.filter((other) => other !== row))}>×</button>}
           </div>
         );
       })}
-      {rows.length < ROWS_MAX && <button type="button" onClick={() => store([...rows, { accounts: "", access: BY_ADMINS }])}>Add accounts</button>}
+      {rows.length < ROWS_MAX && <button type="button" onClick={() => store([...rows, { accounts: "", access: BY_ADMINS }])}>Add {terms.noun}s</button>}
     </div>
   );
 }

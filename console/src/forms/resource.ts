@@ -3,23 +3,44 @@ import { h } from "preact";
 import { at } from "../api/acts";
 import { optional, reads } from "../api/reads";
 import type { Node, Person, Pool, Resource } from "../api/types";
-import { fullName } from "../api/ways";
+import { accountKindOf, fullName, hasStatements } from "../api/ways";
 import { count, durationOption, list } from "../base/format";
 import { accessChanges, selectingGrants } from "./coverage";
 import { apiDuration, command, editStep, form, isClusterAdmin, onOff, sentences, type Choice, type Field, type Input, type Step, type Values } from "./form";
+import { recordingEffect } from "./grant";
 import { suggest } from "./suggestions";
 import { parseTarget, servingNodes, targetFields } from "./target";
 
-const PROTOCOLS = ["ssh", "http", "https", "rdp", "vnc", "postgres", "mysql", "tcp"];
+const PROTOCOLS = ["ssh", "http", "https", "rdp", "vnc", "postgres", "mysql", "kubernetes", "tcp"];
 const PLAIN_WEB = ["http", "grafana", "prometheus", "elasticsearch"];
-const WITH_CREDENTIAL = [...PLAIN_WEB, "postgres", "postgresql", "vnc"];
+const WITH_CREDENTIAL = [...PLAIN_WEB, "vnc"];
 const RECORDED = ["ssh", "rdp", "vnc"];
 
 /** A URL's scheme replaces the protocol, unless the protocol is a more specific name for it, as grafana is for http. */
 function protocolOf(value: (key: string) => string): string {
   const scheme = parseTarget(value("target_ref")).protocol;
-  return scheme === "" || (scheme === "http" && PLAIN_WEB.includes(value("protocol"))) ? value("protocol") : scheme;
+  const specific = scheme === "http" ? PLAIN_WEB : scheme === "https" ? ["kubernetes"] : scheme === "mysql" ? ["mariadb"] : [];
+  return scheme === "" || specific.includes(value("protocol")) ? value("protocol") : scheme;
 }
+
+/** The credential and the recording mode. Kubernetes and databases can be recorded only if the serving node logs in. */
+export function loginFields(protocol: string, value: (key: string) => string, existing?: Resource): (Field | false)[] {
+  const isProxied = hasStatements({ protocol });
+  const hint = protocol === "kubernetes" ? "The token with which the serving node impersonates users: `file:NAME`, `exec:NAME` or `pod:serviceaccount`."
+    : "The secret with which the serving node logs in: `file:NAME` or `exec:NAME`.";
+  return [
+    (isProxied || WITH_CREDENTIAL.includes(protocol) || (existing?.credential_ref ?? "") !== "") &&
+    { key: "credential_ref", option: "credential", label: "Credential", cleared: "none", advanced: !isProxied,
+      hint: isProxied ? `${hint} Without it, users log in themselves, and ${accountKindOf({ protocol })}s and recording are not available.` : hint },
+    (isProxied || RECORDED.includes(protocol) || existing?.record != null) &&
+    { key: "record", option: "record", label: "Session recording for all users", cleared: "off", advanced: !isProxied,
+      choices: [["", "As each grant specifies"], ["try", "Record if possible"], ["must", "Required"]],
+      validate: () => (isProxied && value("credential_ref") === "" ? "Recording needs a credential, because the client's encryption otherwise hides the session." : undefined) },
+  ];
+}
+
+export const loginEffects = (input: Input): string[] => sentences(
+  input.text("credential_ref") !== "" && `The serving node logs in with the secret ${input.text("credential_ref")}.`, recordingEffect(input));
 
 /** A setting that the resource has stays visible after a change of protocol, so that the user can clear the setting. */
 function webSettings(protocol: string, existing?: Resource): (Field | false)[] {
@@ -59,11 +80,7 @@ function settings(value: (key: string) => string, person: Person, pools: Pool[],
     person.can.includes("resource.label") && { key: "labels", ...(existing === undefined ? { option: "label" } : {}), kind: "list", label: "Labels",
       hint: "Grants can select the resource by labels such as `env=staging, tier=web`." },
     { key: "purpose", label: "Description", hint: "Users see this line in My services." },
-    !isSelfService && existing !== undefined && (RECORDED.includes(protocol) || existing.record != null) && { key: "record", option: "record", label: "Session recording for all users", cleared: "off", advanced: true,
-      choices: [["", "As each grant specifies"], ["try", "Record if possible"], ["must", "Required"]] },
-    !isSelfService && (WITH_CREDENTIAL.includes(protocol) || (existing?.credential_ref ?? "") !== "") &&
-    { key: "credential_ref", option: "credential", label: "Credential", cleared: "none", advanced: true,
-      hint: "The secret with which the serving node logs in: `file:NAME` or `exec:NAME`." },
+    ...(isSelfService ? [] : loginFields(protocol, value, existing)),
     !isSelfService && (protocol === "rdp" || existing?.legacy_rdp_allowed === true) && { key: "legacy_rdp_allowed", option: "allow-legacy-rdp", kind: "switch",
       label: "Allow RDP without TLS", hint: "Such a login can expose the password.", advanced: true },
     ...webSettings(protocol, existing),
@@ -117,7 +134,7 @@ export const createResource = (organization?: string, initial: Values = {}) => f
           effects: sentences(
             `${server} connects users of ${qualified} to ${input.text("target_ref") || `its own ${input.text("protocol")} port`}.`,
             ...(gains.length > 0 ? gains : ["Users need a grant for the resource."]),
-            input.text("credential_ref") !== "" && `The serving node logs in with the secret ${input.text("credential_ref")}.`,
+            ...loginEffects(input),
             input.isOn("legacy_rdp_allowed") && "Browsers may log in without TLS, which can expose the password.",
             input.isOn("identity") && "The application receives each user's name and teams.",
             input.text("protocol") === "https" && `The reverse proxy ${input.text("tls_verify") === "" ? "does not verify" : "verifies"} the target's certificate.`,

@@ -9,12 +9,13 @@ import { useDialogs } from "../parts/deciding";
 import { usePerson } from "../parts/signed_in";
 import { useChoice } from "./checklist";
 import { addHost } from "./host";
-import { addDatabase, addWebApplication } from "./service";
+import { addDatabase, addKubernetes, addWebApplication } from "./service";
 
 const CHOICES: [name: string, detail: string, form: Form][] = [
   ["Host", "A server that users reach with SSH", addHost],
   ["Database", "PostgreSQL, MySQL or MariaDB", addDatabase],
   ["Web application", "An internal site", addWebApplication],
+  ["Kubernetes", "A cluster that users reach with kubectl", addKubernetes],
   ["User", "An invite link", inviteUser],
   ["Other resource", "A desktop, or any TCP service", createResource()],
 ];

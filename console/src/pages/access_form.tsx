@@ -1,10 +1,11 @@
 /** Requesting access: the offers on a card of My services, and the form. */
 import { useState } from "preact/hooks";
-import { accountsIn, describeEnd, durationsFor, REASON_MAX, REQUESTS, resourceOf, reviewersOf } from "../api/access";
+import { accessOf, accountsIn, describeEnd, durationsFor, REASON_MAX, REQUESTS, resourceOf, reviewersOf } from "../api/access";
 import { Problem } from "../api/problem";
 import { lookAgain, useReads } from "../api/read";
 import { reads, withPages } from "../api/reads";
 import type { AccessRequest, Eligible } from "../api/types";
+import { accountKindOf } from "../api/ways";
 import { duration, until, word } from "../base/format";
 import { useAct } from "../factors/confirming";
 import { Command } from "../parts/command";
@@ -28,7 +29,7 @@ interface Offer {
 function offersOf(all: Eligible[]): Offer[] {
   const offers = [...all].sort((a, b) => a.max_duration_ms - b.max_duration_ms).flatMap((eligible) =>
     (eligible.accounts == null ? [""] : accountsIn(eligible.accounts)).map((account): [string, Offer] => {
-      const name = account === "" ? resourceOf(eligible) : `${resourceOf(eligible)} as ${account}`;
+      const name = accessOf(eligible, account);
       return [name, { name, account, eligible }];
     }));
   return [...new Map(offers).values()].sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
@@ -53,7 +54,7 @@ export function Offers({ eligible }: { eligible: Eligible[] }) {
         const open = all.filter(isOpen);
         const left = open.some((r) => r.status === "pending") ? [] : offers.filter((offer) => !open.some((r) => isFor(r, offer)));
         const accounts = left.map((offer) => offer.account).filter(Boolean);
-        const text = `Request ${accounts.length === 0 ? "access" : accounts.length <= 2 ? accounts.join(" or ") : "an account"}`;
+        const text = `Request ${accounts.length === 0 ? "access" : accounts.length <= 2 ? accounts.join(" or ") : accountKindOf(eligible[0]!) === "account" ? "an account" : `a ${accountKindOf(eligible[0]!)}`}`;
         return (
           <div class="offers">
             <div role="status">
@@ -124,7 +125,7 @@ function RequestDialog({ offers }: { offers: Offer[] }) {
     <Modal label={title} look="question" close={close}>
       <form onSubmit={submit}>
         <h2>{title}</h2>
-        {offers.length > 1 && <Choose label="Resource and account" options={offers.map((offer) => offer.name)} value={name} set={choose} />}
+        {offers.length > 1 && <Choose label="Access to" options={offers.map((offer) => offer.name)} value={name} set={choose} />}
         <label>Reason <span class="note">(shown to {reviewersOf(eligible)})</span>
           <input required autofocus={offers.length === 1} maxLength={REASON_MAX} value={reason} autocomplete="off" onInput={(e) => setReason(e.currentTarget.value)} />
         </label>

@@ -63,7 +63,7 @@ function QuestionForm({ asked, asksAboutOthers }: { asked: Question; asksAboutOt
     <form class="why-question" aria-label="Check access" onSubmit={submit}>
       {asksAboutOthers && input("user", "User", { suggest: suggest.users })}
       {input("resource", "Resource", { suggest: asksAboutOthers ? suggest.resources : suggest.among(own) })}
-      {input("account", "SSH account", { placeholder: "any" })}
+      {input("account", "Account, group or role", { placeholder: "any" })}
       <div class="field">
         <label for="why-at">Time <span class="note">(default: now)</span></label>
         <input id="why-at" type="datetime-local" min="2000-01-01T00:00" max="9999-01-01T00:00" value={typed.at} onInput={(e) => set("at")(e.currentTarget.value)} />
@@ -115,7 +115,7 @@ function Answer({ to }: { to: Question }) {
       <div class="why-verdict" role="status">
         <h2><Mark of={e.verdict === "request" ? "degraded" : isBlocked ? "unhealthy" : "healthy"} />{verdictOf(e, isBlocked)}</h2>
         {e.until != null && <p>The access lasts until {exact(e.until)}.</p>}
-        {e.reason === "no_account" && e.resource_verdict === "allow" && <p>The connection is allowed, so the host may still accept a key or password.</p>}
+        {e.reason === "no_account" && e.resource_verdict === "allow" && <p>The connection is allowed, so other accounts, groups or roles may work. An SSH host may also accept a key or password.</p>}
       </div>
       {e.last_refusal != null && <p class="why-refusal"><RefusalText e={e} /></p>}
       <ol class="why-checks" aria-label="Checks">
@@ -128,7 +128,7 @@ function Answer({ to }: { to: Question }) {
             { name: "Grant", cell: (g) => g.name ?? g.id.slice(-8), under: termsOf },
             { name: "State", cell: (g) => g.detail },
             { name: "Granted through", cell: sourceOf, wide: true },
-            { name: "SSH accounts", cell: (g) => g.accounts, wide: true },
+            { name: "Accounts, groups or roles", cell: (g) => g.accounts, wide: true },
             { name: "Conditions", cell: conditionsOf, wide: true },
           ]} />
         </Section>

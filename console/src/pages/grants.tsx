@@ -6,6 +6,7 @@ import { optional, reads, withFilters } from "../api/reads";
 import type { Grant, Page, Session, Team } from "../api/types";
 import { fullName } from "../api/ways";
 import { count, duration, exact, listCommand, until } from "../base/format";
+import { accountsHeading } from "../forms/accounts";
 import { grantActions, sessionsOf } from "../forms/bulk";
 import { useBulk } from "../forms/bulk_dialog";
 import { covers, HOST_LABEL } from "../forms/coverage";
@@ -26,7 +27,7 @@ const KINDS: Record<string, string> = { team: "team", node: "root on this node",
 const endsSoon = (g: Grant): boolean => g.expires_at != null && until(g.expires_at) < WEEK_MS;
 
 const terms = (g: Grant): string => conditions({ ...g, expires_at: null }); // The expiry has its own column.
-const accounts = (g: Grant): string => g.ssh_logins ?? (g.protocol === "ssh" || g.pattern != null ? "own name" : "");
+const accounts = (g: Grant): string => g.ssh_logins ?? (g.protocol === "ssh" ? "own name" : g.pattern != null ? "own name for SSH" : "");
 
 const isForHost = (g: Grant): boolean => g.labels?.some((label) => label.startsWith(HOST_LABEL)) === true;
 
@@ -76,7 +77,7 @@ function GrantTable({ grants, open, isSearch }: { grants: Grant[]; open: Session
         { name: "Granted to", cell: (g) => <><strong>{g.subject_name}</strong> <span class="note">{KINDS[g.subject_kind]}</span></>,
           under: (g) => `${target(g)}${asAccounts(g.ssh_logins)}, ${conditions(g)}` },
         { name: "Resource", cell: (g) => <>{target(g)}{g.name != null && <div class="note">grant {g.name}</div>}</>, wide: true },
-        { name: "SSH accounts", cell: accounts, wide: true },
+        { name: accountsHeading(grants), cell: accounts, wide: true },
         { name: "Conditions", cell: terms, wide: true },
         { name: "Expires in", cell: (g) => <End of={g} />, wide: true, end: true },
         { name: "Actions", end: true,
@@ -106,7 +107,7 @@ function TeamGrantTable({ team, grants }: { team: Team; grants: Page<Grant> }) {
   return (
     <Table label={`Grants of ${team.name}`} rows={grants.items.filter((g) => g.subject_id === team.id)} partial={grants.next_cursor !== null} id={(g) => g.id} columns={[
       { name: "Resource", cell: target, under: (g) => `${g.ssh_logins == null ? "" : `${g.ssh_logins}: `}${conditions(g)}` },
-      { name: "SSH accounts", cell: accounts, wide: true },
+      { name: accountsHeading(grants.items), cell: accounts, wide: true },
       { name: "Conditions", cell: conditions, wide: true },
       { name: "Actions", end: true,
         cell: (g) => <span class="pair short">{isEditable(g, person) && <FormButton form={editGrant(g)} />}<PermittedAct act={deleteGrant(g, [])} /></span> },

@@ -4,7 +4,7 @@ import { Problem } from "../api/problem";
 import { useReads } from "../api/read";
 import { optional, reads } from "../api/reads";
 import type { Eligible, Service } from "../api/types";
-import { commandFor, fullName, hasTerminal, openingOf } from "../api/ways";
+import { commandsFor, fullName, hasTerminal, openingOf } from "../api/ways";
 import { filter, href } from "../base/address";
 import { duration, natural, number, until } from "../base/format";
 import { Command } from "../parts/command";
@@ -63,7 +63,7 @@ function Cards({ services, pages }: { services: Service[]; pages: string | null 
 const Offers = lazyPage("users", "Offers");
 
 const limits = (s: Service): string => [
-  s.verdict === "allow" && s.protocol === "ssh" && s.ssh_logins != null && !["", "none"].includes(s.ssh_logins) && `as ${s.ssh_logins}`,
+  s.verdict === "allow" && s.ssh_logins != null && !["", "none"].includes(s.ssh_logins) && `as ${s.ssh_logins}`,
   s.access_rules != null && `only to ${s.access_rules}`,
   s.verdict === "deny" && "not available now", (s.verdict === undefined ? s.approval : s.verdict === "request") && "approval required",
   s.verdict === "allow" && s.requestable_accounts != null && `${s.requestable_accounts} on request`, s.hours, s.max_session_ms != null && s.max_session_ms > 0 &&
@@ -79,6 +79,6 @@ const Card = ({ service: s, opening, eligible }: { service: Service; opening: Re
       <a class="button whole" href={opening.url} target="_blank" aria-label={`${opening.text}${hasTerminal(s) ? " on" : ""} ${fullName(s)}`}>{opening.text}</a>
     )}
     {eligible.length > 0 && <Offers eligible={eligible} />}
-    <Command text={s.verdict === "deny" ? `rap access explain ${fullName(s)}` : commandFor(s)} />
+    {(s.verdict === "deny" ? [`rap access explain ${fullName(s)}`] : commandsFor(s)).map((text) => <Command key={text} text={text} />)}
   </li>
 );

@@ -6,6 +6,7 @@ import type { User, UserAccess } from "../api/types";
 import { fullName } from "../api/ways";
 import { here, href } from "../base/address";
 import { word } from "../base/format";
+import { accountsHeading } from "../forms/accounts";
 import { FormButton, PermittedAct } from "../forms/dialog";
 import { createGrant } from "../forms/grant";
 import { createInvite, editUser, resetUser } from "../forms/user";
@@ -86,7 +87,7 @@ function Access({ of: user }: { of: User }) {
                 {a.selected_by != null && <div class="note">matches {a.selected_by}</div>}
               </> },
               { name: "State", cell: (a) => <ListedState {...listed(a)} /> },
-              { name: "SSH accounts", cell: (a) => a.ssh_logins, wide: true },
+              { name: accountsHeading(access.items), cell: (a) => a.ssh_logins, wide: true },
               { name: "Conditions", cell: (a) => listedConditions(listed(a)), wide: true },
             ]} />
           {more(access)}

@@ -7,6 +7,7 @@ interface Terms {
   reviewers?: string | null;
   hours?: string | null;
   record?: string | null;
+  ssh_only?: string | null; // The options that an earlier release stored.
   max_session_ms?: number | null;
   max_session?: string | null;
   clipboard?: string | null;
@@ -17,6 +18,7 @@ interface Terms {
 export const conditions = (t: Terms): string => [
   t.approval === true && `on request${t.reviewers == null ? "" : `, reviewed by ${t.reviewers}`}`,
   t.record === "must" ? "recording required" : t.record === "try" && "recorded if possible",
+  t.ssh_only != null && `${t.ssh_only.replace("record", "recording").replace(",", " and ")} not applied to databases and Kubernetes`,
   t.access_rules != null && `only to ${t.access_rules}`,
   t.hours,
   (t.max_session_ms ?? 0) > 0 ? `sessions up to ${durationOption(t.max_session_ms)}` : t.max_session != null && `sessions up to ${t.max_session}`,
@@ -25,7 +27,7 @@ export const conditions = (t: Terms): string => [
   t.expires_at != null && (until(t.expires_at) < 0 ? "expired" : `expires in ${duration(until(t.expires_at))}`),
 ].filter(Boolean).join(", ") || "always";
 
-/** The part of a row's summary on a phone that names the Unix accounts. */
+/** The part of a row's summary on a phone that names the accounts, groups or roles. */
 export const asAccounts = (logins: string | null | undefined): string => (logins == null || logins === "none" ? "" : ` as ${logins}`);
 
 const STATES: Record<string, string> = {

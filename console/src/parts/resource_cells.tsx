@@ -1,6 +1,6 @@
 /** The type, the status and the Connect action of a resource. */
 import type { Health, Person, Resource, Service } from "../api/types";
-import { commandFor, fullName, hasDesktop, hasTerminal, isWeb, openingOf } from "../api/ways";
+import { accountKindOf, commandsFor, fullName, hasDesktop, hasTerminal, isWeb, openingOf } from "../api/ways";
 import { href } from "../base/address";
 import { FormButton } from "../forms/dialog";
 import { createGrant } from "../forms/grant";
@@ -10,13 +10,14 @@ import { useDialogs } from "./deciding";
 import { Modal } from "./modal";
 import { State } from "./state";
 
-const DATABASES = ["postgres", "mysql", "mssql", "oracle", "mongodb", "redis"];
+const DATABASES = ["mssql", "oracle", "mongodb", "redis"];
 
 const shapeOf = (r: Resource): string =>
   hasTerminal(r) ? "M2 3h12v10H2zM4.75 6.25l2 1.75-2 1.75M8.5 10h2.75"
   : hasDesktop(r) ? "M2 3h12v8H2zM8 11v2.5M5 13.5h6"
   : isWeb(r) ? "M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M2 8h12M8 2C4.8 5 4.8 11 8 14M8 2c3.2 3 3.2 9 0 12"
-  : DATABASES.includes(r.protocol) ? "M3 4c0-2 10-2 10 0v8c0 2-10 2-10 0zM3 4c0 2 10 2 10 0M3 8c0 2 10 2 10 0"
+  : accountKindOf(r) === "role" || DATABASES.includes(r.protocol) ? "M3 4c0-2 10-2 10 0v8c0 2-10 2-10 0zM3 4c0 2 10 2 10 0M3 8c0 2 10 2 10 0"
+  : r.protocol === "kubernetes" ? "M8 1.75l5.5 3.1v6.3L8 14.25l-5.5-3.1v-6.3zM2.5 4.85L8 8l5.5-3.15M8 8v6.25"
   : r.protocol === "network" ? "M8 2.5V10M3 13.5V10h10v3.5M6 2.5h4M1.5 13.5h3M11.5 13.5h3"
   : "M2.5 5.5h11l-2.5-2.5M13.5 10.5h-11L5 13";
 
@@ -60,8 +61,8 @@ export function ConnectAction({ resource, service, person }: { resource: Resourc
 const WithClient = ({ service, close }: { service: Service; close: () => void }) => (
   <Modal label={`Connect to ${fullName(service)}`} look="question with-client" close={close}>
     <h2>Connect to {fullName(service)}</h2>
-    <p>Run this command on your computer.</p>
-    <Command wide text={commandFor(service)} />
+    <p>Run {commandsFor(service).length > 1 ? "one of these commands" : "this command"} on your computer.</p>
+    {commandsFor(service).map((text) => <Command key={text} wide text={text} />)}
     <p class="note">The command needs the RAP client. <a href={href("connect")} onClick={close}>Install the client</a></p>
     <div class="acts"><button type="button" onClick={close}>Close</button></div>
   </Modal>
