@@ -10,6 +10,7 @@ const GAPS: Record<string, string> = {
   node_lost: "the serving node was lost",
   output_truncated: "a command without a terminal exceeded the 256 KiB of output that are kept",
   session_limit: "the limit of recorded sessions was reached",
+  unreadable: "the serving node could not read the protocol of a connection",
 };
 
 export interface RecordingStatus {
