@@ -16,6 +16,7 @@ import "./style/forms.css";
 import "./style/connect.css";
 import "./style/why.css";
 import "./style/guides.css";
+import "./style/statements.css";
 
 takeOpening();
 const code = takeCode(); // at once: nobody reads it over a shoulder

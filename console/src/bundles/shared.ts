@@ -1,5 +1,6 @@
 /** The modules that a bundle shares with another bundle or with the first download. Every bundle imports all of them, because
  * esbuild otherwise writes a separate file for each combination of bundles, and each file costs a request. */
+import "../base/download";
 import "../forms/accounts";
 import "../forms/bulk";
 import "../forms/bulk_dialog";

@@ -5,6 +5,7 @@ import { at } from "../api/acts";
 import { asProblem } from "../api/problem";
 import { lookAgain } from "../api/read";
 import type { WireguardDevice, WireguardGateway } from "../api/types";
+import { download } from "../base/download";
 import { exact } from "../base/format";
 import { useAct } from "../factors/confirming";
 import { configurationText, newWireguardKeys, tunnelName } from "../keys/wireguard";
@@ -103,14 +104,6 @@ export function AddDevice({ gateways }: { gateways: WireguardGateway[] }) {
       </RequestForm>
     </Modal>
   );
-}
-
-function download(name: string, text: string): void {
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([text], { type: "application/octet-stream" })); // Android browsers append .txt to text files.
-  link.download = name;
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), 60_000); // Safari reads the file only after the user has confirmed.
 }
 
 function Setup({ device, text }: { device: WireguardDevice; text: string }) {

@@ -2,9 +2,10 @@
 import { deleteResource } from "../api/acts";
 import { reads } from "../api/reads";
 import type { Resource, Who } from "../api/types";
-import { fullName } from "../api/ways";
+import { fullName, hasStatements } from "../api/ways";
 import { here, href } from "../base/address";
 import { count, durationOption, word } from "../base/format";
+import { accountTerms } from "../forms/accounts";
 import { FormButton, PermittedAct } from "../forms/dialog";
 import { isClusterAdmin } from "../forms/form";
 import { createGrant } from "../forms/grant";
@@ -31,12 +32,15 @@ export function ResourcePage() {
         <>
           {resource.protocol === "network" ? <Subnet id={resource.id} name={fullName(resource)} /> : <Service of={resource} />}
           <Access of={resource} />
-          <p class="foot"><a href={href("audit", "", { resource: fullName(resource) })}>Audit events of {fullName(resource)}</a></p>
+          <p class="foot"><a href={href("audit", "", { resource: fullName(resource) })}>Audit events of {fullName(resource)}</a><SearchLink of={resource} /></p>
         </>
       )}
     </With>
   );
 }
+
+const SearchLink = ({ of: r }: { of: Resource }) => usePerson().can.includes("session.statements") && hasStatements(r) &&
+  <a href={href("statements", "", { resource: fullName(r), since: new Date(new Date().setHours(0, 0, 0, 0)).toISOString() })}>Search today's recordings</a>;
 
 function Service({ of: r }: { of: Resource }) {
   const mayChange = isClusterAdmin(usePerson()) || r.self_service === true;
@@ -59,7 +63,7 @@ function Service({ of: r }: { of: Resource }) {
         ["Target", r.target_ref],
         ["Labels", (r.labels ?? []).length > 0 && <Labels of={r.labels} />],
         ["Session recording", r.record != null && (r.record === "must" ? "required for all users" : "if possible, for all users")],
-        ["Credential", r.credential_ref],
+        ["Credential", r.credential_ignored === true ? `${r.credential_ref} is ignored, because an earlier release stored it. Remove it and set it again.` : r.credential_ref],
         ["Identity headers", r.identity === true ? `on, with keys at /v1/jwks/${r.id}` : HTTP_PROTOCOLS.includes(r.protocol) && "off"],
         ["TLS verification", r.protocol === "https" && (r.tls_verify ?? "none")],
         ["SSO callbacks", r.sso_callbacks],
@@ -89,7 +93,7 @@ function Access({ of: resource }: { of: Resource }) {
               { name: "Resource", wide: true, cell: (w) => w.resource_name },
               { name: "State", cell: (w) => <ListedState {...listed(w)} /> },
               { name: "Conditions", wide: true, cell: (w) => listedConditions(listed(w)) },
-              { name: "SSH accounts", end: true, cell: (w) => w.ssh_logins },
+              { name: accountTerms([resource]).label, end: true, cell: (w) => w.ssh_logins },
             ]} />
           {more(who)}
         </Section>

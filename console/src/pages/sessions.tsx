@@ -2,6 +2,7 @@
 import { endSession } from "../api/acts";
 import { reads } from "../api/reads";
 import type { Session } from "../api/types";
+import { accountKindOf, hasStatements } from "../api/ways";
 import { filter, href } from "../base/address";
 import { bytes, count, since } from "../base/format";
 import { Ago } from "../parts/ago";
@@ -12,12 +13,12 @@ import { Table, type Column } from "../parts/table";
 import { usePerson } from "../parts/signed_in";
 import { recordingWarning } from "../terminal/recorded";
 
-const way = (s: Session): string =>
+export const pathOf = (s: Session): string =>
   [s.device_name, s.entry_node_name, s.egress_node_name].filter((name, i, all) => Boolean(name) && name !== all[i - 1]).join(" → ");
 
 const COLUMNS: Column<Session>[] = [
-  { name: "Session", cell: (s) => <><strong>{s.login}</strong> on {s.resource_name}</>, under: (s) => `from ${s.entry_node_name}` },
-  { name: "Path", cell: (s) => <span class="note">{way(s)}</span>, wide: true },
+  { name: "Session", cell: (s) => <a href={href("sessions", s.id)}><strong>{s.login}</strong> on {s.resource_name}</a>, under: (s) => `from ${s.entry_node_name}` },
+  { name: "Path", cell: (s) => <span class="note">{pathOf(s)}</span>, wide: true },
 ];
 const recorded = (s: Session) => (s.recording != null || recordingWarning(s) !== "") && <Recording of={s} />;
 const OPEN: Column<Session>[] = [...COLUMNS,
@@ -33,6 +34,9 @@ const OVER: Column<Session>[] = [...COLUMNS,
   { name: "Ended", cell: (s) => <Ago at={s.closed_at!} />, end: true },
 ];
 
+export const Play = ({ of: s, look }: { of: Session; look?: string }) =>
+  <a class={look} href={`terminal#watch:${s.id}`} target="_blank" rel="noopener">Play<span class="unseen"> {s.login} on {s.resource_name}</span></a>;
+
 /** Whoever may not watch sees that there is one. */
 function Recording({ of: s }: { of: Session }) {
   const may = usePerson().can.includes("session.watch");
@@ -42,8 +46,8 @@ function Recording({ of: s }: { of: Session }) {
   }
   return (
     <>
-      {may ? <a href={`terminal#watch:${s.id}`} target="_blank" rel="noopener">Play<span class="unseen"> {s.login} on {s.resource_name}</span></a>
-        : <span class="note">recorded</span>}
+      {!may ? <span class="note">recorded</span> : !hasStatements(s) ? <Play of={s} />
+        : <a href={href("sessions", s.id)}>{accountKindOf(s) === "group" ? "Requests" : "Statements"}<span class="unseen"> of {s.login} on {s.resource_name}</span></a>}
       {warning !== "" && <span class="note" title={warning}> ({s.recording_status})</span>}
     </>
   );
@@ -86,6 +90,6 @@ const NoSession = () => (
 
 const NoRecording = () => (
   <Empty title="No recent session recordings" command="rap grant create --user NAME --resource R --record must">
-    SSH sessions and browser desktops are recorded if their grant or resource enables recording.
+    SSH, browser desktops, databases and Kubernetes are recorded if their grant or resource enables recording.
   </Empty>
 );

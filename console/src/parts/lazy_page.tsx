@@ -7,6 +7,7 @@ import { Loading, Refused } from "./page";
 
 const BUNDLES = {
   account: () => import("../bundles/account"),
+  activity: () => import("../bundles/activity"),
   cluster: () => import("../bundles/cluster"),
   monitoring: () => import("../bundles/monitoring"),
   nodes: () => import("../bundles/nodes"),

@@ -1,0 +1,68 @@
+/** One session: its user and approver, and the statements or requests in its recording. */
+import { useState } from "preact/hooks";
+import { endSession } from "../api/acts";
+import { reads } from "../api/reads";
+import { searchSession } from "../api/statements";
+import type { Session, Statement } from "../api/types";
+import { accountKindOf, hasStatements } from "../api/ways";
+import { filter, here, href } from "../base/address";
+import { bytes, exact, word } from "../base/format";
+import { accountTerms } from "../forms/accounts";
+import { PermittedAct } from "../forms/dialog";
+import { Facts } from "../parts/facts";
+import { Empty, Head, Section, With } from "../parts/page";
+import { usePerson } from "../parts/signed_in";
+import { recordingWarning } from "../terminal/recorded";
+import { pathOf, Play } from "./sessions";
+import { Results, SearchForm } from "./statement_search";
+import { approversOf, Literal } from "./statement_table";
+
+export const SessionPage = () => (
+  <With reads={{ session: reads.session(here().id) }}
+    missing={<Empty alone title="Session not found" command="rap session list"><a href={href("sessions")}>List all sessions</a></Empty>}>
+    {({ session }) => <Details of={session} />}
+  </With>
+);
+
+function Details({ of: s }: { of: Session }) {
+  const mayRead = usePerson().can.includes("session.watch");
+  const isListed = hasStatements(s) || s.protocol == null; // The protocol of a deleted resource is unknown.
+  const warning = recordingWarning(s);
+  return (
+    <>
+      <p class="path"><a href={href("sessions")}>Sessions</a></p>
+      <Head title={`${s.login} on ${s.resource_name}`} command={`rap session show ${word(s.id)}`}
+        acts={<>{mayRead && s.recording != null && !hasStatements(s) && <Play of={s} look="button" />}{s.closed_at == null && <PermittedAct act={endSession(s)} />}</>} />
+      <Facts of={[
+        ["Approved by", approversOf(s)],
+        [accountTerms([s]).label, s.account && <Literal text={s.account} />],
+        ["Path", [pathOf(s), s.source_address != null && `from ${s.source_address}`].filter(Boolean).join(", ")],
+        ["Opened", exact(s.opened_at)],
+        ["Ended", s.closed_at != null && `${exact(s.closed_at)}${s.reason ? ` (${s.reason})` : ""}`],
+        ["Traffic", s.closed_at != null && `${bytes(s.bytes_in)} sent, ${bytes(s.bytes_out)} received`],
+        ["Recording", s.recording == null ? "none" : s.recording_status],
+      ]} />
+      {warning !== "" && <p class="banner">{warning}</p>}
+      {s.recording != null && (mayRead ? isListed && <Recorded of={s} /> : <p class="none">To read the recording, you need the role <code>recording_viewer</code>.</p>)}
+    </>
+  );
+}
+
+/** Only such a request can have put terminal output into the recording. */
+const opensTerminal = (s: Statement): boolean => s.status === 101 && /^[^?]*\/(exec|attach)(\?|$)/.test(s.text ?? "");
+
+function Recorded({ of: s }: { of: Session }) {
+  const asked = { q: filter("q"), since: filter("since"), until: filter("until") };
+  const [round, setRound] = useState(0);
+  const noun = accountKindOf(s) === "group" ? "Request" : "Statement";
+  return (
+    <Section title={`${noun}s`}>
+      <SearchForm example={noun === "Request" ? "exec" : undefined} asked={asked} again={() => setRound(round + 1)} />
+      <Results key={`${round} ${JSON.stringify(asked)}`} noun={noun} search={(api) => searchSession(api, s, asked)}>
+        {({ rows, running }) => [...rows, ...running].some((row) => opensTerminal(row.statement)) && (
+          <p class="foot searched">The session used <code>exec</code> or <code>attach</code>. <Play of={s} look="button" /></p>
+        )}
+      </Results>
+    </Section>
+  );
+}
