@@ -3,6 +3,7 @@ import type { Terminal } from "@xterm/xterm";
 import { call } from "../api/call";
 import { retireKey } from "../api/logout";
 import { asProblem } from "../api/problem";
+import { accountKindOf } from "../api/ways";
 import type { Device } from "../keys/device";
 import { isIdle, onForgotten, touched } from "../keys/keep";
 import { recordingWarning, type RecordingStatus } from "./recorded";
@@ -20,6 +21,7 @@ interface Head {
   title: string;
   timestamp: number;
   desktop?: boolean;
+  protocol?: string; // Of a database or Kubernetes. The console lists their events, which are the lines of kind "e".
 }
 export interface Film {
   head: Head;
@@ -41,6 +43,9 @@ function parsed(text: string): unknown {
 const isLine = (line: unknown): line is Line =>
   Array.isArray(line) && Number.isFinite(line[0]) && typeof line[1] === "string" && typeof line[2] === "string";
 
+const isDatabase = ({ head }: Film): boolean => accountKindOf(head) === "role";
+const hasOnlyEvents = ({ head, lines }: Film): boolean => head.protocol !== undefined && !lines.some(([, kind]) => kind === "o");
+
 export async function load(device: Device, session: string): Promise<Film> {
   const path = `/v1/sessions/${encodeURIComponent(session)}`;
   const film: Film = { head: { width: 80, height: 24, title: "", timestamp: 0 }, lines: [], warning: "" };
@@ -58,12 +63,14 @@ export async function load(device: Device, session: string): Promise<Film> {
       const part = await call<{ text: string; next: number; more: boolean }>(device, "GET", `${path}/recording?from=${from}`);
       const lines = part.text.split("\n").map(parsed);
       from === 0 && Object.assign(film.head, lines[0]);
-      lines.filter(isLine).forEach(add);
-      ({ next: from, more } = part);
+      lines.filter(isLine).filter(([, kind]) => kind !== "e").forEach(add);
+      [from, more] = [part.next, part.more && !isDatabase(film)];
     }
     film.loadMore = more ? loadWindow : undefined;
   };
-  await loadWindow();
+  do {
+    await loadWindow();
+  } while (hasOnlyEvents(film) && film.loadMore !== undefined);
   return film;
 }
 
@@ -74,8 +81,15 @@ function control<K extends "input" | "button" | "select">(tag: K, label: string,
 export async function watch(device: Device, session: string, screen: Terminal, bar: HTMLElement, tell: (text: string) => void) {
   tell("Loading the recording…");
   const found = await load(device, session).catch((e: unknown) => tell(asProblem(e).message));
+  const page = `./#/sessions/${encodeURIComponent(session)}`;
   if (found?.head.desktop === true) {
     location.replace(`desktop#watch:${session}`);
+  } else if (found !== undefined && isDatabase(found)) {
+    location.replace(page);
+  } else if (found !== undefined && hasOnlyEvents(found)) {
+    tell(`This recording has no terminal output. ${found.warning}`);
+    bar.replaceChildren(Object.assign(document.createElement("a"), { href: page, textContent: "Show the requests" }));
+    bar.hidden = false;
   } else if (found !== undefined) {
     const { head } = found;
     const then = (act: () => void) => screen.write("", act); // after what was written, which is drawn later
