@@ -305,6 +305,34 @@ static const char *audited_as(struct scene *s, struct blob entry, char ret[256])
     return ret;
 }
 
+static void test_kubernetes_requests_have_their_own_event_from_level_31_on(void **state)
+{
+    struct scene *s = *state;
+    struct buf list;
+    uint32_t count = 0;
+    buf_init(&list, CMD_BODY_MAX);
+    msg_list_add(&ssh_command_desc,
+                 &(struct ssh_command){.type = SSH_COMMAND_KUBERNETES_SECRET,
+                                       .text = blob_str("GET /api/v1/secrets"),
+                                       .number = 403,
+                                       .result = SSH_RESULT_REFUSED},
+                 &list, &count);
+    open_recorded_session(s, 1);
+    struct session_report r = report_of(s, 1, SESSION_RECORDING);
+    r.ssh_commands = buf_blob(&list);
+    r.ssh_batch = 1;
+    assert_int_equal(send_report(s, r), -ERR_INVALID);
+    fsm_world_raise(&s->w);
+    fsm_must(&s->w, send_report(s, r));
+    assert_int_equal(count_events(s, "ssh_commands"), 0);
+    assert_int_equal(fsm_count(&s->w,
+                               "SELECT details ->> '$.requests[0].status' FROM cluster_audit_events"
+                               " WHERE event_type = 'kubernetes_requests' AND"
+                               " details ->> '$.requests[0].type' = 'secret'"),
+                     403);
+    buf_fini(&list);
+}
+
 static void test_results_are_fields_from_level_31_on_and_labels_before(void **state)
 {
     static const struct {
@@ -453,6 +481,9 @@ int main(void)
         TEST(test_only_an_unchanged_copy_replaces_a_recording_of_a_removed_authority),
         TEST(test_only_a_platform_administrator_changes_the_retention),
         TEST(test_commands_and_gaps_are_audited_once_and_only_from_the_serving_node),
+        cmocka_unit_test_setup_teardown(
+            test_kubernetes_requests_have_their_own_event_from_level_31_on, set_up_at_level_30,
+            tear_down),
         cmocka_unit_test_setup_teardown(test_results_are_fields_from_level_31_on_and_labels_before,
                                         set_up_at_level_30, tear_down),
         TEST(test_only_an_authority_finishes_a_recording_and_its_digest_is_final),
