@@ -15,6 +15,16 @@
 
 /* --- the question --- */
 
+int explain_evaluate(const struct explanation *e, const struct access_pair *pair,
+                     const struct access_question *q, struct access_result *ret)
+{
+    struct access_schema_view view;
+    access_schema_view_begin(&view, e->db, fsm_level(e->fsm));
+    const int rc = access_evaluate(e->db, pair, q, ret);
+    access_schema_view_end(&view, e->db);
+    return rc;
+}
+
 static int find_pair(struct explanation *e, struct errmsg *em)
 {
     char user[160], resource[RESOURCE_TEXT_MAX + 2], refused[8];
@@ -433,16 +443,14 @@ int access_explain(struct fsm *f, const struct explain_query *query, struct mp_w
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(f), "rap access explain",
                           LEVEL_30);
     }
-    struct access_schema_view view;
-    access_schema_view_begin(&view, e.db, fsm_level(f));
     int rc = read_arguments(&e, em);
     rc = rc != 0 ? rc : find_pair(&e, em);
     rc = rc != 0 ? rc : load_device(&e);
     if (rc == 0 && e.resource_id[0] == '\0') {
         decide_concealed(&e);
     } else if (rc == 0) {
-        rc = access_evaluate(e.db, &(struct access_pair){e.kind, e.subject_id, e.resource_id},
-                             &e.question, &e.result);
+        rc = explain_evaluate(&e, &(struct access_pair){e.kind, e.subject_id, e.resource_id},
+                              &e.question, &e.result);
     }
     if (rc == 0 && e.account[0] != '\0' && e.result.facts.resource.kind != RESOURCE_SSH) {
         rc = errmsg_set(em, -ERR_INVALID, "%s is not an SSH resource; omit the account",
@@ -450,6 +458,5 @@ int access_explain(struct fsm *f, const struct explain_query *query, struct mp_w
     }
     rc = rc != 0 ? rc : put_answer(&e, w);
     access_result_fini(&e.result);
-    access_schema_view_end(&view, e.db);
     return rc;
 }

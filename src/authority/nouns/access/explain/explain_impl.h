@@ -37,6 +37,10 @@ struct explanation {
     struct access_result result;
 };
 
+/* explain.c. As access_evaluate, also at level 30. */
+int explain_evaluate(const struct explanation *e, const struct access_pair *pair,
+                     const struct access_question *q, struct access_result *ret);
+
 /* explain_scope.c. Fills in the caller, the subject and the resource, or refuses the caller. */
 int explain_find(struct explanation *e, const char *user, const char *resource, struct errmsg *em);
 /* The same for the last open refusal of the user or of the resource, one of which is "". Also fills in the account. */

@@ -49,8 +49,8 @@ int explain_team_allows(const struct explanation *e, const char *team_id)
 {
     struct access_result r;
     struct access_decision d;
-    int rc = access_evaluate(e->db, &(struct access_pair){SUBJECT_TEAM, team_id, e->resource_id},
-                             &e->question, &r);
+    int rc = explain_evaluate(e, &(struct access_pair){SUBJECT_TEAM, team_id, e->resource_id},
+                              &e->question, &r);
     if (rc == 0) {
         r.facts.subject = e->result.facts.subject;
         access_decide(&r.facts, &e->question, &d);

@@ -81,8 +81,8 @@ static int is_granted(const struct explanation *e, const char *resource_id)
     struct access_question q = {.now_ms = e->query->now_ms};
     struct access_result r;
     text_copy(q.device.organization, sizeof q.device.organization, blob_str(e->caller.reach));
-    int rc = access_evaluate(
-        e->db, &(struct access_pair){SUBJECT_USER, e->caller.user, resource_id}, &q, &r);
+    int rc = explain_evaluate(e, &(struct access_pair){SUBJECT_USER, e->caller.user, resource_id},
+                              &q, &r);
     if (rc == 0) {
         rc = access_is_offered(&r.decision);
     }
