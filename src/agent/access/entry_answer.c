@@ -21,9 +21,10 @@ void entry_put_first_answer(const struct client *c, struct blob frame, struct bu
     if ((c->needs_features && m.error == ERR_NO_GRANT) ||
         (c->needs_recording && m.error == 0 && !m.recorded)) {
         m.error = ERR_TARGET_REFUSED;
-        m.detail = blob_str("the serving node's version lacks a feature that this resource "
-                            "requires, such as session recording or identity headers: ask an "
-                            "administrator to upgrade the node");
+        m.detail = blob_str(
+            "the serving node's version lacks a feature that this resource "
+            "requires, such as session recording, roles or identity headers: ask an "
+            "administrator to upgrade the node");
     }
     struct split_dns_parts dns;
     entry_network_dns(c, &dns);

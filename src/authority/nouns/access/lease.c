@@ -375,6 +375,12 @@ static int refuse_offer(struct fsm_ctx *x, const struct asking *a, struct blob a
                 "user %s logged in with an invite code that is valid only for organization %s; "
                 "ask a cluster administrator to run `rap user code %s`",
                 a->login, a->reach, a->login);
+        case LEASE_ROLES_ON_LIMITED_DEVICE:
+            return fsm_refuse(x, -ERR_NO_GRANT, WHY_NEW(roles_on_limited_device),
+                              "the grant for %s has groups or roles, which this device cannot use "
+                              "because its login is limited to organization %s; ask a cluster "
+                              "administrator to run `rap user code %s`",
+                              a->resource_name, a->reach, a->login);
         case LEASE_NEEDS_RECORDING:
             return fsm_refuse(x, -ERR_RECORDED, WHY(recording_requires_console, a->resource_name),
                               "%s requires session recording, which works only in the browser; "

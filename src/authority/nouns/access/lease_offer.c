@@ -53,7 +53,8 @@ static int evaluate(struct fsm_ctx *x, const struct lease_holder *h, struct acce
     return rc != 0 ? rc : access_evaluate(x->db, &pair, q, ret);
 }
 
-static enum lease_refusal refusal_of_grant(const struct grant_part *p)
+static enum lease_refusal refusal_of_grant(const struct grant_part *p,
+                                           const struct access_device *device)
 {
     switch (p->state) {
         case GRANT_CHOSEN:
@@ -67,9 +68,11 @@ static enum lease_refusal refusal_of_grant(const struct grant_part *p)
             return p->record == RECORD_MUST ? LEASE_NEEDS_RECORDING : LEASE_NEEDS_BROWSER;
         case GRANT_CANNOT_RECORD:
             return LEASE_CANNOT_RECORD;
+        case GRANT_EXCLUDES_DEVICE:
+            return device->kind == DEVICE_WIREGUARD ? LEASE_NO_GRANT
+                                                    : LEASE_ROLES_ON_LIMITED_DEVICE;
         case GRANT_SHADOWED:
         case GRANT_NO_ROOM:
-        case GRANT_EXCLUDES_DEVICE:
         case GRANT_EXPIRED:
             break;
     }
@@ -77,11 +80,12 @@ static enum lease_refusal refusal_of_grant(const struct grant_part *p)
 }
 
 /* A device that is limited to one organization learns nothing about the user's grants in another. */
-static enum lease_refusal refusal_of(const struct access_result *r)
+static enum lease_refusal refusal_of(const struct access_result *r,
+                                     const struct access_device *device)
 {
     const struct access_decision *d = &r->decision;
     const enum lease_refusal of_grant = d->decisive == NULL ? LEASE_NO_GRANT
-                                                            : refusal_of_grant(d->decisive);
+                                                            : refusal_of_grant(d->decisive, device);
     switch (d->reason) {
         case ACCESS_BY_GRANT:
             return of_grant;
@@ -103,7 +107,7 @@ static void make_offer(const struct access_result *r, const struct access_questi
                        const struct stored_terms *stored, struct lease_offer *ret)
 {
     const struct access_decision *d = &r->decision;
-    *ret = (struct lease_offer){.refusal = refusal_of(r),
+    *ret = (struct lease_offer){.refusal = refusal_of(r, &q->device),
                                 .needs_approval = d->verdict == ACCESS_REQUEST};
     if (d->verdict != ACCESS_DENY) {
         text_copy(ret->grant_id, sizeof ret->grant_id, blob_str(d->decisive->grant->id));

@@ -78,16 +78,20 @@ static bool needs_list(const struct members *m, enum resource_kind kind, int64_t
     return needed;
 }
 
-/* Returns 0 if the serving node need not apply roles or record requests. */
-static uint64_t role_feature(const struct members *m, const struct access_resource *r)
+bool lease_terms_need_roles(const struct access_resource *r, const struct access_decision *d)
 {
     bool needed = !r->is_postgres;
-    for (size_t i = 0; i < m->count; i++) {
-        needed = needed || m->parts[i]->accounts[0] != '\0' || m->parts[i]->record != RECORD_OFF;
+    for (const struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
+        needed = needed || (p->in_lease && (p->accounts[0] != '\0' || p->record != RECORD_OFF));
     }
-    return r->kind == RESOURCE_KUBERNETES           ? LEASE_FEATURE_KUBERNETES
-           : r->kind == RESOURCE_DATABASE && needed ? LEASE_FEATURE_DATABASE
-                                                    : 0;
+    return needed && resource_has_roles(r->kind);
+}
+
+static uint64_t role_feature(const struct access_resource *r, const struct access_decision *d)
+{
+    return !lease_terms_need_roles(r, d)    ? 0
+           : r->kind == RESOURCE_KUBERNETES ? LEASE_FEATURE_KUBERNETES
+                                            : LEASE_FEATURE_DATABASE;
 }
 
 static void list_grants(const struct members *m, enum resource_kind kind, struct buf *raw,
@@ -216,7 +220,7 @@ void lease_terms_encode(const struct access_case *c, enum device_kind device,
                             .ssh_logins_after = blob_str(logins.until_ms == 0 ? "" : logins.after),
                             .ssh_login_ends = blob_str(logins.ends),
                             .restricted = is_restricted(&m),
-                            .feature = role_feature(&m, &c->resource)};
+                            .feature = role_feature(&c->resource, d)};
     buf_init(&grants, LEASE_RULES_MAX_BYTES);
     buf_init(&out, sizeof offer->terms);
     if (t.restricted || t.feature != 0 || needs_list(&m, c->resource.kind, max_session_ms)) {

@@ -28,6 +28,7 @@ enum lease_refusal {
     LEASE_NEEDS_RECORDING, /* which only a browser session has */
     LEASE_CANNOT_RECORD,
     LEASE_NEEDS_BROWSER, /* to restrict the clipboard */
+    LEASE_ROLES_ON_LIMITED_DEVICE,
 };
 
 #define LEASE_TERMS_MAX_BYTES (LEASE_RULES_MAX_BYTES + 512)

@@ -46,15 +46,21 @@ static int find_pair(struct explanation *e, struct errmsg *em)
     return explain_find(e, user, resource, em);
 }
 
+static int refuse_account_name(struct errmsg *em)
+{
+    return errmsg_set(
+        em, -ERR_INVALID,
+        "not a valid account name: the limit is 64 letters, digits and . _ - @ +, with "
+        "an optional DOMAIN\\ in front; a group or role can also contain : $ and /");
+}
+
 static int read_arguments(struct explanation *e, struct errmsg *em)
 {
     char account[SSH_LOGIN_MAX_BYTES + 2], at[64];
     mp_find_str(e->query->args, "account", account, sizeof account);
     mp_find_str(e->query->args, "at", at, sizeof at);
-    if (account[0] != '\0' && !ssh_login_is_valid(blob_str(account))) {
-        return errmsg_set(em, -ERR_INVALID,
-                          "not a valid account name: the limit is 64 letters, digits and . _ - @ "
-                          "+, with an optional DOMAIN\\ in front");
+    if (account[0] != '\0' && !role_name_is_valid(blob_str(account))) {
+        return refuse_account_name(em);
     }
     text_copy(e->account, sizeof e->account, blob_str(account));
     e->question = (struct access_question){.now_ms = e->query->now_ms, .account = e->account};
@@ -121,9 +127,9 @@ static int load_device(struct explanation *e)
 
 /* --- decisions in words --- */
 
-static const char *describe_state(enum grant_state state)
+static const char *describe_state(const struct grant_part *p, const struct access_device *device)
 {
-    switch (state) {
+    switch (p->state) {
         case GRANT_CHOSEN:
             return "applies";
         case GRANT_ADDS:
@@ -143,7 +149,10 @@ static const char *describe_state(enum grant_state state)
         case GRANT_CANNOT_RECORD:
             return "requires a recording that this connection cannot have";
         case GRANT_EXCLUDES_DEVICE:
-            return "excludes WireGuard devices";
+            return device->kind == DEVICE_WIREGUARD && p->grant->excludes_wireguard
+                       ? "excludes WireGuard devices"
+                       : "has groups or roles, which a device that is limited to an organization "
+                         "cannot use";
         case GRANT_EXPIRED:
             break;
     }
@@ -172,6 +181,10 @@ static const char *reason_name(const struct access_decision *d)
 static const char *describe_missing_account(const struct access_resource *r,
                                             const struct access_device *device)
 {
+    if (resource_has_roles(r->kind)) {
+        return r->kind == RESOURCE_KUBERNETES ? "No grant lists this Kubernetes group."
+                                              : "No grant lists this database role.";
+    }
     if (r->self_service) {
         return "A self-service resource has no accounts for keyless SSH.";
     }
@@ -205,7 +218,7 @@ static char *describe(const struct explanation *e, const struct access_device *d
     }
     return d->verdict == ACCESS_ALLOW
                ? xstrdup("A grant allows this access.")
-               : xasprintf("The grant %s.", describe_state(d->decisive->state));
+               : xasprintf("The grant %s.", describe_state(d->decisive, device));
 }
 
 static void put_decision(const struct explanation *e, const struct access_device *device,
@@ -283,7 +296,8 @@ static int put_grant(const struct explanation *e, const struct grant_part *p, st
     const bool disabled = e->result.facts.subject.disabled;
     mp_doc_str(w, &d, "state", disabled ? "user_disabled" : grant_state_name(p->state));
     mp_doc_str(w, &d, "detail",
-               disabled ? "is not used, because the user is disabled" : describe_state(p->state));
+               disabled ? "is not used, because the user is disabled"
+                        : describe_state(p, &e->question.device));
     access_put_text(w, &d, "accounts", p->accounts);
     mp_doc_str(w, &d, "record", access_record_name(p->record));
     mp_doc_time(w, &d, "expires_at", zero_if_never(p->expires_at_ms));
@@ -340,7 +354,8 @@ static int put_device(const struct explanation *e, const char *id, struct mp_wri
     access_sum_accounts(&e->result.decision, &usual);
     const bool same_verdict = decision.verdict == e->result.decision.verdict;
     if (same_verdict && decision.verdict == ACCESS_ALLOW && e->account[0] == '\0' &&
-        usual.allowed[0] != '\0' && accounts.allowed[0] == '\0') {
+        e->result.facts.resource.kind == RESOURCE_SSH && usual.allowed[0] != '\0' &&
+        accounts.allowed[0] == '\0') {
         decision.reason = ACCESS_NO_ACCOUNT; /* It can connect, but not without a key. */
     } else if (same_verdict) {
         access_decision_fini(&decision);
@@ -435,6 +450,22 @@ static void decide_concealed(struct explanation *e)
     access_decide(&e->result.facts, &e->question, &e->result.decision);
 }
 
+/* A concealed resource may have roles. */
+static int check_account(const struct explanation *e, struct errmsg *em)
+{
+    const enum resource_kind kind = e->result.facts.resource.kind;
+    if (e->account[0] == '\0' || e->resource_id[0] == '\0' || resource_has_roles(kind)) {
+        return 0;
+    }
+    if (kind != RESOURCE_SSH) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "%s is not an SSH resource, nor a database or Kubernetes cluster with a "
+                          "credential; omit the account",
+                          e->resource);
+    }
+    return ssh_login_is_valid(blob_str(e->account)) ? 0 : refuse_account_name(em);
+}
+
 int access_explain(struct fsm *f, const struct explain_query *query, struct mp_writer *w,
                    struct errmsg *em)
 {
@@ -452,10 +483,7 @@ int access_explain(struct fsm *f, const struct explain_query *query, struct mp_w
         rc = explain_evaluate(&e, &(struct access_pair){e.kind, e.subject_id, e.resource_id},
                               &e.question, &e.result);
     }
-    if (rc == 0 && e.account[0] != '\0' && e.result.facts.resource.kind != RESOURCE_SSH) {
-        rc = errmsg_set(em, -ERR_INVALID, "%s is not an SSH resource; omit the account",
-                        e.resource);
-    }
+    rc = rc != 0 ? rc : check_account(&e, em);
     rc = rc != 0 ? rc : put_answer(&e, w);
     access_result_fini(&e.result);
     return rc;

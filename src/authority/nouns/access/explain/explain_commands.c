@@ -160,6 +160,7 @@ static void suggest_grant_create(struct command_list *l)
                                    .hours = "",
                                    .access_rules = "",
                                    .ssh_logins = e->account,
+                                   .role_terms = ROLE_TERMS_ALL,
                                    .expires_at_ms = ACCESS_NEVER,
                                    .max_session_ms = ACCESS_NEVER};
     enum grant_state state;

@@ -61,7 +61,8 @@ static void put_node_obstacle(struct obstacle_list *l, const char *reason, struc
 static bool account_needs_grant_list(const struct obstacle_list *l)
 {
     const struct access_decision *d = &l->e->result.decision;
-    return d->verdict == ACCESS_ALLOW && !lease_terms_list_account(d, l->e->account);
+    return d->verdict == ACCESS_ALLOW && l->e->result.facts.resource.kind == RESOURCE_SSH &&
+           !lease_terms_list_account(d, l->e->account);
 }
 
 /* Returns what a node of this version lacks, or NULL. */
@@ -72,6 +73,9 @@ static const char *find_missing_feature(const struct obstacle_list *l, const cha
     }
     if (account_needs_grant_list(l)) {
         return "must be upgraded to open this account of an additional grant";
+    }
+    if (lease_terms_need_roles(&l->e->result.facts.resource, &l->e->result.decision)) {
+        return "must be upgraded to apply groups or roles and to record requests";
     }
     if (l->network6[0] != '\0') {
         return "must be upgraded to forward IPv6";

@@ -25,11 +25,11 @@ struct review {
 static const char *shown_accounts(const struct review *r, const struct access_resource *resource,
                                   const struct grant_part *p)
 {
-    if (resource->kind != RESOURCE_SSH) {
-        return NULL;
-    }
     if (p->accounts[0] != '\0') {
         return p->accounts;
+    }
+    if (resource->kind != RESOURCE_SSH) {
+        return NULL;
     }
     return r->of_user || resource->self_service || p->grant->ssh_logins[0] != '\0' ? "none" : NULL;
 }
