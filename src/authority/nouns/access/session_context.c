@@ -3,13 +3,16 @@
 #include "authority/nouns/identity/wireguard/wireguard.h"
 #include "authority/nouns/membership/authority.h"
 #include "base/text.h"
+#include "wire/messages/ssh_login.h"
 
 #include <arpa/inet.h>
+
+#define APPROVERS_MAX_BYTES 2048
 
 struct session_context {
     char address[IP_TEXT_MAX_BYTES + 1];
     char accounts[SSH_LOGINS_MAX_BYTES + 1];
-    char approver[129];
+    char approver[APPROVERS_MAX_BYTES + 1]; /* "ana,ben" for a resource with roles */
 };
 
 bool session_event_is_ssh_login(uint64_t event)
@@ -159,6 +162,29 @@ static int find_approver(struct fsm_ctx *x, const struct session_report *r, cons
     return rc < 0 ? rc : 0;
 }
 
+/* Each connection to a resource with roles can use any grant of the lease. The session therefore has the approvers of all requests
+ * that were in force at some time since it opened. */
+static int add_role_approvers(struct fsm_ctx *x, const char *session_id, struct session_context *c)
+{
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT q.approved_by FROM access_sessions s JOIN organization_resources r ON r.id ="
+        " s.resource_id JOIN access_requests q ON q.user_id = s.user_id AND q.resource_id = r.id "
+        "WHERE"
+        " s.id = ? AND r.has_roles AND q.approved_by IS NOT NULL AND coalesce(q.lease_id, "
+        "s.lease_id) ="
+        " s.lease_id AND coalesce(q.ended_at, q.expires_at) > s.opened_at AND q.expires_at > "
+        "s.opened_at"
+        " ORDER BY q.approved_at, q.id",
+        session_id);
+    int rc;
+    while ((rc = db_step(st)) == 1) {
+        accounts_add(c->approver, APPROVERS_MAX_BYTES, db_col_text(st, "approved_by"));
+    }
+    db_done(st);
+    return rc;
+}
+
 static int load(struct fsm_ctx *x, const char *session_id, struct session_context *ret)
 {
     struct db_stmt *st = fsm_select(
@@ -219,6 +245,9 @@ int session_context_add(struct fsm_ctx *x, const struct session_report *r, const
     if (rc == 0 && (first ? r->event != SESSION_CLOSED : r->event == SESSION_SSH_ALLOWED)) {
         rc = find_approver(x, r, lease_id, &event);
     }
+    if (rc == 0 && x->v->level >= LEVEL_31 && r->event != SESSION_CLOSED) {
+        rc = add_role_approvers(x, session_id, &event);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -239,6 +268,28 @@ int session_context_add(struct fsm_ctx *x, const struct session_report *r, const
         fsm_json_int(details, "opened_at", r->opened_at_ms);
     }
     return store(x, session_id, &c);
+}
+
+int sessions_add_approver(struct fsm_ctx *x, const char *user_id, const char *resource_id)
+{
+    struct node_ids open = {0};
+    if (x->v->level < LEVEL_31) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(x->db,
+                                    "SELECT id FROM access_sessions WHERE closed_at IS NULL AND"
+                                    " user_id = ? AND resource_id = ? ORDER BY id",
+                                    user_id);
+    db_bind_text(st, resource_id);
+    int rc = node_ids_read(st, "id", &open);
+    for (size_t i = 0; rc == 0 && i < open.count; i++) {
+        struct session_context c = {.address = ""};
+        rc = load(x, open.id[i], &c);
+        rc = rc != 0 ? rc : add_role_approvers(x, open.id[i], &c);
+        rc = rc != 0 ? rc : store(x, open.id[i], &c);
+    }
+    node_ids_fini(&open);
+    return rc;
 }
 
 int session_login_is_audited(struct fsm_ctx *x, const char *session_id, const char *event,

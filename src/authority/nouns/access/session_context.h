@@ -20,5 +20,7 @@ int lease_find_address(struct fsm_ctx *x, const struct lease_issue *b,
 int lease_store_address(struct fsm_ctx *x, const char *lease_id, struct blob address);
 /* Adds that address to the details of a lease's event, and marks the event of a WireGuard device. */
 int lease_put_address(struct fsm_ctx *x, const char *lease_id, struct fsm_json *details);
+/* After an approval, whose groups or roles the user's open sessions can use from now on. */
+int sessions_add_approver(struct fsm_ctx *x, const char *user_id, const char *resource_id);
 
 #endif

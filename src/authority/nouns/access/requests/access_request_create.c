@@ -115,8 +115,8 @@ int access_request_refuse_mismatch(struct fsm_ctx *x, const struct access_reques
                               name, x->person.reach, x->person.login);
         case MISMATCH_RECORDING:
             return fsm_refuse(x, -ERR_NO_GRANT, WHY_NEW(access_request_cannot_record),
-                              "you cannot request %s, because the grant requires a recording and "
-                              "only SSH and desktop sessions can be recorded; ask an administrator "
+                              "you cannot request %s, because the grant requires a recording that "
+                              "the sessions of this resource cannot have; ask an administrator "
                               "for a grant without --record must",
                               name);
         case MISMATCH_SCHEDULE:

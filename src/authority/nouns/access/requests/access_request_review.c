@@ -2,6 +2,7 @@
 #include "authority/nouns/access/requests/access_request_impl.h"
 
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/session_context.h"
 #include "authority/nouns/identity/quota.h"
 #include "authority/state/command.h"
 
@@ -178,6 +179,9 @@ static int approve_with_grant(struct fsm_ctx *x, const struct request_row *r, in
     }
     if (rc == 0) {
         rc = insert_temporary_grant(x, r->id, until_ms);
+    }
+    if (rc == 0) {
+        rc = sessions_add_approver(x, r->user_id, r->resource_id);
     }
     return rc != 0 ? rc
                    : access_revoke(x, &(struct revocation){.kind = REVOKE_APPROVED, .id = r->id});

@@ -69,8 +69,9 @@ static int review_lease_request(struct fsm_ctx *x, const struct coverage *c, con
         .record = (enum access_record)db_col_int(c->row, "record_mode"),
         .clipboard_shut = (unsigned)db_col_int(c->row, "clipboard_shut"),
         .access_rules = db_col_text(c->row, "access_rules")};
-    if (!c->pending && (!accounts_include(c->account, c->own->accounts) ||
-                        (has_terms && !is_no_stricter(&approved, c->own->grant)))) {
+    if (!c->pending &&
+        (!access_accounts_include(c->result.facts.resource.kind, c->account, c->own->accounts) ||
+         (has_terms && !is_no_stricter(&approved, c->own->grant)))) {
         *ret_cause = "grant_widened";
         return 0;
     }
@@ -81,14 +82,15 @@ static int review_lease_request(struct fsm_ctx *x, const struct coverage *c, con
 
 static bool covers(const struct coverage *c, const struct grant_part *p)
 {
-    return p != NULL && grant_allows_request(p, c->account, c->duration_ms);
+    return p != NULL &&
+           grant_allows_request(c->result.facts.resource.kind, p, c->account, c->duration_ms);
 }
 
 static bool parent_covers_approval(const struct coverage *c)
 {
     const struct grant_part *temporary = find_part(&c->result.decision, c->id);
     return temporary != NULL && covers(c, c->own) && c->own->ends_ms >= temporary->ends_ms &&
-           is_no_stricter(c->own->grant, temporary->grant) &&
+           is_no_stricter(c->own->grant, temporary->grant) && c->own->record <= temporary->record &&
            (!c->own->grant->excludes_wireguard || temporary->grant->excludes_wireguard);
 }
 

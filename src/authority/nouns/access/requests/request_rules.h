@@ -15,7 +15,8 @@ int request_find_terms(struct fsm_ctx *x, const struct access_request_create *b,
 int request_insert_for_lease(struct fsm_ctx *x, const char *lease_id);
 int request_choose_parent(struct fsm_ctx *x, const struct request_row *r, int64_t *ret_ends_ms);
 /* Whether the grant allows the request, now or within its schedule. */
-bool grant_allows_request(const struct grant_part *p, const char *accounts, int64_t duration_ms);
+bool grant_allows_request(enum resource_kind kind, const struct grant_part *p, const char *accounts,
+                          int64_t duration_ms);
 
 /* --- request_coverage.c --- */
 

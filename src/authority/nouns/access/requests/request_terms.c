@@ -5,11 +5,13 @@
 #include "authority/nouns/access/requests/access_request_impl.h"
 #include "base/text.h"
 
-bool grant_allows_request(const struct grant_part *p, const char *accounts, int64_t duration_ms)
+bool grant_allows_request(enum resource_kind kind, const struct grant_part *p, const char *accounts,
+                          int64_t duration_ms)
 {
     return p->grant->approval &&
            (p->state == GRANT_REQUESTABLE || p->state == GRANT_OUTSIDE_HOURS) &&
-           accounts_include(p->accounts, accounts) && duration_ms <= grant_lease_life_ms(p->grant);
+           access_accounts_include(kind, p->accounts, accounts) &&
+           duration_ms <= grant_lease_life_ms(p->grant);
 }
 
 /* --- a user's command --- */
@@ -41,8 +43,9 @@ static int try_part(struct fsm_ctx *x, const struct access_request_create *b,
                                                                            : MISMATCH_ACCOUNT);
     }
     if (p->state != GRANT_REQUESTABLE) {
-        return note_mismatch(s, p->state == GRANT_CANNOT_RECORD ? MISMATCH_RECORDING
-                                                                : MISMATCH_SCHEDULE);
+        return note_mismatch(s, p->state == GRANT_CANNOT_RECORD     ? MISMATCH_RECORDING
+                                : p->state == GRANT_EXCLUDES_DEVICE ? MISMATCH_DEVICE
+                                                                    : MISMATCH_SCHEDULE);
     }
     if (b->duration_ms > max_ms) {
         return note_longest(x, s, max_ms);
@@ -158,13 +161,15 @@ static int caller_reviews(struct fsm_ctx *x, const struct access_grant *g)
 
 /* A reviewer approves only under a grant of their own teams. An administrator who has none prefers the request's grant. */
 static int find_parent(struct fsm_ctx *x, const struct request_row *r,
-                       const struct access_decision *d, const struct grant_part **ret)
+                       const struct access_result *result, const struct grant_part **ret)
 {
+    const struct access_decision *d = &result->decision;
     const bool is_reviewer = r->relation == RELATION_REVIEWER;
     const bool administers = !is_reviewer || !x->person.delegated;
     *ret = NULL;
     for (const struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
-        if (p->state != GRANT_REQUESTABLE || !grant_allows_request(p, r->account, r->duration_ms)) {
+        if (p->state != GRANT_REQUESTABLE ||
+            !grant_allows_request(result->facts.resource.kind, p, r->account, r->duration_ms)) {
             continue;
         }
         const int rc = is_reviewer ? caller_reviews(x, p->grant) : 0;
@@ -186,7 +191,7 @@ int request_choose_parent(struct fsm_ctx *x, const struct request_row *r, int64_
     int rc = access_evaluate(x->db, &(struct access_pair){SUBJECT_USER, r->user_id, r->resource_id},
                              &(struct access_question){.now_ms = x->now_ms}, &result);
     if (rc == 0 && result.decision.reason == ACCESS_BY_GRANT) {
-        rc = find_parent(x, r, &result.decision, &parent);
+        rc = find_parent(x, r, &result, &parent);
     }
     if (rc == 0 && parent != NULL) {
         struct db_stmt *st = fsm_select(
