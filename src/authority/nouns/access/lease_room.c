@@ -77,6 +77,8 @@ _Static_assert(IP6_PREFIX_TEXT_MAX + 2 <= 46, "IPV6_BYTES must cover the prefix"
 _Static_assert(POOL_TARGETS_MAX_BYTES + 8 <= 330, "TARGETS_BYTES must cover the ranges");
 #define IDENTITY_BYTES "CASE WHEN r.identity THEN 440 ELSE 0 END"
 _Static_assert(LEASE_IDENTITY_MAX + 8 <= 440, "IDENTITY_BYTES must cover the user and the teams");
+#define KUBERNETES_BYTES "CASE WHEN r.has_roles AND r.protocol = 'kubernetes' THEN 170 ELSE 0 END"
+_Static_assert(IDENTITY_USER_MAX_BYTES + 32 <= 170, "KUBERNETES_BYTES must cover the user");
 #define RESOURCE_BYTES " + " DNS_BYTES " + " TARGETS_BYTES " + " IDENTITY_BYTES
 #define THERE_(logins)                                                                        \
     "SELECT count(*) AS n, coalesce(sum(" logins " + 2 * length(CAST(r.name AS BLOB))"         \
@@ -120,7 +122,8 @@ static int look_there(struct fsm_ctx *x, const char *entry, const char *resource
                       struct leases_there *ret)
 {
     struct db_stmt *st = db_prepare(
-        x->db, x->v->level >= LEVEL_31   ? THERE_(TERMS_BYTES " + " IPV6_BYTES RESOURCE_BYTES)
+        x->db, x->v->level >= LEVEL_31
+                   ? THERE_(TERMS_BYTES " + " IPV6_BYTES " + " KUBERNETES_BYTES RESOURCE_BYTES)
                : x->v->level >= LEVEL_30 ? THERE_(LOGINS_BYTES " + " RULES_BYTES RESOURCE_BYTES)
                : x->v->level >= LEVEL_29 ? THERE_(LOGINS_BYTES)
                                          : THERE_("0 * ?3"));

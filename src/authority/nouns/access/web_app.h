@@ -33,8 +33,9 @@ void web_app_put_settings(struct fsm *f, const struct uuid *lease_id, struct buf
 
 /* --- web_identity.c --- */
 
-/* Appends the encoded lease_identity of a lease, or nothing unless its resource has --identity or is a Kubernetes cluster. */
-int web_app_put_identity(struct db *state, const char *lease_id, struct buf *out);
+/* Appends the encoded lease_identity of a lease, or nothing for a web application without --identity. */
+int web_app_put_identity(struct db *state, const char *lease_id, bool for_kubernetes,
+                         struct buf *out);
 /* These renew the configuration of nodes that send identities: of the row's user_id, or of any user. */
 int web_app_tell_user(struct fsm_ctx *x, const struct told_row *row);
 int web_app_tell_all(struct fsm_ctx *x, const struct told_row *row);

@@ -41,20 +41,28 @@ static int put_teams(struct db *state, const char *user_id, const char *resource
     " LEFT JOIN idps i ON i.id = p.idp_id WHERE p.user_id = u.id AND p.joined = 0 ORDER BY"    \
     " i.name IS NULL, i.name LIMIT 1), ''), 'node:' || e.name)"
 
-#define SENDS_IDENTITY "(r.identity = 1 OR (r.protocol = 'kubernetes' AND r.credential_ref IS NOT NULL))"
+/* Kubernetes has no subject ID, so its name must be unique. A login such as ana@corp, which could be the result of USER_NAME for
+ * another user, therefore gets a prefix that no peer can have. The name of a provider contains no dot. */
+#define KUBERNETES_USER_NAME                                                                        \
+    "iif(u.login GLOB '*@*' AND u.login NOT GLOB '*:*' AND " USER_NAME " = u.login AND"             \
+    " rtrim(u.login, 'abcdefghijklmnopqrstuvwxyz0123456789-') GLOB '*@', 'user:', '') || " USER_NAME
 
-int web_app_put_identity(struct db *state, const char *lease_id, struct buf *out)
+#define IDENTITY_OF_LEASE(name, condition)                                                          \
+    "SELECT coalesce(u.id, e.id) AS subject_id, l.resource_id, " name " AS user FROM"               \
+    " service_channel_leases l JOIN organization_resources r ON r.id = l.resource_id JOIN"          \
+    " nodes e ON e.id = l.entry_node_id LEFT JOIN admin_users u ON u.id = l.user_id WHERE l.id = ?" \
+    condition
+
+int web_app_put_identity(struct db *state, const char *lease_id, bool for_kubernetes,
+                         struct buf *out)
 {
     struct lease_identity identity = {.teams_truncated = false};
     struct buf teams;
-    struct db_stmt *st = fsm_select(
-        state,
-        "SELECT coalesce(u.id, e.id) AS subject_id, l.resource_id, " USER_NAME
-        " AS user, r.identity FROM"
-        " service_channel_leases l JOIN organization_resources r ON r.id = l.resource_id JOIN"
-        " nodes e ON e.id = l.entry_node_id LEFT JOIN admin_users u ON u.id = l.user_id WHERE"
-        " l.id = ? AND " SENDS_IDENTITY,
-        lease_id);
+    struct db_stmt *st = fsm_select(state,
+                                    for_kubernetes
+                                        ? IDENTITY_OF_LEASE(KUBERNETES_USER_NAME, "")
+                                        : IDENTITY_OF_LEASE(USER_NAME, " AND r.identity = 1"),
+                                    lease_id);
     int rc = db_step(st);
     if (rc != 1) {
         db_done(st);
@@ -63,7 +71,7 @@ int web_app_put_identity(struct db *state, const char *lease_id, struct buf *out
     const char *subject_id = db_col_text(st, "subject_id");
     buf_init(&teams, IDENTITY_TEAMS_MAX_BYTES + 1);
     rc = uuid_parse(subject_id, &identity.subject_id) != 0 ? -ERR_CORRUPT : 0;
-    if (rc == 0 && db_col_int(st, "identity") != 0) {
+    if (rc == 0 && !for_kubernetes) {
         rc = put_teams(state, subject_id, db_col_text(st, "resource_id"), &teams,
                        &identity.teams_truncated);
     }
@@ -78,11 +86,15 @@ int web_app_put_identity(struct db *state, const char *lease_id, struct buf *out
     return rc;
 }
 
-#define SERVING_NODES_OF_LEASES(condition)                                                       \
+#define SERVING_NODES(sends_identity, condition)                                                \
     "SELECT DISTINCT coalesce(r.node_id, m.node_id) AS node_id FROM organization_resources r"    \
-    " LEFT JOIN egress_pool_members m ON m.pool_id = r.egress_pool_id WHERE r.identity = 1 AND"  \
-    " coalesce(r.node_id, m.node_id) IS NOT NULL AND EXISTS (SELECT 1 FROM"                      \
+    " LEFT JOIN egress_pool_members m ON m.pool_id = r.egress_pool_id WHERE " sends_identity     \
+    " AND coalesce(r.node_id, m.node_id) IS NOT NULL AND EXISTS (SELECT 1 FROM"                  \
     " service_channel_leases l WHERE l.resource_id = r.id" condition ") ORDER BY 1"
+#define SERVING_NODES_OF_LEASES(x, condition)                                                    \
+    ((x)->v->level < LEVEL_31                                                                    \
+         ? SERVING_NODES("r.identity = 1", condition)                                            \
+         : SERVING_NODES("(r.identity = 1 OR (r.has_roles AND r.protocol = 'kubernetes'))", condition))
 
 int web_app_tell_user(struct fsm_ctx *x, const struct told_row *row)
 {
@@ -90,7 +102,7 @@ int web_app_tell_user(struct fsm_ctx *x, const struct told_row *row)
     if (x->v->level < LEVEL_30) {
         return 0;
     }
-    return fsm_nodes_config(x, fsm_select(x->db, SERVING_NODES_OF_LEASES(" AND l.user_id = ?"),
+    return fsm_nodes_config(x, fsm_select(x->db, SERVING_NODES_OF_LEASES(x, " AND l.user_id = ?"),
                                           told_text(row, "user_id", user)));
 }
 
@@ -100,7 +112,7 @@ int web_app_tell_all(struct fsm_ctx *x, const struct told_row *row)
     if (x->v->level < LEVEL_30) {
         return 0;
     }
-    return fsm_nodes_config(x, db_prepare(x->db, SERVING_NODES_OF_LEASES("")));
+    return fsm_nodes_config(x, db_prepare(x->db, SERVING_NODES_OF_LEASES(x, "")));
 }
 
 /* --- keys --- */
