@@ -48,7 +48,8 @@ static const struct {
     {"grant",
      " id cluster_id organization_id subject_kind subject_id subject_name resource_id"
      " resource_name protocol expires_at hours approval ssh_logins record clipboard wireguard"
-     " access_rules max_session_ms max_session pattern labels parent_grant_id created_at "},
+     " access_rules max_session_ms max_session pattern labels parent_grant_id created_at "
+     "ssh_only "},
     {"who",
      " login user_id status subject_kind team_name resource_id resource_name grant_id applies state"
      " ssh_logins expires_at hours approval record access_rules wireguard max_session_ms "},

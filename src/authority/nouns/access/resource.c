@@ -24,11 +24,13 @@
 
 #define FSM_SQL_RESOURCE FSM_SQL_RESOURCE_("")
 #define FSM_SQL_RESOURCE_NOW FSM_SQL_RESOURCE_("r.local_allowed, r.purpose,")
-#define FSM_SQL_RESOURCE_30 \
+#define FSM_SQL_RESOURCE_30 FSM_SQL_RESOURCE_30_("")
+#define FSM_SQL_RESOURCE_31 FSM_SQL_RESOURCE_30_(" " SQL_CREDENTIAL_IGNORED " AS credential_ignored,")
+#define FSM_SQL_RESOURCE_30_(more) \
     FSM_SQL_RESOURCE_("r.local_allowed, r.purpose," WEB_APP_COLUMNS " coalesce(r.legacy_rdp_allowed, 0) AS" \
                       " legacy_rdp_allowed, coalesce(r.self_service, 0) AS self_service," \
                       " r.check_interval_ms, r.record, r.published_node_id IS NOT NULL AS" \
-                      " published, " SQL_LABELS_LIST("r.labels") " AS labels,")
+                      " published, " SQL_LABELS_LIST("r.labels") " AS labels," more)
 /* more: columns that are there from some level on. */
 #define FSM_SQL_RESOURCE_(more)                                                               \
     "SELECT r.id, r.cluster_id, nullif(r.organization_id, '') AS organization_id, r.name,"     \
@@ -661,7 +663,8 @@ ROWS(resources,
               " organization_id || '/' || name = ?1)) LIMIT 2",
           .by_part = PART_OF("organization_resources", "id")},
      .list = &resource_list,
-     .query = {{.level = LEVEL_30, .all = FSM_SQL_RESOURCE_30},
+     .query = {{.level = LEVEL_31, .all = FSM_SQL_RESOURCE_31},
+               {.level = LEVEL_30, .all = FSM_SQL_RESOURCE_30},
                {.level = LEVEL_29, .all = FSM_SQL_RESOURCE_NOW},
                {.level = LEVEL_ACCESS, .all = FSM_SQL_RESOURCE_("r.local_allowed,")},
                {.level = LEVEL_RESOURCES, .all = FSM_SQL_RESOURCE}});

@@ -1,6 +1,7 @@
 #include "authority/nouns/access/resource_credential.h"
 
 #include "authority/nouns/access/grants/evaluate.h"
+#include "authority/nouns/access/lease.h"
 #include "wire/credential.h"
 #include "wire/protocol.h"
 
@@ -28,13 +29,11 @@ int resource_credential_judge(struct prepare *p, const struct uuid *resource_id,
     return credential_judge(protocol, target, credential, p->em);
 }
 
-int resource_credential_apply(struct fsm_ctx *x, const char *resource_id, struct blob protocol,
-                              struct blob credential)
+/* Returns 1 if the column has changed. */
+static int store_has_roles(struct fsm_ctx *x, const char *resource_id, struct blob protocol,
+                           struct blob credential)
 {
     struct blob name;
-    if (x->v->level < LEVEL_31) {
-        return 0;
-    }
     struct db_stmt *st = fsm_select(
         x->db,
         "UPDATE organization_resources SET has_roles = nullif(?2, 0) WHERE"
@@ -42,7 +41,22 @@ int resource_credential_apply(struct fsm_ctx *x, const char *resource_id, struct
         resource_id);
     db_bind_int(st, protocol_family(protocol) != FAMILY_OTHER &&
                         credential_kind(credential, &name) != CREDENTIAL_NONE);
-    return db_run(st);
+    const int rc = db_run(st);
+    return rc != 0 ? rc : db_changes(x->db) > 0;
+}
+
+int resource_credential_apply(struct fsm_ctx *x, const char *resource_id, struct blob protocol,
+                              struct blob credential)
+{
+    const int rc = x->v->level < LEVEL_31 ? 0
+                                          : store_has_roles(x, resource_id, protocol, credential);
+    if (rc != 1) {
+        return rc;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db, "SELECT id FROM service_channel_leases WHERE resource_id = ? ORDER BY id",
+        resource_id);
+    return fsm_leases_end(x, st, "resource_changed");
 }
 
 /* The first release stored any credential for any protocol. Nodes have ignored those of MySQL and Kubernetes, and still must. */
@@ -52,15 +66,15 @@ int resource_credentials_upgrade(struct fsm_ctx *x)
         x->db, "SELECT id, protocol, credential_ref FROM organization_resources"
                " WHERE credential_ref IS NOT NULL ORDER BY id");
     int rc = 0, more = 0;
-    while (rc == 0 && (more = db_step(st)) == 1) {
+    while (rc >= 0 && (more = db_step(st)) == 1) {
         const struct blob protocol = blob_str(db_col_text(st, "protocol"));
         if (protocol_family(protocol) == FAMILY_POSTGRES) {
-            rc = resource_credential_apply(x, db_col_text(st, "id"), protocol,
-                                           blob_str(db_col_text(st, "credential_ref")));
+            rc = store_has_roles(x, db_col_text(st, "id"), protocol,
+                                 blob_str(db_col_text(st, "credential_ref")));
         }
     }
     db_done(st);
-    return more < 0 ? more : rc;
+    return more < 0 ? more : rc < 0 ? rc : 0;
 }
 
 _Static_assert(ROLE_TERM_LOGIN == 1 && ROLE_TERM_RECORD == 2, "the statement below has these bits");
@@ -70,6 +84,7 @@ _Static_assert(ROLE_TERM_LOGIN == 1 && ROLE_TERM_RECORD == 2, "the statement bel
 /* clang-format off */
 #define DEPENDENTS                                                                                     \
     "SELECT iif(organization_id = '', name, organization_id || '/' || name) AS name, protocol, record," \
+    SQL_CREDENTIAL_IGNORED " AS ignored,"                                                               \
     GRANT_WITH("g.record IS NOT NULL AND g.role_terms & 2") " AS recorded_grant,"                       \
     GRANT_WITH("g.ssh_logins <> 'none' AND g.role_terms & 1") " AS grant_with_roles"                    \
     " FROM organization_resources r WHERE r.id = ?1 AND r.has_roles IS NULL"
@@ -78,12 +93,15 @@ _Static_assert(ROLE_TERM_LOGIN == 1 && ROLE_TERM_RECORD == 2, "the statement bel
 static int check_dependents(struct fsm_ctx *x, struct db_stmt *row, bool of_grant)
 {
     const char *name = db_col_text(row, "name"), *grant = db_col_text(row, "recorded_grant");
+    const char
+        *remedy = db_col_int(row, "ignored") != 0
+                      ? "remove its ignored credential with --credential none and set it again"
+                      : "set --credential on the resource";
     if (!db_col_is_null(row, "record") || (of_grant && grant[0] != '\0')) {
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(recording_requires_credential),
                           "--record requires that %s has a credential, because the client's TLS "
-                          "would hide its requests; set --credential on the resource, or use "
-                          "--record off",
-                          name);
+                          "would hide its requests; use --record off, or %s",
+                          name, remedy);
     }
     if (grant[0] != '\0') {
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(credential_required_by_grant),
@@ -92,11 +110,14 @@ static int check_dependents(struct fsm_ctx *x, struct db_stmt *row, bool of_gran
                           name, grant);
     }
     if (!db_col_is_null(row, "grant_with_roles")) {
-        fsm_warn(
-            x,
-            "the --login of grant %s has no effect, because %s has no credential and its users "
-            "log in by themselves: run `rap resource set %s --credential file:NAME`",
-            db_col_text(row, "grant_with_roles"), name, name);
+        fsm_warn(x,
+                 "the --login of grant %s has no effect, because the users of %s log in with their "
+                 "own credentials; to enforce it, %s",
+                 db_col_text(row, "grant_with_roles"), name, remedy);
+    } else if (db_col_int(row, "ignored") != 0 && !of_grant) {
+        fsm_warn(x,
+                 "the credential of %s dates from a release that could not use it; to use it, %s",
+                 name, remedy);
     }
     return 0;
 }

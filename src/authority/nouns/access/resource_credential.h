@@ -6,10 +6,15 @@
 
 #include "authority/state/prepare.h"
 
+/* SQL: whether the resource r has a credential that an earlier release stored but could not use. */
+#define SQL_CREDENTIAL_IGNORED \
+    "(r.credential_ref IS NOT NULL AND r.has_roles IS NULL AND r.protocol IN ('kubernetes', 'mysql', 'mariadb'))"
+
 /* Checks the credential of a new resource or of a change. A combination that the resource already has is always accepted. */
 int resource_credential_judge(struct prepare *p, const struct uuid *resource_id,
                               struct blob protocol, struct blob target, struct blob credential);
-/* Updates has_roles for a new resource, or after a change of its protocol or credential. */
+/* Updates has_roles for a new resource, or after a change of its protocol or credential. A change of the column ends the
+ * leases, because their open connections have logged in the other way. */
 int resource_credential_apply(struct fsm_ctx *x, const char *resource_id, struct blob protocol,
                               struct blob credential);
 /* Fills in has_roles at the raise to level 31. */

@@ -40,14 +40,23 @@
     " f.id = g.subject_id LEFT JOIN organization_resources w ON g.subject_kind = 'network' AND" \
     " w.id = g.subject_id LEFT JOIN organization_resources r ON r.id = g.resource_id"
 #define FSM_SQL_GRANT_29 FSM_SQL_GRANT_WITH("coalesce(g.pattern, r.name)", "")
-#define FSM_SQL_GRANT_30 \
+#define FSM_SQL_GRANT_30_WITH(more) \
     FSM_SQL_GRANT_WITH(FSM_GRANT_TARGET, ", g.access_rules, g.wireguard, g.name, g.pattern, g.parent_grant_id, " \
                        "(SELECT name FROM teams WHERE id = g.reviewers_team_id) AS reviewers, " \
-                       SQL_LABELS_LIST("g.selector") " AS labels, " FSM_GRANT_MAX_SESSION)
+                       SQL_LABELS_LIST("g.selector") " AS labels, " FSM_GRANT_MAX_SESSION more)
+#define FSM_SQL_GRANT_30 FSM_SQL_GRANT_30_WITH("")
+/* The options that the grant has without their bits of enum role_term, where that can matter. */
+#define FSM_SQL_GRANT_31                                                                             \
+    FSM_SQL_GRANT_30_WITH(                                                                           \
+        ", CASE WHEN coalesce(r.protocol, '') NOT IN ('ssh', 'vnc', 'rdp') THEN nullif(trim("        \
+        "iif(g.ssh_logins <> 'none' AND coalesce(g.role_terms, 0) & 1 = 0, 'login', '') ||"          \
+        " iif(g.record IS NOT NULL AND coalesce(g.role_terms, 0) & 2 = 0, ',record', ''), ','), '')" \
+        " END AS ssh_only")
 
 static const char *sql_grant(const struct fsm_ctx *x)
 {
-    return x->v->level >= LEVEL_30   ? FSM_SQL_GRANT_30 " WHERE g.id = ?"
+    return x->v->level >= LEVEL_31   ? FSM_SQL_GRANT_31 " WHERE g.id = ?"
+           : x->v->level >= LEVEL_30 ? FSM_SQL_GRANT_30 " WHERE g.id = ?"
            : x->v->level >= LEVEL_29 ? FSM_SQL_GRANT_29 " WHERE g.id = ?"
                                      : FSM_SQL_GRANT " WHERE g.id = ?";
 }
@@ -80,6 +89,9 @@ int grant_describe(struct fsm_ctx *x, const char *id, struct fsm_json *j,
         if (db_col_text(st, texts_if_set[i])[0] != '\0') {
             fsm_json_text(j, texts_if_set[i], db_col_text(st, texts_if_set[i]));
         }
+    }
+    if (rc == 1 && x->v->level >= LEVEL_31 && !db_col_is_null(st, "ssh_only")) {
+        fsm_json_text(j, "ssh_only", db_col_text(st, "ssh_only"));
     }
     if (rc == 1 && x->v->level >= LEVEL_30 && db_col_int(st, "expires_at") != 0) {
         fsm_json_int(j, "expires_at", db_col_int(st, "expires_at"));
@@ -590,6 +602,7 @@ ROWS(
              .by_name_30 = GRANT_BY_NAME,
              .by_part = PART_OF("access_grants", "id")},
     .list = &grant_list,
-    .query = {{.level = LEVEL_30, .all = FSM_SQL_GRANT_30},
+    .query = {{.level = LEVEL_31, .all = FSM_SQL_GRANT_31},
+              {.level = LEVEL_30, .all = FSM_SQL_GRANT_30},
               {.level = LEVEL_29, .all = FSM_SQL_GRANT_29},
               {.level = LEVEL_ACCESS, .all = FSM_SQL_GRANT}});
