@@ -162,6 +162,9 @@ static void add_options(enum policy_kind kind, const struct method *m)
         if (f->in != METHOD_BODY || strcmp(f->name, "name") == 0) {
             continue;
         }
+        if (m == METHOD(resource, create) && strcmp(f->name, "record") == 0) {
+            continue; /* Release 0.2.0 has the option only in the set method. */
+        }
         const struct policy_key derived = key_of_option(kind, f);
         struct policy_key *key = add_key(s, &derived);
         if (key != NULL) {

@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "pki/pki.h"
 #include "wire/nouns/grant.h"
+#include "wire/protocol.h"
 
 #define NAME_STEM_MAX 50
 
@@ -16,10 +17,16 @@ char *policy_grant_identity(const struct policy_object *grant)
                      policy_value(grant, "resource"), policy_value(grant, "labels"));
 }
 
-static const char *accounts_of_grant(const struct policy_object *grant)
+bool policy_resource_has_roles(const struct policy_object *resource)
+{
+    return resource->kind == POLICY_RESOURCE && policy_value(resource, "credential")[0] != '\0' &&
+           protocol_family(blob_str(policy_value(resource, "protocol"))) != FAMILY_OTHER;
+}
+
+static const char *accounts_of_grant(const struct policy_object *grant, bool has_roles)
 {
     const char *login = policy_value(grant, "login"), *user = policy_value(grant, "user");
-    return login[0] != '\0' ? login : user[0] != '\0' ? user : "*";
+    return login[0] != '\0' ? login : has_roles ? "none" : user[0] != '\0' ? user : "*";
 }
 
 bool policy_grants_overlap(const struct policy_objects *cluster, const struct policy_object *a,
@@ -28,11 +35,13 @@ bool policy_grants_overlap(const struct policy_objects *cluster, const struct po
     const struct policy_object *resource = policy_objects_find(cluster, POLICY_RESOURCE,
                                                                policy_value(a, "resource"));
     struct blob account, other;
-    if (resource != NULL && strcmp(policy_value(resource, "protocol"), "ssh") != 0) {
+    const bool has_roles = resource != NULL && policy_resource_has_roles(resource);
+    if (resource != NULL && !has_roles && strcmp(policy_value(resource, "protocol"), "ssh") != 0) {
         return true;
     }
-    for (const char *rest = accounts_of_grant(a); policy_set_next(&rest, &account);) {
-        for (const char *others = accounts_of_grant(b); policy_set_next(&others, &other);) {
+    for (const char *rest = accounts_of_grant(a, has_roles); policy_set_next(&rest, &account);) {
+        for (const char *others = accounts_of_grant(b, has_roles);
+             policy_set_next(&others, &other);) {
             if (blob_equal(account, other)) {
                 return true;
             }

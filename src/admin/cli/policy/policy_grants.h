@@ -21,4 +21,7 @@ void policy_grants_read_reviewers(struct policy_objects *files,
                                   const struct policy_objects *cluster);
 void policy_grants_write_reviewers(struct policy_objects *cluster);
 
+/* Whether the object is a database or a Kubernetes cluster with a credential, so that grants can name roles or groups. */
+bool policy_resource_has_roles(const struct policy_object *resource);
+
 #endif

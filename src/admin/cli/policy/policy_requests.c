@@ -1,6 +1,7 @@
 #include "admin/cli/policy/policy_requests.h"
 
 #include "admin/cli/cli_util.h"
+#include "admin/cli/policy/policy_grants.h"
 #include "json/json.h"
 #include "wire/node_msg.h"
 
@@ -140,6 +141,15 @@ const char *policy_fixed_key(const struct policy_object *current,
     return site_to_site && is_retargeted(current, wanted) ? "resource" : NULL;
 }
 
+/* The grants whose --record requires the credential must change first. */
+static void request_credential_removal(struct policy_requests *r, const char *id)
+{
+    struct request q;
+    request_begin(&q, METHOD(resource, set));
+    request_text(&q, "credential_ref", blob_str("none"));
+    request_end(r, PHASE_REMOVE_ITEMS, &q, id);
+}
+
 static void request_set(struct policy_requests *r, const struct policy_object *current,
                         const struct policy_object *wanted, const char *id)
 {
@@ -158,6 +168,10 @@ static void request_set(struct policy_requests *r, const struct policy_object *c
             put_option(&q, key->set, value == NULL ? "*" : value);
         } else if (key->update != POLICY_BY_SET || policy_value_equal(current, wanted, i)) {
             continue;
+        } else if (value == NULL && strcmp(key->name, "credential") == 0 &&
+                   policy_resource_has_roles(current) && !differs(current, wanted, "protocol") &&
+                   !differs(current, wanted, "target")) {
+            request_credential_removal(r, id);
         } else if (value == NULL && s->has_unset && key->type != POLICY_FLAG) {
             buf_addf(&unset, "%s\n", key->reset);
         } else if (value != NULL || key->reset[0] != '\0') {

@@ -105,6 +105,10 @@ static void describe_grant(const struct policy_object *grant, const struct acces
             policy_value_set(&terms, login_key, text.len == 0 ? "none" : buf_cstr(&text));
         }
         buf_clear(&text);
+    } else if (part->accounts[0] != '\0') {
+        put_accounts(part->accounts, "", &text);
+        policy_value_set(&terms, login_key, buf_cstr(&text));
+        buf_clear(&text);
     }
     policy_object_format(&terms, &text);
     buf_add_str(out, part->state == GRANT_REQUESTABLE ? "request" : "allow");
@@ -183,8 +187,12 @@ static int run_test(const struct access_state *s, const struct policy_test *t, s
     if (rc == -ERR_NOT_FOUND) {
         rc = errmsg_set(&ret->detail, 0, "there is no %s %s", policy_schema_of(kind)->noun,
                         subject);
-    } else if (rc == 0 && t->login.len > 0 && r.facts.resource.kind != RESOURCE_SSH) {
-        rc = errmsg_set(&ret->detail, 0, "%s is not an SSH resource, so it has no accounts", name);
+    } else if (rc == 0 && t->login.len > 0 && r.facts.resource.kind != RESOURCE_SSH &&
+               !resource_has_roles(r.facts.resource.kind)) {
+        rc = errmsg_set(&ret->detail, 0,
+                        "%s is not an SSH resource, nor a database or Kubernetes cluster with a "
+                        "credential, so it has no accounts",
+                        name);
     } else if (rc == 0) {
         explain_verdict(s, &r.decision, ret);
     }
