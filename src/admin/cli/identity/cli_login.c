@@ -210,24 +210,46 @@ static bool as_administrator(const struct cli *c)
             context_find(NULL, &(struct context){.name = ""}, &ERRMSG_INIT) == 0);
 }
 
+/* Whether a resource has a value for this key. Of the accounts, only groups and roles count. */
+static bool needs_column(struct blob rows, uint32_t count, const char *key)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, rows);
+    for (uint32_t i = 0; i < count && r.err == 0; i++) {
+        char protocol[PROTOCOL_MAX_BYTES + 1];
+        const struct blob row = mp_skip(&r);
+        mp_find_str(row, "protocol", protocol, sizeof protocol);
+        if (mp_find(row, key).len > 1 && strcmp(protocol, "ssh") != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void use_show_resources(struct cli *c, struct blob doc)
 {
-    static const struct out_col cols[] = {
+    static const struct out_col usual[] = {
         {"RESOURCE", "name", OUT_TEXT},     {"PROTOCOL", "protocol", OUT_TEXT},
         {"ALIAS", "alias", OUT_TEXT},       {"ORGANIZATION", "organization_id", OUT_TEXT},
         {"EXPIRES", "expires_at", OUT_AGE}, {"SCHEDULE", "hours", OUT_TEXT},
         {"APPROVAL", "approval", OUT_TEXT}, {"ACCESS", "verdict", OUT_TEXT},
-        {"TO", "access_rules", OUT_TEXT},
     };
+    static const struct out_col optional[] = {{"TO", "access_rules", OUT_TEXT},
+                                              {"LOGINS", "ssh_logins", OUT_TEXT},
+                                              {"ON REQUEST", "requestable_accounts", OUT_TEXT}};
+    struct out_col cols[ARRAY_SIZE(usual) + ARRAY_SIZE(optional)];
+    size_t shown = ARRAY_SIZE(usual);
     struct mp_reader r;
     mp_reader_init(&r, mp_find(doc, "resources"));
-    uint32_t n = mp_get_array(&r, UINT32_MAX);
+    const uint32_t n = mp_get_array(&r, UINT32_MAX);
     const struct blob rows = blob_of(r.p, (size_t)(r.end - r.p));
-    bool has_rules = false; /* the last column is shown only then */
-    for (uint32_t i = 0; i < n && r.err == 0 && !has_rules; i++) {
-        has_rules = mp_find(mp_skip(&r), "access_rules").len > 0;
+    memcpy(cols, usual, sizeof usual);
+    for (size_t i = 0; i < ARRAY_SIZE(optional); i++) {
+        if (needs_column(rows, n, optional[i].key)) {
+            cols[shown++] = optional[i];
+        }
     }
-    out_table(c, cols, ARRAY_SIZE(cols) - (has_rules ? 0 : 1), rows, n,
+    out_table(c, cols, shown, rows, n,
               "You have no grants. Ask an administrator to run `rap grant create`.");
 }
 

@@ -228,9 +228,9 @@ static int check_login_option(struct cli *c)
     }
     while (logins != NULL) {
         const size_t len = strcspn(logins, ",");
-        if (!ssh_login_is_valid(blob_of(logins, len))) {
+        if (!role_name_is_valid(blob_of(logins, len))) {
             return cli_usage(c, "for example --login deploy,root",
-                             "--login: expected a list of Unix accounts, or none");
+                             "--login: expected a list of Unix accounts, groups or roles, or none");
         }
         logins = logins[len] == ',' ? logins + len + 1 : NULL;
     }
