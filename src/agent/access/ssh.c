@@ -46,6 +46,9 @@ struct blob lease_ssh_logins(const struct config_lease *l, struct blob wanted,
                              char memory[SSH_LOGINS_MAX_BYTES + 1])
 {
     const int64_t now_ms = clock_wall_ms();
+    if (lease_family(l) != FAMILY_OTHER) {
+        return blob_str(""); /* its grants name groups or roles */
+    }
     if (l->grants.count > 0) {
         const struct lease_use use = {
             .opened_at_ms = now_ms, .record = RECORD_MUST, .account = wanted};
@@ -68,7 +71,7 @@ static bool admits(const struct session *s, struct blob login, struct blob key)
         !pki_equal(key, blob_of(s->ssh_key, sizeof s->ssh_key)) ||
         lease_find(a->cfg.config(a->cfg.data), &(struct lease_wanted){.id = &s->lease_id}, now_ms,
                    &l) != 0 ||
-        !config_lease_is_served(&l)) {
+        !config_lease_is_served(&l) || lease_family(&l) != FAMILY_OTHER) {
         return false;
     }
     return l.grants.count > 0 ? lease_grants_cover(l.grants, &use, now_ms, now_ms) == COVER_APPLIES
