@@ -26,8 +26,15 @@ static void draw_schedule(struct prng *rng, struct access_grant *g)
 
 static void change_one_term(struct prng *rng, int64_t now_ms, struct access_grant *g)
 {
-    static const char *const logins[] = {"",         "none",    "dev",         "root",
-                                         "dev,root", "devs,de", "root,ana,dev"};
+    static const char *const logins[] = {"",
+                                         "none",
+                                         "dev",
+                                         "root",
+                                         "dev,root",
+                                         "devs,de",
+                                         "root,ana,dev",
+                                         MODEL_GROUP,
+                                         ("dev," MODEL_GROUP)};
     static const char *const rules[] = {"", "10.20.3.0/24:22", "10.20.4.7 [fd00:1::7]:22"};
     static const int64_t sessions[] = {ACCESS_NEVER, MODEL_HOUR_MS, 2 * MODEL_HOUR_MS,
                                        12 * MODEL_HOUR_MS, MODEL_WEEK_MS};
@@ -42,6 +49,7 @@ static void change_one_term(struct prng *rng, int64_t now_ms, struct access_gran
         TEAM,
         TEMPORARY,
         APPROVAL,
+        ROLE_TERMS,
         WIREGUARD
     };
     switch ((enum term)prng_below(rng, WIREGUARD + 1)) {
@@ -75,6 +83,9 @@ static void change_one_term(struct prng *rng, int64_t now_ms, struct access_gran
         case APPROVAL:
             g->approval = !g->approval;
             break;
+        case ROLE_TERMS:
+            g->role_terms = (unsigned)prng_below(rng, ROLE_TERMS_ALL + 1);
+            break;
         case WIREGUARD:
             g->excludes_wireguard = !g->excludes_wireguard;
             break;
@@ -93,6 +104,7 @@ static void draw_grants(struct prng *rng, struct drawn_case *c)
         *g = (struct access_grant){.hours = "",
                                    .ssh_logins = "",
                                    .access_rules = "",
+                                   .role_terms = ROLE_TERMS_ALL,
                                    .expires_at_ms = ACCESS_NEVER,
                                    .max_session_ms = ACCESS_NEVER};
         if (i > 0 && prng_below(rng, 2) == 0) {
@@ -107,9 +119,10 @@ static void draw_grants(struct prng *rng, struct drawn_case *c)
 
 void access_case_draw(struct prng *rng, struct drawn_case *ret)
 {
-    static const enum resource_kind kinds[] = {RESOURCE_SSH,     RESOURCE_SSH,     RESOURCE_SSH,
-                                               RESOURCE_DESKTOP, RESOURCE_DESKTOP, RESOURCE_SUBNET,
-                                               RESOURCE_OTHER};
+    static const enum resource_kind kinds[] = {
+        RESOURCE_SSH,      RESOURCE_SSH,    RESOURCE_SSH,        RESOURCE_DESKTOP,
+        RESOURCE_DESKTOP,  RESOURCE_SUBNET, RESOURCE_KUBERNETES, RESOURCE_DATABASE,
+        RESOURCE_DATABASE, RESOURCE_OTHER};
     static const char *const accounts[] = {NULL, "", "", "dev", "root", "ana", "de", "dev,root"};
     static const char *const organizations[] = {"", "acme", "globex"};
     struct access_question *q = &ret->question;
@@ -274,9 +287,9 @@ void access_case_describe(const struct access_case *c, const struct access_quest
         buf_addf(out,
                  "grant %s: login \"%s\", hours \"%s\", to \"%.40s\", expires in %lld, max session "
                  "%lld, record %d, "
-                 "clipboard %u%s%s%s%s\n",
+                 "clipboard %u, role terms %u%s%s%s%s\n",
                  g->id, g->ssh_logins, g->hours, g->access_rules, offset_ms(q, g->expires_at_ms),
-                 (long long)g->max_session_ms, (int)g->record, g->clipboard_shut,
+                 (long long)g->max_session_ms, (int)g->record, g->clipboard_shut, g->role_terms,
                  g->of_team ? ", of a team" : "", g->temporary ? ", temporary" : "",
                  g->approval ? ", approval" : "", g->excludes_wireguard ? ", no WireGuard" : "");
     }

@@ -43,11 +43,12 @@ static void note_approved_terms(const struct grant_part *p, struct approved_term
     ret->clipboard_shut = p->clipboard_shut;
 }
 
-static bool exceeds_approval(const struct grant_part *p, const struct approved_terms *a)
+static bool exceeds_approval(enum resource_kind kind, const struct grant_part *p,
+                             const struct approved_terms *a)
 {
     return p != NULL &&
-           (!model_has_accounts(a->accounts, p->accounts) || p->grant->record < a->record ||
-            (a->clipboard_shut & ~p->clipboard_shut) != 0 ||
+           (!model_covers_accounts(kind, a->accounts, p->accounts) ||
+            p->grant->record < a->record || (a->clipboard_shut & ~p->clipboard_shut) != 0 ||
             (a->access_rules[0] != '\0' && strcmp(a->access_rules, p->grant->access_rules) != 0));
 }
 
@@ -130,6 +131,7 @@ static bool is_revoked_by(const struct access_world *world, const struct world_s
     const struct world_resource *before = &world->before->resources[l->resource],
                                 *after = &world->facts->resources[l->resource];
     return is_step(step, "lease.revoke", l->id) ||
+           (is_step(step, "resource.set", NULL) && before->terms.kind != after->terms.kind) ||
            (after->target[0] == '\0' && strcmp(before->node_id, after->node_id) != 0) ||
            (after->terms.record == RECORD_MUST && before->terms.record != RECORD_MUST);
 }
@@ -146,7 +148,7 @@ static void check_continuity(struct access_world *world, const struct world_step
                               world->facts->resources[old.resource].node_id) != 0;
     decide_lease(world->facts, &old, step->at_ms, &c, &after);
     if (moved || is_step(step, "access.revoke", old.id) ||
-        exceeds_approval(find_own_grant(&after, &old), &old.approved)) {
+        exceeds_approval(c.facts.resource.kind, find_own_grant(&after, &old), &old.approved)) {
         WORLD_EXPECT(world, &c, l == NULL || l->approved_until_ms <= step->at_ms,
                      "lease %s keeps its approval", old.id);
         old.approved_until_ms = 0;
@@ -189,6 +191,7 @@ struct allowance {
 struct allowances {
     struct allowance items[MODEL_GRANTS_MAX];
     size_t count;
+    enum resource_kind kind;
 };
 
 /* A lease in the configurations of both ends. */
@@ -220,7 +223,8 @@ static void read_model(const struct model_answer *m, const struct told_lease *t,
             (t->kind != RESOURCE_DESKTOP || permits_desktop)) {
             add_allowance(ret, blob_str(p->accounts), blob_str(p->grant->access_rules),
                           p->grant->max_session_ms,
-                          t->kind == RESOURCE_SSH ? p->record : RECORD_OFF);
+                          t->kind == RESOURCE_SSH || resource_has_roles(t->kind) ? p->record
+                                                                                 : RECORD_OFF);
         }
     }
 }
@@ -247,6 +251,10 @@ static void read_older_fields(const struct told_lease *t, int64_t at_ms, struct 
 {
     const struct config_lease *l = &t->serving;
     char ends[SSH_LOGINS_MAX_BYTES + 1], *rest = NULL;
+    if ((l->serves_if & (LEASE_FEATURE_KUBERNETES | LEASE_FEATURE_DATABASE)) != 0) {
+        ret->count = 0;
+        return;
+    }
     if (t->kind == RESOURCE_SUBNET && l->serves_restricted) {
         read_listed_grants(l, at_ms, ret);
         return;
@@ -271,7 +279,7 @@ static bool allows_account(const struct allowances *all, const struct allowance 
     for (const struct allowance *a = all->items; a < all->items + all->count; a++) {
         if (a->max_session_ms >= terms->max_session_ms && a->record <= terms->record &&
             (a->access_rules.len == 0 || blob_equal(a->access_rules, terms->access_rules)) &&
-            model_has_accounts(a->accounts, account)) {
+            model_covers_accounts(all->kind, a->accounts, account)) {
             return true;
         }
     }
@@ -298,7 +306,7 @@ static bool allows_all(const struct allowances *all, const struct allowances *wa
 static void check_configuration_at(struct access_world *world, const struct world_lease *l,
                                    const struct told_lease *t, struct drawn_case *c, int64_t at_ms)
 {
-    struct allowances model, listed, older;
+    struct allowances model = {.kind = t->kind}, listed = model, older = model;
     struct model_answer m;
     const long long in_ms = at_ms - world->w->now_ms;
     if (in_ms < 0 || at_ms >= l->expires_at_ms) {

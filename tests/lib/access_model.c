@@ -60,6 +60,13 @@ bool model_has_accounts(const char *list, const char *wanted)
     return strstr(all, first) != NULL && (comma == NULL || model_has_accounts(list, comma + 1));
 }
 
+bool model_covers_accounts(enum resource_kind kind, const char *list, const char *wanted)
+{
+    const bool lacks_default_role = kind == RESOURCE_DATABASE && wanted[0] == '\0' &&
+                                    list[0] != '\0';
+    return !lacks_default_role && model_has_accounts(list, wanted);
+}
+
 int64_t model_lease_life_ms(const struct access_grant *g)
 {
     return g->max_session_ms != ACCESS_NEVER ? g->max_session_ms : 8 * MODEL_HOUR_MS;
@@ -95,9 +102,13 @@ static void judge_grant(const struct access_case *c, const struct access_questio
 {
     const bool ssh = c->resource.kind == RESOURCE_SSH,
                desktop = c->resource.kind == RESOURCE_DESKTOP;
+    const bool roles = c->resource.kind == RESOURCE_KUBERNETES ||
+                       c->resource.kind == RESOURCE_DATABASE;
+    const bool ignores_record = roles && (g->role_terms & ROLE_TERM_RECORD) == 0;
     const bool wireguard = q->device.kind == DEVICE_WIREGUARD;
     const bool must = g->record == RECORD_MUST || c->resource.record == RECORD_MUST;
-    const bool tries = g->record == RECORD_TRY || c->resource.record == RECORD_TRY;
+    const bool tries = (g->record == RECORD_TRY && !ignores_record) ||
+                       c->resource.record == RECORD_TRY;
     const bool keyless = ssh && !c->resource.self_service && !wireguard &&
                          q->device.organization[0] == '\0';
     *p = (struct grant_part){.grant = g, .expires_at_ms = g->expires_at_ms};
@@ -105,7 +116,20 @@ static void judge_grant(const struct access_case *c, const struct access_questio
         (void)snprintf(p->accounts, sizeof p->accounts, "%s",
                        g->ssh_logins[0] == '\0' ? c->subject.own_account : g->ssh_logins);
     }
-    p->record = must ? RECORD_MUST : tries && (ssh || desktop) ? RECORD_TRY : RECORD_OFF;
+    if (keyless) { /* The cases have one name that is no Unix account, and it is always the last. */
+        char *group = strstr(p->accounts, MODEL_GROUP);
+        if (group != NULL) {
+            group[group == p->accounts ? 0 : -1] = '\0';
+        }
+    } else if (roles && (g->role_terms & ROLE_TERM_LOGIN) != 0 &&
+               strcmp(g->ssh_logins, "none") != 0) {
+        (void)snprintf(p->accounts, sizeof p->accounts, "%s", g->ssh_logins);
+    }
+    const bool excluded = (wireguard && g->excludes_wireguard) ||
+                          (roles && p->accounts[0] != '\0' && q->device.organization[0] != '\0');
+    const bool recordable = desktop || (ssh && !wireguard) ||
+                            (roles && !(ignores_record && g->record == RECORD_MUST));
+    p->record = must ? RECORD_MUST : tries && (ssh || desktop || roles) ? RECORD_TRY : RECORD_OFF;
     p->clipboard_shut = desktop ? g->clipboard_shut : 0;
     const bool approved = g->approval && is_held_grant(q, p) && q->now_ms < q->approved_until_ms;
     if (approved) {
@@ -115,8 +139,8 @@ static void judge_grant(const struct access_case *c, const struct access_questio
     p->ends_ms = find_end(p, q, q->now_ms);
     const bool needs_browser = desktop && (must || p->clipboard_shut != 0);
     p->state = q->now_ms >= g->expires_at_ms                       ? GRANT_EXPIRED
-               : wireguard && g->excludes_wireguard                ? GRANT_EXCLUDES_DEVICE
-               : must && !desktop && !(ssh && !wireguard)          ? GRANT_CANNOT_RECORD
+               : excluded                                          ? GRANT_EXCLUDES_DEVICE
+               : must && !recordable                               ? GRANT_CANNOT_RECORD
                : needs_browser && q->device.kind != DEVICE_BROWSER ? GRANT_REQUIRES_BROWSER
                : !q->ignore_hours && !model_is_open(g->hours, g->zone_rule, q->now_ms)
                    ? GRANT_OUTSIDE_HOURS
@@ -147,11 +171,12 @@ static bool comes_before(const struct grant_part *a, const struct grant_part *b)
     return strcmp(x->id, y->id) < 0;
 }
 
-static bool adds_something(const struct grant_part *p, const struct grant_part *to)
+static bool adds_something(enum resource_kind kind, const struct grant_part *p,
+                           const struct grant_part *to)
 {
     const struct access_grant *g = p->grant, *other = to->grant;
     return p->expires_at_ms > to->expires_at_ms || g->max_session_ms > other->max_session_ms ||
-           p->record < to->record || !model_has_accounts(to->accounts, p->accounts) ||
+           p->record < to->record || !model_covers_accounts(kind, to->accounts, p->accounts) ||
            (other->hours[0] != '\0' &&
             (strcmp(g->hours, other->hours) != 0 || !blob_equal(g->zone_rule, other->zone_rule))) ||
            (other->access_rules[0] != '\0' && strcmp(g->access_rules, other->access_rules) != 0);
@@ -167,7 +192,7 @@ static enum grant_state join_lease(const struct access_case *c, const struct acc
         return GRANT_SHADOWED;
     }
     for (const struct grant_part *m = d->parts; m < d->parts + d->count; m++) {
-        if (m->in_lease && !adds_something(p, m)) {
+        if (m->in_lease && !adds_something(c->resource.kind, p, m)) {
             return GRANT_REDUNDANT;
         }
         if (m->in_lease || m == p) {

@@ -37,6 +37,10 @@ void model_decide(const struct access_case *c, const struct access_question *q,
 
 /* Whether the list "dev,root" has every account of the list `wanted`. */
 bool model_has_accounts(const char *list, const char *wanted);
+/* The same, except that no role of a database includes its default role. */
+bool model_covers_accounts(enum resource_kind kind, const char *list, const char *wanted);
+/* A valid group or role, which is no valid Unix account. */
+#define MODEL_GROUP "ops$"
 bool model_is_open(const char *schedule, struct blob zone_rule, int64_t at_ms);
 int64_t model_lease_life_ms(const struct access_grant *g);
 

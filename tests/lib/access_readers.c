@@ -119,7 +119,8 @@ static const struct access_decision *ask_model(struct comparison *x, const char 
 
 static size_t count_accounts(const struct comparison *x)
 {
-    return x->c.facts.resource.kind == RESOURCE_SSH ? ARRAY_SIZE(probed_accounts) : 1;
+    const enum resource_kind kind = x->c.facts.resource.kind;
+    return kind == RESOURCE_SSH || resource_has_roles(kind) ? ARRAY_SIZE(probed_accounts) : 1;
 }
 
 static const char *name_state(const struct comparison *x, const struct grant_part *p)

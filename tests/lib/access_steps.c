@@ -89,7 +89,8 @@ enum grant_term {
 /* Each option begins with a comma. A policy file takes the same JSON, except for one key and the lists of accounts. */
 static void put_term(const struct draw *d, enum grant_term term, bool in_policy)
 {
-    static const char *const logins[] = {"dev", "root", "dev,root", "ops", "none"};
+    static const char *const logins[] = {"dev", "root", "dev,root",
+                                         "ops", "none", ("dev," MODEL_GROUP)};
     static const char *const clipboards[] = {"in", "out", "none"};
     static const char *const sessions[] = {"1h", "2h", "12h"};
     const int64_t now_ms = d->step->at_ms;
@@ -132,15 +133,21 @@ static void put_term(const struct draw *d, enum grant_term term, bool in_policy)
     }
 }
 
+static bool can_have_roles(const struct world_resource *r)
+{
+    return strcmp(r->name, "db") == 0 || strcmp(r->name, "kube") == 0;
+}
+
 /* r is NULL for a wildcard or a label. */
 static bool term_suits(enum grant_term term, const struct world_resource *r)
 {
     const bool ssh = r == NULL || r->terms.kind == RESOURCE_SSH;
     const bool desktop = r == NULL || r->terms.kind == RESOURCE_DESKTOP;
-    return term == TERM_LOGIN       ? ssh
+    const bool roles = r != NULL && can_have_roles(r);
+    return term == TERM_LOGIN       ? ssh || roles
            : term == TERM_RULES     ? r != NULL && strcmp(r->name, "office") == 0
            : term == TERM_CLIPBOARD ? desktop
-           : term == TERM_RECORD    ? ssh || desktop
+           : term == TERM_RECORD    ? ssh || desktop || roles
                                     : true;
 }
 
@@ -297,7 +304,11 @@ static void draw_resource_change(const struct draw *d)
                                            "\"record\": \"try\"",   "\"record\": \"must\"",
                                            "\"node\": \"gateway\"", "\"node\": \"host\""};
     const struct world_resource *r = draw_resource(d);
-    if (r->node_id[0] != '\0' && one_in(d, 2)) {
+    if (can_have_roles(r) && one_in(d, r->terms.kind == RESOURCE_OTHER ? 1 : 6)) {
+        begin_step(d, "resource.set", r->name);
+        put_json(d, "{\"credential_ref\": \"%s\"}",
+                 r->terms.kind == RESOURCE_OTHER ? "file:secret" : "none");
+    } else if (r->node_id[0] != '\0' && one_in(d, 2)) {
         begin_step(d, "resource.set", r->name);
         put_json(d, "{%s}", ONE_OF(d->rng, settings));
     } else {

@@ -40,8 +40,8 @@ static const struct {
     enum resource_kind kind;
 } resource_rows[WORLD_RESOURCES] = {
     {"web1", RESOURCE_SSH},      {"desk", RESOURCE_DESKTOP},  {"office", RESOURCE_SUBNET},
-    {"acme/web2", RESOURCE_SSH}, {"db", RESOURCE_OTHER},      {"acme/shell", RESOURCE_SSH},
-    {"wiki", RESOURCE_OTHER},    {"branch", RESOURCE_SUBNET},
+    {"acme/web2", RESOURCE_SSH}, {"db", RESOURCE_DATABASE},   {"acme/shell", RESOURCE_SSH},
+    {"wiki", RESOURCE_OTHER},    {"branch", RESOURCE_SUBNET}, {"acme/kube", RESOURCE_KUBERNETES},
 };
 
 #define ENDS(hours) .ends_ms = (FSM_T0 + (hours) * FSM_HOUR)
@@ -101,7 +101,10 @@ static void create_nodes_and_resources(struct access_world *world)
          "{\"name\":\"desk\",\"protocol\":\"vnc\",\"node\":\"host\",\"target_ref\":\"desk:5900\"}"},
         {"resource.create", "",
          "{\"name\":\"db\",\"protocol\":\"postgres\",\"node\":\"host\",\"target_ref\":\"db:"
-         "5432\"}"},
+         "5432\",\"credential_ref\":\"file:db\"}"},
+        {"resource.create", "",
+         "{\"name\":\"kube\",\"protocol\":\"kubernetes\",\"node\":\"host\",\"organization_id\":"
+         "\"acme\"}"},
         {"resource.create", "", "{\"name\":\"wiki\",\"protocol\":\"http\",\"node\":\"host\"}"},
         {"pool.create", "", "{\"name\":\"lent\"}"},
         {"pool.add", "lent", "{\"node\":\"host\"}"},
@@ -128,6 +131,7 @@ static void create_nodes_and_resources(struct access_world *world)
                             "ref\":\"10.1.0.1\"}"));
     if (fsm_level(w->fsm) >= LEVEL_31) {
         fsm_request_must(w, "vpn.set", "office", WORLD_IPV6_PREFIX);
+        fsm_request_must(w, "resource.set", "kube", "{\"credential_ref\":\"file:kube\"}");
     }
     fsm_must(w, gateway_report(w, &(struct gateway_report){.node = NODE_GATEWAY}));
     pki_key_free(boss.key);
@@ -273,23 +277,26 @@ static void load_subjects(struct db *db, struct world_facts *f)
     }
 }
 
-static void load_resources(struct db *db, struct world_facts *f)
+static void load_resources(struct db *db, unsigned level, struct world_facts *f)
 {
     for (size_t i = 0; i < WORLD_RESOURCES; i++) {
         struct world_resource *r = &f->resources[i];
         const char *name = resource_rows[i].name, *slash = strchr(name, '/');
-        struct db_stmt *st = fsm_select(db,
-                                        "SELECT id, organization_id, labels, node_id, target_ref, "
-                                        "record FROM organization_resources WHERE name = ?",
-                                        slash == NULL ? name : slash + 1);
+        struct db_stmt *st = fsm_select(
+            db,
+            "SELECT id, organization_id, labels, node_id, target_ref, "
+            "record, credential_ref FROM organization_resources WHERE name = ?",
+            slash == NULL ? name : slash + 1);
         assert_int_equal(db_step(st), 1);
+        const bool lacks_roles = resource_has_roles(resource_rows[i].kind) &&
+                                 (level < LEVEL_31 || db_col_is_null(st, "credential_ref"));
         *r = (struct world_resource){
             .name = slash == NULL ? name : slash + 1,
             .full_name = name,
             .labels = keep_text(f, st, "labels"),
             .node_id = keep_text(f, st, "node_id"),
             .target = keep_text(f, st, "target_ref"),
-            .terms = {.kind = resource_rows[i].kind,
+            .terms = {.kind = lacks_roles ? RESOURCE_OTHER : resource_rows[i].kind,
                       .record = (enum access_record)read_word(st, "record", record_words),
                       .self_service = strcmp(name, "acme/shell") == 0}};
         text_copy(r->terms.id, sizeof r->terms.id, blob_str(db_col_text(st, "id")));
@@ -302,9 +309,9 @@ static void load_resources(struct db *db, struct world_facts *f)
 static void load_grants(struct db *db, struct world_facts *f)
 {
     static const char *const clipboard_words[] = {"", "in", "out", "none", NULL};
-    /* From level 31, the table's column hides the NULL. */
+    /* From level 31, the table's columns hide the NULLs. */
     struct db_stmt *st = db_prepare(
-        db, "SELECT *, NULL AS zone_rule, coalesce(expires_at, ?1) AS expiry, "
+        db, "SELECT *, NULL AS zone_rule, NULL AS role_terms, coalesce(expires_at, ?1) AS expiry, "
             "coalesce(nullif(max_session_ms, 0), ?1) AS session"
             " FROM access_grants ORDER BY id");
     db_bind_int(st, ACCESS_NEVER);
@@ -328,6 +335,7 @@ static void load_grants(struct db *db, struct world_facts *f)
                       .max_session_ms = db_col_int(st, "session"),
                       .record = (enum access_record)read_word(st, "record", record_words),
                       .clipboard_shut = read_word(st, "clipboard", clipboard_words),
+                      .role_terms = (unsigned)db_col_int(st, "role_terms"),
                       .of_team = strcmp(db_col_text(st, "subject_kind"), "team") == 0,
                       .temporary = !db_col_is_null(st, "parent_grant_id"),
                       .approval = db_col_int(st, "approval") != 0,
@@ -371,7 +379,7 @@ static void load_facts(struct access_world *world)
     world->facts = f;
     f->grant_count = f->lease_count = f->texts_len = 0;
     load_subjects(db, f);
-    load_resources(db, f);
+    load_resources(db, fsm_level(world->w->fsm), f);
     load_grants(db, f);
     load_leases(world, f);
 }

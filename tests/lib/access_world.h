@@ -10,7 +10,7 @@
 enum {
     WORLD_USERS = 4,
     WORLD_SUBJECTS = 9,
-    WORLD_RESOURCES = 8,
+    WORLD_RESOURCES = 9,
     WORLD_DEVICES = 12,
     WORLD_NODES = 3
 };

@@ -2,6 +2,8 @@
  * tests/soak/mutate_evaluator checks that this test fails without any one condition of the evaluator. */
 #include "authority/state/fsm_impl.h"
 #include "lib/access_world.h"
+
+#include "authority/nouns/access/grants/schema_view.h"
 #include "lib/test_size.h"
 
 #include <setjmp.h>
@@ -167,10 +169,12 @@ static void check_decisions(struct access_world *world, size_t subject, size_t r
     const struct world_resource *r = &world->facts->resources[resource];
     const struct access_pair pair = {
         .kind = s->kind, .subject_id = s->id, .resource_id = r->terms.id};
+    const bool has_accounts = r->terms.kind == RESOURCE_SSH || resource_has_roles(r->terms.kind);
+    struct access_schema_view view;
     struct drawn_case c;
     world_case(world->facts, subject, resource, world->w->now_ms, &c);
-    for (size_t i = 0;
-         i < (r->terms.kind == RESOURCE_SSH && c.facts.count > 0 ? ARRAY_SIZE(accounts) : 1); i++) {
+    access_schema_view_begin(&view, fsm_db(world->w->fsm), fsm_level(world->w->fsm));
+    for (size_t i = 0; i < (has_accounts && c.facts.count > 0 ? ARRAY_SIZE(accounts) : 1); i++) {
         struct access_result result;
         struct model_answer model;
         c.question.account = accounts[i];
@@ -181,6 +185,7 @@ static void check_decisions(struct access_world *world, size_t subject, size_t r
                      difference);
         access_result_fini(&result);
     }
+    access_schema_view_end(&view, fsm_db(world->w->fsm));
 }
 
 /* A temporary grant allows nothing that its parent does not, and ends when its resource moves to another node. */
@@ -200,7 +205,8 @@ static void check_temporary_grants(struct access_world *world, size_t user, size
             const char *rules = parent->grant->access_rules;
             founded |= !moved && strcmp(parent->grant->id, parent_id) == 0 &&
                        p->ends_ms <= parent->ends_ms &&
-                       model_has_accounts(parent->accounts, p->accounts) &&
+                       model_covers_accounts(c.facts.resource.kind, parent->accounts,
+                                             p->accounts) &&
                        p->record >= parent->record &&
                        (parent->clipboard_shut & ~p->clipboard_shut) == 0 &&
                        p->grant->excludes_wireguard >= parent->grant->excludes_wireguard &&
