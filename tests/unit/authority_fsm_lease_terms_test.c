@@ -1,125 +1,5 @@
 /* A lease under several grants: when it ends, and what its serving node gets. The fixture's time is a Thursday, 20:26:40 UTC. */
-#include "lib/fsm_request.h"
-#include "lib/fsm_signed.h"
-#include "lib/fsm_time.h"
-
-#include "agent/access/lease_grants.h"
-#include "authority/state/fsm_cut.h"
-#include "base/text.h"
-#include "wire/messages/ssh_login.h"
-
-#include <setjmp.h>
-
-#include <cmocka.h>
-
-#define MINUTE_MS (60 * 1000LL)
-
-struct scene {
-    void *signed_state;
-    struct fsm_world *w;
-    struct admin ana;
-    struct uuid host;
-    struct cut config;
-    char lease_id[UUID_TEXT_MAX], text[256];
-    int64_t opened_ms;
-};
-
-/* The JSON has single quotes. */
-static void run_as(struct scene *s, const struct admin *who, const char *method, const char *id,
-                   const char *json)
-{
-    char text[512];
-    text_copy(text, sizeof text, blob_str(json));
-    for (char *c = strchr(text, '\''); c != NULL; c = strchr(c, '\'')) {
-        *c = '"';
-    }
-    fsm_must(s->w, fsm_request(s->w, who, method, id, text));
-}
-
-static void run(struct scene *s, const char *method, const char *id, const char *json)
-{
-    run_as(s, NULL, method, id, json);
-}
-
-static void grant(struct scene *s, const char *name, const char *terms)
-{
-    char json[400];
-    (void)snprintf(json, sizeof json, "{'user':'ana','resource':'db','name':'%s',%s}", name, terms);
-    run(s, "grant.create", "", json);
-}
-
-static int setup_at(void **state, unsigned level)
-{
-    struct scene *s = *state = xcalloc(1, sizeof *s);
-    assert_int_equal(fsm_signed_setup(&s->signed_state), 0);
-    struct fsm_signed *x = s->signed_state;
-    s->w = &x->w;
-    fsm_world_raise_to(s->w, level);
-    fsm_must(s->w, fsm_signed_propose(x, &(struct witness_set){.known = false}, 1, &x->self, 1,
-                                      x->ca.root_key, &UUID_NIL));
-    (void)fsm_make_node(s->w, 1, "laptop");
-    s->host = fsm_make_node(s->w, 2, "host");
-    admin_make(s->w, 1, "ana", "", "", &s->ana);
-    run(s, "resource.create", "", "{'name':'db','protocol':'ssh','node':'host'}");
-    cut_init(&s->config);
-    return 0;
-}
-
-static int setup(void **state)
-{
-    return setup_at(state, LEVEL_31);
-}
-
-static int setup_30(void **state)
-{
-    return setup_at(state, LEVEL_30);
-}
-
-static int teardown(void **state)
-{
-    struct scene *s = *state;
-    cut_fini(&s->config);
-    pki_key_free(s->ana.key);
-    const int rc = fsm_signed_teardown(&s->signed_state);
-    free(s);
-    return rc;
-}
-
-static void open_session(struct scene *s)
-{
-    fsm_must(s->w, fsm_request_lease(s->w, &s->ana, "db"));
-    text_copy(s->lease_id, sizeof s->lease_id, blob_str(fsm_doc_text(s->w, "id")));
-    s->opened_ms = s->w->now_ms;
-}
-
-static void request_and_approve(struct scene *s, const char *json)
-{
-    char id[UUID_TEXT_MAX];
-    run_as(s, &s->ana, "access.request", "", json);
-    text_copy(id, sizeof id, blob_str(fsm_doc_text(s->w, "id")));
-    run(s, "access.approve", id, "{}");
-}
-
-/* The session's lease in the serving node's configuration, which must be the one that the node was sent. */
-static struct config_lease served(struct scene *s)
-{
-    uint8_t sent[PKI_HASH_BYTES], rebuilt[PKI_HASH_BYTES];
-    char id[UUID_TEXT_MAX];
-    struct config_lease lease;
-    struct mp_reader r;
-    merkle_root(fsm_tree(s->w->fsm), sent);
-    fsm_witness_rebuilt(s->w->fsm, rebuilt);
-    assert_memory_equal(sent, rebuilt, sizeof sent);
-    cut_fini(&s->config);
-    cut_init(&s->config);
-    assert_int_equal(cut_node(fsm_db(s->w->fsm), fsm_level(s->w->fsm), &s->host, &s->config), 0);
-    assert_int_equal(s->config.body.leases.count, 1);
-    mp_reader_init(&r, s->config.body.leases.raw);
-    assert_int_equal(msg_decode(&config_lease_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &lease),
-                     0);
-    assert_string_equal(fsm_id(&lease.lease_id, id), s->lease_id);
-    return lease;
-}
+#include "lib/lease_scene.h"
 
 static int64_t minutes_of_lease(struct scene *s)
 {
@@ -361,38 +241,6 @@ static void test_a_corrected_clock_decides_the_leases_again(void **state)
     assert_string_equal(accounts_after(s, 0), "dev,ops");
 }
 
-/* Returns the approver in the audit event of a report by the serving node. */
-static const char *approver_of(struct scene *s, uint32_t session, const char *resource,
-                               const char *account)
-{
-    char host[UUID_TEXT_MAX];
-    struct fsm_fake laptop;
-    fsm_fake(1, &laptop);
-    struct session_report r = {.session_id = fsm_fake_id(25, session),
-                               .event = SESSION_OPENED,
-                               .egress_node_id = s->host,
-                               .entry_node_id = laptop.id,
-                               .resource_name = blob_str(resource),
-                               .login = blob_str("ana"),
-                               .device_key = blob_of(s->ana.public_key, PKI_KEY_BYTES),
-                               .opened_at_ms = s->w->now_ms};
-    assert_int_equal(uuid_parse(s->lease_id, &r.lease_id), 0);
-    r.resource_id = served(s).resource_id;
-    for (int reports = account == NULL ? 1 : 2; reports > 0; reports--) {
-        struct cmd c = fsm_envelope(s->w, CMD_SESSION_REPORT);
-        c.actor_kind = blob_str(ACTOR_NODE);
-        c.actor_id = blob_str(fsm_id(&s->host, host));
-        fsm_must(s->w, fsm_do_cmd(s->w, c, &r));
-        r.event = SESSION_SSH_ALLOWED;
-        r.account = blob_str(account == NULL ? "" : account);
-    }
-    struct db_stmt *st = db_prepare(
-        fsm_db(s->w->fsm), "SELECT coalesce(json_extract(details, '$.approved_by'), 'none')"
-                           " FROM cluster_audit_events ORDER BY seq DESC LIMIT 1");
-    assert_int_equal(fsm_one_text(st, s->text, sizeof s->text), 1);
-    return s->text;
-}
-
 static void test_only_an_approved_account_has_an_approver(void **state)
 {
     struct scene *s = *state;
@@ -487,6 +335,7 @@ static void test_each_input_of_the_evaluator_causes_a_review(void **state)
         {"", "UPDATE organization_resources SET purpose = 'orders'", "lease request"},
         {"", "UPDATE organization_resources SET labels = 'env=prod'", ""},
         {"", "UPDATE organization_resources SET record = 'try'", ""},
+        {"", "UPDATE organization_resources SET has_roles = 1", "request"},
         {"", "UPDATE organization_resources SET self_service = 1", "request"},
         {"UPDATE service_channel_leases SET entry_node_id = (SELECT node_id FROM "
          "cluster_authorities)",
@@ -495,6 +344,7 @@ static void test_each_input_of_the_evaluator_causes_a_review(void **state)
          "request"},
         {OF_NODE, JOIN_POOL, "request"},
         {EXPIRED_GRANTS, "UPDATE access_grants SET created_at = 1", "lease request"},
+        {EXPIRED_GRANTS, "UPDATE access_grants SET role_terms = 0", ""},
         {EXPIRED_GRANTS, "UPDATE access_grants SET zone_rule = 'UTC UTC0'", ""},
         {OF_NODE JOIN_POOL,
          "UPDATE organization_resources SET node_id = NULL, egress_pool_id = 'p'", "request"},
