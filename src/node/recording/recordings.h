@@ -20,8 +20,8 @@ struct node;
 struct recordings {
     uv_timer_t timer;
     struct recording_limits limits;
-    LIST_HEAD(, upload) uploads;
-    LIST_HEAD(, digest_job) digests;
+    struct upload *uploads;     /* a hash table */
+    struct digest_job *digests; /* likewise */
     struct inventory *inventory;
     char *dir, *spool;
     uint64_t used_bytes;     /* of `dir` */

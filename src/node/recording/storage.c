@@ -7,6 +7,7 @@
 #include "wire/messages/recording_gap.h"
 
 #include <unistd.h>
+#include <uthash.h>
 
 #define REPORT_AGAIN_MS 5000
 /* The serving node reports the session of a browser recording, unless the connection failed. */
@@ -17,7 +18,7 @@ struct digest_job {
     uv_work_t work;
     struct node *n;
     char *dir;
-    LIST_ENTRY(digest_job) entry_;
+    UT_hash_handle hh;
     struct uuid id, session_id;
     uint64_t gaps, size;
     uint64_t reported_ms; /* 0: the thread still runs */
@@ -27,21 +28,16 @@ struct digest_job {
 
 static void job_free(struct digest_job *job)
 {
-    LIST_REMOVE(job, entry_);
+    HASH_DEL(job->n->recordings.digests, job);
     free(job->dir);
     free(job);
 }
 
 static bool is_finishing(const struct node *n, const struct uuid *id)
 {
-    const struct digest_job *job;
-    LIST_FOREACH(job, &n->recordings.digests, entry_)
-    {
-        if (uuid_equal(&job->id, id)) {
-            return true;
-        }
-    }
-    return false;
+    struct digest_job *job;
+    HASH_FIND(hh, n->recordings.digests, id, sizeof *id, job);
+    return job != NULL;
 }
 
 static void compute_digest(uv_work_t *work)
@@ -88,7 +84,7 @@ static void finish_recording(struct node *n, const struct uuid *id, const struct
                                .id = *id,
                                .session_id = *session_id,
                                .gaps = gaps};
-    LIST_INSERT_HEAD(&n->recordings.digests, job, entry_);
+    HASH_ADD(hh, n->recordings.digests, id, sizeof job->id, job);
     CHECK(uv_queue_work(&n->loop, &job->work, compute_digest, on_digest) == 0);
 }
 
@@ -198,8 +194,8 @@ void storage_follow_local(struct node *n, const struct uuid *id, const char *sta
 static void free_reported_jobs(struct node *n, uint64_t age_ms)
 {
     struct digest_job *next;
-    for (struct digest_job *job = LIST_FIRST(&n->recordings.digests); job != NULL; job = next) {
-        next = LIST_NEXT(job, entry_);
+    for (struct digest_job *job = n->recordings.digests; job != NULL; job = next) {
+        next = job->hh.next;
         if (job->reported_ms != 0 && clock_mono_ms() - job->reported_ms >= age_ms) {
             job_free(job);
         }
@@ -213,10 +209,8 @@ void storage_tick(struct node *n)
 
 void storage_close(struct node *n)
 {
-    const struct digest_job *job;
     free_reported_jobs(n, 0);
-    LIST_FOREACH(job, &n->recordings.digests, entry_)
-    {
+    for (const struct digest_job *job = n->recordings.digests; job != NULL; job = job->hh.next) {
         node_hold(n);
     }
 }

@@ -7,6 +7,7 @@
 #include "wire/messages/recording_gap.h"
 
 #include <unistd.h>
+#include <uthash.h>
 
 #define CALL_MS 10000
 #define RUNNING_MAX 128
@@ -19,7 +20,7 @@ struct upload {
     struct fabric_call call;
     struct node *n;
     char *state_path;
-    LIST_ENTRY(upload) entry_;
+    UT_hash_handle hh;
     struct uuid id;
     struct uuid to;   /* nil: any authority */
     uint64_t offset;  /* as the last receipt said */
@@ -32,7 +33,7 @@ struct upload {
 
 static void upload_free(struct upload *u)
 {
-    LIST_REMOVE(u, entry_);
+    HASH_DEL(u->n->recordings.uploads, u);
     free(u->state_path);
     free(u);
 }
@@ -195,16 +196,11 @@ static bool send_next(struct upload *u)
 void upload_continue(struct node *n, const struct uuid *id, const char *state_path)
 {
     struct upload *u;
-    LIST_FOREACH(u, &n->recordings.uploads, entry_)
-    {
-        if (uuid_equal(&u->id, id)) {
-            break;
-        }
-    }
+    HASH_FIND(hh, n->recordings.uploads, id, sizeof *id, u);
     if (u == NULL) {
         u = xcalloc(1, sizeof *u);
         *u = (struct upload){.n = n, .state_path = xstrdup(state_path), .id = *id};
-        LIST_INSERT_HEAD(&n->recordings.uploads, u, entry_);
+        HASH_ADD(hh, n->recordings.uploads, id, sizeof u->id, u);
     }
     if (u->running || clock_mono_ms() < u->not_before_ms ||
         n->recordings.uploads_running >= RUNNING_MAX) {
@@ -217,9 +213,7 @@ void upload_continue(struct node *n, const struct uuid *id, const char *state_pa
 
 uint64_t uploads_refusal(const struct node *n)
 {
-    const struct upload *u;
-    LIST_FOREACH(u, &n->recordings.uploads, entry_)
-    {
+    for (const struct upload *u = n->recordings.uploads; u != NULL; u = u->hh.next) {
         if (u->refusal != 0) {
             return u->refusal;
         }
@@ -229,20 +223,14 @@ uint64_t uploads_refusal(const struct node *n)
 
 uint64_t uploads_count(const struct node *n)
 {
-    const struct upload *u;
-    uint64_t count = 0;
-    LIST_FOREACH(u, &n->recordings.uploads, entry_)
-    {
-        count++;
-    }
-    return count;
+    return HASH_COUNT(n->recordings.uploads);
 }
 
 void uploads_close(struct node *n)
 {
     struct upload *next;
-    for (struct upload *u = LIST_FIRST(&n->recordings.uploads); u != NULL; u = next) {
-        next = LIST_NEXT(u, entry_);
+    for (struct upload *u = n->recordings.uploads; u != NULL; u = next) {
+        next = u->hh.next;
         if (u->running) {
             node_hold(n);
             fabric_call_cancel(&u->call);
