@@ -157,7 +157,7 @@ enum lease_cover stream_rights_cover(const struct stream *st, const struct lease
 struct buf session_describe_login(const struct session *s, const struct config_lease *l);
 
 /* stream_transcript.c. The first two return -ERR_RECORDED if the stream must be recorded and cannot be. */
-int stream_transcript_open(struct stream *st, struct errmsg *em);
+int stream_transcript_open(struct stream *st, enum protocol_family family, struct errmsg *em);
 int stream_transcript_flush(struct stream *st, struct errmsg *em);
 /* Takes the observer, and shows it the bytes that have arrived already. Shortens `from_client` to what may pass. May end the duct. */
 void stream_observe(struct stream *st, struct observer *observer, struct buf *from_client,

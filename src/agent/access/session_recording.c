@@ -87,6 +87,7 @@ static uint64_t open_file(struct session_recording *r, unsigned columns, unsigne
     const uint64_t gap = cast_open(&r->cast,
                                    &(struct cast_options){.data_dir = s->a->cfg.member->data_dir,
                                                           .title = title,
+                                                          .protocol = r->protocol,
                                                           .limits = session_recording_limits(s->a),
                                                           .id = s->id,
                                                           .began_ms = r->state.began_ms,

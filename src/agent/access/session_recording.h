@@ -38,6 +38,7 @@ struct session_recording {
     struct session *session;
     struct session_recording_state state;
     struct cast_writer cast;
+    const char *protocol; /* as in cast_options */
     LIST_HEAD(, ssh_channel) channels;
     uint64_t channels_count;
     uint64_t shown_channel; /* of the last output */

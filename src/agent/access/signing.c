@@ -348,7 +348,7 @@ static bool provide_rights(struct signing *g)
         (void)errmsg_set(&em, rc, SIGN_IN_NO_DETAILS);
     }
     if (rc == 0 && (kubernetes || st->rights.record != RECORD_OFF)) {
-        rc = stream_transcript_open(st, &em);
+        rc = stream_transcript_open(st, g->family, &em);
     }
     if (rc != 0) {
         (void)sign_in_refuse(&g->talk, em.text);

@@ -96,7 +96,8 @@ static uint64_t check_spool(const struct access *a)
 {
     const struct recording_limits limits = session_recording_limits(a);
     char *spool = path_join(a->cfg.member->data_dir, RECORDING_SPOOL);
-    const uint64_t gap = recordings_check_space(spool, recordings_usage(spool), 1, &limits);
+    const uint64_t gap = recordings_check_space(spool, recordings_usage_estimate(spool, &limits), 1,
+                                                &limits);
     free(spool);
     return gap != 0 ? gap : a->upload_refusal;
 }

@@ -100,13 +100,17 @@ int stream_transcript_flush(struct stream *st, struct errmsg *em)
                             recording_gap_text(gap));
 }
 
-int stream_transcript_open(struct stream *st, struct errmsg *em)
+int stream_transcript_open(struct stream *st, enum protocol_family family, struct errmsg *em)
 {
+    static const char *const protocols[] = {[FAMILY_KUBERNETES] = "kubernetes",
+                                            [FAMILY_POSTGRES] = "postgres",
+                                            [FAMILY_MYSQL] = "mysql"};
     struct session *s = st->session;
     if (s->own_recording == NULL) {
         s->own_recording = session_recording_new(s, RECORD_TRY);
         s->own_recording->state.of_requests = true;
     }
+    s->own_recording->protocol = protocols[family];
     struct stream_transcript *t = xcalloc(1, sizeof *t);
     *t = (struct stream_transcript){.base = {.record = st->rights.record,
                                              .event = on_event,

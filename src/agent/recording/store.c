@@ -18,6 +18,15 @@
 #define LIMITS_FILE "recording-limits"
 #define DISK_RESERVE_BYTES (64U << 20) /* for the Raft log and the node's database */
 
+#define FILES_PER_ESTIMATE 64 /* a measurement of this many files is reused once */
+
+/* The last measurement of a directory on this thread, and what the thread has written since. */
+static _Thread_local struct {
+    char dir[PATH_MAX];
+    uint64_t bytes;
+    uint64_t uses_left;
+} estimate;
+
 /* --- limits --- */
 
 struct recording_limits recording_limits_of(const struct config_body *body)
@@ -155,6 +164,7 @@ int recording_file_append(struct recording_file *f, struct blob lines)
     }
     f->last_bytes += lines.len;
     f->size += lines.len;
+    estimate.bytes += lines.len;
     return 0;
 }
 
@@ -303,7 +313,7 @@ static void list_file(struct file_list *list, const char *name, const struct sta
 /* `list` may be NULL. */
 static uint64_t scan_files(const char *dir, struct file_list *list)
 {
-    uint64_t size = 0;
+    uint64_t size = 0, count = 0;
     struct stat st;
     const struct dirent *e;
     DIR *d = opendir(dir);
@@ -314,6 +324,7 @@ static uint64_t scan_files(const char *dir, struct file_list *list)
             continue;
         }
         size += (uint64_t)st.st_size;
+        count++;
         if (list != NULL) {
             list_file(list, e->d_name, &st);
         }
@@ -321,6 +332,9 @@ static uint64_t scan_files(const char *dir, struct file_list *list)
     if (d != NULL) {
         closedir(d);
     }
+    text_copy(estimate.dir, sizeof estimate.dir, blob_str(dir));
+    estimate.bytes = size;
+    estimate.uses_left = count / FILES_PER_ESTIMATE;
     return size;
 }
 
@@ -370,6 +384,16 @@ int recording_delete_listed(const char *dir, const struct stored_recording *r)
 uint64_t recordings_usage(const char *dir)
 {
     return scan_files(dir, NULL);
+}
+
+uint64_t recordings_usage_estimate(const char *dir, const struct recording_limits *limits)
+{
+    if (estimate.uses_left == 0 || estimate.bytes > limits->storage_bytes / 10 * 9 ||
+        strcmp(estimate.dir, dir) != 0) {
+        return recordings_usage(dir);
+    }
+    estimate.uses_left--;
+    return estimate.bytes;
 }
 
 uint64_t recordings_check_space(const char *dir, uint64_t used_bytes, uint64_t more_bytes,

@@ -128,6 +128,10 @@ static bool write_header(struct cast_writer *w, const struct cast_options *o)
              "{\"version\": 2, \"width\": %u, \"height\": %u, \"timestamp\": %lld, \"title\": \"",
              o->columns, o->rows, (long long)(o->began_ms / 1000));
     put_json(&line, blob_str(o->title));
+    if (o->protocol != NULL) {
+        buf_addf(&line, "\", \"timestamp_ms\": %lld, \"protocol\": \"%s", (long long)o->began_ms,
+                 o->protocol);
+    }
     buf_add_str(&line, o->desktop ? "\", \"desktop\": true}\n"
                                   : "\", \"env\": {\"TERM\": \"xterm-256color\"}}\n");
     const bool written = recording_file_append(&w->file, buf_blob(&line)) == 0;
@@ -146,7 +150,8 @@ uint64_t cast_open(struct cast_writer *w, const struct cast_options *o)
                               .gaps = o->gaps};
     buf_init(&w->queue, QUEUE_BYTES + EVENT_MAX);
     uint64_t gap = continued ? 0
-                             : recordings_check_space(dir, recordings_usage(dir), 1, &o->limits);
+                             : recordings_check_space(
+                                   dir, recordings_usage_estimate(dir, &o->limits), 1, &o->limits);
     if (gap == 0 && (recording_file_open(&w->file, dir, &o->id) != 0 ||
                      (!continued && !write_header(w, o)) || !create_state(w, o))) {
         gap = RECORDING_GAP_DISK_FULL;
@@ -192,7 +197,7 @@ static uint64_t check_space(struct cast_writer *w, size_t more_bytes)
     if (w->file.size + more_bytes <= w->checked_bytes) {
         return 0;
     }
-    const uint64_t used = recordings_usage(w->file.dir);
+    const uint64_t used = recordings_usage_estimate(w->file.dir, &w->limits);
     const uint64_t left = used < w->limits.storage_bytes ? w->limits.storage_bytes - used : 0;
     w->checked_bytes = w->file.size + (left < CHECK_EVERY_BYTES ? left : CHECK_EVERY_BYTES);
     return recordings_check_space(w->file.dir, used, more_bytes, &w->limits);

@@ -17,6 +17,7 @@
 struct cast_options {
     const char *data_dir;
     const char *title;
+    const char *protocol; /* of a recording with events, and otherwise NULL */
     struct recording_limits limits;
     struct uuid id;
     int64_t began_ms; /* wall clock */

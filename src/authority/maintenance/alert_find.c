@@ -410,7 +410,7 @@ static void find_recorded_sessions(struct authority *a, struct findings *f)
                               count > RECORDED_SESSIONS_MAX ? "bad" : "warn");
     say(one->title, "The cluster is near its limit of recorded sessions");
     say(one->detail,
-        "%lld of %d sessions are recorded. At the limit, SSH sessions that require recording are "
+        "%lld of %d sessions are recorded. At the limit, sessions that require recording are "
         "refused. Shorten the retention period.",
         (long long)count, RECORDED_SESSIONS_MAX);
     say(one->next, "rap session list --all");
