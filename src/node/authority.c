@@ -152,6 +152,7 @@ static int start_authority(struct node *n, struct errmsg *em)
         .workload_log = workloads_log,
         .workspace_check = workspaces_check,
         .recording = recordings_read,
+        .statements = statements_request,
         .read_request = node_read_request,
         .log_damaged = &damaged,
     };

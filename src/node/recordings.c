@@ -37,6 +37,19 @@ static void on_ask(void *data, struct fabric_request *rq, struct blob ask)
     buf_fini(&answer);
 }
 
+static void on_statements(void *data, int rc, struct blob answer)
+{
+    fabric_answer(data, rc, answer);
+}
+
+static void on_statements_ask(void *data, struct fabric_request *rq, struct blob ask)
+{
+    const int rc = statements_request(data, ask, on_statements, rq);
+    if (rc != 0) {
+        fabric_answer(rq, rc, blob_of(NULL, 0));
+    }
+}
+
 static void on_upload(void *data, struct fabric_request *rq, struct blob body)
 {
     struct node *n = data;
@@ -92,6 +105,7 @@ static void on_timer(uv_timer_t *t)
     struct node *n = t->data;
     inventory_tick(n);
     storage_tick(n);
+    statements_tick(n);
     scan_spool(n);
     access_set_upload_refusal(n->access, uploads_refusal(n));
 }
@@ -118,9 +132,10 @@ static void configure(struct node *n, const struct config *cfg, const struct con
 
 static void put_metrics(struct node *n, struct prom *p)
 {
-    prom_gauge(p, "rap_recording_uploads_pending",
-               "SSH recordings on this node that are open or not yet confirmed by an authority.",
-               uploads_count(n));
+    prom_gauge(
+        p, "rap_recording_uploads_pending",
+        "Session recordings on this node that are open or not yet confirmed by an authority.",
+        uploads_count(n));
     if (n->authority != NULL) {
         prom_gauge(p, "rap_recording_storage_bytes",
                    "Size of the session recordings on this authority.", n->recordings.used_bytes);
@@ -152,6 +167,7 @@ static int part_open(struct node *n, struct errmsg *em)
     *all = (struct recordings){.limits = recording_limits_of(NULL),
                                .dir = path_join(n->member->data_dir, RECORDINGS),
                                .spool = path_join(n->member->data_dir, RECORDING_SPOOL)};
+    TAILQ_INIT(&all->viewers);
     inventory_open(n);
     CHECK(uv_timer_init(&n->loop, &all->timer) == 0);
     all->timer.data = n;
@@ -160,6 +176,10 @@ static int part_open(struct node *n, struct errmsg *em)
                                                      .flags = FABRIC_SVC_AUTHORITY,
                                                      .data = n,
                                                      .request = on_ask});
+    fabric_serve(n->fabric, &(struct fabric_service){.name = "recording.statements",
+                                                     .flags = FABRIC_SVC_AUTHORITY,
+                                                     .data = n,
+                                                     .request = on_statements_ask});
     fabric_serve(n->fabric, &(struct fabric_service){
                                 .name = "recording.write", .data = n, .request = on_upload});
     return 0;
@@ -172,6 +192,7 @@ static void part_close(struct node *n)
     uv_close((uv_handle_t *)&all->timer, NULL);
     uploads_close(n);
     storage_close(n);
+    statements_close(n);
     inventory_close(n);
     free(all->dir);
     free(all->spool);

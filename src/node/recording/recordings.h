@@ -3,6 +3,7 @@
  *   node/recordings.c  the component: playback, and the scan of the spool directory, once per second
  *   upload.c           a serving node sends its spooled SSH recordings to an authority
  *   storage.c          an authority appends uploads, and reports the digest and the gaps of each recording that it stores
+ *   statements.c       an authority reads the statements of database and Kubernetes recordings for the API
  *   inventory.c        an authority measures its directory, deletes expired recordings, and adopts those of removed authorities
  *
  * Every step is repeated until the replicated state shows its result, so a restart of either node loses nothing. */
@@ -22,6 +23,7 @@ struct recordings {
     struct recording_limits limits;
     struct upload *uploads;     /* a hash table */
     struct digest_job *digests; /* likewise */
+    TAILQ_HEAD(, viewer) viewers;
     struct inventory *inventory;
     char *dir, *spool;
     uint64_t used_bytes;     /* of `dir` */
@@ -30,7 +32,7 @@ struct recordings {
     uint64_t spool_bytes;
     uint64_t held_count;
     char top_login[NAME_MAX_BYTES + 9];
-    unsigned uploads_running;
+    unsigned uploads_running, viewers_running;
     bool closed;
 };
 
@@ -50,6 +52,13 @@ int storage_receive(struct node *n, const struct uuid *sender,
 void storage_follow_local(struct node *n, const struct uuid *id, const char *state_path);
 void storage_tick(struct node *n);
 void storage_close(struct node *n);
+
+/* --- statements.c --- */
+typedef void (*statements_cb)(void *cb_data, int rc, struct blob answer);
+/* authority_config.statements. data: the node. -ERR_BUSY: the caller's queue is full. */
+int statements_request(void *data, struct blob ask, statements_cb cb, void *cb_data);
+void statements_tick(struct node *n);
+void statements_close(struct node *n);
 
 /* --- inventory.c --- */
 void inventory_open(struct node *n);
