@@ -25,6 +25,21 @@ static int add_time(struct cli *c, struct buf *path, const char *option, int64_t
     return CLI_OK;
 }
 
+int audit_query_add_period(struct cli *c, struct buf *path, int64_t *ret_since_ms)
+{
+    int64_t since_ms = 0, until_ms = INT64_MAX;
+    if (add_time(c, path, "since", 0, &since_ms) != CLI_OK ||
+        add_time(c, path, "until", since_ms, &until_ms) != CLI_OK) {
+        return CLI_USAGE;
+    }
+    if (until_ms <= since_ms) {
+        return cli_usage(c, "add a time of day, because a date alone means its start",
+                         "the time range is empty: --until must be after --since");
+    }
+    *ret_since_ms = since_ms;
+    return CLI_OK;
+}
+
 int audit_query_path(struct cli *c, struct buf *ret_path)
 {
     static const struct {
@@ -38,7 +53,7 @@ int audit_query_path(struct cli *c, struct buf *ret_path)
                    {"user", "user"},
                    {"resource", "resource"},
                    {"account", "account"}};
-    int64_t since_ms = 0, until_ms = INT64_MAX;
+    int64_t since_ms;
     util_path(ret_path, "/v1/audit", NULL, "");
     for (size_t i = 0; i < ARRAY_SIZE(filters); i++) {
         client_query(ret_path, filters[i].key, cli_get(c, filters[i].option));
@@ -46,15 +61,7 @@ int audit_query_path(struct cli *c, struct buf *ret_path)
     if (cli_get(c, "follow") != NULL && cli_get(c, "until") != NULL) {
         return cli_usage(c, "leave out one of them", "--follow and --until cannot be combined");
     }
-    if (add_time(c, ret_path, "since", 0, &since_ms) != CLI_OK ||
-        add_time(c, ret_path, "until", since_ms, &until_ms) != CLI_OK) {
-        return CLI_USAGE;
-    }
-    if (until_ms <= since_ms) {
-        return cli_usage(c, "add a time of day, because a date alone means its start",
-                         "the time range is empty: --until must be after --since");
-    }
-    return CLI_OK;
+    return audit_query_add_period(c, ret_path, &since_ms);
 }
 
 /* Replaces `cursor` by the page's next cursor, which is "" at the end of the list. */

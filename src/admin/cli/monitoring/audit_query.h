@@ -9,6 +9,9 @@
 /* Starts `ret_path` as the request for the command's filters. The caller ends it with buf_fini, also after an error. */
 int audit_query_path(struct cli *c, struct buf *ret_path);
 
+/* Adds --since and --until to the query of `path`. *ret_since_ms is 0 without --since. */
+int audit_query_add_period(struct cli *c, struct buf *path, int64_t *ret_since_ms);
+
 struct audit_request {
     const struct buf *path;
     const char *cursor; /* NULL: the start of the list */

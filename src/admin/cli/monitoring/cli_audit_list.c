@@ -1,12 +1,10 @@
 /* The audit as people read it: the last events, with the names of hosts and people. */
 #include "admin/cli/monitoring/audit_query.h"
 
-#include "base/clock.h"
+#include "admin/cli/monitoring/time_input.h"
 #include "base/os/host.h"
 #include "json/json.h"
 #include "wire/limits.h"
-
-#include <time.h>
 
 #define EXPLAINED_MAX 3
 
@@ -230,16 +228,8 @@ static void put_pair(struct mp_writer *w, struct mp_doc *d, const char *key, con
 static void put_local_time(struct blob event, struct mp_writer *w, struct mp_doc *d)
 {
     char text[CLOCK_TEXT_MAX];
-    int64_t ms;
-    struct tm local;
     mp_find_str(event, "created_at", text, sizeof text);
-    if (clock_parse(text, &ms) == 0) {
-        const time_t seconds = (time_t)(ms / 1000);
-        /* Windows knows only the years 1970 to 3000. */
-        if (localtime_r(&seconds, &local) != NULL) {
-            CHECK(strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &local) > 0);
-        }
-    }
+    time_make_local(text);
     mp_doc_str(w, d, "local_time", text);
 }
 

@@ -182,3 +182,16 @@ int time_input_parse(const char *text, int64_t now_ms, int64_t after_ms, int64_t
     *ret_ms = ms > now_ms ? 0 : now_ms - ms;
     return 0;
 }
+
+void time_make_local(char text[CLOCK_TEXT_MAX])
+{
+    int64_t ms;
+    struct tm local;
+    if (clock_parse(text, &ms) == 0) {
+        const time_t seconds = (time_t)(ms / 1000);
+        /* Windows knows only the years 1970 to 3000. */
+        if (localtime_r(&seconds, &local) != NULL) {
+            CHECK(strftime(text, CLOCK_TEXT_MAX, "%Y-%m-%d %H:%M:%S", &local) > 0);
+        }
+    }
+}
