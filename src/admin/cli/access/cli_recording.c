@@ -1,9 +1,11 @@
-/* `rap session watch`: a terminal that was recorded, as it was seen; into a pipe or a file the asciicast itself. */
-#include "admin/cli/cli_util.h"
+/* `rap session watch`: plays a recorded terminal, or writes its asciicast to a pipe or file. cli_statements.c prints statements. */
+#include "admin/cli/access/cli_statements.h"
 
+#include "admin/cli/access/statement_output.h"
 #include "base/clock.h"
 #include "base/os/terminal.h"
 #include "wire/messages/recording_gap.h"
+#include "wire/protocol.h"
 
 #define AUDIT_AGAIN_MS 1800000 /* the API allows reading for an hour after each audited request */
 #define PAUSE_MAX_MS 2000 /* nobody waits while somebody thought */
@@ -12,7 +14,7 @@
  * change its keys and mouse. So only what is known to draw gets there, in whole sequences. */
 struct screen {
     unsigned columns, rows; /* the most that it had so far */
-    bool desktop, told;
+    bool desktop, told, has_output;
     enum { TEXT_, ESCAPED, CHOICE, CONTROL, STRING } at;
     char control[64]; /* ESC [ ..., or ESC ( ... */
     size_t len;
@@ -238,58 +240,132 @@ static int start_playback(struct cli *c, struct buf *session)
     return rc;
 }
 
-int cli_run_session_watch(struct cli *c)
+/* Replaces `doc` with the lines from an offset on. */
+static int fetch_lines(struct cli *c, int64_t from, struct buf *doc)
 {
-    struct buf path, doc, session;
-    struct screen screen = {.at = TEXT_};
-    int64_t speed = 1, from = 0;
-    double at = 0;
-    bool more = true;
-    int rc = cli_get_count(c, "speed", &speed);
-    if (rc != CLI_OK) {
-        return rc;
-    }
-    buf_init(&session, CLIENT_DOC_MAX);
-    rc = start_playback(c, &session);
+    char number[24];
+    struct buf path;
+    (void)snprintf(number, sizeof number, "%lld", (long long)from);
+    util_path(&path, "/v1/sessions/", c->operands[0], "/recording");
+    client_query(&path, "from", number);
+    buf_clear(doc);
+    const int rc = client_get(c, &path, doc);
+    buf_fini(&path);
+    return rc;
+}
+
+/* `doc` has the first lines. */
+static int play_recording(struct cli *c, struct buf *session, struct buf *doc, int64_t speed,
+                          struct screen *screen)
+{
     uint64_t audited_ms = clock_mono_ms();
-    while (rc == CLI_OK && more && !c->dry_run) {
-        char next[24];
-        struct mp_reader r;
-        (void)snprintf(next, sizeof next, "%lld", (long long)from);
-        util_path(&path, "/v1/sessions/", c->operands[0], "/recording");
-        client_query(&path, "from", next);
-        buf_init(&doc, CLIENT_DOC_MAX);
-        rc = client_get(c, &path, &doc);
-        mp_reader_init(&r, mp_find(buf_blob(&doc), "text"));
-        struct blob text = rc == CLI_OK ? mp_get_str(&r, SIZE_MAX) : blob_of(NULL, 0);
-        if (rc == CLI_OK && c->columns == 0) {
+    double at = 0;
+    int rc = CLI_OK;
+    while (rc == CLI_OK) {
+        const struct blob text = statement_member(buf_blob(doc), "text");
+        if (c->columns == 0) {
             (void)fwrite(text.data, 1, text.len, c->out);
-        } else if (rc == CLI_OK) {
+        } else {
             char *copy = xasprintf("%.*s", (int)text.len, (const char *)text.data);
-            play(c, &screen, copy, (double)speed, &at);
+            play(c, screen, copy, (double)speed, &at);
             free(copy);
         }
-        from = mp_find_int(buf_blob(&doc), "next");
-        more = mp_find_bool(buf_blob(&doc), "more") && !ferror(c->out) &&
-               !(c->gone != NULL && *c->gone);
-        buf_fini(&doc);
-        buf_fini(&path);
-        if (rc == CLI_OK && more && clock_mono_ms() - audited_ms > AUDIT_AGAIN_MS) {
-            rc = start_playback(c, &session);
+        if (!mp_find_bool(buf_blob(doc), "more") || ferror(c->out) ||
+            (c->gone != NULL && *c->gone)) {
+            break;
+        }
+        if (clock_mono_ms() - audited_ms > AUDIT_AGAIN_MS) {
+            rc = start_playback(c, session);
             audited_ms = clock_mono_ms();
         }
+        rc = rc != CLI_OK ? rc : fetch_lines(c, mp_find_int(buf_blob(doc), "next"), doc);
     }
-    if (c->columns != 0 && at > 0) { /* as a program left it that was not ended */
+    screen->has_output = at > 0;
+    if (screen->has_output) { /* as a program left it that was not ended */
         fprintf(c->out, "\x1b[?1049l\x1b"
                         "7\x1b[r\x1b"
                         "8\x1b[4l\x1b(B\x0f\x1b[?5l\x1b[?6l\x1b[?7h\x1b[0m\x1b[?25h\r\n");
-        tell_size(c, &screen);
-    } else if (c->columns != 0 && rc == CLI_OK && !c->dry_run) {
+        tell_size(c, screen);
+    }
+    return rc;
+}
+
+/* The header of a recording with events has their protocol. */
+static enum protocol_family recorded_family(struct blob doc)
+{
+    static const char key[] = "\"protocol\": \"";
+    char header[1024];
+    text_copy(header, sizeof header, statement_member(doc, "text"));
+    header[strcspn(header, "\n")] = '\0';
+    const char *found = strstr(header, key);
+    const char *name = found == NULL ? "" : found + strlen(key);
+    return protocol_family(blob_of(name, strcspn(name, "\"")));
+}
+
+static bool has_statement_filter(const struct cli *c)
+{
+    return cli_get(c, "search") != NULL || cli_get(c, "since") != NULL ||
+           cli_get(c, "until") != NULL;
+}
+
+static int show_recording(struct cli *c, struct buf *session, struct buf *doc, int64_t speed)
+{
+    struct screen screen = {.at = TEXT_};
+    const enum protocol_family family = recorded_family(buf_blob(doc));
+    if (family == FAMILY_OTHER && has_statement_filter(c)) {
+        return cli_usage(c, "leave out these options",
+                         "--search, --since and --until apply only to database and Kubernetes "
+                         "sessions");
+    }
+    if (family != FAMILY_OTHER &&
+        (family != FAMILY_KUBERNETES || c->json || has_statement_filter(c))) {
+        return cli_statements_watch(c, buf_blob(session));
+    }
+    const int rc = play_recording(c, session, doc, speed, &screen);
+    if (rc == CLI_OK && c->columns != 0 && !screen.has_output) {
+        if (family == FAMILY_KUBERNETES) {
+            return cli_statements_watch(c, buf_blob(session));
+        }
         cli_note(c, screen.desktop
                         ? "this is a desktop recording: play it in the web console, under Sessions"
                         : "the recording has no output");
     }
-    cli_note_recording_gaps(c, buf_blob(&session));
+    cli_note_recording_gaps(c, buf_blob(session));
+    return rc;
+}
+
+int cli_run_session_watch(struct cli *c)
+{
+    const bool selects_sessions = cli_get(c, "resource") != NULL || cli_get(c, "user") != NULL;
+    struct buf doc, session;
+    int64_t speed = 1;
+    int rc = cli_get_count(c, "speed", &speed);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    if (c->operands[0] == NULL) {
+        return selects_sessions || has_statement_filter(c)
+                   ? cli_statements_search(c)
+                   : cli_usage(c, "`rap session list --all` shows the ids",
+                               "specify the ID of a session, or select sessions with --resource, "
+                               "--user or --since");
+    }
+    if (selects_sessions) {
+        return cli_usage(c, "leave out one of them",
+                         "an ID cannot be combined with --resource or --user");
+    }
+    buf_init(&session, CLIENT_DOC_MAX);
+    buf_init(&doc, CLIENT_DOC_MAX);
+    rc = start_playback(c, &session);
+    if (rc == CLI_OK && !c->dry_run) {
+        rc = fetch_lines(c, 0, &doc);
+    }
+    if (rc == CLI_OK && !c->dry_run) {
+        rc = show_recording(c, &session, &doc, speed);
+    } else {
+        cli_note_recording_gaps(c, buf_blob(&session));
+    }
+    buf_fini(&doc);
     buf_fini(&session);
     return rc;
 }

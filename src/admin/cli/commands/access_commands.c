@@ -393,14 +393,28 @@ const struct cli_cmd cli_access_commands[] = {
 
     {"session", "list", "", NULL, NULL, CLI_READS | CLI_LISTS, cli_run_session_list,
      {{"all", NULL, "Include closed sessions", false, false}}},
-    {"session", "show", "ID", "Show a session, with the commands and file transfers of a recorded SSH session", NULL,
+    {"session", "show", "ID", "Show a session, with its approvers and its commands or requests",
+     "For a recorded SSH session, the command lists the commands and file transfers. For a Kubernetes session, it lists "
+     "the first 500 requests if you may play recordings, and otherwise the requests in the audit log. For a recorded "
+     "database session, it shows the roles, the databases and the number of statements.",
      CLI_READS, cli_run_session_show, {{0}}},
-    {"session", "watch", "ID", "Play back the recording of an SSH session",
+    {"session", "watch", "[ID]", "Play back a recording, or search recorded statements",
      "The option --record of a grant or resource determines which sessions are recorded. The audit log records who "
-     "plays a recording. If you redirect the output to a file, the command writes an asciicast, which `asciinema play` "
-     "can read. If the recording is incomplete, the command prints the reason on standard error.",
+     "reads a recording. If a recording is incomplete, the command prints the reason on standard error.\n\n"
+     "For an SSH or Kubernetes session, the command plays the terminal. If you redirect the output to a file, it writes an "
+     "asciicast, which `asciinema play` can read. For a database session, it prints the statements, and follows the "
+     "session while it is open. With -o json, each statement or Kubernetes request is one line of JSON.\n\n"
+     "Without ID, the command prints the statements and requests of all sessions that the options select. A statement "
+     "matches --search if it has all of the words, in any order and letter case. Punctuation only separates words, word* "
+     "matches a prefix, and -word excludes a word. A TIME is as in `rap audit list`. The exit status is 8 if statements "
+     "may be missing, because a recording is incomplete or unreadable, or has expired.",
      CLI_MUTATES, cli_run_session_watch,
-     {{"speed", "N", "Play the recording N times as fast", false, false}}},
+     {{"search", "TEXT", "Only statements that contain these words", false, false},
+      {"resource", "R", "Only sessions of this resource; * and ? are wildcards", false, false},
+      {"user", "USER", "Only sessions of this user", false, false},
+      {"since", "TIME", "Only statements at or after this time", false, false},
+      {"until", "TIME", "Only statements before this time; a time of day is the next one after --since", false, false},
+      {"speed", "N", "Play a terminal N times as fast", false, false}}},
 
     {"subnet", "show", "V", "Show a subnet, its state and its route policies", NULL, CLI_READS, cli_run_vpn_show, {{0}}},
     {"subnet", "join", "A B", "Join two subnets with a site-to-site VPN",

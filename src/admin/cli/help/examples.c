@@ -151,7 +151,11 @@ const struct help_example help_examples[] = {
      "rap session show ID\n"},
     {"session watch",
      "rap session list --all\n"
-     "rap session watch ID --speed 2\n"},
+     "rap session watch ID --speed 2\n"
+     "# Find the users who deleted rows from a table yesterday.\n"
+     "rap session watch --resource db1 --since yesterday --until today --search 'delete from orders'\n"
+     "# Export the statements of all database and Kubernetes sessions.\n"
+     "rap session watch --since yesterday --until today -o json\n"},
     {"user create",
      "# Create a user who can connect to one resource.\n"
      "rap user create ana --grant web1\n"
