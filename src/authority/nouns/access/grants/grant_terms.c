@@ -24,10 +24,15 @@ static int load_protocol(struct fsm_ctx *x, const char *resource, char ret[PROTO
     return rc < 0 ? rc : 0;
 }
 
+static bool has_valid_start(struct blob name)
+{
+    return strchr(".@+", (char)name.data[0]) == NULL;
+}
+
 /* As hosts and directories make them: dev, j.doe, jdoe@corp.example, _apt, and from level 30 CORP\jane. */
 static bool is_login(unsigned level, struct blob text)
 {
-    if (!ssh_login_is_valid(text) || strchr(".@+", (char)text.data[0]) != NULL) {
+    if (!ssh_login_is_valid(text) || !has_valid_start(text)) {
         return false;
     }
     return level >= LEVEL_30 ||
@@ -38,7 +43,8 @@ static bool is_login(unsigned level, struct blob text)
 static int check_role(struct fsm_ctx *x, enum protocol_family family, struct blob name)
 {
     const bool is_database = family == FAMILY_POSTGRES || family == FAMILY_MYSQL;
-    if (role_name_is_valid(name) && !(is_database && memchr(name.data, ':', name.len) != NULL)) {
+    if (role_name_is_valid(name) && has_valid_start(name) &&
+        !(is_database && memchr(name.data, ':', name.len) != NULL)) {
         return 0;
     }
     return fsm_refuse(x, -ERR_INVALID, WHY_NEW(grant_role_invalid),
