@@ -9,7 +9,10 @@ from computer_tests import Computer
 from lib import FAILED, OK, expect, free_port, items, run_rap, wait_until
 from network_takeover_tests import comes
 from network_tests import FAR, SHARED, Site, reaches
+from pg import Postgres
+from policy_tests import write
 from rights_tests import MORE, NOT_THERE, SAID, all_methods
+from secret_tests import keep_secret, restart_with
 from services import Echo, Person, talk
 from split_tests import NewCluster, begin
 from stolen_tests import let_idle
@@ -335,3 +338,50 @@ def test_an_invalid_target_of_an_old_release_ends_a_connection_and_no_node(env):
         expect(failed.rc != OK and failed.err.strip(), f"{name} is refused with a reason", failed)
     expect(ops.rap("connect", "db1", "--stdio", stdin="here").out == "here" and c.a1.process.poll() is None,
            "the node that dialled goes on")
+
+
+def test_upgrade_turns_no_ssh_account_into_a_database_role(env):
+    """The serving node keeps running the release until a grant names a role."""
+    c, secrets = old_cluster(env, "87c776b1", authorities=1, nodes=1), os.path.join(env.folder, "secrets")
+    pg = Postgres(env, tcp=True).start()
+    pg.psql("CREATE ROLE reader LOGIN; CREATE ROLE dba LOGIN", db="postgres")
+    keep_secret(secrets, "db", b"reader:one\n")
+    restart_with(c.n1, "--secrets-dir", secrets)
+    with using_release(env, "87c776b1"):
+        offer(c.a1, "db1", c.n1, f"127.0.0.1:{pg.port}", "postgres", "--credential", "file:db")
+        ana = Person(env, "ana", c.a1).log_in(c.a1)
+        c.a1.ok("grant", "create", "--name", "all", "--user", "ana", "--resource", "*", "--login", "dba", "--record", "try")
+
+    def query():
+        return ana.rap("connect", "db1", "--", "psql", "-XAtw", "-U", "dba", "-d", "postgres", "-c", "SELECT current_user")
+
+    expect((r := query()).out == "reader\n", "the release logs in with the secret's role", r)
+    upgrade(c.a1)
+    wait_for_the_level(c.a1)
+    policy = os.path.join(env.folder, "policy.yaml")
+    write(policy, run_rap(env.rap, "export", "--policy", "prod", "--data-dir", c.a1.dir).out)
+    c.a1.ok("apply", "-f", policy, "--adopt", "--yes")
+    expect((grant := c.a1.ok("grant", "show", "all"))["ssh_only"] == "login,record", "the grant keeps its meaning", grant)
+    wait_until(lambda: query().out == "reader\n", "the older node to serve the same role")
+
+    c.a1.ok("grant", "set", "all", "--login", "dba")
+    wait_until(lambda: (r := query()).out == "" and "upgrade the node" in r.err, "the older node to refuse the lease")
+    obstacles = c.a1.ok("access", "explain", "ana", "dba@db1")["obstacles"]
+    expect([o["reason"] for o in obstacles] == ["node_outdated"], "explain names the cause", obstacles)
+    keep_secret(secrets, "db", b"reader:one\ndba:two\n")
+    upgrade(c.n1)
+    wait_until(lambda: query().out == "dba\n", "the upgraded node to log in with the grant's role")
+    expect(re.search(r"LOGINS\n.* dba\n", (r := ana.rap("ls")).out), "rap ls shows the role", r)
+
+
+def test_upgrade_keeps_ignoring_a_credential_that_9e0db4a_ignored(env):
+    c = old_cluster(env, "9e0db4a", authorities=1, nodes=0)
+    with using_release(env, "9e0db4a"):
+        c.a1.ok("resource", "create", "db1", "--org", "acme", "--node", "a1", "--protocol", "mysql", "--target", Echo(env).target,
+                "--credential", "file:db")
+    upgrade(c.a1)
+    wait_for_the_level(c.a1)
+    c.a1.ok("resource", "set", "db1", "--allow-local", "on")
+    expect((db1 := c.a1.ok("resource", "show", "db1"))["credential_ignored"], "the resource shows it", db1)
+    r = Person(env, "ana", c.a1).log_in(c.a1, "db1").rap("connect", "db1", "--stdio", stdin="hello")
+    expect(r.out == "hello", "the resource is still a plain TCP service", r)
