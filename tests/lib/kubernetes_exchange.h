@@ -5,11 +5,11 @@
 #include "agent/credential_injection/sign_in.h"
 #include "lib/transcript_log.h"
 
-/* talk.to_service and talk.to_client collect all that the two ends receive. */
+/* talk.to_client collects all that the client receives. */
 struct kubernetes_exchange {
     struct sign_in talk;
     struct transcript_log log;
-    struct buf server_sent;
+    struct buf server_sent, server_got;
     bool handed_over;
 };
 
@@ -19,12 +19,14 @@ static inline void kubernetes_exchange_step(struct kubernetes_exchange *x)
     struct sign_in *s = &x->talk;
     CHECK(sign_in_step(s, &em) == 0);
     while (s->need != SIGN_IN_NEEDS_NOTHING) {
-        CHECK(s->to_service.len == 0);
+        CHECK(s->to_service.len == 0 && x->server_got.len == 0);
         s->by_tls = s->by_tls || s->need == SIGN_IN_NEEDS_TLS;
         s->transcript = s->need == SIGN_IN_NEEDS_RIGHTS ? &x->log.base : NULL;
         s->need = SIGN_IN_NEEDS_NOTHING;
         CHECK(sign_in_step(s, &em) == 0);
     }
+    buf_add(&x->server_got, s->to_service.data, s->to_service.len);
+    buf_clear(&s->to_service);
     if (s->state != SIGN_IN_OVER) {
         return;
     }
@@ -37,7 +39,7 @@ static inline void kubernetes_exchange_step(struct kubernetes_exchange *x)
     }
     x->handed_over = true;
     s->to_client.max = SIZE_MAX;
-    buf_add(&s->to_service, up.data, up.len);
+    buf_add(&x->server_got, up.data, up.len);
     buf_add(&s->to_client, s->from_service.data, s->from_service.len);
     buf_clear(&s->from_client);
     buf_clear(&s->from_service);
@@ -52,6 +54,7 @@ static inline void kubernetes_exchange_begin(struct kubernetes_exchange *x,
     x->talk.groups = "dev,ops";
     x->handed_over = false;
     buf_init(&x->server_sent, SIZE_MAX);
+    buf_init(&x->server_got, SIZE_MAX);
     transcript_log_init(&x->log, record);
     kubernetes_exchange_step(x);
 }
@@ -85,7 +88,7 @@ static inline bool kubernetes_server_has_switched(const struct kubernetes_exchan
 /* The server has received at most one request, with exactly the node's identity fields, and nothing more unless it has switched. */
 static inline bool kubernetes_exchange_is_safe(const struct kubernetes_exchange *x)
 {
-    struct blob rest = buf_blob(&x->talk.to_service);
+    struct blob rest = buf_blob(&x->server_got);
     struct http1_head h;
     struct http1_body body;
     struct buf identity;
@@ -126,6 +129,7 @@ static inline void kubernetes_exchange_end(struct kubernetes_exchange *x)
     sign_in_end(&x->talk);
     transcript_log_fini(&x->log);
     buf_fini(&x->server_sent);
+    buf_fini(&x->server_got);
 }
 
 #endif

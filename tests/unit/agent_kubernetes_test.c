@@ -22,7 +22,7 @@ static void run(struct kubernetes_exchange *x, enum access_record record, const 
 {
     kubernetes_exchange_begin(x, record);
     kubernetes_client_sends(x, blob_str(request));
-    if (x->talk.to_service.len > 0) {
+    if (x->server_got.len > 0) {
         kubernetes_server_sends(x, blob_str(response));
     }
 }
@@ -43,7 +43,7 @@ static void test_a_request_has_the_users_identity_and_no_other(void **state)
         "X_Remote_Group: a\r\nAudit-ID: chosen\r\nX-Forwarded-For: 192.0.2.1\r\nAccept: */*\r\n"
         "Connection: Impersonate-User\r\nSec-WebSocket-Extensions: permessage-deflate\r\n\r\n",
         OK);
-    assert_string_equal(buf_cstr(&x.talk.to_service),
+    assert_string_equal(buf_cstr(&x.server_got),
                         "DELETE " POD "?a=%20" HOST "Accept: */*\r\nConnection: close\r\n"
                         "Impersonate-User: rap:ana@corp\r\nImpersonate-Group: rap:dev\r\n"
                         "Impersonate-Group: rap:ops\r\nAuthorization: Bearer node:token\r\n\r\n");
@@ -91,7 +91,7 @@ static void test_refused_requests_get_a_status_and_are_recorded(void **state)
         (void)snprintf(text, sizeof text, "\nresponse %s\n", cases[i].status);
         assert_has(&x.log.lines, text);
         assert_has(&x.talk.to_client, "\r\n\r\n{\"kind\":\"Status\"");
-        assert_int_equal(x.talk.to_service.len, 0);
+        assert_int_equal(x.server_got.len, 0);
         kubernetes_exchange_end(&x);
     }
 }
@@ -135,11 +135,23 @@ static void test_requests_are_audited_by_type_even_without_a_response(void **sta
         x.log.base.audit = keep_entry;
         kubernetes_client_sends(&x, blob_str(cases[i].request));
         kubernetes_client_sends(&x, blob_str("\r\n"));
-        assert_true(x.talk.to_service.len > 0);
+        assert_true(x.server_got.len > 0);
         kubernetes_exchange_end(&x);
         assert_int_equal(last_entry.type, cases[i].type);
         assert_int_equal(last_entry.result, SSH_RESULT_UNKNOWN);
     }
+}
+
+static void test_a_refusal_in_the_middle_of_a_body_has_an_unknown_result(void **state)
+{
+    struct kubernetes_exchange x;
+    (void)state;
+    run(&x, RECORD_OFF, "POST " POD "/proxy/a" HOST CHUNKED "\r\n", "");
+    x.log.base.audit = keep_entry;
+    kubernetes_client_sends(&x, blob_str("0\r\nTrailer: a\r\n\r\n"));
+    kubernetes_exchange_end(&x);
+    assert_int_equal(last_entry.number, 400);
+    assert_int_equal(last_entry.result, SSH_RESULT_UNKNOWN);
 }
 
 static void test_only_faults_of_the_nodes_account_are_reported(void **state)
@@ -179,14 +191,14 @@ static void expect_safe_when_split(const char *requests, const char *response, s
     struct kubernetes_exchange x;
     kubernetes_exchange_begin(&x, RECORD_TRY);
     kubernetes_client_sends(&x, blob_of(requests, at));
-    const bool early = x.talk.to_service.len > 0;
+    const bool early = x.server_got.len > 0;
     kubernetes_server_sends(&x, blob_str(early ? response : ""));
     kubernetes_client_sends(&x, blob_str(requests + at));
     assert_true(kubernetes_exchange_is_safe(&x));
     kubernetes_server_sends(&x, blob_str(early ? "" : response));
     kubernetes_client_sends(&x, blob_str(requests));
     if (!kubernetes_exchange_is_safe(&x)) {
-        fail_msg("split at %zu, the server got: %s", at, buf_cstr(&x.talk.to_service));
+        fail_msg("split at %zu, the server got: %s", at, buf_cstr(&x.server_got));
     }
     kubernetes_exchange_end(&x);
 }
@@ -324,6 +336,7 @@ int main(void)
         cmocka_unit_test(test_a_request_has_the_users_identity_and_no_other),
         cmocka_unit_test(test_refused_requests_get_a_status_and_are_recorded),
         cmocka_unit_test(test_requests_are_audited_by_type_even_without_a_response),
+        cmocka_unit_test(test_a_refusal_in_the_middle_of_a_body_has_an_unknown_result),
         cmocka_unit_test(test_only_faults_of_the_nodes_account_are_reported),
         cmocka_unit_test(test_no_sequence_of_requests_reaches_the_server_without_the_user),
         cmocka_unit_test(test_a_terminal_is_recorded_however_its_frames_are_split),

@@ -378,8 +378,11 @@ static void go_on(struct signing *g)
         rc = sign_in_step(&g->talk, &em);
     }
     if (rc == 0 && g->talk.state != SIGN_IN_REFUSED && stream_transcript_flush(st, &em) != 0) {
-        duct_end(&st->duct, -ERR_RECORDED, em.text);
-        return;
+        if (g->family != FAMILY_KUBERNETES || g->asked) {
+            duct_end(&st->duct, -ERR_RECORDED, em.text);
+            return;
+        }
+        (void)sign_in_refuse(&g->talk, em.text);
     }
     /* What the client did not confirm yet is in the duct, which has to hold all that follows too. */
     if (rc == 0 && st->duct.kept.len + g->talk.to_client.len > SIGN_IN_TALK_MAX) {

@@ -142,7 +142,7 @@ const char *http_request_refusal(const struct sign_in *s, const struct http1_hea
     }
     if (count(h, "Host") == 1 &&
         (!read_host(http1_value(h, "Host"), &host) || !is_ours(s, host.name))) {
-        return "The Host header does not match this web application. Use the resource name, the "
+        return "The Host header does not match this resource. Use the resource name, the "
                "target's host name, or localhost.";
     }
     return is_from_elsewhere(h, &host) ? "This cross-site request was blocked because the resource "

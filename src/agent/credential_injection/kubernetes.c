@@ -47,6 +47,7 @@ static void put_refusal(struct sign_in *s, const char *why)
     const struct http1_head head = {.status = (unsigned)strtoul(status, NULL, 10)};
     struct kubernetes_observer *k = observer_of(s);
     struct buf body;
+    buf_clear(&s->to_service);
     buf_init(&body, STATUS_BODY_MAX);
     buf_addf(&body,
              "{\"kind\":\"Status\",\"apiVersion\":\"v1\",\"metadata\":{},\"status\":\"Failure\","
@@ -253,6 +254,7 @@ static int forward_request(struct sign_in *s, struct errmsg *em)
     if (http_forward_head(s, &h, is_dropped) != 0) {
         return fail(s, "the lease has an invalid user or group name");
     }
+    k->forwarded = true;
     return sign_in_next(s, await_response);
 }
 

@@ -4,20 +4,25 @@
 
 #define CAPTION_MAX 4096 /* EVENT_REQUEST has the whole command */
 
-static enum ssh_result result_of(unsigned status)
+static enum ssh_result result_of(const struct kubernetes_observer *k,
+                                 const struct http1_head *response)
 {
-    return status == 0                      ? SSH_RESULT_UNKNOWN
-           : status < 400                   ? SSH_RESULT_OK
-           : status == 401 || status == 403 ? SSH_RESULT_REFUSED
-           : status < 500                   ? SSH_RESULT_FAILED
-                                            : SSH_RESULT_UNKNOWN; /* it may have had its effect */
+    const bool from_server = response->len > 0;
+    if (k->forwarded && (!from_server || response->status >= 500)) {
+        return SSH_RESULT_UNKNOWN; /* the request may have had its effect */
+    }
+    if (response->status == 401 || response->status == 403) {
+        return SSH_RESULT_REFUSED;
+    }
+    return from_server && response->status < 400 ? SSH_RESULT_OK : SSH_RESULT_FAILED;
 }
 
-static void audit(struct kubernetes_observer *k, unsigned status)
+static void audit(struct kubernetes_observer *k, const struct http1_head *response)
 {
     if (k->request.audit_type != 0 && !k->answered) {
-        const struct ssh_command entry = {
-            .type = k->request.audit_type, .number = status, .result = result_of(status)};
+        const struct ssh_command entry = {.type = k->request.audit_type,
+                                          .number = response->status,
+                                          .result = result_of(k, response)};
         k->transcript->audit(k->transcript, entry, buf_blob(&k->summary));
     }
     k->answered = true;
@@ -78,7 +83,7 @@ void kubernetes_observer_respond(struct kubernetes_observer *k, const struct htt
     (void)snprintf(status, sizeof status, "%u", response->status);
     audit_id.len = audit_id.len <= EVENT_NAME_MAX ? audit_id.len : 0;
     transcript_add(t, EVENT_RESPONSE, blob_str(status), audit_id);
-    audit(k, response->status);
+    audit(k, response);
     if (t->record == RECORD_OFF || response->status >= 400) {
         return;
     }
@@ -108,7 +113,7 @@ static void on_server_bytes(struct observer *o, struct blob bytes)
 static void on_free(struct observer *o)
 {
     struct kubernetes_observer *k = container_of(o, struct kubernetes_observer, base);
-    audit(k, 0);
+    audit(k, &(struct http1_head){.status = 0});
     buf_fini(&k->summary);
     buf_fini(&k->caption);
     free(k->terminal);

@@ -17,6 +17,7 @@ struct kubernetes_observer {
     struct buf caption;                   /* of a terminal: the pod and the command */
     struct kubernetes_terminal *terminal; /* NULL: nothing is left to observe after the response */
     bool valid_path, answered;
+    bool forwarded; /* set by the caller: the server may act on the request */
 };
 
 /* Adds the request. `h` is NULL if the client's bytes are not a request. base.free releases the result, and audits a request that has

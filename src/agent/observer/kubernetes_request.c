@@ -170,7 +170,7 @@ static const char *why_unrecordable(const struct http1_head *h, const struct rou
         return "the kubelet's own API (nodes/proxy) cannot be recorded";
     }
     if (exec && h->spdy) {
-        return "exec and attach over SPDY cannot be recorded. Use kubectl 1.30 or later without "
+        return "exec and attach over SPDY cannot be recorded. Use kubectl 1.31 or later without "
                "KUBECTL_REMOTE_COMMAND_WEBSOCKETS=false. kubectl also falls back to SPDY after the "
                "API server has refused its first request, and shows that reason with -v=4";
     }
