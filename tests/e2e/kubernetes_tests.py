@@ -19,7 +19,7 @@ from access_tests import offer, read
 from api_tests import Laptop
 from cluster_tests import events
 from kubernetes_lab import BUSYBOX, PROGRAMS, KubernetesLab
-from lib import LIMIT, OK, Failure, expect, free_port, in_parallel, items, parse_json, wait_until
+from lib import LIMIT, OK, Failure, expect, free_port, in_parallel, items, parse_json, run_rap, wait_until
 from secret_tests import keep_secret, restart_with
 from services import Person, spawn
 
@@ -63,8 +63,10 @@ class Session:
     """One `rap connect`, and the programs that use its port."""
 
     def __init__(self, scene, resource, grant):
-        self.scene, self.ana, self.resource, self.grant = scene, scene.ana, resource, grant
+        self.scene, self.ana, self.grant = scene, scene.ana, grant
         self.port, self.process = self.ana.connect(resource)
+        self.id, = wait_until(lambda: [s["id"] for s in items(scene.admin.cli("session", "list")) if s["resource_name"] == resource],
+                              "the session")
         self.environ = {"KUBECONFIG": os.path.join(self.ana.home, f"{resource}.conf")}
         pathlib.Path(self.environ["KUBECONFIG"]).write_text(json.dumps({
             "apiVersion": "v1", "kind": "Config", "current-context": "k", "contexts": [{"name": "k", "context": {"cluster": "k"}}],
@@ -102,21 +104,15 @@ class Session:
         read_until(process.stdout, "Forwarding from")
         return process, port
 
-    def id(self):
-        found = wait_until(lambda: [s for s in items(self.scene.admin.cli("session", "list", "--all"))
-                                    if s["resource_name"] == self.resource], "the session")
-        return found[0]["id"]
-
     def finish(self):
         """Closes the session. Returns the lines of its recording, each as [time, kind, data]."""
-        admin, session = self.scene.admin, self.id()
+        admin, session = self.scene.admin, self.id
         self.process.terminate()
         wait_until(lambda: session in [e["subject_id"] for e in events(admin, "recording_finished")], "the whole recording")
         return [json.loads(line) for line in read(f"{admin.dir}/recordings/{session}.cast").splitlines()[1:]]
 
     def details(self, event):
-        session = self.id()
-        return [e["details"] for e in events(self.scene.admin, event) if e["subject_id"] == session]
+        return [e["details"] for e in events(self.scene.admin, event) if e["subject_id"] == self.id]
 
 
 def read_until(stream, text, limit=LIMIT):
@@ -143,7 +139,7 @@ def fetch(port):
 
 
 def check_identity(scene, k):
-    user = json.loads(k.ok("auth", "whoami", "-o", "json"))["status"]["userInfo"]
+    user = json.loads(k.ana.ok(scene.env.client, "connect", "k1", "--", "kubectl", "auth", "whoami", "-o", "json"))["status"]["userInfo"]
     expect(user["username"] == "rap:ana" and set(user["groups"]) == {"rap:viewers", "rap:editors", "system:authenticated"},
            "the user and the groups", user)
     k.refused("Impersonation (--as", "--as", "admin", "get", "pods")
@@ -246,7 +242,11 @@ def check_record(scene, k):
         expect(any(r["type"] == kind and r["request"].startswith(start) and r["status"] == status for r in audited),
                f"the audit log has {start}", audited)
     expect(not events(scene.admin, "ssh_commands"), "they are not SSH commands")
-    stored = json.dumps([recording, audited])
+    shown, played = (run_rap(scene.env.rap, "session", verb, k.id, "--data-dir", scene.admin.dir).out for verb in ("show", "watch"))
+    for path, status in (("/clusterroles", "403"), ("/api/v1/secrets", "200"), ("/absent/portforward", "404")):
+        expect(any(path in line and status in line.split() for line in shown.splitlines()), f"session show lists {path}", shown)
+    expect("tty-42" in played, "session watch replays the terminal", played)
+    stored = json.dumps([recording, audited, shown])
     for secret in (SECRET_VALUE, base64.b64encode(SECRET_VALUE.encode()).decode(), scene.token):
         expect(secret not in stored, "no body and no token is stored")
 
@@ -269,6 +269,7 @@ def check_failures(scene):
     fails("the API server rejected the token")
     scene.keep("broken", scene.lab.token("powerless", impersonate=False))
     k.refused("cannot impersonate", "get", "--raw", PODS)
+    k.refused("cannot impersonate", "get", "pods")
     expect("the verb impersonate on users and groups" in scene.node.log(), "the log has the missing right")
     wait_until(lambda: k.details("access_refused"), "the audit log to have the failure")
     expect(not k.details("access_recovered"), "no request has worked")
@@ -307,6 +308,8 @@ def check_approval_and_revocation(scene):
     admin.ok("team", "add", "sre", "sam")
     editors = scene.grant("prod", "editors", "--reviewers", "sre", "--max-session", "1h")
     k.refused('User "rap:ana" cannot create', "create", "configmap", "fix")
+    recorded = scene.publish("recorded", "--record", "must", groups="viewers")
+    recorded.refused('cannot get resource "pods/exec"', "exec", "-v=4", "box", "--", "true")
     scene.ana.ok(scene.env.client, "access", "request", "prod", "--login", "editors", "--for", "1h", "--reason", "INC-1", "--no-wait")
     request, = items(sam.rap("access", "list", "--status", "pending", "-o", "json"))
     sam.ok(scene.env.client, "access", "approve", request["id"], "--password-file", password)

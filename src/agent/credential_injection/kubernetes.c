@@ -121,6 +121,11 @@ static int forward_response(struct sign_in *s, const struct http1_head *h)
                 "the token's account may not impersonate this user or these groups: bind it "
                 "to a ClusterRole with the verb impersonate on users and groups";
         }
+        if (s->refusal != NULL && !k->request.has_resource) { /* kubectl would print "unknown" */
+            return refuse(s, "403 Forbidden",
+                          "the serving node cannot impersonate you: ask an administrator to check "
+                          "that node's log");
+        }
     }
     kubernetes_observer_respond(k, h);
     http1_put_answer(h, false, false, &s->to_client);
