@@ -235,6 +235,15 @@ static void test_the_rows_of_a_cursor_are_counted_when_they_are_fetched(void **s
     }
 }
 
+static void test_an_ok_follows_the_output_parameters_of_a_procedure(void **state)
+{
+    (void)state;
+    COMMAND(EXECUTE("\1"));
+    ANSWER("\1"), ANSWER(COLUMN), ANSWER("\xfe\0\0\x0a\x10"), ANSWER("\0\0\1"), ANSWER(OLD_EOF);
+    ANSWER(OK("\0"));
+    expect_events(0, "run 1\nresult 1\nresult 0\nready\n");
+}
+
 static void test_commands_without_sql_are_recorded_by_name_or_refused(void **state)
 {
     (void)state;
@@ -288,6 +297,10 @@ static void test_bytes_that_the_server_could_frame_differently_are_a_gap(void **
     COMMAND("\3load"), ANSWER("\xfbrows.csv"), UPLOAD("1"), ANSWER(NO_TABLE);
     expect_events(0, "query  load\n" GAP);
     ANSWER(OK("\0"));
+    expect_events(0, GAP);
+    COMMAND("\x19\1");
+    expect_events(0, GAP);
+    COMMAND("\x18\1\0\0\0");
     expect_events(0, GAP);
 }
 
@@ -344,6 +357,7 @@ int main(void)
         cmocka_unit_test(test_a_long_parameter_is_cut_and_the_next_one_is_found),
         cmocka_unit_test(test_a_bulk_execution_may_precede_the_id_of_its_statement),
         cmocka_unit_test(test_the_rows_of_a_cursor_are_counted_when_they_are_fetched),
+        cmocka_unit_test(test_an_ok_follows_the_output_parameters_of_a_procedure),
         cmocka_unit_test(test_commands_without_sql_are_recorded_by_name_or_refused),
         cmocka_unit_test(test_no_packet_of_an_uploaded_file_is_a_command),
         cmocka_unit_test(test_bytes_that_the_server_could_frame_differently_are_a_gap),

@@ -47,14 +47,20 @@ static size_t next_entry_at(const struct mysql_answers *a)
     return a->queue_at + ENTRY_HEADER_BYTES + expected_database(a).len;
 }
 
+static void begin_result(struct mysql_answers *a)
+{
+    a->stage = STAGE_FIRST;
+    a->rows = 0;
+    a->has_out_parameters = false;
+}
+
 static void end_answer(struct mysql_observer *o)
 {
     struct mysql_answers *a = &o->answers;
+    begin_result(a);
     if (expected_answer(a) != ANSWER_IGNORED && expected_answer(a) != ANSWER_PREPARED) {
         transcript_add(o->transcript, EVENT_READY, blob_str(""), blob_str(""));
     }
-    a->stage = STAGE_FIRST;
-    a->rows = 0;
     a->queue_at = next_entry_at(a);
     if (2 * a->queue_at >= a->queue.len) {
         a->queue.len -= a->queue_at;
@@ -134,10 +140,22 @@ static void end_result(struct mysql_observer *o, struct result_status status)
         transcript_add(o->transcript, EVENT_DATABASE, blob_str(""),
                        status.changes_database ? status.database : expected_database(a));
     }
-    a->stage = STAGE_FIRST;
-    a->rows = 0;
-    if ((status.flags & SERVER_MORE_RESULTS_EXISTS) == 0 || expected_answer(a) == ANSWER_ROWS) {
+    /* An OK follows the output parameters of a procedure, although MySQL's EOF does not announce it. */
+    const bool continues = (status.flags & SERVER_MORE_RESULTS_EXISTS) != 0 ||
+                           a->has_out_parameters;
+    if (continues && expected_answer(a) != ANSWER_ROWS) {
+        begin_result(a);
+    } else {
         end_answer(o);
+    }
+}
+
+static void read_metadata_end(struct mysql_observer *o, struct result_status status)
+{
+    o->answers.stage = STAGE_ROWS;
+    o->answers.has_out_parameters = (status.flags & SERVER_PS_OUT_PARAMS) != 0;
+    if (opened_cursor(&o->answers, status)) {
+        end_result(o, status);
     }
 }
 
@@ -248,11 +266,10 @@ static void read_result(struct mysql_observer *o, struct blob head, size_t len)
             skip_definitions(o, a->definitions - 1);
             break;
         case STAGE_METADATA_EOF:
-            a->stage = STAGE_ROWS;
-            if (!is_eof) {
+            if (is_eof) {
+                read_metadata_end(o, read_status(o, first, body));
+            } else {
                 mysql_lose_framing(o);
-            } else if (opened_cursor(a, read_status(o, first, body))) {
-                read_result(o, head, len);
             }
             break;
         case STAGE_ROWS:

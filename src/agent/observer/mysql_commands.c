@@ -157,18 +157,25 @@ static void add_long_data(struct mysql_observer *o, struct blob bytes)
     mysql_value_add(&o->command.long_value, c.rest);
 }
 
+/* This command and COM_STMT_CLOSE have no answer unless they are too short. That error would be taken for the next command's. */
 static void end_long_data(struct mysql_observer *o)
 {
     struct mysql_cursor c = read_head(o);
     const uint32_t id = (uint32_t)mysql_take_int(&c, STATEMENT_ID_BYTES);
     const size_t index = (size_t)mysql_take_int(&c, 2);
-    if (!mysql_statements_add_long_value(&o->statements, id, index, &o->command.long_value)) {
+    if (c.failed) {
+        mysql_lose_framing(o);
+    } else if (!mysql_statements_add_long_value(&o->statements, id, index,
+                                                &o->command.long_value)) {
         mysql_parameters_put_bytes(o, &o->command.long_value, true);
     }
 }
 
 static void end_close(struct mysql_observer *o)
 {
+    if (o->command.head.len < STATEMENT_ID_BYTES) {
+        mysql_lose_framing(o);
+    }
     mysql_statements_close(&o->statements, statement_in_head(o));
 }
 

@@ -108,8 +108,9 @@ struct mysql_answers {
     size_t queue_at;
     enum mysql_stage stage;
     uint64_t definitions, rows;
-    bool client_waits; /* it has sent nothing after the last command in the queue */
-    size_t len;        /* of the current message */
+    bool has_out_parameters; /* the current result */
+    bool client_waits;       /* it has sent nothing after the last command in the queue */
+    size_t len;              /* of the current message */
     uint8_t head[MYSQL_ANSWER_HEAD_BYTES];
 };
 void mysql_answer_expect(struct mysql_observer *o, enum mysql_answer answer, struct blob database);

@@ -46,6 +46,7 @@
 
 #define SERVER_MORE_RESULTS_EXISTS 0x0008
 #define SERVER_STATUS_CURSOR_EXISTS 0x0040
+#define SERVER_PS_OUT_PARAMS 0x1000
 #define SERVER_SESSION_STATE_CHANGED 0x4000
 
 /* Reads the fields of a message. After a field that is missing or invalid, `failed` is set and all fields are empty. */
