@@ -186,7 +186,9 @@ static void settle_request(struct statement_reader *r, struct recorded_connectio
                            struct statement *s, enum statement_result result)
 {
     s->result = s->result == RESULT_ERROR ? RESULT_ERROR : result;
-    statement_field_set(&s->database, c->database); /* an earlier request may have changed it */
+    if (s->results == NULL) {
+        statement_field_set(&s->database, c->database); /* an earlier request may have changed it */
+    }
     resolve_name(r, c, s);
     if (s->verb == EVENT_PREPARE && r->family == FAMILY_MYSQL) {
         statement_field_set(&c->last_id, s->result == RESULT_ERROR ? NULL : s->name);
@@ -320,6 +322,9 @@ static bool answer_request(struct statement_reader *r, struct recorded_connectio
 {
     const int64_t number = statement_number(e->name);
     if (e->verb == EVENT_RESULT) {
+        if (c->results.size == 0) { /* the database in which it began, before its own USE */
+            statement_field_set(&s->database, c->database);
+        }
         field_builder_add_entry(&c->results, r->search, e);
         if (number >= 0 && s->rows < INT64_MAX / 2) {
             s->rows = number + (s->rows < 0 ? 0 : s->rows);
