@@ -21,9 +21,7 @@
 #define AUTH_SWITCH 0xfe
 #define FAST_AUTH_SUCCESS "\x01\x03"
 #define PERFORM_FULL_AUTH "\x01\x04"
-#define TLS_ADVICE                                                                                \
-    "connect without TLS (mysql --ssl-mode=DISABLED, mariadb --skip-ssl), because RAP encrypts " \
-    "the connection itself"
+#define TLS_ADVICE "use mysql --ssl-mode=DISABLED or mariadb --skip-ssl"
 
 struct mysql_login {
     uint64_t offered;      /* the server's capabilities */
@@ -399,7 +397,7 @@ static int read_reply(struct sign_in *s, struct errmsg *em)
     }
     m = keep_reply(s, &c);
     if ((take_capabilities(m, &c) & CLIENT_SSL) != 0 && c.rest.len == 0) {
-        return sign_in_refuse(s, TLS_ADVICE);
+        return sign_in_refuse(s, "RAP encrypts the connection and offers no TLS: " TLS_ADVICE);
     }
     s->advice = NULL;
     const uint64_t flags = m->capabilities;
@@ -479,7 +477,7 @@ static int read_greeting(struct sign_in *s, struct errmsg *em)
     put_packet(&s->to_client, &m->client_sequence, parts, ARRAY_SIZE(parts));
     drop_packet(&s->from_service);
     s->state = SIGN_IN_CLIENT;
-    s->advice = "the client did not log in; if it requires TLS, " TLS_ADVICE;
+    s->advice = "the client did not log in; RAP encrypts and offers no TLS, so " TLS_ADVICE;
     return sign_in_next(s, read_reply);
 }
 

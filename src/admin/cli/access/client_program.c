@@ -9,7 +9,7 @@
 #include <strings.h>
 
 #define HOST "127.0.0.1"
-#define MYSQL_OPTION_COUNT 3
+#define MYSQL_OPTION_COUNT 5
 
 static enum protocol_family family_of(const struct tunnel *tunnel)
 {
@@ -74,22 +74,33 @@ static bool selects_option_files(const char *arg)
     return false;
 }
 
+/* With a password, MariaDB's clients require TLS since 11.4. A node that injects a credential does not offer it. */
+static bool needs_skip_ssl(const char *path, const struct tunnel *tunnel)
+{
+    return tunnel_injects_credential(tunnel) &&
+           strncasecmp(os_path_name(path), "mariadb", strlen("mariadb")) == 0;
+}
+
 /* An option file overrides MYSQL_HOST and MYSQL_TCP_PORT, and some of these programs ignore MYSQL_HOST. They would then reach a local
  * server. The user's own options follow the added ones, and override them. */
-static char **build_arguments(char *const *argv, bool is_mysql, const char *port)
+static char **build_arguments(char *const *argv, const struct tunnel *tunnel, const char *port)
 {
     size_t count = 0, added = 0;
     while (argv[count] != NULL) {
         count++;
     }
     char **all = xcalloc(count + MYSQL_OPTION_COUNT + 1, sizeof *all);
-    bool needs_options = is_mysql && is_mysql_client(argv[0]);
+    bool needs_options = family_of(tunnel) == FAMILY_MYSQL && is_mysql_client(argv[0]);
     for (size_t i = 0; i < count; i++) {
         all[added++] = fill_in(argv[i], port);
         if (needs_options && (i + 1 == count || !selects_option_files(argv[i + 1]))) {
             all[added++] = xstrdup("--protocol=tcp");
             all[added++] = xstrdup("--host=" HOST);
             all[added++] = xasprintf("--port=%s", port);
+            if (needs_skip_ssl(argv[0], tunnel)) {
+                all[added++] = xstrdup("--skip-ssl");
+                all[added++] = xstrdup("--skip-ssl-verify-server-cert");
+            }
             needs_options = false;
         }
     }
@@ -173,8 +184,7 @@ static int set_kubeconfig(struct client_program *p, const char *port, struct err
 int client_program_prepare(char *const *argv, const struct tunnel *tunnel, const char *port,
                            struct client_program *ret, struct errmsg *em)
 {
-    *ret = (struct client_program){
-        .argv = build_arguments(argv, family_of(tunnel) == FAMILY_MYSQL, port)};
+    *ret = (struct client_program){.argv = build_arguments(argv, tunnel, port)};
     set_addresses(port);
     return impersonates(tunnel) ? set_kubeconfig(ret, port, em) : 0;
 }
