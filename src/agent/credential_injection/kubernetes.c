@@ -205,6 +205,11 @@ static const char *identity_refusal(const struct http1_head *h)
             return "Impersonation (--as, --as-group, --as-uid) is not allowed. Your grants "
                    "determine your Kubernetes user and groups.";
         }
+        /* A browser marks no cross-site GET to a plain-HTTP name, and such a request can reach a pod through the server's proxy. */
+        if (http1_is(f.name, "User-Agent") && contains(f.value, "Mozilla/")) {
+            return "Requests from browsers are not allowed, because a web page could act as you. "
+                   "Use kubectl, or another User-Agent.";
+        }
         if (http1_is(f.name, "Sec-WebSocket-Protocol") &&
             contains(f.value, "bearer.authorization.k8s.io")) {
             return "Remove the token from the WebSocket subprotocols. The serving node logs in for "
