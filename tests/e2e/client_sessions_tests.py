@@ -17,7 +17,7 @@ from client_systems import PosixUser, WindowsUser, serve_echo
 from context_tests import serve_cluster
 from lib import OK, expect, free_port, in_parallel, parse_json, wait_until
 from pg import ADMIN, Postgres
-from services import Sshd, Web, spawn, talk
+from services import Echo, Sshd, Web, spawn, talk
 from stream_tests import read_all
 
 BULK_BYTES = 50_000_000
@@ -111,10 +111,31 @@ def check_interrupted_proxy_command(user):
 
 
 def check_proxy(user):
-    _, port = listen(user, "proxy")
-    page = subprocess.run(["curl", "-sS", "-m", "20", "--noproxy", "", "-x", f"127.0.0.1:{port}", "http://wiki/a"],
-                          capture_output=True, text=True, check=False)
-    expect((parse_json(page.stdout) or {}).get("path") == "/a", "the proxy serves the page", page)
+    own_port, port = listen(user, "proxy")
+
+    def get(url):
+        page = subprocess.run(["curl", "-sS", "-m", "20", "--noproxy", "", "-x", f"127.0.0.1:{port}", url],
+                              capture_output=True, text=True, check=False)
+        return parse_json(page.stdout) or {"failure": page}
+    expect((page := get("http://wiki/a")).get("path") == "/a", "the proxy serves the page", page)
+    cluster = user.ok("kubeconfig", "--proxy-port", own_port, "-o", "json").json["clusters"][0]["cluster"]
+    expect(cluster["proxy-url"] == f"http://127.0.0.1:{own_port}", "the kubeconfig uses the proxy", cluster)
+    expect((page := get(f"{cluster['server']}/api")).get("kind") == "Status", "the serving node of k1 answers", page)
+
+
+def check_kubeconfig(user):
+    windows, home = user.system == "windows", pathlib.Path(user.home)
+    (home / "own.yaml").write_bytes(own := b"# mine\r\ncurrent-context: own\r\n")
+    user.environ["KUBECONFIG"] = (";" if windows else ":").join(user.path(home / name) for name in ("missing", "own.yaml"))
+    expect("`rap proxy` must be running" in (r := user.ok("kubeconfig", "--merge")).err, "the note about the proxy", r)
+    merged = (home / "own.yaml").read_bytes()
+    expect(merged.startswith(own) and b"    proxy-url: http://127.0.0.1:7480\r\n" in merged, "the merged file", merged)
+    del user.environ["KUBECONFIG"]
+    user.ok("kubeconfig", "k1", "--merge")
+    expect("current-context: k1." in (home / ".kube/config").read_text(), "the default file is created")
+    show = ("cmd", "/c", "echo", "%KUBECONFIG%") if windows else ("printenv", "KUBECONFIG")
+    expect("rap-kube-" in (r := user.ok("connect", "k1", "--", *show)).out, "a program gets a temporary kubeconfig", r)
+    expect(not (list(home.glob("Temp/rap-kube-*")) or os.path.exists(r.out.strip())), "that file is removed")
 
 
 def check_connections(env, user):
@@ -123,13 +144,15 @@ def check_connections(env, user):
     half = socket.create_server(("127.0.0.1", 0))
     env.at_end.append(half.close)
     offer(a1, "half", a1, f"127.0.0.1:{half.getsockname()[1]}")
-    user.log_in(a1, port, "ana", "echo", "wiki", "half")
+    offer(a1, "k1", a1, Echo(env).target, "kubernetes", "--credential", "file:missing")
+    user.log_in(a1, port, "ana", "echo", "wiki", "half", "k1")
     check_one_node(user)
     check_bulk(user)
     if user.system == "windows":
         check_standard_handles(user, half)
         check_interrupted_proxy_command(user)
     check_proxy(user)
+    check_kubeconfig(user)
 
 
 def test_one_node_carries_bulk_data_and_the_proxy_on_windows(env):

@@ -18,6 +18,7 @@ import time
 from access_tests import offer, read
 from api_tests import Laptop
 from cluster_tests import events
+from computer_tests import Computer
 from kubernetes_lab import BUSYBOX, PROGRAMS, KubernetesLab
 from lib import LIMIT, OK, Failure, expect, free_port, in_parallel, items, parse_json, run_rap, wait_until
 from secret_tests import keep_secret, restart_with
@@ -229,6 +230,35 @@ def check_helm(k):
     expect(k.request("GET /apis/rbac.authorization.k8s.io/v1/clusterroles")[0] == 403, "RBAC decides")
 
 
+def check_client_setup(scene):
+    """The user has a client device without service names, and a proxy variable that leads nowhere."""
+    admin, laptop = scene.admin, Computer(scene.env, prefix=scene.ana.prefix)
+    offer(admin, "k2", scene.node, scene.lab.target, "kubernetes", "--credential", "file:k1")
+    offer(admin, "tls", scene.node, scene.lab.target, "kubernetes")
+    laptop.ok("login", admin.api_url(), "--code", admin.ok("user", "create", "ben", "--grant", "tls")["code"])
+    admin.ok("grant", "create", "--user", "ben", "--resource", "k2", "--login", "editors")
+    laptop.environ |= {"PATH": scene.ana.environ["PATH"], "http_proxy": f"http://127.0.0.1:{free_port()}", "HELM_KUBECONTEXT": "other"}
+    script = "kubectl get pods && helm list -q && kubectl exec box -- echo one && KUBECTL_REMOTE_COMMAND_WEBSOCKETS=false kubectl exec box -- echo two"
+    seen = laptop.ok("connect", "k2", "--", "sh", "-c", script).out
+    expect(seen.endswith("demo\none\ntwo\n"), "kubectl and helm need no setup", seen)
+    expect(laptop.rap("connect", "tls", "--", "printenv", "KUBECONFIG").out == "", "a resource without a credential gets no kubeconfig")
+    expect((r := laptop.rap("kubeconfig", "tls")).rc != OK and "tls has no credential" in r.err, "rap kubeconfig explains that", r)
+
+    port = free_port()
+    laptop.start("proxy", "--port", port).stdout.readline()
+    name, = laptop.ok("kubeconfig", "--merge", "--proxy-port", port, "-o", "json").json["contexts"]
+    through_proxy = scene.ana.ok("sh", "-c", script, HOME=laptop.home, http_proxy=laptop.environ["http_proxy"])
+    expect(through_proxy.endswith("demo\none\ntwo\n"), "the merged kubeconfig works through rap proxy", through_proxy)
+    page = scene.ana.ok("curl", "-sS", "--noproxy", "", "-x", f"127.0.0.1:{port}", "-A", "Mozilla/5.0", f"http://{name}{PODS}")
+    expect("Requests from browsers are not allowed" in page, "a web page cannot act as the user", page)
+
+    def sessions():
+        return [s for s in items(admin.cli("session", "list", "--all")) if s["resource_name"] == "k2"]
+    wait_until(lambda: len(sessions()) >= 2, "the sessions of rap connect and rap proxy")
+    expect(len(sessions()) == 2, "the requests of each share one session", sessions())
+    laptop.end()
+
+
 def check_record(scene, k):
     recording = k.finish()
     output, markers = "".join(of_kind(recording, "o")), of_kind(recording, "m")
@@ -341,6 +371,7 @@ def test_kubectl_and_helm_act_as_the_user_and_are_recorded(env):
     check_terminals(scene, k)
     check_helm(k)
     check_record(scene, k)
+    check_client_setup(scene)
     check_failures(scene)
     check_optional_recording(scene)
     check_approval_and_revocation(scene)

@@ -137,6 +137,16 @@ def check_doctor(w):
     w.write("resolv.conf", f"nameserver {w.resolver}\nsearch lan\n")
 
 
+def check_kubeconfig(w):
+    offer(w.a1, "k1", w.n1, "127.0.0.1:5432", "kubernetes", "--credential", "file:missing")
+    w.a1.ok("grant", "create", "--user", "ana", "--resource", "k1")
+    r = w.run("ana", "http_proxy=http://127.0.0.1:9", "rap", "kubeconfig", "-o", "json")
+    entry = r.json["clusters"][0]
+    expect(entry["cluster"] == {"server": f"http://{entry['name']}:5432"} and "Add .rap to NO_PROXY" in r.err,
+           "a kubeconfig uses the service name, and needs no proxy", r)
+    wait_until(lambda: w.address("ana", entry["name"]).startswith("127."), "that name to resolve")
+
+
 def test_service_names_take_no_port_and_never_reach_the_local_host(env):
     w = Workstation(env)
     w.serve_remotely("remote shell", 22)
@@ -160,6 +170,7 @@ def test_service_names_take_no_port_and_never_reach_the_local_host(env):
     expect("Mode: nftables" in w.run("ana", "rap", "names").err, "the table is followed by the mode")
     expect("rap_names" in w.run("root", "nft", "list", "ruleset").out, "nft prints the rules")
     check_doctor(w)
+    check_kubeconfig(w)
 
     grant, = [g for g in w.a1.ok("grant", "list")["items"] if g["resource_name"] == "db1"]
     w.a1.ok("grant", "delete", grant["id"], "--yes")

@@ -196,9 +196,23 @@ static void test_target_is_a_host_and_its_port(void **state)
     }
 }
 
+static void test_a_name_selects_the_resource_of_its_organization(void **state)
+{
+    (void)state;
+    struct web_site all[] = {{.name = "k1", .organization = "red"},
+                             {.name = "k1"},
+                             {.name = "k1", .organization = "blue"}};
+    const struct web_sites list = {.item = all, .count = ARRAY_SIZE(all)};
+    assert_ptr_equal(web_find(&list, &(struct web_request){.host = "k1.rap"}), &all[1]);
+    assert_ptr_equal(web_find(&list, &(struct web_request){.host = "k1.blue.rap"}), &all[2]);
+    assert_null(web_find(&list, &(struct web_request){.host = "k1.blue"}));
+    assert_null(web_find(&list, &(struct web_request){.host = "k1.green.rap"}));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_name_selects_the_resource_of_its_organization),
         cmocka_unit_test(test_a_request_is_for_the_site_that_it_names),
         cmocka_unit_test(test_the_site_gets_its_own_form_of_a_request),
         cmocka_unit_test(test_text_stays_text_in_a_page),

@@ -155,8 +155,8 @@ static int create_file(const char *path, struct blob text, struct errmsg *em)
         return errmsg_set(em, -ERR_NOT_FOUND, "%s is a symbolic link to a file that does not exist",
                           path);
     }
-    char *dir = xasprintf("%.*s.", (int)(os_path_name(path) - path), path);
-    const int rc = file_mkdirs(dir, em);
+    char *dir = xasprintf("%.*s", (int)(os_path_name(path) - path), path);
+    const int rc = dir[0] == '\0' ? 0 : file_mkdirs(dir, em);
     free(dir);
     return rc != 0 ? rc : file_write_atomic(path, text, 0600, em);
 }
