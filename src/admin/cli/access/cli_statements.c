@@ -324,7 +324,9 @@ static int search_session(struct statement_reading *r, struct blob session, stru
     char node[UUID_TEXT_MAX];
     mp_find_str(session, "recording_node_id", node, sizeof node);
     mp_find_str(session, "id", r->id, sizeof r->id);
-    if (protocol.len > 0 && protocol_family(protocol) == FAMILY_OTHER) {
+    /* The resource may have been deleted since, or may have another protocol now. */
+    if (protocol.len > 0 && protocol_family(protocol) == FAMILY_OTHER &&
+        mp_find_int(session, "statement_count") == 0) {
         t->others++;
         return CLI_OK;
     }
