@@ -145,7 +145,8 @@ static void test_every_command_and_option_for_these_objects_is_known(void **stat
         " role.assign:organization_id role.unassign:node role.unassign:role"
         " role.unassign:organization_id pool.create:name pool.add:node pool.remove:node"
         " vpn.create:name vpn.route:cidr vpn.route:action vpn.route:priority vpn.route:qos_class"
-        " vpn.unroute:cidr resource.create:name resource.create:organization_id"
+        " vpn.unroute:cidr resource.create:name resource.create:organization_id "
+        "resource.create:record"
         " resource.describe:purpose resource.check:every resource.check:off resource.label:labels"
         " resource.label:replace grant.create:name grant.create:for grant.set:name grant.set:for"
         " grant.set:unset ";
