@@ -92,9 +92,8 @@ static int put_resource(void *data, const struct access_entry *e)
     }
     struct db_stmt *st = fsm_select(
         page->db,
-        "SELECT purpose, labels, target_ref, credential_ref, (SELECT count(*) FROM access_sessions "
-        "s"
-        " WHERE s.resource_id = ?1 AND s.user_id = ?2 AND s.closed_at IS NULL) AS open FROM"
+        "SELECT purpose, labels, target_ref, (SELECT count(*) FROM access_sessions s WHERE"
+        " s.resource_id = ?1 AND s.user_id = ?2 AND s.closed_at IS NULL) AS open FROM"
         " organization_resources WHERE id = ?1",
         r->id);
     db_bind_text(st, e->user_id);
@@ -110,8 +109,7 @@ static int put_resource(void *data, const struct access_entry *e)
         put_labels(db_col_text(st, "labels"), w, &d);
         mp_doc_int(w, &d, "open", db_col_int(st, "open"));
         put_address(e, blob_str(db_col_text(st, "target_ref")), w, &d);
-        if (protocol_family(blob_str(e->protocol)) == FAMILY_KUBERNETES &&
-            db_col_text(st, "credential_ref")[0] != '\0') {
+        if (r->kind == RESOURCE_KUBERNETES) {
             mp_doc_bool(w, &d, "impersonates", true);
         }
         mp_doc_end(w, &d);
