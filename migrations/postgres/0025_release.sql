@@ -91,3 +91,8 @@ ALTER TABLE rap.node_latest_state ADD COLUMN "services_reported_at" bigint;
 
 ALTER TABLE rap.access_grants ADD COLUMN "role_terms" bigint;
 ALTER TABLE rap.organization_resources ADD COLUMN "has_roles" bigint;
+
+ALTER TABLE rap.access_sessions ADD COLUMN "database_roles" text;
+ALTER TABLE rap.access_sessions ADD COLUMN "database_names" text;
+ALTER TABLE rap.access_sessions ADD COLUMN "statement_count" bigint;
+ALTER TABLE rap.access_sessions ADD COLUMN "error_count" bigint;

@@ -113,3 +113,9 @@ ALTER TABLE node_latest_state ADD COLUMN services_reported_at INTEGER;
 -- Kubernetes groups and database roles (nouns/access/resource_credential.h).
 ALTER TABLE access_grants ADD COLUMN role_terms INTEGER;         -- enum role_term; NULL for a grant of an earlier level
 ALTER TABLE organization_resources ADD COLUMN has_roles INTEGER; -- 1 or NULL
+
+-- The summary of a recorded database session that has closed. Commas separate the names.
+ALTER TABLE access_sessions ADD COLUMN database_roles TEXT;
+ALTER TABLE access_sessions ADD COLUMN database_names TEXT;
+ALTER TABLE access_sessions ADD COLUMN statement_count INTEGER;
+ALTER TABLE access_sessions ADD COLUMN error_count INTEGER;

@@ -298,6 +298,30 @@ static void test_a_login_names_the_approver_of_the_grant_for_its_account(void **
     log_out(w, several);
     expect_listed(w, (struct query_args){.account = "dba"}, "approved_by",
                   "ssh_login_allowed:ana access_closed:ana");
+
+    /* A database role has no event of its own, and its grant may end before the session. */
+    struct session_report database = session_of(w, 4, "bob");
+    fsm_must(w, report(w, &database));
+    database.event = SESSION_ROLE_USED;
+    for (const char *const *role = (const char *[]){"reader", "root", "root", NULL}; *role != NULL;
+         role++) {
+        database.account = blob_str(*role);
+        fsm_must(w, report(w, &database));
+    }
+    assert_int_equal(db_exec(fsm_db(w->fsm), "DELETE FROM access_grants WHERE id = 'g2'", NULL), 0);
+    database.account = blob_str("");
+    database.database_roles = blob_str("reader,\"v-root\"");
+    database.database_names = blob_str("shop");
+    database.statement_count = 12;
+    database.error_count = UINT64_MAX;
+    log_out(w, database);
+    expect_listed(w, (struct query_args){.account = "reader"}, "approved_by", "access_closed:ana");
+    assert_int_equal(
+        fsm_count(w, "SELECT count(*) FROM access_sessions s JOIN cluster_audit_events e ON"
+                     " e.subject_id = s.id WHERE s.account = 'reader,root' AND s.statement_count ="
+                     " 12 AND s.error_count > 0 AND s.database_names = 'shop' AND"
+                     " json_extract(e.details, '$.database_roles') = s.database_roles"),
+        1);
 }
 
 static void test_a_resource_matches_the_pattern_of_a_grant_with_labels(void **state)

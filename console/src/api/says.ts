@@ -54,6 +54,9 @@ const health = (value: string): string => (value === "stale" ? "offline" : value
 const factor = (kind: string): string => (kind === "recovery" ? "recovery code" : kind);
 const accounts = (list: string): string => part(" as ", list.replaceAll(",", ", "));
 const access = (d: Detail): string => (d("resource") || d("resource_name") || "a resource") + accounts(d("account"));
+const count = (number: string, noun: string): string => `${number} ${noun}${number === "1" ? "" : "s"}`;
+const summary = (d: Detail): string => (d("statement_count") === "" ? ""
+  : ` after ${count(d("statement_count"), "statement")} and ${count(d("error_count"), "error")}${part(" in ", d("database_names").replaceAll(",", ", "))}`);
 const device = (d: Detail, noun = "device"): string => named(noun, d("name")) + part(" of ", d("other"));
 const recording = (d: Detail): string => `the recording of a session${part(" of ", d("login"))} on ${access(d)}`;
 const request = (d: Detail): string => `${d("other") === "" ? "a request" : `the request of ${d("other")}`} for ${access(d)}`;
@@ -68,7 +71,7 @@ const on = (verb: string, noun: string): Says => (_, d) => `${verb} ${named(noun
 const onRequest = (verb: string): Says => (_, d) => `${verb} ${request(d)}`;
 
 export const SAYS: Record<string, Says> = {
-  access_closed: (_, d) => `closed a session on ${access(d)}${part(" (", words(d("reason")), ")")}`,
+  access_closed: (_, d) => `closed a session on ${access(d)}${summary(d)}${part(" (", words(d("reason")), ")")}`,
   access_opened: (_, d) => `opened a session on ${access(d)}`,
   access_recovered: (_, d) => `connected to ${d("resource")} after a refusal`,
   access_refused: (_, d) => `refused a connection${part(" of ", d("login"))} to ${access(d)}`,

@@ -87,6 +87,7 @@ void egress_session_report(const struct session *s, enum session_event event,
                                    .peer_address = blob_str(s->peer_address),
                                    .browser_address = blob_str(s->browser_address),
                                    .recording_id = s->recording};
+    database_summary_put(s->summary, ret);
     LIST_FOREACH(st, &s->streams, entry_)
     {
         count_bytes(st, &ret->bytes_in, &ret->bytes_out);
@@ -157,6 +158,7 @@ void egress_session_look(struct session *s)
     LIST_REMOVE(s, entry_);
     person_leave(s->a, s->person);
     s->a->counts.sessions--;
+    free(s->summary);
     free(s);
 }
 

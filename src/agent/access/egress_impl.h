@@ -84,6 +84,12 @@ void person_leave(struct access *a, struct person *p);
 int person_check_share(struct access *a, const struct session *s, struct blob login,
                        struct errmsg *em);
 
+/* What the audit log receives about a recorded database session. Commas separate the names. */
+struct database_summary {
+    char roles[DATABASE_NAMES_MAX_BYTES + 1], names[DATABASE_NAMES_MAX_BYTES + 1];
+    uint64_t statements, errors;
+};
+
 struct session {
     struct access *a;
     struct person *person;
@@ -103,6 +109,8 @@ struct session {
     char peer_address[ADDR_TEXT_MAX], browser_address[IP_TEXT_MAX_BYTES + 1];
     char claimed_account[SSH_LOGIN_MAX_BYTES + 1];
     char denied_accounts[SSH_LOGINS_MAX_BYTES + 1]; /* that were reported, separated by commas */
+    char used_roles[SSH_LOGINS_MAX_BYTES + 1];      /* likewise */
+    struct database_summary *summary;               /* may be NULL */
     char reason[32]; /* why it ends; the first that is known counts */
     int64_t opened_at_ms, expires_at_ms;
     uint64_t bytes_in, bytes_out, streams_total, streams_now;
@@ -164,7 +172,18 @@ void stream_observe(struct stream *st, struct observer *observer, struct buf *fr
                     struct blob from_server);
 void stream_transcript_close(struct stream *st);
 
+/* database_summary.c */
+struct recording_event;
+/* From here on, the session's events count. */
+void database_summary_begin(struct session *s);
+void database_summary_count(struct database_summary *d, const struct recording_event *e);
+/* d may be NULL. The report points into it. */
+void database_summary_put(const struct database_summary *d, struct session_report *report);
+void database_summary_restore(struct session *s, const struct session_report *saved);
+
 /* login_audit.c */
+/* Reports a granted database role when the session first uses it. */
+void egress_audit_role(struct session *s, struct blob role);
 /* Reports that a connection was refused with rc, or that one succeeded after a refusal. */
 void egress_audit_outcome(struct session *s, int rc);
 /* Notes the addresses and the claimed account of a session that is not reported yet. */

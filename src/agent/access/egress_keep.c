@@ -29,7 +29,8 @@
     X(T, 30, ID, recording_id, 0, 0)                               \
     X(T, 31, BIN, ssh_recording, 256, 0) /* session_recording_state */ \
     X(T, 32, FLAG, entry_only_tries, 0, 0) /* the recording of recording_id may fail */ \
-    X(T, 33, FLAG, record_by_list, 0, 0)
+    X(T, 33, FLAG, record_by_list, 0, 0) \
+    X(T, 34, BIN, report, CMD_BODY_MAX, 0) /* session_report, for its database summary */
 MSG_DECLARE(kept_session, KEPT_SESSION_FIELDS)
 MSG_DEFINE(kept_session, KEPT_SESSION_FIELDS)
 
@@ -96,9 +97,15 @@ static void leave_session(struct leaving *l, struct session *s)
         leave_stream(l, st, &raw, &count);
     }
     if (count > 0 || s->held) {
-        struct buf recording;
+        struct buf recording, report;
         buf_init(&recording, 256);
         session_recording_save(s, &recording);
+        buf_init(&report, CMD_BODY_MAX);
+        if (s->summary != NULL) {
+            struct session_report r;
+            egress_session_report(s, SESSION_CLOSED, &r);
+            msg_encode(&session_report_desc, &r, &report);
+        }
         const struct kept_session m = {.session_id = s->id,
                                        .asked_id = s->asked,
                                        .entry_node_id = s->entry,
@@ -117,10 +124,12 @@ static void leave_session(struct leaving *l, struct session *s)
                                        .entry_only_tries = s->entry_record == RECORD_TRY,
                                        .record_by_list = s->record_by_list,
                                        .ssh_recording = buf_blob(&recording),
+                                       .report = buf_blob(&report),
                                        .streams = {.raw = buf_blob(&raw), .count = count}};
         uint32_t one = 0;
         msg_list_add(&kept_session_desc, &m, &l->text, &one);
         buf_fini(&recording);
+        buf_fini(&report);
         s->left = true;
     }
     buf_fini(&raw);
@@ -221,6 +230,10 @@ static void take_session(struct access *a, struct blob bytes, const int *fds, si
         s->entry_record = m.entry_only_tries ? RECORD_TRY : RECORD_MUST;
     }
     session_recording_restore(s, m.ssh_recording);
+    struct session_report report;
+    if (msg_decode(&session_report_desc, MSG_LENIENT, m.report, &report) == 0) {
+        database_summary_restore(s, &report);
+    }
     s->hold_lost_ms = clock_mono_ms();
     mp_reader_init(&r, m.streams.raw);
     for (uint32_t i = 0; i < m.streams.count && *at < count; i++) {

@@ -31,6 +31,17 @@ void egress_audit_login(const struct stream *st, struct blob account, bool allow
              ntohs(st->from.sin_port));
 }
 
+void egress_audit_role(struct session *s, struct blob role)
+{
+    struct session_report report;
+    if (role.len > 0 && !account_list_has(blob_str(s->used_roles), role) &&
+        account_list_add(s->used_roles, SSH_LOGINS_MAX_BYTES, role)) {
+        egress_session_report(s, SESSION_ROLE_USED, &report);
+        report.account = role;
+        report_session(s->a, &report);
+    }
+}
+
 /* A client can open its session before its first connection, as `rap connect` does. The audit log gets the first refusal of an
  * open session, and the first success after it. */
 void egress_audit_outcome(struct session *s, int rc)

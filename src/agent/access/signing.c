@@ -347,6 +347,12 @@ static bool provide_rights(struct signing *g)
         log_failure(g, rc, &em);
         (void)errmsg_set(&em, rc, SIGN_IN_NO_DETAILS);
     }
+    if (rc == 0 && !kubernetes) {
+        egress_audit_role(st->session, blob_str(accounts));
+    }
+    if (rc == 0 && !kubernetes && st->rights.record != RECORD_OFF) {
+        database_summary_begin(st->session);
+    }
     if (rc == 0 && (kubernetes || st->rights.record != RECORD_OFF)) {
         rc = stream_transcript_open(st, g->family, &em);
     }

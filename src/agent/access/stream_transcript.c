@@ -61,6 +61,9 @@ static void on_event(struct transcript *t, enum event_verb verb, struct blob nam
     struct stream_transcript *own = from_base(t);
     const struct recording_event e = {
         .connection = own->connection, .verb = verb, .name = name, .text = text};
+    if (own->stream->session->summary != NULL) {
+        database_summary_count(own->stream->session->summary, &e);
+    }
     buf_clear(&own->line);
     recording_event_put(&e, &own->line);
     queue_line(t, 'e', buf_blob(&own->line));

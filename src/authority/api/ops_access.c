@@ -98,6 +98,10 @@ int op_session_report(struct prepare *p)
     if (fsm_level(p->fsm) < LEVEL_30) {
         body.account = body.peer_address = body.browser_address = blob_of(NULL, 0);
     }
+    if (fsm_level(p->fsm) < LEVEL_31) {
+        body.database_roles = body.database_names = blob_of(NULL, 0);
+        body.statement_count = body.error_count = 0;
+    }
     return put(p, rc, CMD_SESSION_REPORT, &body);
 }
 

@@ -67,6 +67,7 @@
     KEEP("targets") KEEP("title") KEEP("network") KEEP("subject_kind") KEEP("hours") KEEP("approval")      \
     KEEP("access_rules") KEEP("reason") KEEP("seconds") KEEP("bytes_in") KEEP("bytes_out") KEEP("role")    \
     KEEP("labels") KEEP("network6") KEEP("ssh_logins")                                                     \
+    KEEP("database_roles") KEEP("database_names") KEEP("statement_count") KEEP("error_count")              \
     KEEP("account") KEEP("account_claimed") KEEP("opened_at") KEEP("last_at")                              \
     KEEP_IF(MEMBER_NAMED(DETAIL("approved_by")), "approved_by")                                            \
     KEEP_IF("t.subject_type NOT IN ('user', 'device')", "name")                                            \
@@ -134,6 +135,9 @@ static const struct visible_table visible_tables[] = {
      .columns = " id cluster_id organization_id resource_id service_class grant_id status"
                 " issued_at expires_at ",
      .masks = {ONLY_IF(MEMBER("t.user_id"), user_id), ONLY_IF(MEMBER("t.user_id"), device_id)}},
+    {.name = "access_sessions", .since = LEVEL_31, .rows = OWN_RESOURCE("t.resource_id"),
+     .columns = SESSION_COLUMNS "database_roles database_names statement_count error_count ",
+     .masks = {SESSION_MASKS(HOST_NAMED)}},
     {.name = "access_sessions", .since = LEVEL_30, .rows = OWN_RESOURCE("t.resource_id"),
      .columns = SESSION_COLUMNS, .masks = {SESSION_MASKS(HOST_NAMED)}},
     {.name = "access_sessions", .rows = OWN_RESOURCE("t.resource_id"),

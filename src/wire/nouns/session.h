@@ -7,8 +7,11 @@ ANSWER(session, COL("USER", "login", TEXT) COL("RESOURCE", "resource_name", TEXT
        COL("ID", "id", ID)
        KEYS(TEXT, "cluster_id user_id device_name resource_id lease_id entry_node_id egress_node_id")
        KEYS(TEXT, "egress_node_name") KEYS(NUMBER, "bytes_in bytes_out")
-       KEYS(TEXT, "account", "The Unix accounts of the session's keyless SSH logins, separated by commas")
        KEYS(TEXT, "protocol", "In session.list and session.show, the resource's current protocol; null if it was deleted")
+       KEYS(TEXT, "account", "The Unix accounts of keyless SSH logins, or the granted database roles that were used, separated by commas")
+       KEYS(TEXT, "database_roles database_names", "The database users and the databases of a recorded session that has closed, "
+            "separated by commas; a list that is too long includes ...")
+       KEYS(NUMBER, "statement_count error_count", "Of a recorded database session that has closed")
        KEYS(TEXT, "source_address", "The client's IP address")
        KEYS(TEXT, "approved_by", "The approvers of the lease and of the access requests that the session could use, separated by commas")
        KEYS(TEXT, "recording", "The session recording, which `rap session watch` plays; null if there is none")
@@ -108,9 +111,12 @@ enum session_event {
     SESSION_SSH_DENIED = 7,
     /* From LEVEL_31 on: a connection of an open session succeeded after another one was refused. */
     SESSION_RECOVERED = 8,
+    /* From LEVEL_31 on: a connection has the granted database role `account`. The event of the session's end lists it. */
+    SESSION_ROLE_USED = 9,
     SESSION_RECORDING =
         16, /* from level 30: the start of the serving node's recording, gaps, and commands */
 };
+#define DATABASE_NAMES_MAX_BYTES 400
 #define SESSION_REPORT_FIELDS(X, T)                     \
     X(T, 1, ID, session_id, 0, MSG_REQUIRED)            \
     X(T, 2, U64, event, 0, MSG_REQUIRED)                \
@@ -137,7 +143,12 @@ enum session_event {
     X(T, 41, BIN, ssh_commands, 8192, MSG_SINCE(LEVEL_30)) /* RECORDING: a sequence of bin: ssh_command */ \
     X(T, 42, U64, ssh_batch, 0, MSG_SINCE(LEVEL_30))       /* numbers the reports with commands, from 1 */ \
     X(T, 43, U64, ssh_omitted, 0, MSG_SINCE(LEVEL_30))     /* entries beyond SSH_COMMANDS_MAX */ \
-    X(T, 44, STR, ssh_account, SSH_LOGIN_MAX_BYTES, MSG_SINCE(LEVEL_30))
+    X(T, 44, STR, ssh_account, SSH_LOGIN_MAX_BYTES, MSG_SINCE(LEVEL_30)) \
+    /* CLOSED: the summary of a recorded database session. Commas separate the names. */ \
+    X(T, 50, STR, database_roles, DATABASE_NAMES_MAX_BYTES, MSG_SINCE(LEVEL_31)) \
+    X(T, 51, STR, database_names, DATABASE_NAMES_MAX_BYTES, MSG_SINCE(LEVEL_31)) \
+    X(T, 52, U64, statement_count, 0, MSG_SINCE(LEVEL_31))  \
+    X(T, 53, U64, error_count, 0, MSG_SINCE(LEVEL_31))
 MSG_DECLARE(session_report, SESSION_REPORT_FIELDS)
 
 /* One entry of the audit event ssh_commands. */

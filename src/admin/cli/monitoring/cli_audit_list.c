@@ -233,23 +233,39 @@ static void put_local_time(struct blob event, struct mp_writer *w, struct mp_doc
     mp_doc_str(w, d, "local_time", text);
 }
 
+/* Appends "12 statements, 1 error in shop" for the end of a recorded database session. */
+static void add_summary(struct blob details, const char *separator, struct buf *cell)
+{
+    char roles[CELL_BYTES], names[CELL_BYTES];
+    const long long statements = mp_find_int(details, "statement_count");
+    const long long errors = mp_find_int(details, "error_count");
+    mp_find_str(details, "database_roles", roles, sizeof roles);
+    mp_find_str(details, "database_names", names, sizeof names);
+    if (roles[0] != '\0') {
+        buf_addf(cell, "%s%lld statement%s, %lld error%s%s%s", cell->len > 0 ? separator : "",
+                 statements, statements == 1 ? "" : "s", errors, errors == 1 ? "" : "s",
+                 names[0] != '\0' ? " in " : "", names);
+    }
+}
+
 /* The end of a session has its duration, which shows why the session overlaps a time range. */
 static void put_event_cell(struct blob event, struct mp_writer *w, struct mp_doc *d)
 {
-    char type[64], duration[48] = "";
-    struct buf details;
+    char type[64];
+    struct buf details, note;
     mp_find_str(event, "event_type", type, sizeof type);
     read_details(event, &details);
+    buf_init(&note, 2 * CELL_BYTES);
     const long long seconds = mp_find_int(buf_blob(&details), "seconds");
-    buf_fini(&details);
     if (strcmp(type, "access_closed") == 0 && seconds >= 3600) {
-        (void)snprintf(duration, sizeof duration, "%lldh%02lldm", seconds / 3600,
-                       seconds / 60 % 60);
+        buf_addf(&note, "%lldh%02lldm", seconds / 3600, seconds / 60 % 60);
     } else if (strcmp(type, "access_closed") == 0) {
-        (void)snprintf(duration, sizeof duration, "%lld%s", seconds < 60 ? seconds : seconds / 60,
-                       seconds < 60 ? "s" : "m");
+        buf_addf(&note, "%lld%s", seconds < 60 ? seconds : seconds / 60, seconds < 60 ? "s" : "m");
     }
-    put_pair(w, d, "event_cell", type, "", duration);
+    add_summary(buf_blob(&details), ", ", &note);
+    put_pair(w, d, "event_cell", type, "", buf_cstr(&note));
+    buf_fini(&note);
+    buf_fini(&details);
 }
 
 static void put_access_cells(struct blob event, const char *by, struct mp_writer *w,
@@ -274,20 +290,24 @@ static void put_access_cells(struct blob event, const char *by, struct mp_writer
 static void put_name_cell(struct blob event, struct mp_writer *w, struct mp_doc *d)
 {
     char name[CELL_BYTES], accounts[CELL_BYTES];
-    struct buf details;
+    struct buf details, cell;
     read_details(event, &details);
     mp_find_str(event, "subject_name", name, sizeof name);
     mp_find_str(event, "account", accounts, sizeof accounts);
     if (accounts[0] == '\0') {
         mp_find_str(buf_blob(&details), "ssh_logins", accounts, sizeof accounts);
     }
-    buf_fini(&details);
-    if (name[0] != '\0') {
-        const bool has_accounts = accounts[0] != '\0' && strcmp(accounts, "none") != 0;
-        char *cell = has_accounts ? xasprintf("%s as %s", name, accounts) : xstrdup(name);
-        mp_doc_str(w, d, "name_cell", cell);
-        free(cell);
+    buf_init(&cell, 4 * CELL_BYTES);
+    buf_add_str(&cell, name);
+    if (name[0] != '\0' && accounts[0] != '\0' && strcmp(accounts, "none") != 0) {
+        buf_addf(&cell, " as %s", accounts);
     }
+    add_summary(buf_blob(&details), ": ", &cell);
+    if (cell.len > 0) {
+        mp_doc_str(w, d, "name_cell", buf_cstr(&cell));
+    }
+    buf_fini(&cell);
+    buf_fini(&details);
 }
 
 static void put_row(struct people *people, struct blob event, struct mp_writer *w)

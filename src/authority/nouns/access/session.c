@@ -259,6 +259,35 @@ static int end_forgotten(struct fsm_ctx *x, const char *egress_node_id)
     return rc;
 }
 
+static void put_report_result(struct fsm_ctx *x, const char *id, bool is_new)
+{
+    struct mp_doc d;
+    mp_doc_begin(&x->doc, &d);
+    mp_doc_str(&x->doc, &d, "id", id);
+    mp_doc_bool(&x->doc, &d, "news", is_new);
+    mp_doc_end(&x->doc, &d);
+}
+
+/* The role's approver is looked up now, because a temporary grant may be gone when the session ends. */
+static int add_role(struct fsm_ctx *x, struct session_report *b, const char *egress_id)
+{
+    char id[UUID_TEXT_MAX];
+    struct owner owner;
+    struct reported names;
+    const int known = find_owner(x, b, fsm_id(&b->session_id, id), egress_id, &owner);
+    const int over = known == 1 ? is_over(x, id, b->event) : known;
+    if (over < 0) {
+        return over;
+    }
+    const bool is_open = known == 1 && over == 0;
+    int rc = is_open ? name_as_known(x, b, &names) : 0;
+    if (rc == 0 && is_open) {
+        rc = session_context_add_role(x, b, id);
+    }
+    put_report_result(x, id, is_open);
+    return rc;
+}
+
 COMMAND_OF_NOBODY(session_report);
 
 int fsm_session_report(struct fsm_ctx *x, const struct session_report *given)
@@ -276,6 +305,9 @@ int fsm_session_report(struct fsm_ctx *x, const struct session_report *given)
     }
     if (b->event == SESSION_RECORDING && x->v->level >= LEVEL_30) {
         return fsm_session_recording(x, b);
+    }
+    if (b->event == SESSION_ROLE_USED && x->v->level >= LEVEL_31) {
+        return add_role(x, &own, egress.id);
     }
     /* Below level 30, a report cannot have an account. */
     const bool ssh_login = session_event_is_ssh_login(b->event);
@@ -307,11 +339,7 @@ int fsm_session_report(struct fsm_ctx *x, const struct session_report *given)
         rc = close_session(x, b, id);
     }
     rc = rc != 0 || told == 1 ? rc : audit_session(x, b, id, owner.device, true);
-    struct mp_doc d;
-    mp_doc_begin(&x->doc, &d);
-    mp_doc_str(&x->doc, &d, "id", id);
-    mp_doc_bool(&x->doc, &d, "news", told == 0);
-    mp_doc_end(&x->doc, &d);
+    put_report_result(x, id, told == 0);
     return rc;
 }
 

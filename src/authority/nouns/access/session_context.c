@@ -150,7 +150,8 @@ static int find_approver(struct fsm_ctx *x, const struct session_report *r, cons
     db_bind_text(st, fsm_id(&r->resource_id, resource_id));
     db_bind_opt(st, r->account);
     db_bind_int(st, grants_add_up);
-    db_bind_opt(st, grants_add_up && r->event == SESSION_SSH_ALLOWED ? r->account : blob_str(""));
+    const bool is_granted = r->event == SESSION_SSH_ALLOWED || r->event == SESSION_ROLE_USED;
+    db_bind_opt(st, grants_add_up && is_granted ? r->account : blob_str(""));
     const int rc = db_step(st);
     if (rc == 1) {
         const char *actor = db_col_text(st, "actor");
@@ -221,6 +222,44 @@ static void add_account(struct session_context *c, struct blob account)
     }
 }
 
+int session_context_add_role(struct fsm_ctx *x, const struct session_report *r,
+                             const char *session_id)
+{
+    struct session_context c = {.address = ""};
+    char lease_id[UUID_TEXT_MAX];
+    int rc = load(x, session_id, &c);
+    if (rc == 0 && (c.accounts[0] == '\0' || c.approver[0] == '\0')) {
+        c.approver[0] = '\0';
+        rc = find_approver(x, r, fsm_id(&r->lease_id, lease_id), &c);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    /* The summary has a role that does not fit. */
+    (void)account_list_add(c.accounts, SSH_LOGINS_MAX_BYTES, r->account);
+    return store(x, session_id, &c);
+}
+
+static int add_database_summary(struct fsm_ctx *x, const struct session_report *r,
+                                const char *session_id, struct fsm_json *details)
+{
+    const int64_t statements = (int64_t)(r->statement_count & INT64_MAX);
+    const int64_t errors = (int64_t)(r->error_count & INT64_MAX);
+    fsm_json_str(details, "database_roles", r->database_roles);
+    put_if_known(details, "database_names", r->database_names);
+    fsm_json_int(details, "statement_count", statements);
+    fsm_json_int(details, "error_count", errors);
+    struct db_stmt *st = db_prepare(
+        x->db, "UPDATE access_sessions SET database_roles = ?, database_names = ?,"
+               " statement_count = ?, error_count = ? WHERE id = ?");
+    db_bind_opt(st, r->database_roles);
+    db_bind_opt(st, r->database_names);
+    db_bind_int(st, statements);
+    db_bind_int(st, errors);
+    db_bind_text(st, session_id);
+    return db_run(st);
+}
+
 int session_context_add(struct fsm_ctx *x, const struct session_report *r, const char *session_id,
                         struct fsm_json *details)
 {
@@ -267,7 +306,11 @@ int session_context_add(struct fsm_ctx *x, const struct session_report *r, const
     if (r->event == SESSION_CLOSED) {
         fsm_json_int(details, "opened_at", r->opened_at_ms);
     }
-    return store(x, session_id, &c);
+    /* Below level 31, a report cannot have a summary. */
+    if (r->event == SESSION_CLOSED && r->database_roles.len > 0) {
+        rc = add_database_summary(x, r, session_id, details);
+    }
+    return rc != 0 ? rc : store(x, session_id, &c);
 }
 
 int sessions_add_approver(struct fsm_ctx *x, const char *user_id, const char *resource_id)
