@@ -1,0 +1,110 @@
+"""A PostgreSQL server behind a serving node that injects its credentials, for the tests and the benchmark."""
+
+import json
+import os
+import pathlib
+import shlex
+
+from access_tests import offer
+from lib import OK, expect, items, wait_until
+from pg import Postgres, binary
+from secret_tests import keep_secret
+from services import Person
+
+# As an editor on Windows saves it.
+SECRET = "\ufeffreader:Pa55 read \r\n\r\n# for approved changes\r\napp:Pa55:write\r\n".encode()
+SCHEMA = """
+CREATE TABLE orders (id int PRIMARY KEY, note text); INSERT INTO orders SELECT generate_series(1, 100);
+ALTER TABLE orders OWNER TO app; GRANT SELECT ON orders TO reader
+"""
+
+
+class DatabaseLab:
+    """The database `shop` has the roles `reader` and `app`. Users work on n1, and the other nodes have the secret `db`."""
+
+    def __init__(self, env, nodes=2, prepare=None):
+        self.env, self.secrets = env, os.path.join(env.folder, "secrets")
+        self.program = os.path.join(env.folder, "secrets-program")
+        keep_secret(self.secrets, "db", SECRET)
+        keep_secret(env.folder, "secrets-program", b"#!/bin/sh\n", 0o700)
+        self.c = env.cluster(authorities=1, nodes=nodes,
+                             run_args=["--secrets-dir", self.secrets, "--secrets-program", self.program])
+        self.admin, self.pg = self.c.a1, Postgres(env, tcp=True)
+        pathlib.Path(self.pg.data, "pg_hba.conf").write_text("local all all trust\nhost all all 127.0.0.1/32 scram-sha-256\n"
+                                                             "host replication all 127.0.0.1/32 scram-sha-256\n")
+        if prepare:
+            prepare(self.pg)
+        self.pg.start(fsync="off")
+        self.pg.psql("CREATE ROLE reader LOGIN PASSWORD 'Pa55 read';"
+                     "CREATE ROLE app LOGIN CREATEROLE REPLICATION PASSWORD 'Pa55:write'", db="postgres")
+        self.pg.psql("CREATE DATABASE shop OWNER app", db="postgres")
+        self.pg.psql(SCHEMA, db="shop")
+        self.user = Person(env, "ana", self.c.n1).log_in(self.admin)
+        self.user.environ["PGDATABASE"] = "shop"
+
+    def publish(self, name, *options, credential="file:db", roles="reader,app", target=None):
+        offer(self.admin, name, self.c.n2, target or f"127.0.0.1:{self.pg.port}", "postgres", "--credential", credential, *options)
+        self.admin.ok("grant", "create", "--user", "ana", "--resource", name, *(["--login", roles] if roles else []))
+
+    def open(self, name):
+        return Session(self, name)
+
+    def statements(self, session):
+        r = self.admin.cli("session", "watch", session["id"])
+        expect(r.rc == OK, "rap session watch succeeds", r)
+        return sorted(map(json.loads, r.out.splitlines()), key=lambda s: s["number"])
+
+    def audited(self, session_id):
+        return [e for e in items(self.admin.cli("audit", "list")) if e["subject_id"] == session_id]
+
+
+class Session:
+    """A running `rap connect`."""
+
+    def __init__(self, lab, resource):
+        self.lab, self.resource = lab, resource
+        self.port, self.process = lab.user.connect(resource)
+
+    def command(self, program, *args, role="app"):
+        return [binary(program), "-h", "127.0.0.1", "-p", str(self.port), "-U", role, *map(str, args)]
+
+    def psql(self, *statements, role="app", **kw):
+        return self.lab.user.run(*self.command("psql", "-XAtwq", *(f"--command={s}" for s in statements), role=role), **kw)
+
+    def value(self, *statements, **kw):
+        r = self.psql(*statements, **kw)
+        expect(r.rc == OK, "psql succeeds", r)
+        return r.out.strip()
+
+    def copy_both_ways(self, size_mib):
+        """Copies rows of 1 KiB to the server and back. Returns how many MiB the serving node's peak memory has grown."""
+        def peak_mib():
+            status = pathlib.Path(f"/proc/{self.lab.c.n2.process.pid}/status").read_text()
+            return int(status.partition("VmHWM:")[2].split()[0]) / 1024
+        self.value("CREATE UNLOGGED TABLE bulk (line text)")
+        before, rows, psql = peak_mib(), size_mib * 1024, shlex.join(self.command("psql", "-XAtwq"))
+        copied = self.lab.user.ok("sh", "-ec", f"""
+            yes {'x' * 1023} | head -n {rows} | {psql} -c "COPY bulk FROM STDIN"
+            {psql} -c "COPY (SELECT repeat('x', 1023) FROM generate_series(1, {rows})) TO STDOUT" | wc -c""", timeout=900)
+        expect(int(copied) == size_mib << 20, "all rows arrive", copied)
+        return peak_mib() - before
+
+    def finish(self):
+        """Ends the session, and returns its API object once the recording is stored."""
+        self.process.terminate()
+        self.process.wait()
+
+        def stored():
+            latest = [s for s in self.lab.admin.get("/v1/sessions?order=newest")["items"] if s["resource_name"] == self.resource][:1]
+            return latest and latest[0]["closed_at"] and latest[0]["recording_sha256"] and latest[0]
+        return wait_until(stored, "the recording to be stored", limit=120)
+
+
+def stored_recording(admin, session):
+    return b"".join(path.read_bytes() for path in sorted(pathlib.Path(admin.dir, "recordings").glob(f"{session['id']}.cast*")))
+
+
+def recorded_events(admin, session):
+    """Yields the events of a stored recording as "VERB NAME TEXT"."""
+    lines = stored_recording(admin, session).splitlines()[1:]
+    yield from (data.partition(" ")[2] for _, kind, data in map(json.loads, lines) if kind == "e")
