@@ -243,7 +243,7 @@ static void test_an_answer_is_one_object_with_one_of_the_two(void **state)
         struct buf error;
         buf_init(&secret, SECRET_MAX_BYTES);
         buf_init(&error, 128);
-        int rc = secret_read_answer(blob_str(cases[i].json), &secret, &error);
+        int rc = secret_read_answer(blob_str(cases[i].json), &secret, &error, NULL);
         if (cases[i].secret == NULL
                 ? rc != -ERR_MALFORMED
                 : rc != 0 || !blob_equal(buf_blob(&secret), blob_str(cases[i].secret)) ||

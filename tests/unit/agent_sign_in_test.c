@@ -426,9 +426,36 @@ static void test_a_program_finds_postgresql_open_and_the_node_proves_the_passwor
     assert_non_null(strstr(em.text, "failed to prove that it knows the password"));
     assert_true(s.to_client.len > 5 && s.to_client.data[0] == 'E');
     sign_in_end(&s);
-    assert_true(sign_in_begin(&s, blob_str("postgres"), blob_str("pencil")));
-    assert_int_equal(sign_in_select_role(&s, "", &em), -ERR_SECRET);
-    sign_in_end(&s);
+}
+
+static void test_a_role_selects_its_line_of_the_secret(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *secret, *role, *line, *error;
+    } cases[] = {
+        {"#a: b:c ", "", "#a: b:c ", NULL},
+        {"a:1\nab:2\nb:3", "", "a:1", NULL},
+        {"ab:2\na:1\nA:3", "a", "a:1", NULL},
+        {"\r\n# note: x\r\n  a:1 #2 \t\r\n \r\nb:2\r\n", "", "a:1 #2", NULL},
+        {"a:1\nb:\na:1\n", "b", "b:", NULL},
+        {"a:1\nb:2\na:1\n", "", "a:1", NULL},
+        {"a:1\nb:2\na:3\n", "b", "b:2", NULL},
+        {"a:1\nb:2\na:3\n", "", NULL, "line 3 of the secret has a second password"},
+        {"root:1", "a", NULL, "no line a:PASSWORD"},
+        {"\n\n", "", NULL, "no line USER:PASSWORD"},
+        {"pencil", "", NULL, "line 1 does not"},
+        {"a:1\n\n:2", "a", NULL, "line 3 does not"},
+    };
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct sign_in s = {.secret = blob_str(cases[i].secret)};
+        struct errmsg em = ERRMSG_INIT;
+        const int rc = sign_in_select_role(&s, cases[i].role, &em);
+        if (cases[i].line != NULL ? rc != 0 || !blob_equal(s.secret, blob_str(cases[i].line))
+                                  : rc != -ERR_SECRET || strstr(em.text, cases[i].error) == NULL) {
+            fail_msg("case %zu: %s", i, em.text);
+        }
+    }
 }
 
 static void test_a_credential_is_taken_where_a_node_can_use_it(void **state)
@@ -488,6 +515,7 @@ int main(void)
         cmocka_unit_test(test_of_upgrades_only_a_websocket_goes_on),
         cmocka_unit_test(test_an_identity_cannot_be_forged_in_a_trailer_or_a_body),
         cmocka_unit_test(test_a_token_is_reused_only_while_it_is_fresh_and_its_claims_hold),
+        cmocka_unit_test(test_a_role_selects_its_line_of_the_secret),
         cmocka_unit_test(test_a_program_finds_postgresql_open_and_the_node_proves_the_password),
         cmocka_unit_test(test_a_credential_is_taken_where_a_node_can_use_it),
     };

@@ -98,7 +98,6 @@ void egress_signing_new(struct stream *st, const struct config_lease *l, struct 
                           .stream = st,
                           .family = lease_family(l),
                           .role_follows = names_roles(l),
-                          .by_program = credential_kind(l->credential, &name) == CREDENTIAL_EXEC,
                           .has_secret = has_secret,
                           .has_identity = has_identity};
     text_copy(g->web_host, sizeof g->web_host, web_host);
@@ -326,43 +325,52 @@ static int choose_rights(struct signing *g, struct errmsg *em)
     return rc;
 }
 
+/* The message is for the user. */
+static int prepare_database_login(struct signing *g, struct errmsg *em)
+{
+    struct stream *st = g->stream;
+    const char *role = st->rights.accounts;
+    int rc = sign_in_select_role(&g->talk, role, em);
+    if (rc != 0 && g->role_confirmed) {
+        rc = sign_in_select_role(&g->talk, "", em);
+    }
+    if (rc != 0) {
+        log_failure(g, rc, em);
+        return errmsg_set(em, rc, SIGN_IN_NO_DETAILS);
+    }
+    g->talk.has_wanted_role = role[0] != '\0';
+    egress_audit_role(st->session, blob_str(role));
+    if (st->rights.record == RECORD_OFF) {
+        return 0;
+    }
+    database_summary_begin(st->session);
+    return stream_transcript_open(st, g->family, em);
+}
+
 /* Returns false if it has to be called again with the secret. */
 static bool provide_rights(struct signing *g)
 {
     struct stream *st = g->stream;
     struct errmsg em = ERRMSG_INIT;
     const bool kubernetes = g->family == FAMILY_KUBERNETES;
-    int rc = st->rights.accounts == NULL ? choose_rights(g, &em) : 0;
-    const char *accounts = st->rights.accounts;
-    /* A program that was asked before the lease named roles has answered with the default role. */
-    const bool asks_again = rc == 0 && !kubernetes && !g->asked_for_role &&
-                            (g->secret.len == 0 || (accounts[0] != '\0' && g->by_program));
-    if (asks_again) {
-        g->role_follows = false;
-        g->asked_for_role = g->paused = true;
+    const bool chooses = st->rights.accounts == NULL;
+    int rc = chooses ? choose_rights(g, &em) : 0;
+    /* The lease may have gained its first role since the secret was obtained. */
+    if (rc == 0 && chooses && !kubernetes && (g->role_follows || st->rights.accounts[0] != '\0')) {
+        g->paused = true;
         signing_ask_secret(g);
         return false;
     }
-    if (rc == 0 && !kubernetes && (rc = sign_in_select_role(&g->talk, accounts, &em)) != 0) {
-        log_failure(g, rc, &em);
-        (void)errmsg_set(&em, rc, SIGN_IN_NO_DETAILS);
-    }
-    if (rc == 0 && !kubernetes) {
-        egress_audit_role(st->session, blob_str(accounts));
-    }
-    if (rc == 0 && !kubernetes && st->rights.record != RECORD_OFF) {
-        database_summary_begin(st->session);
-    }
-    if (rc == 0 && (kubernetes || st->rights.record != RECORD_OFF)) {
-        rc = stream_transcript_open(st, g->family, &em);
+    if (rc == 0) {
+        rc = kubernetes ? stream_transcript_open(st, g->family, &em)
+                        : prepare_database_login(g, &em);
     }
     if (rc != 0) {
         (void)sign_in_refuse(&g->talk, em.text);
         return true;
     }
     /* The next process would not know the role. */
-    st->by_tls = st->by_tls || accounts[0] != '\0' || st->transcript != NULL;
-    g->talk.has_wanted_role = !kubernetes && accounts[0] != '\0';
+    st->by_tls = st->by_tls || st->rights.accounts[0] != '\0' || st->transcript != NULL;
     g->talk.transcript = st->transcript;
     g->talk.need = SIGN_IN_NEEDS_NOTHING;
     return true;
@@ -622,6 +630,7 @@ void signing_take_secret(struct signing *g, struct blob secret, struct blob ca)
         show_desk(g, secret);
         return;
     }
+    buf_wipe(&g->secret);
     (void)buf_grow(&g->secret, secret.len); /* once: growing leaves copies behind */
     buf_clear(&g->secret);
     buf_add(&g->secret, secret.data, secret.len);

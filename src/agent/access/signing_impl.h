@@ -26,9 +26,9 @@ struct signing {
     char user[IDENTITY_USER_MAX_BYTES + 1];
     enum protocol_family family;
     bool has_secret, has_identity;
-    bool role_follows; /* the lease names database roles, and the client has not chosen one yet */
-    bool by_program, asked_for_role;
-    bool paused; /* the next step waits for TLS or for the secret */
+    bool role_follows;   /* the lease names database roles, so the secret waits for the choice */
+    bool role_confirmed; /* by a program, whose secret may then have any user */
+    bool paused;         /* the next step waits for TLS or for the secret */
     struct tls_out_waiter tls;
     struct writing *writing; /* the last one; NULL: all is with the service */
     uv_tcp_t *tcp;           /* the stream's own once all is said */

@@ -87,6 +87,7 @@ static void on_secret(void *data, int rc, struct blob secret, const struct errms
     struct signing *g = data;
     struct errmsg em = *why;
     const struct blob ca = secret_ca(g->ask);
+    g->role_confirmed = secret_confirms_role(g->ask);
     g->ask = NULL;
     LIST_REMOVE(g, ask_link);
     ask_for_oldest(g->a, &g->ask_resource_id);
@@ -131,7 +132,7 @@ void signing_ask_secret(struct signing *g)
                                              .elsewhere = was_told_elsewhere(g),
                                              .role = blob_str(role == NULL ? "" : role),
                                              .with_ca = g->family != FAMILY_OTHER && role == NULL,
-                                             .role_follows = g->role_follows};
+                                             .only_ca = g->role_follows && role == NULL};
     g->ask = secret_ask(g->a->cfg.loop, &g->a->cfg.secrets, &question, on_secret, g);
 }
 

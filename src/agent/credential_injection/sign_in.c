@@ -107,32 +107,64 @@ int sign_in_refuse(struct sign_in *s, const char *why)
     return sign_in_await(s, SIGN_IN_NEEDS_NOTHING, discard_client_bytes);
 }
 
+static bool is_line_blank(uint8_t c)
+{
+    return c == ' ' || c == '\t' || c == '\r';
+}
+
+/* Removes the next line from `rest`, and returns it without the blanks around it. */
+static struct blob take_secret_line(struct blob *rest)
+{
+    const uint8_t *end = memchr(rest->data, '\n', rest->len);
+    struct blob line = blob_of(rest->data, end == NULL ? rest->len : (size_t)(end - rest->data));
+    *rest = end == NULL ? blob_of(NULL, 0) : blob_of(end + 1, rest->len - line.len - 1);
+    while (line.len > 0 && is_line_blank(line.data[line.len - 1])) {
+        line.len--;
+    }
+    while (line.len > 0 && is_line_blank(line.data[0])) {
+        line = blob_of(line.data + 1, line.len - 1);
+    }
+    return line;
+}
+
+/* Empty unless the line has the form USER:PASSWORD. */
+static struct blob user_of_line(struct blob line)
+{
+    const uint8_t *colon = memchr(line.data, ':', line.len);
+    const bool valid = colon != NULL && memchr(line.data, '\0', line.len) == NULL;
+    return blob_of(line.data, valid ? (size_t)(colon - line.data) : 0);
+}
+
 int sign_in_select_role(struct sign_in *s, const char *role, struct errmsg *em)
 {
-    unsigned number = 1;
-    for (size_t at = 0; at < s->secret.len; number++) {
-        const uint8_t *begin = s->secret.data + at;
-        const uint8_t *end = memchr(begin, '\n', s->secret.len - at);
-        const size_t len = end == NULL ? s->secret.len - at : (size_t)(end - begin);
-        const uint8_t *colon = memchr(begin, ':', len);
-        at += len + 1;
-        if (len == 0) {
+    struct blob wanted = blob_str(role), found = blob_of(NULL, 0), rest = s->secret;
+    for (unsigned number = 1; rest.len > 0; number++) {
+        struct blob line = take_secret_line(&rest);
+        if (number == 1 && memchr(s->secret.data, '\n', s->secret.len) == NULL) {
+            line = s->secret; /* every byte of a single line counts */
+        } else if (line.len == 0 || line.data[0] == '#') {
             continue;
         }
-        if (colon == NULL || colon == begin || memchr(begin, '\0', len) != NULL) {
+        const struct blob user = user_of_line(line);
+        if (user.len == 0) {
             return errmsg_set(em, -ERR_SECRET,
                               "a database secret must have the form USER:PASSWORD, but line %u "
                               "does not",
                               number);
         }
-        if (role[0] == '\0' ||
-            blob_equal(blob_of(begin, (size_t)(colon - begin)), blob_str(role))) {
-            s->secret = blob_of(begin, len);
-            return 0;
+        wanted = wanted.len == 0 ? user : wanted;
+        if (blob_equal(user, wanted) && found.len > 0 && !blob_equal(line, found)) {
+            return errmsg_set(em, -ERR_SECRET,
+                              "line %u of the secret has a second password for its user", number);
         }
+        found = blob_equal(user, wanted) ? line : found;
     }
-    return errmsg_set(em, -ERR_SECRET, "the secret has no line %s:PASSWORD",
-                      role[0] == '\0' ? "USER" : role);
+    if (found.len == 0) {
+        return errmsg_set(em, -ERR_SECRET, "the secret has no line %s:PASSWORD",
+                          role[0] == '\0' ? "USER" : role);
+    }
+    s->secret = found;
+    return 0;
 }
 
 struct blob sign_in_user(const struct sign_in *s)

@@ -16,7 +16,8 @@ struct secret_ask {
     struct buf question; /* JSON */
     char resource_id[UUID_TEXT_MAX], target[RESOURCE_REF_MAX_BYTES + 1];
     char protocol[RESOURCE_REF_MAX_BYTES + 1];
-    bool elsewhere, with_ca, role_follows;
+    char role[SSH_LOGIN_MAX_BYTES + 1];
+    bool elsewhere, with_ca, only_ca, confirms_role;
     atomic_bool cancelled;
     struct buf secret, ca;
     int rc;
@@ -43,6 +44,28 @@ static int fetch_file(struct secret_ask *a, const struct secret_question *q)
     return rc != 0 ? rc : secret_from_file(a->from.dir, a->name, &a->secret, &a->em);
 }
 
+/* The answer's field has another name than the question's, so a program that copies its input confirms nothing. */
+static int fetch_from_program(struct secret_ask *a)
+{
+    struct buf for_role;
+    buf_init(&for_role, SECRET_MAX_BYTES);
+    int rc = secret_from_program(&(struct secret_run){.program = a->from.program,
+                                                      .question = buf_blob(&a->question),
+                                                      .timeout_ms = SECRET_PROGRAM_MS,
+                                                      .cancelled = &a->cancelled,
+                                                      .for_role = &for_role},
+                                 &a->secret, &a->em);
+    a->confirms_role = rc == 0 && a->role[0] != '\0' && for_role.len > 0;
+    if (a->confirms_role && !blob_equal(buf_blob(&for_role), blob_str(a->role))) {
+        a->confirms_role = false;
+        buf_wipe(&a->secret);
+        rc = errmsg_set(&a->em, -ERR_MALFORMED, "%s answered for another role than %s",
+                        a->from.program, a->role);
+    }
+    buf_fini(&for_role);
+    return rc;
+}
+
 static int fetch(struct secret_ask *a)
 {
     const struct secret_question q = {.resource_id = blob_str(a->resource_id),
@@ -58,18 +81,11 @@ static int fetch(struct secret_ask *a)
                                 "this node has no secrets directory: set one with --secrets-dir")
                    : fetch_file(a, &q);
     }
-    if (a->kind == CREDENTIAL_EXEC && a->role_follows) {
-        return 0;
-    }
     if (a->kind == CREDENTIAL_EXEC) {
         return a->from.program == NULL
                    ? errmsg_set(&a->em, -ERR_NOT_FOUND,
                                 "this node has no secrets program: set one with --secrets-program")
-                   : secret_from_program(&(struct secret_run){.program = a->from.program,
-                                                              .question = buf_blob(&a->question),
-                                                              .timeout_ms = SECRET_PROGRAM_MS,
-                                                              .cancelled = &a->cancelled},
-                                         &a->secret, &a->em);
+                   : fetch_from_program(a);
     }
     return errmsg_set(&a->em, -ERR_NOT_FOUND, "%s is not a valid secret reference", a->name);
 }
@@ -80,7 +96,7 @@ static void *thread_main(void *arg)
     if (a->with_ca && a->from.dir != NULL && a->kind != CREDENTIAL_POD) {
         a->rc = secret_file_ca(a->from.dir, a->name, &a->ca, &a->em);
     }
-    a->rc = a->rc != 0 ? a->rc : fetch(a);
+    a->rc = a->rc != 0 || a->only_ca ? a->rc : fetch(a);
     wake_send(&a->wake);
     return NULL;
 }
@@ -130,7 +146,8 @@ struct secret_ask *secret_ask(uv_loop_t *loop, const struct secret_source *from,
     text_copy(a->protocol, sizeof a->protocol, q->protocol);
     a->elsewhere = q->elsewhere;
     a->with_ca = q->with_ca;
-    a->role_follows = q->role_follows;
+    a->only_ca = q->only_ca;
+    text_copy(a->role, sizeof a->role, q->role);
     buf_add_str(&a->question, "}\n");
     wake_init(&a->wake, loop, on_done);
     a->thread = thread_start(thread_main, a);
@@ -140,6 +157,11 @@ struct secret_ask *secret_ask(uv_loop_t *loop, const struct secret_source *from,
 struct blob secret_ca(const struct secret_ask *a)
 {
     return buf_blob(&a->ca);
+}
+
+bool secret_confirms_role(const struct secret_ask *a)
+{
+    return a->confirms_role;
 }
 
 void secret_cancel(struct secret_ask *a)

@@ -28,7 +28,7 @@ struct secret_question {
     bool elsewhere;                  /* this secret was told to another target before */
     struct blob role;                /* of a database; may be empty */
     bool with_ca;                    /* also read the CA file NAME.ca, if it exists */
-    bool role_follows;               /* a program is not asked yet, and its secret is empty */
+    bool only_ca;                    /* the secret stays empty */
 };
 
 struct secret_ask;
@@ -40,6 +40,8 @@ struct secret_ask *secret_ask(uv_loop_t *loop, const struct secret_source *from,
                               const struct secret_question *q, secret_cb cb, void *data);
 /* Valid within cb. Empty if there is no CA file. */
 struct blob secret_ca(const struct secret_ask *a);
+/* Valid within cb. Whether a program has stated that its secret is for the question's role. */
+bool secret_confirms_role(const struct secret_ask *a);
 /* cb comes with -ERR_CANCELED soon, unless it was about to come otherwise. */
 void secret_cancel(struct secret_ask *a);
 
@@ -70,12 +72,14 @@ struct secret_run {
     struct blob question;
     uint32_t timeout_ms;
     atomic_bool *cancelled; /* by another thread; may be NULL */
+    struct buf *for_role;   /* receives that field of the answer; may be NULL */
 };
 int secret_from_program(const struct secret_run *run, struct buf *ret, struct errmsg *em);
 
-/* A program's answer. Both NULL-safe buffers are initialised by the caller; the one that is said is filled.
- * -ERR_MALFORMED. A JSON reader of its own, so that no copy of the secret is left in anybody's memory. */
-int secret_read_answer(struct blob json, struct buf *ret_secret, struct buf *ret_error);
+/* A program's answer. The caller initializes the buffers, and either the secret or the error is filled. ret_role receives the field
+ * for_role, and may be NULL. -ERR_MALFORMED. This JSON reader leaves no copy of the secret in memory. */
+int secret_read_answer(struct blob json, struct buf *ret_secret, struct buf *ret_error,
+                       struct buf *ret_role);
 /* The start of the file name of an identity provider's client secret. Such a file is for no target by default. */
 #define IDP_SECRET_PREFIX "idp-"
 

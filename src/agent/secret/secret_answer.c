@@ -82,7 +82,7 @@ static bool take_text(struct json *j, struct buf *out)
 }
 
 /* "key": "value" */
-static bool take_pair(struct json *j, struct buf *secret, struct buf *error)
+static bool take_pair(struct json *j, struct buf *secret, struct buf *error, struct buf *role)
 {
     struct buf key;
     struct buf other;
@@ -90,17 +90,19 @@ static bool take_pair(struct json *j, struct buf *secret, struct buf *error)
     buf_init(&other, SECRET_MAX_BYTES);
     bool good = take_text(j, &key) && take(j, ':');
     if (good) {
-        struct buf *to = strcmp(buf_cstr(&key), "secret") == 0  ? secret
-                         : strcmp(buf_cstr(&key), "error") == 0 ? error
-                                                                : &other;
-        good = to->len == 0 && take_text(j, to) && (to == &other || to->len > 0);
+        struct buf *to = strcmp(buf_cstr(&key), "secret") == 0                     ? secret
+                         : strcmp(buf_cstr(&key), "error") == 0                    ? error
+                         : strcmp(buf_cstr(&key), "for_role") == 0 && role != NULL ? role
+                                                                                   : &other;
+        good = to->len == 0 && take_text(j, to) && (to == &other || to == role || to->len > 0);
     }
     buf_fini(&key);
     buf_wipe(&other);
     return good;
 }
 
-int secret_read_answer(struct blob json, struct buf *ret_secret, struct buf *ret_error)
+int secret_read_answer(struct blob json, struct buf *ret_secret, struct buf *ret_error,
+                       struct buf *ret_role)
 {
     struct json j = {.at = (const char *)json.data, .end = (const char *)json.data + json.len};
     if (json.len == 0) {
@@ -110,7 +112,7 @@ int secret_read_answer(struct blob json, struct buf *ret_secret, struct buf *ret
     buf_clear(ret_secret);
     bool good = take(&j, '{');
     do {
-        good = good && take_pair(&j, ret_secret, ret_error);
+        good = good && take_pair(&j, ret_secret, ret_error, ret_role);
     } while (good && take(&j, ','));
     good = good && take(&j, '}');
     skip_blanks(&j);

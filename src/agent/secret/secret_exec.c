@@ -203,7 +203,7 @@ static int read_answer(struct run *r, int rc, struct buf *ret, struct errmsg *em
     struct buf why;
     const char *program = r->of->program;
     buf_init(&why, SECRET_MAX_BYTES);
-    int bad = secret_read_answer(buf_blob(&r->answer), ret, &why);
+    int bad = secret_read_answer(buf_blob(&r->answer), ret, &why, r->of->for_role);
     if (rc != 0) { /* em says it */
     } else if (!WIFEXITED(r->status) || WEXITSTATUS(r->status) != 0) {
         rc = errmsg_set(em, -ERR_IO, "%s exited with %s %d", program,
