@@ -531,6 +531,86 @@ static void test_a_stored_lease_with_more_grants_is_stale(void **state)
     buf_fini(&stored);
 }
 
+/* --- database roles and Kubernetes groups --- */
+
+/* The login is left out: the lease gets its protocol once the stream is open. Returns "ACCOUNTS MODE", or the refusal. */
+static const char *choose(struct world *w, struct connection **ret, const char *protocol,
+                          const char *wanted)
+{
+    static char result[512];
+    struct errmsg em = ERRMSG_INIT;
+    w->lease.protocol = blob_str("tcp");
+    w->lease.credential = blob_str("");
+    w->lease.serves_if = LEASE_FEATURE_DATABASE;
+    struct config_lease typed = w->lease;
+    typed.protocol = blob_str(protocol);
+    typed.credential = blob_str("file:db1");
+    publish(w);
+    *ret = connect_as(w, "");
+    struct stream *st = LIST_FIRST(&session_of(w, *ret)->streams);
+    const int rc = lease_family(&typed) == FAMILY_KUBERNETES
+                       ? stream_choose_groups(st, &typed, &em)
+                       : stream_choose_role(st, &typed, blob_str(wanted), &em);
+    (void)snprintf(result, sizeof result, "%s %s", rc == 0 ? st->rights.accounts : em.text,
+                   (const char *[]){"off", "try", "must"}[st->rights.record]);
+    return result;
+}
+
+static void become(struct world *w, const char *protocol)
+{
+    w->lease.protocol = blob_str(protocol);
+    w->lease.credential = blob_str("file:db1");
+    publish(w);
+}
+
+static void test_a_database_connection_lasts_while_a_grant_has_its_role(void **state)
+{
+    struct world *w = *state;
+    struct connection *reader, *writer, *other;
+    GRANTS(w, {LOGINS("reader")},
+           {LOGINS("reader,app"), .ssh_record = RECORD_MUST, .expires_at_ms = MONDAY_MS + HOUR_MS});
+    assert_string_equal(choose(w, &reader, "postgres", "reader"), "reader off");
+    assert_string_equal(choose(w, &writer, "postgres", "app"), "app must");
+    for (const char *const *name = (const char *[]){"", "App", "reader,app", NULL}; *name != NULL;
+         name++) {
+        assert_non_null(strstr(choose(w, &other, "postgres", *name), "now are: reader,app "));
+    }
+    become(w, "postgres");
+    assert_false(reader->closed || writer->closed);
+    set_time(w, HOUR_MS);
+    assert_true(writer->closed && !reader->closed);
+    GRANTS(w, {LOGINS("reader"), .ssh_record = RECORD_TRY});
+    assert_true(reader->closed);
+}
+
+static void test_only_a_grant_without_roles_allows_the_default_role(void **state)
+{
+    struct world *w = *state;
+    struct connection *plain, *named;
+    GRANTS(w, {LOGINS("app")}, {.ssh_record = RECORD_TRY});
+    assert_string_equal(choose(w, &plain, "mysql", "root"), " try");
+    assert_string_equal(choose(w, &named, "mysql", "app"), "app off");
+    become(w, "mysql");
+    GRANTS(w, {LOGINS("app")});
+    assert_true(plain->closed && !named->closed);
+    set_grants(w, NULL, 0);
+    assert_true(named->closed);
+}
+
+static void test_a_kubernetes_connection_needs_all_of_its_groups(void **state)
+{
+    struct world *w = *state;
+    struct connection *both, *one;
+    GRANTS(w, {LOGINS("view")},
+           {LOGINS("edit"), .ssh_record = RECORD_MUST, .expires_at_ms = MONDAY_MS + HOUR_MS});
+    assert_string_equal(choose(w, &both, "kubernetes", ""), "view,edit must");
+    become(w, "kubernetes");
+    assert_false(both->closed);
+    set_time(w, HOUR_MS);
+    assert_true(both->closed);
+    assert_string_equal(choose(w, &one, "kubernetes", ""), "view off");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -547,6 +627,9 @@ int main(void)
         TEST(test_the_serving_node_records_what_the_authority_does_not),
         TEST(test_an_unrecorded_session_closes_when_one_recorded_grant_remains),
         TEST(test_a_stored_lease_with_more_grants_is_stale),
+        TEST(test_a_database_connection_lasts_while_a_grant_has_its_role),
+        TEST(test_only_a_grant_without_roles_allows_the_default_role),
+        TEST(test_a_kubernetes_connection_needs_all_of_its_groups),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
