@@ -298,8 +298,11 @@ static void test_a_login_names_the_approver_of_the_grant_for_its_account(void **
     log_out(w, several);
     expect_listed(w, (struct query_args){.account = "dba"}, "approved_by",
                   "ssh_login_allowed:ana access_closed:ana");
+}
 
-    /* A database role has no event of its own, and its grant may end before the session. */
+static void test_the_end_of_a_database_session_has_its_roles_and_its_summary(void **state)
+{
+    struct fsm_world *w = *state;
     struct session_report database = session_of(w, 4, "bob");
     fsm_must(w, report(w, &database));
     database.event = SESSION_ROLE_USED;
@@ -308,14 +311,14 @@ static void test_a_login_names_the_approver_of_the_grant_for_its_account(void **
         database.account = blob_str(*role);
         fsm_must(w, report(w, &database));
     }
-    assert_int_equal(db_exec(fsm_db(w->fsm), "DELETE FROM access_grants WHERE id = 'g2'", NULL), 0);
     database.account = blob_str("");
     database.database_roles = blob_str("reader,\"v-root\"");
     database.database_names = blob_str("shop");
     database.statement_count = 12;
     database.error_count = UINT64_MAX;
     log_out(w, database);
-    expect_listed(w, (struct query_args){.account = "reader"}, "approved_by", "access_closed:ana");
+    expect_listed(w, (struct query_args){.account = "reader"}, "account",
+                  "access_closed:reader,root");
     assert_int_equal(
         fsm_count(w, "SELECT count(*) FROM access_sessions s JOIN cluster_audit_events e ON"
                      " e.subject_id = s.id WHERE s.account = 'reader,root' AND s.statement_count ="
@@ -495,6 +498,7 @@ int main(void)
         FSM_TEST_RAISED(test_a_segment_is_searched_if_it_closes_a_session_of_the_range),
         FSM_TEST_RAISED(test_an_ssh_login_is_audited_once_for_each_account_and_outcome),
         FSM_TEST_RAISED(test_only_an_authority_is_trusted_with_a_browsers_address),
+        FSM_TEST_RAISED(test_the_end_of_a_database_session_has_its_roles_and_its_summary),
         FSM_TEST_RAISED(test_a_login_names_the_approver_of_the_grant_for_its_account),
         FSM_TEST_RAISED(test_an_event_shows_whether_its_session_has_a_recording),
         FSM_TEST_RAISED(test_a_feed_needs_a_safe_receiver_and_its_own_kind_of_secret),

@@ -268,24 +268,18 @@ static void put_report_result(struct fsm_ctx *x, const char *id, bool is_new)
     mp_doc_end(&x->doc, &d);
 }
 
-/* The role's approver is looked up now, because a temporary grant may be gone when the session ends. */
-static int add_role(struct fsm_ctx *x, struct session_report *b, const char *egress_id)
+static int add_role(struct fsm_ctx *x, const struct session_report *b, const char *egress_id)
 {
     char id[UUID_TEXT_MAX];
     struct owner owner;
-    struct reported names;
     const int known = find_owner(x, b, fsm_id(&b->session_id, id), egress_id, &owner);
     const int over = known == 1 ? is_over(x, id, b->event) : known;
     if (over < 0) {
         return over;
     }
     const bool is_open = known == 1 && over == 0;
-    int rc = is_open ? name_as_known(x, b, &names) : 0;
-    if (rc == 0 && is_open) {
-        rc = session_context_add_role(x, b, id);
-    }
     put_report_result(x, id, is_open);
-    return rc;
+    return is_open ? session_context_add_role(x, id, b->account) : 0;
 }
 
 COMMAND_OF_NOBODY(session_report);
@@ -307,7 +301,7 @@ int fsm_session_report(struct fsm_ctx *x, const struct session_report *given)
         return fsm_session_recording(x, b);
     }
     if (b->event == SESSION_ROLE_USED && x->v->level >= LEVEL_31) {
-        return add_role(x, &own, egress.id);
+        return add_role(x, b, egress.id);
     }
     /* Below level 30, a report cannot have an account. */
     const bool ssh_login = session_event_is_ssh_login(b->event);
@@ -391,26 +385,32 @@ int fsm_sessions_forget_node(struct fsm_ctx *x, const char *node_id, const char 
 
 /* --- what is told of them --- */
 
-#define WITH_PROTOCOL                                                                             \
-    "SELECT s.*, r.protocol FROM (" FSM_SQL_SESSION_30 ") s LEFT JOIN organization_resources r ON" \
-    " r.id = s.resource_id"
+#define WITH_PROTOCOL(sessions)                                                                \
+    "SELECT s.*, r.protocol FROM (" sessions ") s LEFT JOIN organization_resources r ON r.id =" \
+    " s.resource_id"
 /* ?3 is the status, ?4 the user, ?5 the resource, and ?6 and ?7 are the period. */
 #define FILTERED                                                                                   \
     " AND (?3 <> 'open' OR s.closed_at IS NULL) AND (?3 <> 'recorded' OR s.recording IS NOT NULL)"  \
     " AND (?4 IS NULL OR s.login = ?4 COLLATE NOCASE) AND (?5 IS NULL OR lower(s.resource_name)"    \
     " GLOB lower(?5) OR lower(r.organization_id || '/' || s.resource_name) GLOB lower(?5))"         \
     " AND coalesce(s.closed_at, ?6) >= ?6 AND s.opened_at <= ?7"
-#define OLDEST_FIRST WITH_PROTOCOL " WHERE s.id > ?1" FILTERED " ORDER BY s.id LIMIT ?2"
 /* Every id sorts below "g". */
-#define NEWEST_FIRST \
-    WITH_PROTOCOL " WHERE s.id < iif(?1 = '', 'g', ?1)" FILTERED " ORDER BY s.id DESC LIMIT ?2"
+#define SESSION_QUERIES(sessions)                                                                \
+    {.one = WITH_PROTOCOL(sessions) " WHERE s.id = ?",                                           \
+     .oldest_first = WITH_PROTOCOL(sessions) " WHERE s.id > ?1" FILTERED " ORDER BY s.id LIMIT ?2", \
+     .newest_first = WITH_PROTOCOL(sessions) " WHERE s.id < iif(?1 = '', 'g', ?1)" FILTERED      \
+                                             " ORDER BY s.id DESC LIMIT ?2"}
 
-static int query_sessions(struct db *db, const struct query_args *args, struct mp_writer *w,
-                          struct errmsg *em)
+struct session_queries {
+    const char *one, *oldest_first, *newest_first;
+};
+
+static int query_sessions(struct db *db, const struct session_queries *sql,
+                          const struct query_args *args, struct mp_writer *w, struct errmsg *em)
 {
     struct query_page page = {.cursor_column = "id", .search = args->q};
     if (args->id != NULL) {
-        return query_one(db, &rows_sessions.find, WITH_PROTOCOL " WHERE s.id = ?", args->id, w, em);
+        return query_one(db, &rows_sessions.find, sql->one, args->id, w, em);
     }
     int64_t since_ms = INT64_MIN, until_ms = INT64_MAX;
     int rc = query_page_limit(args, &page.limit, em);
@@ -420,8 +420,8 @@ static int query_sessions(struct db *db, const struct query_args *args, struct m
     if (rc != 0) {
         return rc;
     }
-    struct db_stmt *st = query_begin_page(db, args->newest ? NEWEST_FIRST : OLDEST_FIRST, args,
-                                          args->q != NULL ? UINT32_MAX : page.limit);
+    struct db_stmt *st = query_begin_page(db, args->newest ? sql->newest_first : sql->oldest_first,
+                                          args, args->q != NULL ? UINT32_MAX : page.limit);
     db_bind_text(st, args->status == NULL ? "" : args->status);
     db_bind_text(st, args->user);
     db_bind_text(st, args->resource);
@@ -430,13 +430,30 @@ static int query_sessions(struct db *db, const struct query_args *args, struct m
     return query_put_page(&page, st, w, em);
 }
 
+static int query_sessions_30(struct db *db, const struct query_args *args, struct mp_writer *w,
+                             struct errmsg *em)
+{
+    static const struct session_queries sql = SESSION_QUERIES(FSM_SQL_SESSION_30);
+    return query_sessions(db, &sql, args, w, em);
+}
+
+static int query_sessions_31(struct db *db, const struct query_args *args, struct mp_writer *w,
+                             struct errmsg *em)
+{
+    static const struct session_queries sql = SESSION_QUERIES(FSM_SQL_SESSION_WITH(
+        FSM_SQL_SESSION_COLUMNS_30
+        ", s.database_roles, s.database_names, s.statement_count, s.error_count"));
+    return query_sessions(db, &sql, args, w, em);
+}
+
 ROWS(sessions,
      .find = {.noun = "session",
               .reason = "session_not_found",
               .list = "rap session list",
               QUERY_IDS("access_sessions", "id")},
      .said = {.by_part = PART_OF("access_sessions", "id")},
-     .query = {{.level = LEVEL_30, .run = query_sessions},
+     .query = {{.level = LEVEL_31, .run = query_sessions_31},
+               {.level = LEVEL_30, .run = query_sessions_30},
                {.level = LEVEL_29,
                 .one = FSM_SQL_SESSION_NOW " WHERE s.id = ?",
                 .page = FSM_SQL_SESSION_NOW " WHERE s.id > ?1 ORDER BY s.id LIMIT ?2",

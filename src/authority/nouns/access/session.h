@@ -7,13 +7,12 @@
 
 /* From LEVEL_29 on. */
 #define FSM_SQL_SESSION_NOW FSM_SQL_SESSION_WITH("")
-#define FSM_SQL_SESSION_30                                                                    \
-    FSM_SQL_SESSION_WITH(", CASE WHEN s.recording_gaps IS NOT NULL THEN 'incomplete' WHEN"     \
-                         " s.recording IS NULL THEN NULL WHEN s.recording_sha256 IS NOT NULL"  \
-                         " THEN 'complete' WHEN s.closed_at IS NULL THEN 'active' ELSE"        \
-                         " 'unconfirmed' END AS recording_status, s.recording_gaps,"           \
-                         " s.recording_sha256, s.recording_node_id, s.account,"                \
-                         " s.source_address, s.approved_by")
+#define FSM_SQL_SESSION_30 FSM_SQL_SESSION_WITH(FSM_SQL_SESSION_COLUMNS_30)
+#define FSM_SQL_SESSION_COLUMNS_30                                                               \
+    ", CASE WHEN s.recording_gaps IS NOT NULL THEN 'incomplete' WHEN s.recording IS NULL THEN"   \
+    " NULL WHEN s.recording_sha256 IS NOT NULL THEN 'complete' WHEN s.closed_at IS NULL THEN"    \
+    " 'active' ELSE 'unconfirmed' END AS recording_status, s.recording_gaps, s.recording_sha256," \
+    " s.recording_node_id, s.account, s.source_address, s.approved_by"
 #define FSM_SQL_SESSION_WITH(more)                                                            \
     "SELECT s.id, s.cluster_id, s.login, s.user_id, s.device_name, s.resource_id,"             \
     " s.resource_name, s.lease_id, s.entry_node_id, e.name AS entry_node_name,"                \

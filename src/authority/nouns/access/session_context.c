@@ -150,8 +150,7 @@ static int find_approver(struct fsm_ctx *x, const struct session_report *r, cons
     db_bind_text(st, fsm_id(&r->resource_id, resource_id));
     db_bind_opt(st, r->account);
     db_bind_int(st, grants_add_up);
-    const bool is_granted = r->event == SESSION_SSH_ALLOWED || r->event == SESSION_ROLE_USED;
-    db_bind_opt(st, grants_add_up && is_granted ? r->account : blob_str(""));
+    db_bind_opt(st, grants_add_up && r->event == SESSION_SSH_ALLOWED ? r->account : blob_str(""));
     const int rc = db_step(st);
     if (rc == 1) {
         const char *actor = db_col_text(st, "actor");
@@ -222,21 +221,15 @@ static void add_account(struct session_context *c, struct blob account)
     }
 }
 
-int session_context_add_role(struct fsm_ctx *x, const struct session_report *r,
-                             const char *session_id)
+int session_context_add_role(struct fsm_ctx *x, const char *session_id, struct blob role)
 {
     struct session_context c = {.address = ""};
-    char lease_id[UUID_TEXT_MAX];
-    int rc = load(x, session_id, &c);
-    if (rc == 0 && (c.accounts[0] == '\0' || c.approver[0] == '\0')) {
-        c.approver[0] = '\0';
-        rc = find_approver(x, r, fsm_id(&r->lease_id, lease_id), &c);
-    }
+    const int rc = load(x, session_id, &c);
     if (rc != 0) {
         return rc;
     }
     /* The summary has a role that does not fit. */
-    (void)account_list_add(c.accounts, SSH_LOGINS_MAX_BYTES, r->account);
+    (void)account_list_add(c.accounts, SSH_LOGINS_MAX_BYTES, role);
     return store(x, session_id, &c);
 }
 

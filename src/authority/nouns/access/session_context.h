@@ -9,9 +9,8 @@ bool session_event_is_ssh_login(uint64_t event);
 /* Stores the context of a report in the session's row, if there is one, and adds it to the details of the report's event. */
 int session_context_add(struct fsm_ctx *x, const struct session_report *r, const char *session_id,
                         struct fsm_json *details);
-/* Stores the role of a report of SESSION_ROLE_USED, and its approver unless the session has one for another role. */
-int session_context_add_role(struct fsm_ctx *x, const struct session_report *r,
-                             const char *session_id);
+/* Adds a database role to the session's accounts. */
+int session_context_add_role(struct fsm_ctx *x, const char *session_id, struct blob role);
 /* 1 if the audit log in the state has this event for the session and account, 0 if not, or an error. */
 int session_login_is_audited(struct fsm_ctx *x, const char *session_id, const char *event,
                              struct blob account);
