@@ -1,7 +1,8 @@
-#include "agent/access/access_impl.h"
+#include "agent/access/entry_impl.h"
 
 #include "base/clock.h"
 #include "base/os/local.h"
+#include "wire/protocol.h"
 
 #include <unistd.h>
 
@@ -128,6 +129,25 @@ static bool is_denied(const struct access *a, const struct config_lease *l,
            a->cfg.denies(a->cfg.data, egress, network ? "vpn_packet" : "remote_workspace");
 }
 
+/* A database client cancels a statement through a second connection, and each node of a pool may have its own server. */
+static bool has_database_connection(const struct access *a, const struct config_lease *l,
+                                    const struct uuid *egress)
+{
+    const enum protocol_family family = protocol_family(l->protocol);
+    const struct client *c;
+    if (l->egress.count < 2 || (family != FAMILY_POSTGRES && family != FAMILY_MYSQL)) {
+        return false;
+    }
+    LIST_FOREACH(c, &a->clients, entry_)
+    {
+        if (c->connection && c->state == CL_RELAYING && uuid_equal(&c->lease_id, &l->lease_id) &&
+            uuid_equal(c->way != NULL ? &a->node_id : &c->egress, egress)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Among those that an intent denies, or among the others. */
 static bool choose(const struct access *a, const struct config_lease *l, const struct uuid *wanted,
                    uint32_t nth, bool denied, struct uuid *ret)
@@ -140,11 +160,12 @@ static bool choose(const struct access *a, const struct config_lease *l, const s
         ids[n++] = mp_get_uuid(&r);
     }
     uint32_t place = 0;
-    for (int pass = 0; pass < 3; pass++) {
+    for (int pass = 0; pass < 4; pass++) {
         for (uint32_t i = 0; i < n; i++) {
             bool self = uuid_equal(&ids[i], &a->node_id);
             bool connected = !self && fabric_peer_connected(a->cfg.fabric, &ids[i]);
-            int order = self ? 0 : connected ? 1 : 2;
+            bool in_use = (self || connected) && has_database_connection(a, l, &ids[i]);
+            int order = in_use ? 0 : self ? 1 : connected ? 2 : 3;
             bool possible = (wanted == NULL || uuid_equal(wanted, &ids[i])) &&
                             (!self || a->cfg.serving != NULL);
             if (order == pass && possible && is_denied(a, l, &ids[i]) == denied && place++ == nth) {
