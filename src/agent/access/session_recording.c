@@ -163,6 +163,9 @@ void session_recordings_tick(struct access *a, uint64_t now_ms)
             r->cast.limits = session_recording_limits(s->a);
             ssh_commands_tick(r, now_ms);
         }
+        if (r != NULL && r->state.of_requests && cast_flush(&r->cast) != 0) {
+            session_recording_stop(r, r->cast.stopped_by);
+        }
         if (session_recording_is_required(s) && r->stopped_ms != 0 &&
             now_ms - r->stopped_ms > EXPLAIN_MS) {
             session_recording_fail(r, r->state.stopped_by);

@@ -152,7 +152,11 @@ static void on_server_bytes(void *data, struct blob bytes)
 {
     struct stream *st = data;
     st->observer->from_server(st->observer, bytes);
-    (void)may_pass(st);
+    /* The results of a database wait for the next request or tick, which halves the number of writes. */
+    if (st->session->summary == NULL || st->transcript == NULL || st->observer->refusal != NULL ||
+        from_base(st->transcript)->unreadable) {
+        (void)may_pass(st);
+    }
 }
 
 void stream_observe(struct stream *st, struct observer *observer, struct buf *from_client,
