@@ -1441,9 +1441,15 @@ components:
       device_name: {type: [string, 'null']}, resource_id: {type: [string, 'null']}, lease_id: {type: [string, 'null']},
       entry_node_id: {type: [string, 'null']}, egress_node_id: {type: [string, 'null']},
       egress_node_name: {type: [string, 'null']}, bytes_in: {type: [integer, 'null']},
-      bytes_out: {type: [integer, 'null']}, account: {type: [string, 'null'], description: "The Unix accounts of the
-      session's keyless SSH logins, separated by commas"}, protocol: {type: [string, 'null'], description: "In
-      session.list and session.show, the resource's current protocol; null if it was deleted"},
+      bytes_out: {type: [integer, 'null']}, protocol: {type: [string, 'null'], description: "In session.list and
+      session.show, the resource's current protocol; null if it was deleted"}, account: {type: [string, 'null'],
+      description: "The Unix accounts of keyless SSH logins, or the granted database roles that were used, separated
+      by commas"}, database_roles: {type: [string, 'null'], description: "The database users and the databases of a
+      recorded session that has closed, separated by commas; a list that is too long includes ..."},
+      database_names: {type: [string, 'null'], description: "The database users and the databases of a recorded
+      session that has closed, separated by commas; a list that is too long includes ..."},
+      statement_count: {type: [integer, 'null'], description: "Of a recorded database session that has closed"},
+      error_count: {type: [integer, 'null'], description: "Of a recorded database session that has closed"},
       source_address: {type: [string, 'null'], description: "The client's IP address"},
       approved_by: {type: [string, 'null'], description: "The approvers of the lease and of the access requests that
       the session could use, separated by commas"}, recording: {type: [string, 'null'], description: "The session
