@@ -140,7 +140,10 @@ static bool has_database_connection(const struct access *a, const struct config_
     }
     LIST_FOREACH(c, &a->clients, entry_)
     {
-        if (c->connection && c->state == CL_RELAYING && uuid_equal(&c->lease_id, &l->lease_id) &&
+        const bool has_path = c->way != NULL ||
+                              (c->stream != NULL && fabric_stream_away_ms(c->stream) == 0);
+        if (c->connection && c->state == CL_RELAYING && has_path &&
+            uuid_equal(&c->lease_id, &l->lease_id) &&
             uuid_equal(c->way != NULL ? &a->node_id : &c->egress, egress)) {
             return true;
         }
@@ -164,8 +167,7 @@ static bool choose(const struct access *a, const struct config_lease *l, const s
         for (uint32_t i = 0; i < n; i++) {
             bool self = uuid_equal(&ids[i], &a->node_id);
             bool connected = !self && fabric_peer_connected(a->cfg.fabric, &ids[i]);
-            bool in_use = (self || connected) && has_database_connection(a, l, &ids[i]);
-            int order = in_use ? 0 : self ? 1 : connected ? 2 : 3;
+            int order = has_database_connection(a, l, &ids[i]) ? 0 : self ? 1 : connected ? 2 : 3;
             bool possible = (wanted == NULL || uuid_equal(wanted, &ids[i])) &&
                             (!self || a->cfg.serving != NULL);
             if (order == pass && possible && is_denied(a, l, &ids[i]) == denied && place++ == nth) {
