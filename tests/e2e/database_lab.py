@@ -95,7 +95,7 @@ class Session:
         self.process.wait()
 
         def stored():
-            latest = [s for s in self.lab.admin.get("/v1/sessions?order=newest")["items"] if s["resource_name"] == self.resource][:1]
+            latest = [s for s in self.lab.admin.get("/v1/sessions?order=newest&status=recorded")["items"] if s["resource_name"] == self.resource][:1]
             return latest and latest[0]["closed_at"] and latest[0]["recording_sha256"] and latest[0]
         return wait_until(stored, "the recording to be stored", limit=120)
 
