@@ -1,0 +1,262 @@
+"""Credential injection, roles and statement recording for MySQL and MariaDB, with both vendors' servers and clients."""
+
+import json
+import os
+import pathlib
+import signal
+import subprocess
+
+from access_request_tests import read_until
+from access_tests import offer
+from database_lab import Session, recorded_events, stored_recording
+from door_tests import make_certificate
+from lib import LIMIT, OK, expect, wait_until
+from mysql_servers import MariaDB, MySQL, program
+from secret_tests import keep_secret
+from services import Person, spawn
+
+DRIVERS = pathlib.Path(__file__).resolve().parent / "drivers"
+CLIENTS = ("mysql", "mariadb")
+SECRET = b"reader:Pa55 read\napp:Pa55:write\nguest:\nstale:Pa55 old\n"
+SCHEMA = """
+CREATE DATABASE shop; CREATE DATABASE archive; CREATE DATABASE payroll;
+CREATE TABLE shop.orders (id INT PRIMARY KEY, note TEXT); INSERT INTO shop.orders (id) VALUES (1), (2), (3), (4), (5);
+CREATE TABLE shop.imports (line TEXT);
+DELIMITER //
+CREATE PROCEDURE shop.report(INOUT n INT)
+BEGIN DECLARE c CURSOR FOR SELECT 1; OPEN c; SELECT id FROM shop.orders WHERE id <= n; END//
+DELIMITER ;
+CREATE USER reader@'127.0.0.1' IDENTIFIED BY 'Pa55 read', app@'127.0.0.1' IDENTIFIED BY 'Pa55:write', guest@'127.0.0.1',
+  stale@'127.0.0.1' IDENTIFIED BY 'new';
+GRANT SELECT ON shop.* TO reader@'127.0.0.1'; GRANT CREATE USER ON *.* TO app@'127.0.0.1';
+GRANT ALL ON shop.* TO app@'127.0.0.1'; GRANT ALL ON archive.* TO app@'127.0.0.1';
+GRANT ALL ON missing.* TO app@'127.0.0.1'
+"""
+
+
+class Lab:
+    """The user ana works on n1, and n2 serves the database."""
+
+    def __init__(self, env, kind):
+        for name in CLIENTS:
+            program(name)
+        self.env, self.server, self.secrets = env, kind(env).start(), os.path.join(env.folder, "secrets")
+        self.server.sql(SCHEMA)
+        os.makedirs(self.secrets, mode=0o700)
+        self.c = env.cluster(authorities=1, nodes=2, run_args=["--secrets-dir", self.secrets])
+        self.admin = self.c.a1
+        self.user = Person(env, "ana", self.c.n1).log_in(self.admin)
+
+    def publish(self, name, *options, ca=None, roles="reader,app,guest,stale"):
+        keep_secret(self.secrets, name, SECRET)
+        if ca:
+            keep_secret(self.secrets, f"{name}.ca", pathlib.Path(ca).read_bytes())
+        protocol = "mysql" if isinstance(self.server, MySQL) else "mariadb"
+        offer(self.admin, name, self.c.n2, self.server.target, protocol, "--credential", f"file:{name}", *options)
+        self.grant(name, roles)
+
+    def grant(self, name, roles):
+        return self.admin.ok("grant", "create", "--user", "ana", "--resource", name, "--login", roles)
+
+
+class MysqlSession(Session):
+    def command(self, name, *args, role="app"):  # pylint: disable=arguments-renamed
+        return [program(name or self.lab.server.client), "--no-defaults", "-h", "127.0.0.1", "-P", self.port, "-u", role, *args]
+
+    def run(self, *args, client=None, role="app", **kw):
+        return self.lab.user.run(*self.command(client, "-BN", *args, role=role), **kw)
+
+    def value(self, *args, **kw):
+        r = self.run(*args, **kw)
+        expect(r.rc == OK, "the client succeeds", r)
+        return r.out.strip()
+
+    def fails(self, message, *args, sql="DO 1", **kw):
+        r = self.run("-e", sql, *args, **kw)
+        expect(r.rc != OK and message in r.err, f"the client reports: {message}", r)
+
+    def start(self, *args, role="app"):
+        return spawn(self.lab.env, self.command(None, "-BN", "--unbuffered", "--skip-reconnect", *args, role=role), bufsize=0,
+                     env=self.lab.user.environ, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+    def statements(self):
+        """Ends the session, and returns its statements and the bytes of its recording."""
+        session = self.finish()
+        expect(not session.get("recording_gaps"), "the recording has no gap", session)
+        r = self.lab.admin.cli("session", "watch", session["id"])
+        expect(r.rc == OK, "rap session watch succeeds", r)
+        return [json.loads(line) for line in r.out.splitlines()], stored_recording(self.lab.admin, session)
+
+
+def expect_statement(statements, text, values=None, **fields):
+    found = [s for s in statements if (s["text"] or "").lstrip().startswith(text)]
+    expect(any(fields.items() <= s.items() and values in (None, [p["value"] for p in s["parameters"] or []]) for s in found),
+           f"the recording has {text} with {fields} and the parameters {values}", found or [s["text"] for s in statements])
+
+
+def check_logins(lab):
+    """The first login of each role follows the server's start, so MySQL's cache of passwords is empty."""
+    lab.publish("plain", ca=lab.server.ca)
+    s, version = MysqlSession(lab, "plain"), lab.server.sql("SELECT version()")
+    script = "\\s\nSELECT current_user(), connection_id(); SHOW STATUS LIKE 'Ssl_version'"
+    for client, *always in (("mysql", "--commands"), ("mariadb",)):
+        for options in ([], ["-pown", "--compress"], ["-pown", "--default-auth=caching_sha2_password"]):
+            seen = s.value(*always, *options, client=client, stdin=script)
+            status = {key: value.strip() for key, _, value in (line.partition(":") for line in seen.splitlines())}
+            expect(f"app@127.0.0.1\t{status['Connection id']}\nSsl_version\tTLS" in seen and version in status["Server version"],
+                   "the client sees the real version and connection id, and the node uses TLS", seen)
+    expect(s.value("-e", "SELECT current_user()", role="guest") == "guest@127.0.0.1", "an empty password works")
+    s.fails("to database 'payroll'", "payroll")
+    s.fails("Unknown database 'missing'", "missing")
+    s.fails("the roles that you can use now are: ", role="root")
+    s.fails("ask an administrator", role="stale")
+    wait_until(lambda: "Access denied for user ?stale" in lab.c.n2.log(), "the node to log the rejected credential")
+
+    s.fails("SSL", "--ssl-mode=REQUIRED", client="mysql")
+    read_until(s.process.stderr, "or mariadb --skip-ssl")
+    # MariaDB's clients verify the certificate by default since version 11.4.
+    pathlib.Path(lab.user.home, "tls.cnf").write_text("[client]\nssl-verify-server-cert\npassword=own\n")
+    lab.user.ok(lab.env.client, "connect", "plain", "--", program("mariadb"), "--defaults-file=tls.cnf", "-uapp", "-e", "DO 1")
+
+    def is_sleeping():
+        return lab.server.sql("SELECT count(*) FROM information_schema.processlist WHERE info = 'SELECT sleep(600)'") == "1"
+    sleeper = s.start("-e", "SELECT sleep(600)")
+    wait_until(is_sleeping, "the statement to run")
+    sleeper.send_signal(signal.SIGINT)
+    wait_until(lambda: not is_sleeping(), "Ctrl-C to stop the statement")
+
+
+def check_wrong_ca(lab):
+    def logins():
+        return lab.server.sql("SELECT count(*) FROM mysql.general_log WHERE command_type = 'Connect' AND argument LIKE '%app@%'")
+    lab.publish("impostor", ca=make_certificate(lab.env.folder, "other")[0])
+    lab.server.sql("SET GLOBAL log_output = 'TABLE', GLOBAL general_log = ON")
+    MysqlSession(lab, "impostor").fails("ask an administrator")
+    wait_until(lambda: "TLS with the service failed" in lab.c.n2.log(), "the node to log the cause")
+    expect(logins() == "0", "the server has not seen the role")
+    MysqlSession(lab, "plain").value("-e", "DO 1")
+    expect(logins() == "1", "the server logs a login that it sees")
+    lab.server.sql("SET GLOBAL general_log = OFF")
+
+
+def run_clients(lab, s):
+    rows = pathlib.Path(lab.user.home, "rows")
+    # The 5 MB need more than 256 packets, most of which begin like COM_QUERY.
+    rows.write_text(("private row".rjust(126, "\3") + "\n") * 40_000)
+    for client in CLIENTS:
+        s.value("shop", "--local-infile", "--delimiter=//", client=client, stdin=f"""
+            LOAD DATA LOCAL INFILE 'rows' INTO TABLE imports//
+            SELECT '{client}' FROM orders; DELETE FROM imports//
+            CREATE USER {client}_user IDENTIFIED BY 'hunter2'; DO 1//
+            use archive//
+            DO '{client}'; USE shop//
+            DO 'after {client}'//""")
+    s.value("--commands", "--named-commands", client="mysql", stdin="query_attributes trace 4711\nSELECT 'traced'")
+    s.fails("DELETE command denied", sql="DELETE FROM shop.orders", role="reader")
+    dump = lab.user.ok(*s.command(lab.server.dump, "--single-transaction", "--no-tablespaces", "shop", "orders",
+                                  *(["--set-gtid-purged=OFF"] if isinstance(lab.server, MySQL) else [])))
+    expect("(5,NULL)" in dump, "the dump has the rows", dump)
+    lab.user.ok("python3", DRIVERS / "libmariadb_client.py", s.port, "app",
+                *(["bulk"] if isinstance(lab.server, MariaDB) else []))
+
+
+def check_recording(lab):
+    lab.publish("recorded", "--record", "must")
+    s = MysqlSession(lab, "recorded")
+    run_clients(lab, s)
+    statements, stored = s.statements()
+    for client in CLIENTS:
+        expect_statement(statements, f"SELECT '{client}' FROM orders; DELETE", rows=40_005, role="app", database="shop")
+        expect_statement(statements, f"CREATE USER {client}_user IDENTIFIED BY '***'; DO 1", result="ok")
+        expect_statement(statements, f"DO '{client}'", database="archive")
+        expect_statement(statements, f"DO 'after {client}'", database="shop")
+    expect_statement(statements, "LOAD DATA LOCAL", rows=40_000)
+    expect_statement(statements, "SELECT 'traced'", ["4711"] if isinstance(lab.server, MySQL) else [], rows=1)
+    expect_statement(statements, "DELETE FROM shop.orders", role="reader", sqlstate="42000")
+    expect_statement(statements, "SELECT /*!40001 SQL_NO_CACHE */", rows=5)
+    expect_statement(statements, "INSERT INTO orders VALUES (?, ?)", ["21", "a" * 200 + "b" * 56], rows=1)
+    expect_statement(statements, "SELECT id FROM orders WHERE id <= 3", rows=3)
+    expect_statement(statements, "CALL report(?)", ["3"], rows=4)  # one row has the output parameter
+    expect_statement(statements, "COM_STMT_FETCH", rows=2)
+    if isinstance(lab.server, MariaDB):
+        expect_statement(statements, "INSERT INTO orders VALUES (?, 'bulk?')", ["31", "32", "33"], rows=3)
+    expect(all(x["result"] in ("ok", "error") for x in statements), "each statement has its answer", statements)
+    expect(not any(word in stored for word in (b"hunter2", b"private row", b"Pa55")), "no password and no row is stored")
+
+
+def check_driver(lab):
+    if not (DRIVERS / "node_modules").exists():
+        lab.env.skip_part("mysql2", "./dev deps test installs it")
+        return
+    lab.server.sql("DELETE FROM shop.orders WHERE id > 10")
+    s = MysqlSession(lab, "recorded")
+    seen = json.loads(lab.user.ok("node", DRIVERS / "mysql2_client.cjs", s.port, "app"))
+    expect(seen == {"notes": ["it's", None], "changed": False}, "mysql2 gets its rows, and cannot change the user", seen)
+    read_until(s.process.stderr, "COM_CHANGE_USER")
+    statements, _ = s.statements()
+    expect_statement(statements, "INSERT INTO orders VALUES (?, ?)", ["11", "it's"], type="execute", rows=1)
+    expect_statement(statements, "INSERT INTO orders VALUES (?, ?)", ["12", None], rows=1)
+    expect_statement(statements, "SELECT note FROM orders", ["10"], rows=2)
+    expect_statement(statements, "CALL report(?)", ["3"], rows=3)
+    expect_statement(statements, "SELECT 1 UNION SELECT 2; DELETE", rows=4)
+
+
+def check_role_leaves_lease(lab):
+    lab.publish("roles", roles="reader")
+    temporary = lab.grant("roles", "app")
+    s = MysqlSession(lab, "roles")
+    clients = {role: s.start(role=role) for role in ("reader", "app")}
+    for role, client in clients.items():
+        client.stdin.write(b"SELECT current_user();\n")
+        read_until(client.stdout, role)
+    app_id = lab.server.sql("SELECT max(id) FROM information_schema.processlist WHERE user = 'app'")
+    lab.admin.ok("grant", "delete", temporary["id"], "--yes")
+    wait_until(lambda: lab.server.sql(f"SELECT id FROM information_schema.processlist WHERE id = {app_id}") == "",
+               "the connection of the revoked role to close")
+    seen = {role: client.communicate(b"SELECT 'alive';\n", timeout=LIMIT)[0].decode() for role, client in clients.items()}
+    expect(seen["reader"] == "alive\n" and "ERROR" in seen["app"], "only the other role stays connected", seen)
+    s.fails("the roles that you can use now are: reader")
+
+
+def test_mysql_logins_are_injected_and_statements_recorded(env):
+    lab = Lab(env, MySQL)
+    for check in (check_logins, check_wrong_ca, check_recording, check_driver):
+        check(lab)
+
+
+def test_mariadb_logins_are_injected_and_statements_recorded(env):
+    lab = Lab(env, MariaDB)
+    for check in (check_logins, check_recording, check_driver, check_role_leaves_lease):
+        check(lab)
+
+
+def check_long_statement(lab):
+    lab.publish("long", "--record", "must")
+    s, sql = MysqlSession(lab, "long"), f"SELECT '{'x' * 20_000_000}' AS x"
+    expect(s.value("--max-allowed-packet=64M", stdin=sql) == "x" * 20_000_000, "a statement and a row of 20 MB pass")
+    events = list(recorded_events(lab.admin, s.finish()))
+    first = next(i for i, e in enumerate(events) if e.startswith("part "))
+    expect("".join(e.partition("  ")[2] for e in events[first:-3]) == sql and events[-3:] == ["result 1", "ready", "close"],
+           "the statement is stored whole", events[-3:])
+
+
+def test_mysql_records_20_mb_and_needs_tls_after_a_restart(env):
+    """After a restart, MySQL needs the password itself, which the node sends only over TLS."""
+    lab = Lab(env, MySQL)
+    check_long_statement(lab)
+    s = MysqlSession(lab, "long")
+    lab.server.stop()
+    lab.server.start(tls=False)
+    s.fails("enable TLS on the server")
+    lab.server.stop()
+    lab.server.start()
+    s.value("-e", "DO 1")
+
+
+def test_mariadb_records_20_mb_and_works_without_tls(env):
+    lab = Lab(env, MariaDB)
+    lab.server.stop()
+    lab.server.start(tls=False)
+    check_long_statement(lab)
+    lab.publish("verified", ca=lab.server.ca)
+    MysqlSession(lab, "verified").fails("does not offer TLS")
