@@ -77,7 +77,11 @@ static void print_verdict(struct report *r, struct blob doc)
     if (!allowed) {
         print_field(r, "", doc, "detail");
     }
-    if (has_value(doc, "reason", "no_account") && has_value(doc, "resource_verdict", "allow")) {
+    char detail[FIELD_MAX_BYTES];
+    mp_find_str(doc, "detail", detail, sizeof detail);
+    /* A database or a Kubernetes cluster has no other way to log in. */
+    if (has_value(doc, "reason", "no_account") && has_value(doc, "resource_verdict", "allow") &&
+        strstr(detail, "SSH") != NULL) {
         out_line(r->c,
                  "The connection is allowed, so the host may still accept a key or password.");
     }

@@ -327,7 +327,7 @@ const struct cli_cmd cli_access_commands[] = {
      "user needs at least one grant to connect to a resource.",
      CLI_MUTATES, cli_run_user_create,
      {{"grant", "R", "Resource to grant access to; the grant never expires", false, true},
-      {"login", "L", "With --grant, the Unix accounts for keyless SSH, such as dev,root (default: the user's own name)", false, false},
+      {"login", "L", "With --grant, the Unix accounts for keyless SSH, Kubernetes groups or database roles, such as dev,root", false, false},
       {"team", "T", "Team to add the user to", false, true},
       {"role", "ROLE", "Administrator role; see `rap help user role`", false, false},
       {"organization", "O", "Organization in which the role applies", false, false},

@@ -118,6 +118,9 @@ const struct help_example help_examples[] = {
     {"grant create",
      "# Allow keyless SSH as the account deploy.\n"
      "rap grant create --user ana --resource web1 --login deploy\n"
+     "# Allow the database role readonly, and the role app after an approval.\n"
+     "rap grant create --team dev --resource db1 --login readonly\n"
+     "rap grant create --team dev --resource db1 --login app --reviewers sre --max-session 1h\n"
      "# Grant a team access to every resource with a label.\n"
      "rap grant create --name dev-staging --team dev --label env=staging --login deploy\n"
      "# Grant a team access to all web servers for 30 days.\n"

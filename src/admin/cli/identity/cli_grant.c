@@ -3,15 +3,40 @@
 #include "admin/cli/cli_util.h"
 
 #include "wire/messages/ssh_login.h"
+#include "wire/protocol.h"
 
 #define MATCHES_SHOWN 6
+
+static void note_meaning_of_login(struct cli *c, const char *resource)
+{
+    char protocol[PROTOCOL_MAX_BYTES + 1] = "";
+    const bool covers_many = resource == NULL || strchr(resource, '*') != NULL;
+    if (!covers_many) {
+        struct buf path, doc;
+        util_path(&path, "/v1/resources/", resource, "");
+        buf_init(&doc, CLIENT_DOC_MAX);
+        if (client_once(c, "GET", buf_cstr(&path), blob_of(NULL, 0), NULL, c->timeout_ms, &doc) ==
+            0) {
+            mp_find_str(buf_blob(&doc), "protocol", protocol, sizeof protocol);
+        }
+        buf_fini(&doc);
+        buf_fini(&path);
+    }
+    if (protocol_family(blob_str(protocol)) == FAMILY_OTHER) {
+        cli_note(c, "Keyless SSH login requires `sudo rap ssh-server on` on each target host.");
+    }
+    if (covers_many) {
+        cli_note(c, "--login also names the roles of the databases and the groups of the "
+                    "Kubernetes clusters that the grant covers.");
+    }
+}
 
 int cli_run_grant_create(struct cli *c)
 {
     const char *login = cli_get(c, "login");
     int rc = cli_run_method(c);
     if (rc == CLI_OK && login != NULL && strcmp(login, "none") != 0 && !c->json && !c->dry_run) {
-        cli_note(c, "Keyless SSH login requires `sudo rap ssh-server on` on each target host.");
+        note_meaning_of_login(c, cli_get(c, "resource"));
     }
     return rc;
 }
