@@ -44,13 +44,14 @@ TERM_COPIERS = ("src/authority/state/tenant_view.c",) + in_nouns(
     "access/grants/grant_schedule.c", "access/grants/grant_set.c", "access/grants/schema_view.c", "access/lease_room.c",
     "access/requests/access_request_review.c", "access/requests/request_coverage.c", "access/workspace.c",
     "identity/panel.c", "policy/access.c", "policy/export.c")
-EXEMPT_SQL = {NOUNS + path: text for path, text in {  # file -> a text in the statements that are not checked
+EXEMPT_SQL = {NOUNS + path: text for path, text in {  # file -> texts in the statements that are not checked
     "access/grants/candidates.c": "g.approval AND r.id",  # finds the grants that require approval
     "access/grants/coverage.h": "",  # lists that give no access
-    "access/grants/grant.c": "expires_at <= ?",  # deletes expired grants
+    "access/grants/grant.c": "expires_at <= ?|AS ssh_only",  # deletes expired grants; labels options of an earlier level
     "access/grants/grant.h": "g.max_session_ms",  # formats the session limit
     "access/grants/grant_set.c": "AS lacks_login_none",  # limits the edits of an organization administrator
     "access/grants/grant_unique.c": "",  # refuses a duplicate
+    "access/resource_credential.c": "g.role_terms",  # refuses or reports an option that needs a credential
     "access/session_context.c": "g.approval",  # names the approver of a session
 }.items()}
 
@@ -92,7 +93,7 @@ def check(path: str, code: str) -> Iterator[tuple[int, str]]:
     file_reads_grants = re.search(r"\b(access_grants|COVERAGE_[A-Z_]+)\b", code) is not None
     for literal in STRING.finditer(code):
         sql = re.sub(r""" " [\s\\]* " | '[^']*' """, "", literal.group(), flags=re.X)
-        exempt = path in EXEMPT_SQL and EXEMPT_SQL[path] in sql
+        exempt = path in EXEMPT_SQL and any(text in sql for text in EXEMPT_SQL[path].split("|"))
         found = (file_reads_grants or "g." in sql) and not exempt and check_sql(path, sql, file_reads_grants)
         if found:
             yield literal.start(), f"{found.group()[-40:]}: {ADVICE}"
