@@ -362,6 +362,8 @@ def test_upgrade_turns_no_ssh_account_into_a_database_role(env):
     write(policy, run_rap(env.rap, "export", "--policy", "prod", "--data-dir", c.a1.dir).out)
     c.a1.ok("apply", "-f", policy, "--adopt", "--yes")
     expect((grant := c.a1.ok("grant", "show", "all"))["ssh_only"] == "login,record", "the grant keeps its meaning", grant)
+    shown = run_rap(env.rap, "grant", "list", "all", "--data-dir", c.a1.dir)
+    expect(re.search(r"ssh.only +login,record", shown.out), "the text shows it too", shown)
     wait_until(lambda: query().out == "reader\n", "the older node to serve the same role")
 
     c.a1.ok("grant", "set", "all", "--login", "dba")
