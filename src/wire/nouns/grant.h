@@ -21,7 +21,7 @@ ANSWER(grant, COL("NAME", "name", TEXT) COL("SUBJECT", "subject_name", TEXT) COL
        KEYS(TEXT, "clipboard",
             "The clipboard restriction of browser desktops: in, out or none; null allows both directions")
        WIDE("WIREGUARD", "wireguard", TEXT, "deny if WireGuard devices cannot use the grant, otherwise null")
-       KEYS(TEXT, "ssh_only",
+       WIDE("SSH ONLY", "ssh_only", TEXT,
             "The options that date from release 0.2.0 or earlier, and do not apply to databases and Kubernetes until they "
             "are set again: login, record or login,record; otherwise null")
        WIDE("POLICY", "policy_name", TEXT, "The policy that owns the grant (see `rap help apply`); null if there is none"))
