@@ -93,7 +93,8 @@ def test_two_commands_show_who_deleted_rows_and_who_approved(env):
     _, _, user, _, session, _, role, *rest = found.out.splitlines()[1].split()
     expect((user, role, rest[:2]) == ("ana", "app@postgres", ["DELETE", "3"]), "the line names the user and the rows", found)
     shown = auditor.ok(env.client, "session", "show", session)
-    expect("approved by dana" in " ".join(shown.split()), "the session names the approver", shown)
+    expect("approved by dana roles app databases postgres statements 1" in " ".join(shown.split()),
+           "the session names the approver, and has its summary", shown)
 
     for leader in (storing, c.a2 if storing is c.a1 else c.a1):
         if c.wait_leader() is not leader:
