@@ -4,6 +4,7 @@
 #ifndef RAP_AUTHORITY_NOUN_RESOURCE_CREDENTIAL_H
 #define RAP_AUTHORITY_NOUN_RESOURCE_CREDENTIAL_H
 
+#include "authority/state/fsm_impl.h"
 #include "authority/state/prepare.h"
 
 /* SQL: whether the resource r has a credential that an earlier release stored but could not use. */
