@@ -258,7 +258,7 @@ int cli_run_whoami(struct cli *c)
     struct use u;
     struct buf raw;
     struct buf sorted;
-    struct blob doc;
+    struct blob doc = blob_of(NULL, 0);
     if (as_administrator(c)) {
         int opened = remote_open(c);
         return opened != CLI_OK ? opened : context_whoami(c);
