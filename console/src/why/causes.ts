@@ -18,6 +18,8 @@ export interface Cause {
 }
 
 const IN_CONSOLE = "The user can open the resource from My services in the web console.";
+const SSH_IN_CONSOLE = "The user can open an SSH host or a desktop from My services in the web console.";
+const NEEDS_CREDENTIAL = "A database or a Kubernetes cluster can be recorded only if the resource has a credential.";
 const SIGN_IN = "The user signs in again in the web console, or with `rap login`.";
 const BY_GRANT: Cause = { check: "Grant", fixes: ["changeGrants"] };
 const OTHER_ORGANIZATION: Cause = { check: "Device", fixes: ["invite"], advice: "An invite link from a cluster administrator has no such limit." };
@@ -33,7 +35,7 @@ export const CAUSES: Record<string, Cause | null> = {
   requires_browser: { check: "Device", advice: IN_CONSOLE },
   no_grant: BY_GRANT, no_account: BY_GRANT, outside_hours: BY_GRANT, expired: BY_GRANT, shadowed: BY_GRANT,
   no_room: { check: "Grant", advice: "Merge or revoke some of the grants that are listed below." },
-  cannot_record: { check: "Recording", fixes: ["changeGrants"] },
+  cannot_record: { check: "Recording", fixes: ["changeGrants"], advice: NEEDS_CREDENTIAL },
   requestable: { check: "Approval", fixes: ["approve"] },
   // Near misses
   grant_expired: { check: "Grant", isHint: true, fixes: ["renewGrant"] },
@@ -60,11 +62,12 @@ export const CAUSES: Record<string, Cause | null> = {
   device_limited_to_organization: OTHER_ORGANIZATION,
   clipboard_requires_console: { check: "Device", advice: IN_CONSOLE },
   recording_requires_console: { check: "Recording", advice: IN_CONSOLE },
-  recording_impossible: { check: "Recording", advice: IN_CONSOLE },
-  recorded: { check: "Recording", advice: IN_CONSOLE, onNode: ["sudo rap ssh-server on", "sudo rap doctor"] },
+  recording_impossible: { check: "Recording", advice: `${SSH_IN_CONSOLE} ${NEEDS_CREDENTIAL}` },
+  recorded: { check: "Recording", advice: `${SSH_IN_CONSOLE} Other SSH clients need \`rap ssh-server on\`. For a database or Kubernetes, the node's log has the reason.`,
+    onNode: ["sudo rap doctor", "sudo journalctl -u rap -n 50"] },
   target_refused: { check: "Target", fixes: ["allowLocal", "editTarget"] },
   target_unreachable: { check: "Target", fixes: ["editTarget"], advice: "Start the service at the target, or correct the address." },
-  secret_unusable: { check: "Target", fixes: ["editResource"], advice: "The node's log has the reason.", onNode: ["sudo journalctl -u rap -n 50"] },
+  secret_unusable: { check: "Target", fixes: ["editResource"], advice: "The node's log has the reason, such as a wrong secret, a missing role or a certificate that failed verification.", onNode: ["sudo journalctl -u rap -n 50"] },
   busy: { check: "Serving node", fixes: ["showNode"], advice: "The user can try again in a moment." },
 };
 
