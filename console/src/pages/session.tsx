@@ -6,7 +6,7 @@ import { searchSession } from "../api/statements";
 import type { Session, Statement } from "../api/types";
 import { accountKindOf, hasStatements } from "../api/ways";
 import { filter, here, href } from "../base/address";
-import { bytes, exact, word } from "../base/format";
+import { bytes, count, exact, word } from "../base/format";
 import { accountTerms } from "../forms/accounts";
 import { PermittedAct } from "../forms/dialog";
 import { Facts } from "../parts/facts";
@@ -35,7 +35,9 @@ function Details({ of: s }: { of: Session }) {
         acts={<>{mayRead && s.recording != null && !hasStatements(s) && <Play of={s} look="button" />}{s.closed_at == null && <PermittedAct act={endSession(s)} />}</>} />
       <Facts of={[
         ["Approved by", approversOf(s)],
-        [accountTerms([s]).label, s.account && <Literal text={s.account} />],
+        [accountTerms([s]).label, (s.database_roles ?? s.account) && <Literal text={s.database_roles ?? s.account!} />],
+        ["Databases", s.database_names && <Literal text={s.database_names} />],
+        ["Summary", s.statement_count != null && `${count(s.statement_count, "statement")}, ${count(s.error_count ?? 0, "error")}`],
         ["Path", [pathOf(s), s.source_address != null && `from ${s.source_address}`].filter(Boolean).join(", ")],
         ["Opened", exact(s.opened_at)],
         ["Ended", s.closed_at != null && `${exact(s.closed_at)}${s.reason ? ` (${s.reason})` : ""}`],
