@@ -33,15 +33,15 @@ test("a bulk grant does not turn an SSH account into a role or a group", async (
   assert.deepEqual(plans.map((p) => p.steps[0]!.command.replace("rap grant create --user ana --resource ", "")), ["web1 --login root", "db1", "k1", "plain"]);
 });
 
-test("a new Kubernetes resource keeps its protocol with an https URL, and needs a credential for recording", async () => {
+test("a new Kubernetes resource takes the address and port of an https URL, and needs a credential for recording", async () => {
   const layout = createResource().layout(ANSWERS, ADMIN);
-  const values = { name: "k2", protocol: "kubernetes", node: "n1", target_ref: "https://10.0.0.5:6443", record: "must" };
+  const values = { name: "k2", protocol: "kubernetes", node: "n1", target_ref: "https://10.0.0.5/", record: "must" };
   const errorWith = (more: Values) => errorOf(fieldsOf(layout, { ...values, ...more }).find(({ key }) => key === "record")!, "must");
   assert.match(errorWith({})!, /needs a credential/);
   assert.deepEqual([errorWith({ credential_ref: "file:k" }), errorWith({ protocol: "ssh", target_ref: "" })], [undefined, undefined]);
   const whole = { ...values, credential_ref: "file:k" };
   assert.equal((await layout.plan(new Input(fieldsOf(layout, whole), whole))).steps[0]!.command,
-    "rap resource create k2 --protocol kubernetes --node n1 --target 10.0.0.5:6443 --credential file:k --record must");
+    "rap resource create k2 --protocol kubernetes --node n1 --target 10.0.0.5:443 --credential file:k --record must");
 });
 
 test("an access request says what its names are", () => {

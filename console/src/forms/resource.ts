@@ -76,7 +76,7 @@ function settings(value: (key: string) => string, person: Person, pools: Pool[],
     ...targetFields(value, { label: "Target", placeholder: "HOST:PORT or a URL", required: isSelfService || protocol === "tcp" || (existing?.target_ref ?? "") !== "",
       hint: isSelfService ? `An address within ${list(ranges) || "the ranges of the pool"}.`
         : existing === undefined && protocol !== "tcp" ? "Leave this empty for a service on the serving node itself, at the standard port." : "The address that the serving node connects to." },
-    { node: hasNode ? nodes.find((n) => n.name === value("node")) : undefined, mayBeLocal: !isSelfService, isStored }),
+    { node: hasNode ? nodes.find((n) => n.name === value("node")) : undefined, mayBeLocal: !isSelfService, protocol, isStored }),
     person.can.includes("resource.label") && { key: "labels", ...(existing === undefined ? { option: "label" } : {}), kind: "list", label: "Labels",
       hint: "Grants can select the resource by labels such as `env=staging, tier=web`." },
     { key: "purpose", label: "Description", hint: "Users see this line in My services." },

@@ -52,18 +52,20 @@ export const LOCAL_ERROR = "This address belongs to the serving node itself. All
 interface Options {
   node: Node | undefined;
   mayBeLocal: boolean; // A self-service resource has no switch.
+  protocol?: string;
   isStored?: boolean; // An edit that keeps the target and the node may turn the switch off.
 }
 
 /** The target's field, and the switch for a local target. The switch stands below the target when the target needs it. */
-export function targetFields(value: (key: string) => string, field: Omit<Field, "key">, { node, mayBeLocal, isStored = false }: Options): (Field | false)[] {
+export function targetFields(value: (key: string) => string, field: Omit<Field, "key">, { node, mayBeLocal, protocol, isStored = false }: Options): (Field | false)[] {
   const typed = value("target_ref");
   const target = parseTarget(typed);
+  const address = protocol === "kubernetes" && target.protocol === "https" && !/:\d+$/.test(target.address) ? `${target.address}:443` : target.address; // Not 6443.
   const isLocal = mayBeLocal && isOnNode(target, node);
   const isShortened = target.address !== typed && targetError(typed) === undefined;
-  const hint = portHint(target.address) ?? (isShortened ? `The serving node connects to ${target.address}. The rest of the URL is not stored.` : undefined);
+  const hint = portHint(target.address) ?? (isShortened ? `The serving node connects to ${address}. The rest of the URL is not stored.` : undefined);
   return [
-    { ...field, key: "target_ref", option: "target", normalize: (text) => parseTarget(text).address,
+    { ...field, key: "target_ref", option: "target", normalize: () => address,
       validate: (text) => isStored ? undefined : targetError(text) ?? (isLocal && value("local_allowed") !== "on" ? LOCAL_ERROR : field.validate?.(text)),
       ...(hint === undefined ? {} : { hint }) },
     mayBeLocal && (typed !== "" || value("local_allowed") === "on") && { key: "local_allowed", option: "allow-local", kind: "switch", label: LOCAL_LABEL, advanced: !isLocal,

@@ -53,7 +53,7 @@ const addService = (kind: Kind) => form({
       const { label, unset, hint } = accountTerms([usual]);
       return [
         { key: "name", label: "Name", required: true },
-        ...targetFields(value, { ...kind.address, required: true, validate }, { node: nodes?.items.find((n) => n.name === value("node")), mayBeLocal: true }),
+        ...targetFields(value, { ...kind.address, required: true, validate }, { node: nodes?.items.find((n) => n.name === value("node")), mayBeLocal: true, ...usual }),
         protocol === "" && kind.choice !== undefined && kind.choice,
         { key: "node", option: "node", label: "Serving node", required: true, suggest: suggest.nodes, hint: `A node that can reach the ${kind.noun}.` },
         ...(hasStatements(usual) ? loginFields(usual.protocol, value) : []),
