@@ -62,7 +62,7 @@ function Recorded({ of: s }: { of: Session }) {
       <SearchForm example={noun === "Request" ? "exec" : undefined} asked={asked} again={() => setRound(round + 1)} />
       <Results key={`${round} ${JSON.stringify(asked)}`} noun={noun} search={(api) => searchSession(api, s, asked)}>
         {({ rows, running }) => [...rows, ...running].some((row) => opensTerminal(row.statement)) && (
-          <p class="foot searched">The session used <code>exec</code> or <code>attach</code>. <Play of={s} look="button" /></p>
+          <p class="foot searched">The session used exec or attach. <Play of={s} look="button" /></p>
         )}
       </Results>
     </Section>

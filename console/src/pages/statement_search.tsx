@@ -1,6 +1,6 @@
 /** The form and the results of a search for statements, in one session or in many. */
 import type { ComponentChildren } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { asProblem, type Problem } from "../api/problem";
 import { PAGE_ROWS, type Api, type Row, type Step } from "../api/statements";
 import { go, here, href } from "../base/address";
@@ -20,7 +20,9 @@ function midnight(daysAhead: number): string {
 /** The search starts only on request, because the audit log lists each recording that it reads. The fields are in local time, and the
  * address is in UTC. The form has a resource and a user if `asked` has them. */
 export function SearchForm({ asked, example = "delete orders", again }: { asked: Record<string, string>; example?: string | undefined; again: () => void }) {
-  const [typed, setTyped] = useState<Record<string, string>>({ ...asked, since: localTime(new Date(asked.since!)), until: localTime(new Date(asked.until!)) });
+  const shown: Record<string, string> = { ...asked, since: localTime(new Date(asked.since!)), until: localTime(new Date(asked.until!)) };
+  const [typed, setTyped] = useState(shown);
+  useLayoutEffect(() => setTyped(shown), [JSON.stringify(asked)]); // The Back button also changes the search.
   const set = (name: string) => (value: string) => setTyped((all) => ({ ...all, [name]: value }));
   const submit = (e: Event) => {
     e.preventDefault();

@@ -53,7 +53,7 @@ function Text({ row, row: { session, statement: s } }: { row: Row }) {
   return (
     <div class="statement">
       {s.type === "prepare" && <p class="note">Prepared, but not run:</p>}
-      {s.text != null ? <pre><Literal text={isOpen ? text : beginningOf(text)} /></pre>
+      {s.text != null ? <pre><Literal text={isOpen ? text : beginningOf(text)} />{(isOpen ? s.text_cursor != null : beginningOf(text) !== text) && <mark>…</mark>}</pre>
         : <p class="note">{s.type === "commit" ? "The end of an implicit transaction" : <>The recording does not have the text of the statement {literal(s.name)}</>}</p>}
       {parameters.length > 0 && (
         <ol aria-label="Parameters">{parameters.slice(0, isOpen ? undefined : PARAMETERS_SHOWN).map((p, i) => <Parameter key={i} of={p} />)}</ol>
@@ -84,14 +84,16 @@ const Result = ({ of: s }: { of: Statement }) => <State of={(s.status ?? 0) >= 4
 const lasted = ({ duration_us: us }: Statement): string => (us == null ? "" : us < SECONDS_FROM_US ? millis(us) : duration(us / 1000));
 const actedAs = (s: Statement): string => [s.role, s.groups].filter(Boolean).join("");
 
-const SessionLink = ({ of: s }: { of: Session }) => <a href={href("sessions", s.id)}>{s.login} on {s.resource_name}</a>;
+const SessionLink = ({ of: s }: { of: Session }) => (
+  <div><a href={href("sessions", s.id)}>{s.login} on {s.resource_name}</a>{approversOf(s) && `, approved by ${approversOf(s)}`}</div>
+);
 
 /** On a phone, this line replaces the other columns. */
 const Summary = ({ row: { session, statement: s }, hasSession }: { row: Row; hasSession: boolean }) => (
   <>
     {s.type !== "gap" && <><Result of={s} /> · </>}
     <Literal text={[s.rows != null && count(s.rows, "row"), lasted(s), actedAs(s), s.database, s.at != null && timeOf(s.at)].filter(Boolean).join(" · ")} />
-    {hasSession && <div><SessionLink of={session} />{approversOf(session) && `, approved by ${approversOf(session)}`}</div>}
+    {hasSession && <SessionLink of={session} />}
   </>
 );
 
@@ -99,13 +101,12 @@ const Summary = ({ row: { session, statement: s }, hasSession }: { row: Row; has
 export function StatementTable({ noun, rows, hasSession }: { noun: "Statement" | "Request"; rows: Row[]; hasSession: boolean }) {
   const others: (Column<Row> | false)[] = [
     hasSession && { name: "Session", cell: (row) => <SessionLink of={row.session} /> },
-    hasSession && { name: "Approver", cell: (row) => approversOf(row.session) },
     { name: "Role", cell: (row) => literal(row.statement.role) },
-    { name: "Groups", cell: (row) => literal(row.statement.groups) },
+    { name: "Groups", cell: (row) => literal(row.statement.groups?.replaceAll(",", ", ")) },
     { name: "Database", cell: (row) => literal(row.statement.database) },
     { name: "Result", cell: ({ statement: s }) => s.type !== "gap" && <span title={s.audit_id == null ? undefined : `Audit-Id ${s.audit_id}`}><Result of={s} /></span>, tight: true },
     { name: "Rows", cell: ({ statement: s }) => s.rows != null && number(s.rows), end: true },
-    { name: "Duration", cell: (row) => lasted(row.statement), end: true },
+    !hasSession && { name: "Duration", cell: (row) => lasted(row.statement), end: true },
     { name: "Time", cell: ({ statement: { at } }) => at != null && <time dateTime={at} title={at}>{timeOf(at)}</time>, end: true },
   ];
   return (
