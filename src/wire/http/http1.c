@@ -320,7 +320,7 @@ static int split(struct blob in, bool strict, struct http1_head *ret, struct blo
     size_t len = find_end(in, begin, &last, &bare);
     *ret = (struct http1_head){.len = len};
     if (len == 0 || len > HTTP1_HEAD_MAX) {
-        return len > 0 || in.len > HTTP1_HEAD_MAX ? -ERR_MALFORMED : 0;
+        return len > 0 || in.len >= HTTP1_HEAD_MAX ? -ERR_MALFORMED : 0;
     }
     ret->fields = blob_of(in.data + begin, last - begin);
     const bool valid = next_line(&ret->fields, ret_line) && (!bare || !strict);
