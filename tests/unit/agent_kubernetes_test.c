@@ -73,8 +73,6 @@ static void test_refused_requests_get_a_status_and_are_recorded(void **state)
         {"400", "GET //api/v1/secrets" HOST "\r\n"},
         {"400", "GET /api/v1/secrets%" HOST "\r\n"},
         /* These cannot be recorded. */
-        {"403", "POST " POD "/exec" HOST SPDY "\r\n"},
-        {"403", "POST " POD "%2f%61ttach/" HOST SPDY "\r\n"},
         {"403", "GET " POD "/exec" HOST WEBSOCKET PROTOCOL "v4.base64.channel.k8s.io\r\n\r\n"},
         {"403",
          "GET " POD "/exec" HOST WEBSOCKET PROTOCOL "v5.channel.k8s.io\r\n" PROTOCOL "v6\r\n\r\n"},
@@ -92,6 +90,34 @@ static void test_refused_requests_get_a_status_and_are_recorded(void **state)
         assert_has(&x.log.lines, text);
         assert_has(&x.talk.to_client, "\r\n\r\n{\"kind\":\"Status\"");
         assert_int_equal(x.server_got.len, 0);
+        kubernetes_exchange_end(&x);
+    }
+}
+
+static void test_a_refused_spdy_exec_shows_the_servers_own_refusal(void **state)
+{
+    static const char *const requests[] = {"POST " POD "/exec" HOST SPDY "\r\nmore",
+                                           "POST " POD "%2f%61ttach/" HOST SPDY "\r\nmore"};
+    static const struct {
+        const char *response, *shown;
+    } cases[] = {
+        {"HTTP/1.1 403 X\r\nContent-Length: 10\r\n\r\ncannot get", "\r\n\r\ncannot get"},
+        {"HTTP/1.1 400 X\r\nContent-Length: 12\r\n\r\nno container", "\r\n\r\nno container"},
+        {"HTTP/1.1 400 X\r\nContent-Length: 24\r\n\r\nUpgrade request required", "over SPDY"},
+        {OK, "over SPDY"},
+        {SWITCHED SPDY "\r\n", "502 Bad Gateway"},
+    };
+    (void)state;
+    for (size_t i = 0; i < 2 * ARRAY_SIZE(cases); i++) {
+        struct kubernetes_exchange x;
+        run(&x, RECORD_MUST, requests[i % 2], "");
+        for (const char *c = cases[i / 2].response; *c != '\0'; c++) {
+            kubernetes_server_sends(&x, blob_of(c, 1));
+        }
+        assert_has(&x.talk.to_client, cases[i / 2].shown);
+        assert_has(&x.server_got, "GET " POD);
+        assert_null(strstr(buf_cstr(&x.server_got), "Upgrade"));
+        assert_true(kubernetes_exchange_is_safe(&x));
         kubernetes_exchange_end(&x);
     }
 }
@@ -335,6 +361,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_request_has_the_users_identity_and_no_other),
         cmocka_unit_test(test_refused_requests_get_a_status_and_are_recorded),
+        cmocka_unit_test(test_a_refused_spdy_exec_shows_the_servers_own_refusal),
         cmocka_unit_test(test_requests_are_audited_by_type_even_without_a_response),
         cmocka_unit_test(test_a_refusal_in_the_middle_of_a_body_has_an_unknown_result),
         cmocka_unit_test(test_only_faults_of_the_nodes_account_are_reported),

@@ -172,10 +172,11 @@ struct access {
     int64_t rechecked_at_ms; /* wall clock: when sessions were last compared with their leases */
     uint64_t upload_refusal; /* access_set_upload_refusal */
     LIST_HEAD(, signing)
-    asks, queued_asks;                  /* those that wait for a secret, or for their turn to ask */
-    LIST_HEAD(, target_lookup) lookups; /* in progress */
-    struct adapters *desks;             /* that browsers show */
-    unsigned open;                      /* things that end later: the last one out frees it all */
+    asks, queued_asks; /* those that wait for a secret, or for their turn to ask */
+    struct login_failure *login_failures; /* the newest first */
+    LIST_HEAD(, target_lookup) lookups;   /* in progress */
+    struct adapters *desks;               /* that browsers show */
+    unsigned open;                        /* things that end later: the last one out frees it all */
     bool closing;
     void (*close_cb)(void *data);
     void *close_data;

@@ -302,8 +302,8 @@ static void put_open_answer(struct way *w, const struct session *s, uint64_t rec
 void egress_dialled(struct stream *st, int rc, const char *detail)
 {
     struct errmsg em = ERRMSG_INIT;
-    if (rc == 0 && st->signing != NULL) {
-        egress_sign_in(st);
+    if (st->signing != NULL) {
+        egress_sign_in(st, rc, detail);
     } else if (rc == 0 && st->desk[0] != '\0') {
         rc = egress_desk(st, blob_of(NULL, 0), &em);
         egress_opened(st, rc, em.text);

@@ -234,7 +234,8 @@ void egress_opened(struct stream *st, int rc, const char *detail);
 /* signing.c: where the resource has a secret that this node can use, it signs in in the person's place, between the
  * connection and egress_opened. It adds a web application's identity headers in the same way. */
 void egress_signing_new(struct stream *st, const struct config_lease *l, struct blob web_host);
-void egress_sign_in(struct stream *st);       /* st->tcp is connected */
+/* With the result of dialling. If rc is 0, st->tcp is connected. */
+void egress_sign_in(struct stream *st, int rc, const char *detail);
 void egress_sign_in_heard(struct stream *st); /* something came from the client */
 void egress_sign_in_tick(struct stream *st, uint64_t now_ms);
 bool egress_is_opening(const struct stream *st); /* its client has no answer yet */

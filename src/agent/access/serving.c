@@ -1,5 +1,6 @@
 /* The serving side as a whole: sessions, their reports, SSH recordings and desktops. */
 #include "agent/access/egress_impl.h"
+#include "agent/access/login_failures.h"
 #include "agent/access/session_recording.h"
 
 #include "base/clock.h"
@@ -25,6 +26,7 @@ static void serving_tick(struct access *a, uint64_t now_ms)
 static void serving_release(struct access *a)
 {
     reports_close(a);
+    login_failures_free(a);
     adapters_fini(a->desks);
     free(a->desks);
 }

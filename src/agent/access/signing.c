@@ -6,6 +6,7 @@
  * details. */
 #include "agent/access/signing_impl.h"
 
+#include "agent/access/login_failures.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -125,6 +126,10 @@ static void log_failure(const struct signing *g, int rc, const struct errmsg *em
 {
     static struct log_limit limit;
     const struct session *s = g->stream->session;
+    const bool by_client = g->open && (rc == -ERR_MALFORMED || rc == -ERR_TOO_LARGE);
+    if (g->has_secret && !by_client) {
+        login_failures_note(s, em->text);
+    }
     if (log_allow(&limit, 20)) {
         log_warn(LOG_AGENT,
                  g->has_secret ? "credential injection failed" : "cannot add identity headers",
@@ -137,12 +142,14 @@ static void go_on(struct signing *g);
 static void prepare_talk(struct signing *g);
 
 /* A Kubernetes client gets the failure as the response to its request, which is recorded like any other. */
-static void refuse_request(struct signing *g)
+static void refuse_request(struct signing *g, int rc, const char *why)
 {
+    (void)errmsg_set(&g->failure, rc, "%s", why);
+    g->failure_rc = rc;
     if (g->talk.step == NULL) {
         prepare_talk(g);
     }
-    g->talk.failed = true;
+    g->talk.failure = g->failure.text;
     g->talk.need = SIGN_IN_NEEDS_NOTHING;
     g->paused = false;
     go_on(g);
@@ -155,9 +162,10 @@ static void report_outcome(struct signing *g)
     if (g->talk.refusal != NULL) {
         log_failure(g, errmsg_set(&em, -ERR_SECRET, "%s", g->talk.refusal), &em);
     }
-    if (g->talk.failed || g->talk.refusal != NULL) {
-        egress_audit_outcome(g->stream->session, -ERR_SECRET);
+    if (g->talk.failure != NULL || g->talk.refusal != NULL) {
+        egress_audit_outcome(g->stream->session, g->failure_rc != 0 ? g->failure_rc : -ERR_SECRET);
     } else if (g->talk.state == SIGN_IN_OVER) {
+        login_failures_note(g->stream->session, NULL);
         egress_audit_outcome(g->stream->session, 0);
     }
     g->talk.refusal = NULL;
@@ -167,8 +175,9 @@ void signing_fail(struct signing *g, int rc, const struct errmsg *em)
 {
     struct stream *st = g->stream;
     log_failure(g, rc, em);
-    if (g->family == FAMILY_KUBERNETES && !g->talk.failed && g->talk.state != SIGN_IN_OVER) {
-        refuse_request(g);
+    if (g->family == FAMILY_KUBERNETES && g->talk.failure == NULL &&
+        g->talk.state != SIGN_IN_OVER) {
+        refuse_request(g, -ERR_SECRET, SIGN_IN_NO_DETAILS);
     } else if (g->open && g->paused) { /* the client waits for an answer in its own protocol */
         g->paused = false;
         (void)sign_in_refuse(&g->talk, SIGN_IN_NO_DETAILS);
@@ -417,6 +426,8 @@ static void go_on(struct signing *g)
     confirm(g);
     if (g->family == FAMILY_KUBERNETES) {
         report_outcome(g);
+    } else if (rc == 0 && g->talk.state == SIGN_IN_OVER) {
+        login_failures_note(st->session, NULL);
     }
     if (rc != 0) {
         g->paused = false;
@@ -620,6 +631,7 @@ static void show_desk(struct signing *g, struct blob secret)
     st->tcp = g->tcp;
     st->signing = NULL;
     signing_free(g);
+    login_failures_note(st->session, NULL);
     int rc = egress_desk(st, secret, &em);
     egress_opened(st, rc, em.text);
 }
@@ -644,9 +656,27 @@ void signing_take_secret(struct signing *g, struct blob secret, struct blob ca)
     }
 }
 
-void egress_sign_in(struct stream *st)
+static void refuse_without_service(struct signing *g, int rc, const char *detail)
+{
+    if (g->has_secret) {
+        login_failures_note(g->stream->session, detail);
+    }
+    if (g->family != FAMILY_KUBERNETES) {
+        egress_opened(g->stream, rc, detail);
+        return;
+    }
+    g->tcp = xcalloc(1, sizeof *g->tcp); /* never connected; the other steps expect a handle */
+    CHECK(uv_tcp_init(g->a->cfg.loop, g->tcp) == 0);
+    refuse_request(g, rc, detail);
+}
+
+void egress_sign_in(struct stream *st, int rc, const char *detail)
 {
     struct signing *g = st->signing;
+    if (rc != 0) {
+        refuse_without_service(g, rc, detail);
+        return;
+    }
     g->tcp = st->tcp;
     st->tcp = NULL;
     duct_reset_on_close((uv_stream_t *)g->tcp, false); /* a refusal may be on its way there */

@@ -29,6 +29,8 @@ struct signing {
     bool role_follows;   /* the lease names database roles, so the secret waits for the choice */
     bool role_confirmed; /* by a program, whose secret may then have any user */
     bool paused;         /* the next step waits for TLS or for the secret */
+    int failure_rc;      /* Kubernetes: why the request is refused, or 0 */
+    struct errmsg failure;
     struct tls_out_waiter tls;
     struct writing *writing; /* the last one; NULL: all is with the service */
     uv_tcp_t *tcp;           /* the stream's own once all is said */

@@ -12,12 +12,15 @@
 #include "wire/messages/ssh_login.h"
 
 #define NAME_PREFIX "rap:" /* so that no name of RAP is system:masters or an existing account */
+#define BAD_GATEWAY "502 Bad Gateway"
 #define STATUS_BODY_MAX 4096
 #define TLS_HANDSHAKE 0x16 /* the first byte of a client that uses https:// */
 
 struct exchange {
     const char *status; /* of the node's own response */
     bool websocket, spdy;
+    bool
+        probes; /* the request is refused, and is sent only to learn whether the server refuses it too */
 };
 
 static struct kubernetes_observer *observer_of(const struct sign_in *s)
@@ -83,11 +86,20 @@ static int refuse(struct sign_in *s, const char *status, const char *why)
     return sign_in_refuse(s, why);
 }
 
-/* `cause` is for the node's log, and NULL if the caller has logged it. */
+/* `cause` is for the node's log. */
 static int fail(struct sign_in *s, const char *cause)
 {
     s->refusal = cause;
-    return refuse(s, "502 Bad Gateway", SIGN_IN_NO_DETAILS);
+    return refuse(s, BAD_GATEWAY, SIGN_IN_NO_DETAILS);
+}
+
+static int refuse_unrecordable(struct sign_in *s)
+{
+    char *text = xasprintf("Session recording is required, and %s.",
+                           observer_of(s)->request.unrecordable);
+    const int rc = refuse(s, "403 Forbidden", text);
+    free(text);
+    return rc;
 }
 
 /* --- the response --- */
@@ -110,12 +122,16 @@ static int forward_response(struct sign_in *s, const struct http1_head *h)
     if (h->status == 101 && !(x->websocket && h->websocket) && !(x->spdy && h->spdy)) {
         return fail(s, "the API server switched to a protocol that the client did not request");
     }
-    if (h->status == 403 && !k->request.proxied) {
-        const struct blob body = blob_of(s->from_service.data + h->len,
-                                         s->from_service.len - h->len);
-        if (body.len < h->length && h->length <= STATUS_BODY_MAX && h->framing == HTTP1_LENGTH) {
-            return 0;
-        }
+    const struct blob body = blob_of(s->from_service.data + h->len, s->from_service.len - h->len);
+    const bool denied = h->status == 403 && !k->request.proxied;
+    if ((denied || x->probes) && body.len < h->length && h->length <= STATUS_BODY_MAX &&
+        h->framing == HTTP1_LENGTH) {
+        return 0;
+    }
+    if (x->probes && (h->status < 400 || contains(body, "Upgrade request required"))) {
+        return refuse_unrecordable(s);
+    }
+    if (denied) {
         if (denies_impersonation(body)) {
             s->refusal =
                 "the token's account may not impersonate this user or these groups: bind it "
@@ -146,8 +162,8 @@ static int await_response(struct sign_in *s, struct errmsg *em)
 {
     struct http1_head h;
     int rc;
-    if (s->failed) {
-        return fail(s, NULL);
+    if (s->failure != NULL) {
+        return refuse(s, BAD_GATEWAY, s->failure);
     }
     if (http_forward_body(s, em) != 0) {
         return refuse(s, "400 Bad Request", "The request body is malformed, or has trailers.");
@@ -247,13 +263,17 @@ static int forward_request(struct sign_in *s, struct errmsg *em)
                       "The path has an invalid escape, or a segment that is empty, '.' or '..'.");
     }
     if (s->transcript->record == RECORD_MUST && k->request.unrecordable != NULL) {
-        char *text = xasprintf("Session recording is required, and %s.", k->request.unrecordable);
-        const int rc = refuse(s, "403 Forbidden", text);
-        free(text);
-        return rc;
+        if (!k->request.spdy_exec) {
+            return refuse_unrecordable(s);
+        }
+        /* kubectl tries SPDY after any refusal of its WebSocket, and prints only the second error. Without an upgrade, the server
+         * starts no command, but repeats its first refusal. */
+        x->probes = true;
+        h.method = blob_str("GET");
+        h.spdy = false;
     }
-    if (s->failed) {
-        return fail(s, NULL);
+    if (s->failure != NULL) {
+        return refuse(s, BAD_GATEWAY, s->failure);
     }
     CHECK(s->by_tls);
     if (s->secret.len == 0 || !text_is_clean((const char *)s->secret.data, s->secret.len)) {
@@ -264,7 +284,7 @@ static int forward_request(struct sign_in *s, struct errmsg *em)
     if (http_forward_head(s, &h, is_dropped) != 0) {
         return fail(s, "the lease has an invalid user or group name");
     }
-    k->forwarded = true;
+    k->forwarded = !x->probes;
     return sign_in_next(s, await_response);
 }
 
@@ -291,5 +311,6 @@ int kubernetes_begin(struct sign_in *s, struct errmsg *em)
     s->put_identity = put_impersonation;
     s->without_secret = true; /* put_impersonation adds it */
     s->state = SIGN_IN_CLIENT;
-    return sign_in_await(s, s->failed ? SIGN_IN_NEEDS_NOTHING : SIGN_IN_NEEDS_TLS, await_request);
+    return sign_in_await(s, s->failure != NULL ? SIGN_IN_NEEDS_NOTHING : SIGN_IN_NEEDS_TLS,
+                         await_request);
 }

@@ -45,8 +45,8 @@ struct sign_in {
     enum sign_in_need need;
     bool requires_tls; /* the resource has a CA file, so nothing secret may be sent without TLS */
     bool by_tls;
-    /* Kubernetes: the caller cannot log in, and has logged the cause. The steps continue, in order to refuse the client's request. */
-    bool failed;
+    /* Kubernetes: NULL, or the caller cannot log in. The steps continue, in order to refuse the client's request with this message. */
+    const char *failure;
     char wanted_role[SSH_LOGIN_MAX_BYTES + 2]; /* a longer name is cut, and matches no role */
     bool has_wanted_role;      /* the lease lists it; otherwise the secret's first line is used */
     const char *user, *groups; /* the caller's; commas separate the groups */

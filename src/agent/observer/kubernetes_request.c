@@ -171,8 +171,7 @@ static const char *why_unrecordable(const struct http1_head *h, const struct rou
     }
     if (exec && h->spdy) {
         return "exec and attach over SPDY cannot be recorded. Use kubectl 1.31 or later without "
-               "KUBECTL_REMOTE_COMMAND_WEBSOCKETS=false. kubectl also falls back to SPDY after the "
-               "API server has refused its first request, and shows that reason with -v=4";
+               "KUBECTL_REMOTE_COMMAND_WEBSOCKETS=false";
     }
     if (exec && h->websocket && !offers_only_readable_protocols(h)) {
         return "this WebSocket subprotocol cannot be recorded. Use v4.channel.k8s.io or "
@@ -215,6 +214,7 @@ bool kubernetes_request_classify(const struct http1_head *h, struct buf *path,
                                        .has_resource = r.resource.len > 0,
                                        .proxied = equals(r.subresource, "proxy"),
                                        .terminal = exec && h->websocket,
+                                       .spdy_exec = exec && h->spdy,
                                        .tty = exec && asks_for_tty(query)};
     return valid;
 }

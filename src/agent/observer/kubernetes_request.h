@@ -12,6 +12,7 @@ struct kubernetes_request {
     bool has_resource;                /* false for /version, discovery and the like */
     bool proxied;                     /* a pod, service or node writes the response */
     bool terminal;                    /* exec or attach over a WebSocket */
+    bool spdy_exec;                   /* exec or attach over SPDY */
     bool tty;
 };
 

@@ -4,6 +4,7 @@
  *   due -> resolve -> connect to each permitted address until one accepts -> result -> due again after the interval
  *
  * An attempt outlives its check if the configuration changes, and then discards its result. */
+#include "agent/access/login_failures.h"
 #include "agent/access/target.h"
 #include "base/clock.h"
 #include "base/net/place.h"
@@ -377,6 +378,14 @@ static void report(struct node *n, struct heartbeat *hb, struct buf *links, stru
     hb->checks.raw = buf_blob(&all->samples);
 }
 
+/* A check does not log in, so the status adds what the users' connections have shown. */
+static void put_status(struct node *n, struct mp_writer *w, struct mp_doc *doc)
+{
+    if (n->access != NULL && !n->stopping) {
+        login_failures_put(n->access, w, doc);
+    }
+}
+
 static int part_open(struct node *n, struct errmsg *em)
 {
     (void)em;
@@ -406,5 +415,8 @@ static void part_close(struct node *n)
     uv_close((uv_handle_t *)&all->timer, on_timer_closed);
 }
 
-const struct part resource_checks_part = {
-    .open = part_open, .configure = configure, .report = report, .close = part_close};
+const struct part resource_checks_part = {.open = part_open,
+                                          .configure = configure,
+                                          .report = report,
+                                          .document = put_status,
+                                          .close = part_close};
