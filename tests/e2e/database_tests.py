@@ -255,6 +255,7 @@ def test_postgres_receives_no_credential_unless_its_certificate_is_verified(env)
     def expect_refusal(result, cause):
         expect(result.rc != OK, f"no login: {cause}", result)
         wait_until(lambda: cause in lab.c.n2.log(), f"the node's log to have the cause: {cause}")
+        expect(cause in lab.c.n2.status()["login_failures"][0]["cause"], "the status has it for rap doctor")
         expect(pathlib.Path(lab.pg.log_path).read_text().count("user=app") == 1, "the server has seen no further login")
 
     expect(try_login("verified", other + ca).out == "t\n", "a bundle with the right CA works")
@@ -263,6 +264,9 @@ def test_postgres_receives_no_credential_unless_its_certificate_is_verified(env)
     lab.pg.stop()
     lab.pg.start(ssl="off")
     expect_refusal(try_login("plain", ca), "does not offer TLS")
+    pathlib.Path(lab.secrets, "plain.ca").unlink()
+    expect(lab.open("plain").psql("SELECT 1").rc == OK, "without the CA file, TLS is optional")
+    expect([f["resource_name"] for f in lab.c.n2.status()["login_failures"]] == ["wrong-name", "wrong-ca"], "a login clears its failure")
 
 
 def test_postgres_copies_a_gigabyte_in_constant_memory(env):

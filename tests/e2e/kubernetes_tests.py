@@ -150,6 +150,8 @@ def check_identity(scene, k):
         expect(status == 403 and body["kind"] == "Status" and "Impersonation" in body["message"], f"{field} is refused", body)
     expect(k.request(f"GET {PODS}", "Origin: http://other.example")[0] == 403, "a web page is refused")
     expect(k.request(f"GET {PODS}", "Connection: Impersonate-User, Authorization")[0] == 200, "the node's fields stay")
+    status, body = k.request(f"GET {PODS}?labelSelector={'a' * 70_000}")
+    expect(status == 400 and "64 KiB" in body["message"], "a request that exceeds the stream's first window is answered", body)
     second = f"GET {PODS}/smuggled HTTP/1.1\r\nHost: localhost\r\n\r\n"
     for fields in ("", "Connection: Upgrade\r\nUpgrade: SPDY/3.1\r\n"):
         with k.send(f"GET {PODS}/absent/portforward HTTP/1.1\r\nHost: localhost\r\n{fields}\r\n{second}") as s, s.makefile("rb") as f:
@@ -285,11 +287,15 @@ def check_failures(scene):
     """The node reads the token and the CA for each request."""
     k = scene.publish("broken", secret="broken")
 
+    def login_failures():
+        return {f["resource_name"]: f["cause"] for f in scene.node.status().get("login_failures", [])}
+
     def fails(cause):
         status, body = k.request(f"GET {PODS}")
         expect(status == 502 and "check that node's log" in body["message"], f"a Status for: {cause}", status, body)
-        expect(cause in scene.node.log(), f"the log has: {cause}", scene.node.log()[-800:])
-    fails("credential=file:broken")
+        wait_until(lambda: cause in scene.node.log(), f"the log to have: {cause}")
+        expect(cause in login_failures()["broken"], f"the node's status has: {cause}", login_failures())
+    fails("no such file")
     keep_secret(scene.secrets, "broken", scene.token.encode())
     fails("with .ca appended")
     scene.keep("broken", scene.token, scene.lab.path("admin.crt"))
@@ -300,12 +306,18 @@ def check_failures(scene):
     scene.keep("broken", scene.lab.token("powerless", impersonate=False))
     k.refused("cannot impersonate", "get", "--raw", PODS)
     k.refused("cannot impersonate", "get", "pods")
-    expect("the verb impersonate on users and groups" in scene.node.log(), "the log has the missing right")
+    wait_until(lambda: "the verb impersonate on users and groups" in scene.node.log(), "the log to have the missing right")
+    warning, = [c["text"] for c in scene.node.cli("doctor").json["items"] if c["code"] == "login_failed"]
+    expect("broken" in warning and "may not impersonate" in warning, "rap doctor has the resource and the cause", warning)
     wait_until(lambda: k.details("access_refused"), "the audit log to have the failure")
     expect(not k.details("access_recovered"), "no request has worked")
     scene.keep("broken", scene.token)
     expect(k.request(f"GET {PODS}")[0] == 200, "the next request has the new token")
     wait_until(lambda: k.details("access_recovered"), "the audit log to have the recovery")
+    expect(not login_failures(), "a login clears the failure")
+    offer(scene.admin, "down", scene.node, f"127.0.0.1:{free_port()}", "kubernetes", "--credential", "file:k1")
+    status, body = Session(scene, "down", scene.grant("down", "viewers")).request(f"GET {PODS}")
+    expect(status == 502 and "connection refused" in body["message"] and "down" in login_failures(), "an unreachable server", body)
 
 
 def check_optional_recording(scene):
@@ -339,7 +351,7 @@ def check_approval_and_revocation(scene):
     editors = scene.grant("prod", "editors", "--reviewers", "sre", "--max-session", "1h")
     k.refused('User "rap:ana" cannot create', "create", "configmap", "fix")
     recorded = scene.publish("recorded", "--record", "must", groups="viewers")
-    recorded.refused('cannot get resource "pods/exec"', "exec", "-v=4", "box", "--", "true")
+    recorded.refused('cannot get resource "pods/exec"', "exec", "box", "--", "true")
     scene.ana.ok(scene.env.client, "access", "request", "prod", "--login", "editors", "--for", "1h", "--reason", "INC-1", "--no-wait")
     request, = items(sam.rap("access", "list", "--status", "pending", "-o", "json"))
     sam.ok(scene.env.client, "access", "approve", request["id"], "--password-file", password)
