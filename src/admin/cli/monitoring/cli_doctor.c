@@ -516,22 +516,6 @@ static void check_alert_delivery(struct doctor_run *r, struct blob doc)
     }
 }
 
-static void check_logins(struct doctor_run *r, struct blob doc)
-{
-    struct mp_reader in;
-    mp_reader_init(&in, mp_find(doc, "login_failures"));
-    for (uint32_t n = mp_peek(&in) == MP_ARRAY ? mp_get_array(&in, 64) : 0; n > 0; n--) {
-        const struct blob row = mp_skip(&in);
-        char name[NAME_MAX_BYTES + 1], at[CLOCK_TEXT_MAX], cause[384], text[600];
-        mp_find_str(row, "resource_name", name, sizeof name);
-        mp_find_str(row, "failed_at", at, sizeof at);
-        mp_find_str(row, "cause", cause, sizeof cause);
-        (void)snprintf(text, sizeof text, "the last login to %s failed at %s: %s", name, at, cause);
-        add_result(r, "credential", CLI_CHECK_WARN, "login_failed", text,
-                   "fix the cause, and connect to the resource again to clear this warning");
-    }
-}
-
 static void check_version(struct doctor_run *r, struct blob doc)
 {
     char version[64], package[64], text[480], waits[200];
@@ -627,7 +611,6 @@ static void check_daemon_status(struct doctor_run *r)
     check_twin(r, doc);
     check_doors(r, doc);
     check_alert_delivery(r, doc);
-    check_logins(r, doc);
     if (mp_find_int(doc, "workloads_well") < mp_find_int(doc, "workloads")) {
         add_result(r, "workloads", CLI_CHECK_WARN, "workload_not_running",
                    "a workload on this node is not running", "rap workload list");
