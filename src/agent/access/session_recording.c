@@ -182,6 +182,8 @@ void session_recording_save(struct session *s, struct buf *out)
         ssh_commands_flush(r);
         struct session_recording_state state = r->state;
         state.away += r->channels_count;
+        /* Each connection that closes now may still report its request, and the authority ignores a batch number that it has seen. */
+        state.batch += s->streams_now;
         msg_encode(&session_recording_state_desc, &state, out);
     }
 }
