@@ -138,3 +138,14 @@ bool lease_lists_grants(const struct config_lease *lease)
 {
     return lease->grants.count > 0 || requires_grants(lease);
 }
+
+bool lease_names_roles(const struct config_lease *lease)
+{
+    struct mp_list rest = lease->grants;
+    for (struct lease_grant grant; lease_grants_next(&rest, &grant);) {
+        if (grant.ssh_logins.len > 0) {
+            return lease_family(lease) == FAMILY_POSTGRES || lease_family(lease) == FAMILY_MYSQL;
+        }
+    }
+    return false;
+}

@@ -48,5 +48,7 @@ void lease_grants_add_accounts(struct mp_list grants, const struct lease_use *us
 enum protocol_family lease_family(const struct config_lease *lease);
 /* Whether the list decides. It can be empty if it did not fit into the configuration, and then allows nothing. */
 bool lease_lists_grants(const struct config_lease *lease);
+/* Whether any grant of a database lease names a role. */
+bool lease_names_roles(const struct config_lease *lease);
 
 #endif

@@ -71,17 +71,6 @@ void egress_sign_in_cancel(struct stream *st)
     }
 }
 
-static bool names_roles(const struct config_lease *l)
-{
-    struct mp_list rest = l->grants;
-    for (struct lease_grant grant; lease_grants_next(&rest, &grant);) {
-        if (grant.ssh_logins.len > 0) {
-            return lease_family(l) == FAMILY_POSTGRES || lease_family(l) == FAMILY_MYSQL;
-        }
-    }
-    return false;
-}
-
 void egress_signing_new(struct stream *st, const struct config_lease *l, struct blob web_host)
 {
     struct blob name;
@@ -98,7 +87,7 @@ void egress_signing_new(struct stream *st, const struct config_lease *l, struct 
     *g = (struct signing){.a = st->session->a,
                           .stream = st,
                           .family = lease_family(l),
-                          .role_follows = names_roles(l),
+                          .role_follows = lease_names_roles(l),
                           .has_secret = has_secret,
                           .has_identity = has_identity};
     text_copy(g->web_host, sizeof g->web_host, web_host);
@@ -475,6 +464,8 @@ static void on_tls_done(struct tls_out_waiter *w, int rc, const struct errmsg *w
                                     : "; check the resource's target, and that the secret's .ca "
                                       "file has the service's CA certificate"),
                      &em);
+    } else if (g->talk.requires_tls && g->secret.len > 0 && signing_pin_target(g, &em) != 0) {
+        signing_fail(g, -ERR_SECRET, &em);
     } else {
         g->paused = false;
         g->talk.by_tls = true;

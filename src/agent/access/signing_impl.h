@@ -48,6 +48,8 @@ void signing_take_secret(struct signing *g, struct blob secret, struct blob ca);
 
 /* signing_secret.c. signing_take_secret follows, unless the stream ends. */
 void signing_ask_secret(struct signing *g);
+/* Call before the secret is sent. */
+int signing_pin_target(const struct signing *g, struct errmsg *em);
 /* Returns true if the question has yet to end, and `g` will be freed then. */
 bool signing_cancel_ask(struct signing *g);
 /* Refuses the stream if it has waited too long for its turn. */

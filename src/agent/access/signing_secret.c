@@ -7,7 +7,7 @@
 #define ASKS_MAX 128 /* shared by the resources: each is a thread, and may be a process */
 #define QUEUE_MS 3000
 
-/* Once a session, however many connections it has. */
+/* Reports each event once per session. */
 static void report(struct signing *g, enum session_event event, int rc)
 {
     struct session *s = g->stream->session;
@@ -21,8 +21,8 @@ static void report(struct signing *g, enum session_event event, int rc)
     }
 }
 
-/* Whether it was told to another target than this one before. */
-static bool was_told_elsewhere(const struct signing *g)
+/* Whether the secret is pinned to another target. */
+static bool is_pinned_elsewhere(const struct signing *g)
 {
     struct db_stmt *st = db_prepare(g->a->cfg.member->db,
                                     "SELECT 1 FROM secret_targets WHERE credential = ? AND target"
@@ -34,7 +34,7 @@ static bool was_told_elsewhere(const struct signing *g)
     return found;
 }
 
-static int remember_target(const struct signing *g, struct errmsg *em)
+int signing_pin_target(const struct signing *g, struct errmsg *em)
 {
     struct db_stmt *st = db_prepare(g->a->cfg.member->db,
                                     "INSERT INTO secret_targets (credential, target) VALUES (?, ?)"
@@ -46,6 +46,18 @@ static int remember_target(const struct signing *g, struct errmsg *em)
                    : errmsg_set(em, rc,
                                 "credential injection failed: cannot save the address that the "
                                 "secret is pinned to in node.db; check the serving node's disk");
+}
+
+/* A target that fails the verification gets nothing, so a mistyped one must not take the pin. on_tls_done pins it otherwise. */
+static int accept_secret(const struct signing *g, bool has_ca, struct errmsg *em)
+{
+    if (has_ca && g->family == FAMILY_OTHER) {
+        return errmsg_set(em, -ERR_DENIED,
+                          "a secret with a .ca file is sent only over verified TLS, which requires "
+                          "a resource for Kubernetes, PostgreSQL or MySQL");
+    }
+    const bool verifies = has_ca || g->family == FAMILY_KUBERNETES;
+    return verifies && !g->talk.by_tls ? 0 : signing_pin_target(g, em);
 }
 
 /* The secret of one resource may be slow to come, and must not use up the requests of the others. */
@@ -99,7 +111,7 @@ static void on_secret(void *data, int rc, struct blob secret, const struct errms
         return;
     }
     if (rc != 0 || secret.len > 0) {
-        rc = rc != 0 ? rc : remember_target(g, &em);
+        rc = rc != 0 ? rc : accept_secret(g, ca.len > 0 || g->ca.len > 0, &em);
         report(g, rc == 0 ? SESSION_SECRET_RESOLVED : SESSION_SECRET_REFUSED, rc);
     }
     if (rc != 0) {
@@ -129,9 +141,9 @@ void signing_ask_secret(struct signing *g)
                                              .login = blob_str(s->person->login),
                                              .resource_id = blob_str(resource_id),
                                              .target = blob_str(g->target),
-                                             .elsewhere = was_told_elsewhere(g),
+                                             .elsewhere = is_pinned_elsewhere(g),
                                              .role = blob_str(role == NULL ? "" : role),
-                                             .with_ca = g->family != FAMILY_OTHER && role == NULL,
+                                             .with_ca = role == NULL,
                                              .only_ca = g->role_follows && role == NULL};
     g->ask = secret_ask(g->a->cfg.loop, &g->a->cfg.secrets, &question, on_secret, g);
 }
