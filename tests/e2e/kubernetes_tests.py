@@ -2,6 +2,7 @@
 
 import base64
 import collections
+import contextlib
 import fcntl
 import http.client
 import json
@@ -320,6 +321,38 @@ def check_failures(scene):
     expect(status == 502 and "connection refused" in body["message"] and "down" in login_failures(), "an unreachable server", body)
 
 
+def check_secret_targets(scene):
+    def fails(name, target, protocol, cause):
+        offer(scene.admin, name, scene.node, target, protocol, "--credential", "file:pinned")
+        scene.admin.ok("grant", "create", "--user", "ana", "--resource", name)
+        port, process = scene.ana.connect(name)
+        expect(b" 200 " not in fetch(port), f"{name} does not work")
+        wait_until(lambda: cause in scene.node.log(), f"the log to have: {cause}")
+        process.terminate()
+    scene.keep("pinned", scene.token)
+    fails("mistyped", "127.0.0.2:443", "kubernetes", "not for the host of the resource's target")
+    k = scene.publish("corrected", secret="pinned")
+    expect(k.request(f"GET {PODS}")[0] == 200, "a target that failed the verification has not taken the pin")
+    fails("other", "127.0.0.1:443", "kubernetes", "is pinned to a target other than")
+    fails("plain", scene.lab.target, "http", "is sent only over verified TLS")
+    with k.send(f"GET {PODS}?watch=1 HTTP/1.1\r\nHost: localhost\r\n\r\n") as watch:
+        read_until(watch, "box")
+        scene.admin.ok("resource", "set", "corrected", "--credential", "none")
+        with contextlib.suppress(ConnectionError):
+            while watch.recv(65536):  # the lease has lost its groups, so the node closes the connection
+                pass
+
+
+def check_restart(scene, k):
+    with k.send(f"POST {PODS} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\nExpect: 100-continue\r\n\r\n") as s:
+        read_until(s, "100 Continue")
+        restart_with(scene.node)
+    wait_until(lambda: k.run("get", "--raw", "/api/v1/secrets?limit=1").rc == OK, "the session to continue")
+    k.finish()
+    audited = [(r["request"], r["result"]) for d in k.details("kubernetes_requests") for r in d["requests"]]
+    expect(audited[-2:] == [(f"POST {PODS}", "unknown"), ("GET /api/v1/secrets?limit=1", "ok")], "the requests of both processes", audited)
+
+
 def check_optional_recording(scene):
     k = scene.publish("tried", "--record", "try")
     expect(k.run("exec", "box", "--", "sh", "-c", "echo spdy; exit 7", **SPDY)[::2] == (7, "spdy\n"), "exec over SPDY")
@@ -329,6 +362,7 @@ def check_optional_recording(scene):
     wait_until(lambda: b"hello" in fetch(port), "the forwarded port")
     scene.lab.api("DELETE", f"{PODS}/brief")
     wait_until(lambda: not fetch(port) and process.poll() is not None, "port-forward to end with its pod")
+    check_restart(scene, k)
 
 
 def expect_cut(scene, k, grant):
@@ -386,6 +420,7 @@ def test_kubectl_and_helm_act_as_the_user_and_are_recorded(env):
     check_client_setup(scene)
     check_failures(scene)
     check_optional_recording(scene)
+    check_secret_targets(scene)
     check_approval_and_revocation(scene)
 
 
