@@ -310,6 +310,7 @@ def check_failures(scene):
     wait_until(lambda: "the verb impersonate on users and groups" in scene.node.log(), "the log to have the missing right")
     warning, = [c["text"] for c in scene.node.cli("doctor").json["items"] if c["code"] == "login_failed"]
     expect("broken" in warning and "may not impersonate" in warning, "rap doctor has the resource and the cause", warning)
+    expect(scene.node.log().count("not issued by a CA") <= 2, "the requests of a command do not each log the cause")
     wait_until(lambda: k.details("access_refused"), "the audit log to have the failure")
     expect(not k.details("access_recovered"), "no request has worked")
     scene.keep("broken", scene.token)

@@ -5,6 +5,7 @@
 #include "base/text.h"
 
 #define FAILURES_MAX 32
+#define REPEAT_MS 5000
 #define SHOWN_MS (INT64_C(24) * 60 * 60 * 1000) /* the node is not notified when a resource is deleted */
 
 struct login_failure {
@@ -47,6 +48,15 @@ void login_failures_note(const struct session *s, const char *cause)
         *c = (char)(*c >= ' ' && *c < 0x7f ? *c : '?');
     }
     s->a->login_failures = f;
+}
+
+bool login_failures_repeat(const struct session *s, const char *cause)
+{
+    const struct login_failure *f = s->a->login_failures;
+    while (f != NULL && !uuid_equal(&f->resource_id, &s->resource_id)) {
+        f = f->older;
+    }
+    return f != NULL && clock_wall_ms() - f->at_ms < REPEAT_MS && strcmp(f->cause, cause) == 0;
 }
 
 void login_failures_put(const struct access *a, struct mp_writer *w, struct mp_doc *doc)

@@ -115,11 +115,13 @@ static void log_failure(const struct signing *g, int rc, const struct errmsg *em
 {
     static struct log_limit limit;
     const struct session *s = g->stream->session;
+    /* The many requests of one kubectl command must not use up the limit, which would hide the next cause. */
+    const bool repeats = g->family == FAMILY_KUBERNETES && login_failures_repeat(s, em->text);
     const bool by_client = g->open && (rc == -ERR_MALFORMED || rc == -ERR_TOO_LARGE);
     if (g->has_secret && !by_client) {
         login_failures_note(s, em->text);
     }
-    if (log_allow(&limit, 20)) {
+    if (!repeats && log_allow(&limit, 20)) {
         log_warn(LOG_AGENT,
                  g->has_secret ? "credential injection failed" : "cannot add identity headers",
                  "resource=%s credential=%s login=%s error=%s why=\"%s\"", s->resource_name,
