@@ -118,6 +118,13 @@ def check_logins(lab):
     pathlib.Path(lab.user.home, "tls.cnf").write_text("[client]\nssl-verify-server-cert\npassword=own\n")
     lab.user.ok(lab.env.client, "connect", "plain", "--", program("mariadb"), "--defaults-file=tls.cnf", "-uapp", "-e", "DO 1")
 
+    offer(lab.admin, "bare", lab.c.n2, lab.server.target, "mysql")
+    lab.grant("bare", "none")
+    (echo := pathlib.Path(lab.user.home, "mysql")).write_text('#!/bin/sh\necho "$@"\n')
+    echo.chmod(0o755)
+    seen = lab.user.ok(lab.env.client, "connect", "bare", "--", str(echo), "shop")
+    expect(seen.strip() == "shop", "without a credential, the arguments stay as they are", seen)
+
     def is_sleeping():
         return lab.server.sql("SELECT count(*) FROM information_schema.processlist WHERE info = 'SELECT sleep(600)'") == "1"
     sleeper = s.start("-e", "SELECT sleep(600)")

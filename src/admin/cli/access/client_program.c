@@ -75,14 +75,14 @@ static bool selects_option_files(const char *arg)
 }
 
 /* With a password, MariaDB's clients require TLS since 11.4. A node that injects a credential does not offer it. */
-static bool needs_skip_ssl(const char *path, const struct tunnel *tunnel)
+static bool needs_skip_ssl(const char *path)
 {
-    return tunnel_injects_credential(tunnel) &&
-           strncasecmp(os_path_name(path), "mariadb", strlen("mariadb")) == 0;
+    return strncasecmp(os_path_name(path), "mariadb", strlen("mariadb")) == 0;
 }
 
 /* An option file overrides MYSQL_HOST and MYSQL_TCP_PORT, and some of these programs ignore MYSQL_HOST. They would then reach a local
- * server. The user's own options follow the added ones, and override them. */
+ * server. The user's own options follow the added ones, and override them. Without a credential, the arguments stay as they are,
+ * because scripts for earlier releases may rely on their option files. */
 static char **build_arguments(char *const *argv, const struct tunnel *tunnel, const char *port)
 {
     size_t count = 0, added = 0;
@@ -90,14 +90,15 @@ static char **build_arguments(char *const *argv, const struct tunnel *tunnel, co
         count++;
     }
     char **all = xcalloc(count + MYSQL_OPTION_COUNT + 1, sizeof *all);
-    bool needs_options = family_of(tunnel) == FAMILY_MYSQL && is_mysql_client(argv[0]);
+    bool needs_options = family_of(tunnel) == FAMILY_MYSQL && tunnel_injects_credential(tunnel) &&
+                         is_mysql_client(argv[0]);
     for (size_t i = 0; i < count; i++) {
         all[added++] = fill_in(argv[i], port);
         if (needs_options && (i + 1 == count || !selects_option_files(argv[i + 1]))) {
             all[added++] = xstrdup("--protocol=tcp");
             all[added++] = xstrdup("--host=" HOST);
             all[added++] = xasprintf("--port=%s", port);
-            if (needs_skip_ssl(argv[0], tunnel)) {
+            if (needs_skip_ssl(argv[0])) {
                 all[added++] = xstrdup("--skip-ssl");
                 all[added++] = xstrdup("--skip-ssl-verify-server-cert");
             }
