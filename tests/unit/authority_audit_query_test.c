@@ -327,6 +327,27 @@ static void test_the_end_of_a_database_session_has_its_roles_and_its_summary(voi
         1);
 }
 
+static void test_the_sessions_of_a_deleted_resource_are_found_by_its_full_name(void **state)
+{
+    static const struct {
+        const char *resource;
+        uint32_t count;
+    } cases[] = {{"db1", 1}, {"shop/DB*", 1}, {"shop/db2", 0}};
+    struct fsm_world *w = *state;
+    const struct session_report session = session_of(w, 4, "bob");
+    fsm_must(w, report(w, &session));
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const struct query_args args = {.resource = cases[i].resource};
+        struct mp_writer out;
+        struct mp_reader items;
+        buf_clear(&w->doc);
+        mp_writer_init(&out, &w->doc);
+        assert_int_equal(query_run(w->fsm, "sessions", &args, &out, &ERRMSG_INIT), 0);
+        mp_reader_init(&items, mp_find(buf_blob(&w->doc), "items"));
+        assert_int_equal(mp_get_array(&items, PAGE_MAX), cases[i].count);
+    }
+}
+
 static void test_a_resource_matches_the_pattern_of_a_grant_with_labels(void **state)
 {
     const struct audit_filter f = {.resource = "db1"};
@@ -499,6 +520,7 @@ int main(void)
         FSM_TEST_RAISED(test_an_ssh_login_is_audited_once_for_each_account_and_outcome),
         FSM_TEST_RAISED(test_only_an_authority_is_trusted_with_a_browsers_address),
         FSM_TEST_RAISED(test_the_end_of_a_database_session_has_its_roles_and_its_summary),
+        FSM_TEST_RAISED(test_the_sessions_of_a_deleted_resource_are_found_by_its_full_name),
         FSM_TEST_RAISED(test_a_login_names_the_approver_of_the_grant_for_its_account),
         FSM_TEST_RAISED(test_an_event_shows_whether_its_session_has_a_recording),
         FSM_TEST_RAISED(test_a_feed_needs_a_safe_receiver_and_its_own_kind_of_secret),

@@ -388,11 +388,13 @@ int fsm_sessions_forget_node(struct fsm_ctx *x, const char *node_id, const char 
 #define WITH_PROTOCOL(sessions)                                                                \
     "SELECT s.*, r.protocol FROM (" sessions ") s LEFT JOIN organization_resources r ON r.id =" \
     " s.resource_id"
-/* ?3 is the status, ?4 the user, ?5 the resource, and ?6 and ?7 are the period. */
+/* ?3 is the status, ?4 the user, ?5 the resource, and ?6 and ?7 are the period. The organization of a deleted resource is
+ * unknown, so its name alone decides. */
 #define FILTERED                                                                                   \
     " AND (?3 <> 'open' OR s.closed_at IS NULL) AND (?3 <> 'recorded' OR s.recording IS NOT NULL)"  \
     " AND (?4 IS NULL OR s.login = ?4 COLLATE NOCASE) AND (?5 IS NULL OR lower(s.resource_name)"    \
-    " GLOB lower(?5) OR lower(r.organization_id || '/' || s.resource_name) GLOB lower(?5))"         \
+    " GLOB lower(?5) OR lower(r.organization_id || '/' || s.resource_name) GLOB lower(?5) OR"       \
+    " (r.id IS NULL AND lower(s.resource_name) GLOB lower(substr(?5, instr(?5, '/') + 1))))"        \
     " AND coalesce(s.closed_at, ?6) >= ?6 AND s.opened_at <= ?7"
 /* Every id sorts below "g". */
 #define SESSION_QUERIES(sessions)                                                                \
