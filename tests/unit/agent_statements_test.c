@@ -255,6 +255,9 @@ static void test_an_open_recording_shows_what_is_running(void **state)
     record("query  A|result|ready|prepare  B|parameter text 1|bind|execute|sync|2 prepare s C|"
            "2 prepared|3 query  D");
     assert_string_equal(read_all(false), "query:A ok;execute:B $1 running;query:D running;");
+    w.ask.until_ms = clock_wall_ms() + 60000; /* the export of a later period would omit C */
+    assert_non_null(strstr(read_all(false), "prepare:C ok;"));
+    w.ask.until_ms = INT64_MAX;
     w.ask.search = blob_str("c");
     assert_string_equal(read_all(false), "prepare:C ok;");
     cast_mark_gap(&w.cast, RECORDING_GAP_UNREADABLE);
@@ -272,6 +275,8 @@ static void test_a_search_finds_words_in_any_spelling(void **state)
         {"delete from orders", "query  /*!50000DELETE*/o FROM`orders`o", true},
         {"delete from orders", "query  DO E'BEGIN\\x5cndelete from orders; END'", true},
         {"delete from orders", "part  del|part  ete from ord|query  ers", true},
+        {"delete from orders", "query  DELETE\\xa0\\xa0FROM\\xfforders\\xa0", true},
+        {"voil", "query  voil\xc3\xa0", false},
         {"delete from orders", "query  SELECT deleted_at FROM orders", false},
         {"delete from orders", "query  DELETE FROM orders_2", false},
         {"DELETE  \"orders*", "query  delete from orders_2", true},

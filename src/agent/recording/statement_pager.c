@@ -336,7 +336,9 @@ int statement_pager_read(struct statement_pager *p, const char *dir,
     mp_doc_key(&page.w, &d, "pending");
     list = mp_list_begin(&page.w);
     if (drained && source.at_end && p->reader != NULL) {
-        statement_reader_visit_pending(p->reader, &page, put_pending);
+        /* A prepared statement keeps its time, so the export of a later period would omit it. */
+        const bool with_prepared = p->search.count > 0 || ask->until_ms != INT64_MAX;
+        statement_reader_visit_pending(p->reader, with_prepared, &page, put_pending);
     }
     mp_list_end(&page.w, list, page.count);
     mp_doc_int(&page.w, &d, "pending_omitted", page.omitted);

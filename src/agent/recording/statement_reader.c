@@ -516,7 +516,7 @@ static void visit_queue(struct recorded_connection *c, void *data,
     }
 }
 
-void statement_reader_visit_pending(struct statement_reader *r, void *data,
+void statement_reader_visit_pending(struct statement_reader *r, bool with_prepared, void *data,
                                     void (*visit)(void *data, const struct statement *s))
 {
     const struct statement *s;
@@ -525,7 +525,7 @@ void statement_reader_visit_pending(struct statement_reader *r, void *data,
     }
     TAILQ_FOREACH(s, &r->named, link)
     {
-        if (is_unlisted(s) && (r->search->count > 0 || s->result == RESULT_ERROR)) {
+        if (is_unlisted(s) && (with_prepared || s->result == RESULT_ERROR)) {
             visit(data, s);
         }
     }

@@ -32,8 +32,8 @@ void statement_reader_end(struct statement_reader *r);
 
 /* Returns the next finished statement, which the caller frees, or NULL. */
 struct statement *statement_reader_take(struct statement_reader *r);
-/* Visits the statements that have not finished. With a search, these include prepared statements that have not run yet. */
-void statement_reader_visit_pending(struct statement_reader *r, void *data,
+/* Visits the statements that have not finished. `with_prepared` adds the prepared statements that have not run yet. */
+void statement_reader_visit_pending(struct statement_reader *r, bool with_prepared, void *data,
                                     void (*visit)(void *data, const struct statement *s));
 
 #endif

@@ -125,10 +125,16 @@ uint32_t search_scan_break(struct search_scan *scan, const struct statement_sear
     return scan->found;
 }
 
+/* In single-byte character sets, MySQL reads bytes such as 0xa0 and 0xff as white space. */
+static bool is_stray_byte(const struct search_word *w, uint8_t c)
+{
+    return c >= 0xf8 || ((c & 0xc0) == 0x80 && (w->len == 0 || w->data[w->len - 1] < 0x80));
+}
+
 void search_scan_add(struct search_scan *scan, const struct statement_search *s, struct blob part)
 {
     for (size_t i = 0; s->count > 0 && i < part.len; i++) {
-        if (is_word_byte(part.data[i])) {
+        if (is_word_byte(part.data[i]) && !is_stray_byte(&scan->word, part.data[i])) {
             word_add(&scan->word, part.data[i]);
         } else {
             (void)search_scan_break(scan, s); /* the result stays in the scan */
