@@ -340,7 +340,7 @@ def check_secret_targets(scene):
         read_until(watch, "box")
         scene.admin.ok("resource", "set", "corrected", "--credential", "none")
         with contextlib.suppress(ConnectionError):
-            while watch.recv(65536):  # the lease has lost its groups, so the node closes the connection
+            while watch.recv(65536):  # the lease ends, so the node closes the connection
                 pass
 
 

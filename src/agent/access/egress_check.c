@@ -114,11 +114,6 @@ const char *egress_stream_refusal(const struct stream *st, const struct lease_li
     if ((l->clipboard_shut & ~st->clipboard_shut) != 0) {
         return "the grant now restricts the clipboard: open the desktop again in the web console";
     }
-    /* Such a lease lists no groups or roles, so the node would not notice their removal. */
-    if (l->family == FAMILY_OTHER && st->rights.accounts != NULL &&
-        (st->rights.accounts[0] != '\0' || st->transcript != NULL)) {
-        return "the resource's credential or protocol has changed";
-    }
     const enum lease_cover cover = l->family == FAMILY_OTHER ? ssh_server_cover(st, l, now_ms)
                                                              : stream_rights_cover(st, l, now_ms);
     if (cover == COVER_NO_GRANT) {
