@@ -105,14 +105,21 @@ static void test_a_statement_cannot_pose_as_a_password(void **state)
         /* These run the DELETE with standard_conforming_strings=off. */
         "SELECT '\\' password '; DELETE FROM orders; --'",
         "SELECT '\\' password ';TRUNCATE\"orders\";--'",
+        "SELECT '\\' password ';COMMIT;--'",
+        /* In these blocks, the word is within a comment. */
+        "DO 'BEGIN /*' -- continued\n'password ''*/ DELETE FROM orders; --''\nEND'",
+        "DO U&'BEGIN !002d!002d password ''\nDELETE FROM orders; END --''' UESCAPE '!'",
         "CREATE FUNCTION identified() RETURNS void AS 'DELETE FROM orders' LANGUAGE sql",
     };
     static const char *const mysql[] = {
         "SELECT 1; # password '\nDELETE FROM orders; -- '",
         "SELECT 1 AS `password '`; DELETE FROM orders; -- '",
         "/*!99999 password ' */ DELETE FROM orders; -- ' */",
-        /* This one runs it with NO_BACKSLASH_ESCAPES. */
+        /* These run it with NO_BACKSLASH_ESCAPES, sql_mode=MSSQL, latin1 and MySQL 9. */
         "SET @password = 'x\\'; DELETE FROM orders; -- '",
+        "SELECT 1 AS [password ']; DELETE FROM orders; -- '",
+        "--\xa0 password '\nDELETE FROM orders; -- '",
+        "CREATE PROCEDURE p() LANGUAGE JAVASCRIPT AS $$//password '$$; DELETE FROM orders; -- '",
     };
     expect_masked(SQL_POSTGRES, postgres, ARRAY_SIZE(postgres));
     expect_masked(SQL_MYSQL, mysql, ARRAY_SIZE(mysql));

@@ -30,7 +30,7 @@ static void feed(struct sql_text *t, struct sql_lexer *x, uint8_t c, size_t at);
 static bool could_be_code(struct blob text)
 {
     for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] <= ' ' || strchr("\"`(*", text.data[i]) != NULL) {
+        if (text.data[i] <= ' ' || strchr("\"`(*;", text.data[i]) != NULL) {
             return true;
         }
     }
@@ -93,6 +93,7 @@ static void close_string(struct sql_text *t, struct sql_lexer *x, size_t end)
     x->state = IN_CODE;
     x->word_len = 0;
     x->previous = ' ';
+    x->follows_string = true;
 }
 
 static void read_dollar_string(struct sql_text *t, struct sql_lexer *x, uint8_t c, size_t at)
@@ -163,6 +164,8 @@ static void read_symbol(struct sql_text *t, struct sql_lexer *x, uint8_t c, uint
 {
     const bool mysql = t->dialect == SQL_MYSQL;
     t->placeholders += c == '?' && x == &t->lexers[0];
+    /* In MariaDB's MSSQL mode, brackets quote a name. */
+    t->ambiguous = t->ambiguous || (mysql && c == '[' && x == &t->lexers[0]);
     if (c == '\'' || c == '"' || (mysql && c == '`')) {
         x->quote = c;
         open_string(t, x, IN_QUOTES, c == '`' || (c == '"' && !mysql));
@@ -191,9 +194,16 @@ static void read_code(struct sql_text *t, struct sql_lexer *x, uint8_t c)
     const bool mysql = t->dialect == SQL_MYSQL;
     const uint8_t previous = x->previous;
     x->previous = c;
+    /* The inner lexer follows neither a continued string nor Unicode escapes, and either may be the body of a block. */
+    if (c == '\'' && !mysql && x->expects != EXPECTS_PASSWORD &&
+        (x->follows_string || previous == '&')) {
+        t->ambiguous = true;
+    }
+    x->follows_string = x->follows_string && (c <= ' ' || c == '-');
     if (is_word_byte(c) || (c == '$' && (mysql || x->word_len > 0))) {
-        /* After a number, a dollar sign may begin a string. */
-        t->ambiguous = t->ambiguous || (c == '$' && !mysql);
+        /* A dollar sign may begin a string: in PostgreSQL after a number, and in MySQL 9 before a word. */
+        const bool may_quote = !mysql || (x->word_len == 0 && x == &t->lexers[0]);
+        t->ambiguous = t->ambiguous || (c == '$' && may_quote);
         add_to_word(x, c);
         return;
     }
@@ -238,6 +248,7 @@ static void feed(struct sql_text *t, struct sql_lexer *x, uint8_t c, size_t at)
             read_code(t, x, c);
             break;
         case AFTER_DASHES:
+            t->ambiguous = t->ambiguous || c >= 0x80; /* a space in some character sets */
             x->state = c <= ' ' || c == 0x7f ? IN_LINE_COMMENT : IN_CODE;
             feed(t, x, c, at);
             break;

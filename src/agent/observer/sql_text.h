@@ -20,7 +20,7 @@ enum sql_dialect { SQL_POSTGRES, SQL_MYSQL };
 /* The fields of both structures are private. */
 struct sql_lexer {
     uint8_t state, expects, quote, previous;
-    bool backslashes, in_login_clause;
+    bool backslashes, in_login_clause, follows_string;
     unsigned comment_depth;
     size_t word_len, matched;
     size_t
