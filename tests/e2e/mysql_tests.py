@@ -85,7 +85,12 @@ class MysqlSession(Session):
         expect(not session.get("recording_gaps"), "the recording has no gap", session)
         r = self.lab.admin.cli("session", "watch", session["id"])
         expect(r.rc == OK, "rap session watch succeeds", r)
-        return [json.loads(line) for line in r.out.splitlines()], stored_recording(self.lab.admin, session)
+        statements = [json.loads(line) for line in r.out.splitlines()]
+        summary = [set(session[key].split(",")) for key in ("database_roles", "database_names")], session["error_count"]
+        expect(summary == ([{s[key] for s in statements if s[key]} for key in ("role", "database")],
+                           sum(s["result"] == "error" for s in statements)) and session["statement_count"] == len(statements),
+               "the summary agrees with the recording", session, len(statements))
+        return statements, stored_recording(self.lab.admin, session)
 
 
 def expect_statement(statements, text, values=None, **fields):
