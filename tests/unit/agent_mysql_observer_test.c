@@ -22,6 +22,7 @@
 /* Commands. */
 #define EXECUTE(id) "\x17" id "\0\0\0\0\1\0\0\0"
 #define GAP "gap unreadable\n"
+#define TOO_EARLY "refused the client did not wait for t\n"
 
 static struct {
     struct buf turns[TURNS_MAX]; /* the client has the even ones */
@@ -304,6 +305,41 @@ static void test_bytes_that_the_server_could_frame_differently_are_a_gap(void **
     expect_events(0, GAP);
 }
 
+static void test_nothing_may_follow_a_statement_that_could_request_a_file(void **state)
+{
+    (void)state;
+    static const char *const statements[] = {"/*!50000LOAD DATA", "call p", "EXECUTE IMMEDIATE @a",
+                                             "PREPARE s FROM @a", "BEGIN p; END"};
+    for (size_t i = 0; i < ARRAY_SIZE(statements); i++) {
+        char *query = xasprintf("\3%s", statements[i]);
+        char *lines = xasprintf("query  %s\n" TOO_EARLY, statements[i]);
+        script.sequence = 0, say(true, blob_str(query)), COMMAND("\x0e");
+        expect_events(CLIENT_LOCAL_FILES, lines);
+        free(query);
+        free(lines);
+    }
+    COMMAND("\x16load"), COMMAND("\x17\xff\xff\xff\xff\0\1\0\0\0"), COMMAND("\x0e");
+    expect_events(CLIENT_LOCAL_FILES, "prepare  load\nrun\n" TOO_EARLY);
+
+    COMMAND("\3call p"), ANSWER(OK("\0")), COMMAND("\3do payload, call_id, end"), COMMAND("\x0e");
+    expect_events(CLIENT_LOCAL_FILES,
+                  "query  call p\nresult 0\nready\nquery  do payload, call_id, end\n");
+    COMMAND("\3call p"), COMMAND("\x0e");
+    expect_events(0, "query  call p\n");
+    COMMAND("\3call p"), COMMAND("\x0e");
+    expect_in_mode(RECORD_TRY, CLIENT_LOCAL_FILES, "query  call p\n");
+}
+
+static void test_required_recording_refuses_to_upload_xml(void **state)
+{
+    (void)state;
+    COMMAND("\3LOAD XML LOCAL"), ANSWER("\xfbrows");
+    expect_events(CLIENT_LOCAL_FILES,
+                  "query  LOAD XML LOCAL\nrefused session recording is required\n");
+    COMMAND("\3load 'a.xml'"), ANSWER("\xfbrows"), UPLOAD(""), ANSWER(OK("\0"));
+    expect_events(CLIENT_LOCAL_FILES, "query  load 'a.xml'\nresult 0\nready\n");
+}
+
 static void test_a_message_continues_after_a_full_packet(void **state)
 {
     const size_t len = MYSQL_PAYLOAD_MAX;
@@ -361,6 +397,8 @@ int main(void)
         cmocka_unit_test(test_commands_without_sql_are_recorded_by_name_or_refused),
         cmocka_unit_test(test_no_packet_of_an_uploaded_file_is_a_command),
         cmocka_unit_test(test_bytes_that_the_server_could_frame_differently_are_a_gap),
+        cmocka_unit_test(test_nothing_may_follow_a_statement_that_could_request_a_file),
+        cmocka_unit_test(test_required_recording_refuses_to_upload_xml),
         cmocka_unit_test(test_a_message_continues_after_a_full_packet),
         cmocka_unit_test(test_the_memory_for_prepared_statements_is_bounded),
     };

@@ -20,6 +20,12 @@ void mysql_lose_framing(struct mysql_observer *o)
     }
 }
 
+void mysql_refuse(struct mysql_observer *o, const char *why)
+{
+    o->stopped = true;
+    o->base.refusal = why;
+}
+
 static struct packet_piece take_piece(struct mysql_packets *p, struct mysql_cursor *in)
 {
     struct packet_piece piece = {.in_order = true};

@@ -234,6 +234,7 @@ static void begin_upload(struct mysql_observer *o)
         mysql_lose_framing(o);
         return;
     }
+    mysql_uploads_check_request(o);
     o->upload = UPLOAD_REQUESTED;
     o->client.sequence = o->server.sequence;
 }

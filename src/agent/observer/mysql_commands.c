@@ -68,6 +68,7 @@ static void begin_sql(struct mysql_observer *o)
 static void add_sql(struct mysql_observer *o, struct blob bytes)
 {
     mysql_value_add(&o->command.head, bytes);
+    mysql_uploads_add_sql(&o->uploads, bytes);
     sql_text_add(&o->text, bytes);
 }
 
@@ -212,9 +213,8 @@ static void end_reset_connection(struct mysql_observer *o)
 
 static void refuse_change_user(struct mysql_observer *o)
 {
-    o->stopped = true;
-    o->base.refusal = "a recorded connection cannot change its database user (COM_CHANGE_USER): "
-                      "open a new connection";
+    mysql_refuse(o, "a recorded connection cannot change its database user (COM_CHANGE_USER): "
+                    "open a new connection");
 }
 
 static void refuse_unreadable(struct mysql_observer *o)
@@ -223,9 +223,8 @@ static void refuse_unreadable(struct mysql_observer *o)
         mysql_lose_framing(o);
         return;
     }
-    o->stopped = true;
-    o->base.refusal = "session recording is required, and replication and unknown MySQL commands "
-                      "cannot be recorded";
+    mysql_refuse(o, "session recording is required, and replication and unknown MySQL commands "
+                    "cannot be recorded");
 }
 
 /* An `end` function that chooses the answer has ANSWER_NONE here. */
@@ -269,6 +268,10 @@ void mysql_command_add(struct mysql_observer *o, struct blob bytes)
 {
     struct mysql_command *c = &o->command;
     if (c->kind == NULL) {
+        mysql_uploads_begin_command(o);
+        if (o->stopped) {
+            return;
+        }
         *c = (struct mysql_command){.kind = find_command_kind(bytes.data[0])};
         bytes = blob_of(bytes.data + 1, bytes.len - 1);
         if (c->kind->begin != NULL) {
@@ -295,5 +298,6 @@ void mysql_command_end(struct mysql_observer *o)
     if (kind->answer != ANSWER_NONE) {
         mysql_answer_expect(o, kind->answer, blob_str(""));
     }
+    mysql_uploads_end_command(&o->uploads, kind->answer, kind->end == end_execute);
     o->command.kind = NULL;
 }

@@ -117,6 +117,22 @@ void mysql_answer_expect(struct mysql_observer *o, enum mysql_answer answer, str
 void mysql_answer_add(struct mysql_observer *o, struct blob bytes);
 void mysql_answer_end(struct mysql_observer *o);
 
+/* --- statements that make the server request a file --- */
+
+struct mysql_uploads {
+    /* Of the current command's text. */
+    uint8_t word[8], separator;
+    size_t word_len;
+    bool has_semicolon, may_request, is_xml;
+    bool is_possible;  /* in the answer to the last command */
+    bool was_possible; /* for any text so far, which may have been prepared */
+};
+void mysql_uploads_begin_command(struct mysql_observer *o);
+void mysql_uploads_add_sql(struct mysql_uploads *u, struct blob bytes);
+/* `executes`: the command runs a prepared statement. */
+void mysql_uploads_end_command(struct mysql_uploads *u, enum mysql_answer answer, bool executes);
+void mysql_uploads_check_request(struct mysql_observer *o);
+
 /* --- the connection --- */
 
 struct mysql_packets {
@@ -137,6 +153,7 @@ struct mysql_observer {
     struct mysql_packets client, server;
     enum mysql_upload upload; /* of a file for LOAD DATA LOCAL */
     bool upload_has_data;     /* in the current message */
+    struct mysql_uploads uploads;
     struct mysql_command command;
     struct mysql_parameters parameters;
     struct mysql_statements statements;
@@ -145,5 +162,7 @@ struct mysql_observer {
 };
 /* Marks the gap, and ignores the rest of the connection. */
 void mysql_lose_framing(struct mysql_observer *o);
+/* Closes the connection with this message for the user. */
+void mysql_refuse(struct mysql_observer *o, const char *why);
 
 #endif

@@ -19,6 +19,7 @@
 #define CLIENT_MYSQL (UINT64_C(1) << 0) /* without it, a peer also sends bits 32 to 63 */
 #define CLIENT_CONNECT_WITH_DB (UINT64_C(1) << 3)
 #define CLIENT_COMPRESS (UINT64_C(1) << 5)
+#define CLIENT_LOCAL_FILES (UINT64_C(1) << 7)
 #define CLIENT_PROTOCOL_41 (UINT64_C(1) << 9)
 #define CLIENT_SSL (UINT64_C(1) << 11)
 #define CLIENT_SECURE_CONNECTION (UINT64_C(1) << 15)
