@@ -428,6 +428,31 @@ static void test_a_program_finds_postgresql_open_and_the_node_proves_the_passwor
     sign_in_end(&s);
 }
 
+#define PG_ERROR(code) "E\0\0\0\x12" "C" code "\0Mtext\0\0"
+
+static void test_a_postgresql_client_learns_of_causes_other_than_the_credential(void **state)
+{
+    (void)state;
+    static const struct turn passed[][TURNS_MAX] = {
+        {BEGIN, SAYS(SERVICE, PG_ERROR("53300"), ""), SAYS(CLIENT, "", PG_ERROR("53300"))},
+        {BEGIN, SAYS(SERVICE, PG_ERROR("57P03"), ""), SAYS(CLIENT, "", PG_ERROR("57P03"))}};
+    static const struct turn hidden[TURNS_MAX] = {BEGIN, SAYS(SERVICE, PG_ERROR("28P01"), "")};
+    static const struct turn direct_tls[TURNS_MAX] = {SAYS(CLIENT, "\x16\3\1\2\0\1\0\1", "")};
+    struct sign_in s;
+    struct errmsg em = ERRMSG_INIT;
+    for (size_t i = 0; i < ARRAY_SIZE(passed); i++) {
+        assert_int_equal(play("postgres", "app:pencil", passed[i], &s, &em), 0);
+        assert_int_equal(s.state, SIGN_IN_REFUSED);
+        sign_in_end(&s);
+    }
+    assert_int_equal(play("postgres", "app:pencil", hidden, &s, &em), -ERR_SECRET);
+    assert_null(memmem(s.to_client.data, s.to_client.len, "text", 4));
+    sign_in_end(&s);
+    assert_int_equal(play("postgres", "app:pencil", direct_tls, &s, &em), -ERR_MALFORMED);
+    assert_non_null(strstr(em.text, "sslnegotiation=direct"));
+    sign_in_end(&s);
+}
+
 static void test_a_role_selects_its_line_of_the_secret(void **state)
 {
     (void)state;
@@ -515,6 +540,7 @@ int main(void)
         cmocka_unit_test(test_of_upgrades_only_a_websocket_goes_on),
         cmocka_unit_test(test_an_identity_cannot_be_forged_in_a_trailer_or_a_body),
         cmocka_unit_test(test_a_token_is_reused_only_while_it_is_fresh_and_its_claims_hold),
+        cmocka_unit_test(test_a_postgresql_client_learns_of_causes_other_than_the_credential),
         cmocka_unit_test(test_a_role_selects_its_line_of_the_secret),
         cmocka_unit_test(test_a_program_finds_postgresql_open_and_the_node_proves_the_password),
         cmocka_unit_test(test_a_credential_is_taken_where_a_node_can_use_it),

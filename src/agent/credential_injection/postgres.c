@@ -13,6 +13,7 @@
 #define ITERATIONS_MAX 100000 /* 4096 are usual */
 #define CANCEL_MAX 512 /* protocol 3.2 has keys of up to 256 bytes */
 #define CODE_CANCEL 80877102
+#define TLS_HANDSHAKE_RECORD 0x1603 /* its first two bytes */
 #define CODE_TLS 80877103
 #define CODE_GSS 80877104
 
@@ -213,18 +214,30 @@ static int refused(struct sign_in *s, struct errmsg *em, const char *why, struct
                : errmsg_set(em, -ERR_SECRET, "%s: '%s'", why, sign_in_quote(quote, quoted));
 }
 
-/* The message for people among the fields of an error. */
-static struct blob message_of(struct blob fields)
+static struct blob error_field(struct blob fields, uint8_t type)
 {
     size_t at = 0;
     while (at < fields.len && fields.data[at] != '\0') {
         size_t len = strnlen((const char *)fields.data + at + 1, fields.len - at - 1);
-        if (fields.data[at] == 'M') {
+        if (fields.data[at] == type) {
             return blob_of(fields.data + at + 1, len);
         }
         at += len + 2;
     }
     return blob_of(NULL, 0);
+}
+
+/* A server that is full, starting or stopping says nothing about the credential, and drivers retry on these SQLSTATEs. */
+static int read_login_error(struct sign_in *s, struct blob message, struct errmsg *em)
+{
+    const struct blob fields = blob_of(message.data + 5, message.len - 5);
+    const struct blob code = error_field(fields, 'C');
+    if (!blob_equal(code, blob_str("53300")) && !blob_equal(code, blob_str("57P03"))) {
+        return refused(s, em, "the PostgreSQL server rejected the login", error_field(fields, 'M'));
+    }
+    buf_add(&s->to_client, message.data, message.len);
+    s->put_refusal = NULL;
+    return sign_in_refuse(s, "");
 }
 
 static bool offers_scram(struct blob list)
@@ -286,8 +299,7 @@ static int service_says(struct sign_in *s, struct blob b, size_t *ret_used, stru
         return 0;
     }
     if (p[0] == 'E') {
-        return refused(s, em, "the PostgreSQL server rejected the login",
-                       message_of(blob_of(p + 5, len - 4)));
+        return read_login_error(s, blob_of(p, 1 + (size_t)len), em);
     }
     if (p[0] == 'R' && read_u32(p + 5) == AUTH_OK && !s->proving) {
         s->state = SIGN_IN_OVER; /* the program is told this, and what follows */
@@ -505,6 +517,11 @@ static int client_begins(struct sign_in *s, struct errmsg *em)
             buf_add_str(&s->to_client, "N");
             sign_in_drop(&s->from_client, 8);
             continue;
+        }
+        if (len >> 16 == TLS_HANDSHAKE_RECORD) {
+            return errmsg_set(em, -ERR_MALFORMED,
+                              "RAP encrypts the connection and offers no TLS: use sslmode=prefer, "
+                              "without sslnegotiation=direct");
         }
         if (!cancels && (len < 9 || len > STARTUP_MAX || code >> 16 != 3)) {
             return refuse_other_protocol(em);
