@@ -85,6 +85,18 @@ static void expect_database_session(void)
                     "{\"text\":\"{\\\"protocol\\\": \\\"postgres\\\"}\\n\"}", 0);
 }
 
+static void test_watching_waits_for_the_first_upload(void **state)
+{
+    (void)state;
+    fake_admin_rule(fake, "session.recording", -ERR_NOT_FOUND,
+                    "{\"detail\":\"not delivered\",\"reason\":\"recording_not_uploaded\"}", 1);
+    expect_database_session();
+    fake_admin_rule(fake, "session.statements", 0, PAGE(STATEMENT(1, "first", ""), ""), 1);
+    assert_int_equal(rap("session watch s1"), 0);
+    contains(o.out, "first");
+    assert_string_equal(o.err, "");
+}
+
 static void test_a_statement_stays_one_line_of_text(void **state)
 {
     (void)state;
@@ -186,6 +198,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CLI_TEST(test_what_was_recorded_draws_and_asks_a_terminal_nothing),
+        CLI_TEST(test_watching_waits_for_the_first_upload),
         CLI_TEST(test_a_statement_stays_one_line_of_text),
         CLI_TEST(test_a_long_text_is_printed_in_full_once),
         CLI_TEST(test_a_search_reports_what_it_could_not_read),

@@ -8,6 +8,9 @@
 #include "wire/protocol.h"
 
 #define AUDIT_AGAIN_MS 1800000 /* the API allows reading for an hour after each audited request */
+#define NOT_UPLOADED "recording_not_uploaded"
+#define UPLOAD_WAIT_MS 5000 /* a serving node uploads every second */
+#define UPLOAD_POLL_MS 250
 #define PAUSE_MAX_MS 2000 /* nobody waits while somebody thought */
 
 /* What a terminal shows is bytes that some host chose: here they draw, and do not ask the terminal of who watches, reach its clipboard or
@@ -254,6 +257,22 @@ static int fetch_lines(struct cli *c, int64_t from, struct buf *doc)
     return rc;
 }
 
+/* Waits for the first upload of a session that has just begun. */
+static int fetch_first_lines(struct cli *c, struct buf *doc)
+{
+    const uint64_t until_ms = clock_mono_ms() + UPLOAD_WAIT_MS;
+    for (;; clock_pause_ms(UPLOAD_POLL_MS)) {
+        const bool waits = clock_mono_ms() < until_ms;
+        c->expected_reason = waits ? NOT_UPLOADED : NULL;
+        const int rc = fetch_lines(c, 0, doc);
+        c->expected_reason = NULL;
+        if (rc == CLI_OK || !waits ||
+            !blob_equal(statement_member(buf_blob(doc), "reason"), blob_str(NOT_UPLOADED))) {
+            return rc;
+        }
+    }
+}
+
 /* `doc` has the first lines. */
 static int play_recording(struct cli *c, struct buf *session, struct buf *doc, int64_t speed,
                           struct screen *screen)
@@ -358,7 +377,7 @@ int cli_run_session_watch(struct cli *c)
     buf_init(&doc, CLIENT_DOC_MAX);
     rc = start_playback(c, &session);
     if (rc == CLI_OK && !c->dry_run) {
-        rc = fetch_lines(c, 0, &doc);
+        rc = fetch_first_lines(c, &doc);
     }
     if (rc == CLI_OK && !c->dry_run) {
         rc = show_recording(c, &session, &doc, speed);
