@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import signal
+import socket
 import subprocess
 
 from access_request_tests import read_until
@@ -138,6 +139,22 @@ def check_logins(lab):
     wait_until(lambda: not is_sleeping(), "Ctrl-C to stop the statement")
 
 
+def check_unused_connections(lab):
+    """The server blocks a host for unfinished handshakes, except on loopback, so the test looks for the finished ones."""
+    def expect_rejected_logins(count, cause):
+        wait_until(lambda: int(lab.server.sql("SELECT count(*) FROM mysql.general_log WHERE command_type = 'Connect' AND "
+                                              "argument LIKE 'Access denied%rap-abandoned%'")) >= count, f"a login after {cause}")
+    lab.server.sql("SET GLOBAL log_output = 'TABLE', GLOBAL general_log = ON")
+    s = MysqlSession(lab, "plain")
+    s.fails("the roles that you can use now are: ", role="root")
+    expect_rejected_logins(1, "a refused role")
+    socket.create_connection(("127.0.0.1", s.port)).close()
+    expect_rejected_logins(2, "a port scan")
+    lab.admin.ok("resource", "set", "plain", "--check", "1h")
+    expect_rejected_logins(3, "a health check")
+    lab.server.sql("SET GLOBAL general_log = OFF; TRUNCATE mysql.general_log")
+
+
 def check_wrong_ca(lab):
     def logins():
         return lab.server.sql("SELECT count(*) FROM mysql.general_log WHERE command_type = 'Connect' AND argument LIKE '%app@%'")
@@ -232,13 +249,13 @@ def check_role_leaves_lease(lab):
 
 def test_mysql_logins_are_injected_and_statements_recorded(env):
     lab = Lab(env, MySQL)
-    for check in (check_logins, check_wrong_ca, check_recording, check_driver):
+    for check in (check_logins, check_unused_connections, check_wrong_ca, check_recording, check_driver):
         check(lab)
 
 
 def test_mariadb_logins_are_injected_and_statements_recorded(env):
     lab = Lab(env, MariaDB)
-    for check in (check_logins, check_recording, check_driver, check_role_leaves_lease):
+    for check in (check_logins, check_unused_connections, check_recording, check_driver, check_role_leaves_lease):
         check(lab)
 
 

@@ -7,6 +7,7 @@
 #include "agent/access/signing_impl.h"
 
 #include "agent/access/login_failures.h"
+#include "agent/access/mysql_abandon.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -16,6 +17,7 @@
 #include <fcntl.h>
 
 #define SERVICE_MS 5000 /* for it to let us in */
+#define MYSQL_CLIENT_MS 8000 /* the server's connect_timeout is 10 s by default */
 #define UNWRITTEN_MAX ((size_t)1 << 20) /* that the service did not take yet: the program waits then */
 
 struct writing {
@@ -52,6 +54,20 @@ static void on_closed(uv_handle_t *h)
     access_release(a);
 }
 
+static bool has_unused_mysql_connection(const struct signing *g)
+{
+    return g->family == FAMILY_MYSQL && !g->asked;
+}
+
+static void abandon_service(struct signing *g)
+{
+    (void)uv_read_stop((uv_stream_t *)g->tcp);
+    if (has_unused_mysql_connection(g)) {
+        g->asked = true;
+        mysql_abandon(g->tcp);
+    }
+}
+
 void egress_sign_in_cancel(struct stream *st)
 {
     struct signing *g = st->signing;
@@ -61,6 +77,7 @@ void egress_sign_in_cancel(struct stream *st)
     st->signing = NULL;
     g->stream = NULL;
     if (g->tcp != NULL) {
+        abandon_service(g);
         access_hold(g->a);
         g->tcp->data = g->a;
         uv_close((uv_handle_t *)g->tcp, on_closed);
@@ -269,7 +286,7 @@ static void hand_over(struct signing *g)
 static void turn_away(struct signing *g)
 {
     if (!g->stream->duct.in_ended) {
-        (void)uv_read_stop((uv_stream_t *)g->tcp);
+        abandon_service(g);
         duct_say_no_more(&g->stream->duct);
     }
 }
@@ -408,7 +425,7 @@ static void go_on(struct signing *g)
     send_client(g, &g->talk.to_client);
     if (rc == 0 && !g->open && g->talk.state != SIGN_IN_SERVICE) {
         g->open = true;
-        g->until_ms = 0;
+        g->until_ms = g->family == FAMILY_MYSQL ? clock_mono_ms() + MYSQL_CLIENT_MS : 0;
         duct_hear(&st->duct, &g->talk.from_client);
         egress_opened(st, 0, "");
     } else if (g->open) {
@@ -686,7 +703,11 @@ void egress_sign_in_tick(struct stream *st, uint64_t now_ms)
     struct errmsg em = ERRMSG_INIT;
     if (g != NULL && g->until_ms != 0 && now_ms > g->until_ms) {
         g->until_ms = 0;
-        signing_fail(g, sign_in_broken(&g->talk, &em), &em);
+        if (!g->open) {
+            signing_fail(g, sign_in_broken(&g->talk, &em), &em);
+        } else if (has_unused_mysql_connection(g) && !g->paused) {
+            duct_end(&st->duct, -ERR_TIMEOUT, "the client did not log in within 8 seconds");
+        }
     } else if (g != NULL) {
         signing_check_queue(g, now_ms);
     }

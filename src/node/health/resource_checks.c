@@ -5,10 +5,12 @@
  *
  * An attempt outlives its check if the configuration changes, and then discards its result. */
 #include "agent/access/login_failures.h"
+#include "agent/access/mysql_abandon.h"
 #include "agent/access/target.h"
 #include "base/clock.h"
 #include "base/net/place.h"
 #include "node/node_impl.h"
+#include "wire/protocol.h"
 
 #include <netdb.h>
 #include <sys/queue.h>
@@ -42,7 +44,7 @@ struct attempt {
     struct addrinfo *addresses, *next;
     uv_tcp_t tcp;
     uv_connect_t connect;
-    bool resolving, connecting, passed;
+    bool resolving, connecting, passed, is_mysql;
     uint64_t deadline_ms;
     struct errmsg em;
 };
@@ -118,6 +120,8 @@ static void close_socket(struct attempt *a, int status)
     if (status != 0) {
         (void)errmsg_set(&a->em, -ERR_TARGET_UNREACHABLE, "cannot connect to port %s of %.80s: %s",
                          a->target.port, a->target.host, uv_strerror(status));
+    } else if (a->is_mysql) {
+        mysql_abandon(&a->tcp);
     }
     uv_close((uv_handle_t *)&a->tcp, on_socket_closed);
 }
@@ -180,17 +184,18 @@ static void on_resolved(uv_getaddrinfo_t *rq, int status, struct addrinfo *addre
     connect_next(a);
 }
 
-static int parse_target(const struct resource_check_state *c, struct target *ret, struct errmsg *em)
+static int parse_target(struct attempt *a)
 {
     struct config_check row;
-    CHECK(msg_decode(&config_check_desc, MSG_LENIENT, buf_blob(&c->row), &row) == 0);
+    CHECK(msg_decode(&config_check_desc, MSG_LENIENT, buf_blob(&a->check->row), &row) == 0);
+    a->is_mysql = protocol_family(row.protocol) == FAMILY_MYSQL;
     const struct config_lease as_lease = {.resource_name = row.name,
                                           .protocol = row.protocol,
                                           .target = row.target.len == 0 ? blob_str("") : row.target,
                                           .local_allowed = row.local_allowed,
                                           .serves_restricted = row.restricted,
                                           .allowed_targets = row.allowed_targets};
-    return target_parse(&as_lease, ret, em);
+    return target_parse(&as_lease, &a->target, &a->em);
 }
 
 /* A numeric address needs no DNS server, and is resolved at once. */
@@ -222,7 +227,7 @@ static void attempt_start(struct resource_checks *all, struct resource_check_sta
     struct attempt *a = xcalloc(1, sizeof *a);
     a->all = all;
     a->check = c;
-    int rc = parse_target(c, &a->target, &a->em);
+    int rc = parse_target(a);
     if (rc == 0) {
         rc = resolve(a);
     }
