@@ -42,9 +42,15 @@ struct signing {
 
 /* signing.c */
 void signing_free(struct signing *g);
+void signing_log_failure(const struct signing *g, int rc, const struct errmsg *em);
 /* Logs the cause, and ends the stream without revealing it to the user. */
 void signing_fail(struct signing *g, int rc, const struct errmsg *em);
 void signing_take_secret(struct signing *g, struct blob secret, struct blob ca);
+
+/* signing_rights.c */
+int signing_find_lease(const struct signing *g, struct config_lease *ret);
+/* Answers SIGN_IN_NEEDS_RIGHTS. Returns false if it has to be called again with the secret. */
+bool signing_provide_rights(struct signing *g);
 
 /* signing_secret.c. signing_take_secret follows, unless the stream ends. */
 void signing_ask_secret(struct signing *g);
