@@ -526,7 +526,8 @@ static void test_a_node_has_no_more_sessions_open_than_it_carries(void **state)
         " INSERT INTO access_sessions SELECT printf('%%08x', i) || substr(id, 9), cluster_id,"
         " lease_id, resource_id, resource_name, user_id, login, device_name, entry_node_id,"
         " egress_node_id, opened_at + i, closed_at, bytes_in, bytes_out, reason,"
-        " recording, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL FROM access_sessions, n",
+        " recording, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL"
+        " FROM access_sessions, n",
         SESSIONS_OPEN_MAX - 1);
     struct errmsg em = ERRMSG_INIT;
     assert_int_equal(db_exec(fsm_db(w->fsm), sql, &em), 0);
@@ -627,7 +628,8 @@ static void test_leases_that_nobody_uses_make_room_for_a_new_one(void **state)
         "UPDATE service_channel_leases SET status = 'pending' WHERE id LIKE '00000001%%';"
         " INSERT INTO access_sessions SELECT 's', 'c', id, resource_id, 'web1', NULL, 'dev',"
         " NULL, entry_node_id, entry_node_id, %lld, %lld, 0, 0, NULL, NULL, NULL, NULL, NULL, NULL"
-        ", NULL, NULL, NULL, NULL FROM service_channel_leases WHERE id LIKE '00000002%%'",
+        ", NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL"
+        " FROM service_channel_leases WHERE id LIKE '00000002%%'",
         (long long)(w->now_ms - FSM_HOUR), (long long)w->now_ms);
     assert_int_equal(db_exec(fsm_db(w->fsm), sql, NULL), 0);
     fsm_must(w, ask_lease(&s, &(struct ask){0}));
