@@ -1,4 +1,5 @@
-/* The login of a serving node for one stream. signing.c moves its bytes, and signing_secret.c obtains its secret. */
+/* The login of a serving node for one stream. signing.c moves its bytes, signing_rights.c chooses its role or groups, and
+ * signing_secret.c obtains its secret. */
 #ifndef RAP_AGENT_ACCESS_SIGNING_IMPL_H
 #define RAP_AGENT_ACCESS_SIGNING_IMPL_H
 
@@ -9,19 +10,19 @@
 struct writing;
 struct signing {
     struct access *a;
-    struct stream *stream;        /* NULL: nobody waits any more */
-    struct secret_ask *ask;       /* under way */
+    struct stream *stream;        /* NULL: the stream has ended */
+    struct secret_ask *ask;       /* the running lookup, or NULL */
     uint64_t queued_ms;           /* since when it waits for its turn to ask; 0: it does not */
-    LIST_ENTRY(signing) ask_link; /* in either case */
+    LIST_ENTRY(signing) ask_link; /* in access.asks or access.queued_asks */
     struct uuid ask_resource_id;
-    uv_work_t work; /* of the talk, too: */
+    uv_work_t work; /* runs talk.work */
     bool working;
     struct sign_in talk;
     struct buf secret, ca;
     char credential[RESOURCE_REF_MAX_BYTES + 1];
     char protocol[PROTOCOL_MAX_BYTES + 1];
     char target[RESOURCE_REF_MAX_BYTES + 1];
-    char hosts[SIGN_IN_HOSTS_MAX][RESOURCE_REF_MAX_BYTES + 1]; /* by which people know it */
+    char hosts[SIGN_IN_HOSTS_MAX][RESOURCE_REF_MAX_BYTES + 1]; /* the names of the resource */
     char web_host[WEB_PUBLIC_HOST_MAX + 1];                    /* access_request */
     char user[IDENTITY_USER_MAX_BYTES + 1];
     enum protocol_family family;
@@ -32,11 +33,11 @@ struct signing {
     int failure_rc;      /* Kubernetes: why the request is refused, or 0 */
     struct errmsg failure;
     struct tls_out_waiter tls;
-    struct writing *writing; /* the last one; NULL: all is with the service */
-    uv_tcp_t *tcp;           /* the stream's own once all is said */
-    uint64_t until_ms;       /* 0: the service has all the time it wants */
-    bool open;               /* the client knows */
-    bool asked;              /* the service was told something */
+    struct writing *writing; /* the last write; NULL: none is pending */
+    uv_tcp_t *tcp;           /* passes to the stream after the login */
+    uint64_t until_ms;       /* the deadline of the current step; 0: none */
+    bool open;               /* the client has received the answer to its open request */
+    bool asked;              /* something was sent to the service for the client */
     char read[4096];
 };
 

@@ -19,8 +19,8 @@
 struct exchange {
     const char *status; /* of the node's own response */
     bool websocket, spdy;
-    bool
-        probes; /* the request is refused, and is sent only to learn whether the server refuses it too */
+    /* The request is refused, and is sent only to learn whether the server refuses it too. */
+    bool probes;
 };
 
 static struct kubernetes_observer *observer_of(const struct sign_in *s)
