@@ -513,6 +513,7 @@ static void test_a_node_speaks_of_its_own_sessions_and_by_the_names_that_are_kno
     scene_fini(&s);
 }
 
+#define SESSION_COLUMNS "cluster_id, lease_id, resource_id, resource_name, user_id, login, device_name, entry_node_id, egress_node_id, closed_at, bytes_in, bytes_out"
 /* It may say so of any number, or forget to say that they ended. */
 static void test_a_node_has_no_more_sessions_open_than_it_carries(void **state)
 {
@@ -523,10 +524,8 @@ static void test_a_node_has_no_more_sessions_open_than_it_carries(void **state)
     fsm_must(w, as_node(w, s.egress, CMD_SESSION_REPORT, &r));
     char *sql = xasprintf(
         "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d)"
-        " INSERT INTO access_sessions SELECT printf('%%08x', i) || substr(id, 9), cluster_id,"
-        " lease_id, resource_id, resource_name, user_id, login, device_name, entry_node_id,"
-        " egress_node_id, opened_at + i, closed_at, bytes_in, bytes_out, reason,"
-        " recording, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL"
+        " INSERT INTO access_sessions (id, " SESSION_COLUMNS ", opened_at) SELECT"
+        " printf('%%08x', i) || substr(id, 9), " SESSION_COLUMNS ", opened_at + i"
         " FROM access_sessions, n",
         SESSIONS_OPEN_MAX - 1);
     struct errmsg em = ERRMSG_INIT;
@@ -626,11 +625,10 @@ static void test_leases_that_nobody_uses_make_room_for_a_new_one(void **state)
     (void)snprintf(
         sql, sizeof sql,
         "UPDATE service_channel_leases SET status = 'pending' WHERE id LIKE '00000001%%';"
-        " INSERT INTO access_sessions SELECT 's', 'c', id, resource_id, 'web1', NULL, 'dev',"
-        " NULL, entry_node_id, entry_node_id, %lld, %lld, 0, 0, NULL, NULL, NULL, NULL, NULL, NULL"
-        ", NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL"
+        " INSERT INTO access_sessions (id, " SESSION_COLUMNS ", opened_at) SELECT 's', 'c', id,"
+        " resource_id, 'web1', NULL, 'dev', NULL, entry_node_id, entry_node_id, %lld, 0, 0, %lld"
         " FROM service_channel_leases WHERE id LIKE '00000002%%'",
-        (long long)(w->now_ms - FSM_HOUR), (long long)w->now_ms);
+        (long long)w->now_ms, (long long)(w->now_ms - FSM_HOUR));
     assert_int_equal(db_exec(fsm_db(w->fsm), sql, NULL), 0);
     fsm_must(w, ask_lease(&s, &(struct ask){0}));
     /* Who waits for an approval, and what was used a moment ago, come last. */
