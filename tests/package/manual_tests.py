@@ -267,7 +267,8 @@ def test_the_commands_of_the_manual_run_as_written(t):
         issue_certificate(reader)
         reader.run("a1", "sudo rap token create --auto-approve")
         reader.run("n2", "sudo apt install ./rap_*.deb; sudo rap join TOKEN")
-        expect(reader.follow("docs/access/databases.md").split().count("app") == 2, "both queries reach the database")
+        queries = reader.follow("docs/access/databases.md", "Publish a database", "Port forwarding")
+        expect(queries.split().count("app") == 2, "both queries reach the database")
         expect(reader.follow("docs/access/web-apps.md").count(PAGE_TEXT) == 2, "both requests reach the application")
         expect(PAGE_TEXT in reader.follow("docs/network/subnets.md"), "the request reaches the subnet")
     else:
