@@ -13,8 +13,8 @@ static bool is_valid(struct blob login, const char *more_letters)
     for (size_t i = 0; i < login.len; i++) {
         if (login.data[i] == '\\' && !has_domain && i > 0 && i + 1 < login.len) {
             has_domain = true;
-        } else if (memchr(letters, login.data[i], sizeof letters - 1) == NULL &&
-                   memchr(more_letters, login.data[i], strlen(more_letters)) == NULL) {
+        } else if (login.data[i] == '\0' || (strchr(letters, login.data[i]) == NULL &&
+                                             strchr(more_letters, login.data[i]) == NULL)) {
             return false;
         }
     }
