@@ -3,7 +3,7 @@
  *   TLS ──> await_request ──> rights ──> forward_request ──> await_response ──> over
  *                                              └──────────────────┴──> refused, with a Status object
  *
- * A request without Impersonate-User would act as the node's own account. The server therefore gets nothing behind the first request,
+ * A request without Impersonate-User would act as the node's own account. The server therefore gets nothing after the first request,
  * unless it has answered with 101. */
 #include "agent/credential_injection/sign_in.h"
 

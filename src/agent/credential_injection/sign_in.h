@@ -32,7 +32,7 @@ enum sign_in_need {
     /* The caller sends to_service, and starts TLS with the service. from_service must be empty. */
     SIGN_IN_NEEDS_TLS,
     /* The caller checks the lease and sets `transcript`. For Kubernetes, it sets `user` and `groups`. For a database, it narrows
-     * `secret` to the USER:PASSWORD that `wanted_role` leads to. */
+     * `secret` to the USER:PASSWORD of the role that `wanted_role` selects. */
     SIGN_IN_NEEDS_RIGHTS,
 };
 #define SIGN_IN_HOSTS_MAX 3

@@ -1,7 +1,7 @@
 /* Answers a statements_ask from the files of a recording. The functions block, and each call reads a bounded part of the recording.
  *
  * The cursor of a list is the number of statements before the page. A pager remembers its position, so that consecutive pages read the
- * recording once. A new pager reaches any cursor by reading from the start, and returns empty pages until it is there. */
+ * recording once. A new pager reaches any cursor by reading from the start, and returns empty pages meanwhile. */
 #ifndef RAP_AGENT_RECORDING_STATEMENT_PAGER_H
 #define RAP_AGENT_RECORDING_STATEMENT_PAGER_H
 

@@ -19,7 +19,7 @@ enum kube_entry_state {
     KUBE_ENTRY_MISSING,
     KUBE_ENTRY_CURRENT,  /* it may have further settings, such as a namespace */
     KUBE_ENTRY_OUTDATED, /* it is for this target, but has another port or proxy */
-    KUBE_ENTRY_FOREIGN,  /* it has the target's name, but leads to another server */
+    KUBE_ENTRY_FOREIGN,  /* it has the target's name, but points to another server */
 };
 
 struct kubeconfig {

@@ -118,7 +118,7 @@ static int merge_entry(const struct kube_files *files, enum kube_section section
         const enum kube_entry_state state = kubeconfig_check(&f->config, section, target);
         if (state == KUBE_ENTRY_FOREIGN && !overwrite) {
             return errmsg_set(em, -ERR_NAME_TAKEN,
-                              "%s has a %s named %s that leads to another server", f->path,
+                              "%s has a %s named %s that points to another server", f->path,
                               section == KUBE_CLUSTERS ? "cluster" : "context", target->name);
         }
         if (state != KUBE_ENTRY_MISSING) {
@@ -161,7 +161,7 @@ static int create_file(const char *path, struct blob text, struct errmsg *em)
     return rc != 0 ? rc : file_write_atomic(path, text, 0600, em);
 }
 
-/* Keeps the mode, the owner, and a symbolic link that leads to the file. */
+/* Keeps the mode, the owner, and a symbolic link to the file. */
 static int replace_file(const char *path, struct blob text, struct errmsg *em)
 {
     struct stat old;
