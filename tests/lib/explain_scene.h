@@ -64,7 +64,7 @@ static inline struct scene *scene_new(unsigned level)
 
 static inline int setup(void **state)
 {
-    *state = scene_new(LEVEL_31);
+    *state = scene_new(fsm_levels());
     return 0;
 }
 

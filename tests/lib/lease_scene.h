@@ -76,7 +76,7 @@ static inline int setup_at(void **state, unsigned level)
 
 static inline int setup(void **state)
 {
-    return setup_at(state, LEVEL_31);
+    return setup_at(state, fsm_levels());
 }
 
 static inline int setup_30(void **state)

@@ -124,7 +124,7 @@ static void test_whoami_shows_what_applies_now_on_this_device(void **state)
 {
     static const char keys[] = "name verdict state approval hours ssh_logins requestable_accounts";
     struct scene s;
-    scene_init(&s, *state, LEVEL_31);
+    scene_init(&s, *state, fsm_levels());
     grant(&s, "{'user':'ana','resource':'box','login':'night'," CLOSED "}");
     assert_string_equal(whoami(&s, keys), "box deny outside_hours  tue 01:00-02:00 +00:00 night ;");
     grant(&s, "{'team':'dev','resource':'b*','login':'ops,root','approval':true}");
@@ -150,7 +150,7 @@ static void test_reviews_show_whether_each_grant_applies(void **state)
 {
     struct scene s;
     struct admin other;
-    scene_init(&s, *state, LEVEL_31);
+    scene_init(&s, *state, fsm_levels());
     admin_make(s.w, 2, "ana.0", "", "", &other); /* sorts between Ana's rows as a cursor */
     run(&s, "team.add", "dev", "{'user':'ana.0'}");
     grant(&s, "{'user':'ana','resource':'box','login':'ops','max_session':'4h'}");
@@ -233,7 +233,7 @@ static void test_a_name_means_the_resource_that_the_user_can_use(void **state)
 {
     static const char *const names[] = {"wiki", "wiki.example.com"};
     struct scene s;
-    scene_init(&s, *state, LEVEL_31);
+    scene_init(&s, *state, fsm_levels());
 #define WIKI "{'name':'wiki','protocol':'http','node':'host','target_ref':'wiki.example.com:80'"
     run(&s, "resource.create", "", WIKI "}");
     run(&s, "resource.create", "", WIKI ",'organization_id':'acme'}");

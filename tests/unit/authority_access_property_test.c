@@ -347,7 +347,7 @@ static void test_random_commands_keep_the_cluster_in_agreement_with_the_model(vo
             if (step->number == STEPS / 4) {
                 *step = (struct world_step){
                     .number = step->number, .at_ms = step->at_ms, .device = -1, .method = "raise"};
-            } else if (step->number == STEPS / 4 + 1) {
+            } else if (step->number == STEPS / 4 + 1 && run.level == LEVEL_30) {
                 *step = (struct world_step){.number = step->number,
                                             .at_ms = step->at_ms,
                                             .device = -1,

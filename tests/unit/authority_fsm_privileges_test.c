@@ -246,7 +246,7 @@ static void test_reviewers_are_listed_except_guests_who_cannot_approve(void **st
     struct admin guest;
     struct mp_reader warnings;
     char warning[512];
-    scene_init(&s, *state, LEVEL_31);
+    scene_init(&s, *state, fsm_levels());
     join_sre(&s, "ana");
     admin_make(s.w, 4, "gus", "", "", &guest);
     join_sre(&s, "gus");
@@ -269,7 +269,7 @@ static void test_the_last_factor_of_a_reviewer_stays(void **state)
     struct soft_passkey corp;
     struct pki_key *password;
     char factor[UUID_TEXT_MAX];
-    scene_init(&s, *state, LEVEL_31);
+    scene_init(&s, *state, fsm_levels());
     soft_passkey_init(&corp, SOFT_RSA);
     soft_provider_register(s.w, &corp);
     fsm_must(s.w, soft_provider_link(s.w, &corp, &s.bo, "bo-at-corp"));
@@ -310,7 +310,7 @@ static void test_the_accredited_device_of_a_reviewer_confirms_when_it_is_risky(v
 {
     struct scene s;
     struct pki_key *password;
-    scene_init(&s, *state, LEVEL_31);
+    scene_init(&s, *state, fsm_levels());
     join_sre(&s, "ana");
     fsm_must(s.w, fsm_request_password(s.w, &s.ana, &password));
     fsm_must(s.w, accredit(&s, NULL, &s.ana));
@@ -379,7 +379,7 @@ static void test_an_accreditation_ends_when_its_user_gains_a_privilege(void **st
     };
     struct scene s;
     int64_t ended = 0;
-    scene_init(&s, *state, LEVEL_31);
+    scene_init(&s, *state, fsm_levels());
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         if (count_accredited(s.w, "ana") == 0) {
             fsm_must(s.w, accredit(&s, NULL, &s.ana));
