@@ -70,7 +70,7 @@ int fsm_recording_settings_set(struct fsm_ctx *x, const struct cluster_update *b
 
 int recording_settings_cut(struct db *state, unsigned level, struct config_body *ret)
 {
-    if (level < LEVEL_30) {
+    if (level < LEVEL_SESSION_RECORDING) {
         return 0;
     }
     struct db_stmt *st = db_prepare(state, "SELECT recording_retention_ms, recording_size_mib,"
@@ -102,7 +102,7 @@ int fsm_resource_record_set(struct fsm_ctx *x, const char *id, struct blob proto
                             struct blob record)
 {
     const bool must = blob_equal(record, blob_str("must"));
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_SESSION_RECORDING) {
         return 0;
     }
     if (record.len > 0 && !must && !blob_equal(record, blob_str("try"))) {
@@ -138,7 +138,7 @@ int fsm_resource_record_set(struct fsm_ctx *x, const char *id, struct blob proto
 static struct db_stmt *expired_sessions(struct fsm *f, int64_t settled_ms, int64_t limit)
 {
     struct db_stmt *st = db_prepare(
-        fsm_db(f), fsm_level(f) >= LEVEL_31
+        fsm_db(f), fsm_level(f) >= LEVEL_SETTLED_TIME
                        ? EXPIRED_SESSIONS(" AND coalesce(recording_ended_at, closed_at) <= " CUTOFF)
                        : EXPIRED_SESSIONS(""));
     db_bind_int(st, settled_ms);
@@ -160,7 +160,7 @@ bool recordings_overdue(struct fsm *f, int64_t settled_ms)
 
 int fsm_recording_mark_end(struct fsm_ctx *x, const char *session_id)
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_SETTLED_TIME) {
         return 0;
     }
     struct db_stmt *st = fsm_select(x->db,

@@ -283,7 +283,7 @@ int fsm_session_recording(struct fsm_ctx *x, const struct session_report *b)
 int fsm_recordings_forget_node(struct fsm_ctx *x, const char *node_id)
 {
     struct node_ids all = {0};
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_SESSION_RECORDING) {
         return 0;
     }
     int rc = node_ids_read(fsm_select(x->db,

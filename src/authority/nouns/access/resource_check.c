@@ -171,4 +171,5 @@ static const struct told_way ways[] = {
     {0},
 };
 
-const struct telling resource_check_telling = {.since = LEVEL_30, .cut = cut_checks, .ways = ways};
+const struct telling resource_check_telling = {
+    .since = LEVEL_RESOURCE_CHECKS, .cut = cut_checks, .ways = ways};

@@ -48,8 +48,9 @@ static int store_has_roles(struct fsm_ctx *x, const char *resource_id, struct bl
 int resource_credential_apply(struct fsm_ctx *x, const char *resource_id, struct blob protocol,
                               struct blob credential)
 {
-    const int rc = x->v->level < LEVEL_31 ? 0
-                                          : store_has_roles(x, resource_id, protocol, credential);
+    const int rc = x->v->level < LEVEL_RESOURCE_ROLES
+                       ? 0
+                       : store_has_roles(x, resource_id, protocol, credential);
     if (rc != 1) {
         return rc;
     }
@@ -124,7 +125,7 @@ static int check_dependents(struct fsm_ctx *x, struct db_stmt *row, bool of_gran
 
 int resource_credential_check(struct fsm_ctx *x, const char *resource_id, const char *grant_id)
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_RESOURCE_ROLES) {
         return 0;
     }
     struct db_stmt *st = fsm_select(

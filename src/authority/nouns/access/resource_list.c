@@ -124,9 +124,9 @@ static int filter_by_label(struct query_filter *f, struct blob label, struct err
 static int filter_by_labels(struct query_filter *f, const char *next, struct errmsg *em)
 {
     int rc = 0;
-    if (next != NULL && f->level < LEVEL_30) {
+    if (next != NULL && f->level < LEVEL_RESOURCE_LABELS) {
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, f->level, "a label",
-                          (unsigned)LEVEL_30);
+                          (unsigned)LEVEL_RESOURCE_LABELS);
     }
     for (size_t count = 0; rc == 0 && next != NULL; count++) {
         const size_t len = strcspn(next, ",");

@@ -40,7 +40,7 @@ static const struct access_rule_set current = {
 
 const struct access_rule_set *access_rule_set(unsigned level)
 {
-    return level >= LEVEL_31 ? &current : &released;
+    return level >= LEVEL_ADDITIVE_GRANTS ? &current : &released;
 }
 
 int access_revoke(struct fsm_ctx *x, const struct revocation *r)

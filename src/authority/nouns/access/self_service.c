@@ -8,7 +8,7 @@
 
 int self_service_applies(struct fsm_ctx *x, bool *ret)
 {
-    const int rc = x->v->level < LEVEL_30 || x->person.id[0] == '\0'
+    const int rc = x->v->level < LEVEL_SELF_SERVICE || x->person.id[0] == '\0'
                        ? 1
                        : fsm_person_has(x, RIGHT_CLUSTER_ADMIN, blob_of(NULL, 0));
     if (rc < 0) {
@@ -140,7 +140,7 @@ int self_service_check_change(struct fsm_ctx *x, const char *resource_id,
     char organization[ORGANIZATION_MAX_BYTES + 1] = "";
     struct delegation pool;
     bool restricted = false;
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_SELF_SERVICE) {
         return 0;
     }
     struct db_stmt *st = fsm_select(
@@ -228,7 +228,7 @@ int self_service_end_leases_if_moved(struct fsm_ctx *x, const char *resource_id,
                                      const struct uuid *pool_id)
 {
     char pool[UUID_TEXT_MAX];
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_SELF_SERVICE) {
         return 0;
     }
     struct db_stmt *st = fsm_select(

@@ -72,7 +72,7 @@ static int lease_address(struct fsm_ctx *x, const char *lease_id, char ret[IP_TE
 int lease_store_address(struct fsm_ctx *x, const char *lease_id, struct blob address)
 {
     char ip[IP_TEXT_MAX_BYTES + 1];
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_SESSION_CONTEXT) {
         return 0;
     }
     struct db_stmt *st = db_prepare(x->db, "UPDATE service_channel_leases SET source_address = ?1"
@@ -93,7 +93,7 @@ int lease_put_address(struct fsm_ctx *x, const char *lease_id, struct fsm_json *
 {
     char ip[IP_TEXT_MAX_BYTES + 1] = "";
     char device_id[UUID_TEXT_MAX] = "";
-    int rc = x->v->level < LEVEL_30 ? 0 : lease_address(x, lease_id, ip);
+    int rc = x->v->level < LEVEL_SESSION_CONTEXT ? 0 : lease_address(x, lease_id, ip);
     put_if_known(details, "source_address", blob_str(ip));
     if (rc == 0 && x->v->level >= LEVEL_31) {
         rc = fsm_one_text(fsm_select(x->db,
@@ -144,7 +144,7 @@ static int find_approver(struct fsm_ctx *x, const struct session_report *r, cons
                          struct session_context *c)
 {
     char resource_id[UUID_TEXT_MAX];
-    const bool grants_add_up = x->v->level >= LEVEL_31;
+    const bool grants_add_up = x->v->level >= LEVEL_ADDITIVE_GRANTS;
     struct db_stmt *st = fsm_select(x->db, APPROVER, lease_id);
     db_bind_opt(st, r->login);
     db_bind_text(st, fsm_id(&r->resource_id, resource_id));
@@ -258,7 +258,7 @@ int session_context_add(struct fsm_ctx *x, const struct session_report *r, const
 {
     struct session_context c = {.address = ""};
     char lease_id[UUID_TEXT_MAX];
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_SESSION_CONTEXT) {
         return 0;
     }
     (void)fsm_id(&r->lease_id, lease_id);

@@ -7,10 +7,10 @@
 int web_app_judge_level(struct prepare *p)
 {
     static const char *const keys[] = {"identity", "tls_verify", "sso_callbacks"};
-    for (size_t i = 0; fsm_level(p->fsm) < LEVEL_30 && i < ARRAY_SIZE(keys); i++) {
+    for (size_t i = 0; fsm_level(p->fsm) < LEVEL_WEB_APPS && i < ARRAY_SIZE(keys); i++) {
         if (mp_find(p->args, keys[i]).len > 0) {
             return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm), keys[i],
-                              (unsigned)LEVEL_30);
+                              (unsigned)LEVEL_WEB_APPS);
         }
     }
     return 0;
@@ -62,7 +62,7 @@ static struct db_stmt *bind_settings(struct db_stmt *st, const struct web_app *a
 
 int web_app_set(struct fsm_ctx *x, const char *resource_id, const struct web_app *app)
 {
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_WEB_APPS) {
         return 0;
     }
     int rc = check_settings(x, app);
@@ -110,8 +110,8 @@ void web_app_put_settings(struct fsm *f, const struct uuid *lease_id, struct buf
     }
     struct db_stmt *st = fsm_select(
         fsm_db(f),
-        fsm_level(f) >= LEVEL_30 ? SETTINGS_OF_LEASE("r.tls_verify, r.sso_callbacks")
-                                 : SETTINGS_OF_LEASE("'' AS tls_verify, '' AS sso_callbacks"),
+        fsm_level(f) >= LEVEL_WEB_APPS ? SETTINGS_OF_LEASE("r.tls_verify, r.sso_callbacks")
+                                       : SETTINGS_OF_LEASE("'' AS tls_verify, '' AS sso_callbacks"),
         fsm_id(lease_id, id));
     if (db_step(st) == 1) {
         const struct web_settings settings = {

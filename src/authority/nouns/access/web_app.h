@@ -16,9 +16,9 @@ struct web_app {
                              .sso_callbacks = (b)->sso_callbacks,  \
                              .identity = (b)->identity})
 #define WEB_APP_ASKED(keeps_)                                                                   \
-    FLAG(identity, "identity", .keeps = (keeps_), .since = LEVEL_30),                           \
-    TEXT(tls_verify, "tls_verify", .keeps = (keeps_), .none = "none", .since = LEVEL_30),       \
-    TEXT(sso_callbacks, "sso_callbacks", .keeps = (keeps_), .none = "none", .since = LEVEL_30)
+    FLAG(identity, "identity", .keeps = (keeps_), .since = LEVEL_WEB_APPS),                     \
+    TEXT(tls_verify, "tls_verify", .keeps = (keeps_), .none = "none", .since = LEVEL_WEB_APPS), \
+    TEXT(sso_callbacks, "sso_callbacks", .keeps = (keeps_), .none = "none", .since = LEVEL_WEB_APPS)
 /* SQL: columns of the resource r. */
 #define WEB_APP_COLUMNS " coalesce(r.identity, 0) AS identity, r.tls_verify, r.sso_callbacks,"
 

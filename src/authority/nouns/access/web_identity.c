@@ -91,7 +91,7 @@ int web_app_put_identity(struct db *state, const char *lease_id, bool for_kubern
     " egress_pool_members m ON m.pool_id = r.egress_pool_id WHERE " sends_identity " AND" \
     " coalesce(r.node_id, m.node_id) IS NOT NULL AND " condition
 #define SERVING_NODES_OF(x, rows, condition)             \
-    ((x)->v->level < LEVEL_31                            \
+    ((x)->v->level < LEVEL_RESOURCE_ROLES                \
          ? SERVING_NODES(rows, "r.identity = 1", condition) \
          : SERVING_NODES(rows, "(r.identity = 1 OR (r.has_roles AND r.protocol = 'kubernetes'))", condition))
 #define NODES_OF_USER(x) \
@@ -102,7 +102,7 @@ int web_app_put_identity(struct db *state, const char *lease_id, bool for_kubern
 int web_app_tell_user(struct fsm_ctx *x, const struct told_row *row)
 {
     char user[TOLD_TEXT_MAX + 1];
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_WEB_APPS) {
         return 0;
     }
     return fsm_nodes_config(x,
@@ -112,7 +112,7 @@ int web_app_tell_user(struct fsm_ctx *x, const struct told_row *row)
 int web_app_tell_all(struct fsm_ctx *x, const struct told_row *row)
 {
     (void)row;
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_WEB_APPS) {
         return 0;
     }
     const int rc = fsm_nodes_config(x, db_prepare(x->db, NODES_WITH_LEASES(x)));
@@ -161,7 +161,7 @@ static int find_resource(struct fsm *f, const char *resource, bool anonymous,
         return rc;
     }
     uuid_format(&id, ret);
-    if (fsm_level(f) >= LEVEL_30) {
+    if (fsm_level(f) >= LEVEL_WEB_APPS) {
         rc = fsm_exists(fsm_select(
             fsm_db(f), "SELECT 1 FROM organization_resources WHERE id = ? AND identity = 1", ret));
     }

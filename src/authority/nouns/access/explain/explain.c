@@ -211,7 +211,8 @@ static char *describe(const struct explanation *e, const struct access_device *d
         case ACCESS_NO_ACCOUNT:
             return xstrdup(describe_missing_account(&e->result.facts.resource, device));
         case ACCESS_USER_DISABLED:
-            return xstrdup(fsm_level(e->fsm) >= LEVEL_31 && scim_has_disabled(e->db, e->subject_id)
+            return xstrdup(fsm_level(e->fsm) >= LEVEL_SCIM &&
+                                   scim_has_disabled(e->db, e->subject_id)
                                ? "The user is disabled, because the identity provider deactivated "
                                  "the account through SCIM."
                                : "The user is disabled.");
@@ -474,9 +475,9 @@ int access_explain(struct fsm *f, const struct explain_query *query, struct mp_w
                    struct errmsg *em)
 {
     struct explanation e = {.fsm = f, .db = fsm_db(f), .query = query, .kind = SUBJECT_USER};
-    if (fsm_level(f) < LEVEL_30) {
+    if (fsm_level(f) < LEVEL_ACCESS_EXPLAIN) {
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(f), "rap access explain",
-                          LEVEL_30);
+                          LEVEL_ACCESS_EXPLAIN);
     }
     int rc = read_arguments(&e, em);
     rc = rc != 0 ? rc : find_pair(&e, em);

@@ -250,7 +250,7 @@ int explain_put_obstacles(const struct explanation *e, struct mp_writer *w)
                          "The subnet is disabled.");
         }
         rc = check_serving_nodes(&l);
-        if (fsm_level(e->fsm) < LEVEL_31 && account_needs_grant_list(&l)) {
+        if (fsm_level(e->fsm) < LEVEL_ADDITIVE_GRANTS && account_needs_grant_list(&l)) {
             put_obstacle(
                 &l, "cluster_outdated", NO_REMEDY,
                 "All authorities must be upgraded to open this account of an additional grant.");

@@ -92,7 +92,7 @@ static int add_rule(struct fsm_ctx *x, const struct subnet *subnet, struct blob 
     struct access_rule rule;
     char quoted[QUOTED_MAX];
     int rc = access_rule_parse(text, &rule, &em);
-    if (rc == 0 && rule.ipv6 && x->v->level < LEVEL_31) {
+    if (rc == 0 && rule.ipv6 && x->v->level < LEVEL_SUBNET_IPV6) {
         rc = errmsg_set(&em, -ERR_INVALID, "IPv6 rules require an upgrade of all authorities");
     }
     if (rc != 0) {
@@ -165,7 +165,7 @@ static bool find_rule_outside(struct blob rules, const char *network6, struct bl
 
 int grant_rules_check_ipv6(struct fsm_ctx *x)
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_SUBNET_IPV6) {
         return 0;
     }
     /* The temporary grant of an approval is left out, because it cannot be edited. */

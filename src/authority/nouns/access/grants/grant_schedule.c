@@ -10,7 +10,7 @@ int grant_make_zone_rule(struct prepare *p, struct blob hours, struct blob *ret)
         /* An authority of release 0.2.0 could not decode a longer text. From LEVEL_31 on, the handler explains a malformed one. */
         int64_t until_ms;
         const bool too_long = hours.len > GRANT_HOURS_MAX_BYTES_30 &&
-                              (fsm_level(p->fsm) < LEVEL_31 ||
+                              (fsm_level(p->fsm) < LEVEL_TIME_ZONES ||
                                grant_hours(hours, blob_str(""), p->now_ms, &until_ms) >= 0);
         return too_long ? prepare_too_long(p, "hours", GRANT_HOURS_MAX_BYTES_30) : 0;
     }
@@ -21,9 +21,9 @@ int grant_make_zone_rule(struct prepare *p, struct blob hours, struct blob *ret)
                           rc == -ERR_INVALID ? "grant_schedule_invalid" : "time_zone_data_missing");
         return rc;
     }
-    if (fsm_level(p->fsm) < LEVEL_31) {
+    if (fsm_level(p->fsm) < LEVEL_TIME_ZONES) {
         return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm),
-                          "a time zone in --hours", (unsigned)LEVEL_31);
+                          "a time zone in --hours", (unsigned)LEVEL_TIME_ZONES);
     }
     *ret = blob_str(rule);
     return 0;
@@ -39,7 +39,8 @@ static bool schedule_is_valid(const struct fsm_ctx *x, const struct grant_create
     }
     const size_t len = grant_hours_with_colon(b->hours, text).len;
     return b->zone_rule.len > 0 ||
-           (len <= GRANT_HOURS_MAX_BYTES_30 && (x->v->level >= LEVEL_31 || len == b->hours.len));
+           (len <= GRANT_HOURS_MAX_BYTES_30 &&
+            (x->v->level >= LEVEL_OFFSET_WITHOUT_COLON || len == b->hours.len));
 }
 
 int grant_schedule_check(struct fsm_ctx *x, const struct grant_create *b)
@@ -53,7 +54,7 @@ int grant_schedule_check(struct fsm_ctx *x, const struct grant_create *b)
 
 int grant_store_zone_rule(struct fsm_ctx *x, struct blob zone_rule, const char *id)
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_TIME_ZONES) {
         return 0;
     }
     struct db_stmt *st = fsm_select(

@@ -35,7 +35,7 @@ static bool is_login(unsigned level, struct blob text)
     if (!ssh_login_is_valid(text) || !has_valid_start(text)) {
         return false;
     }
-    return level >= LEVEL_30 ||
+    return level >= LEVEL_DOMAIN_LOGINS ||
            (text.len <= SSH_LOGIN_MAX_BYTES_29 && memchr(text.data, '\\', text.len) == NULL);
 }
 
@@ -64,7 +64,7 @@ static int check_logins(struct fsm_ctx *x, const struct grant_create *b, const c
     char protocol[PROTOCOL_MAX_BYTES + 1];
     int rc = load_protocol(x, resource, protocol);
     const enum protocol_family family = protocol_family(blob_str(protocol));
-    const bool has_roles = x->v->level >= LEVEL_31 &&
+    const bool has_roles = x->v->level >= LEVEL_RESOURCE_ROLES &&
                            (b->pattern.len > 0 || family != FAMILY_OTHER);
     size_t from = 0;
     for (size_t i = 0; rc == 0 && i <= text.len; i++) {
@@ -352,7 +352,7 @@ int grant_terms_check(struct fsm_ctx *x, const struct grant_create *b, enum gran
 
 static int add_role_terms(struct fsm_ctx *x, const struct grant_terms *t, const char *id)
 {
-    if (x->v->level < LEVEL_31 || t->role_terms == 0) {
+    if (x->v->level < LEVEL_RESOURCE_ROLES || t->role_terms == 0) {
         return 0;
     }
     struct db_stmt *st = fsm_select(

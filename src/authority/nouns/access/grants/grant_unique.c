@@ -25,7 +25,7 @@ struct grant_ids {
 static struct db_stmt *select_same_target(struct fsm_ctx *x, const struct grant_create *b,
                                           const struct grant_terms *t, struct grant_ids *ids)
 {
-    const bool level_30 = x->v->level >= LEVEL_30;
+    const bool level_30 = x->v->level >= LEVEL_SEVERAL_GRANTS;
     struct db_stmt *st = db_prepare(
         x->db, level_30
                    ? SAME_TARGET("id, name, ssh_logins", " AND coalesce(selector, '') = ?7 AND"
@@ -52,7 +52,7 @@ static struct db_stmt *select_same_target(struct fsm_ctx *x, const struct grant_
 static int accounts_distinguish(struct fsm_ctx *x, const struct grant_create *b,
                                 const struct grant_terms *t)
 {
-    if (x->v->level < LEVEL_31 || blob_equal(b->subject_kind, blob_str("network"))) {
+    if (x->v->level < LEVEL_ADDITIVE_GRANTS || blob_equal(b->subject_kind, blob_str("network"))) {
         return 0;
     }
     return b->pattern.len > 0 ? 1
@@ -129,5 +129,8 @@ int grant_check_unique(struct fsm_ctx *x, const struct grant_create *b, const st
         return rc <= 0 ? rc : check_accounts(x, b, t, change);
     }
     rc = fsm_one_text(select_same_target(x, b, t, &ids), id, sizeof id);
-    return rc <= 0 ? rc : refuse_duplicate(x, x->v->level >= LEVEL_30 ? id : "GRANT", blob_str(""));
+    if (rc <= 0) {
+        return rc;
+    }
+    return refuse_duplicate(x, x->v->level >= LEVEL_SEVERAL_GRANTS ? id : "GRANT", blob_str(""));
 }

@@ -13,19 +13,20 @@ static const struct {
      " NULL AS clipboard, NULL AS access_rules, NULL AS name, NULL AS selector, NULL AS"
      " parent_grant_id, NULL AS reviewers_team_id, NULL AS wireguard, NULL AS role_terms FROM "
      "access_grants) "},
-    {LEVEL_31, " access_grants ", " (SELECT *, NULL AS role_terms FROM access_grants) "},
+    {LEVEL_RESOURCE_ROLES, " access_grants ",
+     " (SELECT *, NULL AS role_terms FROM access_grants) "},
     {LEVEL_30, " organization_resources ",
      " (SELECT *, NULL AS purpose, NULL AS labels, NULL AS self_service, NULL AS record, NULL AS"
      " has_roles FROM organization_resources) "},
-    {LEVEL_31, " organization_resources ",
+    {LEVEL_RESOURCE_ROLES, " organization_resources ",
      " (SELECT *, NULL AS has_roles FROM organization_resources) "},
     {LEVEL_30, " admin_devices ",
      " (SELECT *, NULL AS expires_at, NULL AS organization_id, NULL AS gateway_node_id FROM"
      " admin_devices) "},
     {LEVEL_29, " nodes ", " (SELECT *, NULL AS device_id FROM nodes) "},
-    {LEVEL_29, " teams ", " (SELECT NULL AS id, NULL AS name WHERE 0) "},
-    {LEVEL_29, " team_members ", " (SELECT NULL AS team_id, NULL AS user_id WHERE 0) "},
-    {LEVEL_29, " idp_people ", " (SELECT NULL AS user_id, NULL AS joined WHERE 0) "},
+    {LEVEL_TEAMS, " teams ", " (SELECT NULL AS id, NULL AS name WHERE 0) "},
+    {LEVEL_TEAMS, " team_members ", " (SELECT NULL AS team_id, NULL AS user_id WHERE 0) "},
+    {LEVEL_SSO, " idp_people ", " (SELECT NULL AS user_id, NULL AS joined WHERE 0) "},
 };
 
 static void complete_tables(const struct db_view *base, const char *sql, struct buf *out)

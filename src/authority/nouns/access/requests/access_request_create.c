@@ -291,7 +291,7 @@ int access_request_admit_lease(struct fsm_ctx *x, const char *user_id, const cha
                                const char *resource_id, const char *grant_id)
 {
     char name[RESOURCE_TEXT_MAX + 1], loss[LOSS_TEXT_MAX] = "";
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_ACCESS_REQUESTS) {
         return 0;
     }
     int rc = check_earlier_requests(x, user_id, login, resource_id);
@@ -318,7 +318,7 @@ int access_request_admit_lease(struct fsm_ctx *x, const char *user_id, const cha
 
 int access_request_lease_pending(struct fsm_ctx *x, const char *lease_id)
 {
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_ACCESS_REQUESTS) {
         return 0;
     }
     const int rc = access_rule_set(x->v->level)->insert_lease_request(x, lease_id);

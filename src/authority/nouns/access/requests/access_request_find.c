@@ -210,7 +210,7 @@ struct db_stmt *access_requests_pending(struct db *db, unsigned level, int64_t n
 {
     /* clang-format off */
     struct db_stmt *st = db_prepare(
-        db, level >= LEVEL_30
+        db, level >= LEVEL_ACCESS_REQUESTS
                 ? WITH_REVIEWER_TEAMS(level, PENDING_REQUESTS)
                 : "SELECT l.id, coalesce(u.login, 'A node') AS login, r.name, NULL AS account, NULL AS duration,"
                   " NULL AS reason, NULL AS notify FROM service_channel_leases l JOIN organization_resources r ON"

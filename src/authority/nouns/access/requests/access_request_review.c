@@ -149,7 +149,7 @@ static int insert_temporary_grant(struct fsm_ctx *x, const char *id, int64_t unt
     db_bind_opt(st, x->actor_id);
     db_bind_int(st, x->now_ms);
     int rc = db_run(st);
-    if (rc == 0 && x->v->level >= LEVEL_31) {
+    if (rc == 0 && x->v->level >= LEVEL_RESOURCE_ROLES) {
         rc = db_run(fsm_select(x->db,
                                "UPDATE access_grants AS t SET role_terms = (SELECT role_terms FROM"
                                " access_grants WHERE id = t.parent_grant_id) WHERE id = ?",

@@ -204,7 +204,7 @@ bool access_requests_overdue(struct db *db, int64_t now_ms, int64_t settled_ms)
 /* Returns 1 and the status if the lease has an open request. */
 static int find_lease_request(struct fsm_ctx *x, const char *lease_id, char ret_status[16])
 {
-    return x->v->level < LEVEL_30
+    return x->v->level < LEVEL_ACCESS_REQUESTS
                ? 0
                : fsm_one_text(fsm_select(x->db,
                                          "SELECT status FROM access_requests WHERE id = ? AND"
@@ -251,7 +251,7 @@ int access_request_lease_moved(struct fsm_ctx *x, const char *lease_id)
 
 int access_request_audit_lease(struct fsm_ctx *x, const char *lease_id, struct fsm_json *j)
 {
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_ACCESS_REQUESTS) {
         return 0;
     }
     struct db_stmt *st = fsm_select(
