@@ -306,12 +306,13 @@ int fsm_backlog_review_approvals(struct fsm_ctx *x, const struct lease_row *leas
 
 bool backlog_is_pending(struct fsm *f)
 {
-    return fsm_level(f) >= LEVEL_31 && fsm_exists(db_prepare(f->db, "SELECT 1 FROM backlog")) == 1;
+    return fsm_level(f) >= LEVEL_BACKLOG &&
+           fsm_exists(db_prepare(f->db, "SELECT 1 FROM backlog")) == 1;
 }
 
 bool backlog_has_task(struct fsm *f, enum backlog_task task)
 {
-    if (fsm_level(f) < LEVEL_31) {
+    if (fsm_level(f) < LEVEL_BACKLOG) {
         return false;
     }
     struct db_stmt *st = db_prepare(f->db, "SELECT 1 FROM backlog WHERE task = ?");
@@ -321,8 +322,9 @@ bool backlog_has_task(struct fsm *f, enum backlog_task task)
 
 int64_t backlog_count_jobs(struct fsm *f)
 {
-    return fsm_level(f) < LEVEL_31 ? 0
-                                   : fsm_number(db_prepare(f->db, "SELECT count(*) FROM backlog"));
+    return fsm_level(f) < LEVEL_BACKLOG
+               ? 0
+               : fsm_number(db_prepare(f->db, "SELECT count(*) FROM backlog"));
 }
 
 bool backlog_has_request(struct fsm *f, const struct uuid *request_id)
@@ -335,7 +337,7 @@ bool backlog_has_request(struct fsm *f, const struct uuid *request_id)
 
 int fsm_backlog_find_object(struct fsm_ctx *x, const char *id, struct backlog_object *ret)
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_BACKLOG) {
         return 0;
     }
     struct db_stmt *st = fsm_select(

@@ -257,39 +257,39 @@ const struct reference reference_rules[] = {
     RULE(USER, "access_grants", "subject_id", CALL, KEEP, STEPWISE(end_grants), .only = "subject_kind = 'user'"),
     RULE(USER, "team_members", "user_id", DELETE, KEEP, ),
     RULE(USER, "admin_role_bindings", "user_id", DELETE, KEEP, ),
-    RULE(USER, "policy_former_users", "user_id", DELETE, KEEP, .since = LEVEL_31),
-    RULE(USER, "policy_former_members", "user_id", DELETE, KEEP, .since = LEVEL_31),
+    RULE(USER, "policy_former_users", "user_id", DELETE, KEEP, .since = LEVEL_FORMER_POLICY_USERS),
+    RULE(USER, "policy_former_members", "user_id", DELETE, KEEP, .since = LEVEL_FORMER_POLICY_USERS),
     KEPT(USER, "access_sessions", "user_id", ),
-    KEPT(USER, "scim_directories", "spared_user_id", .since = LEVEL_31),
-    KEPT(USER, "cluster_peer_users", "user_id", .since = LEVEL_31), /* fsm_peering_users_follow deletes the row */
+    KEPT(USER, "scim_directories", "spared_user_id", .since = LEVEL_SCIM),
+    KEPT(USER, "cluster_peer_users", "user_id", .since = LEVEL_PEER_USERS), /* fsm_peering_users_follow deletes the row */
 
     /* A revoked client node keeps its device id, which tells it from a host. A token checks its device when it is used. */
     RULE(DEVICE, "service_channel_leases", "device_id", CALL, CALL, .call = end_device_leases),
     RULE(DEVICE, "nodes", "device_id", CALL, CALL, .call = end_client_nodes, .only = "enrollment_status = 'enrolled'"),
     KEPT(DEVICE, "node_join_tokens", "device_id", ),
-    KEPT(OTHER, "admin_devices", "rule_id", .since = LEVEL_31), /* robot_rule.h: the login ends with the rule */
+    KEPT(OTHER, "admin_devices", "rule_id", .since = LEVEL_JOB_LOGIN), /* robot_rule.h: the login ends with the rule */
 
     RULE(TEAM, "access_grants", "subject_id", CALL, KEEP, STEPWISE(end_grants), .only = "subject_kind = 'team'"),
     RULE(TEAM, "access_grants", "reviewers_team_id", CALL, KEEP, STEPWISE(forget_reviewers)),
     RULE(TEAM, "team_members", "team_id", DELETE, KEEP, ),
     RULE(TEAM, "cluster_peer_teams", "team_id", DELETE, KEEP,
          .loss = "'the export to peer ' || (SELECT name FROM cluster_peers WHERE id = r.peer_id)"),
-    RULE(TEAM, "policy_former_members", "team_id", DELETE, KEEP, .since = LEVEL_31),
+    RULE(TEAM, "policy_former_members", "team_id", DELETE, KEEP, .since = LEVEL_FORMER_POLICY_USERS),
 
     /* These rules apply when a peering ends. The peer's own row stays longer, to inform the other cluster. */
     RULE(PEER, "admin_users", "peer_id", CALL, KEEP, STEPWISE(delete_guests)),
     RULE(PEER, "teams", "peer_id", CALL, KEEP, .call = delete_guest_teams),
     RULE(PEER, "cluster_peer_teams", "peer_id", DELETE, KEEP, ),
-    KEPT(PEER, "cluster_peer_users", "peer_id", .since = LEVEL_31), /* these rows follow the teams */
+    KEPT(PEER, "cluster_peer_users", "peer_id", .since = LEVEL_PEER_USERS), /* these rows follow the teams */
 
     /* Accounts and bans belong to the issuer and outlive the provider (identity/oidc/account.h). */
     RULE(IDP, "admin_devices", "idp_id", CALL, KEEP, STEPWISE(end_sso_logins)),
-    RULE(IDP, "admin_login_codes", "idp_id", CALL, KEEP, .call = delete_robot_rules, .since = LEVEL_31),
+    RULE(IDP, "admin_login_codes", "idp_id", CALL, KEEP, .call = delete_robot_rules, .since = LEVEL_JOB_LOGIN),
     RULE(IDP, "teams", "idp_id", CALL, KEEP, STEPWISE(detach_teams)),
-    RULE(IDP, "node_join_tokens", "idp_id", CALL, KEEP, .call = revoke_join_tokens, .since = LEVEL_31),
+    RULE(IDP, "node_join_tokens", "idp_id", CALL, KEEP, .call = revoke_join_tokens, .since = LEVEL_OIDC_JOIN),
     RULE(IDP, "idp_sightings", "idp_id", DELETE, KEEP, ),
-    RULE(IDP, "scim_directories", "idp_id", DELETE, KEEP, .since = LEVEL_31),
-    KEPT(IDP, "scim_resources", "idp_id", .since = LEVEL_31), /* fsm_scim_expire deletes them in steps */
+    RULE(IDP, "scim_directories", "idp_id", DELETE, KEEP, .since = LEVEL_SCIM),
+    KEPT(IDP, "scim_resources", "idp_id", .since = LEVEL_SCIM), /* fsm_scim_expire deletes them in steps */
     KEPT(IDP, "idp_people", "idp_id", ),
 
     /* fsm_node_shut_out marks the membership, identities and roles of a revoked node as ended, and bans its key. */
@@ -321,7 +321,7 @@ const struct reference reference_rules[] = {
     RULE(NODE, "cluster_memberships", "node_id", DELETE, KEEP, ),
     RULE(NODE, "node_mesh_settings", "node_id", DELETE, KEEP, ),
     RULE(NODE, "workload_places", "ref", DELETE, KEEP, .only = "kind = 'node'"),
-    RULE(NODE, "workload_data", "node_id", DELETE, KEEP, .since = LEVEL_31),
+    RULE(NODE, "workload_data", "node_id", DELETE, KEEP, .since = LEVEL_WORKLOAD_DATA),
     RULE(NODE, "workload_node_starts", "node_id", DELETE, KEEP, ),
     RULE(NODE, "node_releases", "node_id", DELETE, KEEP, ),
     RULE(NODE, "rollout_nodes", "node_id", DELETE, KEEP, ),
@@ -357,7 +357,7 @@ const struct reference reference_rules[] = {
     RULE(RESOURCE, "service_channel_leases", "resource_id", CALL, KEEP, .call = end_leases),
     OPEN_REQUESTS_END(RESOURCE, "resource_id", KEEP),
     KEPT(RESOURCE, "access_sessions", "resource_id", ),
-    KEPT(RESOURCE, "admin_devices", "exit_resource_id", .since = LEVEL_31), /* or the gateway would resolve the device's names */
+    KEPT(RESOURCE, "admin_devices", "exit_resource_id", .since = LEVEL_WIREGUARD_EXITS), /* or the gateway would resolve the device's names */
 
     RULE(NETWORK, "vpn_connection_route_policies", "vpn_connection_id", DELETE, KEEP, ),
     RULE(NETWORK, "access_grants", "subject_id", CALL, KEEP, .call = end_grants, .only = "subject_kind = 'network'"),
@@ -369,7 +369,7 @@ const struct reference reference_rules[] = {
 
     RULE(WORKLOAD, "rollouts", "workload_id", CALL, KEEP, .call = delete_rollouts),
     RULE(WORKLOAD, "workload_revisions", "workload_id", DELETE, KEEP, ),
-    RULE(WORKLOAD, "workload_data", "workload_id", DELETE, KEEP, .since = LEVEL_31),
+    RULE(WORKLOAD, "workload_data", "workload_id", DELETE, KEEP, .since = LEVEL_WORKLOAD_DATA),
     RULE(WORKLOAD, "workload_node_starts", "workload_id", DELETE, KEEP, ),
     RULE(WORKLOAD, "workload_places", "workload_id", DELETE, KEEP, ),
 
@@ -393,7 +393,7 @@ const struct reference reference_rules[] = {
     /* Records of the past. An id that no longer exists matches nothing. */
     KEPT(OTHER, "access_sessions", "lease_id", ),
     KEPT(OTHER, "access_requests", "lease_id", ), /* The end of the lease ends the request. */
-    KEPT(OTHER, "backlog", "object_id", .since = LEVEL_31),
+    KEPT(OTHER, "backlog", "object_id", .since = LEVEL_BACKLOG),
     KEPT(OTHER, "mesh_routes", "intent_id", ),
     KEPT(OTHER, "policy_objects", "object_id", ),
     KEPT(OTHER, "rollout_places", "ref", ),

@@ -207,7 +207,7 @@ static int apply_rules(struct fsm_ctx *x, enum object_kind kind, struct referenc
             continue;
         }
         int rc = 0;
-        if (e.rule->stepwise && x->v->level >= LEVEL_31) {
+        if (e.rule->stepwise && x->v->level >= LEVEL_BACKLOG) {
             rc = may_remain ? 0 : apply_rule_stepwise(x, e, resumes);
         } else if (!resumes) {
             rc = apply_rule(x, &e);

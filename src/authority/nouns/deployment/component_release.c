@@ -16,7 +16,8 @@
 
 bool component_release_is(const struct fsm_ctx *x, const struct release_manifest *m)
 {
-    return x->v->level >= LEVEL_30 && !blob_equal(m->component, blob_str(RELEASE_OF_NODE));
+    return x->v->level >= LEVEL_COMPONENT_RELEASES &&
+           !blob_equal(m->component, blob_str(RELEASE_OF_NODE));
 }
 
 static int count_files(struct fsm_ctx *x, bool components_only, int64_t *ret)
@@ -31,7 +32,7 @@ static int count_files(struct fsm_ctx *x, bool components_only, int64_t *ret)
 int release_check_file_count(struct fsm_ctx *x, const struct release_manifest *m)
 {
     int64_t files = 0;
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_COMPONENT_RELEASES) {
         return 0;
     }
     const int rc = count_files(x, false, &files);
@@ -227,11 +228,11 @@ int component_release_add(struct fsm_ctx *x, const struct release_add *b,
     struct errmsg em = ERRMSG_INIT;
     const bool has_commands = m->migrations.count > 0;
     int rc = release_check_component(m, name, &em);
-    if (rc == 0 && has_commands && x->v->level < LEVEL_31) {
+    if (rc == 0 && has_commands && x->v->level < LEVEL_SIGNED_COMMANDS) {
         rc = errmsg_set(&em, -ERR_INVALID,
                         "a release with --migrate or --preflight requires schema level %d: upgrade "
                         "all authorities first",
-                        LEVEL_31);
+                        LEVEL_SIGNED_COMMANDS);
     }
     if (rc != 0) {
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(component_release_invalid), "%s", em.text);
@@ -254,7 +255,7 @@ int component_release_add(struct fsm_ctx *x, const struct release_add *b,
 static int find_component(struct fsm_ctx *x, const char *id, char ret[NAME_MAX_BYTES + 1])
 {
     ret[0] = '\0';
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_COMPONENT_RELEASES) {
         return 0;
     }
     const int rc = fsm_one_text(
@@ -288,7 +289,7 @@ int component_release_refuse(struct fsm_ctx *x, const char *id)
 
 int component_release_halt_rollouts(struct fsm_ctx *x, const char *id)
 {
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_COMPONENT_RELEASES) {
         return 0;
     }
     return db_run(fsm_select(

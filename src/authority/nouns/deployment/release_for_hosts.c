@@ -13,11 +13,11 @@
 
 int release_for_hosts(struct fsm *f, uint64_t running, uint64_t below, struct buf *out)
 {
-    if (fsm_level(f) < LEVEL_29) {
+    if (fsm_level(f) < LEVEL_RELEASES) {
         return -ERR_NOT_FOUND;
     }
     struct db *db = fsm_db(f);
-    struct db_stmt *st = db_prepare(db, fsm_level(f) >= LEVEL_30
+    struct db_stmt *st = db_prepare(db, fsm_level(f) >= LEVEL_PRUNED_RELEASES
                                             ? RELEASES_FOR_HOSTS(ABOVE_FLOORS_OF("pruned_releases"))
                                             : RELEASES_FOR_HOSTS(""));
     db_bind_int(st, (int64_t)running);
@@ -79,11 +79,11 @@ static bool release_has_file(const struct release_manifest *m, struct blob sha25
 
 bool release_blocks(struct fsm *f, const char *version, struct blob sha256)
 {
-    if (fsm_level(f) < LEVEL_29) {
+    if (fsm_level(f) < LEVEL_RELEASES) {
         return false;
     }
     struct db *db = fsm_db(f);
-    if (fsm_level(f) >= LEVEL_30 &&
+    if (fsm_level(f) >= LEVEL_PRUNED_RELEASES &&
         fsm_exists(fsm_select(db, "SELECT 1 FROM pruned_releases WHERE blocked AND version = ?",
                               version)) != 0) {
         return true;

@@ -131,12 +131,13 @@ static int judge_batch(struct prepare *p, const void *body)
 }
 
 COMMAND(workload_apply_batch, IN_CLUSTER, WIDENS, .judge = judge_batch,
-        .asked = {ASKED(workload_apply_batch, workload, apply_batch, FRESH(batch_id),
-                        LIST(names, "names"), LIST(manifests, "manifests"),
-                        LIST(placements, "placements"), FLAG(rollout, "rollout"),
-                        LIST(canary, "canary"), LIST(rings, "ring"), NUMBER(at_most, "at_most"),
-                        TIME(window_ms, "window"), TIME(watch_ms, "watch"),
-                        FLAG(allow_data_rollback, "allow_data_rollback", .since = LEVEL_31))});
+        .asked = {
+            ASKED(workload_apply_batch, workload, apply_batch, FRESH(batch_id),
+                  LIST(names, "names"), LIST(manifests, "manifests"),
+                  LIST(placements, "placements"), FLAG(rollout, "rollout"), LIST(canary, "canary"),
+                  LIST(rings, "ring"), NUMBER(at_most, "at_most"), TIME(window_ms, "window"),
+                  TIME(watch_ms, "watch"),
+                  FLAG(allow_data_rollback, "allow_data_rollback", .since = LEVEL_WORKLOAD_DATA))});
 int fsm_workload_apply_batch(struct fsm_ctx *x, const struct workload_apply_batch *b)
 {
     if (!is_well_formed(b)) {

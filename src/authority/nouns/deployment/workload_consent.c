@@ -383,7 +383,7 @@ int workload_consent_apply(struct fsm_ctx *x, const char *id, const struct workl
 {
     struct target t;
     bool migrates = false;
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_WORKLOAD_DATA) {
         return 0;
     }
     if (b->rollout && b->restore_data.len > 0) {
@@ -421,7 +421,7 @@ int workload_consent_return(struct fsm_ctx *x, const char *id, const char *node_
     struct target t;
     struct affected data;
     bool is_return = false;
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_WORKLOAD_DATA) {
         return 0;
     }
     release_of(from, release);
@@ -435,7 +435,7 @@ int workload_consent_return(struct fsm_ctx *x, const char *id, const char *node_
 
 int workload_consent_new_epoch(struct fsm_ctx *x)
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_WORKLOAD_DATA) {
         return 0;
     }
     return db_run(db_prepare(

@@ -23,7 +23,7 @@ static int insert_revision(struct fsm_ctx *x, const char *id, int64_t revision, 
 
 int workload_history_begin(struct fsm_ctx *x, const char *id)
 {
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_WORKLOAD_HISTORY) {
         return 0;
     }
     const int rc = fsm_exists(
@@ -42,7 +42,7 @@ static void add_field(void *data, const struct workload_change *change)
 
 int workload_history_add(struct fsm_ctx *x, const char *id, const char *cause, bool moved)
 {
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_WORKLOAD_HISTORY) {
         return 0;
     }
     struct buf changed;
@@ -154,10 +154,11 @@ static int apply_revision(struct fsm_ctx *x, const struct workload_revert *b,
 }
 
 COMMAND(workload_revert, IN_CLUSTER, WIDENS,
-        .asked = {ASKED(workload_revert, workload, revert, AT(workload_id, workloads),
-                        NUMBER(revision, "revision"),
-                        FLAG(allow_data_rollback, "allow_data_rollback", .since = LEVEL_31),
-                        TEXT(restore_data, "restore_data", .since = LEVEL_31))});
+        .asked = {
+            ASKED(workload_revert, workload, revert, AT(workload_id, workloads),
+                  NUMBER(revision, "revision"),
+                  FLAG(allow_data_rollback, "allow_data_rollback", .since = LEVEL_WORKLOAD_DATA),
+                  TEXT(restore_data, "restore_data", .since = LEVEL_WORKLOAD_DATA))});
 int fsm_workload_revert(struct fsm_ctx *x, const struct workload_revert *b)
 {
     char id[UUID_TEXT_MAX];
@@ -198,4 +199,4 @@ static int list_revisions(struct db *db, const struct query_args *args, struct m
     return query_put_page(&page, st, w, em);
 }
 
-ROWS(workload_revisions, .query = {{.level = LEVEL_30, .run = list_revisions}});
+ROWS(workload_revisions, .query = {{.level = LEVEL_WORKLOAD_HISTORY, .run = list_revisions}});

@@ -9,7 +9,8 @@
 static bool runs_only_signed_programs(const struct fsm_ctx *x, struct blob manifest)
 {
     return component_manifest_is_signed(manifest) &&
-           (x->v->level < LEVEL_31 || component_command_is_in_release(manifest, "preflight"));
+           (x->v->level < LEVEL_SIGNED_COMMANDS ||
+            component_command_is_in_release(manifest, "preflight"));
 }
 
 static int check_policy(struct fsm_ctx *x, struct blob manifest)
@@ -55,12 +56,12 @@ int workload_release_resolve(struct fsm_ctx *x, struct blob manifest, struct buf
     char reference[NAME_MAX_BYTES + 1];
     char version[NAME_MAX_BYTES + 1] = "";
     struct blob value;
-    int rc = x->v->level < LEVEL_30 ? 0 : check_policy(x, manifest);
+    int rc = x->v->level < LEVEL_COMPONENT_RELEASES ? 0 : check_policy(x, manifest);
     if (rc != 0) {
         return rc;
     }
     const enum said_type type = said_member(manifest, "release", &value);
-    if (x->v->level < LEVEL_30 || type != SAID_STRING) {
+    if (x->v->level < LEVEL_COMPONENT_RELEASES || type != SAID_STRING) {
         buf_add(out, manifest.data, manifest.len);
         return 0;
     }

@@ -9,7 +9,7 @@
 
 int workload_restart_is(struct db *db, unsigned level, const char *rollout_id)
 {
-    if (level < LEVEL_30) {
+    if (level < LEVEL_ROLLING_RESTARTS) {
         return 0;
     }
     return fsm_exists(
@@ -19,7 +19,7 @@ int workload_restart_is(struct db *db, unsigned level, const char *rollout_id)
 int workload_restart_step(struct fsm_ctx *x, const struct rollout_step *b)
 {
     char rollout[UUID_TEXT_MAX], node[UUID_TEXT_MAX];
-    if (x->v->level < LEVEL_30 || !blob_equal(b->status, blob_str("told"))) {
+    if (x->v->level < LEVEL_ROLLING_RESTARTS || !blob_equal(b->status, blob_str("told"))) {
         return 0;
     }
     /* A node that has a row was restarted already, and only has to become ready again. */

@@ -20,7 +20,7 @@
 
 int accreditation_record_privileges(struct fsm_ctx *x, const char *device_id)
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_ACCREDITED_PRIVILEGES) {
         return 0;
     }
     return db_run(fsm_select(x->db, RECORD_PRIVILEGES("1"), device_id));
@@ -52,7 +52,8 @@ static int changes_privileges(void *data, const struct told_row *row, const stru
 
 int accreditations_reconcile(struct fsm_ctx *x, struct told_mark since)
 {
-    return x->v->level >= LEVEL_31 && told_each_change(x->f, since, changes_privileges, NULL) == 1
+    return x->v->level >= LEVEL_ACCREDITED_PRIVILEGES &&
+                   told_each_change(x->f, since, changes_privileges, NULL) == 1
                ? end_outgrown_accreditations(x)
                : 0;
 }

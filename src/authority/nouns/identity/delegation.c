@@ -149,7 +149,7 @@ static bool is_caller_on_unlimited_device(const struct fsm_ctx *x, const char *u
 
 int delegation_check_reviewer(struct fsm_ctx *x, const char *user_id)
 {
-    if (x->v->level < LEVEL_31 || !x->person.delegated ||
+    if (x->v->level < LEVEL_PRIVILEGED_REVIEWERS || !x->person.delegated ||
         is_caller_on_unlimited_device(x, user_id)) {
         return 0;
     }
@@ -164,7 +164,7 @@ int delegation_check_accreditation(struct fsm_ctx *x, const char *device_id)
 {
     char user_id[UUID_TEXT_MAX] = "";
     bool within = false;
-    if (x->v->level < LEVEL_31 || !x->person.delegated) {
+    if (x->v->level < LEVEL_PRIVILEGED_REVIEWERS || !x->person.delegated) {
         return 0;
     }
     int rc = fsm_one_text(
@@ -204,7 +204,7 @@ int delegation_check_enable(struct fsm_ctx *x, const char *user_id)
 
 int delegation_record_status(struct fsm_ctx *x, const char *user_id, bool disabled)
 {
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_DISABLED_BY_DELEGATE) {
         return 0;
     }
     struct db_stmt *st = db_prepare(x->db,
@@ -218,7 +218,7 @@ int delegation_record_status(struct fsm_ctx *x, const char *user_id, bool disabl
 int delegation_overrides_disable(struct fsm_ctx *x, const char *user_id, bool *ret)
 {
     *ret = false;
-    if (x->v->level < LEVEL_30 || x->person.delegated) {
+    if (x->v->level < LEVEL_DISABLED_BY_DELEGATE || x->person.delegated) {
         return 0;
     }
     int rc = fsm_exists(fsm_select(

@@ -64,7 +64,7 @@ static int token_by_hash(struct fsm_ctx *x, struct blob hash, struct token *ret)
     }
     db_done(st);
     /* A row without a rule does not match the bytes of a public token, which prove nothing. */
-    if (rc == 1 && x->v->level >= LEVEL_31 && token_secret_is_public(hash.data)) {
+    if (rc == 1 && x->v->level >= LEVEL_OIDC_JOIN && token_secret_is_public(hash.data)) {
         rc = read_rule(x, ret);
     }
     if (rc == 0) {

@@ -41,7 +41,7 @@ static int insert_if_missing(struct fsm_ctx *x, const char *node_id)
 
 int fsm_desktop_role_sync(struct fsm_ctx *x, const char *node_id)
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_DESKTOP_ROLE) {
         return 0;
     }
     const int rc = insert_if_missing(x, node_id);
@@ -86,7 +86,7 @@ int fsm_desktop_removal_imply(struct fsm_ctx *x, const char *id)
 int fsm_desktop_removal_confirm(struct fsm_ctx *x, const char *node_id, struct blob role,
                                 char ret_id[UUID_TEXT_MAX])
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_DESKTOP_ROLE) {
         return 0;
     }
     struct db_stmt *st = fsm_select(

@@ -54,7 +54,8 @@ static int hold_role(struct fsm_ctx *x, struct blob role, const char *node_id,
                      const char *assignment_id)
 {
     const char *capability = role_capability(role);
-    if (x->v->level < LEVEL_30 || capability[0] == '\0' || !capabilities_are_enforced(x->db)) {
+    if (x->v->level < LEVEL_CAPABILITY_ENFORCEMENT || capability[0] == '\0' ||
+        !capabilities_are_enforced(x->db)) {
         return 0;
     }
     struct db_stmt *st = db_prepare(
@@ -86,7 +87,7 @@ int fsm_roles_hold(struct fsm_ctx *x, const char *node_id, struct blob capabilit
 
 int fsm_roles_release(struct fsm_ctx *x, const char *node_id)
 {
-    if (x->v->level < LEVEL_30 || !capabilities_are_enforced(x->db)) {
+    if (x->v->level < LEVEL_CAPABILITY_ENFORCEMENT || !capabilities_are_enforced(x->db)) {
         return 0;
     }
     int rc = 0;
@@ -199,7 +200,7 @@ static int switch_role(struct fsm_ctx *x, const struct uuid *node_id, struct blo
     const bool desktop = blob_equal(role, blob_str(DESKTOP_ROLE));
     if (disabled != enable && !(desktop && enable && has_disabled_adapter(x->db, n.id))) {
         /* A script that switches each listed role has switched this one under another name. */
-        if (x->v->level >= LEVEL_31 && organization.len == 0 &&
+        if (x->v->level >= LEVEL_DESKTOP_ROLE && organization.len == 0 &&
             (desktop || role_desktop_kind(role) != NULL)) {
             return fsm_doc_put(x, FSM_SQL_ROLE_30 " WHERE a.id = ?", id);
         }

@@ -18,8 +18,8 @@ typedef const char *(*add_entry)(struct split_dns *, const char *);
 
 static struct db_stmt *select_settings(struct db *state, unsigned level, const char *vpn_id)
 {
-    return fsm_select(state, level >= LEVEL_31 ? SETTINGS("v.dns_search") : SETTINGS("NULL"),
-                      vpn_id);
+    return fsm_select(
+        state, level >= LEVEL_SEARCH_DOMAINS ? SETTINGS("v.dns_search") : SETTINGS("NULL"), vpn_id);
 }
 
 /* The column is a JSON array of strings that need no escapes. */
@@ -151,7 +151,7 @@ static int check(unsigned level, struct db_stmt *row, const struct split_dns *dn
 {
     char text[SPLIT_DNS_TEXT_MAX_BYTES + 1];
     struct split_dns leased = *dns;
-    for (size_t i = 0; i < dns->domain_count && level < LEVEL_31; i++) {
+    for (size_t i = 0; i < dns->domain_count && level < LEVEL_TOP_LEVEL_DOMAINS; i++) {
         if (split_dns_is_top_level(dns->domains[i].text)) {
             return errmsg_set(
                 em, -ERR_INVALID,
@@ -194,14 +194,14 @@ static int store(struct fsm_ctx *x, const char *vpn_id, const struct split_dns *
     put_names(dns->domains, dns->domain_count, &domains);
     put_names(dns->subnet_search, dns->subnet_search_count, &search);
     struct db_stmt *st = db_prepare(
-        x->db, x->v->level >= LEVEL_31
+        x->db, x->v->level >= LEVEL_SEARCH_DOMAINS
                    ? "UPDATE vpn_connections SET dns_servers = ?1, dns_domains = ?2, dns_search = "
                      "?4 WHERE id = ?3"
                    : "UPDATE vpn_connections SET dns_servers = ?1, dns_domains = ?2 WHERE id = ?3");
     db_bind_opt(st, buf_blob(&servers));
     db_bind_opt(st, buf_blob(&domains));
     db_bind_text(st, vpn_id);
-    if (x->v->level >= LEVEL_31) {
+    if (x->v->level >= LEVEL_SEARCH_DOMAINS) {
         db_bind_opt(st, buf_blob(&search));
     }
     const int rc = db_run(st);
@@ -218,7 +218,7 @@ int fsm_vpn_dns_update(struct fsm_ctx *x, const char *vpn_id, struct mp_list ser
         .dns_servers = servers, .dns_domains = domains, .dns_search = search};
     struct errmsg em = ERRMSG_INIT;
     struct split_dns dns = {.server_count = 0};
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_SPLIT_DNS) {
         return 0;
     }
     struct db_stmt *st = select_settings(x->db, x->v->level, vpn_id);
@@ -257,8 +257,8 @@ int fsm_vpn_change_settings(struct fsm_ctx *x, const struct vpn_dns_set *b)
 COMMAND(vpn_dns_set, IN_CLUSTER, WIDENS,
         .asked = {ASKED(vpn_dns_set, vpn, set, AT(vpn_id, vpns), LIST(dns_servers, "dns_servers"),
                         LIST(dns_domains, "dns_domains"),
-                        LIST(dns_search, "dns_search", .since = LEVEL_31),
-                        TEXT(network6, "network6", .since = LEVEL_31))});
+                        LIST(dns_search, "dns_search", .since = LEVEL_SEARCH_DOMAINS),
+                        TEXT(network6, "network6", .since = LEVEL_SUBNET_IPV6))});
 int fsm_vpn_dns_set(struct fsm_ctx *x, const struct vpn_dns_set *b)
 {
     const int rc = fsm_vpn_change_settings(x, b);

@@ -12,7 +12,7 @@ int fsm_vpn_network6(struct db *state, const char *vpn_id, char out[IP6_PREFIX_T
     int64_t level = 0;
     out[0] = '\0';
     int rc = db_version(state, &level);
-    if (rc == 0 && level >= LEVEL_31) {
+    if (rc == 0 && level >= LEVEL_SUBNET_IPV6) {
         rc = fsm_one_text(
             fsm_select(state, "SELECT coalesce(network6, '') FROM vpn_connections WHERE id = ?",
                        vpn_id),

@@ -107,11 +107,13 @@ static int mark_service(struct db *state, struct db_stmt *row, struct builder *b
 static int mark_grant(struct db *state, struct db_stmt *grant, struct builder *b, uint8_t *bitmap)
 {
     int rc;
-    struct db_stmt *st = fsm_select(
-        state, b->level < LEVEL_31 ? RESOURCES_OF_GRANT("") : RESOURCES_OF_GRANT(OR_SELECTED_EXIT),
-        db_col_text(grant, "grant_id"));
+    struct db_stmt *st = fsm_select(state,
+                                    b->level < LEVEL_WIREGUARD_EXITS
+                                        ? RESOURCES_OF_GRANT("")
+                                        : RESOURCES_OF_GRANT(OR_SELECTED_EXIT),
+                                    db_col_text(grant, "grant_id"));
     db_bind_text(st, db_col_text(grant, "organization"));
-    if (b->level >= LEVEL_31) {
+    if (b->level >= LEVEL_WIREGUARD_EXITS) {
         db_bind_text(st, b->node_id);
     }
     memset(bitmap, 0, BITMAP_BYTES);
@@ -199,7 +201,8 @@ static int collect_devices(struct db *state, int64_t base, struct builder *b)
         return rc;
     }
     struct db_stmt *st = fsm_select(
-        state, b->level < LEVEL_31 ? DEVICE_ROWS("NULL") : DEVICE_ROWS("d.exit_resource_id"),
+        state,
+        b->level < LEVEL_WIREGUARD_EXITS ? DEVICE_ROWS("NULL") : DEVICE_ROWS("d.exit_resource_id"),
         b->node_id);
     while ((rc = db_step(st)) == 1 && (rc = append_device(st, base, b)) == 0) {
     }
@@ -309,4 +312,5 @@ static const struct told_way ways[] = {
     {"vpn_connections", " id dns_servers dns_domains dns_search ", tell_gateways_with_devices},
     {0},
 };
-const struct telling wireguard_telling = {.since = LEVEL_30, .cut = cut_wireguard, .ways = ways};
+const struct telling wireguard_telling = {
+    .since = LEVEL_WIREGUARD, .cut = cut_wireguard, .ways = ways};

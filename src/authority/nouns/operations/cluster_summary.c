@@ -59,22 +59,22 @@ static const struct {
     {"pending_join_requests", JOIN_PENDING_MAX, LEVEL_29,
      "SELECT count(*) FROM node_join_requests WHERE status = 'pending'"},
     {"users", USERS_MAX, LEVEL_29, "SELECT count(*) FROM admin_users"},
-    {"teams", TEAMS_MAX, LEVEL_29, "SELECT count(*) FROM teams"},
-    {"team_memberships", TEAM_MEMBERS_MAX, LEVEL_29, "SELECT count(*) FROM team_members"},
-    {"identity_providers", IDPS_MAX, LEVEL_29, "SELECT count(*) FROM idps WHERE client_id <> ''"},
-    {"platform_providers", IDP_PLATFORMS_MAX, LEVEL_31,
+    {"teams", TEAMS_MAX, LEVEL_TEAMS, "SELECT count(*) FROM teams"},
+    {"team_memberships", TEAM_MEMBERS_MAX, LEVEL_TEAMS, "SELECT count(*) FROM team_members"},
+    {"identity_providers", IDPS_MAX, LEVEL_SSO, "SELECT count(*) FROM idps WHERE client_id <> ''"},
+    {"platform_providers", IDP_PLATFORMS_MAX, LEVEL_JOB_LOGIN,
      "SELECT count(*) FROM idps WHERE client_id = ''"},
     {"resources", RESOURCES_MAX, LEVEL_29, "SELECT count(*) FROM organization_resources"},
-    {"resource_checks", RESOURCE_CHECKS_MAX, LEVEL_30,
+    {"resource_checks", RESOURCE_CHECKS_MAX, LEVEL_RESOURCE_CHECKS,
      "SELECT count(*) FROM organization_resources WHERE check_interval_ms IS NOT NULL"},
     {"grants", GRANTS_MAX, LEVEL_29, "SELECT count(*) FROM access_grants"},
     {"subnets", VPNS_MAX, LEVEL_29, "SELECT count(*) FROM vpn_connections"},
     {"pools", POOLS_MAX, LEVEL_29, "SELECT count(*) FROM egress_pools"},
     {"intents", INTENTS_MAX, LEVEL_29, "SELECT count(*) FROM cluster_route_intents"},
-    {"workloads", WORKLOADS_MAX, LEVEL_29, "SELECT count(*) FROM workloads"},
-    {"releases", RELEASES_MAX, LEVEL_29, "SELECT count(*) FROM releases WHERE number > 0"},
-    {"peers", PEERINGS_MAX, LEVEL_30, "SELECT count(name) FROM cluster_peers"},
-    {"devices_per_gateway", WIREGUARD_DEVICES_MAX, LEVEL_30,
+    {"workloads", WORKLOADS_MAX, LEVEL_WORKLOADS, "SELECT count(*) FROM workloads"},
+    {"releases", RELEASES_MAX, LEVEL_RELEASES, "SELECT count(*) FROM releases WHERE number > 0"},
+    {"peers", PEERINGS_MAX, LEVEL_PEERING, "SELECT count(name) FROM cluster_peers"},
+    {"devices_per_gateway", WIREGUARD_DEVICES_MAX, LEVEL_WIREGUARD,
      "SELECT coalesce(max(n), 0) FROM (SELECT count(*) AS n FROM admin_devices WHERE"
      " gateway_node_id IS NOT NULL AND trust_state <> 'revoked' GROUP BY gateway_node_id)"},
 };
@@ -215,7 +215,7 @@ static int put_peers(struct fsm *f, int64_t now_ms, struct mp_writer *w, struct 
 {
     struct buf page;
     struct mp_writer page_writer;
-    if (fsm_level(f) < LEVEL_30) {
+    if (fsm_level(f) < LEVEL_PEERING) {
         mp_put_array(w, 0);
         return 0;
     }

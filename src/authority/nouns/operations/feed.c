@@ -18,8 +18,8 @@
 static int put_feed_doc(struct fsm_ctx *x, const char *id)
 {
     return fsm_doc_put(x,
-                       x->v->level >= LEVEL_31 ? FSM_SQL_FEED " WHERE f.id = ?"
-                                               : FSM_SQL_FEED_30 " WHERE f.id = ?",
+                       x->v->level >= LEVEL_FEED_OPTIONS ? FSM_SQL_FEED " WHERE f.id = ?"
+                                                         : FSM_SQL_FEED_30 " WHERE f.id = ?",
                        id);
 }
 
@@ -34,7 +34,7 @@ static int audit_feed_event(struct fsm_ctx *x, const char *event, const char *id
         fsm_json_text(&j, "url", db_col_text(st, "url"));
         fsm_json_int(&j, "sent_seq", db_col_int(st, "sent_seq"));
     }
-    if (rc == 1 && x->v->level >= LEVEL_31 && !db_col_is_null(st, "token_ref")) {
+    if (rc == 1 && x->v->level >= LEVEL_FEED_OPTIONS && !db_col_is_null(st, "token_ref")) {
         fsm_json_text(&j, "token_ref", db_col_text(st, "token_ref"));
     }
     db_done(st);
@@ -81,8 +81,8 @@ static int parse_feed_url(const struct fsm_ctx *x, struct blob text, struct feed
                           struct errmsg *em)
 {
     const int rc = feed_url_parse(text, ret, em);
-    return rc == 0 && feed_is_relp(ret) && x->v->level < LEVEL_31
-               ? errmsg_set(em, -ERR_INVALID, FSM_LEVEL_TEXT, x->v->level, "RELP", LEVEL_31)
+    return rc == 0 && feed_is_relp(ret) && x->v->level < LEVEL_RELP
+               ? errmsg_set(em, -ERR_INVALID, FSM_LEVEL_TEXT, x->v->level, "RELP", LEVEL_RELP)
                : rc;
 }
 
@@ -146,9 +146,9 @@ COMMAND(feed_create, IN_CLUSTER, WIDENS,
         .asked = {ASKED(feed_create, feed, create, FRESH(feed_id), TEXT(name, "name"),
                         TEXT(url, "url"), TEXT(credential_ref, "credential_ref"), TEXT(ca, "ca"),
                         NUMBER(after_seq, "after"), FLAG(local_allowed, "local_allowed"),
-                        TEXT(framing, "framing", .since = LEVEL_31),
-                        TEXT(token_ref, "token_ref", .since = LEVEL_31),
-                        TEXT(token_header, "token_header", .since = LEVEL_31))});
+                        TEXT(framing, "framing", .since = LEVEL_FEED_OPTIONS),
+                        TEXT(token_ref, "token_ref", .since = LEVEL_FEED_OPTIONS),
+                        TEXT(token_header, "token_header", .since = LEVEL_FEED_OPTIONS))});
 
 static int store_feed_options(struct fsm_ctx *x, const struct feed_create *b, const char *id)
 {
@@ -185,7 +185,7 @@ int fsm_feed_create(struct fsm_ctx *x, const struct feed_create *b)
     db_bind_opt(st, x->actor_id);
     db_bind_int(st, x->now_ms);
     rc = db_run(st);
-    if (rc == 0 && x->v->level >= LEVEL_31) {
+    if (rc == 0 && x->v->level >= LEVEL_FEED_OPTIONS) {
         rc = store_feed_options(x, b, id);
     }
     rc = rc != 0 ? rc : audit_feed_event(x, "feed_created", id);
@@ -241,7 +241,7 @@ int fsm_feed_progress(struct fsm_ctx *x, const struct feed_progress *b)
 
 int fsm_feeds_warn_of_split(struct fsm_ctx *x)
 {
-    const int rc = x->v->level < LEVEL_30
+    const int rc = x->v->level < LEVEL_AUDIT_FEEDS
                        ? 0
                        : fsm_exists(db_prepare(x->db, "SELECT 1 FROM audit_feeds LIMIT 1"));
     if (rc <= 0) {
@@ -264,7 +264,7 @@ static void read_feed_options(struct db_stmt *st, struct audit_feed *feed)
 size_t feeds_read(struct fsm *f, struct audit_feed ret[FEEDS_MAX])
 {
     size_t count = 0;
-    if (fsm_level(f) < LEVEL_30) {
+    if (fsm_level(f) < LEVEL_AUDIT_FEEDS) {
         return 0;
     }
     struct db_stmt *st = db_prepare(
@@ -286,7 +286,7 @@ size_t feeds_read(struct fsm *f, struct audit_feed ret[FEEDS_MAX])
                   blob_str(db_col_text(st, "credential_ref")));
         text_copy(feed->ca, sizeof feed->ca, blob_str(db_col_text(st, "ca")));
         text_copy(feed->error, sizeof feed->error, blob_str(db_col_text(st, "last_error")));
-        if (fsm_level(f) >= LEVEL_31) {
+        if (fsm_level(f) >= LEVEL_FEED_OPTIONS) {
             read_feed_options(st, feed);
         }
         count += uuid_parse(db_col_text(st, "id"), &feed->id) == 0;
@@ -305,5 +305,5 @@ ROWS(feeds,
      .said = {.by_name = "SELECT id FROM audit_feeds WHERE name = ?1",
               .by_part = PART_OF("audit_feeds", "id")},
      .list = &query_named_list,
-     .query = {{.level = LEVEL_31, .all = FSM_SQL_FEED},
-               {.level = LEVEL_30, .all = FSM_SQL_FEED_30}});
+     .query = {{.level = LEVEL_FEED_OPTIONS, .all = FSM_SQL_FEED},
+               {.level = LEVEL_AUDIT_FEEDS, .all = FSM_SQL_FEED_30}});

@@ -278,7 +278,7 @@ int peering_verify_poll(struct db *db, int64_t now_ms, struct blob request,
 bool peering_poll_is_news(const struct verified_poll *v, unsigned level, int64_t now_ms)
 {
     const struct peering *p = &v->peering;
-    const bool about_addresses = level >= LEVEL_31 &&
+    const bool about_addresses = level >= LEVEL_PEER_ADDRESSES &&
                                  (p->addresses_changed_at_ms != 0 ||
                                   !blob_equal(v->poll.addresses, blob_str(p->announced_addresses)));
     return !peering_is_over(p->state) &&
@@ -303,7 +303,7 @@ const char *peering_host_silence(const struct peering *p, int64_t now_ms)
 
 static int record_addresses(struct fsm_ctx *x, const struct verified_poll *v)
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_PEER_ADDRESSES) {
         return 0;
     }
     struct db_stmt *st = fsm_select(x->db,

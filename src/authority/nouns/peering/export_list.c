@@ -190,7 +190,7 @@ int fsm_peering_lists_update(struct fsm *f)
     struct outdated_lists lists = {0};
     struct node_ids ids = {0};
     bool moved = false;
-    if (f->vars.level < LEVEL_30 || f->changes.err != 0) {
+    if (f->vars.level < LEVEL_PEERING || f->changes.err != 0) {
         return 0;
     }
     if (f->vars.level < LEVEL_31) {

@@ -587,7 +587,9 @@ int fsm_peering_users_follow(struct fsm_ctx *x, struct told_mark since)
 {
     struct changed_ids changed = {0};
     struct rosters rosters = {0};
-    int rc = x->v->level < LEVEL_31 ? 0 : told_each_change(x->f, since, note_changed_ids, &changed);
+    int rc = x->v->level < LEVEL_PEER_USERS
+                 ? 0
+                 : told_each_change(x->f, since, note_changed_ids, &changed);
     sort_and_deduplicate(&changed.peers);
     sort_and_deduplicate(&changed.users);
     for (size_t i = 0; rc == 0 && i < changed.peers.count; i++) {

@@ -492,7 +492,7 @@ int fsm_guests_apply_terms(struct fsm_ctx *x, const struct peering *p)
 int fsm_guest_refuse(struct fsm_ctx *x, const char *user_id, const char *action)
 {
     char login[NAME_MAX_BYTES + 1];
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_PEERING) {
         return 0;
     }
     const int rc = fsm_one_text(
@@ -509,7 +509,7 @@ int fsm_guest_refuse(struct fsm_ctx *x, const char *user_id, const char *action)
 int fsm_guest_team_refuse(struct fsm_ctx *x, const char *team_id)
 {
     char name[NAME_MAX_BYTES + 1];
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_PEERING) {
         return 0;
     }
     const int rc = fsm_one_text(

@@ -128,7 +128,7 @@ static int prepare_row(struct fsm_ctx *x, const struct accepted *a)
 
 static int store_home_addresses(struct fsm_ctx *x, const char *id, struct blob addresses)
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_PEER_ADDRESSES) {
         return 0;
     }
     struct db_stmt *st = fsm_select(

@@ -303,7 +303,7 @@ int fsm_peering_warn_of_split(struct fsm_ctx *x)
 {
     char names[PEERINGS_MAX * (PEER_NAME_MAX + 2)], text[sizeof names + 256];
     struct mp_writer w;
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_PEERING) {
         return 0;
     }
     const int rc = fsm_one_text(
@@ -382,7 +382,7 @@ int fsm_peer_status(struct fsm_ctx *x, const struct peer_status *b)
                           "the reported state does not apply to a peering that is %s",
                           peering_state_name(p.state));
     }
-    if (!p.is_host && x->v->level < LEVEL_31) {
+    if (!p.is_host && x->v->level < LEVEL_SILENT_PEER_HOSTS) {
         reported = PEERING_ACTIVE;
     }
     return fsm_peering_set_state(x, &p, peering_state_at(&p, reported, x->now_ms), b->detail);
@@ -400,4 +400,5 @@ ROWS(peers,
      .said = {.by_name = "SELECT id FROM cluster_peers WHERE name = ?1",
               .by_part = PART_OF(NAMED_PEERS, "id")},
      .list = &query_named_list,
-     .query = {{.level = LEVEL_31, .all = PEER_ROWS_31}, {.level = LEVEL_30, .all = PEER_ROWS}});
+     .query = {{.level = LEVEL_31, .all = PEER_ROWS_31},
+               {.level = LEVEL_PEERING, .all = PEER_ROWS}});

@@ -238,8 +238,8 @@ static int read_former_users(struct db *db, struct policy_objects *all)
 
 int policy_export(struct db *db, unsigned level, struct policy_objects *ret)
 {
-    *ret = (struct policy_objects){.has_desktop_role = level >= LEVEL_31,
-                                   .has_steps = level >= LEVEL_31};
+    *ret = (struct policy_objects){.has_desktop_role = level >= LEVEL_DESKTOP_ROLE,
+                                   .has_steps = level >= LEVEL_POLICY_STEPS};
     int rc = policy_revision(db, &ret->revision);
     for (int kind = 0; rc == 0 && kind < POLICY_KIND_COUNT; kind++) {
         rc = read_kind(db, (enum policy_kind)kind, ret);
@@ -250,5 +250,8 @@ int policy_export(struct db *db, unsigned level, struct policy_objects *ret)
         rc = rc != 0 ? rc : read_owners(db, ret);
         policy_objects_sort(ret);
     }
-    return rc == 0 && level >= LEVEL_31 ? read_former_users(db, ret) : rc;
+    if (rc != 0 || level < LEVEL_FORMER_POLICY_USERS) {
+        return rc;
+    }
+    return read_former_users(db, ret);
 }

@@ -54,7 +54,7 @@ static const struct loss_kind loss_kinds[] = {
 
 static const char *after_sql(const struct loss_kind *kind, unsigned level)
 {
-    if (level >= LEVEL_31 && kind->after_31 != NULL) {
+    if (level >= LEVEL_FORMER_POLICY_USERS && kind->after_31 != NULL) {
         return kind->after_31;
     }
     return kind->after != NULL ? kind->after : kind->before;

@@ -54,7 +54,7 @@ static struct db_stmt *select_row(struct db *db, const char *sql, enum policy_ki
 int policy_remember_departure(struct fsm_ctx *x, const struct team_member *b)
 {
     char user[UUID_TEXT_MAX], team[UUID_TEXT_MAX];
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_FORMER_POLICY_USERS) {
         return 0;
     }
     /* The condition is that of remember_user. */
@@ -71,7 +71,7 @@ int policy_remember_departure(struct fsm_ctx *x, const struct team_member *b)
 int policy_forget_departure(struct fsm_ctx *x, const struct team_member *b)
 {
     char user[UUID_TEXT_MAX], team[UUID_TEXT_MAX];
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_FORMER_POLICY_USERS) {
         return 0;
     }
     struct db_stmt *st = fsm_select(
@@ -109,7 +109,7 @@ static int forget_user(struct fsm_ctx *x, const char *id)
 
 int policy_note_role_removal(struct fsm_ctx *x, const char *user_id)
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_FORMER_POLICY_USERS) {
         return 0;
     }
     const int rc = fsm_exists(
@@ -135,7 +135,7 @@ int policy_ownership_set(struct fsm_ctx *x, struct blob policy, const struct pol
         return fsm_refuse(x, -ERR_CONFLICT, WHY_NEW(policy_object_owned),
                           "the object belongs to policy %s", owner);
     }
-    const bool tracks_user = kind == POLICY_USER && x->v->level >= LEVEL_31;
+    const bool tracks_user = kind == POLICY_USER && x->v->level >= LEVEL_FORMER_POLICY_USERS;
     if (change->digest.len == 0) {
         rc = tracks_user ? remember_user(x, name) : 0;
         return rc != 0 ? rc

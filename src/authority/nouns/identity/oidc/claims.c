@@ -103,7 +103,7 @@ static int find_person(struct db *db, unsigned level, struct vouched *v, struct 
 {
     char removed[NAME_MAX_BYTES + 1] = "";
     struct db_stmt *st;
-    if (level >= LEVEL_30) {
+    if (level >= LEVEL_ACCOUNT_ISSUERS) {
         st = account_find(db, v->idp_id, v->subject);
     } else {
         st = db_prepare(db, "SELECT user_id, coalesce(login, '') AS login FROM"
@@ -211,7 +211,7 @@ static int read_claims(struct db *db, const struct id_token *t, int64_t now_ms, 
         return errmsg_set_old(em, -ERR_DENIED, OLD_TEXT(idp_read_claims_1), "missing sub claim");
     }
     int rc = 0;
-    if (t->level >= LEVEL_30) {
+    if (t->level >= LEVEL_IDP_SETTINGS) {
         rc = read_configured_claims(db, t, ret);
         rc = rc != 0 ? rc : check_overage(db, t, ret, em);
     } else {
@@ -221,7 +221,9 @@ static int read_claims(struct db *db, const struct id_token *t, int64_t now_ms, 
     ret->has_groups = id_token_has(t, ret->groups_claim);
     ret->at_ms = id_token_time(t, "iat");
     rc = rc != 0 ? rc : find_person(db, t->level, ret, em);
-    rc = rc != 0 || t->level < LEVEL_31 ? rc : scim_check_token(db, t, now_ms, ret, em);
+    if (rc == 0 && t->level >= LEVEL_SCIM) {
+        rc = scim_check_token(db, t, now_ms, ret, em);
+    }
     read_labels(t, ret);
     if (rc == 0 && ret->device[0] != '\0') {
         return check_renewal(ret, user, em);

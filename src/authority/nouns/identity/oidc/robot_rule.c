@@ -25,7 +25,7 @@
 
 int fsm_job_refuse_credential(struct fsm_ctx *x)
 {
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_JOB_LOGIN) {
         return 0;
     }
     const int rc = fsm_exists(
@@ -266,4 +266,4 @@ ROWS(robot_rules, .large_documents = true,
               .list = "rap user show NAME",
               QUERY_IDS(RULES, "id")},
      .said = {.by_part = PART_OF(RULES, "id")},
-     .query = {{.level = LEVEL_31, .run = query_rules_of_user}});
+     .query = {{.level = LEVEL_JOB_LOGIN, .run = query_rules_of_user}});

@@ -252,7 +252,8 @@ static int check_name_and_key(struct fsm_ctx *x, const struct wireguard_add *b)
 COMMAND(wireguard_add, FOR_THEMSELF, WIDENS, .about_people = true,
         .asked = {ASKED(wireguard_add, device, add, FRESH(device_id), TEXT(name, "name"),
                         TEXT(public_key, "public_key"), TEXT(gateway, "gateway"),
-                        TIME(life_ms, "for"), TEXT(exit_node, "exit", .since = LEVEL_31))});
+                        TIME(life_ms, "for"),
+                        TEXT(exit_node, "exit", .since = LEVEL_WIREGUARD_EXITS))});
 
 int fsm_wireguard_add(struct fsm_ctx *x, const struct wireguard_add *b)
 {

@@ -7,7 +7,7 @@
 
 int wireguard_is_device(struct db *db, unsigned level, const char *device_id)
 {
-    if (level < LEVEL_30 || device_id == NULL) {
+    if (level < LEVEL_WIREGUARD || device_id == NULL) {
         return 0;
     }
     return fsm_exists(fsm_select(
@@ -16,7 +16,7 @@ int wireguard_is_device(struct db *db, unsigned level, const char *device_id)
 
 int wireguard_key_is_delegated(struct db *db, unsigned level, const char *key_hex)
 {
-    if (level < LEVEL_30) {
+    if (level < LEVEL_WIREGUARD) {
         return 0;
     }
     return fsm_exists(
@@ -210,8 +210,9 @@ int wireguard_devices_put(struct db *db, unsigned level, const struct wireguard_
 int wireguard_gateways_put(struct db *db, unsigned level, const struct wireguard_owner *owner,
                            int64_t now_ms, struct mp_writer *w)
 {
-    struct db_stmt *st = level < LEVEL_31 ? db_prepare(db, GATEWAYS(""))
-                                          : select_with_exits(db, GATEWAYS_31, owner, now_ms);
+    struct db_stmt *st = level < LEVEL_WIREGUARD_EXITS
+                             ? db_prepare(db, GATEWAYS(""))
+                             : select_with_exits(db, GATEWAYS_31, owner, now_ms);
     return put_list(db, level, st, false, now_ms, w);
 }
 

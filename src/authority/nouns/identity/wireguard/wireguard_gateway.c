@@ -31,7 +31,7 @@ static int is_gateway(struct fsm_ctx *x, const char *node_id)
 
 int fsm_wireguard_role_lost(struct fsm_ctx *x, const char *node_id)
 {
-    const int rc = x->v->level < LEVEL_30 ? 1 : is_gateway(x, node_id);
+    const int rc = x->v->level < LEVEL_WIREGUARD ? 1 : is_gateway(x, node_id);
     if (rc != 0) {
         return rc < 0 ? rc : 0;
     }
