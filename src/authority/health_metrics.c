@@ -63,7 +63,7 @@ static void put_data_copies(struct authority *a, struct prom *p)
     prom_family(
         p, PROM_GAUGE, "rap_workload_data_copies",
         "Copies of a workload's data that its nodes have set aside. Reported by the leader.");
-    if (fsm_level(a->fsm) < LEVEL_31) {
+    if (fsm_level(a->fsm) < LEVEL_WORKLOAD_DATA) {
         return;
     }
     struct db_stmt *workloads = workloads_with_data(state_db(a));
@@ -118,7 +118,7 @@ static void put_scim(struct authority *a, struct prom *p)
          "Users with a valid SSO login whom SCIM cannot match. Reported by the leader."}};
     for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
         prom_family(p, PROM_GAUGE, families[i].name, families[i].help);
-        if (fsm_level(a->fsm) < LEVEL_31) {
+        if (fsm_level(a->fsm) < LEVEL_SCIM) {
             continue;
         }
         const int64_t now_ms = authority_now_ms(a);

@@ -133,9 +133,9 @@ static int put_placements(struct pending_call *pc, struct buf *out, struct errms
     struct mp_doc d;
     char last[UUID_TEXT_MAX] = "";
     uint32_t limit = 0, count = 0;
-    if (fsm_level(pc->a->fsm) < LEVEL_29) {
+    if (fsm_level(pc->a->fsm) < LEVEL_CONFIG_COPIES) {
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(pc->a->fsm),
-                          "config placement", (unsigned)LEVEL_29);
+                          "config placement", (unsigned)LEVEL_CONFIG_COPIES);
     }
     int rc = call_read_args(pc->a, buf_blob(&pc->args), &texts, &args, em);
     if (rc == 0) {

@@ -17,7 +17,7 @@ static const struct budget_rate contacts = {.burst = 30, .per_minute = 6};
 
 static bool has_peerings(const struct authority *a)
 {
-    return !a->closing && state_is_known(a) && fsm_level(a->fsm) >= LEVEL_30;
+    return !a->closing && state_is_known(a) && fsm_level(a->fsm) >= LEVEL_PEERING;
 }
 
 static void report(struct authority *a, const struct peering *p, enum peering_state state,
@@ -34,7 +34,9 @@ static void report(struct authority *a, const struct peering *p, enum peering_st
 
 static void watch_host(struct authority *a, const struct peering *p, int64_t now_ms)
 {
-    const char *silence = fsm_level(a->fsm) < LEVEL_31 ? "" : peering_host_silence(p, now_ms);
+    const char *silence = fsm_level(a->fsm) < LEVEL_SILENT_PEER_HOSTS
+                              ? ""
+                              : peering_host_silence(p, now_ms);
     const enum peering_state observed = silence[0] == '\0' ? PEERING_ACTIVE : PEERING_UNREACHABLE;
     const enum peering_state state = peering_state_at(p, observed, now_ms);
     const char *detail = state == PEERING_UNREACHABLE ? silence : "";
@@ -154,7 +156,7 @@ static bool routes_of(const struct peering *p, struct peer_routes *ret)
 static bool lacks_listed_addresses(const struct authority *a, const struct peering *p)
 {
     struct peer_list_view view;
-    return fsm_level(a->fsm) >= LEVEL_31 && p->announced_addresses[0] == '\0' &&
+    return fsm_level(a->fsm) >= LEVEL_PEER_ADDRESSES && p->announced_addresses[0] == '\0' &&
            peer_list_parse(p->list, &view) == 0 && view.list.addresses.len > 0;
 }
 

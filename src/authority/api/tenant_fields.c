@@ -168,7 +168,7 @@ int tenant_filter_answer(const struct method *m, unsigned level, struct blob doc
     char answer[ANSWER_NAME_MAX];
     const char *name = m->answer != NULL ? m->answer : m->name;
     (void)snprintf(answer, sizeof answer, "%.*s", (int)strcspn(name, "."), name);
-    struct filter f = {.unscoped = level < LEVEL_30 && m->kind == METHOD_CHANGE &&
+    struct filter f = {.unscoped = level < LEVEL_TENANT_ISOLATION && m->kind == METHOD_CHANGE &&
                                    tenant_view_applies(m->right)};
     mp_reader_init(&f.in, doc);
     mp_writer_init(&f.out, out);

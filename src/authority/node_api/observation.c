@@ -175,7 +175,7 @@ static struct observation *observe(struct authority *a)
         observe_workload(a, t);
     }
     db_done(st);
-    if (fsm_level(a->fsm) < LEVEL_30) {
+    if (fsm_level(a->fsm) < LEVEL_RESOURCE_CHECKS) {
         return o;
     }
     st = resources_checked(state_db(a));

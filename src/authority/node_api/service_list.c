@@ -106,7 +106,7 @@ static void put_workload(struct listing *l, const char *type, struct db_stmt *ro
 static void put_workloads_of_role(struct listing *l, const struct role_kind *k)
 {
     uint32_t before = l->count;
-    if (fsm_level(l->a->fsm) >= LEVEL_29) {
+    if (fsm_level(l->a->fsm) >= LEVEL_WORKLOADS) {
         struct db_stmt *st = workloads_of_role(state_db(l->a), k->name, l->id);
         while (db_step(st) == 1) {
             put_workload(l, k->name, st);
@@ -146,7 +146,7 @@ static void put_roles(struct listing *l)
 
 static void put_other_workloads(struct listing *l)
 {
-    if (fsm_level(l->a->fsm) < LEVEL_29) {
+    if (fsm_level(l->a->fsm) < LEVEL_WORKLOADS) {
         return;
     }
     struct db_stmt *st = workloads_of_node(state_db(l->a), l->id);
@@ -208,7 +208,8 @@ int64_t service_states_encode(struct authority *a, const struct live_node *n, st
 {
     struct fsm_json record;
     buf_init(ret, SERVICE_STATES_MAX_BYTES);
-    if (fsm_level(a->fsm) < LEVEL_31 || !n->heard || strcmp(n->committed, "stale") == 0) {
+    if (fsm_level(a->fsm) < LEVEL_SERVICE_STATES || !n->heard ||
+        strcmp(n->committed, "stale") == 0) {
         return 0;
     }
     fsm_json_begin(&record);

@@ -263,7 +263,7 @@ void service_live_role(struct authority *a, const struct uuid *node_id,
     }
     *ret = (struct service_status){.state = SERVICE_STOPPED};
     set_status(ret, SERVICE_STOPPED, "no workload implements this role");
-    if (fsm_level(a->fsm) < LEVEL_29) {
+    if (fsm_level(a->fsm) < LEVEL_WORKLOADS) {
         return;
     }
     uuid_format(node_id, id);

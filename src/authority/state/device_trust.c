@@ -53,7 +53,7 @@ int device_trust_get(struct db *db, unsigned level, const struct step_up_device 
     char key[HEX32];
     char network[NETWORK_TEXT_MAX];
     network_of(device->address, network);
-    struct db_stmt *st = fsm_select(db, level >= LEVEL_30 ? TRUST : TRUST_29,
+    struct db_stmt *st = fsm_select(db, level >= LEVEL_DEVICE_NETWORKS ? TRUST : TRUST_29,
                                     fsm_hex(device->key, key));
     db_bind_text(st, network);
     int rc = db_step(st);
@@ -79,7 +79,7 @@ int device_trust_note_network(struct db *db, unsigned level, const struct step_u
     char key[HEX32];
     char network[NETWORK_TEXT_MAX];
     network_of(device->address, network);
-    if (level < LEVEL_30 || network[0] == '\0') {
+    if (level < LEVEL_DEVICE_NETWORKS || network[0] == '\0') {
         return 0;
     }
     struct db_stmt *st = fsm_select(

@@ -53,7 +53,7 @@ int fsm_policy_note_command(struct fsm_ctx *x, const void *body)
     const struct method *m = command_of(x->cmd->kind)->asked[0].method;
     const struct msg_desc *d = cmd_body_desc(x->cmd->kind);
     enum policy_kind kind = POLICY_USER;
-    if (x->v->level < LEVEL_30 || m == NULL ||
+    if (x->v->level < LEVEL_POLICY_AS_CODE || m == NULL ||
         (m != METHOD(user, remove) && policy_method_find(blob_str(m->name), &kind) == NULL)) {
         return 0;
     }

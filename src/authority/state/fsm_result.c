@@ -58,14 +58,14 @@ void fsm_warn(struct fsm_ctx *x, const char *fmt, ...)
 
 const char *fsm_refusal_audit_detail(const struct fsm_ctx *x)
 {
-    return x->v->level < LEVEL_30 ? x->refusal.old : x->refusal.reason;
+    return x->v->level < LEVEL_REFUSAL_REASONS ? x->refusal.old : x->refusal.reason;
 }
 
 void fsm_refusal_put_stored(struct fsm_ctx *x)
 {
     struct mp_doc d;
     mp_doc_begin(&x->doc, &d);
-    if (x->v->level < LEVEL_30) {
+    if (x->v->level < LEVEL_REFUSAL_REASONS) {
         mp_doc_str(&x->doc, &d, "detail", x->refusal.old);
     } else {
         mp_doc_str(&x->doc, &d, "reason", x->refusal.reason);

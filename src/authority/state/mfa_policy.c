@@ -51,7 +51,7 @@ static int is_required(struct db *db, unsigned level, const char *user_id, bool 
         (void)mfa_policy_parse(blob_str(db_col_text(st, "policy")), &policy);
         (void)right_parse(blob_str(db_col_text(st, "role")), &role);
         const bool covered = strcmp(db_col_text(st, "role"), PRIVILEGE_REVIEWER) == 0
-                                 ? level >= LEVEL_31 && policy == MFA_REQUIRED
+                                 ? level >= LEVEL_PRIVILEGED_REVIEWERS && policy == MFA_REQUIRED
                                  : policy_covers(policy, role);
         required = required || covered;
     }
@@ -64,7 +64,7 @@ int mfa_status_get(struct db *db, unsigned level, const char *user_id, struct mf
 {
     struct mfa_status status = {.required = false};
     char factor[32];
-    if (level < LEVEL_30) {
+    if (level < LEVEL_MFA_POLICY) {
         *ret = status;
         return 0;
     }

@@ -54,7 +54,7 @@ static int write_settling(struct fsm_ctx *x, const struct settling *s)
 int settled_time(struct db *db, unsigned level, int64_t now_ms, int64_t *ret_ms)
 {
     struct settling s = {.skipped_ms = 0};
-    const int rc = level >= LEVEL_31 ? read_settling(db, now_ms, &s) : 0;
+    const int rc = level >= LEVEL_SETTLED_TIME ? read_settling(db, now_ms, &s) : 0;
     if (rc == 0) {
         *ret_ms = now_ms - s.skipped_ms - s.skipped_earlier_ms;
     }
@@ -69,7 +69,7 @@ int fsm_settled_time_begin(struct fsm_ctx *x)
 int fsm_settled_time_advance(struct fsm_ctx *x)
 {
     struct settling s;
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_SETTLED_TIME) {
         return 0;
     }
     const int rc = read_settling(x->db, x->now_ms, &s);
@@ -87,7 +87,7 @@ static int64_t shorten_gap(int64_t *gap_ms, int64_t by_ms)
 int fsm_settled_time_set_back(struct fsm_ctx *x, int64_t ahead_ms)
 {
     struct settling s;
-    if (x->v->level < LEVEL_31) {
+    if (x->v->level < LEVEL_SETTLED_TIME) {
         return 0;
     }
     const int rc = read_settling(x->db, x->now_ms, &s);

@@ -8,7 +8,7 @@ bool step_up_applies_to_kind(unsigned level, uint64_t kind)
     if (cmd_kind_name(kind) == NULL) {
         return false;
     }
-    if (level < LEVEL_30) {
+    if (level < LEVEL_STEP_UP_BY_EFFECT) {
         return step_up_rule_29(kind)->is != WHEN_NEVER;
     }
     switch (command_of(kind)->effect.is) {
@@ -29,7 +29,7 @@ int step_up_applies(struct db *db, unsigned level, uint64_t kind, const void *bo
         *ret = false;
         return 0;
     }
-    if (level < LEVEL_30) {
+    if (level < LEVEL_STEP_UP_BY_EFFECT) {
         *ret = command_when(step_up_rule_29(kind), kind, body);
         return 0;
     }

@@ -39,7 +39,7 @@ int id_token_refuse_job(const struct id_token *t, struct errmsg *em)
 {
     const bool names_job = (id_token_has(t, "job_id") && id_token_has(t, "pipeline_id")) ||
                            (id_token_has(t, "run_id") && id_token_has(t, "repository_id"));
-    if (t->level < LEVEL_31 || !names_job || id_token_has(t, "nonce")) {
+    if (t->level < LEVEL_JOB_LOGIN || !names_job || id_token_has(t, "nonce")) {
         return 0;
     }
     return errmsg_set(em, -ERR_DENIED,

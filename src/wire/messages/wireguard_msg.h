@@ -40,7 +40,7 @@
     X(T, 5, STR, service_network, VPN_NETWORK_MAX_BYTES, MSG_REQUIRED)                          \
     X(T, 6, LIST, delegations, WIREGUARD_DELEGATIONS_MAX, 0) /* of bin: wireguard_delegation */ \
     X(T, 7, LIST, handshakes, WIREGUARD_HANDSHAKES_MAX, 0)   /* of bin: wireguard_handshake */ \
-    X(T, 8, FLAG, supports_exits, 0, MSG_SINCE(LEVEL_31))                                       \
+    X(T, 8, FLAG, supports_exits, 0, MSG_SINCE(LEVEL_WIREGUARD_EXITS))                          \
     X(T, 9, BIN, endpoint_addresses, WIREGUARD_ADDRESSES_MAX_BYTES, MSG_SINCE(LEVEL_31)) /* of the host name, 4 bytes each */
 MSG_DECLARE(wireguard_report, WIREGUARD_REPORT_FIELDS)
 

@@ -25,7 +25,7 @@
     X(T, 3, LIST, changes, POLICY_CHANGES_MAX, 0)                       \
     X(T, 4, LIST, requests, POLICY_CHANGES_MAX, 0)                      \
     X(T, 5, LIST, tests, POLICY_TESTS_MAX, 0)                           \
-    X(T, 6, FIX, part_of, 32, MSG_SINCE(LEVEL_31)) /* of a step: the hash of the whole plan */
+    X(T, 6, FIX, part_of, 32, MSG_SINCE(LEVEL_POLICY_STEPS)) /* of a step: the hash of the whole plan */
 MSG_DECLARE(policy_plan, POLICY_PLAN_FIELDS)
 
 /* After the requests, the policy owns this object. Without a digest, the policy no longer owns it. A digest of zeros means that

@@ -15,9 +15,9 @@ static int run_query(struct pending_call *pc, access_query query, struct buf *ou
     struct call_texts texts;
     struct query_args args;
     struct mp_writer w;
-    if (fsm_level(pc->a->fsm) < LEVEL_30) {
+    if (fsm_level(pc->a->fsm) < LEVEL_ACCESS_REQUESTS) {
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(pc->a->fsm), "rap access",
-                          LEVEL_30);
+                          LEVEL_ACCESS_REQUESTS);
     }
     /* Without a user, the viewer would be root on the local socket. */
     if (pc->person.len > 0 && pc->who.user[0] == '\0') {

@@ -149,9 +149,10 @@ void call_batch_apply(struct pending_call *pc)
     call_begin_prepared(&pc->prep);
     buf_fini(&pc->attachment);
     const unsigned level = fsm_level(pc->a->fsm);
-    const int rc = level >= LEVEL_31 ? rehearse_batch(pc, &em)
-                                     : errmsg_set(&em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level,
-                                                  "a request with several changes", LEVEL_31);
+    const int rc = level >= LEVEL_REQUEST_BATCHES
+                       ? rehearse_batch(pc, &em)
+                       : errmsg_set(&em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level,
+                                    "a request with several changes", LEVEL_REQUEST_BATCHES);
     if (rc != 0) {
         call_refuse(pc, rc, &em);
         return;

@@ -66,9 +66,9 @@ int authority_job_login(struct authority *a, const struct authority_call *call, 
     if (!state_is_known(a)) {
         return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
     }
-    if (fsm_level(a->fsm) < LEVEL_31) {
+    if (fsm_level(a->fsm) < LEVEL_JOB_LOGIN) {
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
-                          "logging in with the OIDC token of a CI job", LEVEL_31);
+                          "logging in with the OIDC token of a CI job", LEVEL_JOB_LOGIN);
     }
     int rc = msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c);
     rc = rc != 0 ? rc : person_check(&a->cfg.cluster_id, authority_now_ms(a), &c, hash, em);

@@ -15,7 +15,7 @@ static int authenticate(struct authority *a, struct blob args, struct scim_call 
 {
     *ret = (struct scim_directory){.idp_id = ""};
     if (msg_decode(&scim_call_desc, MSG_STRICT, args, ret_call) != 0 ||
-        fsm_level(a->fsm) < LEVEL_31) {
+        fsm_level(a->fsm) < LEVEL_SCIM) {
         return errmsg_set(em, -ERR_DENIED, "%s", SCIM_DENIED_TEXT);
     }
     const int rc = scim_directory_open(state_db(a), ret_call->provider, ret_call->token_hash, ret);
@@ -61,7 +61,7 @@ void call_scim_check(struct pending_call *pc)
 void call_scim_write(struct pending_call *pc)
 {
     struct scim_call call;
-    const int rc = fsm_level(pc->a->fsm) < LEVEL_31
+    const int rc = fsm_level(pc->a->fsm) < LEVEL_SCIM
                        ? -ERR_UNSUPPORTED
                        : msg_decode(&scim_call_desc, MSG_STRICT, buf_blob(&pc->args), &call);
     if (rc != 0) {
