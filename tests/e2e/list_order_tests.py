@@ -1,7 +1,7 @@
 """The order, filters and totals of lists."""
 
 from access_tests import offer
-from lib import USAGE, expect, free_port, items, releases, run_rap, wait_until
+from lib import USAGE, expect, free_port, items, run_rap, wait_until
 from services import Person
 from upgrading import make_leader, old_cluster, upgrade, wait_for_the_level
 
@@ -45,7 +45,7 @@ def test_lists_are_sorted_filtered_and_counted(env):
 
 
 def test_a_list_is_paged_across_authorities_of_two_releases(env):
-    c = old_cluster(env, releases()[-1], authorities=2, nodes=0)
+    c = old_cluster(env, "87c776b1", authorities=2, nodes=0)
     old, new = c.a1, c.a2
     created = ["t10", "t2", "t1", "t3"]
     for name in created:

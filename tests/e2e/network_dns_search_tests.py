@@ -6,7 +6,7 @@ import signal
 import subprocess
 
 from doctor_tests import doctor
-from lib import OK, clean_env, expect, items, releases, wait_until
+from lib import OK, clean_env, expect, items, wait_until
 from netns import ip
 from network_dns_tests import LAB, LOCAL, OFFICE, Server, expect_answer, lookup, notes_of, publish, set_resolvers, start_site
 from network_tests import FAR
@@ -162,8 +162,8 @@ def check_short_names(c, root):
     wait_until(lambda: "new.example" not in run("cat", "/etc/resolv.conf"), "the search domain to go with the tunnel")
 
 
-def test_programs_of_the_last_release_keep_the_domains_that_they_understand(env):
-    old = env.release(releases()[-1])
+def test_programs_of_87c776b1_keep_the_domains_that_they_understand(env):
+    old = env.release("87c776b1")
     c = start_office(env, "--domain", "internal", "--domain", "corp.example", "--search", "lab.example")
 
     def check(what):

@@ -11,7 +11,7 @@ import termios
 
 from access_request_tests import create_teams, pending, read_until
 from access_tests import offer
-from lib import DEGRADED, DENIED, OK, expect, free_port, items, releases, wait_until
+from lib import DEGRADED, DENIED, OK, expect, free_port, items, wait_until
 from pg import Postgres, binary
 from secret_tests import keep_secret
 from services import Person, spawn
@@ -53,10 +53,10 @@ def check_following(env, admin, auditor, user):
 
     screen, terminal = pty.openpty()
     termios.tcsetwinsize(terminal, (24, 80))
-    old = spawn(env, [env.release(releases()[-1]), "session", "watch", session["id"], "--data-dir", admin.dir],
+    old = spawn(env, [env.release("87c776b1"), "session", "watch", session["id"], "--data-dir", admin.dir],
                 stdout=terminal, stderr=subprocess.PIPE)
     said = old.communicate(timeout=30)[1]
-    expect(old.returncode == OK and b"has no output" in said, "the last release's player skips the events", said)
+    expect(old.returncode == OK and b"has no output" in said, "the player of 0.2.0 skips the events", said)
     os.close(terminal)
     os.close(screen)
 

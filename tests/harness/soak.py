@@ -95,7 +95,7 @@ def fuzz(session):
 def packages(session):
     """Builds the packages on a fresh Debian 12 and a fresh Debian 13, and tests them and the bundle there."""
     sudo = [] if os.geteuid() == 0 else ["sudo"]
-    session.prepare("Builds of earlier releases", ["tools/build_releases"])
+    session.prepare("Builds of earlier releases", ["tools/build_releases", "--soak"])
     portable = ["--portable", "build-package"] if session.check("Bundles", ["./dev", "package", "--portable"]) else []
     if portable and session.check("Packaging", ["./dev", "package"]):
         session.root_suite("The .rpm and releases on this machine's system, which has rpm and the workers' libraries",

@@ -7,7 +7,7 @@ import subprocess
 import tarfile
 
 from hosts import expect, init, join, newest_deb, token, wait_until
-from lib import NotRun, release_program, releases
+from lib import NotRun, release_program
 
 PROGRAMS = "/var/lib/rap.programs"
 BUILD_LINE = re.compile(rb"(rap-build: number=)(\d{14})( version=)\d")
@@ -216,12 +216,12 @@ def test_a_release_updates_the_programs_of_the_portable_package(t):
     forward_and_back(t, a1, lambda major: [later_bundle(t, bundle, major)])
 
 
-def test_a_release_updates_a_host_of_the_last_release_once_root_has_anchored_it(t):
+def test_a_release_updates_a_host_of_87c776b1_once_root_has_anchored_it(t):
     if t.root is not None:
-        raise NotRun("the last release is packaged for this machine's own system, not for --root")
+        raise NotRun("the release is packaged for this machine's own system, not for --root")
     a1, n1 = t.boot("a1", "n1")
     a1.install(t.deb)
-    n1.install(newest_deb(os.path.dirname(release_program(releases()[-1]))))
+    n1.install(newest_deb(os.path.dirname(release_program("87c776b1"))))
     init(a1)
     text = token(a1, "--auto-approve")
     join(n1, text)
