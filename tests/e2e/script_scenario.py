@@ -17,6 +17,7 @@ import subprocess
 from lib import CHECKOUT, OK, Result, clean_env, expect, free_port, parse_json, releases, wait_until
 from oidc_profiles import PROFILES, ProfileProvider, SigningKey
 from pg import ADMIN, postgres
+from platform_issuer import GITLAB_CLAIMS, PlatformIssuer
 from services import Echo, Web, spawn
 from upgrading import LoopbackCluster, wait_for_the_level
 
@@ -151,7 +152,7 @@ class Stage:
         self.env, self.cluster = env, LoopbackCluster(env)
         self.provider = ProfileProvider(env, PROFILES["dex"], SigningKey(env))
         self.values = {"echo": Echo(env).target, "web": f"http://127.0.0.1:{Web(env).port}", "issuer": self.provider.issuer,
-                       "hosts": self.cluster.folder}
+                       "platform": PlatformIssuer(env, GITLAB_CLAIMS).url, "hosts": self.cluster.folder}
         self.values |= {name: f"127.0.0.1:{free_port()}" for name in ("api", "b_api", "closed")}
         self.values |= {name: self.cluster.add(name).address for name in NODES}
 

@@ -28,8 +28,10 @@ NOT_PLAYED = {
     "is run by another program": "ssh-server keys, peer poll",
     "needs an sshd that it may reconfigure": "ssh-server on, ssh-server off, session watch",
     "needs rap-net and a network namespace": "names, kept, disconnect, device add, device config, device gateways, device mine, "
-                                             "device remove, device renew",
-    "needs a login through an identity provider": "idp test, user readmit, user unlink",
+                                             "device remove, device renew, device wireguard add, device wireguard config, "
+                                             "device wireguard gateways, device wireguard list, device wireguard remove, "
+                                             "device wireguard renew",
+    "needs a login through an identity provider": "idp test, sso test, user readmit, user unlink",
     "needs the desktop workers": "workspace check, workspace close, workspace consumers, workspace control, workspace forget, "
                                  "workspace mailbox, workspace open, workspace preflight, workspace probe",
     "needs a node that runs as root": "workload approve",
