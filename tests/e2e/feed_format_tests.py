@@ -2,50 +2,16 @@
 
 import base64
 import datetime
-import http.server
 import json
 import os
-import threading
 
 from audit_feed_tests import create_hostile_event, expect_whole_log, has_hostile_event, wait_logged_failure
 from lib import USAGE, expect, wait_until
 from syslog_feed_tests import feeds, serve
+from syslog_servers import Collector
 
 TOKEN = "c2VjcmV0-7f3a-9d41"
 LONG_TOKEN = "ey" + "Jh0.b_-G" * 384
-
-
-class Collector:
-    """Keeps the requests of each path. /moved redirects to a path that would accept, and /hangs never answers."""
-
-    def __init__(self, env):
-        self.requests, ended = {}, threading.Event()
-        collector = self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_POST(self):
-                body = self.rfile.read(int(self.headers["Content-Length"] or 0))
-                collector.requests.setdefault(self.path[1:], []).append((self.headers, body.decode()))
-                if self.path == "/hangs":
-                    ended.wait()
-                self.send_response(307 if self.path == "/moved" else 202)
-                self.send_header("Location", "/elsewhere")
-                self.end_headers()
-
-            def log_message(self, *_):
-                pass
-
-        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.url = f"http://127.0.0.1:{server.server_port}"
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        env.at_end += [ended.set, server.shutdown]
-
-    def header(self, path, name):
-        """The values that the header had in any request."""
-        return {value for headers, _ in self.requests[path] for value in headers.get_all(name, [])}
-
-    def bodies(self, path):
-        return [body for _, body in self.requests[path]]
 
 
 def start_with_secrets(env, files):
@@ -58,6 +24,7 @@ def start_with_secrets(env, files):
 
 
 def expect_not_stored(node, *secrets):
+    node.stop()
     paths = [node.log_path] + [os.path.join(folder, name) for folder, _, names in os.walk(node.dir) for name in names]
     for path in filter(os.path.isfile, paths):
         with open(path, "rb") as f:

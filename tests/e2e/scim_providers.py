@@ -1,6 +1,8 @@
 """A SCIM client, and the requests that Entra ID and Okta send according to their documentation. No real tenant was used."""
 
 import collections
+import dataclasses
+import hashlib
 import http.client
 import json
 import socket
@@ -8,9 +10,10 @@ import time
 import urllib.parse
 import uuid
 
-from browser import ANYBODY
+from browser import ANYBODY, Browser, b64
 from console_tests import NAME
 from lib import expect, parse_json
+from oidc_profiles import PROFILES, ProfileProvider
 
 CORE, MESSAGES = "urn:ietf:params:scim:schemas:core:2.0:", "urn:ietf:params:scim:api:messages:2.0:"
 ENTERPRISE = "urn:ietf:params:scim:schemas:extension:enterprise:2.0:User"
@@ -211,3 +214,54 @@ def run_okta(scim):
     expect(scim.members(group_id) == {first}, "a full push")
     expect(group_id in [g["id"] for g in scim.ok(200, "GET", "Groups")["Resources"]], "the list of groups")
     scim.ok(204, "DELETE", path)
+
+
+class EveryUser(dict):
+    """For ProfileProvider.users: any redirect URI is registered, and leads to one user."""
+
+    def __init__(self, name):
+        super().__init__()
+        self.name = name
+
+    def __contains__(self, _uri):
+        return True
+
+    def __missing__(self, _uri):
+        return self.name
+
+
+class Directory:
+    """A simulated provider with SCIM on. Its name is its type, and its one group is mapped to the team of that name."""
+
+    def __init__(self, env, admin, name, key):
+        self.env, self.admin, self.name = env, admin, name
+        profile = PROFILES[name]
+
+        def claims(login, scopes):
+            return profile.claims(login, scopes) | {"oid": self.external_id(login)}
+        self.provider = ProfileProvider(env, dataclasses.replace(profile, claims=claims, client_auth="none"), key)
+        admin.ok("sso", "create", name, "--type", name, "--issuer", self.provider.issuer, "--client-id", "rap")
+        admin.ok("team", "create", name, "--from", name, "--group", profile.group)
+        self.token = admin.ok("sso", "set", name, "--scim", "on")["scim_token"]
+
+    def external_id(self, login):
+        return str(uuid.uuid5(uuid.NAMESPACE_DNS, login)) if self.name == "entra" else login.encode().hex()
+
+    def scim(self, port, **options):
+        return Scim(port, self.name, self.token, **options)
+
+    def provision(self, scim, login):
+        """Returns the user's path."""
+        return "Users/" + scim.create("Users", user(f"{login}@corp.example", self.external_id(login)))
+
+    def log_in_at_console(self, login, port):
+        """Sends the requests of the web console. Returns its device."""
+        browser, verifier, redirect = Browser(self.env.folder, port), "v" * 43, f"https://127.0.0.1:{port}/"
+        nonce = hashlib.sha256(f"rap-oidc-device\n{browser.cluster_id}\n{browser.key.public.hex()}\n".encode()).digest()
+        self.provider.users = EveryUser(login)
+        _, location = self.provider.authorize({"redirect_uri": redirect, "scope": "openid profile", "state": "s", "nonce": b64(nonce),
+                                               "code_challenge": b64(hashlib.sha256(verifier.encode()).digest())})
+        code = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(location).query))["code"]
+        seen = browser.ask("POST", "/v1/login/provider", {"idp": self.name, "code": code, "verifier": verifier, "redirect": redirect})
+        expect(seen[0] == 200 and browser.ask("GET", "/v1/person")[0] == 200, "a login at the console", seen)
+        return browser

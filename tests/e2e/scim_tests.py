@@ -1,18 +1,15 @@
 """SCIM over HTTP, and the access that it ends. admin_scim_test covers the forms of requests."""
 
-import dataclasses
 import getpass
 import glob
-import hashlib
 import os
 import subprocess
 import threading
 import time
-import urllib.parse
 import uuid
 
 from access_tests import CUT_S, offer
-from browser import Browser, b64
+from browser import Browser
 from computer_tests import Computer
 from console_tests import NAME
 from idp_tests import Terminal
@@ -21,52 +18,17 @@ from lib import DENIED, OK, expect, free_port, in_parallel, wait_until
 from namespace_sockets import call_in, connect
 from network_tests import FAR
 from oidc_profile_tests import run_through_provider
-from oidc_profiles import PROFILES, ProfileProvider, SigningKey
+from oidc_profiles import SigningKey
 from peering_tests import accept, make_offer, open_session, start_cluster
-from scim_providers import ACTIVATE, DEACTIVATE, OKTA_AGENT, PASSWORD, Scim, group, patch, run_entra, run_okta, user
+from scim_providers import ACTIVATE, DEACTIVATE, OKTA_AGENT, PASSWORD, Directory, EveryUser, Scim, group, patch, run_entra, run_okta, user
 from services import Echo, Sshd, talk
 from wireguard_gateway_tests import API_PORT, DB, Cluster as GatewayCluster, Device, expect_echo, expect_reset
 
 BODY_MAX, IN_PROGRESS_MAX = 4 << 20, 16
 
 
-class EveryUser(dict):
-    """For ProfileProvider.users: any redirect URI is registered, and leads to one user."""
-
-    def __init__(self, name):
-        super().__init__()
-        self.name = name
-
-    def __contains__(self, _uri):
-        return True
-
-    def __missing__(self, _uri):
-        return self.name
-
-
-class Company:
-    """A simulated provider with SCIM on. Its name is its type, and its one group is mapped to the team of that name."""
-
-    def __init__(self, env, admin, name, key):
-        self.env, self.admin, self.name = env, admin, name
-        profile = PROFILES[name]
-
-        def claims(login, scopes):
-            return profile.claims(login, scopes) | {"oid": self.external_id(login)}
-        self.provider = ProfileProvider(env, dataclasses.replace(profile, claims=claims, client_auth="none"), key)
-        admin.ok("sso", "create", name, "--type", name, "--issuer", self.provider.issuer, "--client-id", "rap")
-        admin.ok("team", "create", name, "--from", name, "--group", profile.group)
-        self.token = admin.ok("sso", "set", name, "--scim", "on")["scim_token"]
-
-    def external_id(self, login):
-        return str(uuid.uuid5(uuid.NAMESPACE_DNS, login)) if self.name == "entra" else login.encode().hex()
-
-    def scim(self, port, **options):
-        return Scim(port, self.name, self.token, **options)
-
-    def provision(self, scim, login):
-        """Returns the user's path."""
-        return "Users/" + scim.create("Users", user(f"{login}@corp.example", self.external_id(login)))
+class Company(Directory):
+    """Its users also log in with the CLI."""
 
     def try_login(self, laptop, login, address):
         self.provider.users = EveryUser(login)
@@ -81,18 +43,6 @@ class Company:
         rc, said = self.try_login(computer.terminal, login, address)
         expect(rc == OK, f"{login} to log in", said)
         return computer
-
-    def log_in_at_console(self, login, port):
-        """Sends the requests of the web console. Returns its device."""
-        browser, verifier, redirect = Browser(self.env.folder, port), "v" * 43, f"https://127.0.0.1:{port}/"
-        nonce = hashlib.sha256(f"rap-oidc-device\n{browser.cluster_id}\n{browser.key.public.hex()}\n".encode()).digest()
-        self.provider.users = EveryUser(login)
-        _, location = self.provider.authorize({"redirect_uri": redirect, "scope": "openid profile", "state": "s", "nonce": b64(nonce),
-                                               "code_challenge": b64(hashlib.sha256(verifier.encode()).digest())})
-        code = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(location).query))["code"]
-        seen = browser.ask("POST", "/v1/login/provider", {"idp": self.name, "code": code, "verifier": verifier, "redirect": redirect})
-        expect(seen[0] == 200 and browser.ask("GET", "/v1/person")[0] == 200, "a login at the console", seen)
-        return browser
 
 
 def start_site(env):
@@ -179,7 +129,7 @@ def test_scim_serves_entra_id_and_okta_within_its_limits(env):
     clients = entra.scim(follower.api_port), okta.scim(follower.api_port, agent=OKTA_AGENT)
     seen = in_parallel(2, clients, lambda scim: scim.send("POST", "Users", user("late")))
     expect([response.status for response in seen] == [503, 429], "the statuses that the providers retry without a quorum", seen)
-    follower.stop()
+    c.stop_all()
     for path in filter(os.path.isfile, glob.glob(f"{c.folder}/**", recursive=True)):
         with open(path, "rb") as f:
             data = f.read()

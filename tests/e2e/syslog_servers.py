@@ -1,8 +1,10 @@
-"""A real rsyslog and a real HAProxy, as the receivers of audit feeds."""
+"""A real rsyslog, a real HAProxy and an HTTP collector, as the receivers of audit feeds."""
 
+import http.server
 import json
 import os
 import shutil
+import threading
 
 from audit_feed_tests import server_certificate
 from lib import expect, free_port, wait_until
@@ -108,3 +110,36 @@ class Haproxy(Server):
 
     def start(self):
         self.run(self.config, "-db")
+
+
+class Collector:
+    """Keeps the requests of each path. /moved redirects to a path that would accept, and /hangs never answers."""
+
+    def __init__(self, env):
+        self.requests, ended = {}, threading.Event()
+        collector = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                body = self.rfile.read(int(self.headers["Content-Length"] or 0))
+                collector.requests.setdefault(self.path[1:], []).append((self.headers, body.decode()))
+                if self.path == "/hangs":
+                    ended.wait()
+                self.send_response(307 if self.path == "/moved" else 202)
+                self.send_header("Location", "/elsewhere")
+                self.end_headers()
+
+            def log_message(self, *_):
+                pass
+
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.url = f"http://127.0.0.1:{server.server_port}"
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        env.at_end += [ended.set, server.shutdown]
+
+    def header(self, path, name):
+        """The values that the header had in any request."""
+        return {value for headers, _ in self.requests[path] for value in headers.get_all(name, [])}
+
+    def bodies(self, path):
+        return [body for _, body in self.requests[path]]

@@ -32,8 +32,8 @@ class DeviceOwner(Laptop):
     def confirm(self, *args):
         return self.ok(*args, "--password-file", os.path.join(self.home, "password"))
 
-    def add_device(self, name):
+    def add_device(self, name, *options):
         """Returns the path of the configuration file."""
         path = os.path.join(self.home, f"{name}.conf")
-        self.confirm("device", "add", name, "--wireguard", "--file", path)
+        self.confirm("device", "add", name, "--wireguard", "--file", path, *options)
         return path
