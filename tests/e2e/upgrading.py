@@ -14,14 +14,16 @@ CLONE_NEWNET = 0x40000000
 FIRST_RELEASE = {"node": "9e0db4a", "token": "9e0db4a", "role": "9e0db4a", "group": "9e0db4a",
                  "organization": "9e0db4a", "resource": "9e0db4a", "user": "abb2254", "device": "abb2254",
                  "grant": "abb2254", "team": "c5a8116a", "workload": "c5a8116a", "vpn": "c5a8116a",
-                 "peer": "87c776b1", "feed": "87c776b1", "access": "87c776b1", "release": "87c776b1"}
+                 "peer": "87c776b1", "feed": "87c776b1", "access": "87c776b1", "release": "87c776b1",
+                 "sso": "76be9ee4"}
 # Fields that change when a process restarts or a subnet's standby gateway takes over.
 VOLATILE = {"node": {"last_seen_at", "last_heartbeat_at", "health_status", "agent_version", "load"},
             "workload": {"state", "running_count"},
-            "vpn": {"owner_node_id", "owner_name", "token", "owned_at", "cause"},
+            "vpn": {"owner_node_id", "owner_name", "token", "owned_at", "cause", "state", "detail"},
             "device": {"last_handshake_at", "last_endpoint"},
             "peer": {"synced_at", "stale_at", "state", "detail"},
-            "feed": {"sent_seq", "sent_at", "behind"}}
+            "feed": {"sent_seq", "sent_at", "behind"},
+            "sso": {"scim_request_at"}}
 
 
 def has(commit, noun):
@@ -112,6 +114,38 @@ def is_kept(before, now):
     return before == now
 
 
+def reaches(user, resource):
+    r = user.rap("connect", resource, "--stdio", stdin="hello\n")
+    return r.rc == OK and r.out == "hello\n"
+
+
+class Feature:
+    """Creates objects of one kind with the release, in the deployment `d`."""
+
+    def __init__(self, d):
+        self.d, self.env, self.c = d, d.env, d.c
+
+    def expect_access(self):
+        """Uses the objects and changes nothing, so it can run after each step of an upgrade."""
+
+    def expect_changes(self, via):
+        """Changes the objects once, and checks the effect."""
+        raise NotImplementedError
+
+    def open_sessions(self):
+        """Returns the sessions that must survive a rolling upgrade, by description. Each echoes its input."""
+        return {}
+
+    def expect_sessions(self, upgraded):
+        """Checks the open sessions that do not echo, after the upgrade of a node."""
+
+    def install(self, node):
+        """Replaces the other programs on the host of a stopped node with those beside `node.rap`."""
+
+    def restored(self, lost_dir):
+        """Does what the manual asks for after a restore on a new host."""
+
+
 class Deployment:
     """The objects that a release created in a cluster, as far as it has them, and the checks that they still work.
 
@@ -166,6 +200,9 @@ class Deployment:
     def open_sessions(self):
         """Returns the sessions that must survive a rolling upgrade, by description. Each echoes its input."""
         return {"Ana's session": self.ana.start("connect", "echo", "--stdio")}
+
+    def expect_sessions(self, upgraded):
+        """A subclass checks its other open sessions here, after the upgrade of a node."""
 
     def install(self, node, program):
         """Puts a version on the host of a stopped node."""
