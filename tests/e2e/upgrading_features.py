@@ -1,35 +1,38 @@
-"""The kinds of objects that release 87c776b1 introduced, for the upgrade tests.
+"""The deployments with every kind of object that the releases since 87c776b1 have, for the upgrade tests.
 
-Each class creates its objects with the release. `expect_access` uses them and changes nothing, so it can run after each
-step of an upgrade. `expect_changes` changes them once, and checks the effect."""
+upgrading_identity.py and upgrading_proxies.py have further kinds."""
 
+import hashlib
 import json
 import os
+import pathlib
+import re
 import shutil
 import subprocess
+import zipfile
 
 from access_tests import offer
 from audit_feed_tests import KEY, Webhook
 from computer_tests import Computer
 from lib import LIBC, OK, NotRun, expect, free_port, items, wait_until
 from netns import Net, ip
+from oidc_profiles import SigningKey
 from peering_tests import start_cluster
 from policy_tests import write
 from releasing import Signers
+from scim_providers import ACTIVATE, DEACTIVATE, Directory, group, patch
 from services import Echo, Person
-from ssh_recording_tests import ACCOUNT, SECRET, finished, last_session, played, recording_host
-from upgrading import CLONE_NEWNET, Deployment, audit_hashes, has
-from wireguard_gateway_tests import Device, command_of
+from ssh_recording_tests import ACCOUNT, SECRET, finished, played, recording_host
+from syslog_servers import Collector, Rsyslog
+from upgrading import CLONE_NEWNET, Deployment, Feature, audit_hashes, has, reaches
+from upgrading_identity import AwaitedApproval, CiJobs, PrunedUser, PublicJoinToken, TimeZones, TrustedDevice
+from upgrading_proxies import KubernetesGroups, PostgresDatabase
+from wireguard_gateway_tests import Device, command_of, serve_echo
 from wireguard_user import DeviceOwner
-from workload_release_tests import SHOP, archive, wait_log, wait_update
-from workload_tests import apply
+from workload_release_tests import SHOP, archive, release, wait_log, wait_update
+from workload_tests import apply, manifest
 
 DESKTOP_WORKERS = ("can_run_rdp_worker", "can_run_vnc_worker")
-
-
-def reaches(user, resource):
-    r = user.rap("connect", resource, "--stdio", stdin="hello\n")
-    return r.rc == OK and r.out == "hello\n"
 
 
 def enter_namespace(env, space):
@@ -40,21 +43,6 @@ def enter_namespace(env, space):
     home = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
     env.at_end.insert(0, lambda: enter(home))
     enter(os.open(f"/run/netns/{space}", os.O_RDONLY))
-
-
-class Feature:
-    def __init__(self, d):
-        self.d, self.env, self.c = d, d.env, d.c
-
-    def open_sessions(self):
-        """Returns the sessions that must survive a rolling upgrade, by description. Each echoes its input."""
-        return {}
-
-    def install(self, node):
-        """Replaces the other programs on the host of a stopped node with those beside `node.rap`."""
-
-    def restored(self, lost_dir):
-        """Does what the manual asks for after a restore on a new host."""
 
 
 class Peers(Feature):
@@ -167,8 +155,13 @@ class Policy(Feature):
 class Phone(Device):
     """A device in a network namespace, whose configuration file exists already."""
 
-    def __init__(self, env, space, path):
+    def __init__(self, env, space, path, routes=None):
+        """`routes` replaces the file's allowed IPs, and turns IPv6 off."""
         self.space = space
+        if routes:
+            file = pathlib.Path(path)
+            text = re.sub(r"(?m)^(Address = [^,]*),.*", r"\1", file.read_text("ascii"))
+            file.write_text(re.sub(r"(?m)^AllowedIPs = .*", f"AllowedIPs = {', '.join(routes)}", text), "ascii")
         self.bring_up(env, path)
 
 
@@ -229,7 +222,7 @@ class WireGuard(Feature):
 class Recordings(Feature):
     def __init__(self, d):
         super().__init__(d)
-        if self.env.openssh:
+        if self.env.openssh and d.commit == "87c776b1":
             raise NotRun("release 0.2.0 cannot turn keyless SSH on with OpenSSH 10.4 or later")
         a1, self.shell = self.c.a1, None
         self.host = recording_host(self.env, d.server)
@@ -239,19 +232,21 @@ class Recordings(Feature):
         a1.ok("grant", "create", "--user", "sam", "--resource", "db1", "--login", ACCOUNT, "--record", "must")
         self.first = self.record(a1)
 
+    @staticmethod
+    def recorded(via):
+        return [s for s in via.get("/v1/sessions?order=newest&status=recorded")["items"] if s["resource_name"] == "db1"]
+
     def record(self, via):
         """Returns the finished session of a new command."""
-        def recorded():
-            return via.get("/v1/sessions?order=newest&status=recorded")["items"]
-        known = {s["id"] for s in recorded()}
+        known = {s["id"] for s in self.recorded(via)}
         r = self.sam.rap("ssh", f"{ACCOUNT}@db1", "-o", "BatchMode=yes", SECRET)
         expect(r.out == "42secret\n", "the command runs", r)
-        session, = wait_until(lambda: [s for s in recorded() if s["id"] not in known], "the session to be reported")
+        session, = wait_until(lambda: [s for s in self.recorded(via) if s["id"] not in known], "the session to be reported")
         return finished(via, session)
 
     def open_sessions(self):
         process = self.sam.start("ssh", f"{ACCOUNT}@db1", "-o", "BatchMode=yes", "cat")
-        session = wait_until(lambda: (s := last_session(self.c.a1))["id"] != self.first["id"] and s, "the shell to be reported")
+        session = wait_until(lambda: (s := self.recorded(self.c.a1)[0])["id"] != self.first["id"] and s, "the shell to be reported")
         self.shell = process, session
         return {"a recorded shell": process}
 
@@ -287,11 +282,10 @@ class WorkloadReleases(Feature):
 
     def __init__(self, d):
         super().__init__(d)
-        signers, self.node = Signers(self.env, self.c), d.server.name
-        self.files = []
+        self.node, self.files = d.server.name, []
         for version in ("1", "2"):
             path = archive(self.env, version)
-            self.files.append((signers.sign(path, version, "--component", "shop"), path))
+            self.files.append((d.signers.sign(path, version, "--component", "shop"), path))
         self.add_releases()
         apply(self.env, self.c.a1, SHOP % ("1", self.node))
         self.pid = wait_update(self.c.a1, "running", "1", self.node)["pid"]
@@ -313,35 +307,192 @@ class WorkloadReleases(Feature):
         wait_log(via, "shop@2 has [1][2]", node=self.node)
 
 
-class FullDeployment(Deployment):
-    """A Deployment that also has each feature above. The features share the resource "orders".
+class WorkloadData(Feature):
+    """shop@1 runs again, so the node has set the data of shop@2 aside. Each release signs a preflight and a migration.
+    The preflight of shop@3 fails."""
 
-    The cluster and the test move to the loopback interface of a network namespace, because the gateway creates
-    interfaces and firewall rules."""
+    MANIFEST = "name: shop\nrelease: shop@%s\nrun: [./bin/shop]\nnodes: [%s]\n"
 
-    def __init__(self, env, commit, c, server):
-        self.features, self.net, self.apis = [], Net(env), []
+    def __init__(self, d):
+        super().__init__(d)
+        a1, self.node = self.c.a1, d.server.name
+        for version, check in (("1", ""), ("2", ""), ("3", "exit 3")):
+            release(d.signers, version, "--preflight", "./bin/check", "--migrate", "./bin/migrate", check=check)
+        for version in "121":
+            self.apply(a1, version)
+            self.pid = wait_update(a1, "running", version, self.node)["pid"]
+        self.copy, = wait_until(lambda: a1.get("/v1/workloads/shop")["data_copies"], "the node to report the copy")
+
+    def apply(self, via, version, *more):
+        return via.cli("workload", "apply", manifest(self.env, self.MANIFEST % (version, self.node)), "--no-wait", *more)
+
+    def restored(self, lost_dir):
+        for version in "123":
+            self.c.a1.ok("release", "add", *(os.path.join(self.env.folder, name) for name in (f"{version}.release", f"shop-{version}.tar.gz")))
+
+    def expect_access(self):
+        now = wait_update(self.c.a1, "running", "1", self.node)
+        expect(now["pid"] == self.pid, "the workload of the release was not restarted", now, self.pid)
+        wait_until(lambda: [(c["name"], c["release"]) for c in self.c.a1.get("/v1/workloads/shop")["data_copies"]] ==
+                   [(self.copy["name"], "shop@2")], "the copy of the data to be listed")
+
+    def expect_changes(self, via):
+        expect((r := self.apply(via, "2", "--restore-data", self.copy["name"])).rc == OK, "the copy can be restored", r)
+        running = wait_update(via, "running", "2", self.node)
+        wait_log(via, "shop@2 has [1][2]", count=2, node=self.node)
+        self.apply(via, "3")
+        now = wait_update(via, "failed", "2", self.node)
+        expect(now["pid"] == running["pid"] and "preflight" in str(now), "the signed preflight protects the running version", now)
+
+
+class ClientDownloads(Feature):
+    def __init__(self, d):
+        super().__init__(d)
+        self.archive = pathlib.Path(self.env.folder, "client.zip")
+        with zipfile.ZipFile(self.archive, "w", zipfile.ZIP_DEFLATED) as client:  # Signing reads only these two lines.
+            client.writestr("top/rap.exe", "rap-build: number=20270101000000 version=9.9.9 system=windows-amd64 forms=1,1,1,1\n"
+                                           "rap-kind: client\n")
+        self.file = d.signers.sign(self.archive, "1.4")
+        self.c.a1.ok("release", "add", self.file, self.archive)
+
+    def restored(self, lost_dir):
+        self.c.a1.ok("release", "add", self.file, self.archive)
+
+    def offered(self):
+        return [item["sha256"] for item in self.c.a1.get("/v1/client-downloads")["items"] if item["available"]]
+
+    def expect_access(self):
+        wait_until(lambda: self.offered() == [hashlib.sha256(self.archive.read_bytes()).hexdigest()], "the client to be offered")
+
+    def expect_changes(self, via):
+        via.ok("release", "block", "rap-client@1.4", "--reason", "withdrawn", "--yes")
+        wait_until(lambda: not self.offered(), "the blocked client to be withdrawn")
+
+
+class FeedFormats(Feature):
+    """One feed uses RELP, and the other a framing and a token."""
+
+    def __init__(self, d):
+        super().__init__(d)
+        a1, self.collector, self.syslog = self.c.a1, Collector(self.env), Rsyslog(self.env, relp="relp+tcp")
+        self.syslog.start()
+        d.keep_secret("feed-token-siem", b"the-token")
+        a1.ok("feed", "create", "relp", "--url", self.syslog.url("relp"))
+        a1.ok("feed", "create", "siem", "--url", f"{self.collector.url}/siem", "--framing", "json-array",
+              "--token", "file:feed-token-siem", "--token-header", "DD-API-KEY")
+        self.expect_access()
+
+    def expect_access(self):
+        def has_all():
+            bodies = self.collector.bodies("siem") if self.collector.requests else []
+            return (logged <= {event["hash"] for body in bodies for event in json.loads(body)} and
+                    logged <= {json.loads(line)["hash"] for line in self.syslog.lines("relp")})
+        logged = set(audit_hashes(self.c.a1))
+        wait_until(has_all, "both receivers to have every audit event", 60)
+        expect(self.collector.header("siem", "DD-API-KEY") == {"the-token"}, "the feed sends its token")
+
+    def expect_changes(self, via):
+        via.ok("group", "create", "collected")
+        self.expect_access()
+
+
+class Scim(Feature):
+    """Nora and Olga have logged in through Entra ID. The provider has deactivated Olga, and removed Nora from a group."""
+
+    def __init__(self, d):
+        super().__init__(d)
+        self.port, self.entra = int(d.apis[0].rpartition(":")[2]), Directory(self.env, self.c.a1, "entra", SigningKey(self.env))
+        scim = self.entra.scim(self.port)
+        self.paths = {login: self.entra.provision(scim, login) for login in ("nora", "olga")}
+        self.consoles = {login: self.entra.log_in_at_console(login, self.port) for login in self.paths}
+        nora, self.olga = (path.removeprefix("Users/") for path in self.paths.values())
+        self.group = scim.create("Groups", group("staff", nora, self.olga, externalId=self.entra.provider.profile.group))
+        scim.ok(204, "PATCH", f"Groups/{self.group}", patch({"op": "remove", "path": f'members[value eq "{nora}"]'}))
+        scim.ok(200, "PATCH", self.paths["olga"], DEACTIVATE)
+        wait_until(lambda: not self.is_logged_in("olga"), "the deactivation to end the login")
+
+    def is_logged_in(self, login):
+        return self.consoles[login].ask("GET", "/v1/person")[0] == 200
+
+    def expect_access(self):
+        scim = self.entra.scim(self.port)
+        expect([scim.ok(200, "GET", path)["active"] for path in self.paths.values()] == [True, False], "the token reads the users")
+        expect(scim.members(self.group) == {self.olga}, "the group has its members")
+        expect(self.is_logged_in("nora") and not self.is_logged_in("olga"), "only the active user is logged in")
+
+    def expect_changes(self, via):
+        scim = self.entra.scim(self.port)
+        scim.ok(200, "PATCH", self.paths["nora"], DEACTIVATE)
+        wait_until(lambda: not self.is_logged_in("nora"), "the deactivation to end the login")
+        scim.ok(200, "PATCH", self.paths["olga"], ACTIVATE)
+        self.entra.log_in_at_console("olga", self.port)
+
+
+class ExitNodeAndIpv6(Feature):
+    """A device of the WireGuard gateway uses the serving node as its exit node. Its user also has a rule for the IPv6
+    prefix of a subnet with a private top-level domain and a search domain. No host is in that subnet."""
+
+    WEB = ("203.0.113.9", 80)
+
+    def __init__(self, d):
+        super().__init__(d)
+        a1, server = self.c.a1, d.server.name
+        ip("-n", d.net.router, "address", "add", self.WEB[0], "dev", "lo")
+        serve_echo(self.env, d.net.router, *self.WEB)
+        a1.ok("node", "role", "add", server, "vpn-exit", "--yes")
+        a1.ok("subnet", "create", "out", "--network", "internet", "--node", server)
+        a1.ok("subnet", "create", "dual", "--network", "10.40.0.0/16", "--network", "fd00:40::/64", "--node", server,
+              "--dns", "10.40.0.2", "--domain", "internal", "--search", "lab.example")
+        self.owner = DeviceOwner(self.env, name="xena").enrol(d.apis[0], a1.ok("user", "create", "xena", "--grant", "out")["code"])
+        a1.ok("grant", "create", "--user", "xena", "--resource", "dual", "--to", "10.40.0.2:53", "--to", "[fd00:40::/64]:22")
+        self.tablet = Phone(self.env, d.net.host("tablet"), self.owner.add_device("tablet", "--exit", "out"), routes=[self.WEB[0]])
+        self.expect_access()
+
+    def expect_search_domain(self, domain):
+        wait_until(lambda: domain in self.owner.rap("device", "wireguard", "config", "tablet").out, f"the device's file to have {domain}")
+
+    def expect_access(self):
+        wait_until(lambda: self.tablet.tries(*self.WEB, 2) == "open", "the device to reach the internet", 60)
+        self.expect_search_domain("lab.example")
+
+    def expect_changes(self, via):
+        via.ok("subnet", "set", "dual", "--search", "other.example")
+        self.expect_search_domain("other.example")
+        via.ok("grant", "create", "--user", "ana", "--resource", "dual", "--to", "[fd00:40::1]:443")
+        via.ok("subnet", "set", "out", "--enabled", "off", "--yes")
+        wait_until(lambda: self.tablet.tries(*self.WEB, 2) != "open", "the disabled exit node to end the access")
+
+
+class FeatureDeployment(Deployment):
+    """A Deployment that also has the features of these classes. The features share the resource "orders"."""
+
+    def __init__(self, env, commit, c, server, kinds):
+        self.kinds, self.features, self.apis, self.secrets = kinds, [], [], os.path.join(env.folder, "secrets")
         c.stop_all()
-        enter_namespace(env, self.net.host("site"))
         self.configure_hosts(env, c, server)
         c.start_all()
         super().__init__(env, commit, c, server)
 
-    def create_more(self):
-        self.orders = Echo(self.env)
-        offer(self.c.a1, "orders", self.server, self.orders.target)
-        self.features = [kind(self) for kind in (Feed, Peers, AccessRequests, Policy, WireGuard, Recordings, WorkloadReleases)]
-
     def configure_hosts(self, env, c, server):
-        secrets = os.path.join(env.folder, "secrets")
-        os.mkdir(secrets, 0o700)
-        with open(os.open(os.path.join(secrets, "feed-hook"), os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as f:
-            f.write(KEY)
+        self.keep_secret("feed-hook", KEY.encode())
         for node in c.authorities():
             self.apis.append(f"127.0.0.1:{free_port()}")
-            node.run_args = [*node.run_args, "--api", self.apis[-1], "--secrets-dir", secrets]
-        server.run_args = [*server.run_args, "--wireguard", f"{self.net.addresses['site']}:51820"]
-        server.environment = {"RAP_NET_SOCKET": os.path.join(env.folder, "gateway.net")}
+            node.run_args = [*node.run_args, "--api", self.apis[-1]]
+        for node in (*c.authorities(), server):
+            node.run_args = [*node.run_args, "--secrets-dir", self.secrets]
+
+    def keep_secret(self, name, content):
+        os.makedirs(self.secrets, 0o700, exist_ok=True)
+        with open(os.open(os.path.join(self.secrets, name), os.O_WRONLY | os.O_CREAT, 0o600), "wb") as f:
+            f.write(content)
+
+    def offer(self, name, target, *more):
+        offer(self.c.a1, name, self.server, target, *more)
+
+    def create_more(self):
+        self.orders, self.signers = Echo(self.env), Signers(self.env, self.c)
+        self.offer("orders", self.orders.target)
+        self.features = [kind(self) for kind in self.kinds]
 
     @staticmethod
     def listed(via, noun):
@@ -355,6 +506,10 @@ class FullDeployment(Deployment):
 
     def open_sessions(self):
         return super().open_sessions() | {what: p for f in self.features for what, p in f.open_sessions().items()}
+
+    def expect_sessions(self, upgraded):
+        for feature in self.features:
+            feature.expect_sessions(upgraded)
 
     def install(self, node, program):
         super().install(node, program)
@@ -374,6 +529,28 @@ class FullDeployment(Deployment):
         super().expect_working(via)
         for feature in self.features:
             feature.expect_changes(via)
+
+
+class FullDeployment(FeatureDeployment):
+    """Has every feature of the release.
+
+    The cluster and the test move to the loopback interface of a network namespace, because the gateway creates
+    interfaces and firewall rules."""
+
+    COMMON = (Feed, Peers, AccessRequests, Policy, WireGuard, Recordings)
+    KINDS = {"87c776b1": (*COMMON, WorkloadReleases),
+             "76be9ee4": (*COMMON, WorkloadData, ClientDownloads, FeedFormats, Scim, ExitNodeAndIpv6, CiJobs, PublicJoinToken,
+                          TrustedDevice, PrunedUser, AwaitedApproval, TimeZones, PostgresDatabase, KubernetesGroups)}
+
+    def __init__(self, env, commit, c, server):
+        self.net = Net(env)
+        super().__init__(env, commit, c, server, self.KINDS[commit])
+
+    def configure_hosts(self, env, c, server):
+        enter_namespace(env, self.net.host("site"))
+        super().configure_hosts(env, c, server)
+        server.run_args = [*server.run_args, "--wireguard", f"{self.net.addresses['site']}:51820"]
+        server.environment = {"RAP_NET_SOCKET": os.path.join(env.folder, "gateway.net")}
 
 
 def deploy(env, commit, c):
