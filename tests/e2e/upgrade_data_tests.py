@@ -1,14 +1,20 @@
 """The data of each release in OLD_VERSION opens: data directories, backups and PostgreSQL mirrors."""
 
 import os
+import pathlib
+import re
 
 from archive_tests import FEW, PART, make_events, wait_files
-from lib import expect, wait_until
+from lib import CHECKOUT, expect, wait_until
 from mirror_tests import caught_up, enable, verified
 from pg import ADMIN, postgres
 from recovery_tests import backup, owner_copy
 from upgrading import Deployment, audit_hashes, expect_replicas_agree, old_cluster, upgrade, wait_for_the_level
 from upgrading_features import deploy
+
+# The authorities and nodes derive these, and they have a value only for a moment, or while a host name resolves.
+TRANSIENT_AT_LEVEL_31 = {"backlog.cluster_id", "cluster_alerts.unsent_channels", "cluster_peers.addresses_changed_at",
+                         "wireguard_gateways.endpoint_addresses"}
 
 
 def open_directories(env, commit, authorities):
@@ -39,6 +45,10 @@ def test_upgrade_opens_data_directories_of_c5a8116a(env):
 
 def test_upgrade_opens_data_directories_of_87c776b1(env):
     open_directories(env, "87c776b1", authorities=1)
+
+
+def test_upgrade_opens_data_directories_of_76be9ee4(env):
+    open_directories(env, "76be9ee4", authorities=1)
 
 
 def replace_authority(d, program, file):
@@ -84,7 +94,21 @@ def test_upgrade_restores_a_backup_of_87c776b1(env):
     restore_backup(env, "87c776b1")
 
 
-def migrate_mirror(env, commit):
+def test_upgrade_restores_a_backup_of_76be9ee4(env):
+    restore_backup(env, "76be9ee4")
+
+
+def expect_values_in_new_columns(pg, migration, exempt):
+    """The deployment has a row in each table and a value in each column that the release's migration adds."""
+    text = pathlib.Path(CHECKOUT, "migrations/postgres", migration).read_text(encoding="utf-8")
+    tables = [(table, "cluster_id") for table in re.findall(r"CREATE TABLE rap\.(\w+)", text)]
+    unused = pg.value(" UNION ALL ".join(
+        f"SELECT '{table}.{column}' WHERE NOT EXISTS (SELECT FROM rap.{table} WHERE \"{column}\" IS NOT NULL)"
+        for table, column in tables + re.findall(r'ALTER TABLE rap\.(\w+) ADD COLUMN "(\w+)"', text)))
+    expect(not (missing := set(unused.split()) - exempt), "the deployment has every kind of object", sorted(missing))
+
+
+def migrate_mirror(env, commit, check_schema=lambda pg: None):
     """The schema is migrated first, as the manual says, and both versions write to it. Before that, the new version
     restores a cluster from the schema as the release left it."""
     c = old_cluster(env, commit, authorities=1, nodes=2)
@@ -93,6 +117,7 @@ def migrate_mirror(env, commit):
     enable(c, pg, "--mode", "required")
     d = deploy(env, commit, c)
     caught_up(c.a1)
+    check_schema(pg)
 
     copy = env.new_cluster("copy").add("a1")
     copy.ok("authority", "restore", "--from-postgres", pg.dsn(), "--listen", copy.address, "--owner-dir", owner_copy(c),
@@ -134,6 +159,10 @@ def test_upgrade_migrates_a_postgresql_mirror_of_c5a8116a(env):
 
 def test_upgrade_migrates_a_postgresql_mirror_of_87c776b1(env):
     migrate_mirror(env, "87c776b1")
+
+
+def test_upgrade_migrates_a_postgresql_mirror_of_76be9ee4(env):
+    migrate_mirror(env, "76be9ee4", lambda pg: expect_values_in_new_columns(pg, "0025_release.sql", TRANSIENT_AT_LEVEL_31))
 
 
 def test_upgrade_archives_a_long_audit_log_of_abb2254(env):

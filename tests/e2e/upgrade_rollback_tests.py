@@ -12,7 +12,7 @@ from upgrading_features import deploy
 
 # The releases that a host can go back to. The oldest release had no package.
 TARGETS = releases()[1:]
-LEVELS = {"9e0db4a": 19, "abb2254": 25, "c5a8116a": 29, "87c776b1": 30}  # The schema level of each release.
+LEVELS = {"9e0db4a": 19, "abb2254": 25, "c5a8116a": 29, "87c776b1": 30, "76be9ee4": 31}  # The schema level of each release.
 
 
 def test_rollback_without_the_old_data_is_refused_with_the_reason(env):
@@ -102,9 +102,8 @@ def test_rollback_of_a_cluster(env):
         c.stop_all()
 
 
-def test_rollback_to_87c776b1_and_a_second_upgrade_keep_every_object_working(env):
+def roll_back_and_upgrade_again(env, commit):
     """The restore leaves a Raft snapshot, so the second upgrade starts from a snapshot that the release wrote."""
-    commit = "87c776b1"
     c = old_cluster(env, commit, authorities=1, nodes=2)
     d = deploy(env, commit, c)
     for node in c.nodes.values():
@@ -125,3 +124,11 @@ def test_rollback_to_87c776b1_and_a_second_upgrade_keep_every_object_working(env
     wait_for_the_level(c.a1)
     d.expect_unchanged(c.a1)
     d.expect_working(c.a1)
+
+
+def test_rollback_to_87c776b1_and_a_second_upgrade_keep_every_object_working(env):
+    roll_back_and_upgrade_again(env, "87c776b1")
+
+
+def test_rollback_to_76be9ee4_and_a_second_upgrade_keep_every_object_working(env):
+    roll_back_and_upgrade_again(env, "76be9ee4")

@@ -6,6 +6,7 @@ import re
 
 from access_tests import offer
 from computer_tests import Computer
+from kubernetes_lab import KubernetesLab
 from lib import FAILED, OK, expect, free_port, items, run_rap, wait_until
 from network_takeover_tests import comes
 from network_tests import FAR, SHARED, Site, reaches
@@ -18,7 +19,8 @@ from split_tests import NewCluster, begin
 from stolen_tests import let_idle
 from upgrading import (Deployment, expect_replicas_agree, has, make_leader, old_cluster, upgrade, using_release,
                        wait_for_the_level)
-from upgrading_features import deploy
+from upgrading_features import FeatureDeployment, Recordings, deploy
+from upgrading_proxies import KubernetesExec, MariaDatabase, PostgresDatabase
 from witness_tests import believes
 
 
@@ -37,6 +39,7 @@ def rolling_upgrade(d, nodes, upgrade_node=None, check=lambda: None):
         text = f"after the upgrade of {node.name}\n".encode()
         for what, session in sessions.items():
             expect(talk(session, text) == text, f"{what} survives the upgrade of {node.name}", session.poll())
+        d.expect_sessions(node)
         expect(d.echo.total == connections, "the service kept its connection", d.echo.total, connections)
         with using_release(env, d.commit):
             d.expect_access()
@@ -110,6 +113,26 @@ def test_rolling_upgrade_from_87c776b1_keeps_open_sessions_and_loses_nothing(env
     rolling_upgrade(deploy(env, "87c776b1", c), (c.n2, c.n1))
 
 
+def test_rolling_upgrade_from_76be9ee4_keeps_open_sessions_and_loses_nothing(env):
+    """As above. A user also writes to PostgreSQL throughout, in a recorded session."""
+    c = old_cluster(env, "76be9ee4", authorities=3, nodes=2)
+    rolling_upgrade(deploy(env, "76be9ee4", c), (c.n2, c.n1))
+
+
+class KubernetesDeployment(FeatureDeployment):
+    def __init__(self, env, commit, kinds):
+        self.lab = KubernetesLab(env)
+        c = old_cluster(env, commit, authorities=3, nodes=2)
+        super().__init__(env, commit, c, c.n2, kinds)
+        self.objects = {noun: rows for noun, rows in self.objects.items() if rows}
+
+
+def test_rolling_upgrade_from_76be9ee4_loses_no_data_of_ssh_database_and_kubernetes_sessions(env):
+    """Users work in recorded sessions with a real sshd, PostgreSQL, MariaDB and Kubernetes pod."""
+    d = KubernetesDeployment(env, "76be9ee4", (Recordings, PostgresDatabase, MariaDatabase, KubernetesExec))
+    rolling_upgrade(d, (d.c.n2, d.c.n1))
+
+
 def use_old_client(env, commit):
     """The release's program administers a new cluster, joins it as a node and reaches a resource."""
     c, echo, api, old = env.cluster(authorities=1, nodes=1), Echo(env), f"127.0.0.1:{free_port()}", env.release(commit)
@@ -162,6 +185,10 @@ def test_upgraded_cluster_serves_a_client_of_c5a8116a(env):
 
 def test_upgraded_cluster_serves_a_client_of_87c776b1(env):
     use_old_client(env, "87c776b1")
+
+
+def test_upgraded_cluster_serves_a_client_of_76be9ee4(env):
+    use_old_client(env, "76be9ee4")
 
 
 # What would end the cluster, or the test, when it is not refused.
@@ -219,6 +246,10 @@ def test_upgrade_from_c5a8116a_goes_on_after_refusals(env):
 
 def test_upgrade_from_87c776b1_goes_on_after_refusals(env):
     upgrade_after_refusals(env, "87c776b1")
+
+
+def test_upgrade_from_76be9ee4_goes_on_after_refusals(env):
+    upgrade_after_refusals(env, "76be9ee4")
 
 
 def test_upgrade_replaces_a_leader_that_does_not_raise_the_level(env):
