@@ -29,6 +29,11 @@ uint8_t *buf_grow(struct buf *b, size_t len);
 /* NUL-terminated view of the text so far (the NUL is not counted); valid until the next write. */
 const char *buf_cstr(struct buf *b);
 
+/* Declares an empty local buffer that is freed when its block ends, so the function can return early. A return value is computed
+ * before the buffer is freed. Do not use it for a secret, which needs buf_wipe, for a buffer whose memory the function hands over,
+ * or where a goto or a case label jumps past the declaration. */
+#define AUTO_BUF(name, max_bytes) __attribute__((cleanup(buf_fini))) struct buf name = {.max = (max_bytes)}
+
 static inline struct blob buf_blob(const struct buf *b)
 {
     return (struct blob){.data = b->data, .len = b->len};

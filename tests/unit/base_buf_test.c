@@ -123,6 +123,42 @@ static void test_integers_are_decimal(void **state)
     }
 }
 
+static size_t freed_bytes;
+
+static void count_and_fini(struct buf *b)
+{
+    freed_bytes += b->len;
+    buf_fini(b);
+}
+
+#define buf_fini count_and_fini
+static size_t fill_and_return(bool early)
+{
+    AUTO_BUF(outer, 3);
+    buf_add_str(&outer, "abc");
+    buf_add_str(&outer, "d");
+    assert_int_equal(outer.err, -ERR_TOO_LARGE);
+    if (early) {
+        return outer.len;
+    }
+    for (int i = 0; i < 2; i++) {
+        AUTO_BUF(inner, 10);
+        buf_add_str(&inner, "0123456789");
+    }
+    return freed_bytes;
+}
+#undef buf_fini
+
+static void test_auto_buffer_is_freed_when_its_block_ends(void **state)
+{
+    (void)state;
+    assert_int_equal(fill_and_return(true), 3);
+    assert_int_equal(freed_bytes, 3);
+    freed_bytes = 0;
+    assert_int_equal(fill_and_return(false), 20);
+    assert_int_equal(freed_bytes, 23);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -132,6 +168,7 @@ int main(void)
         cmocka_unit_test(test_huge_request_does_not_wrap),
         cmocka_unit_test(test_grow_gives_room),
         cmocka_unit_test(test_integers_are_decimal),
+        cmocka_unit_test(test_auto_buffer_is_freed_when_its_block_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
