@@ -383,6 +383,11 @@ bool text_name_from_host(const char *host, char out[TEXT_NAME_MAX + 1])
     return n > 0;
 }
 
+bool text_contains(struct blob text, const char *part)
+{
+    return text.len > 0 && memmem(text.data, text.len, part, strlen(part)) != NULL;
+}
+
 bool text_cut_suffix(char *text, const char *suffix)
 {
     const size_t len = strlen(text), suffix_len = strlen(suffix);

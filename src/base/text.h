@@ -23,6 +23,9 @@ static inline void text_copy(char *out, size_t size, struct blob text)
     out[n] = '\0';
 }
 
+/* Unlike memmem, this accepts an empty blob, whose data can be NULL. */
+bool text_contains(struct blob text, const char *part);
+
 /* Removes the suffix from the text. False: the text does not end with it. */
 bool text_cut_suffix(char *text, const char *suffix);
 

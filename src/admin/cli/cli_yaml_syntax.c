@@ -21,11 +21,6 @@ static size_t next_line(struct blob text, size_t at)
     return end == NULL ? text.len : (size_t)(end - text.data) + 1;
 }
 
-static bool contains(struct blob text, const char *part)
-{
-    return text.len > 0 && memmem(text.data, text.len, part, strlen(part)) != NULL;
-}
-
 static bool has_at(struct blob text, size_t at, const char *part)
 {
     return at + strlen(part) <= text.len && memcmp(text.data + at, part, strlen(part)) == 0;
@@ -95,7 +90,7 @@ static int explain_error(const struct yaml_events *s)
     if (has_at(text, 0, "```")) {
         return yaml_wrong(f, line, "remove the ``` line, which is a Markdown code fence");
     }
-    if (contains(text, YAML_NO_BREAK_SPACE)) {
+    if (text_contains(text, YAML_NO_BREAK_SPACE)) {
         return yaml_refuse_no_break_space(f, line);
     }
     if (mentions(p->context, "flow sequence") || mentions(p->context, "flow mapping")) {
@@ -292,12 +287,12 @@ static int limit_directives(const struct yaml_file *f, struct blob text)
 
 int yaml_prepare_text(const struct yaml_file *f, struct blob bytes, struct buf *ret)
 {
-    struct buf text, masked;
+    struct buf text;
     buf_init(ret, 2 * bytes.len + 1);
     if (text_decode(bytes, ret->max, &text, f->em) != 0) {
         return errmsg_wrap(f->em, -ERR_INVALID, "%s", f->name);
     }
-    buf_init(&masked, ret->max);
+    AUTO_BUF(masked, ret->max);
     buf_add(&masked, text.data, text.len);
     mask(buf_blob(&text), masked.data);
     int rc = limit_directives(f, buf_blob(&text));
@@ -306,7 +301,6 @@ int yaml_prepare_text(const struct yaml_file *f, struct blob bytes, struct buf *
     } else if (rc == 0) {
         rc = unmask_scalars(f, buf_blob(&text), buf_blob(&masked), ret);
     }
-    buf_fini(&masked);
     buf_fini(&text);
     return rc;
 }

@@ -28,11 +28,6 @@ static struct kubernetes_observer *observer_of(const struct sign_in *s)
     return s->observer == NULL ? NULL : container_of(s->observer, struct kubernetes_observer, base);
 }
 
-static bool contains(struct blob text, const char *part)
-{
-    return text.len > 0 && memmem(text.data, text.len, part, strlen(part)) != NULL;
-}
-
 /* --- refusals --- */
 
 static void put_message(struct buf *out, const char *why)
@@ -49,9 +44,8 @@ static void put_refusal(struct sign_in *s, const char *why)
     const char *status = ((struct exchange *)s->own)->status;
     const struct http1_head head = {.status = (unsigned)strtoul(status, NULL, 10)};
     struct kubernetes_observer *k = observer_of(s);
-    struct buf body;
     buf_clear(&s->to_service);
-    buf_init(&body, STATUS_BODY_MAX);
+    AUTO_BUF(body, STATUS_BODY_MAX);
     buf_addf(&body,
              "{\"kind\":\"Status\",\"apiVersion\":\"v1\",\"metadata\":{},\"status\":\"Failure\","
              "\"code\":%u,\"reason\":\"",
@@ -74,7 +68,6 @@ static void put_refusal(struct sign_in *s, const char *why)
     }
     buf_add_str(&s->to_client, "\r\n");
     buf_add(&s->to_client, body.data, body.len);
-    buf_fini(&body);
     if (k != NULL) {
         kubernetes_observer_respond(k, &head);
     }
@@ -107,8 +100,9 @@ static int refuse_unrecordable(struct sign_in *s)
 /* The server names the user in a denial by RBAC, and the node's account if that may not impersonate. */
 static bool denies_impersonation(struct blob body)
 {
-    return contains(body, "cannot impersonate resource") &&
-           !contains(body, "User \\\"" NAME_PREFIX) && !contains(body, "User \"" NAME_PREFIX);
+    return text_contains(body, "cannot impersonate resource") &&
+           !text_contains(body, "User \\\"" NAME_PREFIX) &&
+           !text_contains(body, "User \"" NAME_PREFIX);
 }
 
 static int forward_response(struct sign_in *s, const struct http1_head *h)
@@ -128,7 +122,7 @@ static int forward_response(struct sign_in *s, const struct http1_head *h)
         h->framing == HTTP1_LENGTH) {
         return 0;
     }
-    if (x->probes && (h->status < 400 || contains(body, "Upgrade request required"))) {
+    if (x->probes && (h->status < 400 || text_contains(body, "Upgrade request required"))) {
         return refuse_unrecordable(s);
     }
     if (denied) {
@@ -222,12 +216,12 @@ static const char *identity_refusal(const struct http1_head *h)
                    "determine your Kubernetes user and groups.";
         }
         /* A browser marks no cross-site GET to a plain-HTTP name, and such a request can reach a pod through the server's proxy. */
-        if (http1_is(f.name, "User-Agent") && contains(f.value, "Mozilla/")) {
+        if (http1_is(f.name, "User-Agent") && text_contains(f.value, "Mozilla/")) {
             return "Requests from browsers are not allowed, because a web page could act as you. "
                    "Use kubectl, or another User-Agent.";
         }
         if (http1_is(f.name, "Sec-WebSocket-Protocol") &&
-            contains(f.value, "bearer.authorization.k8s.io")) {
+            text_contains(f.value, "bearer.authorization.k8s.io")) {
             return "Remove the token from the WebSocket subprotocols. The serving node logs in for "
                    "you.";
         }

@@ -1,11 +1,12 @@
 /* Finds the workloads whose `writes` is not fully enforced. The list of layers shows this for a supervisor of any release. */
 #include "agent/workload/confine.h"
 #include "agent/workload/work_impl.h"
+#include "base/text.h"
 #include "wire/workload_spec.h"
 
 static bool has_layer(const struct workload_sample *s, const char *layer)
 {
-    return s->layers.len > 0 && memmem(s->layers.data, s->layers.len, layer, strlen(layer)) != NULL;
+    return text_contains(s->layers, layer);
 }
 
 static bool is_unconfined(struct item *it)

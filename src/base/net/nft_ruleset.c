@@ -200,8 +200,7 @@ static void read_rule(const struct packet_walk *w, struct blob line, struct nft_
     text_copy(r->text, sizeof r->text, line);
     const bool is_concatenation = strstr(r->text, " . ") != NULL;
     if (line.len >= sizeof r->text || !split_rule(r) || is_concatenation) {
-        const bool drops = memmem(line.data, line.len, " drop", 5) != NULL &&
-                           memmem(line.data, line.len, "vmap", 4) == NULL;
+        const bool drops = text_contains(line, " drop") && !text_contains(line, "vmap");
         set_verdict(r, drops ? "" : "accept", "");
         return;
     }

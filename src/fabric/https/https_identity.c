@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/text.h"
 
 #include <gnutls/x509.h>
 #include <pthread.h>
@@ -204,7 +205,7 @@ static int read_pair(const char *const path[2], struct blob cert, struct blob ke
         return errmsg_set(em, -ERR_INVALID, "%s is not a PEM certificate: %s", path[0],
                           gnutls_strerror(rv));
     }
-    if (key.len > 0 && memmem(key.data, key.len, "ENCRYPTED", 9) != NULL) {
+    if (text_contains(key, "ENCRYPTED")) {
         return errmsg_set(
             em, -ERR_INVALID,
             "private key %s is encrypted, which is not supported: decrypt it with openssl pkey -in "

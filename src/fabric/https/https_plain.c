@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/file.h"
+#include "base/text.h"
 #include "wire/http/http1.h"
 #include "wire/http/health_check.h"
 
@@ -14,7 +15,7 @@ bool https_plain_is(struct blob said)
 
 bool https_plain_is_whole(struct blob said)
 {
-    return said.len >= HTTPS_PLAIN_MAX || memmem(said.data, said.len, "\r\n\r\n", 4) != NULL;
+    return said.len >= HTTPS_PLAIN_MAX || text_contains(said, "\r\n\r\n");
 }
 
 /* The text goes into a line of a header, and into what a terminal shows. */

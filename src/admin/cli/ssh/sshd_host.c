@@ -100,15 +100,12 @@ bool sshd_node_reads_mark(const char *config, const char *data_dir)
 
 bool sshd_includes_drop_ins(const char *config)
 {
-    struct buf text;
     bool includes = false;
-    buf_init(&text, SSHD_CONFIG_BYTES);
+    AUTO_BUF(text, SSHD_CONFIG_BYTES);
     struct blob rest = file_read(config, &text, NULL) == 0 ? buf_blob(&text) : blob_str("");
     for (struct ssh_setting s; !includes && ssh_setting_next(&rest, &s);) {
-        includes = ssh_setting_is(&s, "Include") &&
-                   memmem(s.value.data, s.value.len, ".d/", 3) != NULL;
+        includes = ssh_setting_is(&s, "Include") && text_contains(s.value, ".d/");
     }
-    buf_fini(&text);
     return includes;
 }
 

@@ -285,8 +285,7 @@ static bool is_visit(const struct web_request *rq)
     struct blob mode = http1_value(&rq->head, "Sec-Fetch-Mode");
     struct blob takes = http1_value(&rq->head, "Accept");
     return blob_equal(rq->head.method, blob_str("GET")) && !rq->head.websocket &&
-           (mode.len > 0 ? http1_is(mode, "navigate")
-                         : memmem(takes.data, takes.len, "text/html", 9) != NULL);
+           (mode.len > 0 ? http1_is(mode, "navigate") : text_contains(takes, "text/html"));
 }
 
 static void ask_to_sign_in(struct caller *c, const char *resource)
