@@ -69,7 +69,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (size > 0) {
         read_response(blob_of(data, size));
-        CHECK(!oidc_issuer_guess(blob_of(data, size)).certain || memcmp(data, "https://", 8) == 0);
+        CHECK(!oidc_issuer_guess(blob_of(data, size))->certain || memcmp(data, "https://", 8) == 0);
     }
     buf_fini(&token);
     return 0;

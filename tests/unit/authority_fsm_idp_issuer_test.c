@@ -41,10 +41,10 @@ static void test_only_the_parsed_host_makes_a_type_certain(void **state)
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-        const struct oidc_issuer_guess guess = oidc_issuer_guess(blob_str(rows[i].issuer));
-        if (strcmp(guess.type, rows[i].expected.type) != 0 ||
-            guess.certain != rows[i].expected.certain) {
-            fail_msg("%s: %s, %d", rows[i].issuer, guess.type, guess.certain);
+        const struct oidc_issuer_guess *guess = oidc_issuer_guess(blob_str(rows[i].issuer));
+        if (strcmp(guess->type, rows[i].expected.type) != 0 ||
+            guess->certain != rows[i].expected.certain) {
+            fail_msg("%s: %s, %d", rows[i].issuer, guess->type, guess->certain);
         }
     }
 }

@@ -206,7 +206,7 @@ static bool has_scope(const char *list, struct blob scope)
 static bool is_provider_type(const struct renewal_scopes *s, const char *type)
 {
     return strcmp(s->type, type) == 0 ||
-           strcmp(oidc_issuer_guess(blob_str(s->issuer)).type, type) == 0;
+           strcmp(oidc_issuer_guess(blob_str(s->issuer))->type, type) == 0;
 }
 
 /* Whether the provider may have granted a scope without listing it. Entra ID never lists offline_access, but replaces the refresh
@@ -220,8 +220,7 @@ static bool may_be_unlisted(const struct renewal_scopes *s, struct blob scope)
 
 void renewal_scopes_write(const struct renewal_scopes *s, struct buf *out)
 {
-    struct buf requested;
-    buf_init(&requested, IDP_GRANTED_SCOPES_MAX);
+    AUTO_BUF(requested, IDP_GRANTED_SCOPES_MAX);
     if (!said_parameter(blob_str(s->login_url), "scope", &requested) || requested.err != 0) {
         buf_clear(&requested);
     }
@@ -235,5 +234,4 @@ void renewal_scopes_write(const struct renewal_scopes *s, struct buf *out)
             buf_addf(out, " %.*s", (int)scope.len, (const char *)scope.data);
         }
     }
-    buf_fini(&requested);
 }

@@ -49,14 +49,14 @@ static bool matches_pattern(const char *pattern, const char *text)
     return pattern[strspn(pattern, "*")] == '\0';
 }
 
-struct oidc_issuer_guess oidc_issuer_guess(struct blob issuer)
+const struct oidc_issuer_guess *oidc_issuer_guess(struct blob issuer)
 {
     static const struct oidc_issuer_guess unknown = {"", false};
     char url[IDP_URL_MAX + 1];
     text_copy(url, sizeof url, issuer);
     char *scheme_end = strstr(url, "://");
     if (scheme_end == NULL) {
-        return unknown;
+        return &unknown;
     }
     char host[sizeof url];
     char *authority = scheme_end + strlen("://");
@@ -76,8 +76,8 @@ struct oidc_issuer_guess oidc_issuer_guess(struct blob issuer)
         if ((is_plain_https || !known_issuers[i].guess.certain) &&
             matches_pattern(known_issuers[i].host, host) &&
             matches_pattern(known_issuers[i].path, path)) {
-            return known_issuers[i].guess;
+            return &known_issuers[i].guess;
         }
     }
-    return unknown;
+    return &unknown;
 }

@@ -12,6 +12,6 @@ struct oidc_issuer_guess {
     bool certain; /* the host belongs to the vendor; otherwise the URL only has a typical form */
 };
 /* Replicas store a certain result, so a change of these results needs a new schema level. */
-struct oidc_issuer_guess oidc_issuer_guess(struct blob issuer);
+const struct oidc_issuer_guess *oidc_issuer_guess(struct blob issuer);
 
 #endif

@@ -146,7 +146,6 @@ int fsm_idp_settings_apply(struct fsm_ctx *x, const char *idp_id,
 {
     char current[IDP_TYPE_MAX + 1];
     struct idp_settings_change normalized = *change;
-    struct buf scopes;
     int rc = fsm_one_text(fsm_select(x->db, "SELECT " IDP_TYPE " FROM idps i WHERE id = ?", idp_id),
                           current, sizeof current);
     if (rc < 0) {
@@ -163,7 +162,7 @@ int fsm_idp_settings_apply(struct fsm_ctx *x, const char *idp_id,
     rc = is_custom(change->auth_params) && !blob_equal(change->auth_params, blob_str("none"))
              ? check_auth_params(x, change->auth_params)
              : 0;
-    buf_init(&scopes, IDP_SCOPES_MAX + sizeof "openid");
+    AUTO_BUF(scopes, IDP_SCOPES_MAX + sizeof "openid");
     if (rc == 0 && is_custom(change->scopes)) {
         rc = normalize_scopes(x, change->scopes, &scopes);
         normalized.scopes = buf_blob(&scopes);
@@ -171,22 +170,21 @@ int fsm_idp_settings_apply(struct fsm_ctx *x, const char *idp_id,
     if (rc == 0) {
         rc = store_settings(x, idp_id, &normalized, preset, strcmp(preset->type, current) != 0);
     }
-    buf_fini(&scopes);
     return rc;
 }
 
 void fsm_idp_type_check(struct fsm_ctx *x, struct blob name, struct blob issuer, struct blob type)
 {
-    const struct oidc_issuer_guess guess = oidc_issuer_guess(issuer);
+    const struct oidc_issuer_guess *guess = oidc_issuer_guess(issuer);
     const bool is_generic = blob_equal(type, blob_str("generic"));
-    if (guess.type[0] == '\0' && blob_equal(type, blob_str("google"))) {
+    if (guess->type[0] == '\0' && blob_equal(type, blob_str("google"))) {
         fsm_warn(
             x,
             "the type google does not suit this issuer, because Google's issuer is " GOOGLE_ISSUER);
     }
     /* The form of a URL is no reason to question a deliberate choice of the generic type. */
-    if (guess.type[0] == '\0' || blob_equal(type, blob_str(guess.type)) ||
-        (is_generic && !guess.certain)) {
+    if (guess->type[0] == '\0' || blob_equal(type, blob_str(guess->type)) ||
+        (is_generic && !guess->certain)) {
         return;
     }
     fsm_warn(x,
@@ -194,19 +192,19 @@ void fsm_idp_type_check(struct fsm_ctx *x, struct blob name, struct blob issuer,
              "set %.*s --type %s`",
              type.len > 0 ? (int)type.len : (int)strlen("generic"),
              type.len > 0 ? (const char *)type.data : "generic",
-             guess.certain ? "belongs to" : "suggests", guess.type, (int)name.len,
-             (const char *)name.data, guess.type);
+             guess->certain ? "belongs to" : "suggests", guess->type, (int)name.len,
+             (const char *)name.data, guess->type);
 }
 
 struct blob fsm_idp_type_select(struct fsm_ctx *x, const struct idp_create *b)
 {
-    const struct oidc_issuer_guess guess = oidc_issuer_guess(b->issuer);
-    if (b->type.len > 0 || !guess.certain || x->v->level < LEVEL_31) {
+    const struct oidc_issuer_guess *guess = oidc_issuer_guess(b->issuer);
+    if (b->type.len > 0 || !guess->certain || x->v->level < LEVEL_IDP_TYPE_FROM_ISSUER) {
         fsm_idp_type_check(x, b->name, b->issuer, b->type);
         return b->type;
     }
-    fsm_warn(x, "the issuer selects the type %s and its preset", guess.type);
-    return blob_str(guess.type);
+    fsm_warn(x, "the issuer selects the type %s and its preset", guess->type);
+    return blob_str(guess->type);
 }
 
 bool idp_settings_change_is_empty(const struct idp_settings_change *change)
