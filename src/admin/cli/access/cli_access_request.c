@@ -9,14 +9,12 @@
 /* Fills in the user's name, from which the key of a password is derived. */
 static int learn_login(struct cli *c, struct use *u, char ret[NAME_MAX_BYTES + 1])
 {
-    struct buf raw;
     struct blob doc;
-    buf_init(&raw, RPC_FRAME_MAX);
+    AUTO_BUF(raw, RPC_FRAME_MAX);
     const int rc = use_whoami(c, u, &raw, &doc);
     if (rc == CLI_OK) {
         mp_find_str(doc, "login", ret, NAME_MAX_BYTES + 1);
     }
-    buf_fini(&raw);
     return rc;
 }
 
@@ -51,13 +49,12 @@ int cli_run_access(struct cli *c)
 int cli_run_access_request(struct cli *c)
 {
     struct qualified_name name;
-    struct buf doc;
     const char *resource = use_resource(c, c->operands[0], &name);
     int rc = choose_login(c, false);
     if (rc != CLI_OK) {
         return rc;
     }
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     rc = access_create(c, resource, cli_get(c, "login"), cli_get(c, "reason"), &doc);
     if (rc == CLI_OK && (c->dry_run || cli_get(c, "no-wait") != NULL)) {
         util_method_done(c, METHOD(access, request), c->operands, buf_blob(&doc));
@@ -67,7 +64,6 @@ int cli_run_access_request(struct cli *c)
             util_done(c, buf_blob(&doc), "You can now connect to %s.", resource);
         }
     }
-    buf_fini(&doc);
     return rc;
 }
 
@@ -111,7 +107,7 @@ int cli_run_access_explain(struct cli *c)
     const char *target = c->operands[names_user];
     const char *at = strrchr(target, '@'); /* An account can contain @ too. */
     struct qualified_name name;
-    struct buf path, doc;
+    struct buf path;
     if (at == target || (names_user && c->operands[0][0] == '\0')) {
         return cli_usage(c, NULL, "the user and the account cannot be empty");
     }
@@ -121,7 +117,7 @@ int cli_run_access_explain(struct cli *c)
         return rc;
     }
     char *account = at == NULL ? NULL : xasprintf("%.*s", (int)(at - target), target);
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     access_explanation_path(&path, resource, account);
     client_query(&path, "user", names_user ? c->operands[0] : NULL);
     client_query(&path, "at", cli_get(c, "at"));
@@ -129,7 +125,6 @@ int cli_run_access_explain(struct cli *c)
     if (rc == CLI_OK) {
         (c->json ? out_json : access_print_explanation)(c, buf_blob(&doc));
     }
-    buf_fini(&doc);
     buf_fini(&path);
     free(account);
     return rc;

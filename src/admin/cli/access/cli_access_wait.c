@@ -63,7 +63,6 @@ int access_create(struct cli *c, const char *resource, const char *account, cons
 {
     const char *duration = cli_get(c, "for");
     struct util_body body;
-    struct buf path;
     int64_t ms = 1;
     int rc = cli_get_duration(c, "for", &ms);
     if (rc != CLI_OK || ms == 0) {
@@ -78,10 +77,9 @@ int access_create(struct cli *c, const char *resource, const char *account, cons
     if (duration != NULL) {
         mp_doc_str(&body.w, &body.d, "for", QUANTITY_API_DURATION(duration));
     }
-    buf_init(&path, CLI_PATH_MAX);
+    AUTO_BUF(path, CLI_PATH_MAX);
     buf_add_str(&path, REQUESTS_PATH);
     rc = client_send(c, "POST", &path, util_body_end(&body), doc);
-    buf_fini(&path);
     util_body_fini(&body);
     if (rc == CLI_OK && account == NULL) {
         note_other_accounts(c, resource, buf_blob(doc));
@@ -109,8 +107,7 @@ static void format_local_time(const char *rfc3339, char *out, size_t size)
 static void announce_wait(struct cli *c, const struct request_view *r)
 {
     char until[64];
-    struct buf reviewers;
-    buf_init(&reviewers, 2 * sizeof r->reviewers);
+    AUTO_BUF(reviewers, 2 * sizeof r->reviewers);
     for (const char *team = r->reviewers; *team != '\0';) {
         const size_t len = strcspn(team, ",");
         buf_addf(&reviewers, "%s%.*s", team == r->reviewers ? "team " : " or ", (int)len, team);
@@ -120,7 +117,6 @@ static void announce_wait(struct cli *c, const struct request_view *r)
     cli_note(c, "access request %s for %s%s%s (%s) is waiting for %s", id_suffix(r), r->account,
              r->account[0] == '\0' ? "" : " on ", r->resource, r->duration,
              reviewers.len == 0 ? "an administrator" : buf_cstr(&reviewers));
-    buf_fini(&reviewers);
     cli_note(c, "Ctrl-C stops the wait, and leaves the request open until %s", until);
 }
 
@@ -165,10 +161,10 @@ static int read_once(struct cli *c, struct buf *path, struct buf *doc)
 static int poll_request(struct cli *c, struct request_view *r, struct buf *doc)
 {
     const uint64_t began_ms = clock_mono_ms();
-    struct buf path, latest;
+    struct buf path;
     int exit_code = CLI_OK;
     util_path(&path, REQUESTS_PATH "/", r->id, "");
-    buf_init(&latest, CLIENT_DOC_MAX);
+    AUTO_BUF(latest, CLIENT_DOC_MAX);
     while (exit_code == CLI_OK && strcmp(r->status, "pending") == 0) {
         clock_pause_ms(POLL_MS);
         const int rc = read_once(c, &path, &latest);
@@ -185,7 +181,6 @@ static int poll_request(struct cli *c, struct request_view *r, struct buf *doc)
                                  "access request %s is still pending", id_suffix(r));
         }
     }
-    buf_fini(&latest);
     buf_fini(&path);
     return exit_code;
 }
@@ -207,12 +202,10 @@ int access_wait(struct cli *c, struct buf *doc)
 static uint32_t read_items(struct cli *c, const char *list, const char *resource, struct buf *doc,
                            struct mp_reader *ret)
 {
-    struct buf path;
-    buf_init(&path, CLI_PATH_MAX);
+    AUTO_BUF(path, CLI_PATH_MAX);
     buf_add_str(&path, list);
     client_query(&path, "resource", resource);
     const int rc = read_once(c, &path, doc);
-    buf_fini(&path);
     mp_reader_init(ret, mp_find(buf_blob(doc), "items"));
     return rc != 0 ? 0 : mp_get_array(ret, PAGE_MAX);
 }
@@ -222,12 +215,11 @@ static void note_other_accounts(struct cli *c, const char *resource, struct blob
 {
     char requested[SSH_LOGINS_MAX_BYTES + 1], others[SSH_LOGINS_MAX_BYTES + 1] = "";
     struct mp_reader items;
-    struct buf doc;
     mp_find_str(request, "account", requested, sizeof requested);
     if (requested[0] == '\0') {
         return;
     }
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     for (uint32_t n = read_items(c, "/v1/requestable-access", resource, &doc, &items); n > 0; n--) {
         char accounts[SSH_LOGINS_MAX_BYTES + 1];
         mp_find_str(mp_skip(&items), "accounts", accounts, sizeof accounts);
@@ -237,7 +229,6 @@ static void note_other_accounts(struct cli *c, const char *resource, struct blob
             }
         }
     }
-    buf_fini(&doc);
     if (others[0] != '\0' && !c->json) {
         cli_note(c,
                  "this request is only for %s; to request %s, run `rap access request %s --login "
@@ -253,8 +244,7 @@ static enum eligibility list_eligibility(struct cli *c, const struct access_need
 {
     enum eligibility found = ELIGIBLE_NOT;
     struct mp_reader items;
-    struct buf doc;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     for (uint32_t n = read_items(c, "/v1/requestable-access", need->resource, &doc, &items);
          n > 0 && found != ELIGIBLE_ACCOUNT; n--) {
         char accounts[SSH_LOGINS_MAX_BYTES + 1];
@@ -263,21 +253,19 @@ static enum eligibility list_eligibility(struct cli *c, const struct access_need
                     ? ELIGIBLE_ACCOUNT
                     : ELIGIBLE_RESOURCE;
     }
-    buf_fini(&doc);
     return found;
 }
 
 static enum eligibility find_eligibility(struct cli *c, const struct access_need *need)
 {
     char verdict[16], of_resource[16];
-    struct buf path, doc;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    struct buf path;
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     access_explanation_path(&path, need->resource, need->account[0] == '\0' ? NULL : need->account);
     const int rc = read_once(c, &path, &doc);
     mp_find_str(buf_blob(&doc), "verdict", verdict, sizeof verdict);
     mp_find_str(buf_blob(&doc), "resource_verdict", of_resource, sizeof of_resource);
     buf_fini(&path);
-    buf_fini(&doc);
     if (rc != 0) {
         return list_eligibility(c, need);
     }
@@ -292,8 +280,7 @@ static void find_own_request(struct cli *c, const char *resource, const char *ac
                              struct buf *ret)
 {
     struct mp_reader items;
-    struct buf doc;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     for (uint32_t n = read_items(c, REQUESTS_PATH "?relation=requester", resource, &doc, &items);
          n > 0; n--) {
         const struct blob item = mp_skip(&items);
@@ -305,7 +292,6 @@ static void find_own_request(struct cli *c, const char *resource, const char *ac
             buf_add(ret, item.data, item.len);
         }
     }
-    buf_fini(&doc);
 }
 
 static bool ask_for_reason(struct cli *c, const char *what, char *out, size_t size)
@@ -368,13 +354,12 @@ static bool may_wait(const struct cli *c, const struct use *u)
 
 int access_obtain(struct cli *c, struct use *u, const struct access_need *need, bool *ret_approved)
 {
-    struct buf doc;
     *ret_approved = false;
     /* If only the account is missing, sshd's refusal would not explain why, so a script gets a note. */
     if (u->device.key == NULL || (!need->has_lease && !may_wait(c, u))) {
         return CLI_OK;
     }
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     relay_open(c, &u->device);
     int rc = find_or_create(c, need, &doc);
     if (rc == CLI_OK && doc.len > 0) {
@@ -382,7 +367,6 @@ int access_obtain(struct cli *c, struct use *u, const struct access_need *need, 
         *ret_approved = rc == CLI_OK;
     }
     relay_close(c, &u->device);
-    buf_fini(&doc);
     return rc;
 }
 
@@ -391,7 +375,6 @@ int access_obtain_if_needed(struct cli *c, struct use *u, const char *resource)
     struct access_request rq = {.verb = ACCESS_OPEN, .look = true, .lease_only = true};
     struct access_answer answer;
     struct errmsg em = ERRMSG_INIT;
-    struct buf raw, ask;
     uint8_t signature[PKI_SIG_BYTES];
     bool approved;
     if (!may_wait(c, u) || strlen(resource) > RESOURCE_TEXT_MAX) {
@@ -402,8 +385,8 @@ int access_obtain_if_needed(struct cli *c, struct use *u, const char *resource)
                                     .session_id = uuid_new(),
                                     .resource = blob_str(resource),
                                     .asked_at_ms = clock_wall_ms()};
-    buf_init(&raw, RPC_FRAME_MAX);
-    buf_init(&ask, ACCESS_ASK_MAX);
+    AUTO_BUF(raw, RPC_FRAME_MAX);
+    AUTO_BUF(ask, ACCESS_ASK_MAX);
     device_sign_ask(&u->device, &what, &ask, signature, &rq);
     const int refusal = ask_node(c->data_dir, &rq, USE_TIMEOUT_MS, &raw, &answer, &em) != 0
                             ? 0
@@ -415,7 +398,5 @@ int access_obtain_if_needed(struct cli *c, struct use *u, const char *resource)
     } else if (refusal == -ERR_UNREACHABLE) { /* A second attempt would double the delay. */
         rc = use_refused(c, &answer);
     }
-    buf_fini(&ask);
-    buf_fini(&raw);
     return rc;
 }

@@ -187,9 +187,8 @@ static bool learn_from_home(struct cli *c, const struct context *home, const cha
     struct errmsg em = ERRMSG_INIT;
     struct mp_reader r;
     struct blob peer = blob_of(NULL, 0);
-    struct buf person;
     bool found = false, created = false;
-    buf_init(&person, CLIENT_DOC_MAX);
+    AUTO_BUF(person, CLIENT_DOC_MAX);
     const int rc = ask_person(c, home, &person);
     mp_reader_init(&r, mp_find(buf_blob(&person), "peers"));
     uint32_t left = rc != 0 ? 0 : mp_get_array(&r, PEERINGS_MAX);
@@ -212,7 +211,6 @@ static bool learn_from_home(struct cli *c, const struct context *home, const cha
             cli_note(c, "cannot create a context for peer %s: %s", label, em.text);
         }
     }
-    buf_fini(&person);
     return created;
 }
 
@@ -221,13 +219,12 @@ static void follow_device(const struct cli *c, const struct context *guest, stru
 {
     char dir[DEVICE_PATH_MAX], device[UUID_TEXT_MAX];
     struct cli other = {.remote = NULL};
-    struct buf known;
     mp_find_str(person, "device_id", device, sizeof device);
     if (computer_dir(guest->name, dir, NULL) != 0) {
         return;
     }
     char *path = path_join(dir, DEVICE_FILE);
-    buf_init(&known, UUID_TEXT_MAX);
+    AUTO_BUF(known, UUID_TEXT_MAX);
     if ((file_read(path, &known, NULL) != 0 || !blob_equal(buf_blob(&known), blob_str(device))) &&
         open_context(c, guest, &other) == 0) {
         other.hurry = false;
@@ -237,21 +234,18 @@ static void follow_device(const struct cli *c, const struct context *guest, stru
         }
     }
     remote_close(&other);
-    buf_fini(&known);
     free(path);
 }
 
 static int check_with_host(struct cli *c, const char *name)
 {
     struct context guest;
-    struct buf person;
-    buf_init(&person, CLIENT_DOC_MAX);
+    AUTO_BUF(person, CLIENT_DOC_MAX);
     int rc = context_find(name, &guest, NULL);
     rc = rc != 0 ? rc : ask_person(c, &guest, &person);
     if (rc == 0 && context_find(name, &guest, NULL) == 0) { /* it has learned the server's key */
         follow_device(c, &guest, buf_blob(&person));
     }
-    buf_fini(&person);
     return rc;
 }
 

@@ -23,10 +23,9 @@ static void note_key_ids(struct cli *c, struct blob keys)
 static int print_pem(struct cli *c, struct blob keys)
 {
     struct mp_reader r;
-    struct buf pem;
     int rc = CLI_OK;
     mp_reader_init(&r, keys);
-    buf_init(&pem, CLIENT_DOC_MAX);
+    AUTO_BUF(pem, CLIENT_DOC_MAX);
     const uint32_t count = mp_get_array(&r, UINT32_MAX);
     bool valid = count > 0;
     for (uint32_t i = 0; valid && i < count; i++) {
@@ -49,7 +48,6 @@ static int print_pem(struct cli *c, struct blob keys)
             "run `rap node list` to check that a serving node is online and upgraded",
             "cannot print the keys", &em);
     }
-    buf_fini(&pem);
     return rc;
 }
 

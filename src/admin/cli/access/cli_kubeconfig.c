@@ -181,11 +181,9 @@ static int write_selection(struct cli *c, const struct kube_selection *s, uint16
     if (cli_get(c, "merge") != NULL) {
         rc = merge_targets(c, targets, s->count);
     } else {
-        struct buf text;
-        buf_init(&text, SIZE_MAX);
+        AUTO_BUF(text, SIZE_MAX);
         kubeconfig_put_new(targets, s->count, c->json, &text);
         fputs(buf_cstr(&text), c->out);
-        buf_fini(&text);
     }
     if (rc == CLI_OK) {
         explain_path(c, proxy_port);
@@ -200,7 +198,6 @@ int cli_run_kubeconfig(struct cli *c)
     struct qualified_name name;
     struct kube_selection selection = {.count = 0};
     struct use u;
-    struct buf raw;
     struct blob whoami;
     int64_t port = 0;
     int rc = cli_get_count(c, "proxy-port", &port);
@@ -211,7 +208,7 @@ int cli_run_kubeconfig(struct cli *c)
         return cli_usage(c, NULL, "--overwrite requires --merge");
     }
     const char *wanted = c->operands[0] == NULL ? NULL : use_resource(c, c->operands[0], &name);
-    buf_init(&raw, RPC_FRAME_MAX);
+    AUTO_BUF(raw, RPC_FRAME_MAX);
     rc = use_hello(c, &u);
     if (rc == CLI_OK) {
         rc = use_whoami(c, &u, &raw, &whoami);
@@ -224,7 +221,6 @@ int cli_run_kubeconfig(struct cli *c)
         rc = write_selection(c, &selection, by_name ? 0 : port == 0 ? PROXY_PORT : (uint16_t)port);
     }
     free(selection.all);
-    buf_fini(&raw);
     use_fini(&u);
     return rc;
 }

@@ -54,15 +54,14 @@ static void probe_resource(const struct ping *p, struct probe *ret)
 {
     struct access_request request = {.verb = ACCESS_OPEN, .look = true};
     struct access_answer answer;
-    struct buf raw, ask;
     uint8_t signature[PKI_SIG_BYTES];
     const struct access_ask what = {.cluster_id = p->use.cluster_id,
                                     .entry_node_id = p->use.node_id,
                                     .session_id = uuid_new(),
                                     .resource = blob_str(p->name),
                                     .asked_at_ms = clock_wall_ms()};
-    buf_init(&raw, RPC_FRAME_MAX);
-    buf_init(&ask, ACCESS_ASK_MAX);
+    AUTO_BUF(raw, RPC_FRAME_MAX);
+    AUTO_BUF(ask, ACCESS_ASK_MAX);
     device_sign_ask(&p->use.device, &what, &ask, signature, &request);
     const uint64_t sent_ns = clock_mono_ns();
     ret->rc = ask_node(p->c->data_dir, &request, p->timeout_ms, &raw, &answer, &ret->em);
@@ -75,16 +74,14 @@ static void probe_resource(const struct ping *p, struct probe *ret)
         mp_find_str(answer.doc, "reason", ret->reason, sizeof ret->reason);
         ret->lease_expires_ms = answer.expires_at_ms;
     }
-    buf_fini(&raw);
-    buf_fini(&ask);
 }
 
 static void probe_node(const struct ping *p, struct probe *ret)
 {
     struct util_body body;
-    struct buf path, doc;
+    struct buf path;
     util_path(&path, "/v1/nodes/", p->name, "/ping");
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     util_body_begin(&body);
     mp_doc_int(&body.w, &body.d, "count", 1);
     ret->rc = client_once(p->c, "POST", buf_cstr(&path), util_body_end(&body), NULL, p->timeout_ms,
@@ -93,7 +90,6 @@ static void probe_node(const struct ping *p, struct probe *ret)
     ret->rtt_us = mp_find_int(buf_blob(&doc), "rtt_min_us");
     ret->path = path_in(buf_blob(&doc));
     util_body_fini(&body);
-    buf_fini(&doc);
     buf_fini(&path);
 }
 
@@ -118,14 +114,11 @@ static bool authority_replies(const struct ping *p)
     struct access_request request = {.verb = ACCESS_WHOAMI};
     struct access_answer answer;
     struct errmsg em = ERRMSG_INIT;
-    struct buf raw, ask;
     uint8_t signature[PKI_SIG_BYTES];
-    buf_init(&raw, RPC_FRAME_MAX);
-    buf_init(&ask, ACCESS_ASK_MAX);
+    AUTO_BUF(raw, RPC_FRAME_MAX);
+    AUTO_BUF(ask, ACCESS_ASK_MAX);
     device_sign_whoami(&p->use.device, &p->use.node_id, &ask, signature, &request);
     int rc = ask_node(p->c->data_dir, &request, AUTHORITY_TIMEOUT_MS, &raw, &answer, &em);
-    buf_fini(&raw);
-    buf_fini(&ask);
     return rc == 0 && (answer.error == 0 || !err_retryable(err_from_wire(answer.error)));
 }
 
@@ -240,10 +233,9 @@ static void print_summary(const struct ping *p, const struct summary *s)
 
 static void print_json(const struct ping *p, const struct summary *s, const struct probe *probes)
 {
-    struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     mp_doc_str(&w, &d, "name", p->name);
@@ -270,7 +262,6 @@ static void print_json(const struct ping *p, const struct summary *s, const stru
     }
     mp_doc_end(&w, &d);
     out_json(p->c, buf_blob(&doc));
-    buf_fini(&doc);
 }
 
 /* Sends up to `count` probes. A refusal, for example after the grant was deleted, ends the series. */

@@ -8,8 +8,8 @@ int cli_run_resource_label(struct cli *c)
     const struct method *m = METHOD(resource, label);
     const size_t count = c->operands[1] == NULL ? 0 : 1 + c->more_count;
     struct util_body body;
-    struct buf path, answer;
-    buf_init(&answer, CLIENT_DOC_MAX);
+    struct buf path;
+    AUTO_BUF(answer, CLIENT_DOC_MAX);
     util_path(&path, "/v1/resources/", c->operands[0], "/labels");
     util_body_begin(&body);
     mp_doc_key(&body.w, &body.d, "labels");
@@ -24,6 +24,5 @@ int cli_run_resource_label(struct cli *c)
     }
     util_body_fini(&body);
     buf_fini(&path);
-    buf_fini(&answer);
     return rc;
 }

@@ -82,28 +82,25 @@ static void add_event(const struct cli *c, struct blob details, struct command_l
 static int fetch_commands(struct cli *c, const char *session_id, const char *event_type,
                           struct command_list *list)
 {
-    struct buf path, events;
+    struct buf path;
     struct mp_reader r;
     uint32_t count = 0;
     util_path(&path, "/v1/audit", NULL, "");
     client_query(&path, "subject_id", session_id);
     client_query(&path, "event_type", event_type);
     client_query(&path, "order", "oldest");
-    buf_init(&events, ROWS_BYTES_MAX);
+    AUTO_BUF(events, ROWS_BYTES_MAX);
     const int rc = out_fetch(c, buf_cstr(&path), &events, &count);
     mp_reader_init(&r, buf_blob(&events));
     for (; rc == CLI_OK && count > 0; count--) {
         struct errmsg em = ERRMSG_INIT;
         struct mp_reader text;
-        struct buf details;
-        buf_init(&details, CLIENT_DOC_MAX);
+        AUTO_BUF(details, CLIENT_DOC_MAX);
         mp_reader_init(&text, mp_find(mp_skip(&r), "details"));
         if (json_to_doc(mp_get_str(&text, JSON_TEXT_MAX), &details, &em) == 0) {
             add_event(c, buf_blob(&details), list);
         }
-        buf_fini(&details);
     }
-    buf_fini(&events);
     buf_fini(&path);
     return rc;
 }
@@ -155,8 +152,7 @@ static void print_requests(struct cli *c, struct blob session, const struct requ
 static void note_missing_requests(struct cli *c, const char *session_id,
                                   const struct request_list *list)
 {
-    struct buf why;
-    buf_init(&why, CLI_PATH_MAX);
+    AUTO_BUF(why, CLI_PATH_MAX);
     if (!list->listed) {
         out_cell(mp_find(buf_blob(&list->page), "detail"), OUT_TEXT, 0, &why);
         cli_note(c,
@@ -167,7 +163,6 @@ static void note_missing_requests(struct cli *c, const char *session_id,
         cli_note(c, "the recording has further requests; `rap session watch %s -o json` lists all",
                  session_id);
     }
-    buf_fini(&why);
 }
 
 /* --- the command --- */
@@ -175,10 +170,9 @@ static void note_missing_requests(struct cli *c, const char *session_id,
 static void print_json(struct cli *c, struct blob session, const struct command_list *list,
                        const struct request_list *requests)
 {
-    struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
-    buf_init(&doc, ROWS_BYTES_MAX + CLIENT_DOC_MAX);
+    AUTO_BUF(doc, ROWS_BYTES_MAX + CLIENT_DOC_MAX);
     mp_writer_init(&w, &doc);
     copy_members(session, &w, &d);
     mp_doc_key(&w, &d, "commands");
@@ -193,7 +187,6 @@ static void print_json(struct cli *c, struct blob session, const struct command_
     }
     mp_doc_end(&w, &d);
     out_json(c, buf_blob(&doc));
-    buf_fini(&doc);
 }
 
 static void print_session(struct cli *c, struct blob session)

@@ -46,10 +46,10 @@ static bool is_abandoned(const struct cli *c)
 static int fetch_audited(struct cli *c, const char *session_id, const struct buf *path,
                          struct buf *doc)
 {
-    struct buf own, watch;
+    struct buf watch;
     int rc = CLI_OK;
     util_path(&watch, "/v1/sessions/", session_id, "/watch");
-    buf_init(&own, CLI_PATH_MAX);
+    AUTO_BUF(own, CLI_PATH_MAX);
     for (bool first = true; rc == CLI_OK; first = false) {
         buf_clear(&own);
         buf_add(&own, path->data, path->len);
@@ -63,7 +63,6 @@ static int fetch_audited(struct cli *c, const char *session_id, const struct buf
         buf_clear(doc);
         rc = client_send(c, "POST", &watch, blob_of(NULL, 0), doc);
     }
-    buf_fini(&own);
     buf_fini(&watch);
     return rc;
 }
@@ -112,9 +111,9 @@ static bool is_new_long_text(struct statement_reading *r, const char *cursor)
 /* Leaves `cursor` empty if the text is complete. */
 static int print_long_text(struct statement_reading *r, char cursor[STATEMENTS_CURSOR_MAX + 1])
 {
-    struct buf path, doc;
+    struct buf path;
     int rc = CLI_OK;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     while (rc == CLI_OK && cursor[0] != '\0' && !is_abandoned(r->output.c)) {
         util_path(&path, "/v1/sessions/", r->id, "/statement-text");
         client_query(&path, "cursor", cursor);
@@ -125,7 +124,6 @@ static int print_long_text(struct statement_reading *r, char cursor[STATEMENTS_C
             mp_find_str(buf_blob(&doc), "next_cursor", cursor, STATEMENTS_CURSOR_MAX + 1);
         }
     }
-    buf_fini(&doc);
     return rc;
 }
 
@@ -148,16 +146,14 @@ static void note_gaps(struct statement_reading *r, struct blob doc)
 
 static void note_gap_item(struct statement_reading *r, struct blob item)
 {
-    struct buf why;
     for (uint64_t gaps = r->gaps; gaps != 0; gaps &= gaps - 1) {
         if (has_text(item, "text", recording_gap_text(gaps))) {
             return;
         }
     }
-    buf_init(&why, CLI_PATH_MAX);
+    AUTO_BUF(why, CLI_PATH_MAX);
     out_cell(mp_find(item, "text"), OUT_TEXT, 0, &why);
     note_incomplete(r, buf_cstr(&why));
-    buf_fini(&why);
 }
 
 static int print_statement(struct statement_reading *r, struct blob statement)
@@ -232,7 +228,7 @@ static int read_session(struct statement_reading *r, struct blob session)
 {
     struct cli *c = r->output.c;
     char cursor[STATEMENTS_CURSOR_MAX + 1] = "";
-    struct buf path, doc;
+    struct buf path;
     unsigned idle_polls = 0;
     int rc = CLI_OK;
     r->session = session;
@@ -243,7 +239,7 @@ static int read_session(struct statement_reading *r, struct blob session)
     r->pending_seen = r->pending_printed = 0;
     r->is_incomplete = r->has_statements = false;
     note_gaps(r, session);
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     for (bool done = false; rc == CLI_OK && !done && !is_abandoned(c);) {
         util_path(&path, "/v1/sessions/", r->id, "/statements?limit=" PAGE_LIMIT);
         client_query(&path, "q", cli_get(c, "search"));
@@ -272,7 +268,6 @@ static int read_session(struct statement_reading *r, struct blob session)
     if (rc == CLI_OK && cursor[0] != '\0' && !r->is_open && !is_abandoned(c)) {
         note_incomplete(r, "its end has not been uploaded yet");
     }
-    buf_fini(&doc);
     return rc;
 }
 
@@ -361,9 +356,9 @@ static int search_session(struct statement_reading *r, struct blob session, stru
  * recording instead, which does not depend on the session's id. */
 static int check_role(struct cli *c)
 {
-    struct buf path, doc;
+    struct buf path;
     int rc = CLI_OK;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     if (client_once(c, "GET", "/v1/sessions?limit=1", blob_of(NULL, 0), NULL, c->timeout_ms,
                     &doc) == -ERR_DENIED) {
         util_path(&path, "/v1/sessions/", "00000000-0000-0000-0000-000000000000", "/statements");
@@ -371,7 +366,6 @@ static int check_role(struct cli *c)
         rc = client_get(c, &path, &doc);
         buf_fini(&path);
     }
-    buf_fini(&doc);
     return rc;
 }
 
@@ -379,9 +373,9 @@ static int search_sessions(struct statement_reading *r, struct search_tally *t)
 {
     struct cli *c = r->output.c;
     char cursor[AUDIT_CURSOR_MAX] = "";
-    struct buf path, doc;
+    struct buf path;
     int rc;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     do {
         struct mp_reader items;
         util_path(&path, "/v1/sessions?limit=" PAGE_LIMIT, NULL, "");
@@ -399,7 +393,6 @@ static int search_sessions(struct statement_reading *r, struct search_tally *t)
             rc = search_session(r, mp_skip(&items), t);
         }
     } while (rc == CLI_OK && cursor[0] != '\0' && !is_abandoned(c));
-    buf_fini(&doc);
     return rc;
 }
 
@@ -434,8 +427,7 @@ static void report_tally(const struct statement_reading *r, const struct search_
                  {t->incomplete, "incomplete or unreadable"},
                  {t->unrecorded, "not recorded"},
                  {t->others, "of other protocols"}};
-    struct buf text;
-    buf_init(&text, CLI_PATH_MAX);
+    AUTO_BUF(text, CLI_PATH_MAX);
     for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
         if (parts[i].count > 0) {
             buf_addf(&text, "%s%s: %u", text.len == 0 ? "; sessions " : ", ", parts[i].text,
@@ -445,7 +437,6 @@ static void report_tally(const struct statement_reading *r, const struct search_
     cli_note(r->output.c, "found %llu statement%s in %u recording%s%s",
              (unsigned long long)r->output.count, r->output.count == 1 ? "" : "s", t->read,
              t->read == 1 ? "" : "s", buf_cstr(&text));
-    buf_fini(&text);
 }
 
 int cli_statements_search(struct cli *c)

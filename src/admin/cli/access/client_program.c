@@ -26,8 +26,7 @@ static bool impersonates(const struct tunnel *tunnel)
 /* Replaces each {host} and {port}. */
 static char *fill_in(const char *arg, const char *port)
 {
-    struct buf out;
-    buf_init(&out, SIZE_MAX);
+    AUTO_BUF(out, SIZE_MAX);
     while (*arg != '\0') {
         if (strncmp(arg, "{port}", 6) == 0) {
             buf_add_str(&out, port);
@@ -39,9 +38,7 @@ static char *fill_in(const char *arg, const char *port)
             buf_add(&out, arg++, 1);
         }
     }
-    char *text = xstrdup(buf_cstr(&out));
-    buf_fini(&out);
-    return text;
+    return xstrdup(buf_cstr(&out));
 }
 
 static bool is_mysql_client(const char *path)
@@ -163,20 +160,18 @@ static int create_temp_dir(struct client_program *p, struct errmsg *em)
 
 static int set_kubeconfig(struct client_program *p, const char *port, struct errmsg *em)
 {
-    struct buf text;
     int rc = create_temp_dir(p, em);
     if (rc != 0) {
         return rc;
     }
     char *path = path_join(p->temp_dir, "config"), *server = xasprintf("http://" HOST ":%s", port);
-    buf_init(&text, KUBECONFIG_MAX_BYTES);
+    AUTO_BUF(text, KUBECONFIG_MAX_BYTES);
     kubeconfig_put_new(&(struct kube_target){.name = "rap", .server = server}, 1, false, &text);
     rc = file_write_atomic(path, buf_blob(&text), 0600, em);
     CHECK(setenv("KUBECONFIG", path, 1) == 0);
     (void)unsetenv("HELM_KUBEAPISERVER"); /* these two would override the file */
     (void)unsetenv("HELM_KUBECONTEXT");
     bypass_proxies();
-    buf_fini(&text);
     free(server);
     free(path);
     return rc;

@@ -275,14 +275,12 @@ static int refuse_layout(const struct kubeconfig *k)
 int kubeconfig_set(struct kubeconfig *k, enum kube_section section,
                    const struct kube_target *target)
 {
-    struct buf piece;
     if (kubeconfig_check(k, section, target) == KUBE_ENTRY_CURRENT) {
         return 0;
     }
-    buf_init(&piece, PIECE_MAX);
+    AUTO_BUF(piece, PIECE_MAX);
     k->changed = true;
     const int rc = write_item(k, section, target, &piece);
-    buf_fini(&piece);
     return rc == 0 && kubeconfig_check(k, section, target) == KUBE_ENTRY_CURRENT ? 0
                                                                                  : refuse_layout(k);
 }

@@ -82,13 +82,12 @@ static void begin_json(FILE *out, struct blob session, struct blob statement)
 {
     static const char *const copied[][2] = {
         {"session_id", "id"}, {"user", "login"}, {"resource", "resource_name"}};
-    struct buf doc, json;
     struct mp_writer w;
     struct mp_reader r;
     struct mp_doc d;
     char text[128];
-    buf_init(&doc, CLIENT_DOC_MAX);
-    buf_init(&json, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
+    AUTO_BUF(json, CLIENT_DOC_MAX);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     for (size_t i = 0; i < ARRAY_SIZE(copied); i++) {
@@ -109,8 +108,6 @@ static void begin_json(FILE *out, struct blob session, struct blob statement)
         put_escaped(blob_of(json.data, json.len - strlen("}")), ESCAPE_JSON, out);
     }
     fputs(has_value(statement, "text") ? ",\"text\":\"" : ",\"text\":null", out);
-    buf_fini(&json);
-    buf_fini(&doc);
 }
 
 /* --- columns --- */

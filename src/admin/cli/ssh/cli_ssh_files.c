@@ -72,15 +72,13 @@ static bool ask_host_node(const char *data_dir, struct login *ret)
 {
     struct errmsg em = ERRMSG_INIT;
     struct access_answer hello;
-    struct buf raw;
-    buf_init(&raw, RPC_FRAME_MAX);
+    AUTO_BUF(raw, RPC_FRAME_MAX);
     const bool found = ask_node(data_dir, &(struct access_request){.verb = ACCESS_HELLO},
                                 REQUEST_TIMEOUT_MS, &raw, &hello, &em) == 0 &&
                        hello.error == 0 && ssh_resolve_dir(data_dir, ret->data_dir);
     if (found) {
         ret->cluster_id = hello.cluster_id;
     }
-    buf_fini(&raw);
     return found;
 }
 
@@ -214,10 +212,9 @@ static int write_config(const struct cli *c, struct errmsg *em)
 {
     struct context_names all;
     struct login first, other;
-    struct buf text;
     char *path = ssh_config_path();
     context_names(&all);
-    buf_init(&text, CONFIG_MAX);
+    AUTO_BUF(text, CONFIG_MAX);
     buf_add_str(&text, HEADER "IgnoreUnknown KnownHostsCommand\n\n");
     const bool has_default = find_default_login(c, &first);
     int rc = has_default ? put_login(&first, true, &all, &text, em) : 0;
@@ -231,7 +228,6 @@ static int write_config(const struct cli *c, struct errmsg *em)
         rc = text.err != 0 ? errmsg_set(em, -ERR_TOO_LARGE, "the SSH configuration is too large")
                            : file_write_atomic(path, buf_blob(&text), 0600, em);
     }
-    buf_fini(&text);
     free(path);
     return rc;
 }
@@ -260,13 +256,12 @@ void ssh_config_update(struct cli *c)
 /* Saves the hosts of such an ssh_config as the resource list of the login. Returns whether the file is that old. */
 static bool import_hosts(const struct login *login)
 {
-    struct buf text, hosts;
     struct mp_writer w;
     struct resource_list saved;
     uint32_t count = 0;
     char *path = ssh_config_path();
-    buf_init(&text, CONFIG_MAX);
-    buf_init(&hosts, CONFIG_MAX);
+    AUTO_BUF(text, CONFIG_MAX);
+    AUTO_BUF(hosts, CONFIG_MAX);
     const bool is_old = file_read(path, &text, NULL) == 0 &&
                         strncmp(buf_cstr(&text), HEADER, strlen(HEADER)) != 0;
     mp_writer_init(&w, &hosts);
@@ -289,8 +284,6 @@ static bool import_hosts(const struct login *login)
                                   buf_blob(&hosts), NULL);
     }
     resource_list_fini(&saved);
-    buf_fini(&hosts);
-    buf_fini(&text);
     free(path);
     return is_old;
 }
@@ -381,8 +374,7 @@ void ssh_list_fetch(struct cli *c, const char *context)
                           .data_dir = c->data_dir,
                           .hurry = true,
                           .remote = remote};
-    struct buf doc;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     if (context_find(context, &remote->at, NULL) == 0 &&
         context_key(&remote->at, &remote->key, NULL) == 0) {
         pki_key_public(remote->key, remote->public_key);
@@ -396,7 +388,6 @@ void ssh_list_fetch(struct cli *c, const char *context)
         }
     }
     remote_close(&request);
-    buf_fini(&doc);
 }
 
 void ssh_context_selected(struct cli *c, const char *context)

@@ -31,18 +31,16 @@ struct key_search {
 static void put_fingerprint(const char *base64, struct buf *out)
 {
     uint8_t hash[PKI_HASH_BYTES];
-    struct buf raw;
     char *url = xstrdup(base64);
     for (char *at = url; (at = strpbrk(at, "+/")) != NULL; at++) {
         *at = *at == '+' ? '-' : '_';
     }
-    buf_init(&raw, WORD_MAX);
+    AUTO_BUF(raw, WORD_MAX);
     (void)b64url_decode(url, strcspn(url, "="), &raw); /* sshd has encoded it. */
     pki_sha256(buf_blob(&raw), hash);
     buf_clear(&raw);
     b64_encode(blob_of(hash, sizeof hash), &raw);
     buf_addf(out, "SHA256:%.*s", (int)strcspn(buf_cstr(&raw), "="), buf_cstr(&raw));
-    buf_fini(&raw);
     free(url);
 }
 
@@ -67,9 +65,8 @@ static int expand_words(const struct key_search *s, const char *setting, char *o
     const char *at = setting;
     bool valid = true;
     for (size_t count = 0; valid && *(at += strspn(at, " \t")) != '\0'; count++) {
-        struct buf word;
         char quote = '\0';
-        buf_init(&word, WORD_MAX);
+        AUTO_BUF(word, WORD_MAX);
         for (; valid && *at != '\0' && (quote != '\0' || strchr(" \t", *at) == NULL); at++) {
             if (*at == '\\' && at[1] != '\0' && strchr(quote ? "\\'\"" : "\\'\" ", at[1]) != NULL) {
                 buf_add(&word, ++at, 1);
@@ -85,7 +82,6 @@ static int expand_words(const struct key_search *s, const char *setting, char *o
         }
         valid = valid && quote == '\0' && word.err == 0 && count < WORDS_MAX;
         out[count] = valid ? xstrdup(buf_cstr(&word)) : NULL;
-        buf_fini(&word);
     }
     return valid ? 0
                  : errmsg_set(s->em, -ERR_UNSUPPORTED, "cannot expand sshd's setting %s", setting);

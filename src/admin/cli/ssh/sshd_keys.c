@@ -112,15 +112,13 @@ static bool put_keys(const struct key_question *q, struct blob connections)
         char from[INET_ADDRSTRLEN], login[NAME_MAX_BYTES + 9];
         mp_find_str(item, "from", from, sizeof from);
         mp_find_str(item, "login", login, sizeof login);
-        struct buf options;
-        buf_init(&options, OPTIONS_MAX);
+        AUTO_BUF(options, OPTIONS_MAX);
         if (is_alone(from, (uint64_t)mp_find_int(item, "port")) &&
             put_recorder(q, item, &options)) {
             fprintf(q->c->out, "from=\"%s\"%s %s %s %s\n", from, buf_cstr(&options), q->key.type,
                     q->key.base64, login);
             any = true;
         }
-        buf_fini(&options);
     }
     return any;
 }
@@ -145,15 +143,11 @@ static bool ask_for_keys(const struct key_question *q, int node, struct blob dev
 {
     struct access_answer a;
     struct errmsg em = ERRMSG_INIT;
-    struct buf raw;
     struct access_request rq = {
         .verb = ACCESS_SSH_KEYS, .recorder = RECORDER_THERE, .ssh_key = device_key};
     access_request_set_ssh_login(&rq, blob_str(q->account));
-    buf_init(&raw, RPC_FRAME_MAX);
-    const bool known = ask_node_on(node, &rq, ASK_MS, &raw, &a, &em) == 0 && a.error == 0 &&
-                       put_keys(q, a.doc);
-    buf_fini(&raw);
-    return known;
+    AUTO_BUF(raw, RPC_FRAME_MAX);
+    return ask_node_on(node, &rq, ASK_MS, &raw, &a, &em) == 0 && a.error == 0 && put_keys(q, a.doc);
 }
 
 /* Prints a line for each connection on which the node allows the key. device_key is empty for a restricted key, about which the node

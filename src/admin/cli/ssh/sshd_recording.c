@@ -121,7 +121,6 @@ int sshd_recording_verify(const char *config, struct buf *out, struct errmsg *em
 {
     struct sshd_settings all;
     bool all_forced = false, forced = false;
-    struct buf excluded;
     const struct passwd *p;
     int rc = sshd_query(config, (struct sshd_connection){RECORDED_ADDRESS, "nobody", 0}, &all, em);
     if (rc == 0) {
@@ -134,7 +133,7 @@ int sshd_recording_verify(const char *config, struct buf *out, struct errmsg *em
     if (accounts == NULL) {
         return file_errno("read", "/etc/passwd", em);
     }
-    buf_init(&excluded, FILE_MAX);
+    AUTO_BUF(excluded, FILE_MAX);
     while (rc == 0 && (p = fgetpwent(accounts)) != NULL) {
         if (!sshd_account_logs_in(p)) {
             continue;
@@ -152,7 +151,6 @@ int sshd_recording_verify(const char *config, struct buf *out, struct errmsg *em
         buf_addf(out, SSHD_RECORDED_PORTS "%s" SSHD_EXCLUDED_ACCOUNTS "%s\n", all.ports,
                  all_forced ? "*" : buf_cstr(&excluded));
     }
-    buf_fini(&excluded);
     return rc;
 }
 
@@ -191,8 +189,7 @@ int sshd_recording_verify_login(const char *config, const char *account, struct 
 
 int sshd_check_pam(struct errmsg *em)
 {
-    struct buf text;
-    buf_init(&text, FILE_MAX);
+    AUTO_BUF(text, FILE_MAX);
     int rc = file_exists(PAM_CONFIG) ? file_read(PAM_CONFIG, &text, em) : 0;
     for (const char *line = buf_cstr(&text); rc == 0 && *line != '\0';) {
         if (memmem(line, strcspn(line, "#\n"), "user_readenv=1", 14) != NULL) {
@@ -203,20 +200,17 @@ int sshd_check_pam(struct errmsg *em)
         line += strcspn(line, "\n");
         line += *line == '\n';
     }
-    buf_fini(&text);
     return rc;
 }
 
 static int verify_unchanged(const char *config, const char *rap_conf, struct errmsg *em)
 {
-    struct buf expected;
-    buf_init(&expected, FILE_MAX);
+    AUTO_BUF(expected, FILE_MAX);
     int rc = sshd_recording_verify(config, &expected, em);
     if (rc == 0 && strstr(rap_conf, buf_cstr(&expected)) == NULL) {
         rc = errmsg_set(em, -ERR_CONFLICT,
                         "its ports, or the accounts that cannot be recorded, have changed");
     }
-    buf_fini(&expected);
     return rc;
 }
 
@@ -251,10 +245,9 @@ static void diagnose_recording(const char *config, const char *rap_conf, struct 
 int sshd_recording_check(const struct cli *c, struct cli_check *ret)
 {
     char config[PATH_MAX];
-    struct buf text;
     char *mark = path_join(c->data_dir, SSH_SERVER_MARK);
     char *spool = path_join(c->data_dir, "recording-spool");
-    buf_init(&text, FILE_MAX);
+    AUTO_BUF(text, FILE_MAX);
     /* The spool directory exists on hosts that have been asked to record. */
     const bool applies = sshd_marked_config(c->data_dir, config, NULL) == 0 && geteuid() == 0 &&
                          file_exists(spool) && file_read(mark, &text, NULL) == 0 &&
@@ -262,7 +255,6 @@ int sshd_recording_check(const struct cli *c, struct cli_check *ret)
     if (applies) {
         diagnose_recording(config, buf_cstr(&text), ret);
     }
-    buf_fini(&text);
     free(spool);
     free(mark);
     return applies;

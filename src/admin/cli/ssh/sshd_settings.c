@@ -215,8 +215,7 @@ static bool is_warning(const char *line, size_t len)
 /* Runs sshd again for its errors. They are kept apart from its output, because it also prints warnings when it succeeds. */
 static int explain_failure(const char *const *argv, int status, struct errmsg *em)
 {
-    struct buf errors;
-    buf_init(&errors, SSHD_OUTPUT_MAX);
+    AUTO_BUF(errors, SSHD_OUTPUT_MAX);
     (void)subprocess_run(
         &(struct subprocess){.argv = argv, .err = SUBPROCESS_CAPTURE, .output = &errors}, NULL);
     const char *line = buf_cstr(&errors);
@@ -225,21 +224,18 @@ static int explain_failure(const char *const *argv, int status, struct errmsg *e
         line += len + strspn(line + len, "\r\n");
         len = strcspn(line, "\r\n");
     }
-    const int rc = len > 0 ? errmsg_set(em, -ERR_IO, "sshd: %.*s", (int)len, line)
-                           : errmsg_set(em, -ERR_IO, "`sshd -T` failed with status %d", status);
-    buf_fini(&errors);
-    return rc;
+    return len > 0 ? errmsg_set(em, -ERR_IO, "sshd: %.*s", (int)len, line)
+                   : errmsg_set(em, -ERR_IO, "`sshd -T` failed with status %d", status);
 }
 
 int sshd_query(const char *config, struct sshd_connection connection, struct sshd_settings *ret,
                struct errmsg *em)
 {
-    struct buf output;
     char *spec = xasprintf("addr=%s,host=localhost,user=%s,laddr=127.0.0.1,lport=%u",
                            connection.address, connection.account,
                            connection.port == 0 ? 22 : connection.port);
     const char *const argv[] = {SSHD, "-T", "-f", config, "-C", spec, NULL};
-    buf_init(&output, SSHD_OUTPUT_MAX);
+    AUTO_BUF(output, SSHD_OUTPUT_MAX);
     (void)mkdir(SSHD_RUN_DIR, 0755); /* sshd reports a directory that is still missing. */
     int rc = subprocess_run(
         &(struct subprocess){.argv = argv, .out = SUBPROCESS_CAPTURE, .output = &output}, em);
@@ -252,7 +248,6 @@ int sshd_query(const char *config, struct sshd_connection connection, struct ssh
     } else if (rc == 0) {
         rc = sshd_settings_parse(buf_blob(&output), ret, em);
     }
-    buf_fini(&output);
     free(spec);
     return rc;
 }
