@@ -265,9 +265,6 @@ int cli_component_describe(struct cli *c, struct buf *manifest)
 {
     char name[NAME_MAX_BYTES + 1];
     struct errmsg em = ERRMSG_INIT;
-    struct buf files;
-    struct buf sources;
-    struct buf commands;
     int rc = check_options(c);
     if (rc != CLI_OK) {
         return rc;
@@ -279,9 +276,9 @@ int cli_component_describe(struct cli *c, struct buf *manifest)
                                                   ? RELEASE_DOWNGRADE_FORBIDDEN
                                                   : RELEASE_DOWNGRADE_ALLOWED};
     m.number = (uint64_t)m.signed_at_ms;
-    buf_init(&files, RELEASE_MANIFEST_BYTES);
-    buf_init(&sources, RELEASE_MANIFEST_BYTES);
-    buf_init(&commands, RELEASE_MANIFEST_BYTES);
+    AUTO_BUF(files, RELEASE_MANIFEST_BYTES);
+    AUTO_BUF(sources, RELEASE_MANIFEST_BYTES);
+    AUTO_BUF(commands, RELEASE_MANIFEST_BYTES);
     m.upgrade_from.count = put_source_versions(c, &sources);
     m.upgrade_from.raw = buf_blob(&sources);
     rc = get_number(c, &m.number);
@@ -303,9 +300,6 @@ int cli_component_describe(struct cli *c, struct buf *manifest)
                        "the release's archives, source versions and commands exceed %d bytes",
                        RELEASE_MANIFEST_BYTES);
     }
-    buf_fini(&files);
-    buf_fini(&commands);
-    buf_fini(&sources);
     return rc;
 }
 

@@ -10,8 +10,7 @@ static void print_manifest(struct cli *c, struct blob revision)
     char manifest[WORKLOAD_MANIFEST_MAX + 1], text[256];
     struct mp_reader r;
     struct blob name, value;
-    struct buf out;
-    buf_init(&out, CLIENT_DOC_MAX);
+    AUTO_BUF(out, CLIENT_DOC_MAX);
     mp_find_str(revision, "workload_name", text, sizeof text);
     buf_add_str(&out, "{\n  \"name\": ");
     workload_put_text(&out, text);
@@ -33,7 +32,6 @@ static void print_manifest(struct cli *c, struct blob revision)
         }
     }
     fprintf(c->out, "%s\n}\n", buf_cstr(&out));
-    buf_fini(&out);
 }
 
 static int export_revision(struct cli *c, struct mp_reader *rows, uint32_t count, int64_t wanted)
@@ -53,11 +51,11 @@ int cli_run_workload_history(struct cli *c)
 {
     const struct method *m = METHOD(workload, history);
     struct out_col cols[OUT_COLS_MAX];
-    struct buf path, doc;
+    struct buf path;
     struct mp_reader r;
     int64_t revision = 0;
     util_path(&path, "/v1/workloads/", c->operands[0], "/revisions");
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     int rc = cli_get_count(c, "export", &revision);
     rc = rc != CLI_OK ? rc : client_get(c, &path, &doc);
     mp_reader_init(&r, mp_find(buf_blob(&doc), "items"));
@@ -70,7 +68,6 @@ int cli_run_workload_history(struct cli *c)
         out_table(c, cols, cli_method_cols(m, cols), blob_of(r.p, (size_t)(r.end - r.p)), count,
                   m->empty);
     }
-    buf_fini(&doc);
     buf_fini(&path);
     return rc;
 }

@@ -88,12 +88,11 @@ static int ask(struct cli *c, struct source *s, bool alone, struct buf *path, st
 static void print_answer(struct cli *c, struct source *s, bool named, struct blob doc)
 {
     struct mp_reader r;
-    struct buf exact;
     const int64_t skipped = mp_find_int(doc, "skipped_bytes");
     if (skipped > 0) {
         cli_note(c, "%s: skipped %lld bytes of output", s->node, (long long)skipped);
     }
-    buf_init(&exact, WORKLOAD_LOG_BYTES_MAX + 4);
+    AUTO_BUF(exact, WORKLOAD_LOG_BYTES_MAX + 4);
     mp_reader_init(&r, mp_find(doc, "text"));
     struct blob text = mp_get_str(&r, SIZE_MAX);
     mp_reader_init(&r, mp_find(doc, "base64url"));
@@ -107,18 +106,17 @@ static void print_answer(struct cli *c, struct source *s, bool named, struct blo
     } else {
         print_text(c, s, text);
     }
-    buf_fini(&exact);
 }
 
 /* A failed request counts as "not ended": the next request for the log reports the failure. */
 static bool has_ended(struct cli *c, const struct source *s)
 {
-    struct buf path, doc;
+    struct buf path;
     struct mp_reader r;
     bool ended = false;
     util_path(&path, "/v1/workloads/", c->operands[0], "");
     client_query(&path, "stale", c->stale ? "true" : NULL);
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     if (client_once(c, "GET", buf_cstr(&path), blob_of(NULL, 0), NULL, SILENT_ASK_MS, &doc) == 0) {
         mp_reader_init(&r, mp_find(buf_blob(&doc), "instances"));
         for (uint32_t n = mp_get_array(&r, UINT32_MAX); n > 0 && r.err == 0; n--) {
@@ -130,7 +128,6 @@ static bool has_ended(struct cli *c, const struct source *s)
                               (strcmp(state, "finished") == 0 || strcmp(state, "failed") == 0));
         }
     }
-    buf_fini(&doc);
     buf_fini(&path);
     return ended;
 }
@@ -156,9 +153,9 @@ static void put_request(struct cli *c, struct source *s, bool named, bool follow
 /* ret_more: there is more already. */
 static int fetch(struct cli *c, struct source *s, bool named, bool follow, bool *ret_more)
 {
-    struct buf path, doc;
+    struct buf path;
     put_request(c, s, named, follow, &path);
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     int rc = ask(c, s, !named && !follow, &path, &doc);
     /* A leader of release 0.1.0 ignores the two options, and its answers lack this field. */
     if (rc == CLI_OK && s->failed == CLI_OK && mp_find(buf_blob(&doc), "base64url").len == 0 &&
@@ -183,7 +180,6 @@ static int fetch(struct cli *c, struct source *s, bool named, bool follow, bool 
         s->skipping = s->skipping && *ret_more;
         s->over = s->over || (s->ended && !*ret_more);
     }
-    buf_fini(&doc);
     buf_fini(&path);
     return rc;
 }

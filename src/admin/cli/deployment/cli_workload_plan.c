@@ -124,16 +124,13 @@ static void on_change(void *data, const struct workload_change *change)
 
 static void put_placement_change(struct changes *all, struct blob old, struct blob new)
 {
-    struct buf before, after;
-    buf_init(&before, CLIENT_DOC_MAX);
-    buf_init(&after, CLIENT_DOC_MAX);
+    AUTO_BUF(before, CLIENT_DOC_MAX);
+    AUTO_BUF(after, CLIENT_DOC_MAX);
     if (old.len > 0) {
         out_cell(old, OUT_TEXT, 0, &before);
     }
     out_cell(new, OUT_TEXT, 0, &after);
     put_change(all, "placement", buf_blob(&before), buf_blob(&after));
-    buf_fini(&before);
-    buf_fini(&after);
 }
 
 /* --- nodes --- */
@@ -267,8 +264,7 @@ static void print_text(struct cli *c, struct blob name, struct blob plan)
         {"ends_rollout",
          "  The unfinished rollout ends, and nodes that have another manifest restart."}};
     const struct blob action = find_text(plan, "action");
-    struct buf line;
-    buf_init(&line, CLIENT_DOC_MAX);
+    AUTO_BUF(line, CLIENT_DOC_MAX);
     buf_addf(&line, "%.*s: %.*s", (int)name.len, (const char *)name.data, (int)action.len,
              (const char *)action.data);
     out_line(c, buf_cstr(&line));
@@ -297,14 +293,12 @@ static void print_text(struct cli *c, struct blob name, struct blob plan)
         buf_add(&line, text.data, text.len);
         out_line(c, buf_cstr(&line));
     }
-    buf_fini(&line);
 }
 
 void workload_plan_print(struct cli *c, struct blob before, struct blob after)
 {
-    struct buf plan;
     struct mp_writer w;
-    buf_init(&plan, CLIENT_DOC_MAX);
+    AUTO_BUF(plan, CLIENT_DOC_MAX);
     mp_writer_init(&w, &plan);
     put_plan(before, after, &w);
     const struct blob name = find_text(after, "name");
@@ -323,5 +317,4 @@ void workload_plan_print(struct cli *c, struct blob before, struct blob after)
     } else {
         print_text(c, name, buf_blob(&plan));
     }
-    buf_fini(&plan);
 }

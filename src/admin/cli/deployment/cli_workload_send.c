@@ -159,8 +159,7 @@ static int send_one(struct sending *s, const struct item *it, bool check_only)
     struct cli *c = s->c;
     const bool dry_run = c->dry_run;
     struct util_body body;
-    struct buf doc;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     util_body_begin(&body);
     mp_doc_str(&body.w, &body.d, "name", it->manifest->name);
     mp_doc_str(&body.w, &body.d, "manifest", buf_cstr(&it->manifest->spec));
@@ -176,7 +175,6 @@ static int send_one(struct sending *s, const struct item *it, bool check_only)
     if (rc == CLI_OK && !check_only) {
         report(s, it, buf_blob(&doc));
     }
-    buf_fini(&doc);
     util_body_fini(&body);
     return rc;
 }
@@ -184,15 +182,13 @@ static int send_one(struct sending *s, const struct item *it, bool check_only)
 /* With JSON output, the documents on stdout are the applied workloads. */
 static void note_applied(const struct sending *s, size_t count)
 {
-    struct buf names;
-    buf_init(&names, CLIENT_DOC_MAX);
+    AUTO_BUF(names, CLIENT_DOC_MAX);
     for (size_t i = 0; i < count; i++) {
         buf_addf(&names, "%s%s", i == 0 ? "" : ", ", s->items[i].manifest->name);
     }
     if (!s->c->json && !s->c->dry_run && s->count > 1) {
         cli_note(s->c, "applied before this error: %s", count == 0 ? "nothing" : buf_cstr(&names));
     }
-    buf_fini(&names);
 }
 
 /* old_cluster: the authorities would start a stopped workload although its manifest is unchanged. */
@@ -225,9 +221,8 @@ static int send_each(struct sending *s, bool old_cluster)
 /* False: a placement is too long. */
 static bool put_placements(const struct sending *s, struct util_body *body)
 {
-    struct buf json;
     bool fits = true;
-    buf_init(&json, PLACEMENT_BYTES_MAX);
+    AUTO_BUF(json, PLACEMENT_BYTES_MAX);
     mp_doc_key(&body->w, &body->d, "placements");
     mp_put_array(&body->w, (uint32_t)s->count);
     for (size_t i = 0; i < s->count; i++) {
@@ -240,17 +235,13 @@ static bool put_placements(const struct sending *s, struct util_body *body)
         fits = fits && json.err == 0;
         mp_put_strn(&body->w, (const char *)json.data, json.len);
     }
-    buf_fini(&json);
     return fits;
 }
 
 static bool fits_one_command(struct blob body)
 {
-    struct buf json;
-    buf_init(&json, CLIENT_DOC_MAX);
-    const bool fits = json_from_doc(body, 0, &json) == 0 && json.len <= BATCH_BYTES_MAX;
-    buf_fini(&json);
-    return fits;
+    AUTO_BUF(json, CLIENT_DOC_MAX);
+    return json_from_doc(body, 0, &json) == 0 && json.len <= BATCH_BYTES_MAX;
 }
 
 /* Like a refusal, each warning of a batch begins with "workload NAME: ". */
@@ -278,9 +269,8 @@ static void put_own_warnings(const struct item *it, struct blob batch, struct ut
 
 static int post_batch(struct sending *s, struct blob body)
 {
-    struct buf doc;
     struct mp_reader r;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     const int rc = post(s, "/v1/workload-batches", body, &doc);
     mp_reader_init(&r, mp_find(buf_blob(&doc), "workloads"));
     const uint32_t count = rc == CLI_OK ? mp_get_array(&r, (uint32_t)s->count) : 0;
@@ -292,7 +282,6 @@ static int post_batch(struct sending *s, struct blob body)
         report(s, &s->items[i], util_body_end(&one));
         util_body_fini(&one);
     }
-    buf_fini(&doc);
     return rc;
 }
 

@@ -38,11 +38,9 @@ static int run_dpkg_deb(const char *option, const char *path, struct buf *out, s
 /* Writes "PACKAGE VERSION ARCHITECTURE". */
 static int read_identity(const char *path, char ret[IDENTITY_MAX], struct errmsg *em)
 {
-    struct buf text;
-    buf_init(&text, IDENTITY_MAX - 1);
+    AUTO_BUF(text, IDENTITY_MAX - 1);
     const int rc = run_dpkg_deb("--show", path, &text, em);
     text_copy(ret, IDENTITY_MAX, buf_blob(&text));
-    buf_fini(&text);
     return rc;
 }
 
@@ -139,14 +137,13 @@ static int identify_node(struct release_input *file, struct blob program, const 
 
 static int read_debian_package(struct operand *o, struct errmsg *em)
 {
-    struct buf program;
     int rc = read_identity(o->file.path, o->identity, em);
     rc = rc != 0 ? rc : run_dpkg_deb("--fsys-tarfile", o->file.path, &o->tar, em);
     o->is_workspace = strncmp(o->identity, WORKSPACE_PACKAGE " ", sizeof WORKSPACE_PACKAGE) == 0;
     if (rc != 0 || o->is_workspace) {
         return rc;
     }
-    buf_init(&program, RELEASE_FILE_BYTES_MAX);
+    AUTO_BUF(program, RELEASE_FILE_BYTES_MAX);
     rc = extract_program(buf_blob(&o->tar), &program, NULL, em);
     rc = rc != 0 ? rc : identify(&o->file, buf_blob(&program), "", em);
     if (rc == 0 && (o->file.is_client || is_portable(&o->file.build))) {
@@ -156,7 +153,6 @@ static int read_debian_package(struct operand *o, struct errmsg *em)
         buf_clear(&o->file.bytes);
         buf_add(&o->file.bytes, program.data, program.len);
     }
-    buf_fini(&program);
     return rc;
 }
 
@@ -184,25 +180,21 @@ static int identify_bundle(struct release_input *file, struct blob program, stru
 
 static int read_tar_archive(struct operand *o, struct errmsg *em)
 {
-    struct buf program;
-    buf_init(&program, RELEASE_FILE_BYTES_MAX);
+    AUTO_BUF(program, RELEASE_FILE_BYTES_MAX);
     int rc = extract_program(buf_blob(&o->file.bytes), &program, &o->is_skipped, em);
     if (rc == 0 && !o->is_skipped) {
         rc = build_is_client(buf_blob(&program))
                  ? identify_client_archive(&o->file, buf_blob(&program), em)
                  : identify_bundle(&o->file, buf_blob(&program), em);
     }
-    buf_fini(&program);
     return rc;
 }
 
 static int read_zip_archive(struct release_input *file, struct errmsg *em)
 {
-    struct buf program;
-    buf_init(&program, RELEASE_FILE_BYTES_MAX);
+    AUTO_BUF(program, RELEASE_FILE_BYTES_MAX);
     int rc = zip_extract(buf_blob(&file->bytes), "rap.exe", &program, em);
     rc = rc != 0 ? rc : identify(file, buf_blob(&program), ".zip", em);
-    buf_fini(&program);
     return rc == 0 && !file->is_client
                ? errmsg_set(em, -ERR_INVALID, "the zip archive is not a client")
                : rc;

@@ -44,10 +44,9 @@ static int enable_scim(struct cli *c, struct buf *path)
     const size_t prefix = strlen(token);
     uint8_t hash[PKI_HASH_BYTES];
     struct util_body body;
-    struct buf doc;
     idp_random_text(32, token + prefix, sizeof token - prefix);
     pki_sha256(blob_str(token), hash);
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     util_body_begin(&body);
     mp_doc_hex(&body.w, &body.d, "token_hash", blob_of(hash, sizeof hash));
     int rc = idp_redirect_uri(c, console); /* first, so that its failure cannot lose a new token */
@@ -59,7 +58,6 @@ static int enable_scim(struct cli *c, struct buf *path)
     }
     pki_wipe(token, sizeof token);
     util_body_fini(&body);
-    buf_fini(&doc);
     return rc;
 }
 

@@ -120,12 +120,9 @@ static void report_missing_groups(struct cli *c, const struct trial *trial,
 
 static bool has_group_names(const struct id_token *t, const char *claim)
 {
-    struct buf names;
-    buf_init(&names, ID_TOKEN_MAX);
+    AUTO_BUF(names, ID_TOKEN_MAX);
     id_token_texts(t, claim, &names);
-    const bool found = names.len > 0;
-    buf_fini(&names);
-    return found;
+    return names.len > 0;
 }
 
 /* Makes the checks of a login, with the keys that a quorum of authorities has seen. Exit code. */
@@ -136,10 +133,10 @@ static int verify_token(struct cli *c, const struct trial *trial, const struct i
                                          .nonce = trial->nonce,
                                          .now_ms = clock_wall_ms()};
     struct errmsg em = ERRMSG_INIT;
-    struct buf path, keys;
+    struct buf path;
     struct mp_reader r;
     int err = id_token_check(t, blob_of("", 0), &wants, &em); /* the result if no key is active */
-    buf_init(&keys, CLIENT_DOC_MAX);
+    AUTO_BUF(keys, CLIENT_DOC_MAX);
     util_path(&path, "/v1/idps/", c->operands[0], "/keys");
     const int rc = client_get(c, &path, &keys);
     mp_reader_init(&r, mp_find(buf_blob(&keys), "items"));
@@ -166,7 +163,6 @@ static int verify_token(struct cli *c, const struct trial *trial, const struct i
         cli_note(c, "warning: %s", em.text);
     }
     buf_fini(&path);
-    buf_fini(&keys);
     return rc;
 }
 
@@ -204,12 +200,11 @@ static int show_result(struct cli *c, const struct trial *trial, struct blob res
 {
     struct errmsg em = ERRMSG_INIT;
     struct id_token t;
-    struct buf claims;
     mp_find_str(result, "error", em.text, sizeof em.text);
     if (em.text[0] != '\0') {
         return cli_fail(c, -ERR_DENIED, NULL, "%s", em.text);
     }
-    buf_init(&claims, PROVIDER_DOC_MAX);
+    AUTO_BUF(claims, PROVIDER_DOC_MAX);
     int rc = id_token_read(provider_text(result, "id_token"), LEVEL_31, &t, &em);
     if (rc != 0) {
         rc = cli_fail(c, rc, NULL, "%s", em.text);
@@ -224,7 +219,6 @@ static int show_result(struct cli *c, const struct trial *trial, struct blob res
         rc = verify_token(c, trial, &t);
     }
     id_token_fini(&t);
-    buf_fini(&claims);
     return rc;
 }
 
@@ -237,8 +231,8 @@ static int exchange_on_this_host(struct cli *c, const struct trial *trial,
                                  .code = got->code,
                                  .verifier = got->verifier,
                                  .redirect = got->redirect};
-    struct buf ca, secret;
-    buf_init(&ca, IDP_CA_MAX);
+    struct buf secret;
+    AUTO_BUF(ca, IDP_CA_MAX);
     const int err = idp_read_secret(cli_get(c, "secret-file"), &secret, &code.secret, &em);
     const int rc = err != 0 ? cli_fail(c, err, NULL, "%s", em.text) : idp_read_ca(c, &ca, &p.ca);
     if (rc == CLI_OK) {
@@ -246,7 +240,6 @@ static int exchange_on_this_host(struct cli *c, const struct trial *trial,
         provider_trial(&p, &code, trial->groups_claim, ret_result);
     }
     buf_wipe(&secret);
-    buf_fini(&ca);
     return rc;
 }
 

@@ -74,15 +74,13 @@ static void request_through_node(struct logout *l, const struct access_request *
 {
     struct errmsg em = ERRMSG_INIT;
     struct access_answer a;
-    struct buf raw;
-    buf_init(&raw, RPC_FRAME_MAX);
+    AUTO_BUF(raw, RPC_FRAME_MAX);
     l->rc = ask_node(l->c->data_dir, rq, timeout_ms(l->c), &raw, &a, &em);
     text_copy(l->detail, sizeof l->detail, l->rc == 0 ? a.detail : blob_str(em.text));
     if (l->rc == 0) {
         l->rc = a.error == 0 ? 0 : err_from_wire(a.error);
         buf_add(doc, a.doc.data, a.doc.len);
     }
-    buf_fini(&raw);
 }
 
 /* An expired SSO login can be renewed and a disabled user can be enabled, so such a device must still be revoked. */
@@ -102,18 +100,15 @@ static void identify_over_https(struct logout *l, struct buf *doc)
 static void identify_device(struct logout *l)
 {
     char name[NAME_MAX_BYTES + 1];
-    struct buf doc;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     if (l->host == NULL) {
         identify_over_https(l, &doc);
     } else {
         uint8_t signature[PKI_SIG_BYTES];
         struct access_request rq = {.verb = ACCESS_WHOAMI};
-        struct buf ask;
-        buf_init(&ask, ACCESS_ASK_MAX);
+        AUTO_BUF(ask, ACCESS_ASK_MAX);
         device_sign_whoami(&l->host->device, &l->host->node_id, &ask, signature, &rq);
         request_through_node(l, &rq, &doc);
-        buf_fini(&ask);
     }
     if (l->rc == 0) {
         mp_find_str(buf_blob(&doc), "login", l->login, sizeof l->login);
@@ -124,7 +119,6 @@ static void identify_device(struct logout *l)
             (void)snprintf(l->device, sizeof l->device, "%s/%s", l->login, name);
         }
     }
-    buf_fini(&doc);
 }
 
 /* The node relays the same signed API request that a context sends over HTTPS. */
@@ -147,18 +141,16 @@ static void revoke_through_node(struct logout *l, const char *path, struct buf *
                                      .http = said.http,
                                      .target = said.target,
                                      .body = body};
-    struct buf ask;
-    buf_init(&ask, ACCESS_ASK_MAX);
+    AUTO_BUF(ask, ACCESS_ASK_MAX);
     msg_encode(&person_call_desc, &call, &ask);
     request_through_node(l, &(struct access_request){.verb = ACCESS_LOGOUT, .ask = buf_blob(&ask)},
                          doc);
-    buf_fini(&ask);
 }
 
 static void revoke_device(struct logout *l)
 {
-    struct buf path, doc;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    struct buf path;
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     util_path(&path, "/v1/devices/", l->device, "/revoke");
     if (l->host == NULL) {
         struct util_body body;
@@ -170,7 +162,6 @@ static void revoke_device(struct logout *l)
         revoke_through_node(l, buf_cstr(&path), &doc);
     }
     buf_fini(&path);
-    buf_fini(&doc);
 }
 
 /* --- the dialogue --- */

@@ -66,9 +66,8 @@ static void print_section(struct cli *c, const struct section *s, struct blob li
 {
     struct mp_reader r;
     struct mp_writer w;
-    struct buf rows;
     uint32_t count = 0;
-    buf_init(&rows, CLIENT_DOC_MAX);
+    AUTO_BUF(rows, CLIENT_DOC_MAX);
     mp_writer_init(&w, &rows);
     mp_reader_init(&r, list);
     for (uint32_t left = mp_get_array(&r, UINT32_MAX);
@@ -90,15 +89,13 @@ static void print_section(struct cli *c, const struct section *s, struct blob li
         out_line(c, "");
         out_table(c, s->cols, s->cols_count, buf_blob(&rows), count, "");
     }
-    buf_fini(&rows);
 }
 
 int cli_run_organization_panel(struct cli *c)
 {
     struct buf path;
-    struct buf doc;
     util_path(&path, "/v1/organizations/", c->operands[0], "/panel");
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     const int rc = client_get(c, &path, &doc);
     if (rc == CLI_OK && c->json) {
         out_json(c, buf_blob(&doc));
@@ -112,7 +109,6 @@ int cli_run_organization_panel(struct cli *c)
             print_section(c, &sections[i], mp_find(buf_blob(&doc), sections[i].key));
         }
     }
-    buf_fini(&doc);
     buf_fini(&path);
     return rc;
 }

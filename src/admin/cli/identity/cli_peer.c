@@ -61,7 +61,7 @@ static int make_token(struct cli *c, struct blob answer, struct blob url, const 
 {
     char id[UUID_TEXT_MAX];
     uint8_t root[CERT_DER_MAX], set[CERT_DER_MAX];
-    struct buf bytes, token;
+    struct buf token;
     struct peer_anchor anchor = {.url = url,
                                  .root = find_hex(answer, "root", root),
                                  .trust_seq = (uint64_t)mp_find_int(answer, "trust_seq"),
@@ -71,14 +71,13 @@ static int make_token(struct cli *c, struct blob answer, struct blob url, const 
         return cli_fail(c, -ERR_CONFLICT, "run `rap authority anchor`, then repeat the offer",
                         "the cluster has no signed list of its authorities");
     }
-    buf_init(&bytes, PEER_TOKEN_TEXT_MAX);
+    AUTO_BUF(bytes, PEER_TOKEN_TEXT_MAX);
     buf_init(&token, (size_t)2 * PEER_TOKEN_TEXT_MAX);
     msg_encode(&peer_anchor_desc, &anchor, &bytes);
     peer_token_format(
         &(struct peer_token){.secret = blob_of(secret, PKI_KEY_BYTES), .anchor = buf_blob(&bytes)},
         &token);
     print_token(c, answer, anchor.root, buf_cstr(&token));
-    buf_fini(&bytes);
     buf_wipe(&token);
     return CLI_OK;
 }
@@ -87,7 +86,7 @@ int cli_run_peer_offer(struct cli *c)
 {
     uint8_t secret[PKI_KEY_BYTES], public_key[PKI_KEY_BYTES];
     struct util_body body;
-    struct buf path, answer;
+    struct buf path;
     struct blob url;
     int rc = check_url(c, &url);
     if (rc != CLI_OK) {
@@ -102,7 +101,7 @@ int cli_run_peer_offer(struct cli *c)
     util_put_list(c, &body, "team", "teams");
     mp_doc_hex(&body.w, &body.d, "offer_key", blob_of(public_key, sizeof public_key));
     util_path(&path, "/v1/peer-offers", NULL, "");
-    buf_init(&answer, CLIENT_DOC_MAX);
+    AUTO_BUF(answer, CLIENT_DOC_MAX);
     rc = client_send(c, "POST", &path, util_body_end(&body), &answer);
     if (rc == CLI_OK && c->dry_run) {
         out_doc(c, buf_blob(&answer));
@@ -113,7 +112,6 @@ int cli_run_peer_offer(struct cli *c)
     pki_wipe(secret, sizeof secret);
     util_body_fini(&body);
     buf_fini(&path);
-    buf_fini(&answer);
     return rc;
 }
 
@@ -177,10 +175,9 @@ static void put_signed(struct acceptance *a, const struct owner_root *owner, uin
                        struct util_body *body)
 {
     uint8_t signature[PKI_SIG_BYTES];
-    struct buf terms, claim;
     struct pki_key *offer_key = peering_offer_key(a->token.secret.data);
-    buf_init(&terms, PEER_TOKEN_TEXT_MAX);
-    buf_init(&claim, PEER_TOKEN_TEXT_MAX);
+    AUTO_BUF(terms, PEER_TOKEN_TEXT_MAX);
+    AUTO_BUF(claim, PEER_TOKEN_TEXT_MAX);
     a->terms.signed_at_ms = clock_wall_ms();
     msg_encode(&peer_terms_desc, &a->terms, &terms);
     pki_sign(owner->key, PEER_TERMS_DOMAIN, buf_blob(&terms), signature);
@@ -194,8 +191,6 @@ static void put_signed(struct acceptance *a, const struct owner_root *owner, uin
     mp_doc_hex(&body->w, &body->d, "signature", blob_of(signature, sizeof signature));
     mp_doc_hex(&body->w, &body->d, "claim", buf_blob(&claim));
     pki_key_free(offer_key);
-    buf_fini(&terms);
-    buf_fini(&claim);
 }
 
 static int send_terms(struct cli *c, struct acceptance *a, struct buf *answer)
@@ -276,9 +271,8 @@ static int report_result(struct cli *c, const struct acceptance *a, struct buf *
 int cli_run_peer_accept(struct cli *c)
 {
     struct acceptance a = {0};
-    struct buf peer;
     buf_init(&a.raw, PEER_TOKEN_TEXT_MAX);
-    buf_init(&peer, CLIENT_DOC_MAX);
+    AUTO_BUF(peer, CLIENT_DOC_MAX);
     int rc = read_token(c, &a);
     rc = rc != CLI_OK ? rc : read_options(c, &a);
     rc = rc != CLI_OK ? rc : send_terms(c, &a, &peer);
@@ -288,6 +282,5 @@ int cli_run_peer_accept(struct cli *c)
         rc = report_result(c, &a, &peer);
     }
     buf_wipe(&a.raw);
-    buf_fini(&peer);
     return rc;
 }

@@ -63,8 +63,7 @@ static int choose_addresses(const char *address, bool local_allowed, char ret[HO
 
 static void put_request(struct blob request, struct util_body *body)
 {
-    struct buf text;
-    buf_init(&text, (size_t)2 * PEER_REQUEST_MAX);
+    AUTO_BUF(text, (size_t)2 * PEER_REQUEST_MAX);
     b64url_encode(request, &text);
     mp_doc_key(&body->w, &body->d, "request");
     mp_put_array(&body->w, (uint32_t)((text.len + PIECE_BYTES - 1) / PIECE_BYTES));
@@ -72,7 +71,6 @@ static void put_request(struct blob request, struct util_body *body)
         mp_put_strn(&body->w, (const char *)text.data + at,
                     text.len - at < PIECE_BYTES ? text.len - at : PIECE_BYTES);
     }
-    buf_fini(&text);
 }
 
 static int send_poll(struct cli *c, struct blob input, struct buf *answer, struct errmsg *em)
@@ -120,7 +118,6 @@ int cli_run_peer_poll(struct cli *c)
 {
     static uint8_t input[2 * PEER_REQUEST_MAX];
     struct errmsg em = ERRMSG_INIT;
-    struct buf answer, output;
     struct mp_writer w;
     struct mp_doc d;
     const size_t len = isatty(fileno(c->in)) ? 0 : fread(input, 1, sizeof input, c->in);
@@ -128,8 +125,8 @@ int cli_run_peer_poll(struct cli *c)
         return cli_usage(c, "run `rap peer list` to see the state of a peering",
                          "this command is run by authorities, which pass it a signed request");
     }
-    buf_init(&answer, CLIENT_DOC_MAX);
-    buf_init(&output, CLIENT_DOC_MAX);
+    AUTO_BUF(answer, CLIENT_DOC_MAX);
+    AUTO_BUF(output, CLIENT_DOC_MAX);
     const int rc = send_poll(c, blob_of(input, len), &answer, &em);
     const struct blob sealed = mp_find(buf_blob(&answer), "sealed");
     mp_writer_init(&w, &output);
@@ -146,7 +143,5 @@ int cli_run_peer_poll(struct cli *c)
     }
     mp_doc_end(&w, &d);
     const bool written = fwrite(output.data, 1, output.len, c->out) == output.len;
-    buf_fini(&answer);
-    buf_fini(&output);
     return rc == 0 && written ? CLI_OK : CLI_FAILED;
 }

@@ -105,21 +105,20 @@ static void print_new_rule(struct cli *c, struct blob rule)
 
 int robot_rule_create(struct cli *c, struct buf *path, struct util_body *body)
 {
-    struct buf answer;
-    buf_init(&answer, CLIENT_DOC_MAX);
-    int rc = put_rule_options(c, body);
-    if (rc == CLI_OK) {
-        rc = client_send(c, "POST", path, util_body_end(body), &answer);
+    AUTO_BUF(answer, CLIENT_DOC_MAX);
+    int rc;
+    if ((rc = put_rule_options(c, body)) != CLI_OK ||
+        (rc = client_send(c, "POST", path, util_body_end(body), &answer)) != CLI_OK) {
+        return rc;
     }
-    if (rc == CLI_OK && c->dry_run) {
+    if (c->dry_run) {
         out_doc(c, buf_blob(&answer));
         cli_note(c, "dry run: no rule was created");
-    } else if (rc == CLI_OK) {
-        print_new_rule(c, buf_blob(&answer));
-        util_warnings(c, buf_blob(&answer));
+        return CLI_OK;
     }
-    buf_fini(&answer);
-    return rc;
+    print_new_rule(c, buf_blob(&answer));
+    util_warnings(c, buf_blob(&answer));
+    return CLI_OK;
 }
 
 /* --- the login of a job --- */
@@ -175,13 +174,12 @@ int robot_rule_log_in(struct cli *c, char *address)
 {
     char expires_at[64];
     struct rule_address a;
-    struct buf doc;
     if (!split_rule_address(address, &a)) {
         return cli_usage(c, "copy the whole address from `rap user show NAME`",
                          "invalid address of a rule: expected https://HOST:PORT/" ROBOT_RULE_MARK
                          "ID.FINGERPRINT");
     }
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     int rc = context_begin(c, a.url);
     rc = rc != CLI_OK ? rc : context_meet(c, a.root, "in the address of the rule");
     rc = rc != CLI_OK ? rc : context_name(c);
@@ -193,6 +191,5 @@ int robot_rule_log_in(struct cli *c, char *address)
         mp_find_str(buf_blob(&doc), "expires_at", expires_at, sizeof expires_at);
         cli_note(c, "the login expires at %s", expires_at);
     }
-    buf_fini(&doc);
     return rc;
 }

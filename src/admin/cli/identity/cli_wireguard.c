@@ -293,14 +293,14 @@ static int add_device(struct cli *c, const char *name, const char *path)
 {
     uint8_t private_key[WIREGUARD_KEY_BYTES], public_key[WIREGUARD_KEY_BYTES];
     char private_text[WIREGUARD_KEY_TEXT_BYTES + 1];
-    struct buf doc, text;
+    struct buf text;
     int rc = check_destination(c, path);
     if (rc != CLI_OK) {
         return rc;
     }
     x25519_generate(private_key, public_key);
     wireguard_key_format(private_key, private_text);
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     buf_init(&text, FILE_MAX_BYTES);
     rc = send_add(c, name, public_key, &doc);
     rc = rc != CLI_OK ? rc : format_file(c, buf_blob(&doc), private_text, &text);
@@ -312,7 +312,6 @@ static int add_device(struct cli *c, const char *name, const char *path)
     explicit_bzero(private_key, sizeof private_key);
     explicit_bzero(private_text, sizeof private_text);
     buf_wipe(&text);
-    buf_fini(&doc);
     return rc;
 }
 
@@ -331,15 +330,14 @@ int cli_run_device_add(struct cli *c)
 
 int cli_run_device_config(struct cli *c)
 {
-    struct buf doc, text;
-    buf_init(&text, FILE_MAX_BYTES);
+    struct buf doc;
+    AUTO_BUF(text, FILE_MAX_BYTES);
     int rc = util_fetch(c, DEVICES_PATH "/", c->operands[0], &doc);
     if (rc == CLI_OK && c->json) {
         out_json(c, buf_blob(&doc));
     } else if (rc == CLI_OK && (rc = format_file(c, buf_blob(&doc), NULL, &text)) == CLI_OK) {
         (void)fputs(buf_cstr(&text), c->out);
     }
-    buf_fini(&text);
     buf_fini(&doc);
     return rc;
 }

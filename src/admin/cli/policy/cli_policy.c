@@ -75,10 +75,9 @@ static int choose_policy_name(struct cli *c, const struct policy_objects *all, c
 int cli_run_export(struct cli *c)
 {
     struct policy_objects all = {.count = 0};
-    struct buf doc, text;
     const char *policy = NULL;
-    buf_init(&doc, POLICY_DOC_MAX_BYTES);
-    buf_init(&text, POLICY_FILE_MAX_BYTES);
+    AUTO_BUF(doc, POLICY_DOC_MAX_BYTES);
+    AUTO_BUF(text, POLICY_FILE_MAX_BYTES);
     int rc = fetch_objects(c, &all, &doc);
     if (rc == CLI_OK && c->json) {
         out_json(c, buf_blob(&doc));
@@ -98,8 +97,6 @@ int cli_run_export(struct cli *c)
         }
     }
     policy_objects_fini(&all);
-    buf_fini(&text);
-    buf_fini(&doc);
     return rc;
 }
 
@@ -277,10 +274,9 @@ static int commit(struct apply *a)
 {
     const size_t count = a->diff.change_count;
     char question[64];
-    struct buf doc;
     (void)snprintf(question, sizeof question, "Apply %zu change%s?", count, count == 1 ? "" : "s");
     (void)fflush(a->c->out); /* the plan stands above the question even if this fails */
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     int rc = cli_confirm(a->c, question);
     if (rc == CLI_OK && a->stepper.diff != NULL) {
         rc = commit_steps(a);
@@ -295,7 +291,6 @@ static int commit(struct apply *a)
                  (long long)a->current.revision + (long long)a->stepper.applied, POLICY_PLAN_ID_LEN,
                  a->hash);
     }
-    buf_fini(&doc);
     return rc;
 }
 

@@ -81,9 +81,8 @@ static int join_pages(struct cli *c, const char *expected_reason, struct buf *pa
 
 int policy_fetch(struct cli *c, struct buf *ret_doc)
 {
-    struct buf page;
     int rc = CLI_OK;
-    buf_init(&page, CLIENT_DOC_MAX);
+    AUTO_BUF(page, CLIENT_DOC_MAX);
     for (int attempt = 1; attempt == 1 || (attempt <= POLICY_ATTEMPTS_MAX &&
                                            policy_has_reason(buf_blob(&page), REVISION_CHANGED));
          attempt++) {
@@ -96,7 +95,6 @@ int policy_fetch(struct cli *c, struct buf *ret_doc)
                             ret_doc);
         }
     }
-    buf_fini(&page);
     return rc;
 }
 
@@ -132,11 +130,9 @@ static int upload(struct cli *c, struct blob plan, const char *hash, struct buf 
         const size_t at = mp_list_begin(&body.w);
         for (; pieces < PIECES_PER_REQUEST && offset < plan.len; pieces++) {
             const size_t len = plan.len - offset < PIECE_BYTES ? plan.len - offset : PIECE_BYTES;
-            struct buf text;
-            buf_init(&text, (size_t)2 * PIECE_BYTES);
+            AUTO_BUF(text, (size_t)2 * PIECE_BYTES);
             b64url_encode(blob_of(plan.data + offset, len), &text);
             mp_put_str(&body.w, buf_cstr(&text));
-            buf_fini(&text);
             offset += len;
         }
         mp_list_end(&body.w, at, pieces);
@@ -203,8 +199,7 @@ static int call_step(struct policy_stepper *s, const struct method *m, size_t st
                      struct buf *doc)
 {
     const bool tries = m == METHOD(policy, preview);
-    struct buf plan;
-    buf_init(&plan, POLICY_PLAN_MAX_BYTES);
+    AUTO_BUF(plan, POLICY_PLAN_MAX_BYTES);
     policy_steps_encode(&s->steps, start_of(s, step), end, s->current->revision + step, &plan);
     const struct plan_call call = {.method = m,
                                    .plan = buf_blob(&plan),
@@ -212,14 +207,11 @@ static int call_step(struct policy_stepper *s, const struct method *m, size_t st
                                    .continues = tries && step > s->applied,
                                    .prepare = tries && s->will_apply};
     buf_clear(doc);
-    const int rc = plan.err == 0
-                       ? call_once(s->c, &call, doc)
-                       : cli_fail(
-                             s->c, plan.err, NULL,
-                             "the tests, or the changes of one object, exceed the limit of %u KiB",
-                             POLICY_PLAN_MAX_BYTES >> 10);
-    buf_fini(&plan);
-    return rc;
+    return plan.err == 0
+               ? call_once(s->c, &call, doc)
+               : cli_fail(s->c, plan.err, NULL,
+                          "the tests, or the changes of one object, exceed the limit of %u KiB",
+                          POLICY_PLAN_MAX_BYTES >> 10);
 }
 
 static void note_progress(struct policy_stepper *s, const char *verb, size_t items,
@@ -326,9 +318,8 @@ static void set_interrupt_handler(void (*handler)(int))
 int policy_stepper_apply(struct policy_stepper *s)
 {
     uint64_t noted_ms = clock_mono_ms();
-    struct buf doc;
     int rc = CLI_OK;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     set_interrupt_handler(on_interrupt);
     while (rc == CLI_OK && start_of(s, s->applied) < s->steps.count) {
         if (interrupted) {
@@ -347,7 +338,6 @@ int policy_stepper_apply(struct policy_stepper *s)
         }
     }
     set_interrupt_handler(SIG_DFL);
-    buf_fini(&doc);
     return rc;
 }
 

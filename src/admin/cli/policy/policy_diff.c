@@ -584,9 +584,8 @@ static void encode_tests(const struct policy_source *s, struct buf *out)
 static void encode_plan(struct planner *p)
 {
     struct policy_diff *d = p->diff;
-    struct buf requests;
     int err = p->changes.err != 0 ? p->changes.err : d->tests.err;
-    buf_init(&requests, POLICY_OBJECTS_MAX_BYTES);
+    AUTO_BUF(requests, POLICY_OBJECTS_MAX_BYTES);
     for (size_t i = 0; i < PHASE_COUNT; i++) {
         buf_add(&requests, d->requests.phases[i].data, d->requests.phases[i].len);
         err = err != 0 ? err : d->requests.phases[i].err;
@@ -605,7 +604,6 @@ static void encode_plan(struct planner *p)
         d->too_large = d->too_large || !p->options->in_steps;
         buf_fini(&d->plan);
     }
-    buf_fini(&requests);
 }
 
 static void plan_changes(struct planner *p)

@@ -407,10 +407,9 @@ static void put_preview(struct mp_writer *w, struct mp_doc *d, const struct poli
 void policy_report_json(struct cli *c, const struct policy_report *r)
 {
     const struct policy_diff *diff = r->diff;
-    struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
-    buf_init(&doc, POLICY_DOC_MAX_BYTES);
+    AUTO_BUF(doc, POLICY_DOC_MAX_BYTES);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     mp_doc_str(&w, &d, "policy_name", r->source->policy);
@@ -434,5 +433,4 @@ void policy_report_json(struct cli *c, const struct policy_report *r)
     put_preview(&w, &d, r);
     mp_doc_end(&w, &d);
     out_json(c, buf_blob(&doc));
-    buf_fini(&doc);
 }

@@ -46,9 +46,8 @@ static void request_end(struct policy_requests *r, enum policy_phase phase, stru
 {
     const char *path = q->method->path;
     const size_t head = strcspn(path, "{");
-    struct buf target, json;
-    buf_init(&target, CLI_PATH_MAX);
-    buf_init(&json, POLICY_OBJECTS_MAX_BYTES);
+    AUTO_BUF(target, CLI_PATH_MAX);
+    AUTO_BUF(json, POLICY_OBJECTS_MAX_BYTES);
     buf_add(&target, path, head);
     if (path[head] != '\0') {
         client_segment(&target, id);
@@ -64,8 +63,6 @@ static void request_end(struct policy_requests *r, enum policy_phase phase, stru
                                            .target = buf_blob(&target),
                                            .body = buf_blob(&json)};
     msg_list_add(&policy_request_desc, &request, &r->phases[phase], &r->count);
-    buf_fini(&json);
-    buf_fini(&target);
     buf_fini(&q->fields);
 }
 
@@ -154,9 +151,8 @@ static void request_set(struct policy_requests *r, const struct policy_object *c
 {
     const struct policy_schema *s = policy_schema_of(wanted->kind);
     struct request q;
-    struct buf unset;
     request_begin(&q, s->set);
-    buf_init(&unset, CMD_BODY_MAX);
+    AUTO_BUF(unset, CMD_BODY_MAX);
     if (current->name[0] == '\0') {
         request_text(&q, "name", blob_str(wanted->name));
     }
@@ -180,7 +176,6 @@ static void request_set(struct policy_requests *r, const struct policy_object *c
     if (unset.len > 0) {
         put_list(&q, "unset", buf_cstr(&unset));
     }
-    buf_fini(&unset);
     if (q.d.count > 0) {
         request_end(r, wanted->kind == POLICY_GRANT ? PHASE_EDIT_GRANTS : PHASE_ADD, &q, id);
     } else {

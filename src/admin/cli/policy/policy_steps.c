@@ -58,11 +58,10 @@ void policy_steps_encode(const struct policy_steps *s, size_t start, size_t end,
     struct policy_plan plan = {.policy = blob_str(s->diff->source->policy),
                                .revision = revision,
                                .part_of = blob_of(s->diff->sha256, sizeof s->diff->sha256)};
-    struct buf changes, requests;
     size_t *last_items = xcalloc(end - start + 1, sizeof *last_items); /* by the step's change */
     size_t change_count = 0;
-    buf_init(&changes, POLICY_OBJECTS_MAX_BYTES);
-    buf_init(&requests, POLICY_OBJECTS_MAX_BYTES);
+    AUTO_BUF(changes, POLICY_OBJECTS_MAX_BYTES);
+    AUTO_BUF(requests, POLICY_OBJECTS_MAX_BYTES);
     for (size_t i = start; i < end; i++) {
         struct policy_request request = s->items[i].request;
         size_t index = 0;
@@ -88,8 +87,6 @@ void policy_steps_encode(const struct policy_steps *s, size_t start, size_t end,
     }
     msg_encode(&policy_plan_desc, &plan, out);
     free(last_items);
-    buf_fini(&changes);
-    buf_fini(&requests);
 }
 
 void policy_steps_fini(struct policy_steps *s)

@@ -13,8 +13,7 @@ int policy_unknown_key(const struct yaml_file *f, const struct yaml_entry *e, co
                        const char *const *known)
 {
     const char *nearest = text_nearest_of(known, blob_str(e->key));
-    struct buf hint;
-    buf_init(&hint, sizeof f->em->text);
+    AUTO_BUF(hint, sizeof f->em->text);
     buf_add_str(&hint, nearest != NULL ? "did you mean " : "the keys are ");
     for (size_t i = 0; nearest == NULL && known[i] != NULL; i++) {
         buf_addf(&hint, "%s%s", i == 0 ? "" : ", ", known[i]);
@@ -22,10 +21,8 @@ int policy_unknown_key(const struct yaml_file *f, const struct yaml_entry *e, co
     if (nearest != NULL) {
         buf_addf(&hint, "%s?", nearest);
     }
-    const int rc = yaml_wrong(f, e->line, "unknown key \"%.40s\" in %s: %s", e->key, where,
-                              buf_cstr(&hint));
-    buf_fini(&hint);
-    return rc;
+    return yaml_wrong(f, e->line, "unknown key \"%.40s\" in %s: %s", e->key, where,
+                      buf_cstr(&hint));
 }
 
 int policy_name_read(const struct yaml_file *f, size_t line, const char *text,
@@ -219,8 +216,7 @@ static int read_labels(const struct yaml_file *f, const struct yaml_entry *e, st
     struct errmsg em = ERRMSG_INIT;
     struct labels labels = {.count = 0};
     struct blob pair;
-    struct buf pairs;
-    buf_init(&pairs, YAML_EXPANDED_MAX_BYTES);
+    AUTO_BUF(pairs, YAML_EXPANDED_MAX_BYTES);
     int rc = e->value->kind == YAML_MAP ? read_label_pairs(f, e->value, &pairs)
                                         : read_set(f, e, POLICY_TEXT_SET, &pairs);
     for (const char *rest = buf_cstr(&pairs); rc == 0 && policy_set_next(&rest, &pair);) {
@@ -231,7 +227,6 @@ static int read_labels(const struct yaml_file *f, const struct yaml_entry *e, st
     for (size_t i = 0; rc == 0 && i < labels.count; i++) {
         buf_addf(out, "%s=%s\n", labels.items[i].key, labels.items[i].value);
     }
-    buf_fini(&pairs);
     return rc;
 }
 
