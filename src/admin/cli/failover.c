@@ -180,7 +180,6 @@ static bool refresh(struct cli *c, const struct api_request *request, failover_s
 {
     static const struct api_request ask = {
         .method = "GET", .path = PERSON_PATH, .timeout_ms = REFRESH_TIMEOUT_MS};
-    struct buf person;
     if (strcmp(request->path, PERSON_PATH) == 0) {
         api_addresses_learn(learned, &c->remote->at, answer);
         return true;
@@ -188,12 +187,11 @@ static bool refresh(struct cli *c, const struct api_request *request, failover_s
     if (!is_refresh_due(c, request, learned)) {
         return false;
     }
-    buf_init(&person, CLIENT_DOC_MAX);
+    AUTO_BUF(person, CLIENT_DOC_MAX);
     const bool answered = send(c, &ask, &person) == 0;
     if (answered) {
         api_addresses_learn(learned, &c->remote->at, buf_blob(&person));
     }
-    buf_fini(&person);
     return answered;
 }
 
@@ -227,12 +225,10 @@ int failover_request(struct cli *c, const struct api_request *request, failover_
 
 void failover_warn_of_single_api(struct cli *c)
 {
-    struct buf doc;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     if (client_once(c, "GET", PERSON_PATH, blob_of(NULL, 0), NULL, REFRESH_TIMEOUT_MS, &doc) == 0 &&
         mp_find_bool(buf_blob(&doc), "api_single_authority")) {
         cli_note(c, "Warning: only one authority serves the HTTPS API, so logins and remote "
                     "administration depend on it. Set `api` in rap.yaml on the other authorities.");
     }
-    buf_fini(&doc);
 }

@@ -68,13 +68,11 @@ static int put_problem(struct buf *doc, int rc, struct blob detail, struct blob 
 /* Leaves out the fields that the API server would have turned into headers. */
 static int put_answer(struct buf *doc, struct blob answer)
 {
-    struct buf json;
-    buf_init(&json, CLIENT_DOC_MAX);
+    AUTO_BUF(json, CLIENT_DOC_MAX);
     int rc = json_from_doc(answer, JSON_HIDE, &json);
     if (rc == 0) {
         rc = json_to_doc(buf_blob(&json), doc, NULL);
     }
-    buf_fini(&json);
     return rc;
 }
 

@@ -97,11 +97,9 @@ static void add_chat_text(struct buf *out, const char *text, enum chat_style sty
 static void put_chat_text(struct mp_writer *w, struct mp_doc *d, const char *text,
                           enum chat_style style)
 {
-    struct buf out;
-    buf_init(&out, CHAT_TEXT_MAX_BYTES);
+    AUTO_BUF(out, CHAT_TEXT_MAX_BYTES);
     add_chat_text(&out, text, style, SLACK_TEXT_MAX);
     mp_doc_str(w, d, "text", buf_cstr(&out));
-    buf_fini(&out);
 }
 
 static void begin_typed(struct mp_writer *w, struct mp_doc *d, const char *type)
@@ -221,9 +219,8 @@ static void add_code_line(struct buf *out, const char *text)
 static void put_markdown(struct mp_writer *w, struct mp_doc *body, const char *key,
                          const struct chat_message *m)
 {
-    struct buf text, rest;
-    buf_init(&text, CHAT_TEXT_MAX_BYTES);
-    buf_init(&rest, CHAT_TEXT_MAX_BYTES);
+    AUTO_BUF(text, CHAT_TEXT_MAX_BYTES);
+    AUTO_BUF(rest, CHAT_TEXT_MAX_BYTES);
     add_code_line(&rest, m->detail);
     add_code_line(&rest, m->command);
     buf_addf(&rest, "%s%s", m->link[0] == '\0' ? "" : "\n", m->link);
@@ -233,8 +230,6 @@ static void put_markdown(struct mp_writer *w, struct mp_doc *body, const char *k
     add_chat_text(&text, m->headline, CHAT_MARKDOWN, MARKDOWN_TEXT_MAX - used);
     buf_addf(&text, "**%s", buf_cstr(&rest));
     mp_doc_str(w, body, key, buf_cstr(&text));
-    buf_fini(&rest);
-    buf_fini(&text);
 }
 
 static void put_discord(struct mp_writer *w, struct mp_doc *body, const struct chat_message *m)
@@ -310,9 +305,8 @@ static void put_chat_fields(struct buf *out, const struct webhook_service *servi
 static void put_alert_fields(struct mp_writer *w, struct mp_doc *body, struct blob json,
                              struct blob chat_fields)
 {
-    struct buf alert;
     struct mp_reader r;
-    buf_init(&alert, NOTIFICATION_MAX_BYTES);
+    AUTO_BUF(alert, NOTIFICATION_MAX_BYTES);
     CHECK(json_to_doc(json, &alert, &ERRMSG_INIT) == 0); /* notification_read has accepted it. */
     mp_reader_init(&r, buf_blob(&alert));
     for (uint32_t left = mp_get_map(&r, UINT32_MAX); left > 0; left--) {
@@ -325,21 +319,19 @@ static void put_alert_fields(struct mp_writer *w, struct mp_doc *body, struct bl
         }
         free(key);
     }
-    buf_fini(&alert);
 }
 
 int chat_message_write(const struct webhook_service *service, const struct notification *n,
                        struct buf *out)
 {
-    struct buf fields, doc;
     struct mp_writer w;
     struct mp_doc body;
     if (service->format == WEBHOOK_JSON) {
         buf_add(out, n->json.data, n->json.len);
         return out->err;
     }
-    buf_init(&fields, out->max);
-    buf_init(&doc, out->max);
+    AUTO_BUF(fields, out->max);
+    AUTO_BUF(doc, out->max);
     put_chat_fields(&fields, service, n);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &body);
@@ -348,9 +340,5 @@ int chat_message_write(const struct webhook_service *service, const struct notif
         put_alert_fields(&w, &body, n->json, buf_blob(&fields));
     }
     mp_doc_end(&w, &body);
-    const int rc = fields.err != 0 || doc.err != 0 ? -ERR_TOO_LARGE
-                                                   : json_from_doc(buf_blob(&doc), 0, out);
-    buf_fini(&doc);
-    buf_fini(&fields);
-    return rc;
+    return fields.err != 0 || doc.err != 0 ? -ERR_TOO_LARGE : json_from_doc(buf_blob(&doc), 0, out);
 }

@@ -294,8 +294,7 @@ int mail_send(const struct mail_route *route, const struct notification *n, stru
               struct errmsg *em)
 {
     struct envelope *e = xcalloc(1, sizeof *e);
-    struct buf message;
-    buf_init(&message, MESSAGE_MAX_BYTES);
+    AUTO_BUF(message, MESSAGE_MAX_BYTES);
     buf_add_str(&ret->settled, route->skip);
     int rc = read_route(route, e, em);
     if (rc == 0) {
@@ -307,7 +306,6 @@ int mail_send(const struct mail_route *route, const struct notification *n, stru
         rc = send_to_each(curl, route, e, &t, ret, em);
         curl_easy_cleanup(curl);
     }
-    buf_fini(&message);
     free(e->url);
     free(e);
     return rc;

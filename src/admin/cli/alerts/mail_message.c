@@ -72,8 +72,7 @@ static void put_subject(const struct notification *n, struct buf *out)
 static void put_body(const struct notification *n, struct buf *out)
 {
     enum { BASE64_LINE_BYTES = 57 };
-    struct buf body;
-    buf_init(&body, NOTIFICATION_MAX_BYTES);
+    AUTO_BUF(body, NOTIFICATION_MAX_BYTES);
     buf_addf(&body, "%s%s\r\n", n->title, n->resolved ? ": this alert is resolved." : "");
     if (!n->resolved) {
         buf_addf(&body, "%s\r\n\r\n    %s\r\n", n->detail, n->next);
@@ -94,7 +93,6 @@ static void put_body(const struct notification *n, struct buf *out)
                    out);
         buf_add_str(out, "\r\n");
     }
-    buf_fini(&body);
 }
 
 void mail_message_write(const struct notification *n, const struct mail_address *from,

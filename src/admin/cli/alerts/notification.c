@@ -38,8 +38,7 @@ static void read_text(struct blob doc, const char *key, char *out, size_t size)
 int notification_read(struct blob json, struct notification *ret, struct errmsg *em)
 {
     enum { TOLD_RESOLVING = 3 };
-    struct buf raw;
-    buf_init(&raw, NOTIFICATION_MAX_BYTES);
+    AUTO_BUF(raw, NOTIFICATION_MAX_BYTES);
     const int rc = json_to_doc(json, &raw, em);
     const struct blob doc = rc == 0 ? buf_blob(&raw) : blob_of(NULL, 0);
     *ret = (struct notification){.json = json,
@@ -54,7 +53,6 @@ int notification_read(struct blob json, struct notification *ret, struct errmsg 
     /* The id becomes a part of the Message-ID. */
     ret->id[strspn(ret->id, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-")] =
         '\0';
-    buf_fini(&raw);
     return rc;
 }
 

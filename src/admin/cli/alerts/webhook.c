@@ -75,13 +75,11 @@ static struct curl_slist *add_signature(struct curl_slist *headers, struct blob 
     uint8_t mac[PKI_HASH_BYTES];
     char hex[2 * PKI_HASH_BYTES + 1];
     char line[128];
-    struct buf signed_text;
     const long long now_s = clock_wall_ms() / 1000;
-    buf_init(&signed_text, json.len + 32);
+    AUTO_BUF(signed_text, json.len + 32);
     buf_addf(&signed_text, "%lld.", now_s);
     buf_add(&signed_text, json.data, json.len);
     pki_hmac_sha256(key, buf_blob(&signed_text), mac);
-    buf_fini(&signed_text);
     hex_encode(mac, sizeof mac, hex);
     (void)snprintf(line, sizeof line, "Rap-Signature: t=%lld,sha256=%s", now_s, hex);
     return curl_slist_append(headers, line);
@@ -169,17 +167,15 @@ int webhook_send(const struct webhook_route *route, const struct notification *n
                  struct webhook_result *ret, struct errmsg *em)
 {
     char id[128];
-    struct buf body;
     int rc = webhook_check(route, em);
     if (rc != 0) {
         return rc;
     }
     const struct webhook_service service = select_service(route);
     *ret = (struct webhook_result){.format = service.format};
-    buf_init(&body, 4 * NOTIFICATION_MAX_BYTES);
+    AUTO_BUF(body, 4 * NOTIFICATION_MAX_BYTES);
     rc = chat_message_write(&service, n, &body);
     if (rc != 0) {
-        buf_fini(&body);
         return errmsg_set(em, rc, "the alert is too large for a webhook");
     }
     (void)snprintf(id, sizeof id, "Rap-Alert: %s.%s", n->id, n->resolved ? "over" : "begun");
@@ -190,6 +186,5 @@ int webhook_send(const struct webhook_route *route, const struct notification *n
     rc = post_alert(route->url, &service, headers, buf_blob(&body), &ret->retry_after_ms, em);
     retry_after_add_note(ret->retry_after_ms, em);
     curl_slist_free_all(headers);
-    buf_fini(&body);
     return rc;
 }

@@ -9,9 +9,8 @@
 /* Escapes the characters that Markdown would interpret outside code spans. */
 static void put_text(FILE *out, const char *text, struct help_margins margins)
 {
-    struct buf escaped;
     bool in_code = false;
-    buf_init(&escaped, PARAGRAPH_MAX_BYTES);
+    AUTO_BUF(escaped, PARAGRAPH_MAX_BYTES);
     for (const char *p = text; *p != '\0'; p++) {
         in_code = in_code != (*p == '`');
         if (!in_code && strchr("*<[\\", *p) != NULL) {
@@ -21,7 +20,6 @@ static void put_text(FILE *out, const char *text, struct help_margins margins)
     }
     CHECK(escaped.err == 0);
     help_put_wrapped(out, buf_cstr(&escaped), margins);
-    buf_fini(&escaped);
 }
 
 static void put_section(FILE *out, const char *title)

@@ -99,8 +99,7 @@ static void put_examples(const struct help_format *format, FILE *out, const char
 static void put_usage(const struct help_format *format, FILE *out, const struct cli_cmd *cmd,
                       const char *name)
 {
-    struct buf usage;
-    buf_init(&usage, LINE_MAX_BYTES);
+    AUTO_BUF(usage, LINE_MAX_BYTES);
     buf_addf(&usage, "rap %s%s%s", name, cmd->operands[0] == '\0' ? "" : " ", cmd->operands);
     for (size_t i = 0; i < CLI_OPTS_MAX && cmd->opts[i].name != NULL; i++) {
         if (cmd->opts[i].required) {
@@ -109,14 +108,12 @@ static void put_usage(const struct help_format *format, FILE *out, const struct 
     }
     CHECK(usage.err == 0);
     format->command(out, name, buf_cstr(&usage));
-    buf_fini(&usage);
 }
 
 /* A command's page only names these options. The topic `options` describes them. */
 static void put_common_option_names(const struct help_format *format, FILE *out, unsigned flags)
 {
-    struct buf text;
-    buf_init(&text, LINE_MAX_BYTES);
+    AUTO_BUF(text, LINE_MAX_BYTES);
     for (size_t i = 0; cli_flag_opt(flags, i) != NULL; i++) {
         buf_addf(&text, "%s--%s", i == 0 ? "Common options: " : ", ", cli_flag_opt(flags, i)->name);
     }
@@ -124,7 +121,6 @@ static void put_common_option_names(const struct help_format *format, FILE *out,
     if (text.len > 0) {
         format->paragraph(out, buf_cstr(&text));
     }
-    buf_fini(&text);
 }
 
 /* A form has the text of the command that runs it. For an option, its own help replaces the summary. */

@@ -170,15 +170,13 @@ void cli_help_short(FILE *out, const struct cli_ops *ops)
             "\nFirst time: %s\nAll commands: rap help all      One command: rap help COMMAND\n",
             cli_is_client(ops) ? "rap login https://HOST:PORT --code CODE"
                                : "rap init --cluster NAME --listen IP:PORT");
-    struct buf topics;
-    buf_init(&topics, 512);
+    AUTO_BUF(topics, 512);
     for (const struct help_topic *topic = help_topics; topic->name != NULL; topic++) {
         buf_addf(&topics, "%s%s", topic == help_topics ? "Topics for rap help: " : ", ",
                  topic->name);
     }
     help_put_wrapped(out, buf_cstr(&topics),
                      (struct help_margins){.indent = 2, .columns = OVERVIEW_COLUMNS});
-    buf_fini(&topics);
 }
 
 /* Returns false if there is no such topic. */

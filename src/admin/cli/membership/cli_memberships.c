@@ -21,13 +21,12 @@ static void copy_text(struct mp_writer *w, struct mp_doc *d, struct blob doc, co
 static bool put_membership(struct cli *c, const char *dir, struct mp_writer *w)
 {
     struct pki_cert cert;
-    struct buf status;
     struct mp_doc d;
     if (!cli_read_identity(dir, &cert)) {
         return false;
     }
     const char *own = c->data_dir;
-    buf_init(&status, CLIENT_DOC_MAX);
+    AUTO_BUF(status, CLIENT_DOC_MAX);
     c->data_dir = dir;
     bool running = client_once(c, "GET", "/v1/status", blob_of(NULL, 0), NULL, LOOK_TIMEOUT_MS,
                                &status) == 0;
@@ -46,7 +45,6 @@ static bool put_membership(struct cli *c, const char *dir, struct mp_writer *w)
     mp_doc_time(w, &d, "certificate_expires_at", cert.not_after_ms);
     mp_doc_str(w, &d, "data_dir", dir);
     mp_doc_end(w, &d);
-    buf_fini(&status);
     return true;
 }
 
@@ -105,10 +103,9 @@ int cli_run_cluster_memberships(struct cli *c)
         {"ID", "cluster_id", OUT_ID | OUT_WIDE},
     };
     const char *base = c->operands[0] != NULL ? c->operands[0] : MEMBERSHIPS_DIR;
-    struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
-    buf_init(&doc, 1u << 20);
+    AUTO_BUF(doc, 1u << 20);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     mp_doc_key(&w, &d, "items");
@@ -132,6 +129,5 @@ int cli_run_cluster_memberships(struct cli *c)
         out_table(c, cols, ARRAY_SIZE(cols), blob_of(r.p, (size_t)(r.end - r.p)), rows,
                   "No cluster memberships on this host. Create one with `rap init` or `rap join`.");
     }
-    buf_fini(&doc);
     return CLI_OK;
 }

@@ -48,13 +48,11 @@ static int copy_package(const char *from_dir, const char *name, const char *to_d
                         struct errmsg *em)
 {
     char *from = path_join(from_dir, name), *to = path_join(to_dir, name);
-    struct buf content;
-    buf_init(&content, RELEASE_FILE_BYTES_MAX);
+    AUTO_BUF(content, RELEASE_FILE_BYTES_MAX);
     int rc = file_read(from, &content, em);
     if (rc == 0) {
         rc = file_write_atomic(to, buf_blob(&content), 0644, em);
     }
-    buf_fini(&content);
     free(from);
     free(to);
     return rc;

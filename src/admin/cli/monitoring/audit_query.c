@@ -107,7 +107,6 @@ int audit_query_fetch(struct cli *c, const struct audit_request *request, struct
 {
     const uint32_t wanted = request->limit == 0 ? PAGE_DEFAULT : request->limit;
     char cursor[AUDIT_CURSOR_MAX];
-    struct buf page;
     struct mp_writer w;
     struct mp_doc d;
     int64_t scanned_to = -1;
@@ -115,7 +114,7 @@ int audit_query_fetch(struct cli *c, const struct audit_request *request, struct
     bool more = true;
     int rc = CLI_OK;
     text_copy(cursor, sizeof cursor, blob_str(request->cursor == NULL ? "" : request->cursor));
-    buf_init(&page, CLIENT_DOC_MAX);
+    AUTO_BUF(page, CLIENT_DOC_MAX);
     mp_writer_init(&w, doc);
     mp_doc_begin(&w, &d);
     mp_doc_key(&w, &d, "items");
@@ -136,7 +135,6 @@ int audit_query_fetch(struct cli *c, const struct audit_request *request, struct
         mp_doc_int(&w, &d, "scanned_to", scanned_to);
     }
     mp_doc_end(&w, &d);
-    buf_fini(&page);
     return rc;
 }
 
@@ -151,11 +149,10 @@ int audit_query_stream(struct cli *c, const struct audit_request *request, audit
 {
     const bool follow = cli_get(c, "follow") != NULL;
     char cursor[AUDIT_CURSOR_MAX];
-    struct buf page;
     bool connected = false;
     int rc;
     text_copy(cursor, sizeof cursor, blob_str(request->cursor == NULL ? "" : request->cursor));
-    buf_init(&page, CLIENT_DOC_MAX);
+    AUTO_BUF(page, CLIENT_DOC_MAX);
     do {
         rc = fetch_page(c, request, PAGE_MAX, cursor, &page);
         if (follow && connected && (rc == CLI_UNREACHABLE || rc == CLI_TIMED_OUT)) {
@@ -183,17 +180,15 @@ int audit_query_stream(struct cli *c, const struct audit_request *request, audit
             clock_pause_ms(FOLLOW_PAUSE_MS);
         }
     } while (rc == CLI_OK && (follow || cursor[0] != '\0'));
-    buf_fini(&page);
     return rc;
 }
 
 int audit_print_json_lines(struct cli *c, struct blob items, void *data)
 {
     struct mp_reader r;
-    struct buf line;
     int rc = CLI_OK;
     (void)data;
-    buf_init(&line, CLIENT_DOC_MAX);
+    AUTO_BUF(line, CLIENT_DOC_MAX);
     mp_reader_init(&r, items);
     const uint32_t count = mp_get_array(&r, UINT32_MAX);
     for (uint32_t i = 0; i < count && r.err == 0 && rc == CLI_OK; i++) {
@@ -203,6 +198,5 @@ int audit_print_json_lines(struct cli *c, struct blob items, void *data)
             rc = fail_to_write(c);
         }
     }
-    buf_fini(&line);
     return rc;
 }

@@ -27,8 +27,7 @@ static void put_doc_or_nil(struct mp_writer *w, struct mp_doc *d, const char *ke
 static void put_cluster(const struct surveyed_cluster *k, bool nodes, struct mp_writer *w)
 {
     struct mp_doc d;
-    struct buf text;
-    buf_init(&text, CLUSTER_CELL_MAX);
+    AUTO_BUF(text, CLUSTER_CELL_MAX);
     mp_doc_begin(w, &d);
     mp_doc_str(w, &d, "context", k->context);
     put_text_or_nil(w, &d, "cluster_name", k->cluster_name);
@@ -46,15 +45,13 @@ static void put_cluster(const struct surveyed_cluster *k, bool nodes, struct mp_
         put_doc_or_nil(w, &d, "nodes", k->nodes);
     }
     mp_doc_end(w, &d);
-    buf_fini(&text);
 }
 
 static void print_json(struct cli *c, const struct survey *survey, bool nodes)
 {
-    struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
-    buf_init(&doc, LIST_BYTES_MAX);
+    AUTO_BUF(doc, LIST_BYTES_MAX);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     mp_doc_key(&w, &d, "items");
@@ -64,28 +61,24 @@ static void print_json(struct cli *c, const struct survey *survey, bool nodes)
     }
     mp_doc_end(&w, &d);
     out_json(c, buf_blob(&doc));
-    buf_fini(&doc);
 }
 
 static void print_table(struct cli *c, const struct survey *survey)
 {
     struct out_col cols[OUT_COLS_MAX];
-    struct buf rows;
     struct mp_writer w;
-    buf_init(&rows, LIST_BYTES_MAX);
+    AUTO_BUF(rows, LIST_BYTES_MAX);
     mp_writer_init(&w, &rows);
     for (size_t i = 0; i < survey->count; i++) {
         cluster_table_row(&survey->clusters[i], &w);
     }
     out_table(c, cols, cluster_table_columns(cols), buf_blob(&rows), (uint32_t)survey->count,
               "This device is not logged in to any cluster. Run `rap login URL --code CODE`.");
-    buf_fini(&rows);
 }
 
 static void print_attention(struct cli *c, const struct surveyed_cluster *k)
 {
-    struct buf text;
-    buf_init(&text, CLUSTER_CELL_MAX);
+    AUTO_BUF(text, CLUSTER_CELL_MAX);
     cluster_attention(k, &text);
     if (text.len > 0) {
         char *line = xasprintf("%s: %s", k->context, buf_cstr(&text));
@@ -98,7 +91,6 @@ static void print_attention(struct cli *c, const struct surveyed_cluster *k)
     if (text.len > 0) {
         fprintf(c->out, "  next: run `%s`\n", buf_cstr(&text));
     }
-    buf_fini(&text);
 }
 
 /* NULL: all contexts. RAP_CONTEXT only selects the default context, so it does not narrow the list. */

@@ -49,7 +49,6 @@ int cli_run_feed_create(struct cli *c)
     struct errmsg em = ERRMSG_INIT;
     struct feed_url url;
     struct feed_token token;
-    struct buf ca;
     /* A secret in the URL or in place of a file name must not reach the Raft log, even in a refused command. */
     if (feed_url_parse(option_text(c, "url"), &url, &em) != 0 ||
         feed_token_parse(option_text(c, "token"), option_text(c, "token-header"), &url, &token,
@@ -63,12 +62,13 @@ int cli_run_feed_create(struct cli *c)
                  "events, and auditors can read the URL. For alerts, set alert-webhook in rap.yaml",
                  webhook_format_names[format]);
     }
-    buf_init(&ca, FEED_CA_MAX_BYTES);
+    AUTO_BUF(ca, FEED_CA_MAX_BYTES);
     int rc = cli_get(c, "ca") == NULL ? CLI_OK : read_ca(c, cli_get(c, "ca"), &ca);
     if (rc == CLI_OK && url.loopback && cli_get(c, "allow-local") == NULL) {
         rc = override_option(c, "allow-local", "on");
     }
-    rc = rc != CLI_OK ? rc : cli_run_method(c);
-    buf_fini(&ca);
-    return rc;
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    return cli_run_method(c);
 }

@@ -38,20 +38,18 @@ static bool add_roles(struct matrix *m, const struct surveyed_cluster *k)
     struct mp_reader r;
     for (uint32_t n = survey_list(k->cluster, "role_coverage", &r); n > 0 && r.err == 0; n--) {
         char role[ROLE_MAX_BYTES + 1], state[16];
-        struct buf text;
         const struct blob item = mp_skip(&r);
         if (out_is_hidden(item)) {
             continue;
         }
         mp_find_str(item, "role", role, sizeof role);
         mp_find_str(item, "state", state, sizeof state);
-        buf_init(&text, CLUSTER_CELL_MAX);
+        AUTO_BUF(text, CLUSTER_CELL_MAX);
         cluster_add_ratio(item, strcmp(state, "unknown") == 0 ? "" : "running", &text);
         buf_add_str(&text, mp_find_bool(item, "gap")        ? " gap"
                            : strcmp(state, "degraded") == 0 ? " degraded"
                                                             : "");
         add_cell(m, role, buf_cstr(&text));
-        buf_fini(&text);
     }
     return k->cluster.len > 0;
 }
@@ -61,11 +59,10 @@ static bool add_workloads(struct matrix *m, const struct surveyed_cluster *k)
     struct mp_reader r;
     for (uint32_t n = survey_list(k->summary, "workloads", &r); n > 0 && r.err == 0; n--) {
         char name[NAME_MAX_BYTES + 1], desired[16];
-        struct buf text;
         const struct blob item = mp_skip(&r);
         mp_find_str(item, "name", name, sizeof name);
         mp_find_str(item, "desired", desired, sizeof desired);
-        buf_init(&text, CLUSTER_CELL_MAX);
+        AUTO_BUF(text, CLUSTER_CELL_MAX);
         if (strcmp(desired, "running") == 0) {
             cluster_add_ratio(item, "running", &text);
         } else {
@@ -74,7 +71,6 @@ static bool add_workloads(struct matrix *m, const struct surveyed_cluster *k)
         buf_add_str(&text, " on ");
         out_cell(mp_find(item, "places"), OUT_TEXT, 0, &text);
         add_cell(m, name, buf_cstr(&text));
-        buf_fini(&text);
     }
     return mp_find(k->summary, "workloads").len > 0;
 }
@@ -191,15 +187,13 @@ static size_t put_row(const struct matrix *m, size_t first, const struct survey 
     mp_put_strn(w, row, strcspn(row, "\n"));
     for (size_t i = 0; i < survey->count; i++) {
         char key[24];
-        struct buf text;
-        buf_init(&text, CLIENT_DOC_MAX);
+        AUTO_BUF(text, CLIENT_DOC_MAX);
         for (; at < m->count && m->cells[at].cluster == i && strcmp(m->cells[at].row, row) == 0;
              at++) {
             buf_addf(&text, "%s%s", text.len == 0 ? "" : ", ", m->cells[at].text);
         }
         (void)snprintf(key, sizeof key, "%zu", i);
         mp_doc_str(w, &d, key, text.len == 0 && !reports[i] ? "unknown" : buf_cstr(&text));
-        buf_fini(&text);
     }
     mp_doc_end(w, &d);
     return at;

@@ -57,7 +57,6 @@ static bool may_call(struct blob person, const char *method)
 static int put_summary(struct query *q)
 {
     char health[16];
-    struct buf other;
     const int rc = fetch(q, "/v1/cluster/summary");
     if (rc != 0) {
         return rc;
@@ -65,14 +64,13 @@ static int put_summary(struct query *q)
     /* Only this authority may be cut off. An error makes the client try the cluster's other addresses. */
     mp_find_str(mp_find(buf_blob(&q->response), "cluster"), "health", health, sizeof health);
     const uint32_t half_ms = time_left_ms(q) / 2 + 1;
-    buf_init(&other, CLIENT_DOC_MAX);
+    AUTO_BUF(other, CLIENT_DOC_MAX);
     const bool has_other = strcmp(health, "no_quorum") == 0 &&
                            fetch_within(q, "/v1/cluster/summary?quorum=required",
                                         half_ms < OTHER_AUTHORITY_MS ? half_ms : OTHER_AUTHORITY_MS,
                                         &other) == 0;
     mp_doc_key(&q->w, &q->d, "summary");
     mp_put_raw(&q->w, buf_blob(has_other ? &other : &q->response));
-    buf_fini(&other);
     return 0;
 }
 
@@ -125,10 +123,9 @@ static void put_node(struct query *q, struct blob node)
 {
     char text[FACTS_MAX_BYTES + 1];
     struct errmsg em = ERRMSG_INIT;
-    struct buf facts;
     struct mp_doc d;
     mp_find_str(node, "facts", text, sizeof text);
-    buf_init(&facts, CLIENT_DOC_MAX);
+    AUTO_BUF(facts, CLIENT_DOC_MAX);
     if (json_to_doc(blob_str(text), &facts, &em) != 0) {
         buf_clear(&facts);
     }
@@ -139,17 +136,15 @@ static void put_node(struct query *q, struct blob node)
     put_text_of(q, &d, buf_blob(&facts), "hostname");
     put_text_of(q, &d, buf_blob(&facts), "host");
     mp_doc_end(&q->w, &d);
-    buf_fini(&facts);
 }
 
 static int put_nodes(struct query *q)
 {
     char cursor[256] = "";
-    struct buf path;
     uint32_t count = 0;
     int rc;
     q->deadline_ms += CLUSTER_QUERY_NODES_MS;
-    buf_init(&path, CLI_PATH_MAX);
+    AUTO_BUF(path, CLI_PATH_MAX);
     mp_doc_key(&q->w, &q->d, "nodes");
     const size_t at = mp_list_begin(&q->w);
     do {
@@ -164,7 +159,6 @@ static int put_nodes(struct query *q)
         mp_find_str(buf_blob(&q->response), "next_cursor", cursor, sizeof cursor);
     } while (rc == 0 && cursor[0] != '\0' && clock_mono_ms() < q->deadline_ms);
     mp_list_end(&q->w, at, count);
-    buf_fini(&path);
     return rc == 0 && cursor[0] != '\0' ? -ERR_TIMEOUT : rc;
 }
 

@@ -215,11 +215,9 @@ void cluster_table_row(const struct surveyed_cluster *k, struct mp_writer *w)
     mp_doc_str(w, &d, "context", k->context);
     mp_doc_str(w, &d, "state", cluster_state_name(k->state));
     for (size_t i = 0; k->summary.len > 0 && i < ARRAY_SIZE(columns); i++) {
-        struct buf cell;
-        buf_init(&cell, CLIENT_DOC_MAX);
+        AUTO_BUF(cell, CLIENT_DOC_MAX);
         columns[i].cell(k, &cell);
         mp_doc_str(w, &d, columns[i].title, cell.len == 0 ? "unknown" : buf_cstr(&cell));
-        buf_fini(&cell);
     }
     mp_doc_end(w, &d);
 }
@@ -271,16 +269,14 @@ static void add_unreachable_voters(const struct surveyed_cluster *k, struct buf 
 static void add_last_seen(int64_t at_ms, struct buf *out)
 {
     char text[CLOCK_TEXT_MAX];
-    struct buf value;
     struct mp_writer w;
     clock_format(at_ms, text);
-    buf_init(&value, CLOCK_TEXT_MAX + 8);
+    AUTO_BUF(value, CLOCK_TEXT_MAX + 8);
     mp_writer_init(&w, &value);
     mp_put_str(&w, text);
     buf_add_str(out, " (last seen ");
     out_cell(buf_blob(&value), OUT_AGE, clock_wall_ms() + 1000, out); /* never "now" */
     buf_add_str(out, ")");
-    buf_fini(&value);
 }
 
 void cluster_attention(const struct surveyed_cluster *k, struct buf *out)

@@ -104,15 +104,13 @@ static bool lists_relay(struct blob config, const char *node_id)
 static bool lacks_relay(struct cli *c, struct blob status, struct cli_check *ret)
 {
     char authority[UUID_TEXT_MAX];
-    struct buf config;
     mp_find_str(mp_find(status, "https_fallback"), "authority", authority, sizeof authority);
-    buf_init(&config, CLIENT_DOC_MAX);
+    AUTO_BUF(config, CLIENT_DOC_MAX);
     const bool lacks = authority[0] != '\0' &&
                        client_once(c, "GET", "/v1/config", blob_of(NULL, 0), NULL, FALLBACK_ASK_MS,
                                    &config) == 0 &&
                        !(lists_relay(buf_blob(&config), authority) &&
                          mp_find_bool(mp_find(buf_blob(&config), "mesh"), "overlay"));
-    buf_fini(&config);
     *ret = (struct cli_check){
         .check = "fallback",
         .code = "fallback_without_relay",
@@ -145,12 +143,11 @@ static bool udp_handshake_passed(struct blob checks)
 void doctor_fallback_check(struct cli *c, struct blob earlier,
                            void (*found)(void *data, const struct cli_check *check), void *data)
 {
-    struct buf status;
     struct cli_check check;
     char text[FALLBACK_TEXT_MAX];
     /* Just after an outage, the node may still report a failed attempt that no longer matters. */
     const bool udp_works = udp_handshake_passed(earlier);
-    buf_init(&status, CLIENT_DOC_MAX);
+    AUTO_BUF(status, CLIENT_DOC_MAX);
     /* The path checks took seconds, in which the node has made further attempts. */
     if (client_once(c, "GET", "/v1/status?stale=true", blob_of(NULL, 0), NULL, FALLBACK_ASK_MS,
                     &status) == 0 &&
@@ -162,5 +159,4 @@ void doctor_fallback_check(struct cli *c, struct blob earlier,
             found(data, &check);
         }
     }
-    buf_fini(&status);
 }

@@ -19,7 +19,6 @@ static bool find_interface(const struct addr *address, char ret[IF_NAMESIZE])
 {
     struct ifaddrs *all = NULL;
     struct route_line route;
-    struct buf routes;
     ret[0] = '\0';
     (void)getifaddrs(&all); /* The default route remains. */
     for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
@@ -33,14 +32,13 @@ static bool find_interface(const struct addr *address, char ret[IF_NAMESIZE])
         }
     }
     freeifaddrs(all);
-    buf_init(&routes, RULESET_MAX);
+    AUTO_BUF(routes, RULESET_MAX);
     (void)file_read("/proc/net/route", &routes, NULL); /* The text stays empty. */
     for (const char *at = buf_cstr(&routes); ret[0] == '\0' && routes_next(&at, &route);) {
         if (route.mask == 0) {
             text_copy(ret, IF_NAMESIZE, blob_str(route.device));
         }
     }
-    buf_fini(&routes);
     return ret[0] != '\0';
 }
 
@@ -85,7 +83,6 @@ static bool blocks(const char *protocol, const char *listener, const char *conse
     char interface[IF_NAMESIZE];
     struct addr address;
     struct nft_blocker blocker;
-    struct buf ruleset;
     enum addr_use use = ADDR_USE_SELF;
     uint32_t ipv4 = 0;
     if (geteuid() != 0 || listener == NULL || addr_parse(listener, &address, NULL) != 0 ||
@@ -98,7 +95,7 @@ static bool blocks(const char *protocol, const char *listener, const char *conse
                                       .port = addr_port(&address),
                                       .ipv6 = use != ADDR_USE_LISTEN &&
                                               !addr_ipv4(&address, &ipv4)};
-    buf_init(&ruleset, RULESET_MAX);
+    AUTO_BUF(ruleset, RULESET_MAX);
     const bool blocked = subprocess_output(list, &ruleset, NULL) == 0 &&
                          nft_ruleset_blocks(buf_cstr(&ruleset), &packet, &blocker);
     if (blocked) {
@@ -110,7 +107,6 @@ static bool blocks(const char *protocol, const char *listener, const char *conse
                        strcmp(protocol, "tcp") == 0 ? "TCP" : "UDP", packet.port, interface,
                        consequence);
     }
-    buf_fini(&ruleset);
     return blocked;
 }
 

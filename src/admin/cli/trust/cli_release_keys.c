@@ -5,10 +5,10 @@
 
 static int send_list(struct cli *c, const struct owner_root *root, const struct release_keys *keys)
 {
-    struct buf signed_keys, path, answer;
+    struct buf path;
     struct util_body body;
-    buf_init(&signed_keys, RELEASE_SIGNED_KEYS_BYTES);
-    buf_init(&answer, CLIENT_DOC_MAX);
+    AUTO_BUF(signed_keys, RELEASE_SIGNED_KEYS_BYTES);
+    AUTO_BUF(answer, CLIENT_DOC_MAX);
     util_path(&path, "/v1/release-keys", NULL, "");
     util_body_begin(&body);
     release_keys_sign(root->key, keys, &signed_keys);
@@ -16,8 +16,6 @@ static int send_list(struct cli *c, const struct owner_root *root, const struct 
     const int rc = client_send(c, "POST", &path, util_body_end(&body), &answer);
     util_body_fini(&body);
     buf_fini(&path);
-    buf_fini(&answer);
-    buf_fini(&signed_keys);
     return rc;
 }
 

@@ -202,18 +202,15 @@ static void set_term_value(struct scim_term *term, struct blob value)
 
 static bool unquote_value(struct blob quoted, struct scim_term *term)
 {
-    struct buf json, doc;
     struct mp_reader r;
-    buf_init(&json, FILTER_DOC_MAX);
-    buf_init(&doc, FILTER_DOC_MAX);
+    AUTO_BUF(json, FILTER_DOC_MAX);
+    AUTO_BUF(doc, FILTER_DOC_MAX);
     buf_addf(&json, "{\"v\":%.*s}", (int)quoted.len, (const char *)quoted.data);
     const bool valid = json_to_doc(buf_blob(&json), &doc, NULL) == 0;
     if (valid) {
         mp_reader_init(&r, mp_find(buf_blob(&doc), "v"));
         set_term_value(term, mp_get_str(&r, SIZE_MAX));
     }
-    buf_fini(&json);
-    buf_fini(&doc);
     return valid;
 }
 

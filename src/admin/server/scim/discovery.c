@@ -165,10 +165,9 @@ bool scim_put_discovery(const struct scim_route *route, const char *base, struct
         return lists;
     }
     const bool is_schema = route->endpoint == SCIM_ENDPOINT_SCHEMAS;
-    struct buf resources;
     struct mp_writer list;
     uint32_t count = 0;
-    buf_init(&resources, DISCOVERY_DOC_MAX);
+    AUTO_BUF(resources, DISCOVERY_DOC_MAX);
     mp_writer_init(&list, &resources);
     for (size_t i = 0; i < ARRAY_SIZE(resource_types); i++) {
         const struct resource_type *type = &resource_types[i];
@@ -180,6 +179,5 @@ bool scim_put_discovery(const struct scim_route *route, const char *base, struct
     if (lists) {
         scim_put_list(&(struct scim_page){.total = count, .count = count}, buf_blob(&resources), w);
     }
-    buf_fini(&resources);
     return count > 0;
 }

@@ -95,12 +95,11 @@ static struct call *scim_call_new(const struct scim_exchange *x, const char *met
 
 static void start_scim_call(struct scim_exchange *x, const struct scim_request *parsed)
 {
-    struct buf body;
     if (x->request->http->stopping) {
         scim_exchange_answer(x, -ERR_CANCELED, blob_of(NULL, 0));
         return;
     }
-    buf_init(&body, SCIM_CHANGE_MAX);
+    AUTO_BUF(body, SCIM_CHANGE_MAX);
     const char *method = scim_encode(parsed, &body);
     CHECK(body.err == 0);
     struct call *c = scim_call_new(x, method, buf_blob(&body), "");
@@ -109,7 +108,6 @@ static void start_scim_call(struct scim_exchange *x, const struct scim_request *
         struct blob id = blob_str(exchange_header(x, SCIM_REQUEST_ID_HEADER));
         (void)scim_id_parse(id, &c->pub.request_id); /* An older ingress sends none. */
     }
-    buf_fini(&body);
     request_wait_for(x->request, c);
 }
 

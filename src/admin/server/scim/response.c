@@ -175,10 +175,9 @@ static void put_resource_list(const struct scim_request *r, struct blob doc, con
     const bool filters = scim_filters_locally(r);
     struct scim_page page = {.total = filters ? 0 : (uint64_t)mp_find_int(doc, "total"),
                              .offset = r->offset};
-    struct buf resources;
     struct mp_writer list;
     struct mp_reader items;
-    buf_init(&resources, RESPONSE_DOC_MAX);
+    AUTO_BUF(resources, RESPONSE_DOC_MAX);
     mp_writer_init(&list, &resources);
     mp_reader_init(&items, mp_find(doc, "items"));
     for (uint32_t left = mp_get_array(&items, UINT32_MAX); left > 0; left--) {
@@ -192,7 +191,6 @@ static void put_resource_list(const struct scim_request *r, struct blob doc, con
         }
     }
     scim_put_list(&page, buf_blob(&resources), w);
-    buf_fini(&resources);
 }
 
 static struct blob first_item(struct blob doc)
@@ -214,10 +212,9 @@ int scim_respond(const struct scim_request *r, int rc, struct blob doc, const ch
     if (r->status == 204) {
         return 0;
     }
-    struct buf response;
     struct mp_writer w;
     bool found = true;
-    buf_init(&response, RESPONSE_DOC_MAX);
+    AUTO_BUF(response, RESPONSE_DOC_MAX);
     mp_writer_init(&w, &response);
     if (r->change.type == SCIM_NOTHING) {
         found = scim_put_discovery(&r->route, base, &w);
@@ -232,7 +229,6 @@ int scim_respond(const struct scim_request *r, int rc, struct blob doc, const ch
     } else if (json_from_doc(buf_blob(&response), 0, out) != 0) {
         rc = scim_fail(fault, 500, NULL, "The response cannot be encoded. This is a bug in RAP.");
     }
-    buf_fini(&response);
     return rc;
 }
 
@@ -268,11 +264,10 @@ int scim_outage_status(struct blob user_agent)
 void scim_error_json(const struct scim_fault *fault, struct buf *out)
 {
     char status[16];
-    struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
     (void)snprintf(status, sizeof status, "%d", fault->status);
-    buf_init(&doc, 4 * sizeof fault->detail);
+    AUTO_BUF(doc, 4 * sizeof fault->detail);
     mp_writer_init(&w, &doc);
     scim_doc_begin(&w, &d, SCIM_URN "api:messages:2.0:Error");
     mp_doc_str(&w, &d, "status", status);
@@ -282,5 +277,4 @@ void scim_error_json(const struct scim_fault *fault, struct buf *out)
     mp_doc_str(&w, &d, "detail", fault->detail);
     mp_doc_end(&w, &d);
     CHECK(json_from_doc(buf_blob(&doc), 0, out) == 0);
-    buf_fini(&doc);
 }
