@@ -9,9 +9,8 @@
 /* The name is the user's text. A list that is full ends with OMITTED. */
 static void add_name(char list[DATABASE_NAMES_MAX_BYTES + 1], struct blob name)
 {
-    struct buf escaped, item;
-    buf_init(&escaped, DATABASE_NAMES_MAX_BYTES);
-    buf_init(&item, 4 * DATABASE_NAMES_MAX_BYTES);
+    AUTO_BUF(escaped, DATABASE_NAMES_MAX_BYTES);
+    AUTO_BUF(item, 4 * DATABASE_NAMES_MAX_BYTES);
     const bool whole = ssh_command_escape(name, &escaped);
     for (size_t i = 0; i < escaped.len; i++) {
         buf_addf(&item, escaped.data[i] == ',' ? "\\x%02x" : "%c", escaped.data[i]);
@@ -21,8 +20,6 @@ static void add_name(char list[DATABASE_NAMES_MAX_BYTES + 1], struct blob name)
          !account_list_add(list, DATABASE_NAMES_MAX_BYTES - sizeof OMITTED, buf_blob(&item)))) {
         (void)account_list_add(list, DATABASE_NAMES_MAX_BYTES, blob_str(OMITTED));
     }
-    buf_fini(&escaped);
-    buf_fini(&item);
 }
 
 void database_summary_begin(struct session *s)

@@ -30,8 +30,7 @@ void entry_put_first_answer(const struct client *c, struct blob frame, struct bu
     entry_network_dns(c, &dns);
     lease_correct_answer(&m, c->network, blob_str(c->leased_network), blob_str(c->leased_network6),
                          &dns);
-    struct buf offer;
-    buf_init(&offer, OFFER_MAX);
+    AUTO_BUF(offer, OFFER_MAX);
     if (OS_HAS_LOANS && entry_loan_is_offered(c)) {
         struct mp_writer w;
         struct mp_doc d;
@@ -42,5 +41,4 @@ void entry_put_first_answer(const struct client *c, struct blob frame, struct bu
     }
     m.doc = c->connection ? buf_blob(&offer) : m.doc;
     entry_encode_answer(c, &m, out);
-    buf_fini(&offer);
 }

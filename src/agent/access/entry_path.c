@@ -173,14 +173,12 @@ static void encode_with_web_settings(const struct client *c, const struct access
 {
     const struct access_config *cfg = &c->a->cfg;
     struct access_answer with_settings = *answer;
-    struct buf settings;
-    buf_init(&settings, WEB_SETTINGS_MAX);
+    AUTO_BUF(settings, WEB_SETTINGS_MAX);
     if (cfg->web_settings != NULL && c->uid == geteuid() && !c->connection) {
         cfg->web_settings(cfg->data, &c->lease_id, &settings);
     }
     with_settings.web_settings = buf_blob(&settings);
     msg_encode(&access_answer_desc, &with_settings, out);
-    buf_fini(&settings);
 }
 
 void entry_encode_answer(const struct client *c, const struct access_answer *answer,
@@ -196,10 +194,9 @@ void entry_encode_answer(const struct client *c, const struct access_answer *ans
         msg_encode(&access_answer_desc, answer, out);
         return;
     }
-    struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
-    buf_init(&doc, PATH_DOC_MAX);
+    AUTO_BUF(doc, PATH_DOC_MAX);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     const char *path = path_of(c);
@@ -209,7 +206,6 @@ void entry_encode_answer(const struct client *c, const struct access_answer *ans
     struct access_answer with_path = *answer;
     with_path.doc = buf_blob(&doc);
     msg_encode(&access_answer_desc, &with_path, out);
-    buf_fini(&doc);
 }
 
 const char *entry_authority_error(int rc)

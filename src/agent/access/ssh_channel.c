@@ -24,13 +24,11 @@ struct ssh_channel {
 
 static void send_answer(struct frame_pipe *pipe, const struct access_answer *m)
 {
-    struct buf out;
-    buf_init(&out, ACCESS_FRAME_MAX);
+    AUTO_BUF(out, ACCESS_FRAME_MAX);
     msg_encode(&access_answer_desc, m, &out);
     if (frame_pipe_send(pipe, buf_blob(&out)) != 0) {
         frame_pipe_close(pipe);
     }
-    buf_fini(&out);
 }
 
 static bool has_uid(const char *account, uid_t uid)
@@ -120,14 +118,11 @@ static unsigned terminal_size(uint64_t given, unsigned otherwise)
 
 static uint64_t add_marker(struct ssh_channel *ch, const char *what, struct blob text)
 {
-    struct buf line;
-    buf_init(&line, CAST_DATA_MAX);
+    AUTO_BUF(line, CAST_DATA_MAX);
     buf_addf(&line, "channel %llu%s", (unsigned long long)ch->number, what);
     (void)ssh_command_escape(text, &line); /* a longer text is cut */
     ch->recording->shown_channel = ch->number;
-    const uint64_t gap = cast_add(&ch->recording->cast, 'm', buf_blob(&line));
-    buf_fini(&line);
-    return gap;
+    return cast_add(&ch->recording->cast, 'm', buf_blob(&line));
 }
 
 static uint64_t add_output(struct ssh_channel *ch, struct blob output)
@@ -140,15 +135,12 @@ static uint64_t add_output(struct ssh_channel *ch, struct blob output)
 /* A player shows no markers, so a command line and a file operation also appear as a line of output. */
 static uint64_t add_caption(struct ssh_channel *ch, const char *what, struct blob text)
 {
-    struct buf line;
-    buf_init(&line, CAST_DATA_MAX - 2);
+    AUTO_BUF(line, CAST_DATA_MAX - 2);
     buf_addf(&line, "[%s] %s", ch->account, what);
     (void)ssh_command_escape(text, &line); /* a longer text is cut */
     line.max += 2;
     buf_add_str(&line, "\r\n");
-    const uint64_t gap = add_output(ch, buf_blob(&line));
-    buf_fini(&line);
-    return gap;
+    return add_output(ch, buf_blob(&line));
 }
 
 static uint64_t record_command(struct ssh_channel *ch, const struct recorder_event *e)

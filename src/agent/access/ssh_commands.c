@@ -43,13 +43,11 @@ bool ssh_command_escape(struct blob text, struct buf *out)
 
 static void put_entry(struct session_recording *r, struct ssh_command entry, struct blob text)
 {
-    struct buf clean;
-    buf_init(&clean, SSH_COMMAND_MAX_BYTES);
+    AUTO_BUF(clean, SSH_COMMAND_MAX_BYTES);
     entry.truncated = !ssh_command_escape(text, &clean);
     entry.text = buf_blob(&clean);
     entry.at_ms = clock_wall_ms();
     msg_list_add(&ssh_command_desc, &entry, &r->pending, &r->pending_count);
-    buf_fini(&clean);
 }
 
 /* An authority that ignores the field `limit` lists the text as a file operation. */

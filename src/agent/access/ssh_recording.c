@@ -19,9 +19,8 @@ enum listing { LIST_MISSING, LIST_LACKS, LIST_HAS };
 /* Looks for `item` in one of the lists that `rap ssh-server on` wrote to rap.conf. */
 static enum listing find_in_rap_conf(const struct access *a, const char *heading, struct blob item)
 {
-    struct buf text;
     char *path = path_join(a->cfg.member->data_dir, SSH_SERVER_MARK);
-    buf_init(&text, RAP_CONF_MAX);
+    AUTO_BUF(text, RAP_CONF_MAX);
     const bool is_read = ssh_server_asks(a) && file_read(path, &text, NULL) == 0;
     const char *at = is_read ? strstr(buf_cstr(&text), heading) : NULL;
     enum listing found = at == NULL ? LIST_MISSING : LIST_LACKS;
@@ -32,7 +31,6 @@ static enum listing find_in_rap_conf(const struct access *a, const char *heading
         }
         at += word.len + (at[word.len] == ',');
     }
-    buf_fini(&text);
     free(path);
     return found;
 }

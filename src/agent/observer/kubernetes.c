@@ -44,8 +44,7 @@ static void put_caption(struct buf *out, struct blob path, struct blob query)
     static const char prefix[] = "/api/v1/namespaces/";
     const size_t skipped = path.len > strlen(prefix) ? strlen(prefix) : 0;
     struct blob rest = query;
-    struct buf value;
-    buf_init(&value, HTTP1_HEAD_MAX);
+    AUTO_BUF(value, HTTP1_HEAD_MAX);
     put_printable(out, "[", blob_of(path.data + skipped, path.len - skipped));
     if (kubernetes_query_next(&rest, "container", &value)) {
         put_printable(out, ", container ", buf_blob(&value));
@@ -55,14 +54,12 @@ static void put_caption(struct buf *out, struct blob path, struct blob query)
          before = " ") {
         put_printable(out, before, buf_blob(&value));
     }
-    buf_fini(&value);
 }
 
 static void describe_request(struct kubernetes_observer *k, const struct http1_head *h)
 {
     const struct blob query = kubernetes_query_of(h->target);
-    struct buf path;
-    buf_init(&path, HTTP1_HEAD_MAX);
+    AUTO_BUF(path, HTTP1_HEAD_MAX);
     k->valid_path = kubernetes_request_classify(h, &path, &k->request);
     buf_add(&k->summary, h->method.data, h->method.len);
     buf_add_str(&k->summary, " ");
@@ -72,7 +69,6 @@ static void describe_request(struct kubernetes_observer *k, const struct http1_h
     if (k->request.terminal) {
         put_caption(&k->caption, buf_blob(&path), query);
     }
-    buf_fini(&path);
 }
 
 void kubernetes_observer_respond(struct kubernetes_observer *k, const struct http1_head *response)

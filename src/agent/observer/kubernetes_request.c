@@ -66,12 +66,9 @@ bool kubernetes_query_next(struct blob *query, const char *name, struct buf *val
 /* The server uses the first value, and reads everything but "0" and "false" as true. */
 static bool asks_for_tty(struct blob query)
 {
-    struct buf value;
-    buf_init(&value, HTTP1_HEAD_MAX);
-    const bool tty = kubernetes_query_next(&query, "tty", &value) &&
-                     !equals(buf_blob(&value), "0") && !http1_is(buf_blob(&value), "false");
-    buf_fini(&value);
-    return tty;
+    AUTO_BUF(value, HTTP1_HEAD_MAX);
+    return kubernetes_query_next(&query, "tty", &value) && !equals(buf_blob(&value), "0") &&
+           !http1_is(buf_blob(&value), "false");
 }
 
 /* --- the path --- */

@@ -49,12 +49,11 @@ int64_t statement_number(struct blob digits)
 void statement_put_text(struct blob text, struct mp_writer *w)
 {
     const char *bytes = (const char *)text.data;
-    struct buf escaped;
     if (text_is_utf8(bytes, text.len)) {
         mp_put_strn(w, text.len == 0 ? "" : bytes, text.len);
         return;
     }
-    buf_init(&escaped, 4 * text.len + 1);
+    AUTO_BUF(escaped, 4 * text.len + 1);
     for (size_t i = 0, next = 0; i < text.len; i = next) {
         if (bytes[i] == '\0' || text_next(bytes, text.len, &next) == UINT32_MAX) {
             buf_addf(&escaped, "\\x%02x", text.data[i]);
@@ -64,7 +63,6 @@ void statement_put_text(struct blob text, struct mp_writer *w)
         }
     }
     mp_put_strn(w, (const char *)escaped.data, escaped.len);
-    buf_fini(&escaped);
 }
 
 static void put_member(struct mp_writer *w, struct mp_doc *d, const char *key, struct blob text)

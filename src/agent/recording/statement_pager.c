@@ -394,7 +394,6 @@ int statement_text_read(const char *dir, const struct statements_ask *ask, struc
     struct blob rest = ask->cursor;
     struct text_cursor at;
     struct line_source source;
-    struct buf text;
     struct mp_writer w;
     struct mp_doc d;
     char cursor[STATEMENTS_CURSOR_MAX];
@@ -405,7 +404,7 @@ int statement_text_read(const char *dir, const struct statements_ask *ask, struc
         return refuse_cursor(em);
     }
     source_init(&source, dir, &ask->recording_id, (uint64_t)at.offset);
-    buf_init(&text, ITEMS_BYTES);
+    AUTO_BUF(text, ITEMS_BYTES);
     const bool is_whole = read_text_part(&source, &at, &text);
     (void)snprintf(cursor, sizeof cursor, "%lld.%lld.%lld", (long long)at.offset,
                    (long long)at.connection, (long long)at.skip);
@@ -415,7 +414,6 @@ int statement_text_read(const char *dir, const struct statements_ask *ask, struc
     statement_put_text(buf_blob(&text), &w);
     mp_doc_str(&w, &d, "next_cursor", is_whole ? NULL : cursor);
     mp_doc_end(&w, &d);
-    buf_fini(&text);
     source_fini(&source);
     return source.rc != 0 ? source.rc : doc->err;
 }

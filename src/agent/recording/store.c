@@ -61,15 +61,13 @@ int recording_limits_save(const char *data_dir, const struct recording_limits *l
 struct recording_limits recording_limits_load(const char *data_dir)
 {
     struct config_body body = {.recording_retention_ms = 0};
-    struct buf text;
     char *path = path_join(data_dir, LIMITS_FILE);
-    buf_init(&text, 64);
+    AUTO_BUF(text, 64);
     if (file_read(path, &text, NULL) == 0) {
         char *rest;
         body.recording_size_mib = strtoull(buf_cstr(&text), &rest, 10);
         body.recording_storage_mib = strtoull(rest, NULL, 10);
     }
-    buf_fini(&text);
     free(path);
     return recording_limits_of(&body);
 }

@@ -122,8 +122,7 @@ static void put_event(const struct cast_writer *w, char kind, struct blob data, 
 
 static bool write_header(struct cast_writer *w, const struct cast_options *o)
 {
-    struct buf line;
-    buf_init(&line, EVENT_MAX);
+    AUTO_BUF(line, EVENT_MAX);
     buf_addf(&line,
              "{\"version\": 2, \"width\": %u, \"height\": %u, \"timestamp\": %lld, \"title\": \"",
              o->columns, o->rows, (long long)(o->began_ms / 1000));
@@ -134,9 +133,7 @@ static bool write_header(struct cast_writer *w, const struct cast_options *o)
     }
     buf_add_str(&line, o->desktop ? "\", \"desktop\": true}\n"
                                   : "\", \"env\": {\"TERM\": \"xterm-256color\"}}\n");
-    const bool written = recording_file_append(&w->file, buf_blob(&line)) == 0;
-    buf_fini(&line);
-    return written;
+    return recording_file_append(&w->file, buf_blob(&line)) == 0;
 }
 
 uint64_t cast_open(struct cast_writer *w, const struct cast_options *o)
@@ -167,7 +164,6 @@ uint64_t cast_open(struct cast_writer *w, const struct cast_options *o)
 void cast_mark_gap(struct cast_writer *w, uint64_t gap)
 {
     char text[128];
-    struct buf line;
     w->gaps |= gap;
     if (!cast_is_open(w) || cast_flush(w) != 0) {
         return;
@@ -175,10 +171,9 @@ void cast_mark_gap(struct cast_writer *w, uint64_t gap)
     /* Both writes are optional: cast_close writes the state again, and the audit log has the gap. */
     (void)write_state(w, false);
     (void)snprintf(text, sizeof text, "gap: %s", recording_gap_text(gap));
-    buf_init(&line, EVENT_MAX);
+    AUTO_BUF(line, EVENT_MAX);
     put_event(w, 'm', blob_str(text), &line);
     (void)recording_file_append(&w->file, buf_blob(&line));
-    buf_fini(&line);
 }
 
 void cast_stop(struct cast_writer *w, uint64_t gap)

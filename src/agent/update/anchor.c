@@ -50,8 +50,7 @@ int anchor_read(const char *dir, struct anchor *ret, struct errmsg *em)
 {
     char *path = path_join(dir, ANCHOR_FILE);
     struct stored_anchor s;
-    struct buf bytes;
-    buf_init(&bytes, ANCHOR_BYTES_MAX);
+    AUTO_BUF(bytes, ANCHOR_BYTES_MAX);
     int rc = file_read(path, &bytes, em);
     if (rc == 0 && msg_decode(&stored_anchor_desc, MSG_LENIENT, buf_blob(&bytes), &s) != 0) {
         rc = errmsg_set(em, -ERR_CORRUPT,
@@ -67,7 +66,6 @@ int anchor_read(const char *dir, struct anchor *ret, struct errmsg *em)
         memcpy(ret->root, s.root.data, PKI_HASH_BYTES);
         memcpy(ret->prepared, s.prepared.data, PKI_HASH_BYTES);
     }
-    buf_fini(&bytes);
     free(path);
     return rc;
 }
@@ -83,17 +81,13 @@ int anchor_write(const char *dir, const struct anchor *a, struct errmsg *em)
                                     .keys_seq = a->keys_seq,
                                     .floor = a->floor};
     char *path = path_join(dir, ANCHOR_FILE);
-    struct buf bytes;
-    struct buf stored;
-    buf_init(&bytes, ANCHOR_BYTES_MAX);
-    buf_init(&stored, ANCHOR_BYTES_MAX);
+    AUTO_BUF(bytes, ANCHOR_BYTES_MAX);
+    AUTO_BUF(stored, ANCHOR_BYTES_MAX);
     msg_encode(&stored_anchor_desc, &s, &bytes);
     /* A rollback must also work on a full disk. */
     const bool unchanged = file_read(path, &stored, NULL) == 0 &&
                            blob_equal(buf_blob(&stored), buf_blob(&bytes));
     const int rc = unchanged ? 0 : file_write_atomic(path, buf_blob(&bytes), 0644, em);
-    buf_fini(&stored);
-    buf_fini(&bytes);
     free(path);
     return rc;
 }

@@ -16,18 +16,16 @@
 /* This process may be a release's copy, so the package's build comes from the package's file. */
 static int find_package(struct updater_host *host, struct errmsg *em)
 {
-    struct buf program;
     host->prefix = handover_prefix();
     if (host->prefix == NULL) {
         return errmsg_set(em, -ERR_UNSUPPORTED, "rap is not installed in /usr or /usr/local");
     }
     char *path = path_join(host->prefix, "lib/rap/rap-update");
-    buf_init(&program, RELEASE_FILE_BYTES_MAX);
+    AUTO_BUF(program, RELEASE_FILE_BYTES_MAX);
     int rc = file_read(path, &program, em);
     if (rc == 0 && !build_find(buf_blob(&program), &host->package)) {
         rc = errmsg_set(em, -ERR_CORRUPT, "%s is damaged", path);
     }
-    buf_fini(&program);
     free(path);
     return rc;
 }

@@ -139,16 +139,14 @@ static int find_image_user(const char *engine, const char *name, const char *ima
                            const char *user, unsigned *ret_uid, unsigned *ret_gid,
                            struct errmsg *em)
 {
-    struct buf output;
     char *passwd = xasprintf("%s:/etc/passwd", name);
-    buf_init(&output, OUTPUT_MAX_BYTES);
+    AUTO_BUF(output, OUTPUT_MAX_BYTES);
     const bool found = run_engine(ENGINE("create", "--name", name, "--network=host", image, "none"),
                                   ERRORS_TO_LOG, &output) &&
                        run_engine(ENGINE("cp", passwd, "-"), ERRORS_TO_LOG, &output) &&
                        find_in_archive(&output, user, ret_uid, ret_gid);
     /* If the removal fails, the engine refuses to start a container of the same name, and logs why. */
     (void)run_engine(ENGINE("rm", "--volumes", name), ERRORS_DISCARDED, &output);
-    buf_fini(&output);
     free(passwd);
     return found ? 0
                  : errmsg_set(em, -ERR_NOT_FOUND, "user %s is not in /etc/passwd of image %s", user,
@@ -184,8 +182,7 @@ static int give_to_user(const struct child_start *c, const char *engine, const c
 bool container_image_prepare(const struct child_start *c, const char *engine, const char *name)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct buf output;
-    buf_init(&output, OUTPUT_MAX_BYTES);
+    AUTO_BUF(output, OUTPUT_MAX_BYTES);
     int rc = fetch_image(engine, c->spec, &output, &em);
     if (rc == 0) {
         char *lines = xstrdup(buf_cstr(&output)), *rest = lines;
@@ -197,6 +194,5 @@ bool container_image_prepare(const struct child_start *c, const char *engine, co
     if (rc != 0) {
         text_copy(c->container->error, sizeof c->container->error, blob_str(em.text));
     }
-    buf_fini(&output);
     return rc == 0;
 }

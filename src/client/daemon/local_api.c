@@ -8,11 +8,11 @@ int local_api_call(const char *data_dir, const struct local_request *rq, uint32_
 {
     struct errmsg em = ERRMSG_INIT;
     struct access_answer answer;
-    struct buf call, raw;
+    struct buf call;
     struct mp_writer w;
     struct mp_doc d;
     buf_init(&call, ACCESS_CALL_MAX);
-    buf_init(&raw, RPC_FRAME_MAX);
+    AUTO_BUF(raw, RPC_FRAME_MAX);
     mp_writer_init(&w, &call);
     mp_doc_begin(&w, &d);
     mp_doc_str(&w, &d, "method", rq->method);
@@ -30,7 +30,6 @@ int local_api_call(const char *data_dir, const struct local_request *rq, uint32_
         buf_add(response, answer.doc.data, answer.doc.len);
         rc = err_from_wire(answer.error);
     }
-    buf_fini(&raw);
     buf_wipe(&call);
     return rc;
 }

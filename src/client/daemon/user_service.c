@@ -98,13 +98,12 @@ static void read_record(const char *home, struct buf *out)
 
 static bool record_is_of_caller(const char *home)
 {
-    struct buf record, own;
+    struct buf record;
     read_record(home, &record);
-    buf_init(&own, ENVIRONMENT_MAX);
+    AUTO_BUF(own, ENVIRONMENT_MAX);
     add_directories(home, true, &own);
     const bool same = own.err == 0 && strncmp(buf_cstr(&record), buf_cstr(&own), own.len) == 0;
     buf_fini(&record);
-    buf_fini(&own);
     return same;
 }
 

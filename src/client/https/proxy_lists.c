@@ -245,8 +245,7 @@ static char *scutil_exceptions(const char *text)
 {
     static const char start[] = "\n  ExceptionsList : <array> {\n";
     char line[ENTRY_MAX];
-    struct buf list;
-    buf_init(&list, strlen(text) + ENTRY_MAX);
+    AUTO_BUF(list, strlen(text) + ENTRY_MAX);
     buf_add_str(&list, scutil_is_on(text, "", "ExcludeSimpleHostnames") ? "<local>;" : "");
     const char *rest = strstr(text, start);
     rest = rest == NULL ? "" : rest + strlen(start);
@@ -256,9 +255,7 @@ static char *scutil_exceptions(const char *text)
             buf_addf(&list, "%s;", value);
         }
     }
-    char *bypass = list.len == 0 ? NULL : xstrdup(buf_cstr(&list));
-    buf_fini(&list);
-    return bypass;
+    return list.len == 0 ? NULL : xstrdup(buf_cstr(&list));
 }
 
 void proxy_lists_from_scutil(const char *text, struct proxy_settings *ret)

@@ -39,10 +39,9 @@ void api_addresses_read(const struct context *context, struct api_addresses *ret
 {
     char id[UUID_TEXT_MAX];
     struct uuid cluster_id;
-    struct buf file;
     char *path = file_path(context->name);
     *ret = (struct api_addresses){.count = 0};
-    buf_init(&file, FILE_MAX);
+    AUTO_BUF(file, FILE_MAX);
     if (path != NULL && file_read(path, &file, NULL) == 0) {
         const struct blob doc = buf_blob(&file);
         mp_find_str(doc, "cluster_id", id, sizeof id);
@@ -53,17 +52,15 @@ void api_addresses_read(const struct context *context, struct api_addresses *ret
             ret->preferred_until_ms = mp_find_int(doc, "preferred_until_ms");
         }
     }
-    buf_fini(&file);
     free(path);
 }
 
 void api_addresses_write(const struct context *context, const struct api_addresses *addresses)
 {
-    struct buf file;
     struct mp_writer w;
     struct mp_doc d;
     char *path = file_path(context->name);
-    buf_init(&file, FILE_MAX);
+    AUTO_BUF(file, FILE_MAX);
     mp_writer_init(&w, &file);
     mp_doc_begin(&w, &d);
     mp_doc_uuid(&w, &d, "cluster_id", &context->cluster_id);
@@ -79,7 +76,6 @@ void api_addresses_write(const struct context *context, const struct api_address
     if (path != NULL && file.err == 0) {
         (void)file_write_atomic(path, buf_blob(&file), 0600, NULL); /* see the header */
     }
-    buf_fini(&file);
     free(path);
 }
 

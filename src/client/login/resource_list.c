@@ -61,11 +61,10 @@ void resource_list_fini(struct resource_list *list)
 int resource_list_write(const char *context, const struct uuid *cluster_id, const char *data_dir,
                         struct blob resources, struct errmsg *em)
 {
-    struct buf file;
     struct mp_writer w;
     struct mp_doc d;
     char *path = list_path(context);
-    buf_init(&file, FILE_MAX);
+    AUTO_BUF(file, FILE_MAX);
     mp_writer_init(&w, &file);
     mp_doc_begin(&w, &d);
     mp_doc_uuid(&w, &d, "cluster_id", cluster_id);
@@ -78,7 +77,6 @@ int resource_list_write(const char *context, const struct uuid *cluster_id, cons
     const int rc = path == NULL || file.err != 0
                        ? errmsg_set(em, -ERR_IO, "cannot save the list of your resources")
                        : file_write_atomic(path, buf_blob(&file), 0600, em);
-    buf_fini(&file);
     free(path);
     return rc;
 }

@@ -20,25 +20,22 @@ static char *cache_path(const char *data_dir)
 
 bool names_cache_read(const struct whoami *who, struct buf *out)
 {
-    struct buf file;
     char *path = cache_path(who->data_dir);
-    buf_init(&file, FILE_MAX);
+    AUTO_BUF(file, FILE_MAX);
     const bool found = path != NULL && file_read(path, &file, NULL) == 0 &&
                        file.len >= PKI_KEY_BYTES &&
                        memcmp(file.data, who->device->public_key, PKI_KEY_BYTES) == 0;
     if (found) {
         buf_add(out, file.data + PKI_KEY_BYTES, file.len - PKI_KEY_BYTES);
     }
-    buf_fini(&file);
     free(path);
     return found;
 }
 
 void names_cache_write(const struct whoami *who, struct blob list)
 {
-    struct buf file;
     char *path = cache_path(who->data_dir);
-    buf_init(&file, FILE_MAX);
+    AUTO_BUF(file, FILE_MAX);
     if (path != NULL && !(names_cache_read(who, &file) && blob_equal(buf_blob(&file), list))) {
         buf_clear(&file);
         buf_add(&file, who->device->public_key, PKI_KEY_BYTES);
@@ -47,7 +44,6 @@ void names_cache_write(const struct whoami *who, struct blob list)
             (void)file_write_atomic(path, buf_blob(&file), 0600, NULL);
         }
     }
-    buf_fini(&file);
     free(path);
 }
 

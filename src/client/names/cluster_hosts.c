@@ -29,36 +29,31 @@ static void add_context_hosts(struct buf *request)
 {
     struct errmsg em = ERRMSG_INIT;
     struct mp_reader r;
-    struct buf doc;
-    buf_init(&doc, DOCUMENT_MAX);
+    AUTO_BUF(doc, DOCUMENT_MAX);
     if (context_all(&doc, &em) == 0 && doc.len > 0) {
         mp_reader_init(&r, mp_find(buf_blob(&doc), "contexts"));
         for (uint32_t left = mp_get_array(&r, UINT32_MAX); left > 0 && r.err == 0; left--) {
             add_hosts(request, mp_skip(&r), "address");
         }
     }
-    buf_fini(&doc);
 }
 
 static void add_node_hosts(struct buf *request, const char *data_dir)
 {
     struct errmsg em = ERRMSG_INIT;
     struct access_answer hello;
-    struct buf raw;
-    buf_init(&raw, RPC_FRAME_MAX);
+    AUTO_BUF(raw, RPC_FRAME_MAX);
     if (ask_node(data_dir, &(struct access_request){.verb = ACCESS_HELLO}, HELLO_TIMEOUT_MS, &raw,
                  &hello, &em) == 0 &&
         hello.error == 0) {
         add_hosts(request, hello.doc, "named_addresses");
     }
-    buf_fini(&raw);
 }
 
 void cluster_hosts_announce(int rules, const char *data_dir)
 {
     const char verb = NAMES_HOSTS;
-    struct buf request;
-    buf_init(&request, 2 * (size_t)NAMES_HOSTS_MAX_BYTES);
+    AUTO_BUF(request, 2 * (size_t)NAMES_HOSTS_MAX_BYTES);
     buf_add(&request, &verb, 1);
     add_context_hosts(&request);
     if (data_dir != NULL) {
@@ -67,5 +62,4 @@ void cluster_hosts_announce(int rules, const char *data_dir)
     if (data_dir != NULL || request.len > 1) { /* the next request notices a closed connection */
         (void)send(rules, request.data, request.len, MSG_NOSIGNAL);
     }
-    buf_fini(&request);
 }

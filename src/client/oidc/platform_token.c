@@ -191,11 +191,11 @@ static int request_pod_token(const char *host, const struct pod *pod, struct end
 static int ask_kubernetes(const char *host, const char *audience, struct buf *ret,
                           struct errmsg *em)
 {
-    struct buf token, pem, ca;
+    struct buf token;
     struct pod pod;
     buf_init(&token, ID_TOKEN_MAX);
-    buf_init(&pem, PROVIDER_DOC_MAX);
-    buf_init(&ca, PROVIDER_DOC_MAX);
+    AUTO_BUF(pem, PROVIDER_DOC_MAX);
+    AUTO_BUF(ca, PROVIDER_DOC_MAX);
     int rc = text_file_read(POD_DIR "/token", ID_TOKEN_MAX, &token, em);
     rc = rc != 0 ? rc : text_file_read(POD_DIR "/ca.crt", PROVIDER_DOC_MAX, &pem, em);
     rc = rc != 0 ? rc : read_pod(blob_of(token.data, strcspn(buf_cstr(&token), SPACE)), &pod, em);
@@ -212,8 +212,6 @@ static int ask_kubernetes(const char *host, const char *audience, struct buf *re
         rc = request_pod_token(host, &pod, e, audience, ret, em);
     }
     buf_wipe(&token);
-    buf_fini(&pem);
-    buf_fini(&ca);
     return rc;
 }
 

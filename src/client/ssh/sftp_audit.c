@@ -92,8 +92,7 @@ static struct open_file *find_file(const struct sftp_audit *a, struct blob handl
 static void report_transfer(const struct sftp_audit *a, enum ssh_command_type type,
                             struct blob path, uint64_t bytes, enum ssh_result result)
 {
-    struct buf text;
-    buf_init(&text, RECORDER_DATA_MAX);
+    AUTO_BUF(text, RECORDER_DATA_MAX);
     ssh_result_put_label(result, &text);
     if (path.len > 0 && path.data[0] == '[') {
         buf_add_str(&text, "./"); /* so that the name cannot pass for a label */
@@ -104,7 +103,6 @@ static void report_transfer(const struct sftp_audit *a, enum ssh_command_type ty
                                             .data = buf_blob(&text),
                                             .number = (int64_t)bytes,
                                             .result = result});
-    buf_fini(&text);
 }
 
 static void put_quoted(struct blob name, struct buf *out)
@@ -123,8 +121,7 @@ static void put_quoted(struct blob name, struct buf *out)
 static void report_operation(const struct sftp_audit *a, const struct sftp_request *rq,
                              enum ssh_result result)
 {
-    struct buf text;
-    buf_init(&text, RECORDER_DATA_MAX);
+    AUTO_BUF(text, RECORDER_DATA_MAX);
     ssh_result_put_label(result, &text);
     buf_add_str(&text, rq->verb);
     for (unsigned i = 0; i < rq->names_count; i++) {
@@ -138,7 +135,6 @@ static void report_operation(const struct sftp_audit *a, const struct sftp_reque
                                             .command = SSH_COMMAND_FILE,
                                             .data = buf_blob(&text),
                                             .result = result});
-    buf_fini(&text);
 }
 
 /* --- results --- */

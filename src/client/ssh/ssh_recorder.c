@@ -50,8 +50,7 @@ static void recognize_sftp(struct recorder_channel *ch, char *words)
 /* As under sshd, the key's command finds the client's in SSH_ORIGINAL_COMMAND. */
 static void use_key_command(struct recorder_channel *ch, const char *encoded)
 {
-    struct buf command;
-    buf_init(&command, strlen(encoded));
+    AUTO_BUF(command, strlen(encoded));
     errno = EINVAL;
     if (b64url_decode(encoded, strlen(encoded), &command) != 0 ||
         (ch->command != NULL && setenv("SSH_ORIGINAL_COMMAND", ch->command, 1) != 0)) {
@@ -59,7 +58,6 @@ static void use_key_command(struct recorder_channel *ch, const char *encoded)
     }
     ch->requested = ch->command;
     ch->command = xstrdup(buf_cstr(&command));
-    buf_fini(&command);
 }
 
 void recorder_report_start(struct recorder_channel *ch, const struct winsize *size)

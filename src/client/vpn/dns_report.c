@@ -126,18 +126,15 @@ struct dns_inspection {
 /* systemd-resolved also lists the search domains of tunnels in resolv.conf. */
 static bool is_hosts_own(const struct dns_inspection *in, const char *search)
 {
-    struct buf links;
     if (!in->resolved) {
         return true;
     }
-    buf_init(&links, RESOLVECTL_MAX_BYTES);
+    AUTO_BUF(links, RESOLVECTL_MAX_BYTES);
     const char *const argv[] = {"timeout", "2", "resolvectl", "domain", NULL};
-    const bool own = subprocess_output(argv, &links, NULL) == 0
-                         ? resolved_searches_outside_tunnels(buf_cstr(&links), search)
-                         : !split_dns_has_name(in->applied->subnet_search,
-                                               in->applied->subnet_search_count, search);
-    buf_fini(&links);
-    return own;
+    return subprocess_output(argv, &links, NULL) == 0
+               ? resolved_searches_outside_tunnels(buf_cstr(&links), search)
+               : !split_dns_has_name(in->applied->subnet_search, in->applied->subnet_search_count,
+                                     search);
 }
 
 static void check_search_list(const struct dns_inspection *in, const char *domain)

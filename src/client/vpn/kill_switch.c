@@ -20,7 +20,6 @@
 bool kill_switch_read(struct kill_switch *ret)
 {
     char path[64], *rest = NULL;
-    struct buf text;
     unsigned long long cookie = 0;
     socklen_t size = sizeof cookie;
     const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -29,7 +28,7 @@ bool kill_switch_read(struct kill_switch *ret)
         close(fd);
     }
     (void)snprintf(path, sizeof path, "/run/rap-net/kill-switch-%llu", cookie);
-    buf_init(&text, STATE_BYTES);
+    AUTO_BUF(text, STATE_BYTES);
     bool engaged = file_read(path, &text, NULL) == 0;
     const uid_t owner = engaged ? (uid_t)strtoul(buf_cstr(&text), &rest, 10) : 0;
     engaged = engaged && *rest == ' ';
@@ -37,7 +36,6 @@ bool kill_switch_read(struct kill_switch *ret)
         ret->owner = owner;
         text_copy(ret->resource, sizeof ret->resource, blob_of(rest + 1, strcspn(rest + 1, " ")));
     }
-    buf_fini(&text);
     return engaged;
 }
 
@@ -101,17 +99,15 @@ static void add_node_hosts(char hosts[HOSTS_BYTES], const struct uuid *cluster_i
                            const char *data_dir)
 {
     char addresses[HOSTS_BYTES];
-    struct buf raw;
     struct access_answer hello;
     struct errmsg em = ERRMSG_INIT;
-    buf_init(&raw, RPC_FRAME_MAX);
+    AUTO_BUF(raw, RPC_FRAME_MAX);
     if (ask_node(data_dir, &(struct access_request){.verb = ACCESS_HELLO}, HELLO_TIMEOUT_MS, &raw,
                  &hello, &em) == 0 &&
         hello.error == 0 && uuid_equal(&hello.cluster_id, cluster_id)) {
         mp_find_str(hello.doc, "named_addresses", addresses, sizeof addresses);
         add_hosts(hosts, addresses);
     }
-    buf_fini(&raw);
 }
 
 int kill_switch_engage(const char *resource, const struct uuid *cluster_id, const char *data_dir,

@@ -249,8 +249,7 @@ static void stop_diverting(struct network_dns *d)
 static void note_settings(const struct network_dns *d)
 {
     char address[INET_ADDRSTRLEN];
-    struct buf text;
-    buf_init(&text, NOTE_MAX_BYTES);
+    AUTO_BUF(text, NOTE_MAX_BYTES);
     for (size_t i = 0; i < d->report.applied.domain_count; i++) {
         buf_addf(&text, "%s%s", i == 0 ? "names in " : ", ", d->report.applied.domains[i].text);
     }
@@ -263,7 +262,6 @@ static void note_settings(const struct network_dns *d)
                  d->report.applied.subnet_search[i].text);
     }
     d->cfg.note(d->cfg.note_data, buf_cstr(&text));
-    buf_fini(&text);
 }
 
 static void reset_server_check(struct network_dns *d)
@@ -462,8 +460,7 @@ static void route_overlaps(struct network_dns *d)
 {
     struct errmsg em = ERRMSG_INIT;
     char address[INET_ADDRSTRLEN], answer[32];
-    struct buf request;
-    buf_init(&request, NOTE_MAX_BYTES);
+    AUTO_BUF(request, NOTE_MAX_BYTES);
     buf_add_str(&request, "resolvers ");
     for (size_t i = 0; i < DNS_SERVERS_MAX; i++) {
         if (d->overlaps[i].address != 0 && !d->overlaps[i].in_subnet) {
@@ -478,7 +475,6 @@ static void route_overlaps(struct network_dns *d)
             d->overlaps[i].in_subnet = true;
         }
     }
-    buf_fini(&request);
 }
 
 static void on_probed(void *data, struct blob response, const struct addr *server)
