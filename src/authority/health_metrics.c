@@ -26,7 +26,6 @@ static void put_states(struct prom *p, const char *label, const char *value, con
 
 static void put_roles(struct authority *a, const struct observation *o, struct prom *p)
 {
-    struct buf observed;
     struct mp_writer w;
     prom_family(p, PROM_GAUGE, "rap_role_nodes",
                 "Nodes with a role, by the state of the role's service. Reported by the leader.");
@@ -35,7 +34,7 @@ static void put_roles(struct authority *a, const struct observation *o, struct p
             put_states(p, "role", t->name, t);
         }
     }
-    buf_init(&observed, RPC_FRAME_MAX);
+    AUTO_BUF(observed, RPC_FRAME_MAX);
     mp_writer_init(&w, &observed);
     observation_put_cluster(o, &w);
     prom_family(
@@ -46,7 +45,6 @@ static void put_roles(struct authority *a, const struct observation *o, struct p
         query_role_coverage(a->fsm, buf_blob(&observed), k->name, &c);
         prom_labelled(p, "role", k->name, c.gap);
     }
-    buf_fini(&observed);
 }
 
 static void put_workloads(const struct observation *o, struct prom *p)

@@ -13,11 +13,10 @@ void authority_feed_read(struct authority *a, uint64_t after_seq, uint32_t limit
                          void (*cb)(void *data, int rc, struct blob page), void *data)
 {
     char cursor[32];
-    struct buf args;
     struct mp_writer w;
     struct mp_doc d;
     (void)snprintf(cursor, sizeof cursor, "%llu", (unsigned long long)after_seq);
-    buf_init(&args, 256);
+    AUTO_BUF(args, 256);
     mp_writer_init(&w, &args);
     mp_doc_begin(&w, &d);
     mp_doc_str(&w, &d, "cursor", cursor);
@@ -25,7 +24,6 @@ void authority_feed_read(struct authority *a, uint64_t after_seq, uint32_t limit
     mp_doc_str(&w, &d, "names", "true");
     mp_doc_end(&w, &d);
     call_internal(a, "audit.list", buf_blob(&args), NULL, ACTOR_SYSTEM, "", cb, data);
-    buf_fini(&args);
 }
 
 void authority_feed_progress(struct authority *a, const struct feed_progress *progress)

@@ -25,10 +25,9 @@ static void put_cluster_observation(struct authority *a, const struct observatio
                                     struct mp_writer *w)
 {
     const char *ingress_url = find_ingress_url(a);
-    struct buf doc;
     struct mp_writer inner;
     struct mp_doc d;
-    buf_init(&doc, RPC_FRAME_MAX);
+    AUTO_BUF(doc, RPC_FRAME_MAX);
     mp_writer_init(&inner, &doc);
     observation_put_cluster(o, &inner);
     mp_doc_begin(w, &d);
@@ -37,7 +36,6 @@ static void put_cluster_observation(struct authority *a, const struct observatio
         mp_doc_str(w, &d, "ingress_url", ingress_url);
     }
     mp_doc_end(w, &d);
-    buf_fini(&doc);
 }
 
 void observed_put(struct authority *a, enum observed_topic topic, struct mp_writer *w)
@@ -164,9 +162,7 @@ static int put_placements(struct pending_call *pc, struct buf *out, struct errms
 void call_config_placement(struct pending_call *pc)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct buf doc;
-    buf_init(&doc, CALL_DOC_MAX);
+    AUTO_BUF(doc, CALL_DOC_MAX);
     const int rc = put_placements(pc, &doc, &em);
     call_answer_state(pc, rc, buf_blob(&doc), &em);
-    buf_fini(&doc);
 }

@@ -166,7 +166,6 @@ int authority_peer_request(struct authority *a, const struct uuid *id, unsigned 
     char address[PEER_ADDRESSES_MAX + 1];
     struct peer_routes routes;
     struct peering p;
-    struct buf request;
     struct mp_writer w;
     struct mp_doc d;
     if (peering_get_by_id(state_db(a), id, &p) != 1 || !routes_of(&p, &routes)) {
@@ -179,7 +178,7 @@ int authority_peer_request(struct authority *a, const struct uuid *id, unsigned 
                                           .now_ms = authority_now_ms(a),
                                           .wants_list = lacks_listed_addresses(a, &p),
                                           .no_wait = no_wait};
-    buf_init(&request, PEER_REQUEST_MAX);
+    AUTO_BUF(request, PEER_REQUEST_MAX);
     const int rc = peering_request_build(state_db(a), &p, &caller, &request);
     mp_writer_init(&w, out);
     mp_doc_begin(&w, &d);
@@ -189,7 +188,6 @@ int authority_peer_request(struct authority *a, const struct uuid *id, unsigned 
     mp_doc_key(&w, &d, "request");
     mp_put_bin(&w, buf_blob(&request));
     mp_doc_end(&w, &d);
-    buf_fini(&request);
     return rc != 0 ? rc : out->err;
 }
 
@@ -285,16 +283,14 @@ static int open_response(struct import *im, struct blob encoded)
 {
     struct peer_response response;
     struct mp_reader r;
-    struct buf sealed;
     mp_reader_init(&r, encoded);
     const struct blob text = mp_get_str(&r, (size_t)2 * PEER_RESPONSE_MAX);
-    buf_init(&sealed, PEER_RESPONSE_MAX + SEALED_MORE_BYTES);
+    AUTO_BUF(sealed, PEER_RESPONSE_MAX + SEALED_MORE_BYTES);
     int rc = text.len == 0 ? -ERR_MALFORMED
                            : b64url_decode((const char *)text.data, text.len, &sealed);
     rc = rc != 0 ? rc : sealed_open(im->a->cfg.node_key, buf_blob(&sealed), &im->response);
     rc = rc != 0 ? rc
                  : msg_decode(&peer_response_desc, MSG_LENIENT, buf_blob(&im->response), &response);
-    buf_fini(&sealed);
     if (rc == 0) {
         mp_reader_init(&im->steps, response.steps.raw);
         im->steps_left = response.steps.count;
@@ -439,7 +435,6 @@ int authority_peer_waiter_answer(struct authority *a, struct peer_waiter *w, boo
     const struct verified_poll *v = &w->verified;
     enum peering_reply reply = PEERING_REPLY_NEEDS_QUORUM;
     struct peering p;
-    struct buf response;
     int rc = check_current(a, em);
     if (rc != 0 || w->commit_rc != 0) {
         return rc != 0 ? rc : errmsg_set(em, w->commit_rc, "%s", w->commit_error.text);
@@ -449,7 +444,7 @@ int authority_peer_waiter_answer(struct authority *a, struct peer_waiter *w, boo
     }
     const bool recorded = !w->is_news ||
                           (!w->committing && p.synced_at_ms != v->peering.synced_at_ms);
-    buf_init(&response, PEER_RESPONSE_MAX);
+    AUTO_BUF(response, PEER_RESPONSE_MAX);
     if (recorded && (v->poll.leaving || !blob_equal(p.root, v->root))) {
         reply = PEERING_REPLY_UNCHANGED; /* another poll may have pinned a newer root */
         last = true;
@@ -464,6 +459,5 @@ int authority_peer_waiter_answer(struct authority *a, struct peer_waiter *w, boo
     if (rc == 0 && response.len > 0) {
         rc = sealed_make(v->caller_key, buf_blob(&response), out);
     }
-    buf_fini(&response);
     return rc != 0 ? rc : out->err;
 }

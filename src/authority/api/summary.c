@@ -188,9 +188,8 @@ static void answer_summary(struct pending_call *pc, struct blob live)
 {
     struct errmsg em = ERRMSG_INIT;
     struct core_status s;
-    struct buf doc;
     core_status(pc->a->core, &s);
-    buf_init(&doc, CALL_DOC_MAX);
+    AUTO_BUF(doc, CALL_DOC_MAX);
     const int rc = put_summary(pc, &s, live, &doc, &em);
     if (rc == 0) { /* This only queues a call, which starts on a later turn of the loop. */
         const struct cluster_viewed view = viewer_of(pc);
@@ -198,7 +197,6 @@ static void answer_summary(struct pending_call *pc, struct blob live)
     }
     pc->stale = s.role != CORE_LEADER;
     call_answer_state(pc, rc, buf_blob(&doc), &em);
-    buf_fini(&doc);
 }
 
 static void leader_answered(struct fabric_call *call, int rc, struct blob body)
@@ -244,13 +242,11 @@ void call_cluster_summary(struct pending_call *pc)
     } else if (!s.quorum && quorum[0] != '\0') {
         call_answer_no_quorum(pc);
     } else if (s.quorum && s.role == CORE_LEADER) {
-        struct buf live;
         struct mp_writer w;
-        buf_init(&live, RPC_FRAME_MAX);
+        AUTO_BUF(live, RPC_FRAME_MAX);
         mp_writer_init(&w, &live);
         summary_put_live(a, &w);
         answer_summary(pc, buf_blob(&live));
-        buf_fini(&live);
     } else if (pc->stale || !ask_leader(pc)) {
         answer_summary(pc, blob_of(NULL, 0));
     }

@@ -99,10 +99,9 @@ static void format_subject(const char *destination, char ret[UUID_TEXT_MAX])
 static void probe_destination(struct authority *a, const struct team_destination *d)
 {
     const struct uuid id = uuid_new();
-    struct buf doc;
     struct mp_writer w;
     struct mp_doc fields;
-    buf_init(&doc, 1024);
+    AUTO_BUF(doc, 1024);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &fields);
     mp_doc_uuid(&w, &fields, "id", &id);
@@ -117,7 +116,6 @@ static void probe_destination(struct authority *a, const struct team_destination
     mp_doc_end(&w, &fields);
     CHECK(doc.err == 0);
     a->cfg.tell_team(a->cfg.data, buf_blob(&doc), d->text);
-    buf_fini(&doc);
 }
 
 static void append_finding(struct findings *f, const struct finding *one)
@@ -158,12 +156,11 @@ void alert_find_destinations(struct authority *a, struct findings *f)
 {
     size_t named = alerts_open_with_subject(state_db(a), ALERT_TEAM_DESTINATION);
     size_t further = 0;
-    struct buf further_teams;
-    if (a->cfg.tell_team == NULL || fsm_level(a->fsm) < LEVEL_30 ||
+    if (a->cfg.tell_team == NULL || fsm_level(a->fsm) < LEVEL_TEAM_NOTIFICATIONS ||
         (named == 0 && a->upkeep->destinations == NULL)) {
         return;
     }
-    buf_init(&further_teams, (size_t)TEAMS_MAX * 256);
+    AUTO_BUF(further_teams, (size_t)TEAMS_MAX * 256);
     struct db_stmt *st = team_destinations(state_db(a));
     while (db_step(st) == 1) {
         char subject_id[UUID_TEXT_MAX];
@@ -194,6 +191,5 @@ void alert_find_destinations(struct authority *a, struct findings *f)
     if (further > 0) {
         report_further_destinations(f, further, buf_cstr(&further_teams));
     }
-    buf_fini(&further_teams);
     prune_destinations(a);
 }

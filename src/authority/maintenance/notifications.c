@@ -67,13 +67,11 @@ static void resume_partly_sent(struct authority *a)
     *resumed_ms = authority_mono_ms();
     struct db_stmt *st = alerts_partly_sent(state_db(a));
     while (db_step(st) == 1) {
-        struct buf row;
         struct mp_writer w;
-        buf_init(&row, ALERT_ROW_MAX_BYTES);
+        AUTO_BUF(row, ALERT_ROW_MAX_BYTES);
         mp_writer_init(&w, &row);
         fsm_doc_row(st, &w);
         a->cfg.tell(a->cfg.data, buf_blob(&row));
-        buf_fini(&row);
     }
     db_done(st);
 }

@@ -47,7 +47,6 @@ static int insert_job(struct fsm_ctx *x, enum backlog_task task, const char *obj
                       struct backlog_job job)
 {
     char request_id[UUID_TEXT_MAX];
-    struct buf encoded;
     job.command_kind = x->cmd->kind;
     job.request_id = x->cmd->request_id;
     job.via = x->cmd->via;
@@ -59,16 +58,14 @@ static int insert_job(struct fsm_ctx *x, enum backlog_task task, const char *obj
     job.device = blob_str(x->person.device);
     job.address = blob_str(x->person.address);
     job.confirmed_by = blob_str(x->person.touch == NULL ? "" : x->person.touch);
-    buf_init(&encoded, SIZE_MAX);
+    AUTO_BUF(encoded, SIZE_MAX);
     msg_encode(&backlog_job_desc, &job, &encoded);
     struct db_stmt *st = fsm_select(x->db, INSERT_JOB, x->cluster_id);
     db_bind_text(st, fsm_id(&job.request_id, request_id));
     db_bind_int(st, task);
     db_bind_text(st, object_id);
     db_bind_blob(st, buf_blob(&encoded));
-    const int rc = db_run(st);
-    buf_fini(&encoded);
-    return rc;
+    return db_run(st);
 }
 
 bool fsm_backlog_has_room(struct fsm_ctx *x)
@@ -122,9 +119,8 @@ static int sort_by_serving_node(struct db *db, struct node_ids *leases)
 static int add_reviews(struct fsm_ctx *x, enum backlog_task task, const struct node_ids *ids,
                        size_t from, const char *reason)
 {
-    struct buf packed;
     int rc = 0;
-    buf_init(&packed, SIZE_MAX);
+    AUTO_BUF(packed, SIZE_MAX);
     for (size_t i = from; rc == 0 && i < ids->count; i++) {
         buf_add(&packed, ids->id[i], strlen(ids->id[i]) + 1);
         if ((i + 1 - from) % STEP_REVIEWS == 0 || i + 1 == ids->count) {
@@ -134,7 +130,6 @@ static int add_reviews(struct fsm_ctx *x, enum backlog_task task, const struct n
             buf_clear(&packed);
         }
     }
-    buf_fini(&packed);
     return rc;
 }
 

@@ -161,13 +161,12 @@ void audit_put_event(struct db_stmt *st, struct mp_writer *w)
                                   .details = blob_str(db_col_text(st, "details"))};
     char code[AUDIT_FACT_MAX], cause[REFUSAL_TEXT_MAX];
     struct audit_facts facts;
-    struct buf columns;
     struct mp_writer to_columns;
     struct mp_doc d;
     audit_facts_derive(&row, &facts);
     audit_refusal_code(&row, code);
     refusal_cause_describe(code, cause);
-    buf_init(&columns, EVENT_MAX_BYTES + row.details.len);
+    AUTO_BUF(columns, EVENT_MAX_BYTES + row.details.len);
     mp_writer_init(&to_columns, &columns);
     fsm_doc_row(st, &to_columns);
     mp_doc_begin(w, &d);
@@ -183,5 +182,4 @@ void audit_put_event(struct db_stmt *st, struct mp_writer *w)
     put_fact(w, &d, "session_id", facts.session_id);
     put_fact(w, &d, "cause", cause);
     mp_doc_end(w, &d);
-    buf_fini(&columns);
 }

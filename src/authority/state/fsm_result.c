@@ -114,16 +114,14 @@ void fsm_result_put_answer(struct fsm_ctx *x, int rc, size_t doc_at)
     if (x->warnings.len == 0 || x->warnings.err != 0) {
         return;
     }
-    struct buf answer;
     struct mp_writer w;
-    buf_init(&answer, out->max);
+    AUTO_BUF(answer, out->max);
     mp_writer_init(&w, &answer);
     put_with_warnings(&w, blob_of(out->data + doc_at, out->len - doc_at), buf_blob(&x->warnings));
     if (answer.err == 0) {
         out->len = doc_at;
         buf_add(out, answer.data, answer.len);
     }
-    buf_fini(&answer);
 }
 
 void fsm_result_put_repeated(int rc, struct blob stored, struct buf *out)

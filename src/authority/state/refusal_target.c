@@ -72,9 +72,8 @@ static int add_objects(struct fsm_ctx *x, const void *body, struct fsm_json *j)
 {
     const struct msg_desc *d = cmd_body_desc(x->cmd->kind);
     const struct asked *asked = &command_of(x->cmd->kind)->asked[0];
-    struct buf target;
     int rc = 0;
-    buf_init(&target, (d->count + 1) * 2 * VALUE_MAX);
+    AUTO_BUF(target, (d->count + 1) * 2 * VALUE_MAX);
     for (size_t i = 0; rc == 0 && i < d->count; i++) {
         const struct msg_field *f = &d->fields[i];
         char value[VALUE_MAX] = "";
@@ -91,7 +90,6 @@ static int add_objects(struct fsm_ctx *x, const void *body, struct fsm_json *j)
     if (rc == 0 && target.len > 0) {
         fsm_json_str(j, "target", buf_blob(&target));
     }
-    buf_fini(&target);
     return rc;
 }
 

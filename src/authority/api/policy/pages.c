@@ -92,10 +92,9 @@ static const char *format_cursor(const struct policy_pages *p, size_t page, char
 static void answer_page(struct pending_call *pc, const struct policy_pages *p, size_t page)
 {
     char cursor[CURSOR_MAX];
-    struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
-    buf_init(&doc, POLICY_OBJECTS_MAX_BYTES);
+    AUTO_BUF(doc, POLICY_OBJECTS_MAX_BYTES);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     mp_doc_copy(&w, &d, buf_blob(&p->docs[page]));
@@ -104,7 +103,6 @@ static void answer_page(struct pending_call *pc, const struct policy_pages *p, s
     }
     mp_doc_end(&w, &d);
     call_answer(pc, 0, buf_blob(&doc));
-    buf_fini(&doc);
 }
 
 bool policy_pages_answer(struct pending_call *pc)
@@ -125,10 +123,9 @@ bool policy_pages_answer(struct pending_call *pc)
 void policy_pages_offer(struct pending_call *pc)
 {
     char cursor[CURSOR_MAX];
-    struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
-    buf_init(&doc, CALL_DOC_MAX);
+    AUTO_BUF(doc, CALL_DOC_MAX);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     mp_doc_str(&w, &d, "detail",
@@ -138,5 +135,4 @@ void policy_pages_offer(struct pending_call *pc)
     mp_doc_str(&w, &d, "next_cursor", format_cursor(pc->a->calling->policy.pages, 0, cursor));
     mp_doc_end(&w, &d);
     call_answer(pc, -ERR_TOO_LARGE, buf_blob(&doc));
-    buf_fini(&doc);
 }

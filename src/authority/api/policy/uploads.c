@@ -139,8 +139,7 @@ static int receive_part(struct pending_call *pc, struct buf *out, struct errmsg 
 {
     const uint64_t offset = (uint64_t)mp_find_int(buf_blob(&pc->args), "offset");
     uint8_t sha256[PKI_HASH_BYTES];
-    struct buf part;
-    buf_init(&part, POLICY_PLAN_MAX_BYTES);
+    AUTO_BUF(part, POLICY_PLAN_MAX_BYTES);
     int rc = policy_read_hash(pc, sha256, em);
     if (rc == 0) {
         rc = decode_part(buf_blob(&pc->args), &part, em);
@@ -161,7 +160,6 @@ static int receive_part(struct pending_call *pc, struct buf *out, struct errmsg 
         mp_doc_int(&w, &d, "received", (int64_t)u->plan.len);
         mp_doc_end(&w, &d);
     }
-    buf_fini(&part);
     return rc;
 }
 

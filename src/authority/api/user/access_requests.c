@@ -41,11 +41,9 @@ static int run_query(struct pending_call *pc, access_query query, struct buf *ou
 static void answer(struct pending_call *pc, access_query query)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct buf body;
-    buf_init(&body, CALL_DOC_MAX);
+    AUTO_BUF(body, CALL_DOC_MAX);
     const int rc = run_query(pc, query, &body, &em);
     call_answer_state(pc, rc, buf_blob(&body), &em);
-    buf_fini(&body);
 }
 
 void call_access_list(struct pending_call *pc)
@@ -68,7 +66,6 @@ void call_access_explain(struct pending_call *pc)
     struct person_call caller = {.device_key = {.len = 0}};
     struct errmsg em = ERRMSG_INIT;
     struct mp_writer w;
-    struct buf body;
     if (pc->person.len > 0) {
         CHECK(msg_decode(&person_call_desc, MSG_LENIENT, buf_blob(&pc->person), &caller) == 0);
     }
@@ -76,9 +73,8 @@ void call_access_explain(struct pending_call *pc)
                                         .args = buf_blob(&pc->args),
                                         .checks = call_observe(pc, OBSERVED_CHECKS),
                                         .now_ms = authority_now_ms(pc->a)};
-    buf_init(&body, CALL_DOC_MAX);
+    AUTO_BUF(body, CALL_DOC_MAX);
     mp_writer_init(&w, &body);
     const int rc = access_explain(pc->a->fsm, &query, &w, &em);
     call_answer_state(pc, rc != 0 ? rc : body.err, buf_blob(&body), &em);
-    buf_fini(&body);
 }

@@ -117,11 +117,10 @@ static int rehearse_batch(struct pending_call *pc, struct errmsg *em)
     const struct request_batch body = {.count = open_batch_requests(pc, &k.requests)};
     struct mp_writer w;
     struct mp_doc d;
-    struct buf doc;
     pc->prep.kind = CMD_REQUEST_BATCH;
     msg_encode(&request_batch_desc, &body, &pc->prep.body);
     buf_init(&k.commands, CMD_ATTACHMENT_MAX);
-    buf_init(&doc, CALL_DOC_MAX);
+    AUTO_BUF(doc, CALL_DOC_MAX);
     const int rc = call_would_result(pc, &k.rehearsal, &doc, em);
     if (k.refusal.text[0] != '\0') {
         *em = k.refusal;
@@ -136,7 +135,6 @@ static int rehearse_batch(struct pending_call *pc, struct errmsg *em)
     }
     pc->attachment = k.commands;
     call_forget_prepared(&k.last);
-    buf_fini(&doc);
     return rc;
 }
 

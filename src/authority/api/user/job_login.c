@@ -47,16 +47,13 @@ static void propose_job_login(struct authority *a, const struct authority_call *
                               const struct person_call *c)
 {
     char self[UUID_TEXT_MAX];
-    struct buf proof, args;
-    buf_init(&proof, PERSON_PROOF_MAX);
-    buf_init(&args, PERSON_PROOF_MAX);
+    AUTO_BUF(proof, PERSON_PROOF_MAX);
+    AUTO_BUF(args, PERSON_PROOF_MAX);
     person_put_proof(c, fsm_level(a->fsm), &proof);
     msg_encode(&job_login_desc, &(struct job_login){.said = buf_blob(&proof)}, &args);
     uuid_format(&a->cfg.node_id, self);
     call_internal(a, "job.login", buf_blob(&args), &c->request_id, ACTOR_NODE, self, call->cb,
                   call->data);
-    buf_fini(&args);
-    buf_fini(&proof);
 }
 
 int authority_job_login(struct authority *a, const struct authority_call *call, struct errmsg *em)

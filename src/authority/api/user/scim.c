@@ -30,8 +30,8 @@ static void answer_from_state(struct pending_call *pc, bool reads)
     struct scim_directory d;
     struct scim_call call;
     struct mp_writer w;
-    struct buf doc, detail;
-    buf_init(&doc, CALL_DOC_MAX);
+    struct buf detail;
+    AUTO_BUF(doc, CALL_DOC_MAX);
     mp_writer_init(&w, &doc);
     int rc = authenticate(pc->a, buf_blob(&pc->args), &call, &d, &em);
     if (rc == 0) {
@@ -45,7 +45,6 @@ static void answer_from_state(struct pending_call *pc, bool reads)
         call_answer(pc, rc, mp_detail(em.text[0] != '\0' ? em.text : err_text(rc), &detail));
         buf_fini(&detail);
     }
-    buf_fini(&doc);
 }
 
 void call_scim_read(struct pending_call *pc)

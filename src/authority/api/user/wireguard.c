@@ -38,12 +38,10 @@ static void answer(struct pending_call *pc)
 {
     struct errmsg em = ERRMSG_INIT;
     struct mp_writer w;
-    struct buf body;
-    buf_init(&body, CALL_DOC_MAX);
+    AUTO_BUF(body, CALL_DOC_MAX);
     mp_writer_init(&w, &body);
     const int rc = put_answer(pc, &w, &em);
     call_answer_state(pc, rc, buf_blob(&body), &em);
-    buf_fini(&body);
 }
 
 void call_device_mine(struct pending_call *pc)

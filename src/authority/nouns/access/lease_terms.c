@@ -202,7 +202,6 @@ void lease_terms_encode(const struct access_case *c, enum device_kind device,
     struct ssh_logins logins = {.until_ms = 0};
     int64_t max_session_ms;
     enum access_record record;
-    struct buf grants, out;
     find_members(d, offer->until_ms, &m);
     limit_all_sessions(&m, &max_session_ms, &record);
     if (device == DEVICE_BROWSER && d->chosen->record == RECORD_TRY) {
@@ -221,8 +220,8 @@ void lease_terms_encode(const struct access_case *c, enum device_kind device,
                             .ssh_login_ends = blob_str(logins.ends),
                             .restricted = is_restricted(&m),
                             .feature = role_feature(&c->resource, d)};
-    buf_init(&grants, LEASE_RULES_MAX_BYTES);
-    buf_init(&out, sizeof offer->terms);
+    AUTO_BUF(grants, LEASE_RULES_MAX_BYTES);
+    AUTO_BUF(out, sizeof offer->terms);
     if (t.restricted || t.feature != 0 || needs_list(&m, c->resource.kind, max_session_ms)) {
         list_grants(&m, c->resource.kind, &grants, &t);
     }
@@ -230,8 +229,6 @@ void lease_terms_encode(const struct access_case *c, enum device_kind device,
     CHECK(grants.err == 0 && out.err == 0); /* the evaluator has counted the bytes */
     memcpy(offer->terms, out.data, out.len);
     offer->terms_len = out.len;
-    buf_fini(&out);
-    buf_fini(&grants);
 }
 
 enum access_record lease_terms_record(struct blob terms)

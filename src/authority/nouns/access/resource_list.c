@@ -50,8 +50,7 @@ static void add_check_result(struct buf *json, struct blob id, struct blob check
 int resource_put_status(struct fsm *f, const char *id, struct blob check, struct mp_writer *w,
                         struct mp_doc *d)
 {
-    struct buf results;
-    buf_init(&results, SIZE_MAX);
+    AUTO_BUF(results, SIZE_MAX);
     buf_add_str(&results, "{");
     add_check_result(&results, blob_str(id), check);
     buf_add_str(&results, "}");
@@ -65,7 +64,6 @@ int resource_put_status(struct fsm *f, const char *id, struct blob check, struct
         mp_doc_str(w, d, "status", db_col_text(st, "status"));
     }
     db_done(st);
-    buf_fini(&results);
     return rc < 0 ? rc : 0;
 }
 

@@ -58,8 +58,7 @@ static int create(struct fsm_ctx *x, const struct published_host *host, const ch
 {
     char id[UUID_TEXT_MAX];
     struct mp_writer w;
-    struct buf list;
-    buf_init(&list, LABELS_TEXT_MAX_BYTES + 8);
+    AUTO_BUF(list, LABELS_TEXT_MAX_BYTES + 8);
     mp_writer_init(&w, &list);
     mp_put_str(&w, labels);
     const struct resource_create b = {
@@ -70,7 +69,6 @@ static int create(struct fsm_ctx *x, const struct published_host *host, const ch
         .node_id = *host->node_id,
         .labels = {.raw = buf_blob(&list), .count = labels[0] == '\0' ? 0 : 1}};
     const int rc = fsm_resource_add(x, &b);
-    buf_fini(&list);
     if (rc != 0) {
         return rc;
     }

@@ -57,7 +57,6 @@ int web_app_put_identity(struct db *state, const char *lease_id, bool for_kubern
                          struct buf *out)
 {
     struct lease_identity identity = {.teams_truncated = false};
-    struct buf teams;
     struct db_stmt *st = fsm_select(state,
                                     for_kubernetes
                                         ? IDENTITY_OF_LEASE(KUBERNETES_USER_NAME, "")
@@ -69,7 +68,7 @@ int web_app_put_identity(struct db *state, const char *lease_id, bool for_kubern
         return rc;
     }
     const char *subject_id = db_col_text(st, "subject_id");
-    buf_init(&teams, IDENTITY_TEAMS_MAX_BYTES + 1);
+    AUTO_BUF(teams, IDENTITY_TEAMS_MAX_BYTES + 1);
     rc = uuid_parse(subject_id, &identity.subject_id) != 0 ? -ERR_CORRUPT : 0;
     if (rc == 0 && !for_kubernetes) {
         rc = put_teams(state, subject_id, db_col_text(st, "resource_id"), &teams,
@@ -81,7 +80,6 @@ int web_app_put_identity(struct db *state, const char *lease_id, bool for_kubern
         msg_encode(&lease_identity_desc, &identity, out);
         rc = out->err;
     }
-    buf_fini(&teams);
     db_done(st);
     return rc;
 }

@@ -10,7 +10,6 @@ static int read_keys(struct db *db, struct buf *memory, struct release_keys *ret
 {
     struct pki_cert root;
     struct uuid cluster_id = UUID_NIL;
-    struct buf der;
     struct db_stmt *st = db_prepare(db, "SELECT cluster_id, signed FROM release_keys");
     int rc = db_step(st);
     if (rc == 1) {
@@ -22,32 +21,27 @@ static int read_keys(struct db *db, struct buf *memory, struct release_keys *ret
     if (rc != 1) {
         return rc == 0 ? -ERR_NOT_FOUND : rc;
     }
-    buf_init(&der, CERT_DER_MAX);
+    AUTO_BUF(der, CERT_DER_MAX);
     if (trust_root_now(db, &der) && pki_cert_parse(buf_blob(&der), &root, NULL) == 0) {
         rc = release_keys_verify(buf_blob(memory), root.public_key, &cluster_id, ret, NULL);
     } else {
         rc = -ERR_BAD_SIGNATURE;
     }
-    buf_fini(&der);
     return rc;
 }
 
 int release_keys_check(struct db *db)
 {
     struct release_keys keys;
-    struct buf memory;
-    buf_init(&memory, RELEASE_SIGNED_KEYS_BYTES);
-    const int rc = read_keys(db, &memory, &keys);
-    buf_fini(&memory);
-    return rc;
+    AUTO_BUF(memory, RELEASE_SIGNED_KEYS_BYTES);
+    return read_keys(db, &memory, &keys);
 }
 
 int release_signatures_check(struct db *db, const char *release_id)
 {
     struct release_keys keys = {.need = 0};
     struct release_manifest manifest;
-    struct buf memory;
-    buf_init(&memory, RELEASE_SIGNED_KEYS_BYTES);
+    AUTO_BUF(memory, RELEASE_SIGNED_KEYS_BYTES);
     int rc = read_keys(db, &memory, &keys);
     if (rc == 0) {
         struct db_stmt *st = fsm_select(db, "SELECT signed FROM releases WHERE id = ?", release_id);
@@ -59,7 +53,6 @@ int release_signatures_check(struct db *db, const char *release_id)
         }
         db_done(st);
     }
-    buf_fini(&memory);
     return rc;
 }
 

@@ -13,11 +13,10 @@ bool workload_placement_read(struct blob json, struct buf *storage, struct mp_li
 {
     struct mp_writer w;
     struct blob raw;
-    struct buf text;
     uint32_t count = 0;
     int more = -1;
     buf_init(storage, CMD_BODY_MAX);
-    buf_init(&text, CMD_BODY_MAX);
+    AUTO_BUF(text, CMD_BODY_MAX);
     mp_writer_init(&w, storage);
     bool valid = json.len >= 2 && json.data[0] == '[' && json.data[json.len - 1] == ']';
     while (valid && (more = said_string_at(json, count, &raw)) == 1) {
@@ -26,7 +25,6 @@ bool workload_placement_read(struct blob json, struct buf *storage, struct mp_li
                 text_is_clean(buf_cstr(&text), text.len);
         mp_put_strn(&w, buf_cstr(&text), text.len);
     }
-    buf_fini(&text);
     *ret = (struct mp_list){.count = count, .raw = buf_blob(storage)};
     return valid && more == 0 && count > 0 && storage->err == 0;
 }

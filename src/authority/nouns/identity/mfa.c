@@ -55,9 +55,8 @@ static int find_missing(struct fsm_ctx *x, struct buf *names, size_t *ret_count)
 static int warn_of_missing_factors(struct fsm_ctx *x)
 {
     char text[512];
-    struct buf names;
     size_t count = 0;
-    buf_init(&names, (size_t)NAMES_SHOWN_MAX * (NAME_MAX_BYTES + 3));
+    AUTO_BUF(names, (size_t)NAMES_SHOWN_MAX * (NAME_MAX_BYTES + 3));
     int rc = find_missing(x, &names, &count);
     if (rc == 0 && count > 0) {
         struct mp_writer w;
@@ -72,7 +71,6 @@ static int warn_of_missing_factors(struct fsm_ctx *x)
         mp_put_array(&w, 1);
         mp_put_str(&w, text);
     }
-    buf_fini(&names);
     return rc;
 }
 

@@ -24,7 +24,6 @@ static void put_decision(const struct access_entry *e, struct mp_writer *w, stru
     const struct access_decision *decision = &e->decision;
     const struct access_grant *g = decision->decisive->grant;
     struct access_accounts accounts;
-    struct buf rules;
     access_sum_accounts(decision, &accounts);
     mp_doc_str(w, d, "verdict", access_verdict_name(decision->verdict));
     mp_doc_str(w, d, "state", grant_state_name(decision->decisive->state));
@@ -37,14 +36,13 @@ static void put_decision(const struct access_entry *e, struct mp_writer *w, stru
                     : decision->verdict == ACCESS_REQUEST ? accounts.requestable
                                                           : decision->decisive->accounts);
     access_put_text(w, d, "requestable_accounts", accounts.requestable);
-    buf_init(&rules, RULES_LISTED_MAX_BYTES);
+    AUTO_BUF(rules, RULES_LISTED_MAX_BYTES);
     if (e->facts.resource.kind == RESOURCE_SUBNET) {
         access_sum_rules(decision, &rules);
     }
     if (rules.len > 0) {
         mp_doc_str(w, d, "access_rules", buf_cstr(&rules));
     }
-    buf_fini(&rules);
 }
 
 static void put_labels(const char *labels, struct mp_writer *w, struct mp_doc *d)

@@ -36,9 +36,8 @@ static int parse_targets(struct mp_list list, char ret[POOL_TARGETS_MAX_BYTES + 
                          struct errmsg *em)
 {
     struct mp_reader r;
-    struct buf text;
     int rc = 0;
-    buf_init(&text, (size_t)2 * POOL_TARGETS_MAX_BYTES);
+    AUTO_BUF(text, (size_t)2 * POOL_TARGETS_MAX_BYTES);
     mp_reader_init(&r, list.raw);
     for (uint32_t i = 0; rc == 0 && i < list.count; i++) {
         const struct blob item = mp_get_str(&r, CMD_BODY_MAX);
@@ -49,7 +48,6 @@ static int parse_targets(struct mp_list list, char ret[POOL_TARGETS_MAX_BYTES + 
     if (rc == 0) {
         text_copy(ret, POOL_TARGETS_MAX_BYTES + 1, buf_blob(&text));
     }
-    buf_fini(&text);
     return rc;
 }
 

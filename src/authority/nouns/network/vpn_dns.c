@@ -183,10 +183,9 @@ static void put_names(const struct split_dns_name *names, size_t count, struct b
 static int store(struct fsm_ctx *x, const char *vpn_id, const struct split_dns *dns)
 {
     char address[INET_ADDRSTRLEN];
-    struct buf servers, domains, search;
-    buf_init(&servers, SPLIT_DNS_TEXT_MAX_BYTES);
-    buf_init(&domains, SPLIT_DNS_TEXT_MAX_BYTES);
-    buf_init(&search, SPLIT_DNS_TEXT_MAX_BYTES);
+    AUTO_BUF(servers, SPLIT_DNS_TEXT_MAX_BYTES);
+    AUTO_BUF(domains, SPLIT_DNS_TEXT_MAX_BYTES);
+    AUTO_BUF(search, SPLIT_DNS_TEXT_MAX_BYTES);
     for (size_t i = 0; i < dns->server_count; i++) {
         buf_addf(&servers, "%s\"%s\"%s", i == 0 ? "[" : ",",
                  format_address(dns->servers[i], address), i + 1 == dns->server_count ? "]" : "");
@@ -204,11 +203,7 @@ static int store(struct fsm_ctx *x, const char *vpn_id, const struct split_dns *
     if (x->v->level >= LEVEL_SEARCH_DOMAINS) {
         db_bind_opt(st, buf_blob(&search));
     }
-    const int rc = db_run(st);
-    buf_fini(&servers);
-    buf_fini(&domains);
-    buf_fini(&search);
-    return rc;
+    return db_run(st);
 }
 
 int fsm_vpn_dns_update(struct fsm_ctx *x, const char *vpn_id, struct mp_list servers,

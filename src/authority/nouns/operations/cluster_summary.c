@@ -194,10 +194,9 @@ static int put_workloads(struct fsm *f, struct blob instances, struct mp_writer 
                          struct errmsg *em)
 {
     _Static_assert(WORKLOADS_MAX <= PAGE_MAX, "one page has all workloads");
-    struct buf page;
     struct mp_writer page_writer;
     struct mp_reader r;
-    buf_init(&page, RPC_FRAME_MAX * 4);
+    AUTO_BUF(page, RPC_FRAME_MAX * 4);
     mp_writer_init(&page_writer, &page);
     const int rc = query_rows(f, &rows_workloads, &(struct query_args){.limit = PAGE_MAX},
                               &page_writer, em);
@@ -207,25 +206,22 @@ static int put_workloads(struct fsm *f, struct blob instances, struct mp_writer 
     for (uint32_t i = 0; i < count; i++) {
         put_workload(mp_skip(&r), instances, w);
     }
-    buf_fini(&page);
     return rc != 0 ? rc : r.err;
 }
 
 static int put_peers(struct fsm *f, int64_t now_ms, struct mp_writer *w, struct errmsg *em)
 {
-    struct buf page;
     struct mp_writer page_writer;
     if (fsm_level(f) < LEVEL_PEERING) {
         mp_put_array(w, 0);
         return 0;
     }
-    buf_init(&page, RPC_FRAME_MAX);
+    AUTO_BUF(page, RPC_FRAME_MAX);
     mp_writer_init(&page_writer, &page);
     const int rc = query_rows(f, &rows_peers,
                               &(struct query_args){.limit = PAGE_MAX, .now_ms = now_ms},
                               &page_writer, em);
     mp_put_raw(w, mp_find(buf_blob(&page), "items"));
-    buf_fini(&page);
     return rc;
 }
 

@@ -65,7 +65,6 @@ int peering_request_build(struct db *db, const struct peering *p,
                           const struct peering_caller *caller, struct buf *out)
 {
     uint8_t signature[PKI_SIG_BYTES] = {0};
-    struct buf poll, records;
     struct peer_request rq = {.signature = blob_of(signature, sizeof signature),
                               .leaf = caller->leaf,
                               .issuer = caller->issuer,
@@ -75,8 +74,8 @@ int peering_request_build(struct db *db, const struct peering *p,
     if (rc != 0) {
         return rc;
     }
-    buf_init(&poll, PEER_REQUEST_MAX);
-    buf_init(&records, PEER_REQUEST_MAX);
+    AUTO_BUF(poll, PEER_REQUEST_MAX);
+    AUTO_BUF(records, PEER_REQUEST_MAX);
     put_poll(p, caller, addresses, &poll);
     pki_sign(caller->key, PEER_POLL_DOMAIN, buf_blob(&poll), signature);
     rc = put_own_records(db, &records, &rq.records.count);
@@ -87,8 +86,6 @@ int peering_request_build(struct db *db, const struct peering *p,
         msg_encode(&peer_request_desc, &rq, out);
         rc = out->err;
     }
-    buf_fini(&poll);
-    buf_fini(&records);
     return rc;
 }
 
@@ -102,9 +99,8 @@ struct steps {
 
 static void add_step(struct steps *s, enum peer_step step, uint64_t shard, struct blob data)
 {
-    struct buf one;
     struct mp_writer w;
-    buf_init(&one, CMD_BODY_MAX);
+    AUTO_BUF(one, CMD_BODY_MAX);
     msg_encode(
         &peer_sync_desc,
         &(struct peer_sync){.peer_id = s->peer_id, .step = step, .shard = shard, .data = data},
@@ -112,7 +108,6 @@ static void add_step(struct steps *s, enum peer_step step, uint64_t shard, struc
     mp_writer_init(&w, &s->raw);
     mp_put_bin(&w, buf_blob(&one));
     s->count++;
-    buf_fini(&one);
 }
 
 /* Adds the trust records and authority sets that the host lacks. They go in the order in which they were committed,
@@ -140,9 +135,8 @@ static int add_chain(struct db *db, const struct peer_poll *poll, struct steps *
 static int add_proof(const struct peering *p, const struct peering_witness *witness,
                      const uint8_t key[PKI_HASH_BYTES], struct steps *s)
 {
-    struct buf path, proof;
-    buf_init(&path, MERKLE_PATH_WIRE_MAX);
-    buf_init(&proof, PEER_SHARD_MAX);
+    AUTO_BUF(path, MERKLE_PATH_WIRE_MAX);
+    AUTO_BUF(proof, PEER_SHARD_MAX);
     const int rc = merkle_path(witness->tree, key, &path);
     if (rc == 0) {
         msg_encode(&peer_proof_desc,
@@ -153,8 +147,6 @@ static int add_proof(const struct peering *p, const struct peering_witness *witn
                    &proof);
         add_step(s, PEER_STEP_LIST, 0, buf_blob(&proof));
     }
-    buf_fini(&path);
-    buf_fini(&proof);
     return rc;
 }
 
@@ -183,7 +175,6 @@ static int add_shards(struct fsm *f, const struct peering *p, const struct peer_
                       struct steps *s)
 {
     struct peer_list_view list;
-    struct buf shard;
     int rc = peer_list_parse(p->list, &list);
     if (rc != 0 || list.list.ended || blob_equal(poll->shard_hashes, list.list.shard_hashes)) {
         return rc;
@@ -191,7 +182,7 @@ static int add_shards(struct fsm *f, const struct peering *p, const struct peer_
     if (fsm_level(f) < LEVEL_31) {
         return add_shards_30(fsm_db(f), p, poll, &list.list, s);
     }
-    buf_init(&shard, PEER_SHARD_MAX);
+    AUTO_BUF(shard, PEER_SHARD_MAX);
     for (size_t i = 0; rc == 0 && i < PEER_SHARDS; i++) {
         if (lacks_shard(poll, &list.list, i)) {
             buf_clear(&shard);
@@ -199,7 +190,6 @@ static int add_shards(struct fsm *f, const struct peering *p, const struct peer_
             add_step(s, PEER_STEP_SHARD, i, buf_blob(&shard));
         }
     }
-    buf_fini(&shard);
     return rc;
 }
 

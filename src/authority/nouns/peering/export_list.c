@@ -12,14 +12,13 @@ int peering_list_encode(struct db *db, const struct peering *p, struct blob shar
     struct peer_list list = {.shard_hashes = shard_hashes,
                              .ended = peering_is_over(p->state),
                              .addresses = blob_str(own_addresses)};
-    struct buf teams;
     struct db_stmt *st = fsm_select(
         db,
         "SELECT t.id, t.name FROM cluster_peer_teams p JOIN teams t ON t.id = p.team_id WHERE"
         " p.peer_id = ? ORDER BY t.id",
         p->id_text);
     int rc;
-    buf_init(&teams, PEER_LIST_MAX);
+    AUTO_BUF(teams, PEER_LIST_MAX);
     while ((rc = db_step(st)) == 1 && list.teams.count < PEER_TEAMS_MAX) {
         struct peer_team team = {.name = blob_str(db_col_text(st, "name"))};
         if (uuid_parse(db_col_text(st, "id"), &team.team_id) == 0) {
@@ -29,7 +28,6 @@ int peering_list_encode(struct db *db, const struct peering *p, struct blob shar
     db_done(st);
     list.teams.raw = buf_blob(&teams);
     msg_encode(&peer_list_desc, &list, out);
-    buf_fini(&teams);
     return rc < 0 ? rc : 0;
 }
 
@@ -47,7 +45,6 @@ int fsm_peering_list_store(struct fsm *f, const struct peering *p, struct blob l
 
 int peering_shard_encode(struct db *db, const char *peer_id, size_t number, struct buf *out)
 {
-    struct buf users;
     struct mp_writer w;
     uint32_t count = 0;
     struct db_stmt *st = fsm_select(db,
@@ -56,7 +53,7 @@ int peering_shard_encode(struct db *db, const char *peer_id, size_t number, stru
                                     peer_id);
     int rc;
     db_bind_int(st, (int64_t)number);
-    buf_init(&users, PEER_SHARD_MAX);
+    AUTO_BUF(users, PEER_SHARD_MAX);
     while ((rc = db_step(st)) == 1) {
         const struct blob entry = db_col_blob(st, "entry");
         buf_add(&users, entry.data, entry.len);
@@ -66,19 +63,18 @@ int peering_shard_encode(struct db *db, const char *peer_id, size_t number, stru
     mp_writer_init(&w, out);
     mp_put_array(&w, count);
     buf_add(out, users.data, users.len);
-    rc = rc != 0 ? rc : users.err != 0 ? users.err : out->err;
-    buf_fini(&users);
-    return rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return users.err != 0 ? users.err : out->err;
 }
 
 static int hash_shard(struct db *db, const char *peer_id, size_t number,
                       uint8_t ret[PKI_HASH_BYTES])
 {
-    struct buf shard;
-    buf_init(&shard, PEER_SHARD_MAX);
+    AUTO_BUF(shard, PEER_SHARD_MAX);
     const int rc = peering_shard_encode(db, peer_id, number, &shard);
     pki_sha256(buf_blob(&shard), ret);
-    buf_fini(&shard);
     return rc;
 }
 
@@ -113,7 +109,6 @@ static int update_list(struct fsm *f, const struct outdated_list *outdated,
     uint8_t hashes[PEER_SHARDS][PKI_HASH_BYTES];
     struct peering p;
     struct peer_list_view held;
-    struct buf list;
     int rc = peering_get(f->db, outdated->peer_id, &p);
     if (rc <= 0 || p.is_host || p.root.len == 0) {
         return rc < 0 ? rc : 0;
@@ -127,13 +122,12 @@ static int update_list(struct fsm *f, const struct outdated_list *outdated,
             rc = hash_shard(f->db, p.id_text, i, hashes[i]);
         }
     }
-    buf_init(&list, PEER_LIST_MAX);
-    rc = rc != 0
-             ? rc
-             : peering_list_encode(f->db, &p, blob_of(hashes, sizeof hashes), own_addresses, &list);
-    rc = rc != 0 ? rc : fsm_peering_list_store(f, &p, buf_blob(&list));
-    buf_fini(&list);
-    return rc;
+    AUTO_BUF(list, PEER_LIST_MAX);
+    if (rc != 0 || (rc = peering_list_encode(f->db, &p, blob_of(hashes, sizeof hashes),
+                                             own_addresses, &list)) != 0) {
+        return rc;
+    }
+    return fsm_peering_list_store(f, &p, buf_blob(&list));
 }
 
 struct outdated_lists {

@@ -75,12 +75,11 @@ static int add_user(struct builder *b, struct db_stmt *row)
 {
     const char *id = db_col_text(row, "id"), *login = db_col_text(row, "login");
     struct uuid user_id;
-    struct buf user, devices;
     struct mp_writer w;
     uint64_t teams = 0;
     uint32_t count = 0;
-    buf_init(&user, PEER_SHARD_MAX);
-    buf_init(&devices, PEER_SHARD_MAX);
+    AUTO_BUF(user, PEER_SHARD_MAX);
+    AUTO_BUF(devices, PEER_SHARD_MAX);
     int rc = uuid_parse(id, &user_id) == 0 ? team_mask(b, id, &teams) : -ERR_CORRUPT;
     if (rc == 0) {
         const bool disabled = strcmp(db_col_text(row, "status"), "active") != 0;
@@ -97,8 +96,6 @@ static int add_user(struct builder *b, struct db_stmt *row)
         user.err = devices.err != 0 ? devices.err : user.err;
         add_if_room(b, peering_shard_of(blob_str(login)), &user, count);
     }
-    buf_fini(&user);
-    buf_fini(&devices);
     return rc;
 }
 

@@ -94,11 +94,10 @@ static void describe_grant(const struct policy_object *grant, const struct acces
                                             "labels", "resource", "login", "approval"};
     const size_t login_key = (size_t)policy_key_find(POLICY_GRANT, "login");
     struct policy_object terms = *grant; /* borrows the values */
-    struct buf text;
     for (size_t i = 0; i < ARRAY_SIZE(not_terms); i++) {
         terms.values[policy_key_find(POLICY_GRANT, not_terms[i])] = NULL;
     }
-    buf_init(&text, CMD_BODY_MAX);
+    AUTO_BUF(text, CMD_BODY_MAX);
     if (facts->resource.kind == RESOURCE_SSH) {
         put_accounts(part->accounts, facts->subject.own_account, &text);
         if (strcmp(buf_cstr(&text), ACCOUNT_OF_MEMBER "\n") != 0) {
@@ -116,7 +115,6 @@ static void describe_grant(const struct policy_object *grant, const struct acces
         buf_addf(out, " (%s)", buf_cstr(&text));
     }
     free(terms.values[login_key]);
-    buf_fini(&text);
 }
 
 int access_describe(const struct access_state *s, enum policy_kind subject_kind,

@@ -231,10 +231,9 @@ static int decide_pair(const struct comparison *c, struct pair *p)
 {
     const struct policy_object *old = find_resource(c->before, p->resource);
     const struct policy_object *new = find_resource(c->after, p->resource);
-    struct buf before, after, settings;
-    buf_init(&before, CMD_BODY_MAX);
-    buf_init(&after, CMD_BODY_MAX);
-    buf_init(&settings, CMD_BODY_MAX);
+    AUTO_BUF(before, CMD_BODY_MAX);
+    AUTO_BUF(after, CMD_BODY_MAX);
+    AUTO_BUF(settings, CMD_BODY_MAX);
     int rc = access_describe(c->before, p->kind, p->subject, old == NULL ? "" : old->id, &before);
     if (rc == 0) {
         rc = access_describe(c->after, p->kind, p->subject, new == NULL ? "" : new->id, &after);
@@ -246,9 +245,6 @@ static int decide_pair(const struct comparison *c, struct pair *p)
         p->after = xstrdup(buf_cstr(&after));
         p->settings = xstrdup(buf_cstr(&settings));
     }
-    buf_fini(&before);
-    buf_fini(&after);
-    buf_fini(&settings);
     return rc;
 }
 

@@ -141,12 +141,11 @@ static int read_kind(struct db *db, enum policy_kind kind, struct policy_objects
     struct source sources[POLICY_KEYS_MAX];
     struct db_stmt *st = db_prepare(db, statements[kind]);
     sqlite3_stmt *raw = db_stmt_handle(st);
-    struct buf value;
     int rc;
     for (size_t key = 0; key < s->key_count; key++) {
         sources[key] = find_source(raw, s, &s->keys[key]);
     }
-    buf_init(&value, VALUE_MAX_BYTES);
+    AUTO_BUF(value, VALUE_MAX_BYTES);
     while ((rc = db_step(st)) == 1 && value.err == 0) {
         struct policy_object *o = policy_objects_add(all, kind, db_col_text(st, "object_name"));
         text_copy(o->id, sizeof o->id, blob_str(db_col_text(st, "id")));
@@ -164,9 +163,10 @@ static int read_kind(struct db *db, enum policy_kind kind, struct policy_objects
         }
     }
     db_done(st);
-    rc = rc < 0 ? rc : value.err;
-    buf_fini(&value);
-    return rc;
+    if (rc < 0) {
+        return rc;
+    }
+    return value.err;
 }
 
 static int read_origins(struct db *db, struct policy_objects *all)

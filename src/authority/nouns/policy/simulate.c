@@ -47,13 +47,12 @@ static int prepare_request(struct simulation *s, const struct method *m,
         .fsm = s->x.f, .ids = &s->ids, .now_ms = s->trial->now_ms, .em = &s->refusal};
     char method[48] = "";
     bool dry_run = false;
-    struct buf args;
     if (m == METHOD(user, create)) {
         const struct uuid id = prepare_id(&p);
         buf_add(&s->body, id.b, sizeof id.b);
         return 0;
     }
-    buf_init(&args, RPC_FRAME_MAX);
+    AUTO_BUF(args, RPC_FRAME_MAX);
     int rc = s->trial->read_request(s->trial->data, &call, method, &args, &dry_run, &s->refusal);
     if (rc == 0 && strcmp(method, m->name) != 0) {
         rc = errmsg_set(&s->refusal, -ERR_MALFORMED, "the request is not one for %s", m->name);
@@ -65,7 +64,6 @@ static int prepare_request(struct simulation *s, const struct method *m,
     if (rc == 0 && cmd_body_check(policy_command_kind(m), buf_blob(&s->body)) != 0) {
         rc = errmsg_set(&s->refusal, -ERR_INVALID, "a required setting is missing or malformed");
     }
-    buf_fini(&args);
     return rc;
 }
 

@@ -19,8 +19,7 @@ bool query_cursor_is_sorted(const char *text)
 
 static int parse_position(const char *text, size_t len, struct query_cursor *ret)
 {
-    struct buf bytes;
-    buf_init(&bytes, POSITION_MAX);
+    AUTO_BUF(bytes, POSITION_MAX);
     const bool valid = b64url_decode(text, len, &bytes) == 0 && bytes.err == 0 &&
                        bytes.len > sizeof ret->began;
     for (size_t i = 0; valid && i < bytes.len; i++) {
@@ -30,7 +29,6 @@ static int parse_position(const char *text, size_t len, struct query_cursor *ret
             ret->key[ret->key_len++] = bytes.data[i];
         }
     }
-    buf_fini(&bytes);
     return valid ? 0 : -ERR_INVALID;
 }
 
@@ -59,8 +57,7 @@ int query_cursor_parse(const char *text, struct query_cursor *ret)
 
 void query_cursor_format(const struct query_cursor *c, char ret[QUERY_CURSOR_MAX])
 {
-    struct buf text;
-    buf_init(&text, QUERY_CURSOR_MAX);
+    AUTO_BUF(text, QUERY_CURSOR_MAX);
     if (c->sort[0] != '\0') {
         uint8_t position[POSITION_MAX];
         for (size_t i = 0; i < sizeof c->began; i++) {
@@ -74,5 +71,4 @@ void query_cursor_format(const struct query_cursor *c, char ret[QUERY_CURSOR_MAX
     buf_add_str(&text, c->id);
     CHECK(text.err == 0);
     text_copy(ret, QUERY_CURSOR_MAX, buf_blob(&text));
-    buf_fini(&text);
 }

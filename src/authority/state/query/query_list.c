@@ -144,8 +144,7 @@ static int get_order(struct list_read *l, const struct query_order **ret, struct
     struct query_filter filter;
     const struct query_sort *first = &l->list->sorts[0];
     const bool own = l->sort != NULL && l->sort != first;
-    struct buf select;
-    buf_init(&select, SIZE_MAX);
+    AUTO_BUF(select, SIZE_MAX);
     query_filter_init(&filter, l->fsm->db, fsm_level(l->fsm));
     int rc = l->list->filter == NULL ? 0 : l->list->filter(&filter, l->args, em);
     if (rc == 0) {
@@ -165,7 +164,6 @@ static int get_order(struct list_read *l, const struct query_order **ret, struct
         rc = rc == 0 ? 0 : errmsg_set(em, rc, "query: %s", err_text(rc));
     }
     query_filter_fini(&filter);
-    buf_fini(&select);
     return rc;
 }
 

@@ -27,9 +27,8 @@ struct remedy {
 static void put_obstacle(struct obstacle_list *l, const char *reason, struct remedy remedy,
                          const char *detail)
 {
-    struct buf command;
     struct mp_doc d;
-    buf_init(&command, EXPLAIN_COMMAND_MAX);
+    AUTO_BUF(command, EXPLAIN_COMMAND_MAX);
     if (remedy.verb != NULL && l->e->sees_cluster) {
         buf_add_str(&command, remedy.verb);
         explain_add_word(&command, remedy.object);
@@ -41,7 +40,6 @@ static void put_obstacle(struct obstacle_list *l, const char *reason, struct rem
     mp_doc_str(l->w, &d, "node", l->e->sees_cluster ? l->node : NULL);
     mp_doc_str(l->w, &d, "command", command.len == 0 ? NULL : buf_cstr(&command));
     mp_doc_end(l->w, &d);
-    buf_fini(&command);
     l->count++;
 }
 

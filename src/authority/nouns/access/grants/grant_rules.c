@@ -120,11 +120,10 @@ int grant_rules_store(struct fsm_ctx *x, const struct grant_create *b, const cha
 {
     struct subnet subnet = {.name = ""};
     struct mp_reader r;
-    struct buf rules;
     if (b->access_rules.count == 0) {
         return 0;
     }
-    buf_init(&rules, GRANT_RULES_MAX_BYTES);
+    AUTO_BUF(rules, GRANT_RULES_MAX_BYTES);
     mp_reader_init(&r, b->access_rules.raw);
     int rc = find_subnet(x, b, &subnet);
     for (uint32_t i = 0; rc == 0 && i < b->access_rules.count; i++) {
@@ -144,7 +143,6 @@ int grant_rules_store(struct fsm_ctx *x, const struct grant_create *b, const cha
         db_bind_text(st, grant_id);
         rc = db_run(st);
     }
-    buf_fini(&rules);
     return rc;
 }
 

@@ -32,8 +32,7 @@ static const struct {
 static void complete_tables(const struct db_view *base, const char *sql, struct buf *out)
 {
     const struct access_schema_view *v = (const struct access_schema_view *)base;
-    struct buf text;
-    buf_init(&text, SIZE_MAX);
+    AUTO_BUF(text, SIZE_MAX);
     while (*sql != '\0') {
         size_t i = *sql == ' ' ? 0 : ARRAY_SIZE(old_tables);
         while (i < ARRAY_SIZE(old_tables) &&
@@ -51,7 +50,6 @@ static void complete_tables(const struct db_view *base, const char *sql, struct 
     } else {
         buf_add_str(out, buf_cstr(&text));
     }
-    buf_fini(&text);
 }
 
 static bool outer_allows(const struct db_view *base, const char *text)

@@ -69,22 +69,19 @@ static bool add_condition(struct conditions *all, struct blob text)
 static bool read_conditions(const char *json, struct conditions *ret)
 {
     struct blob raw;
-    struct buf text;
     int more = 1;
     ret->count = 0;
-    buf_init(&text, RULE_CLAIM_BYTES_MAX);
+    AUTO_BUF(text, RULE_CLAIM_BYTES_MAX);
     while (more == 1 && (more = said_string_at(blob_str(json), ret->count, &raw)) == 1) {
         buf_clear(&text);
         more = said_string(raw, &text) && add_condition(ret, buf_blob(&text)) ? 1 : -1;
     }
-    buf_fini(&text);
     return more == 0 && ret->count > 0;
 }
 
 static void write_conditions(const struct conditions *all, char ret[CLAIM_RULE_TEXT_MAX])
 {
-    struct buf json;
-    buf_init(&json, CLAIM_RULE_TEXT_MAX - 1);
+    AUTO_BUF(json, CLAIM_RULE_TEXT_MAX - 1);
     for (size_t i = 0; i < all->count; i++) {
         char *text = xasprintf("%s=%s", all->at[i].name, all->at[i].pattern);
         buf_add_str(&json, i == 0 ? "[" : ",");
@@ -94,7 +91,6 @@ static void write_conditions(const struct conditions *all, char ret[CLAIM_RULE_T
     buf_add_str(&json, "]");
     CHECK(json.err == 0);
     text_copy(ret, CLAIM_RULE_TEXT_MAX, buf_blob(&json));
-    buf_fini(&json);
 }
 
 static bool names_claim(const struct conditions *all, const char *name)
@@ -205,8 +201,7 @@ struct verification {
 static bool accepts_claim(const struct verification *v, const char *name)
 {
     bool accepted = false;
-    struct buf values;
-    buf_init(&values, ID_TOKEN_MAX);
+    AUTO_BUF(values, ID_TOKEN_MAX);
     id_token_values(&v->token, name, &values);
     for (size_t at = 0; at < values.len; at += strlen((const char *)values.data + at) + 1) {
         for (size_t i = 0; i < v->conditions.count; i++) {
@@ -216,7 +211,6 @@ static bool accepts_claim(const struct verification *v, const char *name)
                         match_name(blob_str(c->pattern), blob_str((const char *)values.data + at)));
         }
     }
-    buf_fini(&values);
     return accepted;
 }
 
@@ -224,11 +218,9 @@ static bool accepts_claim(const struct verification *v, const char *name)
 static const char *show_claim(const struct id_token *t, const char *name,
                               char ret[PLATFORM_LABEL_MAX])
 {
-    struct buf values;
-    buf_init(&values, ID_TOKEN_MAX);
+    AUTO_BUF(values, ID_TOKEN_MAX);
     id_token_values(t, name, &values);
     text_copy(ret, PLATFORM_LABEL_MAX, blob_str(buf_cstr(&values)));
-    buf_fini(&values);
     if (!text_is_clean(ret, strlen(ret))) {
         ret[0] = '\0';
     }
@@ -269,9 +261,8 @@ static int check_token(struct fsm_ctx *x, const struct claim_rule *rule, struct 
                                          .public_key = public_key,
                                          .unbound = rule->unbound,
                                          .now_ms = x->now_ms};
-    struct buf key;
     CHECK(uuid_parse(x->cluster_id, &wants.cluster_id) == 0);
-    buf_init(&key, IDP_KEY_DER_MAX);
+    AUTO_BUF(key, IDP_KEY_DER_MAX);
     int rc = id_token_check_issuer(&v->token, v->issuer.url, &em);
     rc = rc != 0 ? rc : provider_key(x->db, rule->idp_id, &v->token, &key, &em);
     if (rc == -ERR_BUSY && v->issuer.has_fixed_keys) {
@@ -286,7 +277,6 @@ static int check_token(struct fsm_ctx *x, const struct claim_rule *rule, struct 
                         v->issuer.name);
     }
     rc = rc != 0 ? rc : id_token_check_platform(&v->token, buf_blob(&key), &wants, &em);
-    buf_fini(&key);
     return rc == 0 ? 0 : fsm_refuse(x, rc, WHY_NEW(oidc_token_invalid), "%s", em.text);
 }
 

@@ -259,7 +259,6 @@ int idp_vouches(struct db *db, unsigned level, const char *cluster_id, int64_t n
     struct uuid cluster;
     struct idp_row idp;
     struct id_token t;
-    struct buf key;
     *ret = (struct vouched){.groups_claim = "groups"};
     buf_init(&ret->groups, ID_TOKEN_MAX);
     int rc = renews ? find_device(db, p, &idp, ret, em) : find_idp(db, p, &idp, ret, em);
@@ -271,7 +270,7 @@ int idp_vouches(struct db *db, unsigned level, const char *cluster_id, int64_t n
     }
     CHECK(uuid_parse(cluster_id, &cluster) == 0);
     id_token_nonce(&cluster, p->device_key, nonce);
-    buf_init(&key, IDP_KEY_DER_MAX);
+    AUTO_BUF(key, IDP_KEY_DER_MAX);
     rc = id_token_read(token, level, &t, em);
     rc = rc != 0 ? rc : id_token_refuse_job(&t, em);
     rc = rc != 0 ? rc : provider_key(db, ret->idp_id, &t, &key, em);
@@ -285,7 +284,6 @@ int idp_vouches(struct db *db, unsigned level, const char *cluster_id, int64_t n
                                   em);
     rc = rc != 0 ? rc : read_claims(db, &t, now_ms, ret, em);
     id_token_fini(&t);
-    buf_fini(&key);
     return rc;
 }
 

@@ -158,8 +158,7 @@ static int format_allowed_ips(struct db *db, const char *id, int64_t now_ms, str
 int wireguard_device_put(struct db *db, unsigned level, const char *id, int64_t now_ms,
                          struct mp_writer *w)
 {
-    struct buf allowed_ips;
-    buf_init(&allowed_ips, (size_t)ALLOWED_IPS_MAX * (VPN_NETWORK_MAX_BYTES + 4));
+    AUTO_BUF(allowed_ips, (size_t)ALLOWED_IPS_MAX * (VPN_NETWORK_MAX_BYTES + 4));
     int rc = level < LEVEL_31 ? 0 : format_allowed_ips(db, id, now_ms, &allowed_ips);
     struct db_stmt *st = fsm_select(db, level < LEVEL_31 ? DEVICE_30 : DEVICE_31, id);
     db_bind_int(st, now_ms);
@@ -171,7 +170,6 @@ int wireguard_device_put(struct db *db, unsigned level, const char *id, int64_t 
         fsm_doc_row(st, w);
     }
     db_done(st);
-    buf_fini(&allowed_ips);
     return rc == 1 ? 0 : rc == 0 ? -ERR_CORRUPT : rc;
 }
 
