@@ -30,25 +30,21 @@ static const struct {
 /* Frees the call. */
 static void send_response(struct local_call *c, int rc, struct blob json)
 {
-    struct buf out;
-    buf_init(&out, RPC_FRAME_MAX);
+    AUTO_BUF(out, RPC_FRAME_MAX);
     msg_encode(&access_answer_desc, &(struct access_answer){.error = (uint64_t)-rc, .doc = json},
                &out);
     c->cb(c->cb_data, out.err, buf_blob(&out));
-    buf_fini(&out);
     api_request_fini(&c->request);
     free(c);
 }
 
 static void send_problem(struct local_call *c, int rc, struct api_problem problem)
 {
-    struct buf json;
-    buf_init(&json, RESPONSE_MAX);
+    AUTO_BUF(json, RESPONSE_MAX);
     problem.path = c->path;
     problem.request_id = c->request.request_id;
     api_problem(&problem, &json);
     send_response(c, rc, buf_blob(&json));
-    buf_fini(&json);
 }
 
 static void send_error(struct local_call *c, int rc, const char *detail, struct blob doc)
@@ -61,8 +57,7 @@ static void send_error(struct local_call *c, int rc, const char *detail, struct 
 void local_api_answer(struct admin_call *call, int rc, struct blob doc)
 {
     struct local_call *c = container_of(call, struct local_call, call);
-    struct buf json;
-    buf_init(&json, RESPONSE_MAX);
+    AUTO_BUF(json, RESPONSE_MAX);
     if (rc != 0) {
         send_error(c, rc, NULL, doc);
     } else if (json_from_doc(doc, JSON_HIDE, &json) != 0 || json.err != 0) {
@@ -70,7 +65,6 @@ void local_api_answer(struct admin_call *call, int rc, struct blob doc)
     } else {
         send_response(c, 0, buf_blob(&json));
     }
-    buf_fini(&json);
 }
 
 static int run_method(struct node *n, struct admin_call *c, struct mp_writer *w, struct errmsg *em)
@@ -92,11 +86,10 @@ static void dispatch_call(struct node *n, struct local_call *c)
 {
     struct errmsg em = ERRMSG_INIT;
     struct mp_writer w;
-    struct buf doc;
     c->call.args = buf_blob(&c->request.args);
     c->call.timeout_ms = c->request.timeout_ms;
     (void)snprintf(c->call.method, sizeof c->call.method, "%s", c->request.method->name);
-    buf_init(&doc, RESPONSE_MAX);
+    AUTO_BUF(doc, RESPONSE_MAX);
     mp_writer_init(&w, &doc);
     int rc = run_method(n, &c->call, &w, &em);
     rc = rc == 0 ? doc.err : rc;
@@ -105,7 +98,6 @@ static void dispatch_call(struct node *n, struct local_call *c)
     } else if (rc != HERE_LATER) {
         send_error(c, rc, em.text[0] == '\0' ? NULL : em.text, blob_of(NULL, 0));
     }
-    buf_fini(&doc);
 }
 
 void local_api_request(void *data, struct blob call, access_answered cb, void *cb_data)

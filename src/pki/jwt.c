@@ -25,22 +25,18 @@ struct jwt_signer {
 
 static void encode(struct blob bytes, char *ret, size_t size)
 {
-    struct buf text;
-    buf_init(&text, size);
+    AUTO_BUF(text, size);
     b64url_encode(bytes, &text);
     text_copy(ret, size, buf_blob(&text));
-    buf_fini(&text);
 }
 
 static bool decode(const char *text, uint8_t *ret, size_t len)
 {
-    struct buf bytes;
-    buf_init(&bytes, JSON_MAX);
+    AUTO_BUF(bytes, JSON_MAX);
     const bool valid = b64url_decode(text, strlen(text), &bytes) == 0 && bytes.len == len;
     if (valid) {
         memcpy(ret, bytes.data, len);
     }
-    buf_fini(&bytes);
     return valid;
 }
 

@@ -16,15 +16,13 @@ void peering_claim_sign(const struct pki_key *offer_key, const struct peer_claim
                         struct buf *out)
 {
     uint8_t signature[PKI_SIG_BYTES];
-    struct buf bytes;
-    buf_init(&bytes, (size_t)2 * CERT_DER_MAX);
+    AUTO_BUF(bytes, (size_t)2 * CERT_DER_MAX);
     msg_encode(&peer_claim_desc, claim, &bytes);
     pki_sign(offer_key, PEER_CLAIM_DOMAIN, buf_blob(&bytes), signature);
     msg_encode(&signed_peer_claim_desc,
                &(struct signed_peer_claim){.claim = buf_blob(&bytes),
                                            .signature = blob_of(signature, sizeof signature)},
                out);
-    buf_fini(&bytes);
 }
 
 void peering_item_key(const struct uuid *host_cluster_id, const struct uuid *peer_id,

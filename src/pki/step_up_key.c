@@ -35,13 +35,12 @@ bool step_up_key_verify(struct blob header, const uint8_t said[PKI_HASH_BYTES],
                         uint8_t ret_nonce[PKI_HASH_BYTES], struct blob *ret_token)
 {
     const size_t prefix = sizeof STEP_UP_KEY_PREFIX - 1;
-    struct buf proof;
     if (header.len <= STEP_UP_KEY_OVERHEAD ||
         memcmp(header.data, STEP_UP_KEY_PREFIX, prefix) != 0 ||
         header.data[STEP_UP_KEY_OVERHEAD - 1] != '.') {
         return false;
     }
-    buf_init(&proof, PROOF_BYTES);
+    AUTO_BUF(proof, PROOF_BYTES);
     const bool valid = b64url_decode((const char *)header.data + prefix, STEP_UP_KEY_PROOF_CHARS,
                                      &proof) == 0 &&
                        proof.len == PROOF_BYTES &&
@@ -51,6 +50,5 @@ bool step_up_key_verify(struct blob header, const uint8_t said[PKI_HASH_BYTES],
         nonce_of(proof.data, ret_nonce);
         *ret_token = blob_of(header.data + STEP_UP_KEY_OVERHEAD, header.len - STEP_UP_KEY_OVERHEAD);
     }
-    buf_fini(&proof);
     return valid;
 }

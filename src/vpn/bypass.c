@@ -252,15 +252,13 @@ static void read_ipv6_problem(const char *tunnel, char out[BYPASS_TEXT_MAX])
 {
     const size_t skipped = strlen(TUNNEL_ALIAS_NO_IPV6);
     char path[IF_NAMESIZE + 32];
-    struct buf alias;
-    buf_init(&alias, 2 * BYPASS_TEXT_MAX);
+    AUTO_BUF(alias, 2 * BYPASS_TEXT_MAX);
     (void)snprintf(path, sizeof path, "/sys/class/net/%s/ifalias", tunnel);
     if (file_read(path, &alias, NULL) == 0 &&
         strncmp(buf_cstr(&alias), TUNNEL_ALIAS_NO_IPV6, skipped) == 0) {
         const char *cause = buf_cstr(&alias) + skipped;
         text_copy(out, BYPASS_TEXT_MAX, blob_of(cause, strcspn(cause, "\n")));
     }
-    buf_fini(&alias);
 }
 
 bool bypass_is_tunnel(const char *device)

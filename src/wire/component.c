@@ -46,17 +46,13 @@ bool component_command_is_in_release(struct blob manifest, const char *key)
 {
     struct blob list;
     struct blob first;
-    struct buf program;
     const enum said_type type = said_member(manifest, key, &list);
     if (type != SAID_LIST) {
         return type != SAID_UNCLEAR;
     }
-    buf_init(&program, WORKLOAD_MANIFEST_MAX);
-    const bool inside = said_string_at(list, 0, &first) == 1 && said_string(first, &program) &&
-                        strncmp(buf_cstr(&program), "./", 2) == 0 &&
-                        strstr(buf_cstr(&program), "/../") == NULL;
-    buf_fini(&program);
-    return inside;
+    AUTO_BUF(program, WORKLOAD_MANIFEST_MAX);
+    return said_string_at(list, 0, &first) == 1 && said_string(first, &program) &&
+           strncmp(buf_cstr(&program), "./", 2) == 0 && strstr(buf_cstr(&program), "/../") == NULL;
 }
 
 static bool image_has_digest(struct blob image)
@@ -133,11 +129,10 @@ char *component_command_text(struct blob words)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
                                 "_.-/:+@=,";
-    struct buf text;
     if (words.len == 0) {
         return NULL;
     }
-    buf_init(&text, 4 * words.len + 1);
+    AUTO_BUF(text, 4 * words.len + 1);
     for (size_t at = 0; at < words.len; at++) {
         const char *word = (const char *)words.data + at;
         const char *quote = word[0] == '\0' || word[strspn(word, plain)] != '\0' ? "'" : "";
@@ -147,9 +142,7 @@ char *component_command_text(struct blob words)
         }
         buf_add_str(&text, quote);
     }
-    char *ret = xstrdup(buf_cstr(&text));
-    buf_fini(&text);
-    return ret;
+    return xstrdup(buf_cstr(&text));
 }
 
 #define VERSION_PARTS_MAX 8

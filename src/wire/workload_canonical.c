@@ -111,12 +111,9 @@ static char *respell(enum spelling spelling, const char *text)
 /* Returns a new string, or NULL if `raw` is not a valid JSON string. */
 static char *decode_string(struct blob raw, enum spelling spelling)
 {
-    struct buf text;
-    buf_init(&text, WORKLOAD_MANIFEST_MAX);
+    AUTO_BUF(text, WORKLOAD_MANIFEST_MAX);
     const bool valid = said_string(raw, &text) && strlen(buf_cstr(&text)) == text.len;
-    char *result = valid ? respell(spelling, buf_cstr(&text)) : NULL;
-    buf_fini(&text);
-    return result;
+    return valid ? respell(spelling, buf_cstr(&text)) : NULL;
 }
 
 /* Compares the parts before the first character of `stop`. */
@@ -216,10 +213,9 @@ static bool put_manifest(struct blob manifest, bool omit_defaults, struct buf *o
     }
     qsort(names, count, sizeof names[0], compare_names);
 
-    struct buf value;
     const char *separator = "";
     bool valid = true;
-    buf_init(&value, out->max);
+    AUTO_BUF(value, out->max);
     buf_add_str(out, "{");
     for (size_t i = 0; valid && i < count; i++) {
         const struct rule rule = find_rule(names[i]);
@@ -232,7 +228,6 @@ static bool put_manifest(struct blob manifest, bool omit_defaults, struct buf *o
         }
     }
     buf_add_str(out, "}");
-    buf_fini(&value);
     return valid && out->err == 0;
 }
 
@@ -246,13 +241,9 @@ bool workload_manifests_equivalent(struct blob a, struct blob b)
     if (blob_equal(a, b)) {
         return true;
     }
-    struct buf first, second;
     /* An escape such as \n grows to six bytes. */
-    buf_init(&first, (size_t)8 * WORKLOAD_MANIFEST_MAX);
-    buf_init(&second, first.max);
-    const bool equal = put_manifest(a, true, &first) && put_manifest(b, true, &second) &&
-                       blob_equal(buf_blob(&first), buf_blob(&second));
-    buf_fini(&first);
-    buf_fini(&second);
-    return equal;
+    AUTO_BUF(first, (size_t)8 * WORKLOAD_MANIFEST_MAX);
+    AUTO_BUF(second, first.max);
+    return put_manifest(a, true, &first) && put_manifest(b, true, &second) &&
+           blob_equal(buf_blob(&first), buf_blob(&second));
 }

@@ -43,11 +43,10 @@ static bool differs(const struct workload_change *c, bool container)
 void workload_diff(struct blob before, struct blob after, void *data,
                    void (*changed)(void *data, const struct workload_change *change))
 {
-    struct buf old, new;
     struct blob name;
     char field[FIELD_NAME_MAX];
-    buf_init(&old, CANONICAL_MAX);
-    buf_init(&new, CANONICAL_MAX);
+    AUTO_BUF(old, CANONICAL_MAX);
+    AUTO_BUF(new, CANONICAL_MAX);
     /* A manifest without a canonical form counts as empty. */
     if (!workload_manifest_canonical(before, &old)) {
         buf_clear(&old);
@@ -68,6 +67,4 @@ void workload_diff(struct blob before, struct blob after, void *data,
             }
         }
     }
-    buf_fini(&old);
-    buf_fini(&new);
 }

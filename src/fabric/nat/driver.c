@@ -218,8 +218,7 @@ static void ask_observers(struct nat_run *run)
 
 static void send_message(struct nat_run *run, const struct nat_message *m)
 {
-    struct buf out;
-    buf_init(&out, NAT_MESSAGE_MAX);
+    AUTO_BUF(out, NAT_MESSAGE_MAX);
     nat_message_encode(m, &out);
     if (run->role == NAT_INITIATOR) {
         rpc_call_on(run->ss, new_call(run, NULL), ROUND_SERVICE, buf_blob(&out), NAT_MESSAGE_MAX,
@@ -228,7 +227,6 @@ static void send_message(struct nat_run *run, const struct nat_message *m)
         fabric_answer(run->rq, 0, buf_blob(&out));
         run->rq = NULL;
     }
-    buf_fini(&out);
 }
 
 static void send_probes(struct fabric *f, const struct nat_actions *a, const struct source *src)

@@ -25,7 +25,6 @@ static void on_observe(void *data, struct fabric_request *rq, struct blob body)
     const struct session *ss = rq->s->ss;
     struct nat_message m = {.type = NAT_MSG_OBSERVED};
     struct addr observed;
-    struct buf out;
     (void)body;
     if (ss == NULL || ss->path.relayed) {
         fabric_answer(rq, -ERR_UNREACHABLE, blob_of(NULL, 0));
@@ -34,10 +33,9 @@ static void on_observe(void *data, struct fabric_request *rq, struct blob body)
     path_address(ss, &observed);
     m.inferred = infer_address(data, &observed);
     nat_candidates_add(&m.candidates, &observed);
-    buf_init(&out, NAT_MESSAGE_MAX);
+    AUTO_BUF(out, NAT_MESSAGE_MAX);
     nat_message_encode(&m, &out);
     fabric_answer(rq, 0, buf_blob(&out));
-    buf_fini(&out);
 }
 
 void nat_observer_init(struct fabric *f)

@@ -43,7 +43,7 @@ int feed_signature_header(const char *secrets_dir, const char *credential, const
     char name[RESOURCE_REF_MAX_BYTES + 1], hex[2 * PKI_HASH_BYTES + 1];
     uint8_t mac[PKI_HASH_BYTES];
     struct blob file;
-    struct buf key, message;
+    struct buf key;
     if (credential[0] == '\0') {
         return 0;
     }
@@ -61,13 +61,12 @@ int feed_signature_header(const char *secrets_dir, const char *credential, const
         return rc;
     }
     const long long now_s = clock_wall_ms() / 1000;
-    buf_init(&message, body.len + 32);
+    AUTO_BUF(message, body.len + 32);
     buf_addf(&message, "%lld.", now_s);
     buf_add(&message, body.data, body.len);
     pki_hmac_sha256(buf_blob(&key), buf_blob(&message), mac);
     hex_encode(mac, sizeof mac, hex);
     buf_addf(out, "Rap-Signature: t=%lld,sha256=%s", now_s, hex);
-    buf_fini(&message);
     buf_wipe(&key);
     return 0;
 }

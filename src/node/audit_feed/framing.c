@@ -83,9 +83,8 @@ static void put_frame(const struct feed_encoding *e, uint32_t index, struct blob
 static int put_frames(const struct feed_encoding *e, struct blob events, struct buf *out)
 {
     struct mp_reader r;
-    struct buf message;
     int rc = 0;
-    buf_init(&message, JSON_TEXT_MAX);
+    AUTO_BUF(message, JSON_TEXT_MAX);
     mp_reader_init(&r, events);
     const uint32_t count = mp_get_array(&r, PAGE_MAX);
     for (uint32_t i = 0; i < count && rc == 0; i++) {
@@ -97,7 +96,6 @@ static int put_frames(const struct feed_encoding *e, struct blob events, struct 
         rc = json_from_doc(event, 0, &message);
         put_frame(e, i, event, buf_blob(&message), out);
     }
-    buf_fini(&message);
     return rc != 0 ? rc : r.err;
 }
 

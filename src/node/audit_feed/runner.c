@@ -235,10 +235,9 @@ static void put_value(struct feed_runner *r, struct blob value)
 static void put_settings(struct feed_runner *r)
 {
     const struct node *n = r->all->n;
-    struct buf settings;
     struct mp_writer w;
     struct mp_doc d;
-    buf_init(&settings, FEED_SENDER_INPUT_MAX);
+    AUTO_BUF(settings, FEED_SENDER_INPUT_MAX);
     mp_writer_init(&w, &settings);
     mp_doc_begin(&w, &d);
     mp_doc_str(&w, &d, "url", r->feed.url);
@@ -252,7 +251,6 @@ static void put_settings(struct feed_runner *r)
     mp_doc_str(&w, &d, "cluster", n->member->cluster_name);
     mp_doc_end(&w, &d);
     put_value(r, buf_blob(&settings));
-    buf_fini(&settings);
 }
 
 static void start_sender(struct feed_runner *r)

@@ -107,9 +107,8 @@ static int read_value(struct buf *out, struct errmsg *em)
 /* Replaces the body with the next list of events. It is empty at the end of the input. */
 static int read_body(struct sender *s, struct errmsg *em)
 {
-    struct buf events;
     struct mp_reader r;
-    buf_init(&events, FEED_SENDER_INPUT_MAX);
+    AUTO_BUF(events, FEED_SENDER_INPUT_MAX);
     buf_clear(&s->body);
     int rc = read_value(&events, em);
     if (rc == 0 && events.len > 0) {
@@ -117,7 +116,6 @@ static int read_body(struct sender *s, struct errmsg *em)
         s->body_events = mp_get_array(&r, PAGE_MAX);
         rc = feed_encode(&s->encoding, buf_blob(&events), &s->body, em);
     }
-    buf_fini(&events);
     return rc;
 }
 
@@ -143,8 +141,8 @@ static int send_to_syslog(struct sender *s, struct errmsg *em)
 
 static int send_to_webhook(struct sender *s, struct errmsg *em)
 {
-    struct buf signature, token;
-    buf_init(&signature, FEED_HEADER_MAX_BYTES);
+    struct buf token;
+    AUTO_BUF(signature, FEED_HEADER_MAX_BYTES);
     buf_init(&token, FEED_HEADER_MAX_BYTES);
     int rc = feed_signature_header(s->secrets_dir, s->credential, s->to.url.host,
                                    buf_blob(&s->body), &signature, em);
@@ -163,7 +161,6 @@ static int send_to_webhook(struct sender *s, struct errmsg *em)
                                             .headers = {buf_cstr(&signature), buf_cstr(&token)}},
                           buf_blob(&s->body), &s->retry_after_ms, em);
     }
-    buf_fini(&signature);
     buf_wipe(&token);
     return rc;
 }
@@ -205,17 +202,15 @@ static int deliver(struct blob settings, uint32_t *ret_retry_after_ms, struct er
 int feed_sender_main(void)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct buf settings;
     uint32_t delay_ms = 0;
     /* A batch must not arrive after its leader has died and the next leader has sent newer events. */
     CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
     CHECK(signal(SIGPIPE, SIG_IGN) != SIG_ERR);
-    buf_init(&settings, FEED_SENDER_INPUT_MAX);
+    AUTO_BUF(settings, FEED_SENDER_INPUT_MAX);
     int rc = read_value(&settings, &em);
     if (rc == 0) {
         rc = deliver(buf_blob(&settings), &delay_ms, &em);
     }
-    buf_fini(&settings);
     if (rc != 0) {
         /* The exit status reports the failure in any case. */
         (void)printf("%u %s", delay_ms, em.text);

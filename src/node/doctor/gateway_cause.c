@@ -43,11 +43,9 @@ static bool capture(const char *const *argv, struct buf *out)
 static char read_setting(const char *interface, const char *name)
 {
     char *path = xasprintf("/proc/sys/net/ipv4/conf/%s/%s", interface, name);
-    struct buf text;
-    buf_init(&text, 32);
+    AUTO_BUF(text, 32);
     (void)file_read(path, &text, NULL); /* the text stays empty */
     const char value = buf_cstr(&text)[0];
-    buf_fini(&text);
     free(path);
     return value;
 }
@@ -94,8 +92,7 @@ static bool is_misrouted(char *to, char *from, char *input, const char *interfac
     const char *get[] = {"ip", "-4",  "route", "get", to, from == NULL ? NULL : "from",
                          from, "iif", input,   NULL};
     char wanted[32];
-    struct buf route;
-    buf_init(&route, OUTPUT_MAX_BYTES);
+    AUTO_BUF(route, OUTPUT_MAX_BYTES);
     (void)snprintf(wanted, sizeof wanted, " dev %s ", interface);
     const bool has_program = capture((const char *[]){"ip", "-V", NULL}, &route);
     const char *text = capture(get, &route) ? buf_cstr(&route) : "no route";
@@ -103,9 +100,7 @@ static bool is_misrouted(char *to, char *from, char *input, const char *interfac
     size_t len = uid != NULL ? (size_t)(uid - text) : strcspn(text, "\n");
     len -= len > 0 && text[len - 1] == ' ';
     text_copy(ret, size, blob_of(text, len));
-    const bool misrouted = has_program && strstr(text, wanted) == NULL;
-    buf_fini(&route);
-    return misrouted;
+    return has_program && strstr(text, wanted) == NULL;
 }
 
 static bool blame_routes(const struct gateway_probe *p, const struct probe_target *t,
@@ -165,9 +160,8 @@ bool gateway_find_overlap(const struct gateway_plan *plan, struct cli_check *ret
 {
     const uint32_t first = plan->devices.base + WIREGUARD_GATEWAY_HOST;
     const uint32_t last = plan->devices.base + WIREGUARD_LAST_HOST;
-    struct buf routes;
     bool found = false;
-    buf_init(&routes, OUTPUT_MAX_BYTES);
+    AUTO_BUF(routes, OUTPUT_MAX_BYTES);
     (void)capture((const char *[]){"ip", "-4", "route", "show", "table", "all", NULL}, &routes);
     for (const char *line = buf_cstr(&routes), *end; !found && (end = strchr(line, '\n')) != NULL;
          line = end + 1) {
@@ -189,7 +183,6 @@ bool gateway_find_overlap(const struct gateway_plan *plan, struct cli_check *ret
                            "wireguard-devices");
         }
     }
-    buf_fini(&routes);
     return found;
 }
 
@@ -203,10 +196,8 @@ struct tracer {
 
 static bool run_nft(char *commands)
 {
-    struct buf ignored;
-    buf_init(&ignored, OUTPUT_MAX_BYTES);
+    AUTO_BUF(ignored, OUTPUT_MAX_BYTES);
     const bool done = capture((const char *[]){"nft", commands, NULL}, &ignored);
-    buf_fini(&ignored);
     free(commands);
     return done;
 }
@@ -404,13 +395,12 @@ bool gateway_find_blocked_port(const struct gateway_probe *p, struct cli_check *
 {
     char any[32];
     struct addr literal;
-    struct buf save;
     (void)snprintf(any, sizeof any, "0.0.0.0:%u", p->port);
     if (host_firewall_blocks_wireguard(
             addr_parse(p->plan.endpoint, &literal, NULL) == 0 ? p->plan.endpoint : any, ret)) {
         return true;
     }
-    buf_init(&save, OUTPUT_MAX_BYTES);
+    AUTO_BUF(save, OUTPUT_MAX_BYTES);
     const bool blocked = p->plan.endpoint[0] != '[' &&
                          firewall_legacy_blocks_udp(save_legacy_rules(&save), p->port);
     if (blocked) {
@@ -422,6 +412,5 @@ bool gateway_find_blocked_port(const struct gateway_probe *p, struct cli_check *
                        "the rule to the saved rules",
                        p->port);
     }
-    buf_fini(&save);
     return blocked;
 }

@@ -153,13 +153,9 @@ static void check_running_gateway(const struct cli_doctor *o)
 
 static bool gateway_has_ipv6(void)
 {
-    struct buf text;
-    buf_init(&text, 16);
-    const bool has = file_read("/proc/sys/net/ipv6/conf/" GATEWAY_WIREGUARD "/disable_ipv6", &text,
-                               NULL) == 0 &&
-                     buf_cstr(&text)[0] == '0';
-    buf_fini(&text);
-    return has;
+    const char *path = "/proc/sys/net/ipv6/conf/" GATEWAY_WIREGUARD "/disable_ipv6";
+    AUTO_BUF(text, 16);
+    return file_read(path, &text, NULL) == 0 && buf_cstr(&text)[0] == '0';
 }
 
 static void check_exit_nodes(const struct cli_doctor *o)

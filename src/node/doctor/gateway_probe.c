@@ -23,8 +23,7 @@
 static int read_plan(const char *data_dir, struct gateway_plan *ret, struct errmsg *em)
 {
     char *path = path_join(data_dir, GATEWAY_PLAN_FILE);
-    struct buf file;
-    buf_init(&file, 2 * sizeof *ret);
+    AUTO_BUF(file, 2 * sizeof *ret);
     int rc = file_read(path, &file, em);
     if (rc == 0 && file.len == sizeof *ret) {
         memcpy(ret, file.data, sizeof *ret);
@@ -36,7 +35,6 @@ static int read_plan(const char *data_dir, struct gateway_plan *ret, struct errm
                     ret->subnet_count > GATEWAY_PLAN_TARGETS_MAX)) {
         rc = errmsg_set(em, -ERR_UNSUPPORTED, "%s is damaged, or from another version", path);
     }
-    buf_fini(&file);
     free(path);
     return rc;
 }

@@ -77,9 +77,8 @@ static void assign_addresses(struct gateway *g)
     bool *taken = xcalloc((size_t)last + 1, sizeof *taken);
     char *path = path_join(g->data_dir, ADDRESS_FILE);
     struct errmsg em = ERRMSG_INIT;
-    struct buf before, after;
-    buf_init(&before, (WIREGUARD_SERVICES_MAX + 1) * sizeof(struct stored_address));
-    buf_init(&after, (WIREGUARD_SERVICES_MAX + 1) * sizeof(struct stored_address));
+    AUTO_BUF(before, (WIREGUARD_SERVICES_MAX + 1) * sizeof(struct stored_address));
+    AUTO_BUF(after, (WIREGUARD_SERVICES_MAX + 1) * sizeof(struct stored_address));
     taken[0] = taken[last] = true;
     (void)file_read(path, &before, &em); /* there is none at first */
     restore_addresses(g, buf_blob(&before), taken);
@@ -99,8 +98,6 @@ static void assign_addresses(struct gateway *g)
         file_write_atomic(path, buf_blob(&after), 0600, &em) != 0) {
         log_warn(LOG_AGENT, "cannot save the gateway's service addresses", "why=\"%s\"", em.text);
     }
-    buf_fini(&before);
-    buf_fini(&after);
     free(path);
     free(taken);
 }

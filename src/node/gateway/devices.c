@@ -272,7 +272,6 @@ static void put_handshakes(struct gateway *g, struct buf *out, struct mp_list *r
 
 void devices_put_report(struct gateway *g, struct buf *out)
 {
-    struct buf delegations, handshakes;
     struct wireguard_report report = {.endpoint = g->settings.endpoint,
                                       .public_key = blob_of(g->public_key, sizeof g->public_key),
                                       .device_network = g->settings.device_network,
@@ -284,8 +283,8 @@ void devices_put_report(struct gateway *g, struct buf *out)
     if (g->listed.level_31) {
         report.endpoint_addresses = endpoint_addresses(g);
     }
-    buf_init(&delegations, GATEWAY_FRAME_MAX_BYTES);
-    buf_init(&handshakes, GATEWAY_FRAME_MAX_BYTES);
+    AUTO_BUF(delegations, GATEWAY_FRAME_MAX_BYTES);
+    AUTO_BUF(handshakes, GATEWAY_FRAME_MAX_BYTES);
     put_delegations(g, &delegations, &report.delegations);
     put_handshakes(g, &handshakes, &report.handshakes);
     if (!g->status.registered ||
@@ -294,6 +293,4 @@ void devices_put_report(struct gateway *g, struct buf *out)
         g->reported_ms = uv_now(&g->loop);
         msg_encode(&wireguard_report_desc, &report, out);
     }
-    buf_fini(&delegations);
-    buf_fini(&handshakes);
 }

@@ -82,13 +82,11 @@ static void on_status(void *data, struct blob frame)
         set_error(s, status.error);
     }
     if (status.report.len > 0) {
-        struct buf request;
-        buf_init(&request, GATEWAY_FRAME_MAX_BYTES);
+        AUTO_BUF(request, GATEWAY_FRAME_MAX_BYTES);
         msg_encode(&access_request_desc,
                    &(struct access_request){.verb = ACCESS_WIREGUARD, .report = status.report},
                    &request);
         (void)node_ask_authority(s->node, buf_blob(&request), on_report_answered, NULL);
-        buf_fini(&request);
     }
     status.error = status.report = blob_of(NULL, 0);
     s->status = status;

@@ -97,7 +97,6 @@ static void on_tick(uv_timer_t *timer)
     struct process *p = timer->data;
     struct gateway *g = &p->gateway;
     const uint64_t now_ms = uv_now(&g->loop);
-    struct buf report;
     connections_resume(g);
     endpoint_tick(g);
     devices_tick(g);
@@ -106,7 +105,7 @@ static void on_tick(uv_timer_t *timer)
     }
     /* A report activates new devices. Until WireGuard has the current peers, a revoked key may still have a new device's
      * address. */
-    buf_init(&report, WIREGUARD_CONFIG_MAX_BYTES);
+    AUTO_BUF(report, WIREGUARD_CONFIG_MAX_BYTES);
     if (!p->helper_busy) {
         devices_put_report(g, &report);
     }
@@ -122,7 +121,6 @@ static void on_tick(uv_timer_t *timer)
         p->status_due_ms = now_ms + STATUS_MS;
         send_status(p, &status);
     }
-    buf_fini(&report);
 }
 
 bool gateway_has_endpoints(struct gateway *g, uint64_t since_ms)

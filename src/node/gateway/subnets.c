@@ -295,11 +295,9 @@ static void choose_address(struct subnet_tunnel *t)
 
 static void send_hello(struct router *r)
 {
-    struct buf out;
-    buf_init(&out, 64);
+    AUTO_BUF(out, 64);
     msg_encode(&vpn_hello_desc, &(struct vpn_hello){.address = r->owner->address}, &out);
     packets_say(&r->packets, buf_blob(&out));
-    buf_fini(&out);
     r->needs_hello = false;
 }
 

@@ -120,14 +120,13 @@ static void offer_clients(struct client_downloads *c)
     const char *dir = c->node->updates.dir;
     struct admin_download downloads[CLIENT_FILES_MAX];
     struct mp_writer w;
-    struct buf doc, json;
     for (size_t i = 0; i < c->count; i++) {
         downloads[i] = c->files[i].download;
         downloads[i].path = slots_file(dir, downloads[i].sha256);
         c->files[i].is_stored = files_have(dir, downloads[i].sha256);
     }
-    buf_init(&doc, CLIENT_LIST_MAX_BYTES);
-    buf_init(&json, CLIENT_LIST_MAX_BYTES);
+    AUTO_BUF(doc, CLIENT_LIST_MAX_BYTES);
+    AUTO_BUF(json, CLIENT_LIST_MAX_BYTES);
     mp_writer_init(&w, &doc);
     put_client_list(c, &w);
     CHECK(doc.err == 0 && json_from_doc(buf_blob(&doc), 0, &json) == 0);
@@ -135,8 +134,6 @@ static void offer_clients(struct client_downloads *c)
     for (size_t i = 0; i < c->count; i++) {
         free(downloads[i].path);
     }
-    buf_fini(&doc);
-    buf_fini(&json);
 }
 
 /* The check deletes a damaged file, and the node then fetches it from another authority or a cache. */

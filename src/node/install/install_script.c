@@ -77,8 +77,7 @@ static void write_quoted(const char *text, struct buf *out)
 
 void install_script_write(const struct install_script *s, struct buf *out)
 {
-    struct buf table;
-    buf_init(&table, out->max);
+    AUTO_BUF(table, out->max);
     write_package_table(s->packages, &table);
     const struct {
         const char *placeholder, *value;
@@ -96,7 +95,6 @@ void install_script_write(const struct install_script *s, struct buf *out)
         rest = at + strlen(settings[i].placeholder);
     }
     buf_add_str(out, rest);
-    buf_fini(&table);
 }
 
 /* A pipe into sh would exit with 0 after a failed download. The first attempt is direct, because NO_PROXY cannot match the

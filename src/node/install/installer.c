@@ -75,8 +75,7 @@ static void choose_release(struct installer *in, uint64_t oldest)
     const uint64_t running = build_own()->number;
     uint64_t below = running + 1;
     struct release_manifest m;
-    struct buf release;
-    buf_init(&release, RELEASE_SIGNED_BYTES);
+    AUTO_BUF(release, RELEASE_SIGNED_BYTES);
     while (in->offered.count == 0 &&
            authority_release_for_hosts(in->node->authority, running, below, &release) == 0 &&
            release_read(buf_blob(&release), NULL, &m, NULL) == 0 && m.number >= oldest &&
@@ -86,7 +85,6 @@ static void choose_release(struct installer *in, uint64_t oldest)
         buf_clear(&release);
     }
     in->from_release = in->offered.count > 0;
-    buf_fini(&release);
 }
 
 static void choose_directory(struct installer *in)
@@ -149,12 +147,11 @@ static void publish_offer(struct installer *in)
     const struct node *n = in->node;
     struct admin_download files[PACKAGES_MAX] = {0};
     char cluster_id[UUID_TEXT_MAX];
-    struct buf script;
     size_t count = 0;
     in->offered = (struct package_list){.warning = ERRMSG_INIT};
     in->unavailable = ERRMSG_INIT;
     buf_clear(&in->command);
-    buf_init(&script, INSTALL_SCRIPT_MAX_BYTES);
+    AUTO_BUF(script, INSTALL_SCRIPT_MAX_BYTES);
     if (choose_packages(in, &in->unavailable) == 0) {
         uuid_format(&n->member->cluster_id, cluster_id);
         const struct install_script s = {.address = in->address,
@@ -178,7 +175,6 @@ static void publish_offer(struct installer *in)
     while (count > 0) {
         free(files[--count].path);
     }
-    buf_fini(&script);
 }
 
 /* --- answers --- */
@@ -253,7 +249,6 @@ static void on_directory_scanned(uv_work_t *scan, int status)
 {
     struct installer *in = container_of(scan, struct installer, scan);
     struct mp_writer w;
-    struct buf doc;
     (void)status; /* The scan is never cancelled. */
     in->scanning = false;
     if (in->node == NULL) {
@@ -267,11 +262,10 @@ static void on_directory_scanned(uv_work_t *scan, int status)
         log_warn(LOG_ADMIN, "a package is not offered to new hosts", "why=\"%s\"",
                  in->offered.warning.text);
     }
-    buf_init(&doc, INSTALL_SCRIPT_MAX_BYTES);
+    AUTO_BUF(doc, INSTALL_SCRIPT_MAX_BYTES);
     mp_writer_init(&w, &doc);
     put_offer(in, &w);
     answer_installer_calls(&in->in_scan, doc.err, buf_blob(&doc));
-    buf_fini(&doc);
     if (!knows_cluster_state(in->node->authority)) {
         CHECK(uv_timer_start(&in->timer, on_installer_timer, INSTALLER_STARTING_MS,
                              INSTALLER_REFRESH_MS) == 0);

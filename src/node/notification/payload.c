@@ -29,7 +29,6 @@ static void put_text(const struct node *n, struct blob alert, bool over, struct 
 {
     char title[ALERT_TEXT_MAX_BYTES + 1], next[ALERT_TEXT_MAX_BYTES + 1];
     char detail[ALERT_TEXT_MAX_BYTES + 1], kind[ALERT_KIND_MAX_BYTES + 1], id[UUID_TEXT_MAX];
-    struct buf text;
     mp_find_str(alert, "title", title, sizeof title);
     mp_find_str(alert, "next", next, sizeof next);
     mp_find_str(alert, "detail", detail, sizeof detail);
@@ -39,7 +38,7 @@ static void put_text(const struct node *n, struct blob alert, bool over, struct 
     char *link = is_request && n->options->api_url != NULL
                      ? xasprintf("%s#/access/%s", n->options->api_url, id)
                      : NULL;
-    buf_init(&text, 8192);
+    AUTO_BUF(text, 8192);
     buf_addf(&text, "%s: %s%s", n->member->cluster_name, over ? "resolved: " : "", title);
     if (!over && is_request) {
         buf_add_str(&text, ": ");
@@ -52,16 +51,14 @@ static void put_text(const struct node *n, struct blob alert, bool over, struct 
     if (link != NULL) {
         mp_doc_str(w, d, "link", link);
     }
-    buf_fini(&text);
     free(link);
 }
 
 int notification_payload(const struct node *n, struct blob alert, bool resolved, struct buf *ret)
 {
-    struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
-    buf_init(&doc, PAYLOAD_MAX_BYTES);
+    AUTO_BUF(doc, PAYLOAD_MAX_BYTES);
     buf_init(ret, PAYLOAD_MAX_BYTES);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
@@ -70,7 +67,5 @@ int notification_payload(const struct node *n, struct blob alert, bool resolved,
     mp_doc_str(&w, &d, "page", n->options->api_url);
     put_text(n, alert, resolved, &w, &d);
     mp_doc_end(&w, &d);
-    const int rc = doc.err != 0 ? doc.err : json_from_doc(buf_blob(&doc), 0, ret);
-    buf_fini(&doc);
-    return rc;
+    return doc.err != 0 ? doc.err : json_from_doc(buf_blob(&doc), 0, ret);
 }

@@ -116,23 +116,19 @@ static char *signatures_path(const struct node *n, const uint8_t sha256[PKI_HASH
 void host_programs_remember(struct node *n, const struct config_release *c,
                             const uint8_t sha256[PKI_HASH_BYTES])
 {
-    struct buf bytes;
-    struct buf stored;
     struct errmsg em = ERRMSG_INIT;
     if (n->host_programs == NULL || !n->host_programs->responsible) {
         return;
     }
     char *path = signatures_path(n, sha256);
-    buf_init(&bytes, UPDATER_REQUEST_MAX);
-    buf_init(&stored, UPDATER_REQUEST_MAX);
+    AUTO_BUF(bytes, UPDATER_REQUEST_MAX);
+    AUTO_BUF(stored, UPDATER_REQUEST_MAX);
     msg_encode(&updater_request_desc,
                &(struct updater_request){.keys = c->keys, .release = c->release}, &bytes);
     if ((file_read(path, &stored, NULL) != 0 || !blob_equal(buf_blob(&stored), buf_blob(&bytes))) &&
         file_write_atomic(path, buf_blob(&bytes), 0600, &em) != 0) {
         log_warn(LOG_BASE, "cannot store the signatures of the release", "why=\"%s\"", em.text);
     }
-    buf_fini(&stored);
-    buf_fini(&bytes);
     free(path);
 }
 
@@ -143,11 +139,9 @@ static void build_offer(struct node *n, struct buf *out)
     struct updater_request request = {.settled = false};
     struct config_release c;
     struct installed_release installed;
-    struct buf stored;
-    struct buf trust;
     uint8_t root[PKI_KEY_BYTES];
-    buf_init(&stored, UPDATER_REQUEST_MAX);
-    buf_init(&trust, TRUST_SIGNED_MAX);
+    AUTO_BUF(stored, UPDATER_REQUEST_MAX);
+    AUTO_BUF(trust, TRUST_SIGNED_MAX);
     if (launcher_release() != NULL) {
         char *path = signatures_path(n, launcher_release());
         if (file_read(path, &stored, NULL) != 0 ||
@@ -169,8 +163,6 @@ static void build_offer(struct node *n, struct buf *out)
         handover_installed(HANDOVER_DIR, &installed)) {
         msg_encode(&updater_request_desc, &request, out);
     }
-    buf_fini(&trust);
-    buf_fini(&stored);
 }
 
 /* These checks only find a better message, and spare systemd a process. The updater makes its own. */
@@ -286,8 +278,7 @@ static bool is_offer_due(struct host_programs *h, struct blob request)
 static void offer_if_due(struct host_programs *h)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct buf request;
-    buf_init(&request, UPDATER_REQUEST_MAX);
+    AUTO_BUF(request, UPDATER_REQUEST_MAX);
     int rc = check_updater(&em);
     if (rc == 0) {
         build_offer(h->node, &request);
@@ -300,7 +291,6 @@ static void offer_if_due(struct host_programs *h)
         h->failure = em;
         memset(h->offered, 0, sizeof h->offered);
     }
-    buf_fini(&request);
 }
 
 /* --- the part --- */

@@ -52,9 +52,8 @@ void ingress_put_request(const struct web_request *rq, const struct addr *peer,
     struct blob fields = rq->head.fields;
     struct http1_field f;
     struct addr client = *peer;
-    struct buf text;
     char address[ADDR_TEXT_MAX];
-    buf_init(&text, HTTP1_HEAD_MAX);
+    AUTO_BUF(text, HTTP1_HEAD_MAX);
     while (http1_next_field(&fields, &f)) {
         if (http1_is(f.name, "X-Forwarded-For")) {
             buf_addf(&text, "%s%.*s", text.len == 0 ? "" : ", ", (int)f.value.len,
@@ -71,7 +70,6 @@ void ingress_put_request(const struct web_request *rq, const struct addr *peer,
         buf_addf(&text, WEB_PAGES_HEADER ": %s\r\n", apps);
     }
     web_put_head_with(rq, is_trusted_by_authorities, buf_cstr(&text), out);
-    buf_fini(&text);
 }
 
 int ingress_scim_status(const struct web_request *rq)
@@ -93,14 +91,12 @@ void ingress_add_scim_id(const struct uuid *id, struct buf *out)
 void ingress_put_scim_error(int status, const char *detail, struct buf *out)
 {
     struct scim_fault fault;
-    struct buf body;
     (void)scim_fail(&fault, status, NULL, detail);
-    buf_init(&body, HTTP1_HEAD_MAX);
+    AUTO_BUF(body, HTTP1_HEAD_MAX);
     scim_error_json(&fault, &body);
     buf_addf(out,
              "HTTP/1.1 %d %s\r\nContent-Type: " SCIM_MEDIA_TYPE "\r\nRetry-After: %d\r\n"
              "Content-Length: %zu\r\nConnection: close\r\n\r\n%s",
              status, status == 429 ? "Too Many Requests" : "Service Unavailable",
              SCIM_OUTAGE_RETRY_AFTER_S, body.len, buf_cstr(&body));
-    buf_fini(&body);
 }

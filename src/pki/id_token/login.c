@@ -69,14 +69,13 @@ static bool login_from_claim(const struct id_token *t, const char *claim,
                              char ret[NAME_MAX_BYTES + 1])
 {
     char text[1024];
-    struct buf login;
     if (claim[0] == '\0' || !id_token_text(t, claim, text, sizeof text)) {
         return false;
     }
     const size_t end = strcspn(text, "@");
     const char *domain_end = memrchr(text, '\\', end);
     bool complete = true;
-    buf_init(&login, sizeof text);
+    AUTO_BUF(login, sizeof text);
     for (size_t i = domain_end == NULL ? 0 : (size_t)(domain_end - text) + 1;
          complete && i < end;) {
         complete = add_character(text_next(text, end, &i), &login);
@@ -86,7 +85,6 @@ static bool login_from_claim(const struct id_token *t, const char *claim,
         len--;
     }
     text_copy(ret, NAME_MAX_BYTES + 1, blob_of(login.data, len));
-    buf_fini(&login);
     return complete && len > 0;
 }
 

@@ -49,13 +49,11 @@ int id_token_refuse_job(const struct id_token *t, struct errmsg *em)
 static bool has_audience(const struct id_token *t, const char *audience)
 {
     bool found = false;
-    struct buf all;
-    buf_init(&all, ID_TOKEN_MAX);
+    AUTO_BUF(all, ID_TOKEN_MAX);
     id_token_texts(t, "aud", &all);
     for (size_t at = 0; at < all.len; at += strlen((const char *)all.data + at) + 1) {
         found = found || strcmp((const char *)all.data + at, audience) == 0;
     }
-    buf_fini(&all);
     return found;
 }
 

@@ -95,10 +95,8 @@ void resolv_conf_parse(const char *text, struct resolv_conf *ret)
 
 static void read_file(const char *path, struct resolv_conf *ret)
 {
-    struct buf text;
-    buf_init(&text, FILE_MAX_BYTES);
+    AUTO_BUF(text, FILE_MAX_BYTES);
     resolv_conf_parse(file_read(path, &text, NULL) == 0 ? buf_cstr(&text) : "", ret);
-    buf_fini(&text);
 }
 
 void resolv_conf_read(struct resolv_conf *ret)

@@ -176,32 +176,28 @@ static bool add_address(const char *text, size_t len, struct buf *out)
 bool peer_addresses_are_valid(struct blob addresses)
 {
     char text[PEER_ADDRESSES_MAX + 1];
-    struct buf list;
     bool valid = true;
     text_copy(text, sizeof text, addresses);
-    buf_init(&list, PEER_ADDRESSES_MAX);
+    AUTO_BUF(list, PEER_ADDRESSES_MAX);
     for (const char *p = text; valid && *p != '\0'; p += *p == ',') {
         const size_t len = strcspn(p, ",");
         valid = add_address(p, len, &list);
         p += len;
     }
-    valid = valid && list.err == 0 && blob_equal(buf_blob(&list), addresses);
-    buf_fini(&list);
-    return valid;
+    return valid && list.err == 0 && blob_equal(buf_blob(&list), addresses);
 }
 
 bool peer_url_addresses(struct blob url, char ret[PEER_ADDRESSES_MAX + 1])
 {
     static const char scheme[] = PEER_URL_SCHEME;
     char text[PEER_URL_MAX + 1] = "";
-    struct buf list;
     text_copy(text, sizeof text, url);
     if (strlen(text) != url.len || strncmp(text, scheme, sizeof scheme - 1) != 0) {
         return false;
     }
     const char *p = text + sizeof scheme - 1;
     bool valid = true;
-    buf_init(&list, PEER_ADDRESSES_MAX);
+    AUTO_BUF(list, PEER_ADDRESSES_MAX);
     while (valid && *p != '\0' && *p != '/') {
         const size_t len = strcspn(p, ",/");
         valid = add_address(p, len, &list);
@@ -212,7 +208,6 @@ bool peer_url_addresses(struct blob url, char ret[PEER_ADDRESSES_MAX + 1])
     if (valid) {
         text_copy(ret, PEER_ADDRESSES_MAX + 1, buf_blob(&list));
     }
-    buf_fini(&list);
     return valid;
 }
 

@@ -98,20 +98,18 @@ void wireguard_key_format(const uint8_t key[WIREGUARD_KEY_BYTES],
 bool wireguard_key_parse(struct blob text, uint8_t ret[WIREGUARD_KEY_BYTES])
 {
     char url[WIREGUARD_KEY_TEXT_BYTES + 1];
-    struct buf key;
     if (text.len != WIREGUARD_KEY_TEXT_BYTES) {
         return false;
     }
     for (size_t i = 0; i < text.len; i++) {
         url[i] = (char)(text.data[i] == '+' ? '-' : text.data[i] == '/' ? '_' : text.data[i]);
     }
-    buf_init(&key, 64);
+    AUTO_BUF(key, 64);
     bool valid = b64url_decode(url, text.len - 1, &key) == 0 && key.len == WIREGUARD_KEY_BYTES;
     if (valid) {
         memcpy(ret, key.data, key.len);
         wireguard_key_format(ret, url);
         valid = blob_equal(text, blob_str(url));
     }
-    buf_fini(&key);
     return valid;
 }

@@ -20,18 +20,16 @@ bool policy_uses_adapter_roles(const struct policy_object *o)
 
 void policy_fold_adapter_roles(struct policy_object *o)
 {
-    struct buf roles;
     struct blob role;
     const char *rest = o->kind == POLICY_NODE ? o->values[ROLES_KEY] : NULL;
     if (rest == NULL) {
         return;
     }
-    buf_init(&roles, strlen(rest) + 2);
+    AUTO_BUF(roles, strlen(rest) + 2);
     while (policy_set_next(&rest, &role)) {
         role = role_desktop_kind(role) != NULL ? blob_str(DESKTOP_ROLE) : role;
         buf_add_str(&roles, roles.len == 0 ? "" : "\n");
         buf_add(&roles, role.data, role.len);
     }
     policy_value_set(o, ROLES_KEY, buf_cstr(&roles));
-    buf_fini(&roles);
 }

@@ -325,9 +325,8 @@ static int unsupported(struct errmsg *em, const char *what, const char *name)
 static int decode_settings(struct blob settings, struct policy_object *o, struct errmsg *em)
 {
     struct mp_reader r;
-    struct buf value;
     int rc = 0;
-    buf_init(&value, VALUE_MAX_BYTES);
+    AUTO_BUF(value, VALUE_MAX_BYTES);
     mp_reader_init(&r, settings);
     for (uint32_t n = mp_get_map(&r, UINT16_MAX); rc == 0 && r.err == 0 && n > 0; n--) {
         char name[64];
@@ -345,7 +344,6 @@ static int decode_settings(struct blob settings, struct policy_object *o, struct
             policy_value_set(o, (size_t)key, buf_cstr(&value));
         }
     }
-    buf_fini(&value);
     return rc != 0 ? rc : r.err;
 }
 
@@ -353,17 +351,14 @@ static int decode_settings(struct blob settings, struct policy_object *o, struct
 static char *decode_set(struct blob doc, const char *key)
 {
     struct mp_reader r;
-    struct buf set;
-    buf_init(&set, VALUE_MAX_BYTES);
+    AUTO_BUF(set, VALUE_MAX_BYTES);
     mp_reader_init(&r, mp_find(doc, key));
     for (uint32_t left = mp_get_array(&r, UINT32_MAX); r.err == 0 && left > 0; left--) {
         const struct blob item = mp_get_str(&r, VALUE_MAX_BYTES);
         buf_add(&set, item.data, item.len);
         buf_add_str(&set, left > 1 ? "\n" : "");
     }
-    char *copy = set.len == 0 ? NULL : xstrdup(buf_cstr(&set));
-    buf_fini(&set);
-    return copy;
+    return set.len == 0 ? NULL : xstrdup(buf_cstr(&set));
 }
 
 static void decode_user(struct blob doc, struct policy_object *o)
