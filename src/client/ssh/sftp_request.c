@@ -1,5 +1,6 @@
 #include "client/ssh/sftp_request.h"
 
+#include "base/cursor.h"
 #include "base/err.h"
 
 #include <time.h>
@@ -67,39 +68,13 @@ static const struct request_shape {
     {FXP_EXTENDED, SFTP_OTHER, "", NULL, "users-groups-by-id@openssh.com"},
 };
 
-struct field_reader {
-    struct blob rest;
-    bool short_read;
-};
-
-static struct blob next_bytes(struct field_reader *r, uint64_t len)
+static struct blob next_string(struct cursor *r)
 {
-    if (len > r->rest.len) {
-        r->short_read = true;
-        len = 0;
-    }
-    const struct blob bytes = blob_of(r->rest.data, (size_t)len);
-    r->rest = blob_of(r->rest.data + len, r->rest.len - (size_t)len);
-    return bytes;
-}
-
-static uint64_t next_number(struct field_reader *r, size_t size)
-{
-    const struct blob bytes = next_bytes(r, size);
-    uint64_t number = 0;
-    for (size_t i = 0; i < bytes.len; i++) {
-        number = number << 8 | bytes.data[i];
-    }
-    return number;
-}
-
-static struct blob next_string(struct field_reader *r)
-{
-    return next_bytes(r, next_number(r, 4));
+    return cursor_take(r, cursor_take_be(r, 4));
 }
 
 /* sftp-server accepts a name with a final NUL, and ignores that byte. */
-static struct blob next_name(struct field_reader *r)
+static struct blob next_name(struct cursor *r)
 {
     struct blob name = next_string(r);
     name.len -= name.len > 0 && name.data[name.len - 1] == '\0';
@@ -117,16 +92,15 @@ static void put_time(uint64_t seconds, struct buf *out)
 }
 
 /* `used` has the attributes that the server applies in this request. */
-static void read_attributes(struct field_reader *r, uint64_t used, struct sftp_request *rq)
+static void read_attributes(struct cursor *r, uint64_t used, struct sftp_request *rq)
 {
-    struct buf text;
-    const uint64_t given = next_number(r, 4);
-    const uint64_t size = next_number(r, (given & ATTRIBUTE_SIZE) != 0 ? 8 : 0);
-    const uint64_t owner = next_number(r, (given & ATTRIBUTE_OWNER) != 0 ? 8 : 0);
-    const uint64_t mode = next_number(r, (given & ATTRIBUTE_MODE) != 0 ? 4 : 0);
-    const uint64_t times = next_number(r, (given & ATTRIBUTE_TIMES) != 0 ? 8 : 0);
+    const uint64_t given = cursor_take_be(r, 4);
+    const uint64_t size = cursor_take_be(r, (given & ATTRIBUTE_SIZE) != 0 ? 8 : 0);
+    const uint64_t owner = cursor_take_be(r, (given & ATTRIBUTE_OWNER) != 0 ? 8 : 0);
+    const uint64_t mode = cursor_take_be(r, (given & ATTRIBUTE_MODE) != 0 ? 4 : 0);
+    const uint64_t times = cursor_take_be(r, (given & ATTRIBUTE_TIMES) != 0 ? 8 : 0);
     used &= given;
-    buf_init(&text, sizeof rq->attributes);
+    AUTO_BUF(text, sizeof rq->attributes);
     if ((used & ATTRIBUTE_SIZE) != 0) {
         buf_addf(&text, " size %llu", (unsigned long long)size);
     }
@@ -140,13 +114,12 @@ static void read_attributes(struct field_reader *r, uint64_t used, struct sftp_r
         buf_addf(&text, " owner %u group %u", (unsigned)(owner >> 32), (unsigned)owner);
     }
     (void)snprintf(rq->attributes, sizeof rq->attributes, "%s", buf_cstr(&text));
-    buf_fini(&text);
     rq->in_steps = (used & (used - 1)) != 0;
     rq->only_sets_size = used == ATTRIBUTE_SIZE;
     rq->number = size;
 }
 
-static void read_field(struct field_reader *r, char field, struct sftp_request *rq)
+static void read_field(struct cursor *r, char field, struct sftp_request *rq)
 {
     if (field == 'p') {
         rq->names[rq->names_count++] = next_name(r);
@@ -155,9 +128,9 @@ static void read_field(struct field_reader *r, char field, struct sftp_request *
         rq->by_handle = true;
         rq->names[rq->names_count++] = next_string(r);
     } else if (field == 'f') {
-        rq->number = next_number(r, 4);
+        rq->number = cursor_take_be(r, 4);
     } else if (field == 'o') {
-        (void)next_bytes(r, 8);
+        (void)cursor_take(r, 8);
     } else if (field == 'd') {
         rq->number = next_string(r).len;
     } else if (field == 'm') {
@@ -182,9 +155,9 @@ static const struct request_shape *find_shape(uint64_t type, struct blob extensi
 /* sftp-server takes missing fields from the next packet and acts on them, so a short request must never reach it. */
 int sftp_request_decode(struct blob packet, struct sftp_request *ret)
 {
-    struct field_reader r = {.rest = packet};
-    const uint64_t type = next_number(&r, 1);
-    (void)next_bytes(&r, 4); /* the id, or the version */
+    struct cursor r = {.rest = packet};
+    const uint64_t type = cursor_take_be(&r, 1);
+    (void)cursor_take(&r, 4); /* the id, or the version */
     const struct blob extension = type == FXP_EXTENDED ? next_name(&r) : blob_of(NULL, 0);
     const struct request_shape *shape = find_shape(type, extension);
     /* A later server may know further extensions. */
@@ -196,7 +169,7 @@ int sftp_request_decode(struct blob packet, struct sftp_request *ret)
             read_field(&r, *field, &rq);
         }
     }
-    if (r.short_read || (shape == NULL && type != FXP_EXTENDED)) {
+    if (r.failed || (shape == NULL && type != FXP_EXTENDED)) {
         return -ERR_MALFORMED;
     }
     *ret = rq;
