@@ -18,16 +18,15 @@ static uint64_t choose_capabilities(uint64_t bits)
     return capabilities;
 }
 
-static void observe(struct mysql_cursor in, bool bytewise, struct transcript_log *log)
+static void observe(struct cursor in, bool bytewise, struct transcript_log *log)
 {
     transcript_log_init(log, RECORD_TRY);
     struct observer *o = mysql_observer_new(&log->base,
-                                            choose_capabilities(mysql_take_int(&in, 1)));
+                                            choose_capabilities(cursor_take_le(&in, 1)));
     while (in.rest.len > 0) {
-        const uint64_t head = mysql_take_int(&in, 1);
-        for (struct mysql_cursor piece = {.rest = mysql_take(&in, head >> 1)};
-             piece.rest.len > 0;) {
-            const struct blob part = mysql_take(&piece, bytewise ? 1 : piece.rest.len);
+        const uint64_t head = cursor_take_le(&in, 1);
+        for (struct cursor piece = {.rest = cursor_take(&in, head >> 1)}; piece.rest.len > 0;) {
+            const struct blob part = cursor_take(&piece, bytewise ? 1 : piece.rest.len);
             if ((head & 1) != 0) {
                 CHECK(o->from_client(o, part) == part.len);
             } else {
@@ -40,7 +39,7 @@ static void observe(struct mysql_cursor in, bool bytewise, struct transcript_log
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    const struct mysql_cursor in = {.rest = size == 0 ? blob_str("") : blob_of(data, size)};
+    const struct cursor in = {.rest = size == 0 ? blob_str("") : blob_of(data, size)};
     struct transcript_log whole, split;
     observe(in, false, &whole);
     observe(in, true, &split);

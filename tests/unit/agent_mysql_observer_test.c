@@ -49,9 +49,9 @@ static void play(struct transcript_log *log, uint64_t capabilities, struct prng 
 {
     struct observer *o = mysql_observer_new(&log->base, capabilities);
     for (size_t i = 0; i < script.count; i++) {
-        for (struct mysql_cursor c = {.rest = buf_blob(&script.turns[i])}; c.rest.len > 0;) {
+        for (struct cursor c = {.rest = buf_blob(&script.turns[i])}; c.rest.len > 0;) {
             const size_t len = prng == NULL ? piece_max : 1 + (size_t)prng_below(prng, piece_max);
-            const struct blob piece = mysql_take(&c, len < c.rest.len ? len : c.rest.len);
+            const struct blob piece = cursor_take(&c, len < c.rest.len ? len : c.rest.len);
             if (i % 2 == 0) {
                 assert_int_equal(o->from_client(o, piece), piece.len);
             } else {

@@ -81,25 +81,25 @@ static struct blob terminator(bool present)
 }
 
 /* Finds the first packet, which stays in the buffer. Returns false while it is incomplete. A packet that is too long has failed. */
-static bool peek_packet(const struct buf *in, uint8_t *ret_sequence, struct mysql_cursor *ret)
+static bool peek_packet(const struct buf *in, uint8_t *ret_sequence, struct cursor *ret)
 {
     if (in->len < MYSQL_HEADER_BYTES) {
         return false;
     }
-    const size_t len = (size_t)mysql_int(blob_of(in->data, 3));
+    const size_t len = (size_t)little_endian_value(blob_of(in->data, 3));
     const bool too_long = len > LOGIN_PACKET_MAX;
     if (!too_long && in->len < MYSQL_HEADER_BYTES + len) {
         return false;
     }
     *ret_sequence = (uint8_t)(in->data[3] + 1);
-    *ret = (struct mysql_cursor){.rest = blob_of(in->data + MYSQL_HEADER_BYTES, too_long ? 0 : len),
-                                 .failed = too_long};
+    *ret = (struct cursor){.rest = blob_of(in->data + MYSQL_HEADER_BYTES, too_long ? 0 : len),
+                           .failed = too_long};
     return true;
 }
 
 static void drop_packet(struct buf *in)
 {
-    sign_in_drop(in, MYSQL_HEADER_BYTES + (size_t)mysql_int(blob_of(in->data, 3)));
+    sign_in_drop(in, MYSQL_HEADER_BYTES + (size_t)little_endian_value(blob_of(in->data, 3)));
 }
 
 /* --- errors --- */
@@ -145,15 +145,15 @@ static int read_login_error(struct sign_in *s, struct blob error, struct errmsg 
         1203, /* ER_TOO_MANY_USER_CONNECTIONS */
         1226, /* ER_USER_LIMIT_REACHED */
     };
-    struct mysql_cursor c = {.rest = blob_of(error.data + 1, error.len - 1)};
-    const uint64_t code = mysql_take_int(&c, 2);
+    struct cursor c = {.rest = blob_of(error.data + 1, error.len - 1)};
+    const uint64_t code = cursor_take_le(&c, 2);
     char quoted[104];
     for (size_t i = 0; i < ARRAY_SIZE(users_errors); i++) {
         if (code == users_errors[i]) {
             return pass_error(s, error);
         }
     }
-    mysql_take(&c, c.rest.len > 0 && c.rest.data[0] == '#' ? strlen("#28000") : 0);
+    cursor_take(&c, c.rest.len > 0 && c.rest.data[0] == '#' ? strlen("#28000") : 0);
     put_mysql_refusal(s, SIGN_IN_NO_DETAILS);
     return errmsg_set(em, -ERR_SECRET, "the MySQL server rejected the login with error %u: '%s'",
                       (unsigned)code, sign_in_quote(c.rest, quoted));
@@ -183,11 +183,11 @@ static int send_clear_password(struct sign_in *s, struct errmsg *em)
     return 0;
 }
 
-static int switch_plugin(struct sign_in *s, struct mysql_cursor c, struct errmsg *em)
+static int switch_plugin(struct sign_in *s, struct cursor c, struct errmsg *em)
 {
     struct mysql_login *m = s->own;
-    const struct blob plugin = mysql_take_text(&c);
-    const struct blob nonce = mysql_take(&c, sizeof m->nonce);
+    const struct blob plugin = cursor_take_text(&c);
+    const struct blob nonce = cursor_take(&c, sizeof m->nonce);
     uint8_t bytes[PASSWORD_MYSQL_PROOF_MAX];
     char quoted[104], why[256];
     if (blob_equal(plugin, blob_str("mysql_clear_password")) ||
@@ -216,10 +216,10 @@ static int switch_plugin(struct sign_in *s, struct mysql_cursor c, struct errmsg
 static int admit_client(struct sign_in *s, struct blob ok, struct errmsg *em)
 {
     struct mysql_login *m = s->own;
-    struct mysql_cursor c = {.rest = blob_of(ok.data + 1, ok.len - 1)};
+    struct cursor c = {.rest = blob_of(ok.data + 1, ok.len - 1)};
     mysql_take_length(&c);
     mysql_take_length(&c);
-    mysql_take(&c, 4); /* the status and the warnings */
+    cursor_take(&c, 4); /* the status and the warnings */
     if (c.failed) {
         return fail_as_unknown_server(em);
     }
@@ -239,11 +239,11 @@ static int admit_client(struct sign_in *s, struct blob ok, struct errmsg *em)
     return sign_in_next(s, NULL);
 }
 
-static int read_auth_packet(struct sign_in *s, struct mysql_cursor c, struct errmsg *em)
+static int read_auth_packet(struct sign_in *s, struct cursor c, struct errmsg *em)
 {
     const struct mysql_login *m = s->own;
     const struct blob packet = c.rest;
-    const uint64_t first = mysql_take_int(&c, 1);
+    const uint64_t first = cursor_take_le(&c, 1);
     if (c.failed) {
         return fail_as_unknown_server(em);
     }
@@ -270,7 +270,7 @@ static int read_auth_packet(struct sign_in *s, struct mysql_cursor c, struct err
 static int read_verdict(struct sign_in *s, struct errmsg *em)
 {
     struct mysql_login *m = s->own;
-    struct mysql_cursor c;
+    struct cursor c;
     while (s->state == SIGN_IN_CLIENT && peek_packet(&s->from_service, &m->server_sequence, &c)) {
         const int rc = read_auth_packet(s, c, em);
         if (rc != 0) {
@@ -334,7 +334,7 @@ static int choose_tls(struct sign_in *s, struct errmsg *em)
 static int read_switched_reply(struct sign_in *s, struct errmsg *em)
 {
     struct mysql_login *m = s->own;
-    struct mysql_cursor c;
+    struct cursor c;
     (void)em;
     if (!peek_packet(&s->from_client, &m->client_sequence, &c)) {
         return 0;
@@ -359,7 +359,7 @@ static int switch_client(struct sign_in *s)
 }
 
 /* Moves the packet into the login's state, which is wiped with the client's own proof. */
-static struct mysql_login *keep_reply(struct sign_in *s, struct mysql_cursor *c)
+static struct mysql_login *keep_reply(struct sign_in *s, struct cursor *c)
 {
     struct mysql_login *m = xmalloc(sizeof *m + c->rest.len);
     memcpy(m, s->own, sizeof *m);
@@ -372,12 +372,12 @@ static struct mysql_login *keep_reply(struct sign_in *s, struct mysql_cursor *c)
 }
 
 /* A client may name capabilities that it was not offered. The server must not see those. */
-static uint64_t take_capabilities(struct mysql_login *m, struct mysql_cursor *c)
+static uint64_t take_capabilities(struct mysql_login *m, struct cursor *c)
 {
-    uint64_t wanted = mysql_take_int(c, 4);
-    m->limit_and_charset = mysql_take(c, 5);
-    mysql_take(c, 19);
-    const uint64_t extended = mysql_take_int(c, 4);
+    uint64_t wanted = cursor_take_le(c, 4);
+    m->limit_and_charset = cursor_take(c, 5);
+    cursor_take(c, 19);
+    const uint64_t extended = cursor_take_le(c, 4);
     wanted |= (wanted & CLIENT_MYSQL) == 0 ? extended << 32 : 0;
     m->capabilities = wanted & (m->offered | CLIENT_MYSQL) & MYSQL_READABLE_CAPABILITIES;
     return wanted;
@@ -387,7 +387,7 @@ static int read_reply(struct sign_in *s, struct errmsg *em)
 {
     static const char malformed[] = "the client does not use version 4.1 of the MySQL protocol";
     struct mysql_login *m = s->own;
-    struct mysql_cursor c;
+    struct cursor c;
     (void)em;
     if (!peek_packet(&s->from_client, &m->client_sequence, &c)) {
         return 0;
@@ -401,12 +401,12 @@ static int read_reply(struct sign_in *s, struct errmsg *em)
     }
     s->advice = NULL;
     const uint64_t flags = m->capabilities;
-    text_copy(s->wanted_role, sizeof s->wanted_role, mysql_take_text(&c));
+    text_copy(s->wanted_role, sizeof s->wanted_role, cursor_take_text(&c));
     const struct blob proof = (flags & CLIENT_PLUGIN_AUTH_LENENC_DATA) != 0
                                   ? mysql_take_string(&c)
-                                  : mysql_take(&c, mysql_take_int(&c, 1));
-    m->database = (flags & CLIENT_CONNECT_WITH_DB) != 0 ? mysql_take_text(&c) : blob_str("");
-    const struct blob plugin = (flags & CLIENT_PLUGIN_AUTH) != 0 ? mysql_take_text(&c)
+                                  : cursor_take(&c, cursor_take_le(&c, 1));
+    m->database = (flags & CLIENT_CONNECT_WITH_DB) != 0 ? cursor_take_text(&c) : blob_str("");
+    const struct blob plugin = (flags & CLIENT_PLUGIN_AUTH) != 0 ? cursor_take_text(&c)
                                                                  : blob_str("");
     m->attributes = c.rest;
     if ((flags & CLIENT_CONNECT_ATTRS) != 0 && c.rest.len > 0) {
@@ -432,34 +432,34 @@ static int read_reply(struct sign_in *s, struct errmsg *em)
 static void limit_capabilities(struct sign_in *s, struct blob field, unsigned shift)
 {
     uint8_t *at = s->from_service.data + (field.data - s->from_service.data);
-    write_int(at, mysql_int(field) & MYSQL_READABLE_CAPABILITIES >> shift, field.len);
+    write_int(at, little_endian_value(field) & MYSQL_READABLE_CAPABILITIES >> shift, field.len);
 }
 
 static int read_greeting(struct sign_in *s, struct errmsg *em)
 {
     struct mysql_login *m = s->own;
-    struct mysql_cursor c;
+    struct cursor c;
     if (!peek_packet(&s->from_service, &m->server_sequence, &c)) {
         return 0;
     }
     const struct blob greeting = c.rest;
-    const uint64_t version = mysql_take_int(&c, 1);
+    const uint64_t version = cursor_take_le(&c, 1);
     if (version == MYSQL_ERR) {
         return pass_error(s, greeting);
     }
-    mysql_take_text(&c); /* the server's version */
-    mysql_take(&c, 4);   /* the connection id */
-    const struct blob nonce_start = mysql_take(&c, 8);
-    mysql_take(&c, 1);
-    const struct blob low = mysql_take(&c, 2);
-    mysql_take(&c, 3); /* the character set and the status */
-    const struct blob high = mysql_take(&c, 2);
-    const uint64_t nonce_len = mysql_take_int(&c, 1);
-    mysql_take(&c, 6);
-    const struct blob extended = mysql_take(&c, 4);
-    const struct blob nonce_end = mysql_take(&c, nonce_len > 21 ? nonce_len - 8 : 13);
-    m->offered = mysql_int(low) | mysql_int(high) << 16;
-    m->offered |= (m->offered & CLIENT_MYSQL) == 0 ? mysql_int(extended) << 32 : 0;
+    cursor_take_text(&c); /* the server's version */
+    cursor_take(&c, 4);   /* the connection id */
+    const struct blob nonce_start = cursor_take(&c, 8);
+    cursor_take(&c, 1);
+    const struct blob low = cursor_take(&c, 2);
+    cursor_take(&c, 3); /* the character set and the status */
+    const struct blob high = cursor_take(&c, 2);
+    const uint64_t nonce_len = cursor_take_le(&c, 1);
+    cursor_take(&c, 6);
+    const struct blob extended = cursor_take(&c, 4);
+    const struct blob nonce_end = cursor_take(&c, nonce_len > 21 ? nonce_len - 8 : 13);
+    m->offered = little_endian_value(low) | little_endian_value(high) << 16;
+    m->offered |= (m->offered & CLIENT_MYSQL) == 0 ? little_endian_value(extended) << 32 : 0;
     if (c.failed || version != PROTOCOL_VERSION ||
         (m->offered & REQUIRED_CAPABILITIES) != REQUIRED_CAPABILITIES) {
         return fail_as_unknown_server(em);
@@ -472,7 +472,7 @@ static int read_greeting(struct sign_in *s, struct errmsg *em)
 
     /* With another default plugin, the client could ask for a key. The server switches to the account's plugin in any case. */
     const struct blob before_plugin = blob_of(greeting.data, greeting.len - c.rest.len);
-    m->server_uses_sha2 = blob_equal(mysql_take_text(&c), blob_str(CACHING_SHA2_PASSWORD));
+    m->server_uses_sha2 = blob_equal(cursor_take_text(&c), blob_str(CACHING_SHA2_PASSWORD));
     const struct blob parts[] = {before_plugin, plugin_field(m)};
     put_packet(&s->to_client, &m->client_sequence, parts, ARRAY_SIZE(parts));
     drop_packet(&s->from_service);

@@ -26,22 +26,22 @@ void mysql_refuse(struct mysql_observer *o, const char *why)
     o->base.refusal = why;
 }
 
-static struct packet_piece take_piece(struct mysql_packets *p, struct mysql_cursor *in)
+static struct packet_piece take_piece(struct mysql_packets *p, struct cursor *in)
 {
     struct packet_piece piece = {.in_order = true};
     while (p->header_len < MYSQL_HEADER_BYTES) {
         if (in->rest.len == 0) {
             return piece;
         }
-        p->header[p->header_len++] = *mysql_take(in, 1).data;
+        p->header[p->header_len++] = *cursor_take(in, 1).data;
         if (p->header_len == MYSQL_HEADER_BYTES) {
-            p->missing = (size_t)mysql_int(blob_of(p->header, 3));
+            p->missing = (size_t)little_endian_value(blob_of(p->header, 3));
             p->continues = p->missing == MYSQL_PAYLOAD_MAX;
             piece.in_order = p->header[3] == p->sequence;
             p->sequence = (uint8_t)(p->header[3] + 1);
         }
     }
-    piece.payload = mysql_take(in, in->rest.len < p->missing ? in->rest.len : p->missing);
+    piece.payload = cursor_take(in, in->rest.len < p->missing ? in->rest.len : p->missing);
     p->missing -= piece.payload.len;
     if (p->missing == 0) {
         p->header_len = 0;
@@ -91,7 +91,7 @@ static void read_command(struct mysql_observer *o, struct packet_piece piece)
 static size_t on_mysql_client(struct observer *base, struct blob bytes)
 {
     struct mysql_observer *o = container_of(base, struct mysql_observer, base);
-    for (struct mysql_cursor in = {.rest = bytes}; in.rest.len > 0 && !o->stopped;) {
+    for (struct cursor in = {.rest = bytes}; in.rest.len > 0 && !o->stopped;) {
         const struct packet_piece piece = take_piece(&o->client, &in);
         if (!piece.in_order) {
             mysql_lose_framing(o);
@@ -107,7 +107,7 @@ static size_t on_mysql_client(struct observer *base, struct blob bytes)
 static void on_mysql_server(struct observer *base, struct blob bytes)
 {
     struct mysql_observer *o = container_of(base, struct mysql_observer, base);
-    for (struct mysql_cursor in = {.rest = bytes}; in.rest.len > 0 && !o->stopped;) {
+    for (struct cursor in = {.rest = bytes}; in.rest.len > 0 && !o->stopped;) {
         const struct packet_piece piece = take_piece(&o->server, &in);
         mysql_answer_add(o, piece.payload);
         if (piece.ends_message) {

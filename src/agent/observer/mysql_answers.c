@@ -78,13 +78,13 @@ struct result_status {
 };
 
 /* The changes may be cut off at MYSQL_ANSWER_HEAD_BYTES. */
-static void read_session_changes(struct mysql_cursor c, struct result_status *status)
+static void read_session_changes(struct cursor c, struct result_status *status)
 {
     mysql_take_string(&c); /* a message for the user */
     mysql_take_length(&c);
     while (c.rest.len > 0) {
-        const uint64_t type = mysql_take_int(&c, 1);
-        struct mysql_cursor change = {.rest = mysql_take_string(&c)};
+        const uint64_t type = cursor_take_le(&c, 1);
+        struct cursor change = {.rest = mysql_take_string(&c)};
         if (type == SESSION_TRACK_SCHEMA && !c.failed) {
             status->changes_database = true;
             status->database = mysql_take_string(&change);
@@ -93,18 +93,17 @@ static void read_session_changes(struct mysql_cursor c, struct result_status *st
 }
 
 /* Reads an OK or EOF message after its first byte. */
-static struct result_status read_status(struct mysql_observer *o, uint8_t first,
-                                        struct mysql_cursor c)
+static struct result_status read_status(struct mysql_observer *o, uint8_t first, struct cursor c)
 {
     struct result_status status = {.flags = 0};
     if (first == MYSQL_EOF && !negotiated(o, CLIENT_DEPRECATE_EOF)) {
-        mysql_take(&c, 2); /* warnings */
-        status.flags = mysql_take_int(&c, 2);
+        cursor_take(&c, 2); /* warnings */
+        status.flags = cursor_take_le(&c, 2);
     } else {
         status.affected_rows = mysql_take_length(&c);
         mysql_take_length(&c); /* the last insert id */
-        status.flags = mysql_take_int(&c, 2);
-        mysql_take(&c, 2); /* warnings */
+        status.flags = cursor_take_le(&c, 2);
+        cursor_take(&c, 2); /* warnings */
         if (negotiated(o, CLIENT_SESSION_TRACK) &&
             (status.flags & SERVER_SESSION_STATE_CHANGED) != 0) {
             read_session_changes(c, &status);
@@ -159,11 +158,11 @@ static void read_metadata_end(struct mysql_observer *o, struct result_status sta
     }
 }
 
-static void read_error(struct mysql_observer *o, struct mysql_cursor c)
+static void read_error(struct mysql_observer *o, struct cursor c)
 {
     const enum mysql_answer answer = expected_answer(&o->answers);
-    mysql_take(&c, 2); /* the vendor's code */
-    const bool has_state = mysql_take_int(&c, 1) == '#' && c.rest.len >= SQLSTATE_BYTES;
+    cursor_take(&c, 2); /* the vendor's code */
+    const bool has_state = cursor_take_le(&c, 1) == '#' && c.rest.len >= SQLSTATE_BYTES;
     if (answer == ANSWER_PREPARED && o->answers.stage != STAGE_FIRST) {
         mysql_lose_framing(o);
         return;
@@ -172,7 +171,7 @@ static void read_error(struct mysql_observer *o, struct mysql_cursor c)
         mysql_statements_reject(&o->statements);
     }
     transcript_add(o->transcript, EVENT_ERROR,
-                   has_state ? mysql_take(&c, SQLSTATE_BYTES) : blob_str("HY000"), blob_str(""));
+                   has_state ? cursor_take(&c, SQLSTATE_BYTES) : blob_str("HY000"), blob_str(""));
     end_answer(o);
 }
 
@@ -191,20 +190,20 @@ static void skip_definitions(struct mysql_observer *o, uint64_t count)
     }
 }
 
-static void read_prepared(struct mysql_observer *o, struct mysql_cursor c)
+static void read_prepared(struct mysql_observer *o, struct cursor c)
 {
-    const uint64_t first = mysql_take_int(&c, 1);
-    const uint64_t id = mysql_take_int(&c, 4);
-    const uint64_t columns = mysql_take_int(&c, 2);
-    const uint64_t parameters = mysql_take_int(&c, 2);
+    const uint64_t first = cursor_take_le(&c, 1);
+    const uint64_t id = cursor_take_le(&c, 4);
+    const uint64_t columns = cursor_take_le(&c, 2);
+    const uint64_t parameters = cursor_take_le(&c, 2);
     char name[16];
     if (c.failed || first != MYSQL_OK) {
         mysql_lose_framing(o);
         return;
     }
-    mysql_take(&c, 3); /* a filler and the warnings */
+    cursor_take(&c, 3); /* a filler and the warnings */
     const bool has_metadata = !negotiated(o, CLIENT_OPTIONAL_RESULTSET_METADATA) ||
-                              c.rest.len == 0 || mysql_take_int(&c, 1) != 0;
+                              c.rest.len == 0 || cursor_take_le(&c, 1) != 0;
     const uint64_t eofs = negotiated(o, CLIENT_DEPRECATE_EOF)
                               ? 0
                               : (uint64_t)(columns > 0) + (uint64_t)(parameters > 0);
@@ -214,12 +213,12 @@ static void read_prepared(struct mysql_observer *o, struct mysql_cursor c)
     skip_definitions(o, (has_metadata ? columns + parameters : 0) + eofs);
 }
 
-static void read_column_count(struct mysql_observer *o, struct mysql_cursor c)
+static void read_column_count(struct mysql_observer *o, struct cursor c)
 {
     const uint64_t columns = mysql_take_length(&c);
     const bool is_optional = negotiated(o, CLIENT_OPTIONAL_RESULTSET_METADATA |
                                                MARIADB_CLIENT_CACHE_METADATA);
-    const bool has_metadata = !is_optional || c.rest.len == 0 || mysql_take_int(&c, 1) != 0;
+    const bool has_metadata = !is_optional || c.rest.len == 0 || cursor_take_le(&c, 1) != 0;
     if (c.failed || c.rest.len > 0) {
         mysql_lose_framing(o);
     } else {
@@ -244,14 +243,14 @@ static void begin_upload(struct mysql_observer *o)
 static void read_result(struct mysql_observer *o, struct blob head, size_t len)
 {
     struct mysql_answers *a = &o->answers;
-    const struct mysql_cursor body = {.rest = blob_of(head.data + 1, head.len - 1)};
+    const struct cursor body = {.rest = blob_of(head.data + 1, head.len - 1)};
     const uint8_t first = head.data[0];
     /* A row can begin with the same byte, but only if its first value fills a packet. */
     const bool is_eof = first == MYSQL_EOF && len < MYSQL_PAYLOAD_MAX;
     switch (a->stage) {
         case STAGE_FIRST:
             if (expected_answer(a) == ANSWER_PREPARED) {
-                read_prepared(o, (struct mysql_cursor){.rest = head});
+                read_prepared(o, (struct cursor){.rest = head});
             } else if (expected_answer(a) == ANSWER_ROWS) {
                 a->stage = STAGE_ROWS;
                 read_result(o, head, len);
@@ -260,7 +259,7 @@ static void read_result(struct mysql_observer *o, struct blob head, size_t len)
             } else if (first == MYSQL_FILE_REQUEST) {
                 begin_upload(o);
             } else {
-                read_column_count(o, (struct mysql_cursor){.rest = head});
+                read_column_count(o, (struct cursor){.rest = head});
             }
             break;
         case STAGE_DEFINITIONS:
@@ -302,8 +301,8 @@ void mysql_answer_end(struct mysql_observer *o)
     const enum mysql_answer answer = expected_answer(a);
     a->len = 0;
     /* A server also sends an error without a command, before it closes the connection. */
-    if (is_error &&
-        (answer == ANSWER_NONE || mysql_int(blob_of(head.data + 1, 2)) == PROGRESS_REPORT)) {
+    if (is_error && (answer == ANSWER_NONE ||
+                     little_endian_value(blob_of(head.data + 1, 2)) == PROGRESS_REPORT)) {
         return;
     }
     if (len == 0 || answer == ANSWER_NONE || o->upload != UPLOAD_NONE) {
@@ -311,7 +310,7 @@ void mysql_answer_end(struct mysql_observer *o)
     } else if (answer == ANSWER_IGNORED) {
         end_answer(o);
     } else if (is_error) {
-        read_error(o, (struct mysql_cursor){.rest = blob_of(head.data + 1, head.len - 1)});
+        read_error(o, (struct cursor){.rest = blob_of(head.data + 1, head.len - 1)});
     } else {
         read_result(o, head, len);
     }

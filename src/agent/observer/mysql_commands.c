@@ -17,23 +17,23 @@ struct mysql_command_kind {
     void (*end)(struct mysql_observer *o);
 };
 
-static struct mysql_cursor read_head(const struct mysql_observer *o)
+static struct cursor read_head(const struct mysql_observer *o)
 {
-    return (struct mysql_cursor){.rest = blob_of(o->command.head.data, o->command.head.len)};
+    return (struct cursor){.rest = blob_of(o->command.head.data, o->command.head.len)};
 }
 
 static uint32_t statement_in_head(const struct mysql_observer *o)
 {
-    struct mysql_cursor c = read_head(o);
-    return (uint32_t)mysql_take_int(&c, STATEMENT_ID_BYTES);
+    struct cursor c = read_head(o);
+    return (uint32_t)cursor_take_le(&c, STATEMENT_ID_BYTES);
 }
 
 /* --- SQL text --- */
 
-static void skip_any_of(struct mysql_cursor *c, const char *set)
+static void skip_any_of(struct cursor *c, const char *set)
 {
     while (c->rest.len > 0 && c->rest.data[0] != '\0' && strchr(set, c->rest.data[0]) != NULL) {
-        mysql_take(c, 1);
+        cursor_take(c, 1);
     }
 }
 
@@ -41,21 +41,21 @@ static void skip_any_of(struct mysql_cursor *c, const char *set)
 static struct blob database_of_use(const struct mysql_observer *o)
 {
     static const char spaces[] = " \t\r\n";
-    struct mysql_cursor c = read_head(o);
+    struct cursor c = read_head(o);
     skip_any_of(&c, spaces);
-    const struct blob word = mysql_take(&c, strlen("use"));
+    const struct blob word = cursor_take(&c, strlen("use"));
     if (c.failed || o->command.head.cut || strncasecmp((const char *)word.data, "use", 3) != 0) {
         return blob_str("");
     }
     skip_any_of(&c, spaces);
     const bool quoted = c.rest.len > 0 && c.rest.data[0] == '`';
-    mysql_take(&c, quoted);
+    cursor_take(&c, quoted);
     size_t len = 0;
     while (len < c.rest.len && strchr(quoted ? "`" : " \t\r\n;`\"#/-", c.rest.data[len]) == NULL) {
         len++;
     }
-    const struct blob name = mysql_take(&c, len);
-    mysql_take(&c, quoted);
+    const struct blob name = cursor_take(&c, len);
+    cursor_take(&c, quoted);
     skip_any_of(&c, " \t\r\n;");
     return c.failed || c.rest.len > 0 ? blob_str("") : name;
 }
@@ -152,18 +152,18 @@ static void end_execute(struct mysql_observer *o)
 
 static void add_long_data(struct mysql_observer *o, struct blob bytes)
 {
-    struct mysql_cursor c = {.rest = bytes};
+    struct cursor c = {.rest = bytes};
     const size_t missing = LONG_DATA_HEADER_BYTES - o->command.head.len;
-    mysql_value_add(&o->command.head, mysql_take(&c, bytes.len < missing ? bytes.len : missing));
+    mysql_value_add(&o->command.head, cursor_take(&c, bytes.len < missing ? bytes.len : missing));
     mysql_value_add(&o->command.long_value, c.rest);
 }
 
 /* This command and COM_STMT_CLOSE have no answer unless they are too short. That error would be taken for the next command's. */
 static void end_long_data(struct mysql_observer *o)
 {
-    struct mysql_cursor c = read_head(o);
-    const uint32_t id = (uint32_t)mysql_take_int(&c, STATEMENT_ID_BYTES);
-    const size_t index = (size_t)mysql_take_int(&c, 2);
+    struct cursor c = read_head(o);
+    const uint32_t id = (uint32_t)cursor_take_le(&c, STATEMENT_ID_BYTES);
+    const size_t index = (size_t)cursor_take_le(&c, 2);
     if (c.failed) {
         mysql_lose_framing(o);
     } else if (!mysql_statements_add_long_value(&o->statements, id, index,
@@ -191,18 +191,16 @@ static void end_reset(struct mysql_observer *o)
 static void put_named_command(struct mysql_observer *o)
 {
     const struct mysql_command_kind *kind = o->command.kind;
-    struct mysql_cursor c = read_head(o);
-    struct buf text;
-    buf_init(&text, EVENT_TEXT_MAX);
+    struct cursor c = read_head(o);
+    AUTO_BUF(text, EVENT_TEXT_MAX);
     buf_add_str(&text, kind->name);
     if (kind->number_bytes > 0) {
-        buf_addf(&text, " %" PRIu64, mysql_take_int(&c, kind->number_bytes));
+        buf_addf(&text, " %" PRIu64, cursor_take_le(&c, kind->number_bytes));
     } else if (c.rest.len > 0 && c.rest.data[0] != '\0') {
-        const struct blob argument = mysql_take_text(&c);
+        const struct blob argument = cursor_take_text(&c);
         buf_addf(&text, " %.*s", (int)argument.len, (const char *)argument.data);
     }
     transcript_add(o->transcript, EVENT_QUERY, blob_str(""), buf_blob(&text));
-    buf_fini(&text);
 }
 
 static void end_reset_connection(struct mysql_observer *o)

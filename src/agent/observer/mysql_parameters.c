@@ -47,7 +47,7 @@ void mysql_parameters_put_bytes(struct mysql_observer *o, const struct mysql_val
 
 static void format_integer(struct blob bytes, bool is_unsigned, struct buf *out)
 {
-    const uint64_t value = mysql_int(bytes), sign = UINT64_C(1) << (8 * bytes.len - 1);
+    const uint64_t value = little_endian_value(bytes), sign = UINT64_C(1) << (8 * bytes.len - 1);
     const bool negative = !is_unsigned && (value & sign) != 0;
     buf_addf(out, "%s%" PRIu64, negative ? "-" : "", negative ? sign - (value - sign) : value);
 }
@@ -58,11 +58,11 @@ static void format_float(struct blob bytes, struct buf *out)
     const union {
         uint32_t bits;
         float value;
-    } narrow = {.bits = (uint32_t)mysql_int(bytes)};
+    } narrow = {.bits = (uint32_t)little_endian_value(bytes)};
     const union {
         uint64_t bits;
         double value;
-    } wide = {.bits = mysql_int(bytes)};
+    } wide = {.bits = little_endian_value(bytes)};
     const bool is_wide = bytes.len == sizeof wide;
     const double value = is_wide ? wide.value : (double)narrow.value;
     buf_addf(out, "%.*g", is_wide ? 15 : 6, value);
@@ -75,25 +75,25 @@ static void format_float(struct blob bytes, struct buf *out)
 /* A client omits the fields at the end that are zero, and the cursor reads them as zero. */
 static void format_temporal(struct blob bytes, bool has_date, struct buf *out)
 {
-    struct mysql_cursor c = {.rest = bytes};
+    struct cursor c = {.rest = bytes};
     uint64_t hours = 0;
     if (has_date) {
-        buf_addf(out, "%04" PRIu64, mysql_take_int(&c, 2));
-        buf_addf(out, "-%02" PRIu64, mysql_take_int(&c, 1));
-        buf_addf(out, "-%02" PRIu64, mysql_take_int(&c, 1));
+        buf_addf(out, "%04" PRIu64, cursor_take_le(&c, 2));
+        buf_addf(out, "-%02" PRIu64, cursor_take_le(&c, 1));
+        buf_addf(out, "-%02" PRIu64, cursor_take_le(&c, 1));
         if (c.rest.len == 0) {
             return;
         }
         buf_add_str(out, " ");
     } else {
-        buf_add_str(out, mysql_take_int(&c, 1) != 0 ? "-" : "");
-        hours = 24 * mysql_take_int(&c, 4);
+        buf_add_str(out, cursor_take_le(&c, 1) != 0 ? "-" : "");
+        hours = 24 * cursor_take_le(&c, 4);
     }
-    buf_addf(out, "%02" PRIu64, hours + mysql_take_int(&c, 1));
-    buf_addf(out, ":%02" PRIu64, mysql_take_int(&c, 1));
-    buf_addf(out, ":%02" PRIu64, mysql_take_int(&c, 1));
+    buf_addf(out, "%02" PRIu64, hours + cursor_take_le(&c, 1));
+    buf_addf(out, ":%02" PRIu64, cursor_take_le(&c, 1));
+    buf_addf(out, ":%02" PRIu64, cursor_take_le(&c, 1));
     if (c.rest.len > 0) {
-        buf_addf(out, ".%06" PRIu64, mysql_take_int(&c, 4));
+        buf_addf(out, ".%06" PRIu64, cursor_take_le(&c, 4));
     }
 }
 
@@ -105,12 +105,11 @@ static void put_string(struct mysql_observer *o, const struct mysql_value *v, bo
 static void put_value(struct mysql_observer *o, const uint8_t type[2], struct blob bytes)
 {
     const enum encoding encoding = field_types[type[0]].encoding;
-    struct buf text;
     if (encoding == AS_TEXT || encoding == AS_BLOB) {
         put_string(o, &o->parameters.field, encoding == AS_BLOB);
         return;
     }
-    buf_init(&text, EVENT_PARAMETER_MAX);
+    AUTO_BUF(text, EVENT_PARAMETER_MAX);
     if (encoding == AS_INTEGER) {
         format_integer(bytes, (type[1] & TYPE_IS_UNSIGNED) != 0, &text);
     } else if (encoding == AS_FLOAT) {
@@ -119,7 +118,6 @@ static void put_value(struct mysql_observer *o, const uint8_t type[2], struct bl
         format_temporal(bytes, encoding == AS_DATE, &text);
     }
     transcript_add(o->transcript, EVENT_PARAMETER, blob_str("text"), buf_blob(&text));
-    buf_fini(&text);
 }
 
 /* --- fields --- */
@@ -167,7 +165,7 @@ static void on_value(struct mysql_observer *o, struct blob field)
 
 static void on_value_length(struct mysql_observer *o, struct blob field)
 {
-    expect_field(&o->parameters, mysql_int(field), on_value);
+    expect_field(&o->parameters, little_endian_value(field), on_value);
 }
 
 static void expect_value(struct mysql_parameters *p)
@@ -249,7 +247,7 @@ static void next_type(struct mysql_observer *o, struct blob name)
 
 static void on_name_length(struct mysql_observer *o, struct blob field)
 {
-    expect_field(&o->parameters, mysql_int(field), next_type);
+    expect_field(&o->parameters, little_endian_value(field), next_type);
 }
 
 static void on_type(struct mysql_observer *o, struct blob field)
@@ -299,7 +297,7 @@ static void begin_null_bitmap(struct mysql_parameters *p, uint64_t count)
 
 static void on_execute_count(struct mysql_observer *o, struct blob field)
 {
-    begin_null_bitmap(&o->parameters, mysql_int(field));
+    begin_null_bitmap(&o->parameters, little_endian_value(field));
 }
 
 static void on_execute_flags(struct mysql_observer *o, struct blob field)
@@ -328,7 +326,7 @@ static void on_bulk_flags(struct mysql_observer *o, struct blob field)
 static void on_statement_id(struct mysql_observer *o, struct blob field)
 {
     struct mysql_parameters *p = &o->parameters;
-    p->statement = (uint32_t)mysql_int(field);
+    p->statement = (uint32_t)little_endian_value(field);
     p->bindings = mysql_statements_use(&o->statements, p->statement);
     if (p->layout == LAYOUT_BULK) {
         expect_field(p, 2, on_bulk_flags);
@@ -348,7 +346,7 @@ static void on_attribute_sets(struct mysql_observer *o, struct blob field)
 
 static void on_attribute_count(struct mysql_observer *o, struct blob field)
 {
-    const uint64_t count = mysql_int(field);
+    const uint64_t count = little_endian_value(field);
     o->parameters.count = count > UINT16_MAX ? MYSQL_COUNT_UNKNOWN : (size_t)count;
     expect_field(&o->parameters, 1, on_attribute_sets);
 }
@@ -370,10 +368,10 @@ void mysql_parameters_begin(struct mysql_observer *o, enum mysql_layout layout)
 struct blob mysql_parameters_add(struct mysql_observer *o, struct blob bytes)
 {
     struct mysql_parameters *p = &o->parameters;
-    struct mysql_cursor in = {.rest = bytes};
+    struct cursor in = {.rest = bytes};
     while (p->on_field != NULL) {
-        const struct blob piece = mysql_take(&in,
-                                             in.rest.len < p->missing ? in.rest.len : p->missing);
+        const struct blob piece = cursor_take(&in,
+                                              in.rest.len < p->missing ? in.rest.len : p->missing);
         const mysql_field_fn on_field = p->on_field;
         mysql_value_add(&p->field, piece);
         p->missing -= piece.len;

@@ -5,7 +5,7 @@
 #ifndef RAP_AGENT_OBSERVER_MYSQL_PROTOCOL_H
 #define RAP_AGENT_OBSERVER_MYSQL_PROTOCOL_H
 
-#include "base/base.h"
+#include "base/cursor.h"
 
 #define MYSQL_HEADER_BYTES 4
 #define MYSQL_PAYLOAD_MAX 0xffffffu
@@ -50,21 +50,9 @@
 #define SERVER_PS_OUT_PARAMS 0x1000
 #define SERVER_SESSION_STATE_CHANGED 0x4000
 
-/* Reads the fields of a message. After a field that is missing or invalid, `failed` is set and all fields are empty. */
-struct mysql_cursor {
-    struct blob rest;
-    bool failed;
-};
-struct blob mysql_take(struct mysql_cursor *c, uint64_t len);
-uint64_t mysql_take_int(struct mysql_cursor *c, size_t len);
 /* A length-encoded integer, and a string that begins with one. */
-uint64_t mysql_take_length(struct mysql_cursor *c);
-struct blob mysql_take_string(struct mysql_cursor *c);
-/* A string that ends with a NUL or with the message. */
-struct blob mysql_take_text(struct mysql_cursor *c);
-
-/* The integer in up to eight bytes. */
-uint64_t mysql_int(struct blob bytes);
+uint64_t mysql_take_length(struct cursor *c);
+struct blob mysql_take_string(struct cursor *c);
 /* How many bytes follow the first byte of a length-encoded integer. -1: no integer begins with this byte. */
 int mysql_length_bytes(uint8_t first);
 
