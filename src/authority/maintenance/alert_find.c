@@ -17,8 +17,8 @@
 #define MIRROR_BEHIND_MS 60000
 #define MIRROR_BEGINS_MS 30000 /* a new leader has to find it first */
 
-static struct finding *add(struct findings *f, const char *kind, const char *subject_id,
-                           const char *name, const char *severity)
+struct finding *findings_add(struct findings *f, const char *kind, const char *subject_id,
+                             const char *name, const char *severity)
 {
     static struct finding spare; /* beyond the limit nothing is said */
     struct finding *ret = f->count < FINDINGS_MAX ? &f->all[f->count++] : &spare;
@@ -54,8 +54,8 @@ static void find_authorities(struct authority *a, struct findings *f)
         uuid_format(node_id, id);
         (void)snprintf(name, sizeof name, "%s", id);
         (void)fsm_node_name(state_db(a), id, name);
-        struct finding *one = add(f, "authority_silent", id, name,
-                                  m->contact == CORE_CONTACT_UNKNOWN ? NULL : "bad");
+        struct finding *one = findings_add(f, "authority_silent", id, name,
+                                           m->contact == CORE_CONTACT_UNKNOWN ? NULL : "bad");
         one->hold_ms = 5000;
         say(one->title, "Authority %s is offline", name);
         say(one->detail, "%u of %u authorities are reachable. A quorum requires %u.", s.seen,
@@ -82,7 +82,7 @@ static void find_nodes(struct authority *a, struct findings *f, const char *heal
         return;
     }
     if (count > FINDINGS_NAMED_MAX) {
-        struct finding *all = add(f, kind, "", "", silent ? "bad" : "warn");
+        struct finding *all = findings_add(f, kind, "", "", silent ? "bad" : "warn");
         say(all->title, "%lld nodes are %s", (long long)count, is);
         say(all->detail, "Check whether these nodes share a network or a relay.");
         say(all->next, "rap node list --health %s", health);
@@ -91,7 +91,8 @@ static void find_nodes(struct authority *a, struct findings *f, const char *heal
     struct db_stmt *st = nodes_unwell(state_db(a), health);
     while (db_step(st) == 1) {
         const char *name = db_col_text(st, "name");
-        struct finding *one = add(f, kind, db_col_text(st, "id"), name, silent ? "bad" : "warn");
+        struct finding *one = findings_add(f, kind, db_col_text(st, "id"), name,
+                                           silent ? "bad" : "warn");
         say(one->title, "Node %s is %s", name, is);
         if (db_col_int(st, "more") > 0 && silent) {
             say(one->detail, "%s and %lld more are unreachable through this node.",
@@ -295,7 +296,7 @@ static struct finding *add_trouble(const struct hearing *h, struct findings *f,
         (void)snprintf(name, sizeof name, "%s", id);
         (void)fsm_node_name(state_db(h->a), id, name);
     }
-    struct finding *ret = add(f, t->kind, id, name, "warn");
+    struct finding *ret = findings_add(f, t->kind, id, name, "warn");
     ret->hold_ms = t->hold_ms + (t->twice ? health_interval_ms(h->a) : 0);
     say(ret->next, "%s", t->next);
     return ret;
@@ -321,7 +322,8 @@ static void find_by_heartbeats(const struct hearing *h, struct findings *f, cons
         say(all->detail, "The affected nodes include %s.", name);
     } else if (count + awaited > FINDINGS_NAMED_MAX &&
                alert_is_open_for_many(state_db(h->a), t->kind)) {
-        (void)add(f, t->kind, "", "", NULL); /* a new leader has not heard all of them yet */
+        (void)findings_add(f, t->kind, "", "",
+                           NULL); /* a new leader has not heard all of them yet */
     } else {
         for (const struct live_node *n = first; n != NULL; n = n->hh.next) {
             if (n->heard && t->has(h, n)) {
@@ -337,7 +339,7 @@ static void find_certificates(struct authority *a, struct findings *f)
 {
     const int64_t of_nodes = trust_alarms_of_nodes(state_db(a));
     if (of_nodes > FINDINGS_NAMED_MAX) {
-        struct finding *all = add(f, "certificate", "", "", "bad");
+        struct finding *all = findings_add(f, "certificate", "", "", "bad");
         say(all->title, "The certificates of %lld nodes are expiring", (long long)of_nodes);
         say(all->detail, "Automatic certificate renewal failed on these nodes.");
         say(all->next, "rap trust show");
@@ -349,9 +351,9 @@ static void find_certificates(struct authority *a, struct findings *f)
         const char *severity = db_col_text(st, "severity");
         const bool over = strcmp(severity, "expired") == 0;
         /* An authority has a CA, and as a node a certificate. */
-        struct finding *one = add(f, strcmp(of, "node") == 0 ? "certificate" : "ca",
-                                  db_col_text(st, "subject_id"), name,
-                                  strcmp(severity, "warning") == 0 ? "warn" : "bad");
+        struct finding *one = findings_add(f, strcmp(of, "node") == 0 ? "certificate" : "ca",
+                                           db_col_text(st, "subject_id"), name,
+                                           strcmp(severity, "warning") == 0 ? "warn" : "bad");
         clock_format(db_col_int(st, "not_after"), when);
         if (strcmp(of, "root") == 0) {
             say(one->title, "The root CA certificate %s", over ? "has expired" : "expires soon");
@@ -378,7 +380,7 @@ static void find_waiting(struct authority *a, struct findings *f)
 {
     const int64_t count = requests_pending_count(state_db(a));
     if (count > FINDINGS_NAMED_MAX) {
-        struct finding *all = add(f, "host_waits", "", "", "warn");
+        struct finding *all = findings_add(f, "host_waits", "", "", "warn");
         all->hold_ms = 5000;
         say(all->title, "%lld hosts are waiting to join", (long long)count);
         say(all->detail, "Verify their fingerprints, then approve or reject the join requests.");
@@ -388,7 +390,7 @@ static void find_waiting(struct authority *a, struct findings *f)
     struct db_stmt *st = requests_pending(state_db(a));
     while (db_step(st) == 1) {
         const char *name = db_col_text(st, "node_name"), *from = db_col_text(st, "source_address");
-        struct finding *one = add(f, "host_waits", db_col_text(st, "id"), name, "warn");
+        struct finding *one = findings_add(f, "host_waits", db_col_text(st, "id"), name, "warn");
         one->hold_ms = 5000; /* a token may admit it at once */
         say(one->title, "Host %s is waiting to join", name);
         say(one->detail,
@@ -406,8 +408,8 @@ static void find_recorded_sessions(struct authority *a, struct findings *f)
     if (count < (int64_t)RECORDED_SESSIONS_MAX / 10 * 9) {
         return;
     }
-    struct finding *one = add(f, "recording_sessions", "", "",
-                              count > RECORDED_SESSIONS_MAX ? "bad" : "warn");
+    struct finding *one = findings_add(f, "recording_sessions", "", "",
+                                       count > RECORDED_SESSIONS_MAX ? "bad" : "warn");
     say(one->title, "The cluster is near its limit of recorded sessions");
     say(one->detail,
         "%lld of %d sessions are recorded. At the limit, sessions that require recording are "
@@ -420,8 +422,8 @@ static void find_faults(struct authority *a, struct findings *f)
 {
     struct db_stmt *st = faults_open(state_db(a));
     while (db_step(st) == 1) {
-        struct finding *one = add(f, "fault", db_col_text(st, "id"), db_col_text(st, "kind"),
-                                  "warn");
+        struct finding *one = findings_add(f, "fault", db_col_text(st, "id"),
+                                           db_col_text(st, "kind"), "warn");
         say(one->title, "An injected fault is active: %s", db_col_text(st, "kind"));
         say(one->detail,
             "An administrator injected this fault for testing. The fault expires automatically.");
@@ -440,7 +442,7 @@ static void find_rollouts(struct authority *a, struct findings *f)
         const char *workload = db_col_text(st, "workload");
         const char *failure = db_col_text(st, "failure");
         const bool release = workload[0] == '\0';
-        struct finding *one = add(f, "rollout", db_col_text(st, "id"), workload, "warn");
+        struct finding *one = findings_add(f, "rollout", db_col_text(st, "id"), workload, "warn");
         say(one->title, "The rollout of %s is halted", release ? "a release" : workload);
         say(one->detail,
             "No more nodes are updated until an administrator resumes the rollout or "
@@ -466,7 +468,7 @@ static void find_mirror(struct authority *a, struct findings *f)
     if (!stops && m.position_known && m.lag_ms < MIRROR_BEHIND_MS) {
         return;
     }
-    struct finding *one = add(f, "mirror", "", "", begins ? NULL : stops ? "bad" : "warn");
+    struct finding *one = findings_add(f, "mirror", "", "", begins ? NULL : stops ? "bad" : "warn");
     say(one->title, m.alarmed ? "The PostgreSQL mirror differs from the cluster state"
                               : "The PostgreSQL mirror is behind");
     say(one->detail, m.required && !m.available

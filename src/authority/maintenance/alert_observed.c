@@ -52,9 +52,8 @@ static void describe_gap(const struct role_coverage *c, const struct tally *t, s
 
 static void find_role_gaps(struct authority *a, const struct observation *o, struct findings *f)
 {
-    struct buf observed;
     struct mp_writer w;
-    buf_init(&observed, RPC_FRAME_MAX);
+    AUTO_BUF(observed, RPC_FRAME_MAX);
     mp_writer_init(&w, &observed);
     observation_put_cluster(o, &w);
     for (const struct tally *t = o->roles; t < o->roles + ROLE_KINDS_COUNT; t++) {
@@ -67,7 +66,6 @@ static void find_role_gaps(struct authority *a, const struct observation *o, str
             }
         }
     }
-    buf_fini(&observed);
 }
 
 /* --- workloads and health checks --- */
@@ -203,7 +201,7 @@ static void find_degraded_gateways(const struct observation *o, struct findings 
 
 static void find_full_gateways(struct authority *a, struct findings *f)
 {
-    if (fsm_level(a->fsm) < LEVEL_30) {
+    if (fsm_level(a->fsm) < LEVEL_WIREGUARD) {
         return;
     }
     struct db_stmt *st = wireguard_full_gateways(state_db(a), FINDINGS_NAMED_MAX);
@@ -272,8 +270,8 @@ static void find_access_requests(struct authority *a, struct findings *f)
     db_done(st);
     if (others > FINDINGS_NAMED_MAX || routed > ROUTED_REQUESTS_MAX) {
         add_summary(f, "access_request", others, "access requests are waiting for approval",
-                    fsm_level(a->fsm) >= LEVEL_30 ? "rap access list --status pending"
-                                                  : "rap lease list",
+                    fsm_level(a->fsm) >= LEVEL_ACCESS_REQUESTS ? "rap access list --status pending"
+                                                               : "rap lease list",
                     BRIEF_HOLD_MS);
         return;
     }

@@ -9,12 +9,7 @@
 static struct finding *add_finding(struct findings *f, const struct peering *p, const char *kind,
                                    bool critical)
 {
-    static struct finding spare; /* for findings beyond the limit */
-    struct finding *ret = f->count < FINDINGS_MAX ? &f->all[f->count++] : &spare;
-    *ret = (struct finding){.severity = critical ? "bad" : "warn"};
-    text_copy(ret->kind, sizeof ret->kind, blob_str(kind));
-    text_copy(ret->subject_id, sizeof ret->subject_id, blob_str(p->id_text));
-    text_copy(ret->subject_name, sizeof ret->subject_name, blob_str(p->name));
+    struct finding *ret = findings_add(f, kind, p->id_text, p->name, critical ? "bad" : "warn");
     (void)snprintf(ret->next, sizeof ret->next, "rap peer list %s", p->name);
     return ret;
 }
@@ -89,7 +84,7 @@ void alert_find_peers(struct authority *a, struct findings *f)
 {
     struct node_ids ids = {0};
     struct peering p;
-    if (fsm_level(a->fsm) >= LEVEL_30 && peering_ids(state_db(a), &ids) == 0) {
+    if (fsm_level(a->fsm) >= LEVEL_PEERING && peering_ids(state_db(a), &ids) == 0) {
         for (size_t i = 0; i < ids.count; i++) {
             if (peering_get(state_db(a), ids.id[i], &p) == 1) {
                 alert_find_peering(&p, authority_now_ms(a), f);

@@ -16,12 +16,8 @@
 static struct finding *add_scim_finding(struct findings *f, struct db_stmt *directory,
                                         const char *kind, const char *severity)
 {
-    static struct finding spare; /* for findings beyond the limit */
-    struct finding *ret = f->count < FINDINGS_MAX ? &f->all[f->count++] : &spare;
-    *ret = (struct finding){.severity = severity};
-    SET_TEXT(ret->kind, "%s", kind);
-    SET_TEXT(ret->subject_id, "%s", db_col_text(directory, "id"));
-    SET_TEXT(ret->subject_name, "%s", db_col_text(directory, "name"));
+    struct finding *ret = findings_add(f, kind, db_col_text(directory, "id"),
+                                       db_col_text(directory, "name"), severity);
     SET_TEXT(ret->next, "rap sso list %s", ret->subject_name);
     return ret;
 }
@@ -83,7 +79,7 @@ static void find_unmatched_users(struct db *db, struct db_stmt *directory, int64
 
 void alert_find_scim(struct fsm *fsm, int64_t now_ms, struct findings *f)
 {
-    if (fsm_level(fsm) < LEVEL_31) {
+    if (fsm_level(fsm) < LEVEL_SCIM) {
         return;
     }
     struct db_stmt *st = scim_directories(fsm_db(fsm), now_ms);

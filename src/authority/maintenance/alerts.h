@@ -23,6 +23,11 @@ struct findings {
     struct finding all[FINDINGS_MAX];
 };
 
+/* Appends a finding, whose texts the caller then writes. Never returns NULL: if the list is full, the result is a spare that nothing
+ * reads. */
+struct finding *findings_add(struct findings *f, const char *kind, const char *subject_id,
+                             const char *name, const char *severity);
+
 /* As the leader sees it. */
 void alert_find(struct authority *a, struct findings *ret);
 /* alert_peers.c: the findings about all peerings, and about one. */
