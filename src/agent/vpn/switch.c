@@ -430,17 +430,6 @@ unsigned vswitch_class(const struct vswitch *s, const struct uuid *entry_node_id
     return worst;
 }
 
-uint32_t vswitch_count(const struct vswitch *s, const struct uuid *vpn_id)
-{
-    const struct guest *g;
-    uint32_t n = 0;
-    LIST_FOREACH(g, &s->all, all)
-    {
-        n += uuid_equal(&g->vpn_id, vpn_id);
-    }
-    return n;
-}
-
 /* --- the tunnel --- */
 
 /* Or from a router on the way there, such as this host, about a packet that was to go there. */

@@ -50,6 +50,5 @@ unsigned vswitch_class(const struct vswitch *s, const struct uuid *entry_node_id
 uint16_t vswitch_open_exit_dns(struct vswitch *s);
 /* Something has changed at this network: all who are connected to it hear of it. */
 void vswitch_tell(struct vswitch *s, const struct uuid *vpn_id);
-uint32_t vswitch_count(const struct vswitch *s, const struct uuid *vpn_id);
 
 #endif

@@ -373,11 +373,6 @@ void pg_sync(struct pg_link *l, unsigned tag)
     }
 }
 
-size_t pg_pending(const struct pg_link *l)
-{
-    return l->sent_count;
-}
-
 int pg_server_version(const struct pg_link *l)
 {
     return l->up ? PQserverVersion(l->conn) : 0;

@@ -81,8 +81,6 @@ void pg_query(struct pg_link *l, unsigned tag, const char *sql, int count,
 void pg_run(struct pg_link *l, unsigned tag, const char *name, int count,
             const char *const *params);
 void pg_sync(struct pg_link *l, unsigned tag);
-/* Sent and not answered yet. */
-size_t pg_pending(const struct pg_link *l);
 /* "150020" as libpq counts it; 0 before up. */
 int pg_server_version(const struct pg_link *l);
 

@@ -39,16 +39,6 @@ static void put_key(struct buf *out, const uint8_t public_key[PKI_KEY_BYTES])
     put_string(out, blob_of(public_key, PKI_KEY_BYTES));
 }
 
-void ssh_key_put_public(const uint8_t public_key[PKI_KEY_BYTES], struct buf *out)
-{
-    struct buf raw;
-    buf_init(&raw, 128);
-    put_key(&raw, public_key);
-    buf_add_str(out, KIND " ");
-    b64_encode(buf_blob(&raw), out);
-    buf_fini(&raw);
-}
-
 int ssh_key_read_public(const char *text, uint8_t ret[PKI_KEY_BYTES])
 {
     static const uint8_t none[PKI_KEY_BYTES];

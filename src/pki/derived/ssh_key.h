@@ -7,8 +7,6 @@
 #include "pki/pki.h"
 
 struct pki_key *ssh_key_of(const struct pki_key *device);
-/* "ssh-ed25519 AAAA...", without an end of line. */
-void ssh_key_put_public(const uint8_t public_key[PKI_KEY_BYTES], struct buf *out);
 /* What ssh-keygen writes for a key without a passphrase. The caller wipes it. */
 void ssh_key_put_private(const struct pki_key *k, struct buf *out);
 /* Reads "AAAA...", as sshd says a key. -ERR_MALFORMED: the key is of another kind. */
