@@ -27,7 +27,7 @@ __attribute__((noreturn)) void check_failed(const char *expr, const char *file, 
 __attribute__((noreturn)) void fatal(const char *fmt, ...) PRINTF_LIKE(1, 2);
 
 /* From this call on the kernel writes no core of this process, whatever the limits and the system's core handler are,
- * and only root can read its memory, which holds keys (S20). */
+ * and only root can read its memory, which holds keys (S20). A crash writes one line to standard error instead. */
 void process_keep_memory_private(void);
 
 /* To be called before anything else. Whoever started us may have closed standard input, output or error: the next

@@ -12,4 +12,8 @@ static inline uv_stdio_container_t child_pipe(uv_pipe_t *pipe, unsigned ways)
     return stdio;
 }
 
+/* Logs the crash of a child that has no standard error. signum is the argument of the exit callback.
+ * Windows has no such function. */
+void child_log_crash(const uv_process_t *process, const char *name, int signum);
+
 #endif

@@ -6,8 +6,8 @@
 
 #include <pthread.h>
 
-/* Runs fn(arg) with all signals blocked: they belong to the loop's thread. Ends the process when there can be
- * no thread. For pthread_join. */
+/* Runs fn(arg) with all signals blocked, except those of a crash: they belong to the loop's thread. Ends the process
+ * when there can be no thread. For pthread_join. */
 pthread_t thread_start(void *(*fn)(void *arg), void *arg);
 /* For a thread that runs often and briefly: the kernel lets it in soon when it shares a processor (Linux 6.12: of two
  * ready threads the one with the shorter slice goes first). Threads and processes that it starts do not inherit this,

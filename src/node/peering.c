@@ -112,7 +112,7 @@ static void on_child_exit(uv_process_t *process, int64_t status, int signum)
 {
     struct poller *p = process->data;
     (void)status;
-    (void)signum;
+    child_log_crash(process, "peering", signum);
     close_handle(process);
     close_handle(&p->in);
 }

@@ -23,6 +23,14 @@ void process_keep_memory_private(void)
     if (setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0}) != 0) {
         fatal("cannot disable core dumps");
     }
+    posix_report_crashes();
+}
+
+/* macOS writes a crash report of its own. */
+uintptr_t posix_program_offset(const void *context)
+{
+    (void)context;
+    return 0;
 }
 
 /* getpeereid(3) */

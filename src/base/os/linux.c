@@ -15,6 +15,7 @@
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <ucontext.h>
 #include <unistd.h>
 
 void rng_bytes(void *out, size_t len)
@@ -40,6 +41,23 @@ void process_keep_memory_private(void)
     if (prctl(PR_SET_DUMPABLE, 0) != 0 || setrlimit(RLIMIT_CORE, &none) != 0) {
         fatal("cannot disable core dumps");
     }
+    posix_report_crashes();
+}
+
+uintptr_t posix_program_offset(const void *context)
+{
+    extern const char __executable_start[], etext[]; /* from the linker */
+    const mcontext_t *registers = &((const ucontext_t *)context)->uc_mcontext;
+#if defined(__x86_64__)
+    const uintptr_t pc = (uintptr_t)registers->gregs[REG_RIP];
+#elif defined(__aarch64__)
+    const uintptr_t pc = registers->pc;
+#else
+    const uintptr_t pc = 0;
+    (void)registers;
+#endif
+    const uintptr_t start = (uintptr_t)__executable_start;
+    return pc >= start && pc < (uintptr_t)etext ? pc - start : 0;
 }
 
 uid_t posix_peer_user(int fd)

@@ -189,6 +189,7 @@ static void close_handle(void *handle)
 static void on_sender_exit(uv_process_t *process, int64_t status, int signum)
 {
     struct feed_runner *r = process->data;
+    child_log_crash(process, "audit-feed", signum);
     r->accepted = status == 0 && signum == 0;
     adapt_batch_max(r, status);
     close_handle(process);

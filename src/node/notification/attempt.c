@@ -59,6 +59,7 @@ static void close_attempt(struct notifier_attempt *t)
 static void on_notifier_exit(uv_process_t *process, int64_t status, int signum)
 {
     struct notifier_attempt *t = process->data;
+    child_log_crash(process, "notifier", signum);
     if (signum != 0 && t->timed_out) {
         (void)snprintf(t->failure, sizeof t->failure, "no result within %u s",
                        ATTEMPT_TIMEOUT_MS / 1000);

@@ -159,7 +159,7 @@ static void on_told(uv_stream_t *line, ssize_t n, const uv_buf_t *said)
 static void on_ended(uv_process_t *p, int64_t status, int signum)
 {
     (void)status;
-    (void)signum;
+    child_log_crash(p, "terminal", signum);
     forget(container_of(p, struct terminal, process));
 }
 

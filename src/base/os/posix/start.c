@@ -1,4 +1,5 @@
 /* What a process or a thread needs from its start. */
+#include "base/os/posix/support.h"
 #include "base/thread.h"
 
 #include <fcntl.h>
@@ -26,7 +27,7 @@ pthread_t thread_start(void *(*fn)(void *arg), void *arg)
     sigset_t old;
     CHECK(pthread_attr_init(&attributes) == 0 &&
           (OS_LINUX_ || pthread_attr_setstacksize(&attributes, STACK_BYTES) == 0));
-    (void)sigfillset(&all);
+    posix_fill_but_crash_signals(&all);
     CHECK(pthread_sigmask(SIG_SETMASK, &all, &old) == 0);
     int rv = pthread_create(&t, &attributes, fn, arg);
     CHECK(pthread_sigmask(SIG_SETMASK, &old, NULL) == 0);

@@ -4,6 +4,8 @@
 
 #include "base/base.h"
 
+#include <signal.h>
+
 /* --- linux.c and darwin.c --- */
 
 /* Returns the user at the other end of a UNIX socket, or OS_OTHER_USER. */
@@ -12,6 +14,21 @@ uid_t posix_peer_user(int fd);
 size_t posix_process_arguments(pid_t pid, char *out, size_t size);
 /* Closes this descriptor and all higher ones. */
 void posix_close_from(int fd);
+/* Returns the offset in the program's file of the instruction that a signal interrupted. Returns 0 if the instruction is
+ * in a library, or unknown. context is the third argument of the signal handler. */
+uintptr_t posix_program_offset(const void *context);
+
+/* --- crash.c --- */
+
+/* From this call on, a crash writes one line to standard error before the signal ends the process. */
+void posix_report_crashes(void);
+/* Returns the signals that a thread may block. A fault in a thread that blocks its signal bypasses the handler. */
+void posix_fill_but_crash_signals(sigset_t *ret);
+
+/* --- consumer.c --- */
+
+/* Standard output has this descriptor from now on. */
+void posix_consumer_moved(int fd);
 
 /* --- process.c --- */
 
