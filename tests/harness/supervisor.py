@@ -1,7 +1,10 @@
 """Runs one command and adopts all of its descendants: `supervisor.py [--idle] COMMAND...`.
 
 Daemons that detach from a test stay below this process. Their CPU time therefore counts for the stage, and none of
-them outlives it. With --idle the command only gets the CPU time that other processes leave unused."""
+them outlives it. With --idle the command only gets the CPU time that other processes leave unused.
+
+The command finds "PID:PATH" of its supervisor in RAP_TEST_SUPERVISOR. That file has the line "PID SIGNAL NAME" for each
+adopted process that died of a signal (e2e/crashes.py)."""
 
 import contextlib
 import ctypes
@@ -39,10 +42,22 @@ def kill(pid, name):
     try:
         os.kill(pid, signal.SIGKILL)
     except PermissionError:
-        print(f"Process {pid} ({name}) outlived the command and runs as another user.", flush=True)
+        print(f"Process {pid} ({name}) outlived the command and runs as another user.", file=sys.stderr)
         return False
-    print(f"Killed process {pid} ({name}), which outlived the command.", flush=True)
+    print(f"Killed process {pid} ({name}), which outlived the command.", file=sys.stderr)
     return True
+
+
+def reap_until(command_pid, deaths):
+    """Returns the wait status of the command."""
+    while True:
+        exited = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOWAIT)
+        if exited.si_pid == command_pid:
+            return os.waitpid(command_pid, 0)[1]
+        if exited.si_code != os.CLD_EXITED:
+            with contextlib.suppress(OSError), open(f"/proc/{exited.si_pid}/comm", encoding="utf-8", errors="replace") as f:
+                print(exited.si_pid, exited.si_status, " ".join(f.read().split()), file=deaths, flush=True)
+        os.waitpid(exited.si_pid, 0)
 
 
 def end_descendants(grace_seconds):
@@ -77,17 +92,16 @@ def main(command):
 
     for signum in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         signal.signal(signum, stop)
+    deaths = os.fdopen(os.memfd_create("deaths"), "w", encoding="utf-8")
+    address = f"{os.getpid()}:/proc/{os.getpid()}/fd/{deaths.fileno()}"
     try:
-        child = subprocess.Popen(command)
+        child = subprocess.Popen(command, env=os.environ | {"RAP_TEST_SUPERVISOR": address})
     except OSError as e:
         print(f"Cannot run {command[0]}: {e.strerror}.")
         return 127
     if stopped:  # the signal came while the command was starting
         stop()
-    pid = None
-    while pid != child.pid:
-        pid, status = os.wait()
-    child.returncode = os.waitstatus_to_exitcode(status)
+    child.returncode = os.waitstatus_to_exitcode(reap_until(child.pid, deaths))
     end_descendants(0 if stopped else GRACE_SECONDS)
     return child.returncode if child.returncode >= 0 else 128 - child.returncode
 
