@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 static const volatile char mode[] = "badrelease: mode=crash";
@@ -33,6 +34,8 @@ int main(int argc, char **argv)
         }
     }
     if (strstr(how, "=crash") != NULL) {
+        (void)prctl(PR_SET_NAME, "badrelease"); /* Under the name rap, it would fail the test. */
+        (void)signal(SIGSEGV, SIG_DFL);         /* So would a report of AddressSanitizer. */
         (void)raise(SIGSEGV);
     }
     for (;;) {

@@ -20,10 +20,14 @@ import tempfile
 import threading
 import time
 
+import crashes
+
 CHECKOUT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PORTS = range(20000, 32000)  # for nodes; a worker narrows it (run)
 LIMIT = 30.0  # seconds; a condition that needs longer is a failure
 OK, FAILED, USAGE, NOT_FOUND, DENIED, CONFLICT, UNAVAILABLE, TIMED_OUT, DEGRADED = range(9)
+FATAL = 70  # the exit status of a daemon that cannot continue
+UNEXPECTED_ENDS = {FATAL, -signal.SIGALRM, -signal.SIGPIPE, -signal.SIGXCPU, -signal.SIGXFSZ}  # besides those of crashes.py
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 PR_SET_PDEATHSIG = 1
@@ -315,6 +319,12 @@ class Node:
         with open(self.log_path, encoding="utf-8", errors="replace") as f:
             return f.read()
 
+    def final_log(self):
+        """Stops the daemon, and returns its complete log. Only this log can show that a text is absent."""
+        if self.process is not None:
+            self.stop()
+        return self.log()
+
     def wait_for_log(self, text, count=1):
         """A thread of the daemon writes the log, so a line can appear after the effect that it describes."""
         def logged():
@@ -338,6 +348,9 @@ class Node:
         expect(rc == 0, f"{self.name}: exit {rc} on SIGTERM")
 
     def kill9(self):
+        self.env.crashes.let_die(self.process.pid)
+        if self.process.returncode is None and self.process.poll() in UNEXPECTED_ENDS:
+            self.env.crashes.deaths[self.process.pid] = f"{self.name} exited with status {self.process.returncode}, unnoticed by the test"
         self.process.kill()
         self.process.wait()
         self.process, self.frozen = None, False
@@ -358,9 +371,7 @@ class Node:
 
     def cleanup(self):
         if self.process is not None:
-            self.process.kill()
-            self.process.wait()
-            self.process = None
+            self.kill9()
 
     # --- joining ---
     def join_args(self, token_file, *more):
@@ -509,12 +520,12 @@ class Cluster:
         wait_until(same, "the authorities to show one digest")
 
     # --- many at once ---
-    def start_all(self):
+    def start_all(self, limit=LIMIT):
         for n in self.nodes.values():
             if n.process is None:
                 n.start(wait=False)
         for n in self.nodes.values():
-            n.wait_ready()
+            n.wait_ready(limit)
         self.settle()
 
     def stop_all(self):
@@ -544,6 +555,7 @@ class Env:
         self.skipped_parts = []
         self.openssh = None  # the directory of another OpenSSH than the system's; see openssh.py
         os.makedirs(folder, exist_ok=True)
+        self.crashes = crashes.Watch()
 
     @property
     def client(self):
@@ -590,8 +602,9 @@ class Env:
         stopped cleanly. run_args: more for `rap agent run`, on each."""
         key = (authorities, nodes)
         if key not in Env.templates:
-            made = Cluster(self, os.path.join(os.path.dirname(self.folder),
-                                              f"template-{authorities}-{nodes}"))
+            folder = os.path.join(os.path.dirname(self.folder), f"template-{authorities}-{nodes}")
+            shutil.rmtree(folder, ignore_errors=True)  # An earlier test may have failed to create it.
+            made = Cluster(self, folder)
             self.clusters.append(made)
             made.bootstrap(authorities, nodes)
             made.stop_all()
@@ -616,6 +629,14 @@ class Env:
         return path
 
     def cleanup(self):
+        """Ends all processes. Raises crashes.Crash if one has crashed since the test began."""
+        try:
+            self.crashes.let_die()
+            self.end_processes()
+        finally:
+            self.crashes.close(self.folder, *(c.folder for c in self.clusters if not c.folder.startswith(self.folder + "/")))
+
+    def end_processes(self):
         for node in self.processes:
             node.cleanup()
         for p in self.helpers:

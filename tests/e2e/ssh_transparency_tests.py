@@ -72,7 +72,7 @@ CASES = {
     "SIGUSR1 to the process group": Case("exec sh -c 'trap \"echo caught\" USR1; kill -USR1 0; echo end'"),
     "SIGTERM to the process group arrives once": Case("exec sh -c 'trap \"echo caught\" TERM; kill 0; sleep 0.05; echo end'"),
     "SIGKILL to the process group": Case("exec sh -c 'echo last; kill -KILL 0'", "KILL"),
-    **{f"death by SIG{name}": Case(f"exec sh -c 'ulimit -c 0; kill -{name} $$'", name) for name in ("HUP", "INT", "SEGV", "PIPE", "TERM")},
+    **{f"death by SIG{name}": Case(f"exec sh -c 'ulimit -c 0; kill -{name} $$'", name) for name in ("HUP", "INT", "QUIT", "PIPE", "TERM")},
     "a detached job": Case("sh -c 'sleep 1 >/dev/null 2>&1 &'; echo started"),
     "a job that writes after the exit": Case("exec sh -c 'exec 3<&0; (cat <&3; echo late) & exit 6'", 6),
 

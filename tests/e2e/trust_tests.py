@@ -247,6 +247,7 @@ def leaves_no_core(node, folder):
             wait_until(node.status, "it to run")
         else:
             p.stdout.readline()
+        node.env.crashes.intend(p.pid)
         p.send_signal(signal.SIGSEGV)
         _, status = os.waitpid(p.pid, 0)
         p.returncode = -signal.SIGSEGV

@@ -26,6 +26,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 sys.dont_write_bytecode = True
 
+import crashes  # noqa: E402 pylint: disable=wrong-import-position
 import lib  # noqa: E402 pylint: disable=wrong-import-position
 import openssh  # noqa: E402 pylint: disable=wrong-import-position
 
@@ -41,8 +42,12 @@ def all_tests():
                 yield name.removeprefix("test_"), test
 
 
+class OutOfTime(Exception):
+    """This is no lib.Failure, which wait_until would catch."""
+
+
 def on_alarm(_signum, _frame):
-    raise lib.Failure("not finished in time: 4 minutes, or half an hour with --long")
+    raise OutOfTime(f"not finished in time: {TEST_LIMIT // 60} minutes, or {LONG_LIMIT // 60} with --long")
 
 
 def on_term(_signum, _frame):
@@ -90,6 +95,10 @@ def descriptors_into(file):
         os.close(saved)
 
 
+def contents(file):
+    return os.pread(file.fileno(), os.fstat(file.fileno()).st_size, 0).decode(errors="replace")
+
+
 def describe(error):
     """The reason for a failure. Its first line says what happened."""
     if not isinstance(error, lib.Failure):
@@ -100,10 +109,11 @@ def describe(error):
 
 def run_test(env, test, background, newest_openssh):
     """Runs one test and returns its result for the runner."""
-    outcome, why, printed = "ok", None, io.StringIO()
+    outcome, why, crashed, printed = "ok", None, False, io.StringIO()
     start, cpu = time.monotonic(), cpu_seconds()
     background.take()  # threads of the previous test may have failed during its clean-up
     with tempfile.TemporaryFile() as output, descriptors_into(output):
+        env.at_end.append(lambda: env.crashes.search("the test's output", contents(output)))
         signal.alarm(LONG_LIMIT if env.long else TEST_LIMIT)
         try:
             with contextlib.redirect_stdout(printed):
@@ -121,14 +131,15 @@ def run_test(env, test, background, newest_openssh):
             expected, unexpected = background.take()
             try:
                 env.cleanup()
+            except crashes.Crash as e:
+                outcome, why, crashed = "failed", f"crash: {e}" + (f"\nThe test reported: {why}" if why else ""), True
             except Exception as e:  # pylint: disable=broad-except
                 outcome, why = "failed", (f"{why}\n" if why else "") + f"clean-up failed: {describe(e)}"
-        output.seek(0)
-        stderr = output.read().decode(errors="replace")
+        stderr = contents(output)
     if outcome == "ok" and unexpected:
         outcome, why = "failed", f"a thread of the test raised {unexpected[0].splitlines()[-1]}\n{unexpected[0]}"
-    result = {"outcome": outcome, "why": why, "printed": printed.getvalue(), "skipped_parts": env.skipped_parts,
-              "seconds": time.monotonic() - start, "cpu": cpu_seconds() - cpu}
+    result = {"outcome": outcome, "why": why, "crashed": crashed, "printed": printed.getvalue(),
+              "skipped_parts": env.skipped_parts, "seconds": time.monotonic() - start, "cpu": cpu_seconds() - cpu}
     if outcome == "failed":
         result["tails"] = env.log_tails()
         result["log"] = "\n".join([why, "--- output", printed.getvalue() + stderr, "--- exceptions in threads",

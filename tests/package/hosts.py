@@ -1,6 +1,7 @@
 """Hosts as a fleet owner has them: Debian with systemd as PID 1, each in namespaces of its own on one network (netns.py of
 tests/e2e). They boot, run commands, reboot, and keep what they wrote."""
 
+import contextlib
 import glob
 import os
 import shutil
@@ -13,6 +14,7 @@ DATA = "/var/lib/rap"
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../e2e"))
 
+from crashes import Watch  # noqa: E402 pylint: disable=wrong-import-position
 from lib import (  # noqa: E402 pylint: disable=wrong-import-position
     LIBC, PR_SET_PDEATHSIG, Failure, Result, expect, in_parallel, parse_json, wait_until)
 from netns import Net  # noqa: E402 pylint: disable=wrong-import-position
@@ -41,6 +43,7 @@ class Fleet:
     def __init__(self, folder, root):
         self.folder, self.root, self.at_end, self.hosts = folder, root, [], []
         self.net = Net(self)  # adds what ends it to at_end
+        self.crashes = Watch()
 
     def boot(self, *names, image=None):
         """New hosts, side by side. image: what Host.to_image gave, instead of the bare system."""
@@ -49,10 +52,13 @@ class Fleet:
         return boot(*new)
 
     def close(self):
+        """Raises crashes.Crash if a RAP process has crashed on a host."""
+        self.crashes.let_die()
         for h in self.hosts:
             h.power_off()
         for end in self.at_end:
             end()
+        self.crashes.close()
 
 
 class Host:
@@ -99,9 +105,17 @@ class Host:
         wait_until(lambda: self.run("systemctl", "is-system-running", "--wait", check=False).out.strip() in ("running", "degraded"),
                    f"{self.name} to have started")
 
+    def search_journal(self):
+        """Looks for crashes while the journal can still be read."""
+        if self.pid is not None and self.outer.poll() is None:
+            with contextlib.suppress(Failure):  # The host hangs, and must still be switched off.
+                journal = self.run("journalctl", "--boot", "--no-pager", "--all", check=False, timeout=20)
+                self.fleet.crashes.search(f"the journal of {self.name}", journal.out)
+
     def power_off(self):
         if self.outer is None:
             return
+        self.search_journal()
         self.outer.kill()
         self.outer.wait()
         self.outer = None
@@ -115,6 +129,7 @@ class Host:
 
     def shut_down(self):
         """As `poweroff` does it: services are stopped, and PID 1 ends."""
+        self.search_journal()
         self.run("systemctl", "exit", check=False)
         try:
             self.outer.wait(60)
