@@ -29,6 +29,11 @@ def listed_tests(tier):
     return lines_of(os.path.join(HERE, f"{tier}.txt"))
 
 
+def unsanitized_tests():
+    """Test name -> the reason why it cannot run with the sanitizer build."""
+    return dict(line.split(": ", 1) for line in listed_tests("unsanitized"))
+
+
 def read_durations():
     return {name: Duration(float(seconds), float(cpu)) for name, seconds, cpu in map(str.split, lines_of(DURATIONS))}
 

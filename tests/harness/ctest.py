@@ -45,23 +45,6 @@ def read_report(path, log_dir):
     return results, "\n".join(details)
 
 
-def attempt(session, stage, directory, selection, jobs, env):
-    name = re.sub(r"\W+", "-", stage.lower()).strip("-")
-    report = os.path.abspath(os.path.join(session.log_dir, f"{name}.xml"))
-    if os.path.exists(report):
-        os.remove(report)
-    outcome = session.run(stage, ["ctest", "--test-dir", directory, *selection, "-j", jobs, "--timeout", 300, "--no-tests=error",
-                                  "--output-junit", report, "--test-output-size-passed", OUTPUT_BYTES,
-                                  "--test-output-size-failed", OUTPUT_BYTES], env=env)
-    try:
-        results, details = read_report(report, os.path.join(session.log_dir, name))
-    except (OSError, ElementTree.ParseError):
-        results, details = Results(), ""
-    if not results.failed and (outcome.status != 0 or results == Results()):
-        results.failed.append([stage, f"ctest did not report its results, see {outcome.log}"])
-    return results, details
-
-
 def exactly(names):
     return ["-R", f"^({'|'.join(map(re.escape, names))})$"]
 
@@ -70,15 +53,19 @@ def all_but(names):
     return ["-E", exactly(names)[1]]
 
 
-def run(session, stage, directory, selection, retry=False, env=None):
-    """selection holds options of ctest. With retry, failed tests run once more, alone."""
-    results, details = attempt(session, stage, directory, selection, 2 * CORES, env)
-    first_logs = dict(results.failed)
-    if retry and first_logs and stage not in first_logs:
-        second, details = attempt(session, f"{stage}, retry", directory, exactly(first_logs), 1, env)
-        results.failed = []
-        results.add(second)
-        results.failed += [[name, first_logs[name]] for name, _ in second.skipped if name in first_logs]
-        if f"{stage}, retry" not in dict(second.failed):
-            results.retried += [[name, log] for name, log in first_logs.items() if name not in dict(results.failed)]
+def run(session, stage, directory, selection, env=None):
+    """selection holds options of ctest."""
+    name = re.sub(r"\W+", "-", stage.lower()).strip("-")
+    report = os.path.abspath(os.path.join(session.log_dir, f"{name}.xml"))
+    if os.path.exists(report):
+        os.remove(report)
+    outcome = session.run(stage, ["ctest", "--test-dir", directory, *selection, "-j", 2 * CORES, "--timeout", 300,
+                                  "--no-tests=error", "--output-junit", report, "--test-output-size-passed", OUTPUT_BYTES,
+                                  "--test-output-size-failed", OUTPUT_BYTES], env=env)
+    try:
+        results, details = read_report(report, os.path.join(session.log_dir, name))
+    except (OSError, ElementTree.ParseError):
+        results, details = Results(), ""
+    if not results.failed and (outcome.status != 0 or results == Results()):
+        results.failed.append([stage, f"ctest did not report its results, see {outcome.log}"])
     session.record(stage, results, details)

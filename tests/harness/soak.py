@@ -59,7 +59,7 @@ def long_forms(session):
 def release(session):
     """Optimised code shows faults that the sanitizers hide."""
     if session.build("Release build of the tests", "release", "build", ["test_programs", "installed", "benchmarks"]):
-        ctest.run(session, "Unit tests of the release build, at full size", "build", NOT_IN_RELEASE_BUILD, retry=True,
+        ctest.run(session, "Unit tests of the release build, at full size", "build", NOT_IN_RELEASE_BUILD,
                   env={"RAP_TEST_FULL": "1"})
         session.suite("Benchmarks at a tiny size", ["tests/bench/smoke"])
     session.check("Two releases of one commit are identical", ["tests/soak/reproducible"])

@@ -6,7 +6,6 @@ from harness import ctest, linters
 from harness.session import CORES, UsageError
 
 E2E_TARGETS = ["e2e_programs"]
-BUSY_LOCK = "build-logs/end-to-end.lock"  # The end-to-end tests hold it, so that a failed package test is retried after them.
 SIMULATOR_SEEDS = "1-40"  # fixed, so that a commit fails only for a fault that it introduces
 # These searches take long, so the full tier or the soak does them, with the release build.
 PLANTED_BUG_SEARCHES = ["sim_bugs", "sim_mesh_bugs", "sim_stolen_bugs"]
@@ -78,8 +77,7 @@ def tests_with_own_hosts(session):
     session.root_suite("Jepsen", ["jepsen/run", "--brief"])
     # The packages are not compressed, which saves time on every test host.
     if session.prepare("Packaging", ["packaging/build", "build-package", "build"], env={"DPKG_DEB_COMPRESSOR_TYPE": "none"}):
-        session.root_suite("Package tests", ["tests/package/run", "--retry", "--retry-lock", BUSY_LOCK, "--jobs", 2,
-                                             "--deb", "build-package"])
+        session.root_suite("Package tests", ["tests/package/run", "--retry", "--jobs", 2, "--deb", "build-package"])
 
 
 def rest(session):
@@ -94,8 +92,7 @@ def rest(session):
     session.join()
     session.start(cpu_bound_stages)
     session.start(tests_with_own_hosts)
-    session.suite("End-to-end tests", ["flock", "--no-fork", BUSY_LOCK,
-                                       "tests/e2e/run", "--tier", "rest", "--retry", "--jobs", min(6 * CORES, 24)])
+    session.suite("End-to-end tests", ["tests/e2e/run", "--tier", "rest", "--retry", "--jobs", min(6 * CORES, 24)])
     if pathlib.Path("build-posix/rap").exists():  # otherwise its build is reported above
         session.suite("Smoke tests with the POSIX client", ["tests/e2e/run", "--posix", "--tier", "smoke", "--retry",
                                                             "--jobs", min(3 * CORES, 8)])

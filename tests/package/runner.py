@@ -1,6 +1,5 @@
 """Runs package tests side by side, each in a process of its own, because hosts end with the process that booted them."""
 
-import fcntl
 import json
 import os
 import signal
@@ -10,15 +9,17 @@ import time
 import traceback
 
 from hosts import LIBC, PR_SET_PDEATHSIG, Failure
+from crashes import Crash
 from lib import NotRun
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
+from harness import flaky  # noqa: E402 pylint: disable=wrong-import-position
 from harness.results import Results  # noqa: E402 pylint: disable=wrong-import-position
 
 
 def attempt(test, new_fixture):
-    start, fixture, outcome, why = time.monotonic(), None, "ok", None
+    start, fixture, outcome, why, crashed = time.monotonic(), None, "ok", None, False
     try:
         fixture = new_fixture()
         test(fixture)
@@ -27,9 +28,12 @@ def attempt(test, new_fixture):
     except Exception as e:  # pylint: disable=broad-except
         outcome, why = "failed", f"{e if isinstance(e, Failure) else repr(e)}\n{traceback.format_exc()}"
     finally:
-        if fixture:
-            fixture.close()
-    return {"outcome": outcome, "why": why, "seconds": time.monotonic() - start,
+        try:
+            if fixture:
+                fixture.close()
+        except Crash as e:
+            outcome, why, crashed = "failed", f"crash: {e}" + (f"\nThe test reported: {why}" if why else ""), True
+    return {"outcome": outcome, "why": why, "crashed": crashed, "seconds": time.monotonic() - start,
             "skipped_parts": fixture.skipped_parts if fixture else []}
 
 
@@ -62,7 +66,7 @@ def attempts(tests, new_fixture, jobs):
                 with result_file:
                     result_file.seek(0)
                     text = result_file.read()
-                yield name, json.loads(text) if text else {"outcome": "failed", "why": "its process exited"}
+                yield name, json.loads(text) if text else {"outcome": "failed", "why": "its process exited", "crashed": True}
     finally:
         for pid in running:
             os.kill(pid, signal.SIGTERM)
@@ -81,21 +85,17 @@ def report(results, name, result):
         results.announce_failed(name, result["why"])
 
 
-def run_all(tests, new_fixture, jobs, retry_logs=None, retry_lock=None):
-    """With retry_logs, a directory, each failed test runs once more, alone, and its first failure is kept there. The
-    retries wait until no other process has locked the file retry_lock."""
-    results, first_attempts = Results(), {}
+def run_all(tests, new_fixture, jobs, retry_logs=None):
+    """With retry_logs, a directory, a failed test of flaky.txt runs once more, alone, and its first failure is kept there."""
+    results, first_attempts, may_retry = Results(), {}, flaky.listed() if retry_logs else {}
     for name, result in attempts(tests, new_fixture, jobs):
-        if retry_logs and result["outcome"] == "failed":
+        if name in may_retry and result["outcome"] == "failed" and not result["crashed"]:
             first_attempts[name] = os.path.abspath(os.path.join(retry_logs, f"package-{name}.first-attempt.log"))
             os.makedirs(retry_logs, exist_ok=True)
             with open(first_attempts[name], "w", encoding="utf-8") as f:
                 f.write(result["why"])
         else:
             report(results, name, result)
-    if first_attempts and retry_lock:
-        with open(retry_lock, "a", encoding="ascii") as f:
-            fcntl.flock(f, fcntl.LOCK_EX)
     for name, result in attempts({name: tests[name] for name in first_attempts}, new_fixture, 1):
         if result["outcome"] == "skipped":
             result = {"outcome": "failed", "why": f"see {first_attempts[name]}"}
