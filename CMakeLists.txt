@@ -34,6 +34,7 @@ if(RAP_WERROR)
 endif()
 if(RAP_SANITIZE)
   add_compile_definitions(RAP_PLANTED_BUGS) # tests/sim has them, and nobody but tests runs this build
+  set_source_files_properties(src/base/base.c PROPERTIES COMPILE_DEFINITIONS RAP_SANITIZED)
   add_compile_options(-fsanitize=${RAP_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${RAP_SANITIZE})
   # The sanitizers' tables would need 10 MB of relocations in each position-independent test program.

@@ -133,22 +133,13 @@ if(RAP_TESTS)
   target_link_libraries(wire_http1_differential_test PRIVATE reference_http)
   target_link_libraries(pki_gnutls_test PRIVATE PkgConfig::NGTCP2)
   target_link_libraries(fabric_https_test PRIVATE PkgConfig::NGTCP2)
-  # Preloaded into real processes by tests/e2e/storage_tests.py.
-  add_library(diskfault MODULE e2e/diskfault.c)
-  target_link_libraries(diskfault PRIVATE ${CMAKE_DL_LIBS})
-  add_library(nftfault MODULE e2e/nftfault.c) # into rap-net, which has no sanitizer
-  target_compile_options(nftfault PRIVATE -fno-sanitize=all)
-  target_link_options(nftfault PRIVATE -fno-sanitize=all)
-  add_library(netprobe MODULE e2e/netprobe.c) # also into rap-net
-  target_compile_options(netprobe PRIVATE -fno-sanitize=all)
-  target_link_options(netprobe PRIVATE -fno-sanitize=all)
-  add_library(clockskew MODULE e2e/clockskew.c) # by tests/e2e/clock_tests.py
-  target_link_libraries(clockskew PRIVATE ${CMAKE_DL_LIBS})
-  add_library(heard MODULE e2e/heard.c) # by tests/e2e/scope_tests.py
-  target_link_libraries(heard PRIVATE ${CMAKE_DL_LIBS})
-  add_library(shadow MODULE e2e/shadow.c) # by tests/e2e/services.py, into sshd, which has no sanitizer
-  target_compile_options(shadow PRIVATE -fno-sanitize=all)
-  target_link_options(shadow PRIVATE -fno-sanitize=all)
+  # End-to-end tests preload these into real processes, also into those without a sanitizer, such as sshd and rap-net.
+  foreach(preloaded diskfault nftfault netprobe clockskew heard shadow)
+    add_library(${preloaded} MODULE e2e/${preloaded}.c)
+    target_link_libraries(${preloaded} PRIVATE ${CMAKE_DL_LIBS})
+    target_compile_options(${preloaded} PRIVATE -fno-sanitize=all)
+    target_link_options(${preloaded} PRIVATE -fno-sanitize=all)
+  endforeach()
   foreach(sub sim sim/mesh sim/nat sim/stolen bench e2e tools)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${sub}/CMakeLists.txt)
       add_subdirectory(${sub})

@@ -8,6 +8,21 @@ const char *planted_bug;
 
 #define LAST_WORDS_MS 1000u
 
+#ifdef RAP_SANITIZED
+/* A report would otherwise end in exit status 1, which looks like an ordinary failure. The defaults are compiled in
+ * because helper programs start with an empty environment. Tests preload libraries that inject faults, so ASan is not
+ * always the first library. */
+const char *__asan_default_options(void)
+{
+    return "abort_on_error=1:verify_asan_link_order=0";
+}
+
+const char *__ubsan_default_options(void)
+{
+    return "abort_on_error=1:print_stacktrace=1";
+}
+#endif
+
 void check_failed(const char *expr, const char *file, int line)
 {
     log_error(LOG_BASE, "check failed", "expr=\"%s\" at=%s:%d", expr, file, line);

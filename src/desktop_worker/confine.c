@@ -12,6 +12,9 @@
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
 
 #define NOBODY 65534
 
@@ -65,18 +68,12 @@ static unsigned leave_files(void)
     return done ? CONFINE_FILES : 0;
 }
 
-/* AddressSanitizer makes system calls that the filter forbids. */
-static unsigned leave_calls(void)
-{
-#ifdef __SANITIZE_ADDRESS__
-    return 0;
-#else
-    return syscall_filter_load() ? CONFINE_CALLS : 0;
-#endif
-}
-
 unsigned confine(void)
 {
+#ifdef __SANITIZE_ADDRESS__
+    /* This replaces the check at exit, for which the sandbox forbids /proc and ptrace. */
+    __lsan_do_leak_check();
+#endif
     const struct rlimit none = {0, 0};
     unsigned layers = leave_network();
     layers |= leave_user();
@@ -86,6 +83,6 @@ unsigned confine(void)
         layers &= ~(unsigned)CONFINE_USER;
     }
     layers |= leave_files();
-    layers |= leave_calls();
+    layers |= syscall_filter_load() ? CONFINE_CALLS : 0;
     return layers;
 }

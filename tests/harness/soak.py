@@ -78,6 +78,11 @@ def memory(session):
 
 def address_sanitizer(session):
     tiers.unit(session, tiers.AT_FULL_SIZE)
+    if session.build("Sanitizer build of the programs", "dev", "build-dev", tiers.E2E_TARGETS):
+        session.prepare("Builds of earlier releases", ["tools/build_releases"])
+        for tier in ("smoke", "rest"):
+            session.suite(f"End-to-end tests under ASan and UBSan, {tier}",
+                          ["tests/e2e/run", "--sanitizers", "--tier", tier, "--jobs", min(4 * CORES, 24)])
 
 
 def thread_sanitizer(session):
@@ -89,7 +94,8 @@ def fuzz(session):
     if session.build("Build of the fuzz targets", "fuzz", "build-fuzz"):
         for source in sorted(glob.glob("tests/fuzz/fuzz_*.c")):
             name = os.path.basename(source).removesuffix(".c")
-            session.check(name, ["./dev", "fuzz", os.environ.get("RAP_FUZZ_SECONDS", FUZZ_SECONDS), name])
+            # The stage's log must not have the name of the target's own log.
+            session.check(f"Target {name}", ["./dev", "fuzz", os.environ.get("RAP_FUZZ_SECONDS", FUZZ_SECONDS), name])
 
 
 def packages(session):

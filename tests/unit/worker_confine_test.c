@@ -95,7 +95,6 @@ static void test_a_worker_has_memory_and_no_file_network_or_other_process(void *
     close(listener);
 }
 
-#ifndef __SANITIZE_ADDRESS__ /* which runs without the system call filter */
 /* A socket of the node's network namespace that is not connected, as after a reset by the server. */
 static int inherited;
 
@@ -171,7 +170,6 @@ static void test_arguments_of_allowed_system_calls_are_filtered(void **state)
     close(inherited);
     close(listener);
 }
-#endif
 
 enum isolation { ISOLATED, NOT_ISOLATED, CANNOT_TEST };
 
@@ -212,9 +210,7 @@ static void test_a_tunnel_device_counts_as_a_network_only_when_it_is_up(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-#ifndef __SANITIZE_ADDRESS__
         cmocka_unit_test(test_arguments_of_allowed_system_calls_are_filtered),
-#endif
         cmocka_unit_test(test_a_tunnel_device_counts_as_a_network_only_when_it_is_up),
         cmocka_unit_test(test_a_worker_has_memory_and_no_file_network_or_other_process)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -573,7 +573,8 @@ static int begin(struct parent *p, struct errmsg *em)
 int parent_main(void)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct parent p = {.dir = -1, .notify = -1, .archive = -1, .clients = {-1, -1, -1, -1}};
+    /* It lasts as long as the process, so LeakSanitizer must be able to reach its memory at the exit. */
+    static struct parent p = {.dir = -1, .notify = -1, .archive = -1, .clients = {-1, -1, -1, -1}};
     char name[NAME_MAX_BYTES + 1], node[NAME_MAX_BYTES + 1];
     (void)signal(SIGPIPE, SIG_IGN);
     (void)signal(SIGHUP, SIG_IGN);
@@ -584,8 +585,7 @@ int parent_main(void)
         /* Without a manifest, so that it is tried again. */
         p.workload.manifest = blob_of(NULL, 0);
         run_is(&p.run, WORKLOAD_DEGRADED, "%s", em.text);
-        struct buf told;
-        buf_init(&told, PARENT_MESSAGE_MAX);
+        AUTO_BUF(told, PARENT_MESSAGE_MAX);
         put_told(&p, &told);
         (void)send(0, told.data, told.len, MSG_DONTWAIT | MSG_NOSIGNAL);
         return 1;
