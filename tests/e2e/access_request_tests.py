@@ -172,7 +172,6 @@ def test_reviewers_are_notified_at_their_own_destination(env):
     letter, = mailbox.Maildir(post.folder)
     expect(letter["To"] == "dba@example.org" and letter.get_content_type() == "text/plain" and
            all(text in letter.get_payload(decode=True).decode() for text in (reason, f"#/access/{ids['dba']}")), "the email", str(letter))
-    expect("hunter2" not in a1.log(), "another secret stays out of the log")
     a1.ok("access", "deny", ids["sre"])
     a1.ok("grant", "create", "--user", "bob", "--resource", "of-sr*", "--reviewers", "dba")
     shared = json.loads(bob.rap("access", "request", "of-sre", "--reason", "again", "--no-wait", "-o", "json").out)["id"]
@@ -180,6 +179,7 @@ def test_reviewers_are_notified_at_their_own_destination(env):
     wait_until(lambda: any(shared in alert["text"] for _, alert in hook.seen) and
                any(shared in mail.get_payload(decode=True).decode() for mail in mailbox.Maildir(post.folder)),
                "both teams to receive the request that their grants share", limit=10)
+    expect("hunter2" not in a1.final_log(), "another secret stays out of the log")
 
 
 def test_a_browser_requests_access_and_a_reviewer_decides(env):

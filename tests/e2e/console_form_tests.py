@@ -90,7 +90,8 @@ def test_the_console_leads_from_rap_init_to_a_shell(env):
     token, = items(a1.cli("token", "list"))
     expect((token["max_uses"], token["used_count"], token["labels"]) == (1, 1, a1.get("/v1/resources/web1")["labels"]), "the token", token)
     events = items(a1.cli("audit", "list", "--limit", "500"))
-    expect("hunter2" not in str(events) and files_with("hunter2", a1.dir) == [], "the database password stays in the browser")
+    a1.stop()
+    expect("hunter2" not in str(events) and files_with("hunter2", a1.dir, a1.log_path) == [], "the database password stays in the browser")
     actors = {e["actor_id"] for e in events if e["actor_kind"] in ("admin", "owner")}
     expect(actors == {"init", "user:boss", f"token:{token['id']}"}, "only `rap init`, the console and its token changed the cluster", actors)
 
@@ -119,10 +120,11 @@ def test_rap_init_creates_an_administrator_only_on_request(env):
     expect(made.json["invite_link"] == f"https://127.0.0.1:{port}/#code={code}" and code not in made.err, "the link has the advertised host", made)
     user, = items(named.start(args=("--api", f"127.0.0.1:{port}")).cli("user", "list"))
     expect((user["login"], user["roles"]) == ("boss@corp.example", ["owner"]), "the administrator", user)
-    stored = [path for text in (code, code.replace("-", "")) for path in files_with(text, named.dir, named.log_path)]
-    expect(stored == [], "the code is not stored", stored)
     logins = [Laptop(env, name=name).rap("login", f"https://127.0.0.1:{port}", "--code", code).rc for name in ("first", "second")]
     expect(logins[0] == OK and logins[1] != OK, "the code works once", logins)
+    named.stop()
+    stored = [path for text in (code, code.replace("-", "")) for path in files_with(text, named.dir, named.log_path)]
+    expect(stored == [], "the code is not stored", stored)
 
 
 COMPARED = {
@@ -259,6 +261,7 @@ def test_the_forms_for_the_cluster_do_the_same_as_the_commands_that_they_show(en
     expect("The team dev gains access" in shown["token"]["effects"], "who can reach the hosts that the token publishes", shown["token"])
     expect(shown["token"]["secrets"][0].startswith("RAP_TOKEN=rapj1_") and
            shown["token"]["secrets"][0].endswith(a1.get("/v1/installer")["command"]), "the line that adds a host", shown["token"])
+    expect(SECRET not in a1.final_log(), "the client secret is not logged")
 
 
 def test_a_form_is_one_request_with_one_prompt(env):

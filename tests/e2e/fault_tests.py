@@ -235,4 +235,4 @@ def test_a_slow_leader_is_kept_when_nobody_else_can_say_that_it_does_nothing(env
     wait_until(lambda: here(leader) == ["disk-slow"], "the disk to be slow")
     asks.cli("token", "create")  # the answer may come too late
     wait_until(lambda: asks.cli("token", "create").rc == OK, "the disk to be well again")
-    expect("temporarily ignoring an authority" not in asks.log(), "who asked hears the leader", asks.log()[-2000:])
+    expect("temporarily ignoring an authority" not in asks.final_log(), "who asked hears the leader", asks.log()[-2000:])

@@ -59,7 +59,7 @@ def test_first_start_joins_from_a_variable_and_later_starts_ignore_the_token(env
         host.environment |= later
         subprocess.run(["chmod", "-R", "g+rwX", host.dir], check=True)  # as fsGroup does in Kubernetes
         expect(host.start().id == identity, "the node keeps its identity", later)
-    expect(token not in host.log() and replaced not in host.log(), "no token is in the log")
+    expect(token not in (log := host.final_log()) and replaced not in log, "no token is in the log")
 
 
 def test_first_start_reads_a_mounted_secret_and_reports_refusals(env):

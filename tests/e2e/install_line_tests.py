@@ -142,10 +142,10 @@ def test_the_install_line_serves_only_listed_packages_within_limits(env):
     authority.a1.stop()
     authority.a1.start(args=("--packages-url", "http://127.0.0.1:1/rap/"))
     wait_until(lambda: authority.request("/install.sh").status == 200, "the script to be served after a restart")
-    expect("blocked" not in authority.a1.log(), "a starting authority does not take its packages for blocked")
     expect(authority.offered() == [name, "rap-1.0-linux-amd64.rpm"], "with a mirror, a line in SHA256SUMS is enough", authority.offer())
     secret = authority.a1.cli("agent", "run", "--check", "--packages-url", "https://user:secret@mirror.example.com/")
     expect(secret.rc == USAGE, "a mirror's URL is public, so it cannot have a password", secret)
+    expect("blocked" not in authority.a1.final_log(), "a starting authority does not take its packages for blocked")
 
 
 def test_the_install_line_offers_the_running_release_and_never_a_blocked_or_unsigned_one(env):

@@ -118,4 +118,4 @@ def test_older_rap_net_keeps_its_node_from_a_network_without_nat_and_from_no_oth
     lab = wait_until(lambda: (v := of("lab"))["state"] == "blocked" and v, "lab to be refused")
     expect("without NAT" in lab["detail"], "why", lab)
     always(0.5, lambda: of("office")["state"] == "running", "office is as it was")
-    expect("VPN tunnel unavailable" not in c.n5.log(), "the node gave its tunnel up")
+    expect("VPN tunnel unavailable" not in c.n5.final_log(), "the node gave its tunnel up")

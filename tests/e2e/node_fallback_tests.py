@@ -151,7 +151,7 @@ def test_a_node_works_through_a_proxy_and_survives_its_restart_and_a_lost_author
     c.firewall()
     c.uses("udp")
     c.serves("over UDP")
-    expect(PASSWORD not in pathlib.Path(c.n5.log_path).read_text(encoding="utf-8"), "the log has no password")
+    expect(PASSWORD not in c.n5.final_log(), "the log has no password")
     holders = [p for p in pathlib.Path(c.n5.dir).rglob("*") if p.is_file() and PASSWORD.encode() in p.read_bytes()]
     expect(holders and all(stat.S_IMODE(p.stat().st_mode) == 0o600 for p in holders), "only private files have it", holders)
 
@@ -256,16 +256,17 @@ def test_the_fallback_of_a_node_passes_paths_that_drop_large_packets_silently(en
     c.join()
     c.uses("https")
     c.serve()
-    log = pathlib.Path(c.n5.log_path)
     for direction in ("daddr", "saddr"):
         narrow(1200, direction)
         time.sleep(5)  # The node probes UDP twice in this time.
-        expect("from HTTPS fallback to UDP" not in log.read_text(encoding="utf-8"), "it stays on HTTPS", direction)
+    probed_until = time.strftime("time=%Y-%m-%dT%H:%M:%S", time.gmtime())
     narrow(600, "daddr", "saddr")
     c.serves("after the MTU shrank")
     c.uses("https")
     c.firewall()
     c.uses("udp")
+    switches = [line for line in c.n5.final_log().splitlines() if "from HTTPS fallback to UDP" in line]
+    expect(min(switches) > probed_until, "it stays on HTTPS while only small UDP packets pass", switches)
 
 
 def test_the_install_line_downloads_through_a_proxy(env):

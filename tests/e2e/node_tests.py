@@ -56,7 +56,7 @@ def test_an_authority_that_has_just_started_turns_no_node_away(env):
     c.n1.start(wait=False, args=("--log-level", "debug"))
     # To its heartbeat or to its subscription, whichever comes first.
     wait_until(lambda: "error=no_quorum" in c.n1.log() or "error=denied" in c.n1.log(), "an answer of a1")
-    expect("error=denied" not in c.n1.log(), "a member is not turned away")
+    expect("error=denied" not in c.n1.final_log(), "a member is not turned away")
     c.start_all()
 
 

@@ -122,11 +122,11 @@ def test_release_a_bad_one_is_gone_within_a_minute_and_nobody_else_gets_it(env):
         print(f"    {name}: {time.monotonic() - start:.0f} s, {n1['detail']}")
         expect(n1["state"] == "failed" and n1["detail"], "it says why", n1)
         wait_until(lambda: c.n1.is_ready() and runs(c.n1) == old, "the old one to serve", BACK)
-        expect("trying a release" not in c.n2.log() + c.a1.log(), "nobody else got it")
     c.a1.refused(CONFLICT, "conflict", "rollout", "pause")
     wait_until(lambda: [(a["subject_id"], a["next"]) for a in items(c.a1.cli("alert", "list"))
                         if a["kind"] == "rollout" and a["ended_at"] is None] == [(now["id"], "rap rollout show")],
                "an alert to be firing for the last rollout only")
+    expect("trying a release" not in c.n2.final_log() + c.a1.final_log(), "nobody else got it")
 
 
 def test_release_canaries_are_those_whom_people_named(env):
@@ -178,7 +178,7 @@ def test_release_a_thief_of_keys_or_of_an_authority_brings_nothing(env):
         f.write(b"another program")
     c.a1.ok("rollout", "start", "next", "--canary", "n1")
     wait_until(lambda: "does not match its signed checksum" in c.n1.log(), "n1 to refuse it", 60)
-    expect("trying a release" not in c.n1.log(), "it is never run")
+    expect("trying a release" not in c.n1.final_log(), "it is never run")
 
 
 def test_release_authorities_go_one_by_one_and_approvals_do_not_wait(env):
@@ -270,7 +270,7 @@ def test_release_one_that_crashes_or_hangs_later_goes_back_as_well(env):
     for i, (name, harm) in enumerate((("crashes", signal.SIGKILL), ("hangs", signal.SIGSTOP))):
         good, number = patched(env, name, i + 1)
         signers.release(good, name)
-        c.a1.ok("rollout", "start", name, "--canary", "n1", "--window", "5s", "--watch", "1h")
+        c.a1.ok("rollout", "start", name, "--canary", "n1", "--window", "12s", "--watch", "1h")
         wait_until(lambda: rollout(c.a1)["done_count"] == 1, "the canary to be well", 60)
         expect(runs(c.n1) == number, "it runs it")  # pylint: disable=cell-var-from-loop
         hurt = set()
@@ -286,7 +286,7 @@ def test_release_one_that_crashes_or_hangs_later_goes_back_as_well(env):
         n1 = next(n for n in rollout(c.a1)["nodes"] if n["node_name"] == "n1")
         print(f"    {name}: {n1['detail']}")
         expect(n1["state"] == "failed" and n1["detail"], "it says why", n1)
-        expect("trying a release" not in c.n2.log() + c.a1.log(), "nobody else got it")
+    expect("trying a release" not in c.n2.final_log() + c.a1.final_log(), "nobody else got it")
 
 
 def test_release_a_canary_that_falls_silent_after_its_trial_keeps_others_from_it(env):
@@ -324,7 +324,7 @@ def test_release_who_is_off_after_it_was_told_fails_nobody_and_asks_when_it_is_b
     c.a1.ok("release", "block", "next", "--yes")
     c.n1.thaw()
     wait_until(lambda: c.n1.is_ready() and c.n1.status()["config_version"] == c.n2.status()["config_version"], "it to be told")
-    expect("trying a release" not in c.n1.log(), "it does not try what was blocked", c.n1.log())
+    expect("trying a release" not in c.n1.final_log(), "it does not try what was blocked", c.n1.log())
 
 
 def lasts(node, days):
@@ -474,7 +474,7 @@ def test_release_that_cannot_read_what_a_node_keeps_is_refused_before_it_runs(en
         c.a1.ok("rollout", "start", store, "--canary", node.name)
         its = next(n for n in wait_rollout(c.a1, "halted")["nodes"] if n["node_name"] == node.name)
         expect(f"cannot read this node's data: `{store}` has format {forms[i]}" in its["detail"], "it says why", its)
-        expect("trying a release" not in node.log(), "it never ran")
+    expect("trying a release" not in c.n1.final_log() + c.a1.final_log(), "neither ran")
 
 
 def test_release_that_is_blocked_while_a_node_tries_it_is_given_back(env):
@@ -488,7 +488,7 @@ def test_release_that_is_blocked_while_a_node_tries_it_is_given_back(env):
     c.a1.ok("release", "block", "next", "--yes")
     os.kill(pid, signal.SIGCONT)
     wait_until(lambda: c.n1.is_ready() and runs(c.n1) == number_of(env.rap), "n1 to be back", 60)
-    expect("release is healthy" not in c.n1.log(), "it was never its own", c.n1.log())
+    expect("release is healthy" not in c.n1.final_log(), "it was never its own", c.n1.log())
 
 
 def test_release_that_nobody_could_fetch_still_goes_to_one_node_first(env):
@@ -501,7 +501,7 @@ def test_release_that_nobody_could_fetch_still_goes_to_one_node_first(env):
     wait_until(lambda: "no node has this release file" in (row_of(c.a1, "n2")["detail"] or ""), "both to wait for it")
     c.a1.ok("release", "add", signed, program)
     wait_rollout(c.a1, "halted", BACK)
-    tried = [name for name, n in c.nodes.items() if "trying a release" in n.log()]
+    tried = [name for name, n in c.nodes.items() if "trying a release" in n.final_log()]
     expect(len(tried) == 1, "nobody else got it", tried)
 
 

@@ -136,6 +136,7 @@ def test_ordinary_restarts_are_no_reason_to_complain(env):
     for a in c.authorities():
         a.wait_ready()
     c.settle()
+    c.stop_all()
     for a in c.authorities():
         said = [line for line in a.log()[before[a]:].splitlines() if "refused" in line]
         expect(not said, f"{a.name} refuses nothing", said)

@@ -148,6 +148,7 @@ def use_desktops(env, c, folder, screen):
             ("secret_resolved", "ops", "vnc1", "file:desk1", None)], "each use, and never the value", seen)
         return True
     wait_until(told, "the audit to have it")
+    c.stop_all()
     expect(holders(c.folder, {"it": PASSWORD.encode()}) == set(), "no file of a node has it")
 
 
@@ -222,8 +223,8 @@ def test_web_pages_open_by_the_word_of_a_program_that_knows_the_password(env):
 
     c.a1.ok("resource", "set", "wiki", "--credential", "none")
     expect(c.a1.ok("resource", "show", "wiki")["credential_ref"] is None, "it is taken away")
-    with open(c.n2.log_path, encoding="utf-8") as f:
-        said = f.read()
+    c.stop_all()
+    said = c.n2.log()
     expect("asked for kv/wiki by ops" in said and "no such secret" in said and "which is" not in said, "the log",
            said[-1500:])
     expect(holders(c.folder, {"it": secret.encode()}) == set(), "no file of a node has it")

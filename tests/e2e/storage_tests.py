@@ -108,10 +108,11 @@ def test_node_with_a_full_disk_stays_with_its_authority(env):
     wait_until(lambda: "cannot save the signed configuration" in n1.log(), "the disk to refuse it")
     before = n1.status()["last_contact_at"]
     wait_until(lambda: n1.status()["last_contact_at"] > before, "heartbeats to go on")
-    expect("lost the connection to an authority" not in n1.log(), "another authority would not help")
     expect(n1.roles() == ["relay-node"], "what is not stored is in force")
     disk.recover()
-    wait_until(lambda: "configuration stored" in n1.log(), "it to be stored")
+    n1.wait_for_log("configuration stored")
+    expect("lost the connection to an authority" not in n1.log().partition("configuration stored")[0],
+           "another authority would not help")
 
 
 def test_node_keeps_the_authority_set_of_each_restore_across_a_restart(env):
@@ -143,7 +144,7 @@ def test_node_keeps_the_authority_set_of_each_restore_across_a_restart(env):
     disk.recover()
     n1.stop()
     n1.start()
-    expect("cannot use the signed configuration" not in n1.log(), "the stored set fits the stored configuration")
+    expect("cannot use the signed configuration" not in n1.final_log(), "the stored set fits the stored configuration")
 
 
 # --- a new form of what is kept, and no room for a copy of the old one ---

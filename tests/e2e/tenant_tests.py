@@ -318,11 +318,12 @@ def test_a_client_device_stores_and_prints_nothing_of_another_tenant(env):
     ok("user", "create", "ana", "--role", "organization_user", "--organization", OWN, "--grant", f"{OWN}-db")
     laptop = Computer(env)
     laptop.ok("login", f"https://127.0.0.1:{world.port}", "--code", ok("user", "code", "ana")["code"])
-    expect(talk(laptop.start("connect", f"{OWN}-db", "--stdio")) == b"hello\n", "the client works")
+    expect(laptop.rap("connect", f"{OWN}-db", "--stdio", stdin="hello").out == "hello", "the client works")
     printed = [laptop.rap(*command) for command in (("whoami",), ("names",), ("ssh-config",), ("doctor",))]
     markers = {marker.encode(): what for marker, what in world.markers().items() if marker not in (world.admin.id, "public-pool",
                world.ids["egress-pools"][PLATFORM])}  # a client needs the authorities, and may use the platform's pools
     markers |= {uuid.UUID(marker.decode()).bytes: what for marker, what in markers.items() if UUID.fullmatch(marker.decode())}
+    wait_until(lambda: not laptop.nodes(), "the idle client node to exit, which completes its log")
     stored = dict(files_below(laptop.home))
     expect(any(f"{OWN}-db".encode() in data for data in stored.values()), "the search reads the client's configuration", list(stored))
     stored["the output of commands"] = "".join(r.out + r.err for r in printed).encode()

@@ -218,10 +218,14 @@ def test_no_secret_outside_its_file(env):
     for path in keys:
         mode = os.stat(path).st_mode & 0o777
         expect(mode == 0o600, f"{path} is readable by its owner only", oct(mode))
-    c.a1.kill9()  # its database's log stays as it is
-    c.a1.start()
     secrets = {os.path.relpath(p, c.folder): k for p, k in keys.items()} | {"token": secret}
-    found = holders(c.folder, secrets)
+    found = holders(c.folder, secrets)  # The write-ahead logs exist only while the daemons run.
+    running = [n for n in c.nodes.values() if n.process]
+    c.stop_all()
+    found |= holders(c.folder, secrets)  # Their own logs are complete only now.
+    for node in running:
+        node.start(wait=False)
+    c.a1.wait_ready()
     allowed = {(name, name) for name in secrets} | {("n3/member/join.token", "token")}
     expect(found <= allowed, "secrets found outside their files", found - allowed)
     expect({(name, name) for name in secrets if name != "token"} <= found,
@@ -362,7 +366,7 @@ def test_a_removed_authority_does_not_send_its_nodes_away(env):
     gone = {a.id: a for a in c.authorities()}[c.n1.status()["connected_to"]]
     c.others(gone)[0].ok("authority", "remove", gone.name, "--yes", "--force")
     wait_until(lambda: c.n1.status()["connected_to"] in {a.id for a in c.others(gone)}, "n1 to find another authority")
-    expect("this node's identity is revoked" not in c.n1.log(), "nobody revoked it")
+    expect("this node's identity is revoked" not in c.n1.final_log(), "nobody revoked it")
 
 
 def test_stolen_ordinary_node_directory_cannot_act_as_authority(env):

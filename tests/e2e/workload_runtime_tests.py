@@ -82,6 +82,7 @@ nodes: a1
     c.a1.ok("workload", "stop", "app")
     wait_state(c.a1, "app", "stopped", "a1")
     expect(not os.path.exists(os.path.join(folder, "files")), "a stopped workload has no secrets on disk")
+    expect(token.decode() not in c.a1.final_log(), "the secret is not in the daemon's log")
 
 
 def test_workload_probes_give_reasons_and_every_process_gets_the_stop_signal(env):

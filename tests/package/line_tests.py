@@ -110,6 +110,7 @@ def test_the_line_explains_each_obstacle_and_continues_after_it(t):
     line = new_line(other, "--auto-approve") + " --again"
     for _ in range(2):  # The first run uses the token up.
         expect_member(other, web1, paste(web1, line))
+    web1.run("sh", "-c", "systemctl stop rap && journalctl --sync")  # The journal is complete only now.
     expect("rapj1_" not in web1.run("journalctl", "--no-pager").out, "the token is in no log")
 
 
