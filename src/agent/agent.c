@@ -675,6 +675,7 @@ void agent_close(struct agent *a, void (*cb)(void *data), void *data)
     a->closing = true;
     a->close_cb = cb;
     a->close_data = data;
+    fabric_withdraw(a->fabric, a);
     apply_unstored(a);
     close_stream(a);
     agent_rpc_drop(&a->copy_rpc);

@@ -36,8 +36,8 @@ struct agent_config {
      * stored and in use. Runs on a later turn than the request that brought them. May be NULL. */
     void (*authority_installed)(void *data);
     /* The overlay's links and routes for a heartbeat that is about to go: fills them in with what it
-     * appends to the two buffers. May be NULL. */
-    void (*mesh_report)(void *data, struct heartbeat *hb, struct buf *links, struct buf *routes);
+     * appends to the two buffers. False: the node is stopping, so no heartbeat is sent. May be NULL. */
+    bool (*mesh_report)(void *data, struct heartbeat *hb, struct buf *links, struct buf *routes);
     /* This node is an authority, and its state lists this key as that node's: no proof is asked for. May
      * be NULL. */
     bool (*lists)(void *data, const struct pki_identity *who);

@@ -145,14 +145,11 @@ int heartbeat_send(struct agent *a, const struct uuid *to)
         hb.audit_seq = a->in_force->body.audit_seq;
         hb.audit_head = a->in_force->body.audit_head;
     }
-    struct buf body;
-    struct buf links;
-    struct buf routes;
-    buf_init(&body, RPC_FRAME_MAX);
-    buf_init(&links, LINKS_MAX * SAMPLE_BYTES_MAX);
-    buf_init(&routes, ROUTE_SAMPLES_MAX * SAMPLE_BYTES_MAX);
-    if (a->cfg.mesh_report != NULL) {
-        a->cfg.mesh_report(a->cfg.data, &hb, &links, &routes);
+    AUTO_BUF(body, RPC_FRAME_MAX);
+    AUTO_BUF(links, LINKS_MAX * SAMPLE_BYTES_MAX);
+    AUTO_BUF(routes, ROUTE_SAMPLES_MAX * SAMPLE_BYTES_MAX);
+    if (a->cfg.mesh_report != NULL && !a->cfg.mesh_report(a->cfg.data, &hb, &links, &routes)) {
+        return 0;
     }
     msg_encode(&heartbeat_desc, &hb, &body);
     int rc = body.err != 0 ? body.err : links.err != 0 ? links.err : routes.err;
@@ -160,8 +157,5 @@ int heartbeat_send(struct agent *a, const struct uuid *to)
         rc = agent_rpc_start(a, &a->heartbeat, to, "heartbeat", buf_blob(&body),
                              HEARTBEAT_DEADLINE_MS, on_answer);
     }
-    buf_fini(&body);
-    buf_fini(&links);
-    buf_fini(&routes);
     return rc;
 }

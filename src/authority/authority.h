@@ -49,8 +49,8 @@ struct authority_config {
      * change. */
     int (*issuer_changed)(void *data, struct blob issuer_der, struct errmsg *em);
     /* This node's own links and routes, for its heartbeat: fills them in with what it appends to the two
-     * buffers. May be NULL. */
-    void (*mesh_report)(void *data, struct heartbeat *hb, struct buf *links, struct buf *routes);
+     * buffers. False: the node is stopping, so no heartbeat is sent. May be NULL. */
+    bool (*mesh_report)(void *data, struct heartbeat *hb, struct buf *links, struct buf *routes);
     /* What the service "fault" does on other nodes, here. May be NULL. */
     int (*fault)(void *data, const struct fault_ask *ask, struct errmsg *em);
     /* What the service "workload.log" does on other nodes, here: 0, and cb exactly once, never inside this call. May be NULL. */

@@ -651,6 +651,15 @@ void fabric_serve(struct fabric *f, const struct fabric_service *svc)
     f->enroll_served = f->enroll_served || (svc->flags & FABRIC_SVC_ENROLL) != 0;
 }
 
+void fabric_withdraw(struct fabric *f, const void *data)
+{
+    for (size_t i = 0; i < f->service_count; i++) {
+        if (f->services[i].data == data) {
+            f->services[i].flags |= FABRIC_SVC_WITHDRAWN;
+        }
+    }
+}
+
 const struct fabric_service *fabric_service_find(const struct fabric *f, struct blob name)
 {
     for (size_t i = 0; i < f->service_count; i++) {

@@ -164,6 +164,7 @@ enum fabric_service_flags {
     /* What every node does now and then. A session in use is tested four times a second, so that a dead way is left
      * soon; routine traffic does not count as use. */
     FABRIC_SVC_ROUTINE = 8,
+    FABRIC_SVC_WITHDRAWN = 16, /* set by fabric_withdraw */
 };
 
 struct fabric_service {
@@ -181,6 +182,9 @@ struct fabric_service {
 /* The struct is copied. A peer that asks for an unknown service gets -ERR_NO_SERVICE, one that may
  * not use it -ERR_NOT_AUTHORITY. */
 void fabric_serve(struct fabric *f, const struct fabric_service *svc);
+/* Refuses new requests and streams with -ERR_CANCELED, for each service that has this `data`. An owner that ends before the
+ * fabric must call it. The requests and streams that the owner already has are not affected. */
+void fabric_withdraw(struct fabric *f, const void *data);
 
 const struct fabric_peer *fabric_request_peer(const struct fabric_request *rq);
 /* Milliseconds the caller is still going to wait; 0 when its deadline has passed. */

@@ -249,9 +249,11 @@ static void request_frame(struct fabric_stream *s, void *data, struct blob frame
     (void)data;
     if (s->rq != NULL || s->svc == NULL) {
         stream_refuse(s, -ERR_MALFORMED);
-        return;
+    } else if ((s->svc->flags & FABRIC_SVC_WITHDRAWN) != 0) { /* after the header arrived */
+        stream_refuse(s, -ERR_CANCELED);
+    } else {
+        rpc_request(s, frame);
     }
-    rpc_request(s, frame);
 }
 
 static void request_closed(struct fabric_stream *s, void *data, int rc)
@@ -291,6 +293,9 @@ static int service_for(struct fabric_stream *s, const struct stream_header *h,
     if (svc == NULL || enrolling != ((svc->flags & FABRIC_SVC_ENROLL) != 0) ||
         ((h->flags & STREAM_HEADER_RPC) != 0) != (svc->request != NULL)) {
         return -ERR_NO_SERVICE;
+    }
+    if ((svc->flags & FABRIC_SVC_WITHDRAWN) != 0) {
+        return -ERR_CANCELED;
     }
     int rc = stream_may_use(s->ss, svc);
     if (rc == 0) {

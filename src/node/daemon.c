@@ -108,14 +108,18 @@ static void on_revocation_changed(void *data)
     node_rights_changed(data);
 }
 
-void node_report(void *data, struct heartbeat *hb, struct buf *links, struct buf *routes)
+bool node_report(void *data, struct heartbeat *hb, struct buf *links, struct buf *routes)
 {
     struct node *n = data;
+    if (n->stopping) {
+        return false;
+    }
     for (const struct part *const *part = n->kind->parts; *part != NULL; part++) {
         if ((*part)->report != NULL) {
             (*part)->report(n, hb, links, routes);
         }
     }
+    return true;
 }
 
 void node_report_soon(struct node *n)
@@ -216,6 +220,7 @@ void node_stop(struct node *n)
         return;
     }
     n->stopping = true;
+    fabric_withdraw(n->fabric, n);
     node_hold(n);
     close_parts(n, false);
     node_let_go(n);

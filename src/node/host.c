@@ -92,7 +92,7 @@ static void add_serving(struct node *n, struct access_config *config)
 static void on_chain_renewed(struct node *n)
 {
     node_api_renewed(n);
-    if (n->authority != NULL) {
+    if (n->authority != NULL && !n->stopping) {
         authority_leaf_renewed(n->authority, buf_blob(&n->chain[0]), buf_blob(&n->chain[1]));
     }
 }
@@ -140,7 +140,7 @@ static void hold_schemas(const char *data_dir)
 
 int node_run(const struct cli_run *o, struct errmsg *em)
 {
-    bool again, other; /* the node opens once more; as another program */
+    bool again = false, other = false; /* the node opens once more; as another program */
     int rc = launcher_run(o->data_dir);
     if (rc >= 0) {
         exit(rc); /* as the node that we started */

@@ -121,8 +121,8 @@ int node_serve(struct node *n, struct errmsg *em);
 void node_authority_state(const struct node *n, struct authority_state *ret);
 /* Tells all parts anew what configuration is in force: options that go before it have changed. */
 void node_configure(struct node *n);
-/* What the parts have for a heartbeat. data: the node. */
-void node_report(void *data, struct heartbeat *hb, struct buf *links, struct buf *routes);
+/* What the parts have for a heartbeat. data: the node. False: the node is stopping, and its parts are closed. */
+bool node_report(void *data, struct heartbeat *hb, struct buf *links, struct buf *routes);
 /* Sends the next heartbeat early. */
 void node_report_soon(struct node *n);
 /* Begins to stop the node; once. */

@@ -295,7 +295,8 @@ static void on_echo(struct fabric_call *call, int rc, struct blob body)
     if (wait_for_way(p, rc)) {
         return;
     }
-    if (rc != 0 && rc != -ERR_TIMEOUT && rc != -ERR_CLOSED) {
+    const bool target_stops = rc == -ERR_CANCELED && !p->n->stopping;
+    if (rc != 0 && rc != -ERR_TIMEOUT && rc != -ERR_CLOSED && !target_stops) {
         finish(p, rc, why(rc));
         return;
     }

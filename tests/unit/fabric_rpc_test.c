@@ -159,6 +159,23 @@ static void test_unknown_service_is_refused(void **state)
     assert_int_equal(o.rc, -ERR_NO_SERVICE);
 }
 
+static void test_withdrawn_services_are_refused_and_others_still_answer(void **state)
+{
+    struct pair *p = *state;
+    struct pair other = {.served = 0};
+    struct outcome o;
+    fabric_serve(p->a->f,
+                 &(struct fabric_service){.name = "other", .data = &other, .request = serve_echo});
+    fabric_withdraw(p->a->f, p);
+    call(&o, p->b, p->a, "echo");
+    assert_int_equal(o.rc, -ERR_CANCELED);
+    assert_int_equal(p->served, 0);
+    call(&o, p->b, p->a, "other");
+    assert_int_equal(o.rc, 0);
+    assert_int_equal(other.served, 1);
+    buf_fini(&o.body);
+}
+
 static void test_authority_service_is_refused_to_an_ordinary_node(void **state)
 {
     struct pair *p = *state;
@@ -390,6 +407,7 @@ int main(void)
         T(test_call_is_answered_with_identity_of_verified_leaf),
         T(test_error_answer_carries_its_number_and_body),
         T(test_unknown_service_is_refused),
+        T(test_withdrawn_services_are_refused_and_others_still_answer),
         T(test_authority_service_is_refused_to_an_ordinary_node),
         T(test_enroll_service_is_refused_to_a_host_with_a_certificate),
         T(test_call_times_out_when_the_service_keeps_silent),

@@ -76,6 +76,8 @@ void way_drained(struct way *w);
 void way_gone(struct way *w, int rc);
 
 void egress_serve(struct access *a);
+/* The fabric outlives `a`. This ends the streams that have sent no request yet, and refuses new ones. */
+void egress_withdraw(struct access *a);
 void egress_recheck(struct access *a);
 void egress_tick(struct access *a, uint64_t now_ms);
 void egress_close(struct access *a);
@@ -159,7 +161,8 @@ struct access {
     uv_timer_t timer; /* on close, the last handle out frees all */
     uv_pipe_t listener;
     bool listening;
-    struct way_list waiting; /* for a lease */
+    LIST_HEAD(, carrier) new_carriers; /* streams that have sent no request yet */
+    struct way_list waiting;           /* for a lease */
     struct session_list sessions;
     struct person_list people; /* of these sessions */
     struct client_list clients;

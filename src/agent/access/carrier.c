@@ -8,7 +8,8 @@
 struct carrier {
     struct access *a;
     struct fabric_stream *stream;
-    struct way *way; /* NULL until the request came */
+    struct way *way;          /* NULL until the request came */
+    LIST_ENTRY(carrier) link; /* in `new_carriers` while `way` is NULL */
     bool datagrams;
 };
 
@@ -66,6 +67,7 @@ static void on_frame(struct fabric_stream *s, void *data, struct blob frame)
                                      .close = carrier_close,
                                      .enable_datagrams = carrier_enable_datagrams,
                                      .offer = carrier_offer};
+    LIST_REMOVE(c, link);
     c->way = way_open(c->a, &fabric_stream_peer(s)->identity.node_id, frame, &link);
     way_begin(c->way);
 }
@@ -75,6 +77,9 @@ static void on_carrier_closed(struct fabric_stream *s, void *data, int rc)
     struct carrier *c = data;
     struct way *w = c->way;
     (void)s;
+    if (w == NULL) {
+        LIST_REMOVE(c, link);
+    }
     free(c);
     if (w != NULL) {
         way_gone(w, rc);
@@ -95,12 +100,9 @@ static void on_stream(void *data, struct fabric_stream *s)
     static const struct fabric_stream_vtab vtab = {
         .frame = on_frame, .closed = on_carrier_closed, .drained = on_drained};
     struct access *a = data;
-    if (a->closing) {
-        fabric_stream_reset(s, -ERR_CANCELED);
-        return;
-    }
     struct carrier *c = xcalloc(1, sizeof *c);
     *c = (struct carrier){.a = a, .stream = s};
+    LIST_INSERT_HEAD(&a->new_carriers, c, link);
     fabric_stream_accept(s, &vtab, c);
 }
 
@@ -110,4 +112,15 @@ void egress_serve(struct access *a)
                                                          .frame_max_bytes = ACCESS_FRAME_MAX,
                                                          .data = a,
                                                          .stream = on_stream});
+}
+
+void egress_withdraw(struct access *a)
+{
+    struct carrier *next;
+    fabric_withdraw(a->cfg.fabric, a);
+    for (struct carrier *c = LIST_FIRST(&a->new_carriers); c != NULL; c = next) {
+        next = LIST_NEXT(c, link);
+        carrier_close(c);
+    }
+    LIST_INIT(&a->new_carriers);
 }

@@ -23,6 +23,12 @@ static void serving_tick(struct access *a, uint64_t now_ms)
     adapters_tick(a->desks, clock_wall_ms());
 }
 
+static void serving_close(struct access *a)
+{
+    egress_withdraw(a);
+    egress_close(a);
+}
+
 static void serving_release(struct access *a)
 {
     reports_close(a);
@@ -34,7 +40,7 @@ static void serving_release(struct access *a)
 const struct access_serving access_serving = {.open = serving_open,
                                               .recheck = egress_recheck,
                                               .tick = serving_tick,
-                                              .close = egress_close,
+                                              .close = serving_close,
                                               .release = serving_release,
                                               .way_open = way_open,
                                               .way_begin = way_begin,

@@ -115,8 +115,12 @@ static void on_ask(void *data, struct fabric_request *rq, struct blob body)
     struct errmsg em = ERRMSG_INIT;
     struct buf checked;
     char dsn[MIRROR_DSN_MAX + 1];
+    if (a->closing) {
+        fabric_answer(rq, -ERR_CLOSED, blob_of(NULL, 0));
+        return;
+    }
     core_status_brief(a->core, &s);
-    int rc = a->closing ? -ERR_CLOSED : authority_admits(a, peer);
+    int rc = authority_admits(a, peer);
     if (rc == -ERR_DENIED) {
         refused_peer(a, REFUSAL_SERVICE, peer, "mirror", rc);
     }

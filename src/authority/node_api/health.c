@@ -411,16 +411,14 @@ static void report_self(struct authority *a, const struct core_status *s)
         return;
     }
     struct heartbeat hb = a->cfg.self;
-    struct buf links;
-    struct buf routes;
     hb.health = blob_str("healthy");
     hb.sent_at_ms = a->serve->self_asked_ms = authority_now_ms(a);
     a->serve->self_report_at_ms = now + health_interval_ms(a);
     a->serve->self_told = s->leader;
-    buf_init(&links, LINKS_MAX * SAMPLE_BYTES_MAX);
-    buf_init(&routes, ROUTE_SAMPLES_MAX * SAMPLE_BYTES_MAX);
-    if (a->cfg.mesh_report != NULL) {
-        a->cfg.mesh_report(a->cfg.data, &hb, &links, &routes);
+    AUTO_BUF(links, LINKS_MAX * SAMPLE_BYTES_MAX);
+    AUTO_BUF(routes, ROUTE_SAMPLES_MAX * SAMPLE_BYTES_MAX);
+    if (a->cfg.mesh_report != NULL && !a->cfg.mesh_report(a->cfg.data, &hb, &links, &routes)) {
+        return;
     }
     if (s->role == CORE_LEADER && s->quorum) {
         a->clock_ahead_ms = 0;
@@ -436,8 +434,6 @@ static void report_self(struct authority *a, const struct core_status *s)
                                                 self_answered) == 0;
         buf_fini(&body);
     }
-    buf_fini(&links);
-    buf_fini(&routes);
 }
 
 /* Looks through all nodes, so not at each tick. */

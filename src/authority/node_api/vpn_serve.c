@@ -269,11 +269,11 @@ static void on_ask(void *data, struct fabric_request *rq, struct blob body)
     struct authority *a = data;
     const struct fabric_peer *peer = fabric_request_peer(rq);
     struct vpn_ask ask;
-    int rc = msg_decode(&vpn_ask_desc, MSG_LENIENT, body, &ask);
+    int rc = a->closing ? -ERR_CLOSED : msg_decode(&vpn_ask_desc, MSG_LENIENT, body, &ask);
     bool passed = rc == 0 && !uuid_is_nil(&ask.node_id) && peer->identity.authority;
     if (rc == 0 && !passed) {
         ask.node_id = peer->identity.node_id;
-        rc = a->closing ? -ERR_CLOSED : authority_admits(a, peer);
+        rc = authority_admits(a, peer);
     }
     if (rc != 0) {
         fabric_answer(rq, rc, blob_of(NULL, 0));
