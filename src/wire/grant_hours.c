@@ -129,7 +129,8 @@ static bool read_schedule(struct blob text, struct schedule *ret)
         }
     }
     skip_blanks(&r);
-    return ret->days >= 0 && ret->from >= 0 && ret->to >= 0 && ret->from != ret->to && *r.p == '\0';
+    return ret->days >= 0 && ret->from >= 0 && ret->to >= 0 && ret->from != ret->to &&
+           r.p == copy + text.len;
 }
 
 /* How long the span that contains the local time still lasts, or 0. A span belongs to the day it begins on. */

@@ -72,7 +72,7 @@ void mp_put_strn(struct mp_writer *w, const char *s, size_t len)
         if (p != NULL) {
             p[head - 1] = (uint8_t)len;
             p[0] = len < 32 ? (uint8_t)(0xa0 | len) : 0xd9;
-            memcpy(p + head, s, len);
+            memcpy(p + head, len > 0 ? s : "", len); /* `s` can be NULL if it is empty. */
         }
         return;
     }

@@ -9,6 +9,12 @@ struct reader {
     bool bad;
 };
 
+static struct reader reader_of(struct blob text)
+{
+    const char *start = text.len == 0 ? "" : (const char *)text.data;
+    return (struct reader){.p = start, .end = start + text.len};
+}
+
 /* Of numbers, true, false and null. */
 static bool is_word(char c)
 {
@@ -77,7 +83,7 @@ static struct blob take_value(struct reader *r)
 /* The member's value; empty when there is none. False: not one object, or not clearly. */
 static bool find_member(struct blob body, const char *key, struct blob *ret)
 {
-    struct reader r = {.p = (const char *)body.data, .end = (const char *)body.data + body.len};
+    struct reader r = reader_of(body);
     bool found = false;
     *ret = blob_of(NULL, 0);
     if (body.len == 0) {
@@ -174,7 +180,7 @@ int said_item(struct blob body, const char *key, size_t at, struct blob *ret)
     if (!find_member(body, key, &raw) || raw.len == 0) {
         return -1;
     }
-    struct reader r = {.p = (const char *)raw.data, .end = (const char *)raw.data + raw.len};
+    struct reader r = reader_of(raw);
     take(&r, '[');
     for (size_t i = 0; !r.bad && next(&r) != ']'; i++) {
         if (i > 0) {
@@ -300,11 +306,10 @@ static bool take_escape(struct reader *r, struct buf *out)
 
 bool said_string(struct blob raw, struct buf *out)
 {
-    struct reader r = {.p = (const char *)raw.data + 1,
-                       .end = (const char *)raw.data + raw.len - 1};
     if (raw.len < 2 || raw.data[0] != '"') {
         return false;
     }
+    struct reader r = reader_of(blob_of(raw.data + 1, raw.len - 2));
     while (r.p < r.end) {
         const char *stop = memchr(r.p, '\\', (size_t)(r.end - r.p));
         size_t plain = (size_t)((stop == NULL ? r.end : stop) - r.p);
@@ -319,7 +324,7 @@ bool said_string(struct blob raw, struct buf *out)
 
 int said_string_at(struct blob list, size_t at, struct blob *ret_raw)
 {
-    struct reader r = {.p = (const char *)list.data, .end = (const char *)list.data + list.len};
+    struct reader r = reader_of(list);
     take(&r, '[');
     for (size_t i = 0; !r.bad && next(&r) != ']'; i++) {
         if (i > 0) {
@@ -338,7 +343,7 @@ int said_string_at(struct blob list, size_t at, struct blob *ret_raw)
 
 bool said_name_at(struct blob body, size_t at, struct blob *ret)
 {
-    struct reader r = {.p = (const char *)body.data, .end = (const char *)body.data + body.len};
+    struct reader r = reader_of(body);
     take(&r, '{');
     for (size_t i = 0; !r.bad && next(&r) == '"'; i++) {
         struct blob name = take_string(&r);
@@ -451,8 +456,7 @@ static bool copy_member(struct blob object, const char *key, char *out, size_t s
 
 int said_batch_next(struct said_batch *b, struct said_request *ret)
 {
-    struct reader r = {.p = (const char *)b->rest.data,
-                       .end = (const char *)b->rest.data + b->rest.len};
+    struct reader r = reader_of(b->rest);
     const char separator = next(&r);
     if (separator != '[' && separator != ',') {
         return separator == ']' ? 0 : -1;
