@@ -238,6 +238,16 @@ int fsm_schema_raise(struct fsm_ctx *x, unsigned to, struct errmsg *em);
  * not, -ERR_SCHEMA when this binary does not know the level. */
 int fsm_schema_check(struct db *db, const struct db_migration *schema, unsigned *ret_level,
                      struct errmsg *em);
+/* The SHA-256 of the definitions of all tables and indexes, in hexadecimal. */
+int fsm_schema_sum(struct db *db, char ret[HEX32], struct errmsg *em);
+
+/* --- fsm_schema_sums.c --- */
+/* What fsm_schema_sum returns at this level of migrations_state. NULL: the level is not listed. */
+const char *fsm_schema_known_sum(unsigned level);
+
+/* --- fsm_migrate.c --- */
+/* As db_migration_run on the state's database and with the same result, but faster. */
+int fsm_migrate(struct fsm *f, unsigned i, struct errmsg *em);
 
 /* --- fsm_audit.c --- */
 struct fsm_audit {

@@ -1,23 +1,11 @@
 /* The schema by its migrations: of a new state, of one that the log raises, and what an image must have. */
 #include "authority/state/fsm_impl.h"
+#include "base/log.h"
 #include "pki/pki.h"
-
-#include <pthread.h>
-
-/* Levels are looked at once a process: running the migrations takes longer than a small image does. */
-enum { LEVELS_KEPT = 64 };
-
-static struct {
-    pthread_mutex_t lock; /* images are prepared in the pool, too */
-    struct {
-        const char *sql; /* of the migration to it; NULL: not looked at */
-        uint8_t sum[PKI_HASH_BYTES];
-    } levels[LEVELS_KEPT];
-} kept = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 /* Every table, index and nothing else, word for word: no trigger, no view, no table of another
  * shape comes in with an image. */
-static int schema_sum(struct db *db, uint8_t ret[PKI_HASH_BYTES], struct errmsg *em)
+int fsm_schema_sum(struct db *db, char ret[HEX32], struct errmsg *em)
 {
     struct buf text;
     buf_init(&text, 1u << 20);
@@ -42,49 +30,84 @@ static int schema_sum(struct db *db, uint8_t ret[PKI_HASH_BYTES], struct errmsg 
     if (rv != SQLITE_DONE || text.err != 0) {
         rc = errmsg_set(em, -ERR_CORRUPT, "snapshot: cannot read the schema: %s", db_errmsg(db));
     } else {
-        pki_sha256(buf_blob(&text), ret);
+        uint8_t hash[PKI_HASH_BYTES];
+        pki_sha256(buf_blob(&text), hash);
+        hex_encode(hash, sizeof hash, ret);
     }
     buf_fini(&text);
     return rc;
 }
 
-static int model_sum(const struct db_migration *schema, int64_t level, uint8_t ret[PKI_HASH_BYTES],
-                     struct errmsg *em)
+static void log_migrations(unsigned from, unsigned to)
 {
-    struct db *model = NULL;
-    int rc = fsm_db_open(&model, em);
-    if (rc == 0) {
-        rc = db_migrate_to(model, schema, level, em);
-    }
-    if (rc == 0) {
-        rc = schema_sum(model, ret, em);
-    }
-    db_close(model);
-    return rc;
+    log_debug(LOG_AUTHORITY, "running state migrations", "from=%u to=%u", from, to);
 }
 
-static int expected_sum(const struct db_migration *schema, int64_t level,
-                        uint8_t ret[PKI_HASH_BYTES], struct errmsg *em)
+static int build_schema(const struct db_migration *schema, unsigned level, struct db **ret,
+                        struct errmsg *em)
 {
-    bool may_keep = level < LEVELS_KEPT;
-    bool known = false;
-    if (may_keep) {
-        pthread_mutex_lock(&kept.lock);
-        known = kept.levels[level].sql == schema[level - 1].sql;
-        memcpy(ret, kept.levels[level].sum, PKI_HASH_BYTES);
-        pthread_mutex_unlock(&kept.lock);
+    struct db *db = NULL;
+    int rc;
+    log_migrations(0, level);
+    if ((rc = fsm_db_open(&db, em)) != 0 || (rc = db_migrate_to(db, schema, level, em)) != 0) {
+        db_close(db);
+        return rc;
     }
-    if (known) {
-        return 0;
+    *ret = db;
+    return 0;
+}
+
+/* Runs the migrations on an empty database. This is slow, so each thread keeps its last result. */
+static int model_sum(const struct db_migration *schema, unsigned level, char ret[HEX32],
+                     struct errmsg *em)
+{
+    static _Thread_local struct {
+        const char *sql; /* of the level's migration */
+        char sum[HEX32];
+    } last;
+    if (last.sql != schema[level - 1].sql) {
+        struct db *model = NULL;
+        int rc = build_schema(schema, level, &model, em);
+        if (rc == 0) {
+            rc = fsm_schema_sum(model, last.sum, em);
+        }
+        db_close(model);
+        if (rc != 0) {
+            return rc;
+        }
+        last.sql = schema[level - 1].sql;
     }
-    int rc = model_sum(schema, level, ret, em);
-    if (rc == 0 && may_keep) {
-        pthread_mutex_lock(&kept.lock);
-        kept.levels[level].sql = schema[level - 1].sql;
-        memcpy(kept.levels[level].sum, ret, PKI_HASH_BYTES);
-        pthread_mutex_unlock(&kept.lock);
+    memcpy(ret, last.sum, HEX32);
+    return 0;
+}
+
+static bool has_known_sum(const struct db_migration *schema, unsigned level, const char *sum)
+{
+    const char *known = fsm_schema_known_sum(level);
+    return known != NULL && level <= fsm_levels() &&
+           schema[level - 1].sql == migrations_state[level - 1].sql && strcmp(known, sum) == 0;
+}
+
+static int compare_schema(struct db *db, const struct db_migration *schema, unsigned level,
+                          struct errmsg *em)
+{
+    char seen[HEX32];
+    char expected[HEX32];
+    int rc = fsm_schema_sum(db, seen, em);
+    if (rc != 0 || has_known_sum(schema, level, seen)) {
+        return rc;
     }
-    return rc;
+    /* The migrations have the last word, because a future SQLite may store other text for them. */
+    if ((rc = model_sum(schema, level, expected, em)) != 0) {
+        return rc;
+    }
+    if (strcmp(expected, seen) != 0) {
+        return errmsg_set(
+            em, -ERR_CORRUPT,
+            "snapshot: the schema does not match its schema level, so this copy of the "
+            "cluster state is damaged");
+    }
+    return 0;
 }
 
 int fsm_level_check(uint64_t level, struct errmsg *em)
@@ -115,45 +138,25 @@ int fsm_schema_check(struct db *db, const struct db_migration *schema, unsigned 
                           "only up to %lld; install the version that wrote the state",
                           (long long)level, (long long)known);
     }
-    rc = fsm_level_check((uint64_t)level, em);
-    if (rc != 0) {
+    if ((rc = fsm_level_check((uint64_t)level, em)) != 0 ||
+        (rc = compare_schema(db, schema, (unsigned)level, em)) != 0) {
         return rc;
     }
-    uint8_t expected[PKI_HASH_BYTES];
-    uint8_t seen[PKI_HASH_BYTES];
-    rc = expected_sum(schema, level, expected, em);
-    if (rc == 0) {
-        rc = schema_sum(db, seen, em);
-    }
-    if (rc == 0 && memcmp(expected, seen, sizeof seen) != 0) {
-        rc = errmsg_set(em, -ERR_CORRUPT,
-                        "snapshot: the schema does not match its schema level, so this copy of the "
-                        "cluster state is damaged");
-    }
     *ret_level = (unsigned)level;
-    return rc;
+    return 0;
 }
 
 int fsm_schema_new(const struct db_migration *schema, struct db **ret, struct errmsg *em)
 {
-    struct db *db = NULL;
-    int rc = fsm_db_open(&db, em);
-    if (rc == 0) {
-        rc = db_migrate_to(db, schema, FSM_LEVEL_FIRST, em);
-    }
-    if (rc != 0) {
-        db_close(db);
-        return rc;
-    }
-    *ret = db;
-    return 0;
+    return build_schema(schema, FSM_LEVEL_FIRST, ret, em);
 }
 
 int fsm_schema_raise(struct fsm_ctx *x, unsigned to, struct errmsg *em)
 {
     int rc = 0;
+    log_migrations(x->v->level, to);
     for (unsigned i = x->v->level; rc == 0 && i < to; i++) {
-        rc = db_migration_run(x->db, x->f->schema, i, em);
+        rc = fsm_migrate(x->f, i, em);
     }
     return rc;
 }
