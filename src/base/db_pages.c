@@ -43,7 +43,7 @@ struct cache {
 enum { LIVE, BUSY, COPIED };
 
 struct db_image {
-    struct cache *cache; /* NULL once the database is closed */
+    struct cache *cache; /* NULL once the database is closed or the image is detached */
     uint32_t count;
     size_t page_bytes;
     struct page **pages; /* by number - 1; NULL: a page nobody ever used, all zero */
@@ -365,6 +365,18 @@ int db_freeze(struct db *db, struct db_image **ret)
     c->epoch++;
     *ret = im;
     return 0;
+}
+
+void db_image_detach(struct db_image *im)
+{
+    CHECK(im->cache != NULL);
+    for (uint32_t i = 0; i < im->count; i++) {
+        if (im->pages[i] != NULL && im->copies[i] == NULL) {
+            keep_for_image(im->cache, im->pages[i]);
+        }
+    }
+    im->cache->image = NULL;
+    im->cache = NULL;
 }
 
 uint32_t db_image_pages(const struct db_image *im)

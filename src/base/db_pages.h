@@ -20,6 +20,9 @@ struct db_image;
 /* Takes an image of a DB_MEMORY database that has no open transaction and no statement under way, in a moment for any
  * size. -ERR_BUSY: an earlier image of this database is still alive. The image outlives the database. */
 int db_freeze(struct db *db, struct db_image **ret);
+/* Copies all pages now, so that the database can be frozen again while this image lives. Call it on the database's
+ * thread, before the first db_image_read. */
+void db_image_detach(struct db_image *im);
 uint32_t db_image_pages(const struct db_image *im);
 size_t db_image_page_bytes(const struct db_image *im);
 static inline size_t db_image_bytes(const struct db_image *im)

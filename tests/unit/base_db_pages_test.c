@@ -177,6 +177,27 @@ static void test_one_image_at_a_time_and_of_the_right_database(void **state)
     db_close(large);
 }
 
+static void test_detached_image_keeps_its_pages_and_allows_another_image(void **state)
+{
+    (void)state;
+    struct db *db = make(2000);
+    struct blob want = serialized(db);
+    struct db_image *detached;
+    struct db_image *next;
+    assert_int_equal(db_freeze(db, &detached), 0);
+    db_image_detach(detached);
+    must_exec(db, "DELETE FROM t WHERE b % 3 = 0; VACUUM");
+    assert_int_equal(db_freeze(db, &next), 0);
+    uint8_t *got = read_all(detached);
+    assert_same(want, detached, got);
+    db_image_free(detached);
+    assert_int_equal(db_freeze(db, &detached), -ERR_BUSY);
+    db_image_free(next);
+    free(got);
+    free_serialized(want);
+    db_close(db);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +206,7 @@ int main(void)
         cmocka_unit_test(test_image_is_read_by_a_thread_while_the_database_changes),
         cmocka_unit_test(test_image_outlives_its_database),
         cmocka_unit_test(test_one_image_at_a_time_and_of_the_right_database),
+        cmocka_unit_test(test_detached_image_keeps_its_pages_and_allows_another_image),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
