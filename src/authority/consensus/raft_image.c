@@ -90,6 +90,23 @@ int raft_image_size(struct blob packed, size_t *ret)
     return 0;
 }
 
+/* https://www.sqlite.org/fileformat2.html#the_database_header: the last four of these bytes are user_version. */
+unsigned raft_image_level(struct blob packed)
+{
+    static const char magic[] = "SQLite format 3";
+    uint8_t head[64] = {0};
+    ZSTD_DCtx *z = ZSTD_createDCtx();
+    ZSTD_inBuffer in = {.src = packed.data, .size = packed.len};
+    ZSTD_outBuffer out = {.dst = head, .size = sizeof head};
+    CHECK(z != NULL);
+    const bool failed = ZSTD_isError(ZSTD_decompressStream(z, &out, &in));
+    ZSTD_freeDCtx(z);
+    if (failed || out.pos < sizeof head || memcmp(head, magic, sizeof magic) != 0) {
+        return 0;
+    }
+    return (unsigned)head[60] << 24 | (unsigned)head[61] << 16 | (unsigned)head[62] << 8 | head[63];
+}
+
 int raft_image_check(struct blob packed)
 {
     size_t size;

@@ -15,6 +15,8 @@ int raft_image_pack(struct db_image *frozen, struct buf *out);
 int raft_image_pack_bytes(struct blob raw, struct buf *out);
 /* How many bytes an image says it unpacks to: 1 to IMAGE_MAX_BYTES. -ERR_MALFORMED, -ERR_TOO_LARGE. */
 int raft_image_size(struct blob packed, size_t *ret);
+/* The schema level in the header of an image, or 0 if it is not a database. */
+unsigned raft_image_level(struct blob packed);
 /* Whether an image unpacks to as many as it says. -ERR_MALFORMED, -ERR_TOO_LARGE. */
 int raft_image_check(struct blob packed);
 /* Into an empty buffer with a maximum. Errors as above. */

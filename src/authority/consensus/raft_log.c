@@ -612,6 +612,13 @@ static const struct raft_store_ops ops = {
     .close = op_close,
 };
 
+bool raft_log_found_snapshot(struct raft_store *s)
+{
+    const struct raft_log *l = from_store(s);
+    CHECK(l->has_found);
+    return l->found.has_snapshot;
+}
+
 unsigned raft_log_form(struct raft_store *s)
 {
     return (unsigned)from_store(s)->db.form; /* which the writer leaves alone */

@@ -19,6 +19,9 @@
  * -ERR_BUSY (another process has it), -ERR_IO: then no handle is open. */
 int raft_log_open(uv_loop_t *loop, const char *path, struct raft_store **ret, struct errmsg *em);
 
+/* Whether the first load will return a snapshot. Call it before that load. */
+bool raft_log_found_snapshot(struct raft_store *s);
+
 /* Which form the file has (db_version). */
 unsigned raft_log_form(struct raft_store *s);
 

@@ -1,13 +1,12 @@
 #include "authority/consensus/raft_log_db.h"
 
 #include "authority/consensus/raft_image.h"
+#include "authority/consensus/raft_log_form.h"
 #include "authority/consensus/raft_log_wal.h"
 #include "authority/state/fsm.h"
 #include "base/crc32c.h"
 #include "pki/pki.h"
 #include "wire/messages/recovery_msg.h"
-
-extern const struct db_migration migrations_raft[];
 
 /* Small enough that a batch of the log which waits for one does not feel it. */
 #define PART_BYTES ((size_t)256 << 10)
@@ -162,7 +161,8 @@ int raft_log_put_init(struct raft_log_put *p, const struct raft_store_snapshot *
                                .trailing = s->trailing,
                                .conf = s->conf,
                                .packed = packed,
-                               .image_size = size};
+                               .image_size = size,
+                               .level = raft_image_level(packed)};
     snapshot_hash(p->index, p->term, p->conf_index, p->conf, p->image_size, packed, p->sha256);
     return 0;
 }
@@ -289,10 +289,12 @@ int raft_log_db_put_step(struct raft_log_db *d, struct raft_log_put *p, bool *re
     if (p->next_part * PART_BYTES < p->packed.len) {
         return insert_part(d, p);
     }
-    rc = insert_snapshot(d, p);
-    rc = rc == 0 ? move_log(d, p) : rc;
-    *ret_done = rc == 0;
-    return rc;
+    if ((rc = insert_snapshot(d, p)) != 0 ||
+        (rc = raft_log_form_note_snapshot(d->db, p->level)) != 0 || (rc = move_log(d, p)) != 0) {
+        return rc;
+    }
+    *ret_done = true;
+    return 0;
 }
 
 static uint32_t epoch_crc(uint64_t epoch, struct blob statement)
@@ -630,16 +632,6 @@ static int tell_level(struct raft_log_db *d)
     return db_run(st);
 }
 
-/* An authority whose disk is full does not run in any case. */
-static int migrate(struct raft_log_db *d, const char *path, struct errmsg *em)
-{
-    char *copy = xasprintf("%s" DB_BEFORE, path);
-    int rc = db_copy_before(d->db, migrations_raft, copy, em);
-    free(copy);
-    return rc != 0 ? errmsg_wrap(em, rc, "cannot back up the database before its format upgrade")
-                   : db_migrate(d->db, migrations_raft, em);
-}
-
 int raft_log_db_open(struct raft_log_db *d, const char *path, struct errmsg *em)
 {
     *d = (struct raft_log_db){0};
@@ -653,7 +645,7 @@ int raft_log_db_open(struct raft_log_db *d, const char *path, struct errmsg *em)
         }
     }
     if (rc == 0) {
-        rc = migrate(d, path, em);
+        rc = raft_log_form_upgrade(d->db, path, em);
     }
     rc = rc != 0 ? rc : db_version(d->db, &d->form);
     if (rc == 0 && tell_level(d) != 0) {

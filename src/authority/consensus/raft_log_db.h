@@ -37,6 +37,7 @@ struct raft_log_put {
     unsigned trailing; /* 0: the snapshot replaces the log */
     struct blob conf, packed;
     uint64_t image_size; /* unpacked */
+    unsigned level;
     uint8_t sha256[32];
     uint32_t next_part;
 };
