@@ -478,12 +478,6 @@ int authority_open(const struct authority_config *config, struct authority **ret
         a->cfg.authorities = (struct mp_list){.count = 0};
     }
     if (rc == 0) {
-        rc = fsm_new(&a->fsm, em);
-    }
-    if (rc == 0) {
-        fsm_on_touch(a->fsm, on_touch, a);
-        archiving_follow(a);
-        authority_mirror_open(a);
         rc = raft_log_open(config->loop, log_path, &a->store, em);
         *config->log_damaged = rc == -ERR_CORRUPT;
     }
@@ -499,7 +493,14 @@ int authority_open(const struct authority_config *config, struct authority **ret
     CHECK(uv_idle_init(config->loop, &a->spin) == 0);
     a->tick.data = a->flush.data = a->spin.data = a;
     a->open_handles = 3;
-    rc = raft_io_init(&a->io, a->store, &a->net.base, &a->io_env);
+    rc = raft_log_found_snapshot(a->store) ? fsm_new_for_snapshot(&a->fsm, em)
+                                           : fsm_new(&a->fsm, em);
+    if (rc == 0) {
+        fsm_on_touch(a->fsm, on_touch, a);
+        archiving_follow(a);
+        authority_mirror_open(a);
+        rc = raft_io_init(&a->io, a->store, &a->net.base, &a->io_env);
+    }
     if (rc == 0) {
         rc = core_new(&(struct core_config){.id = core_raft_id(&config->node_id),
                                             .node_id = config->node_id,

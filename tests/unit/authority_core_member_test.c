@@ -221,6 +221,8 @@ static void no_snapshot_while(bool above)
     core_cluster_init(&c, 1, 1);
     assert_int_equal(core_cluster_elect(&c), 0);
     struct cluster_node *n = &c.nodes[0];
+    core_cluster_run(&c, 100);
+    const uint64_t after_raise = n->snapshot_index;
     uint64_t conf_index = n->core->raft.configuration_committed_index;
     if (above) {
         n->core->raft.configuration_committed_index = 1000;
@@ -231,7 +233,7 @@ static void no_snapshot_while(bool above)
         assert_int_equal(propose(&c, 0, &a, i), 0);
         core_cluster_run(&c, 30);
     }
-    assert_int_equal(n->snapshot_index, 0);
+    assert_int_equal(n->snapshot_index, after_raise);
     n->core->raft.configuration_committed_index = conf_index;
     n->core->raft.configuration_uncommitted_index = 0;
     assert_int_equal(propose(&c, 0, &a, 30), 0);

@@ -182,6 +182,9 @@ int core_start(struct core *c, struct errmsg *em)
     if (rv == 0) {
         raft_io_replay(c->config.io);
     }
+    if (c->restore_rc != 0) {
+        return errmsg_set(em, c->restore_rc, "%s", c->restore_error.text);
+    }
     if (rv != 0 || c->failed) {
         return errmsg_set(em, rv == RAFT_CORRUPT ? -ERR_CORRUPT : -ERR_IO, "raft: %s",
                           rv == 0 ? "this authority's copy of the cluster state is unusable"
@@ -276,6 +279,9 @@ void core_flush(struct core *c)
         return;
     }
     c->flushing = true;
+    if (!c->closing && !c->failed) {
+        core_snapshot_flush(c);
+    }
     if (!c->closing && !c->failed) {
         raft_peek_fire(&c->raft);
     }

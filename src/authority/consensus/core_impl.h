@@ -75,6 +75,8 @@ struct core_growth {
     uint64_t log_bytes;
     uint64_t image_bytes; /* of the last snapshot, unpacked */
     uint32_t threshold;   /* entries */
+    unsigned image_level; /* of the last snapshot; FSM_LEVEL_FIRST without one */
+    unsigned level;       /* of the state */
 };
 
 /* What a member last said of its state (core_image.c). */
@@ -119,6 +121,8 @@ struct core {
     struct raft_fsm raft_fsm;
     struct buf prepared_of;        /* the packed image that `prepared` was made of */
     struct fsm_prepared *prepared; /* NULL: none */
+    int restore_rc;                /* why a snapshot did not load: libraft keeps no reason */
+    struct errmsg restore_error;
     void (*close_cb)(void *data);
     void *close_data;
 
@@ -171,6 +175,7 @@ struct core {
     bool fenced;
     bool flush_wanted;
     bool flushing;
+    bool level_rose;   /* since the last flush */
     bool term_started; /* this term's TERM_START is applied */
     bool term_start_active;
     bool level_raise_active;
@@ -210,6 +215,8 @@ void core_waiters_fail(struct core *c, int rc);
 void core_snapshot_init(struct core *c);
 /* An entry was applied. */
 void core_snapshot_grow(struct core *c, uint64_t index, size_t entry_bytes);
+/* From core_flush: starts the snapshot that follows a level raise. */
+void core_snapshot_flush(struct core *c);
 bool core_snapshot_due(const struct core_growth *g);
 /* For libraft (struct raft_fsm). */
 int core_take_snapshot(struct raft_fsm *rf, struct raft_buffer *bufs[], unsigned *n_bufs);

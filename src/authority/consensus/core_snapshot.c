@@ -16,12 +16,13 @@
 #define IMAGE_FREE_BYTES ((uint64_t)8 << 20)
 
 /* Writing an image costs in proportion to the state; waiting costs log: in memory, on disk, and at the
- * next start. So an image comes when the log has grown by a quarter of it, within bounds. */
+ * next start. So an image comes when the log has grown by a quarter of it, within bounds. It also
+ * follows a level raise, whose migrations cost more than thousands of entries (decision 0203). */
 bool core_snapshot_due(const struct core_growth *g)
 {
     uint64_t most = g->image_bytes / 2 > LOG_BYTES_MAX ? g->image_bytes / 2 : LOG_BYTES_MAX;
     uint64_t worth = g->image_bytes <= IMAGE_FREE_BYTES ? 0 : g->image_bytes / 4;
-    return (g->entries >= g->threshold && g->log_bytes >= worth) ||
+    return g->level > g->image_level || (g->entries >= g->threshold && g->log_bytes >= worth) ||
            g->entries >= (uint64_t)g->threshold * ENTRIES_MAX_TIMES || g->log_bytes >= most;
 }
 
@@ -30,7 +31,9 @@ void core_snapshot_init(struct core *c)
     uint32_t t = c->config.snapshot_threshold;
     t = t == 0 ? THRESHOLD : t;
     /* Members pack their images at different entries, not all at the same moment. */
-    c->growth = (struct core_growth){.threshold = t + (uint32_t)(c->config.id % (t / 8 + 1))};
+    c->growth = (struct core_growth){.threshold = t + (uint32_t)(c->config.id % (t / 8 + 1)),
+                                     .image_level = fsm_level(c->fsm),
+                                     .level = fsm_level(c->fsm)};
     raft_set_snapshot_threshold(&c->raft, UINT_MAX);
 }
 
@@ -39,8 +42,19 @@ void core_snapshot_grow(struct core *c, uint64_t index, size_t entry_bytes)
     struct core_growth *g = &c->growth;
     g->entries = index - c->raft.trail.snapshot.index;
     g->log_bytes += entry_bytes;
+    c->level_rose = c->level_rose || fsm_level(c->fsm) > g->level;
+    g->level = fsm_level(c->fsm);
     if (index >= c->no_snapshot_before && core_snapshot_due(g)) {
         raft_set_snapshot_threshold(&c->raft, 1);
+    }
+}
+
+/* libraft looks at its threshold only with its next event, and the process may be stopped before that. */
+void core_snapshot_flush(struct core *c)
+{
+    if (c->level_rose) {
+        c->level_rose = false;
+        raft_io_tick(c->config.io);
     }
 }
 
@@ -65,6 +79,9 @@ int core_take_snapshot(struct raft_fsm *rf, struct raft_buffer *bufs[], unsigned
     }
     struct db_image *image = NULL;
     int rc = fsm_freeze(c->fsm, &image);
+    if (rc == -ERR_BUSY) {
+        return RAFT_BUSY; /* a backup or the mirror is reading the state */
+    }
     raft_set_snapshot_threshold(&c->raft, UINT_MAX);
     c->growth.log_bytes = 0;
     if (rc != 0) {
@@ -75,6 +92,11 @@ int core_take_snapshot(struct raft_fsm *rf, struct raft_buffer *bufs[], unsigned
         return RAFT_NOMEM;
     }
     c->growth.image_bytes = db_image_bytes(image);
+    c->growth.image_level = fsm_level(c->fsm);
+    if (c->growth.image_bytes <= IMAGE_FREE_BYTES) {
+        /* Otherwise a backup or `rap apply` right after the first start would be refused as busy. */
+        db_image_detach(image);
+    }
     struct fsm_position at;
     fsm_position(c->fsm, &at);
     c->images.made_index = at.index;
@@ -139,6 +161,7 @@ int core_restore(struct raft_fsm *rf, struct raft_buffer *buf)
     if (rc == 0) {
         fsm_adopt(c->fsm, c->prepared);
         c->prepared = NULL;
+        c->growth.image_level = c->growth.level = fsm_level(c->fsm);
     }
     core_prepared(c, NULL, NULL);
     if (rc == 0 && raft_image_size(packed, &size) == 0) {
@@ -150,6 +173,8 @@ int core_restore(struct raft_fsm *rf, struct raft_buffer *buf)
         if (c->started) {
             core_fail(c, "cannot load the leader's snapshot: %s: %s", err_text(rc), em.text);
         }
+        c->restore_rc = rc;
+        c->restore_error = em;
         return RAFT_CORRUPT;
     }
     raft_free(buf->base);

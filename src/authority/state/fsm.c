@@ -25,21 +25,36 @@
 #define WARNINGS_MAX_BYTES ((size_t)64 << 10)
 #define PRUNE_PER_COMMAND 2
 
-int fsm_new_of(const struct db_migration *schema, struct fsm **ret, struct errmsg *em)
+static struct fsm *fsm_around(const struct db_migration *schema, struct db *db)
 {
     struct fsm *f = xcalloc(1, sizeof *f);
     f->schema = schema;
+    f->db = db;
     f->vars.level = FSM_LEVEL_FIRST;
     fsm_segment_emit(f, 0);
     fsm_witness_reset(f);
-    int rc = fsm_schema_new(schema, &f->db, em);
-    if (rc != 0) {
-        fsm_free(f);
-        return rc;
-    }
     fsm_track_attach(f);
-    *ret = f;
-    return 0;
+    return f;
+}
+
+int fsm_new_of(const struct db_migration *schema, struct fsm **ret, struct errmsg *em)
+{
+    struct db *db = NULL;
+    const int rc = fsm_schema_new(schema, &db, em);
+    if (rc == 0) {
+        *ret = fsm_around(schema, db);
+    }
+    return rc;
+}
+
+int fsm_new_for_snapshot(struct fsm **ret, struct errmsg *em)
+{
+    struct db *db = NULL;
+    const int rc = fsm_db_open(&db, em);
+    if (rc == 0) {
+        *ret = fsm_around(migrations_state, db);
+    }
+    return rc;
 }
 
 int fsm_new(struct fsm **ret, struct errmsg *em)

@@ -15,6 +15,8 @@
 struct fsm;
 
 int fsm_new(struct fsm **ret, struct errmsg *em);
+/* A state without tables. The caller must restore a snapshot before it reads the state or applies an entry. */
+int fsm_new_for_snapshot(struct fsm **ret, struct errmsg *em);
 void fsm_free(struct fsm *f);
 
 /* One command's outcome, in order of the entry. doc: a msgpack document (mp.h) - the thing made or
