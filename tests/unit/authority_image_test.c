@@ -176,7 +176,7 @@ static void test_who_was_away_returns_when_nothing_can_be_decided_without_them(v
     }
 }
 
-static void on_removed(struct core_change *change, int rc)
+static void on_changed(struct core_change *change, int rc)
 {
     assert_int_equal(rc, 0);
     *(bool *)change->data = true;
@@ -193,7 +193,7 @@ static void test_removed_voter_that_still_runs_does_not_block_a_snapshot(void **
     struct core_change change = {.data = &removed};
     core_cluster_isolate(&c, behind, true);
     assert_int_equal(
-        core_remove(c.nodes[leader].core, &change, c.nodes[(leader + 2) % 4].raft_id, on_removed),
+        core_remove(c.nodes[leader].core, &change, c.nodes[(leader + 2) % 4].raft_id, on_changed),
         0);
     core_cluster_run(&c, 200);
     assert_true(removed);
@@ -206,6 +206,46 @@ static void test_removed_voter_that_still_runs_does_not_block_a_snapshot(void **
     core_cluster_fini(&c);
 }
 
+static void on_transferred(void *data, int rc)
+{
+    (void)data;
+    assert_int_equal(rc, 0);
+}
+
+/* The returning member does not count the leader as a voter, but must still ask it for a newer snapshot. */
+static void test_leader_that_joined_meanwhile_is_asked_for_a_newer_snapshot(void **state)
+{
+    (void)state;
+    enum { JOINED = 3 };
+    struct core_cluster c = {.threshold = 20, .trailing = 4};
+    bool changed = false;
+    struct core_change change = {.data = &changed};
+    char address[UUID_TEXT_MAX];
+    commands = 0;
+    core_cluster_init(&c, 4, 3);
+    const int first = core_cluster_elect(&c);
+    const int behind = (first + 1) % 3;
+    struct core *core = c.nodes[first].core;
+    const raft_id joined = c.nodes[JOINED].raft_id;
+    decide(&c, first, 3);
+    core_cluster_isolate(&c, behind, true);
+    uuid_format(&c.nodes[JOINED].id, address);
+    assert_int_equal(core_add(core, &change, joined, address, on_changed), 0);
+    core_cluster_run(&c, 500);
+    assert_int_equal(core_assign(core, &change, joined, RAFT_VOTER, on_changed), 0);
+    core_cluster_run(&c, 2000);
+    fall_behind(&c, first, behind);
+    assert_int_equal(core_transfer(core, joined, on_transferred, NULL), 0);
+    core_cluster_run(&c, 1000);
+    assert_int_equal(core_cluster_elect(&c), JOINED);
+    while (c.nodes[JOINED].snapshot_index + 2 > applied(&c, JOINED)) {
+        decide(&c, JOINED, 1);
+    }
+    core_cluster_isolate(&c, behind, false);
+    assert_true(returns(&c, behind, JOINED, 20000));
+    core_cluster_fini(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -215,6 +255,7 @@ int main(void)
         cmocka_unit_test(test_one_that_was_away_returns_while_the_third_is_down),
         cmocka_unit_test(test_who_was_away_returns_when_nothing_can_be_decided_without_them),
         cmocka_unit_test(test_removed_voter_that_still_runs_does_not_block_a_snapshot),
+        cmocka_unit_test(test_leader_that_joined_meanwhile_is_asked_for_a_newer_snapshot),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

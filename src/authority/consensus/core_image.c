@@ -431,9 +431,12 @@ static void judge(struct core *c)
     if (!is_within(c, im->said_ms, ASK_EVERY_MS)) {
         im->said_ms = now_ms(c);
         for (size_t i = 0; i < im->voters_count; i++) {
-            if (im->voters[i] != c->config.id && (im->voters[i] != im->from || im->too_old)) {
+            if (im->voters[i] != c->config.id && im->voters[i] != im->from) {
                 raft_io_say(c->config.io, im->voters[i]);
             }
+        }
+        if (im->too_old) { /* `voters` lacks a leader that became a voter only recently. */
+            raft_io_say(c->config.io, im->from);
         }
     }
     switch (decide(c)) {
