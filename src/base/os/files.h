@@ -26,6 +26,9 @@ int os_remove_tree(const char *path);
 /* Locks the file exclusively until the descriptor is closed. Others can still read the file. Without `wait`, errno is
  * EWOULDBLOCK if another descriptor has the lock. */
 int os_lock(int fd, bool wait);
+/* Whether another process holds an exclusive lock on this byte of the file, as SQLite takes it. Takes no lock. False if the
+ * file cannot be opened. On POSIX systems, this releases the process's own SQLite locks on the file. */
+bool os_byte_is_locked(const char *path, uint32_t offset);
 /* Whether the path still names this open file. */
 bool os_is_same_file(int fd, const char *path);
 /* Whether no other ordinary user can access the file. */

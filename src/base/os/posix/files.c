@@ -76,6 +76,18 @@ int os_lock(int fd, bool wait)
     return rv;
 }
 
+bool os_byte_is_locked(const char *path, uint32_t offset)
+{
+    struct flock range = {.l_type = F_RDLCK, .l_whence = SEEK_SET, .l_start = offset, .l_len = 1};
+    const int fd = os_open(path, O_RDONLY, 0);
+    if (fd < 0) {
+        return false;
+    }
+    const bool locked = fcntl(fd, F_GETLK, &range) == 0 && range.l_type != F_UNLCK;
+    close(fd);
+    return locked;
+}
+
 bool os_is_same_file(int fd, const char *path)
 {
     struct stat opened, named;

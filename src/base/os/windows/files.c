@@ -148,6 +148,22 @@ int os_lock(int fd, bool wait)
                               1, 0, &(OVERLAPPED){.OffsetHigh = LOCK_OFFSET_HIGH}));
 }
 
+/* Windows has no query for locks, but a read of a locked byte fails. */
+bool os_byte_is_locked(const char *path, uint32_t offset)
+{
+    char byte;
+    DWORD done;
+    const int fd = os_open(path, O_RDONLY, 0);
+    if (fd < 0) {
+        return false;
+    }
+    const bool locked = !ReadFile(handle_of(fd), &byte, 1, &done,
+                                  &(OVERLAPPED){.Offset = offset}) &&
+                        GetLastError() == ERROR_LOCK_VIOLATION;
+    close(fd);
+    return locked;
+}
+
 bool os_is_same_file(int fd, const char *path)
 {
     BY_HANDLE_FILE_INFORMATION opened, named;
