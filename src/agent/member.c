@@ -5,6 +5,7 @@
 
 #include "agent/address.h"
 #include "base/clock.h"
+#include "base/db_copy.h"
 #include "base/file.h"
 #include "base/rng.h"
 #include "base/text.h"
@@ -108,6 +109,26 @@ static int open_db(struct member *m, struct errmsg *em)
         rc = migrate_db(m, path, em);
     }
     if (rc != 0) {
+        errmsg_wrap(em, rc, "%s", path);
+    }
+    free(path);
+    return rc;
+}
+
+static int lock_and_open_db(struct member *m, struct errmsg *em)
+{
+    const int rc = member_lock(m, em);
+    if (rc != 0) {
+        return rc;
+    }
+    return open_db(m, em);
+}
+
+static int open_db_copy(struct member *m, struct errmsg *em)
+{
+    char *path = member_path(m, "node.db");
+    int rc = db_open_copy(path, &m->db, em);
+    if (rc == 0 && (rc = db_migrate(m->db, migrations_node, em)) != 0) {
         errmsg_wrap(em, rc, "%s", path);
     }
     free(path);
@@ -360,7 +381,8 @@ static void drop_stale_token(struct member *m)
     free(path);
 }
 
-int member_open(const char *data_dir, struct member **ret, struct errmsg *em)
+static int load_member(const char *data_dir, int (*open_store)(struct member *, struct errmsg *),
+                       struct member **ret, struct errmsg *em)
 {
     struct member *m = member_alloc(data_dir);
     char *db = member_path(m, "node.db");
@@ -374,10 +396,7 @@ int member_open(const char *data_dir, struct member **ret, struct errmsg *em)
                                        : no_membership(m, em);
         goto out;
     }
-    rc = member_lock(m, em);
-    if (rc == 0) {
-        rc = open_db(m, em);
-    }
+    rc = open_store(m, em);
     if (rc == 0) {
         rc = load_settings(m, em);
     }
@@ -393,14 +412,25 @@ int member_open(const char *data_dir, struct member **ret, struct errmsg *em)
     if (rc != 0) {
         goto out;
     }
-    if (!member_is_pending(m)) {
-        drop_stale_token(m);
-    }
     *ret = m;
     m = NULL;
 out:
     member_free(m);
     return rc;
+}
+
+int member_open(const char *data_dir, struct member **ret, struct errmsg *em)
+{
+    const int rc = load_member(data_dir, lock_and_open_db, ret, em);
+    if (rc == 0 && !member_is_pending(*ret)) {
+        drop_stale_token(*ret);
+    }
+    return rc;
+}
+
+int member_inspect(const char *data_dir, struct member **ret, struct errmsg *em)
+{
+    return load_member(data_dir, open_db_copy, ret, em);
 }
 
 bool member_is_pending(const struct member *m)

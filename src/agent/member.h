@@ -63,6 +63,9 @@ int member_create(const char *data_dir, const struct member_settings *s, struct 
  * -ERR_CORRUPT: settings or the key are damaged or missing, or the store is, beside a certificate; em names
  * the runbook. So does member_create then, which makes no other member of this one. */
 int member_open(const char *data_dir, struct member **ret, struct errmsg *em);
+/* As member_open, for a command that only reads. It takes no lock and changes no file, so a daemon can start at any moment.
+ * The member's database is a copy in memory. -ERR_BUSY: another process has the membership open. */
+int member_inspect(const char *data_dir, struct member **ret, struct errmsg *em);
 /* Unlocks the data directory. NULL-safe. */
 void member_free(struct member *m);
 bool member_is_pending(const struct member *m);

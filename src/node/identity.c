@@ -2,7 +2,15 @@
 #include "node/node_impl.h"
 
 #include "agent/address.h"
+#include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
+#include "base/os/local.h"
+
+#include <unistd.h>
+
+#define DATA_DIR_WAIT_MS 10000
+#define DATA_DIR_RETRY_MS 50
 
 int node_load_chain(struct node *n, struct errmsg *em)
 {
@@ -50,9 +58,39 @@ static int set_addresses(struct node *n, struct errmsg *em)
     return member_set_addresses(n->member, listen, told == listen ? NULL : told, em);
 }
 
+static bool another_daemon_listens(const char *data_dir)
+{
+    char *path = path_join(data_dir, "rap.sock");
+    const int fd = os_local_open(path, DATA_DIR_RETRY_MS);
+    free(path);
+    if (fd >= 0) {
+        close(fd);
+    }
+    return fd >= 0;
+}
+
+/* A command can hold the directory for a moment without changing it: a repeated `rap init` or `rap join`, the dry run of a
+ * recovery, or the `rap doctor` of an earlier release. */
+static int open_member_when_free(struct node *n, struct errmsg *em)
+{
+    const char *dir = n->options->data_dir;
+    const uint64_t end_ms = clock_mono_ms() + DATA_DIR_WAIT_MS;
+    for (bool first = true;; first = false) {
+        const int rc = member_open(dir, &n->member, em);
+        if (rc != -ERR_BUSY || clock_mono_ms() >= end_ms || another_daemon_listens(dir)) {
+            return rc;
+        }
+        if (first) {
+            log_info(LOG_BASE, "waiting for another process to release the data directory",
+                     "seconds=%d", DATA_DIR_WAIT_MS / 1000);
+        }
+        clock_pause_ms(DATA_DIR_RETRY_MS);
+    }
+}
+
 int node_open_identity(struct node *n, struct errmsg *em)
 {
-    int rc = member_open(n->options->data_dir, &n->member, em);
+    int rc = open_member_when_free(n, em);
     if (rc != 0) {
         return rc;
     }

@@ -125,7 +125,6 @@ def test_a_copied_machine_is_named(env):
     shutil.copytree(c.n1.dir, copy.dir, ignore=skip_sockets)
     c.n1.start()
     copy.start(wait=False, args=("--listen", copy.address))
-    wait_until(lambda: "api listening" in copy.log(), "the copy to lock its directory before rap doctor does")
 
     def both():
         for node, other in ((c.n1, copy), (copy, c.n1)):

@@ -466,7 +466,7 @@ static void check_daemon(struct doctor *d)
         memcpy(d->authority, d->o->authority, sizeof d->authority);
         return;
     }
-    int rc = d->has_chain ? member_open(d->o->data_dir, &m, &em) : -ERR_NOT_FOUND;
+    int rc = d->has_chain ? member_inspect(d->o->data_dir, &m, &em) : -ERR_NOT_FOUND;
     if (rc == 0) {
         bool ran = has_config(m); /* else it is to be started for the first time */
         doctor_check_set(&c, "daemon", ran ? CLI_CHECK_FAIL : CLI_CHECK_WARN, "not_running",
