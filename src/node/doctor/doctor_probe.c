@@ -22,7 +22,7 @@
 #define TRY_MS 250
 #define TCP_MS (OS_IS_WINDOWS ? 3000 : 1000) /* Windows retries a refused connection for two seconds */
 #define HANDSHAKE_MS 2000
-#define REFUSAL_MS 1500 /* more than the second of net.ipv4.icmp_ratelimit */
+#define REFUSAL_MS 3200 /* three periods of net.ipv4.icmp_ratelimit: the daemon can take a period's refusal */
 #define REFUSAL_EVERY_MS 5
 
 /* --- UDP and TCP --- */
