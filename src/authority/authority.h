@@ -121,6 +121,10 @@ struct authority_call {
  * needs a majority and cannot have one gets -ERR_NO_QUORUM with a document {epoch, term, seen,
  * needed, outcome: "none" | "unknown", detail}. */
 void authority_call(struct authority *a, const struct authority_call *call);
+/* As authority_call, and succeeds once this authority has applied everything that was committed before. */
+void authority_barrier(struct authority *a, uint32_t timeout_ms, authority_call_cb cb, void *data);
+/* Whether authority_call answers this method without a quorum. */
+bool authority_method_is_local(const char *method);
 
 /* --- people who ask from other hosts (wire/messages/person_msg.h) --- */
 #define AUTHORITY_ACTOR_MAX 128
@@ -128,6 +132,10 @@ void authority_call(struct authority *a, const struct authority_call *call);
  * Each signature counts once. Errors say what to do. */
 int authority_person(struct authority *a, const struct authority_call *call,
                      char ret_actor[AUTHORITY_ACTOR_MAX], struct errmsg *em);
+/* Whether authority_barrier must precede authority_person. It must if a known device has signed the call, and a state
+ * that may be outdated refuses it. With `even_if_allowed`, it also must if the state allows the call. */
+bool authority_person_needs_barrier(struct authority *a, const struct authority_call *call,
+                                    bool even_if_allowed);
 /* For a device that knows a one-time code and not yet the cluster: its root, with a proof that only who knows the code can
  * make: {cluster_id, cluster_name, root, proof}. */
 int authority_code_root(struct authority *a, struct blob person, struct blob code_id,

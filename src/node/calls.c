@@ -3,6 +3,7 @@
 #include "node/api.h"
 
 #include "base/file.h"
+#include "wire/method.h"
 
 static void answer_error(struct admin_call *c, int rc, const char *detail)
 {
@@ -33,28 +34,36 @@ static void answer_refusal(struct admin_call *c, int rc, const struct errmsg *em
     buf_fini(&doc);
 }
 
-static bool answer_locally(struct node *n, struct admin_call *c)
-{
-    static const struct {
-        const char *method;
-        int (*run)(struct node *n, struct admin_call *c, struct mp_writer *w, struct errmsg *em);
-    } list[] = {
+static const struct here_method {
+    const char *name;
+    int (*run)(struct node *n, struct admin_call *c, struct mp_writer *w, struct errmsg *em);
+} here_methods[] = {
 #define HERE(noun, verb, ...) {#noun "." #verb, here_##noun##_##verb},
 #include "wire/method_rows.h"
-    };
+};
+
+static const struct here_method *find_here_method(const char *name)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(here_methods); i++) {
+        if (strcmp(here_methods[i].name, name) == 0) {
+            return &here_methods[i];
+        }
+    }
+    return NULL;
+}
+
+static bool answer_locally(struct node *n, struct admin_call *c)
+{
+    const struct here_method *here = find_here_method(c->method);
     struct buf out;
     struct mp_writer w;
     struct errmsg em = ERRMSG_INIT;
-    size_t i = 0;
-    while (i < ARRAY_SIZE(list) && strcmp(list[i].method, c->method) != 0) {
-        i++;
-    }
-    if (i == ARRAY_SIZE(list)) {
+    if (here == NULL) {
         return false;
     }
     buf_init(&out, 4u << 20);
     mp_writer_init(&w, &out);
-    int rc = list[i].run(n, c, &w, &em);
+    int rc = here->run(n, c, &w, &em);
     rc = rc == 0 ? out.err : rc;
     if (rc == 0) {
         admin_answer(c, 0, buf_blob(&out));
@@ -65,9 +74,8 @@ static bool answer_locally(struct node *n, struct admin_call *c)
     return true;
 }
 
-static void on_call(void *data, struct admin_call *c)
+static void dispatch_call(struct node *n, struct admin_call *c)
 {
-    struct node *n = data;
     if (n->stopping) {
         admin_answer(c, -ERR_CANCELED, blob_of(NULL, 0));
         return;
@@ -108,6 +116,55 @@ static void on_call(void *data, struct admin_call *c)
                                                                   .cb = authority_answered,
                                                                   .data = c,
                                                               });
+}
+
+/* Whether a user's right to this method of the node must be current. Diagnostics must work without a quorum, and an
+ * uploaded file has no effect until a change names it. */
+static bool is_guarded_action(const struct method *m)
+{
+    return m->kind == METHOD_ACTION && !m->neutral && m != METHOD(node, ping) &&
+           m != METHOD(release, put);
+}
+
+/* Whether this authority's state must be current before the call is authorized. The authority has its own barrier for
+ * the calls that it admits, and logins are checked again when they are applied. */
+static bool needs_barrier(struct node *n, const struct admin_call *c)
+{
+    const struct method *m = method_find(c->method);
+    if (n->stopping || n->authority == NULL || m == NULL || c->stale ||
+        strncmp(c->method, "login.", strlen("login.")) == 0) {
+        return false;
+    }
+    if (c->person.len == 0) { /* These two look the provider up in the state. */
+        return m == METHOD(idp, secret_set) || m == METHOD(idp, trial);
+    }
+    const bool is_here = find_here_method(c->method) != NULL;
+    if (is_here ? !is_guarded_action(m) : authority_method_is_local(c->method)) {
+        return false;
+    }
+    const struct authority_call call = {.method = c->method, .args = c->args, .person = c->person};
+    return authority_person_needs_barrier(n->authority, &call, is_here);
+}
+
+static void on_barrier(void *data, int rc, struct blob doc)
+{
+    struct admin_call *c = data;
+    if (rc == 0) {
+        dispatch_call(c->data, c);
+    } else {
+        admin_answer(c, rc, doc);
+    }
+}
+
+static void on_call(void *data, struct admin_call *c)
+{
+    struct node *n = data;
+    if (needs_barrier(n, c)) {
+        c->data = n;
+        authority_barrier(n->authority, c->timeout_ms, on_barrier, c);
+    } else {
+        dispatch_call(n, c);
+    }
 }
 
 /* Packets that come by HTTPS go to this node's own port. */

@@ -311,7 +311,9 @@ static bool call_later(struct pending_call *pc)
     if (authority_mono_ms() + pc->a->cfg.election_ms >= pc->deadline_ms) {
         return false;
     }
+    const bool confirmed = pc->confirmed; /* each further barrier would add an entry to the log */
     call_wait_leader(pc);
+    pc->confirmed = confirmed;
     return true;
 }
 
@@ -516,7 +518,9 @@ static int begin_transfer(struct pending_call *pc, struct errmsg *em)
 {
     raft_id to = uuid_is_nil(&pc->node_id) ? 0 : core_raft_id(&pc->node_id);
     if (to == core_raft_id(&pc->a->cfg.node_id)) {
-        answer_leader(pc); /* it leads already: what was asked for holds */
+        if (call_is_confirmed(pc)) {
+            answer_leader(pc); /* it leads already: what was asked for holds */
+        }
         return 0;
     }
     if (is_silent(pc->a, to)) { /* an attempt would hold up every command, for nothing */
@@ -616,8 +620,9 @@ static void begin(struct pending_call *pc, const struct rows *rows,
     int rc = run == begin_transfer && id[0] == '\0'
                  ? 0
                  : query_resolve(pc->a->fsm, rows, id, &pc->node_id, &em);
-    rc = rc != 0 ? rc : run(pc, &em);
     if (rc != 0) {
+        call_refuse(pc, rc, &em);
+    } else if ((rc = run(pc, &em)) != 0) {
         call_answer_text(pc, rc, &em);
     }
 }

@@ -12,52 +12,12 @@
 
 #define CALL_TIMEOUT_MS 10000
 
-static void begin(struct pending_call *pc);
-
 /* Elections take one to two timeouts: a caller who comes in the middle of one is not sent away. */
 void call_wait_leader(struct pending_call *pc)
 {
     pc->state = CALL_WAIT_LEADER;
     pc->confirmed = false; /* that was of a leader who may not be one any more */
     pc->leader_by_ms = authority_mono_ms() + 3ull * pc->a->cfg.election_ms;
-}
-
-static void read_ready(struct core_read *r, int rc, uint64_t index)
-{
-    (void)index;
-    struct pending_call *pc = r->data;
-    if (call_returned(pc)) {
-        return;
-    }
-    if (rc == 0) {
-        call_answer_read(pc);
-    } else if (rc == -ERR_CANCELED) {
-        call_answer(pc, rc, blob_of(NULL, 0));
-    } else {
-        call_wait_leader(pc);
-    }
-}
-
-static void read_index_answered(struct fabric_call *call, int rc, struct blob body)
-{
-    struct pending_call *pc = call->data;
-    if (call_returned(pc)) {
-        return;
-    }
-    if (rc != 0) {
-        call_wait_leader(pc);
-        return;
-    }
-    call_store_seen(pc, body);
-    pc->state = CALL_WAIT_APPLIED;
-    pc->read = (struct core_read){.data = pc};
-    rc = core_wait_applied(pc->a->core, &pc->read, (uint64_t)mp_find_int(body, "index"),
-                           read_ready);
-    if (rc != 0) {
-        call_answer_no_quorum(pc);
-        return;
-    }
-    pc->outstanding = true;
 }
 
 /* --- forwarding --- */
@@ -257,52 +217,6 @@ static void proposed(struct core_proposal *p, int rc, const struct fsm_result *r
     buf_wipe(&doc);
 }
 
-static void confirmed(struct core_read *r, int rc, uint64_t index)
-{
-    (void)index;
-    struct pending_call *pc = r->data;
-    if (call_returned(pc)) {
-        return;
-    }
-    if (rc == 0) {
-        pc->confirmed = true;
-        begin(pc);
-    } else if (rc == -ERR_CANCELED) {
-        call_answer(pc, rc, blob_of(NULL, 0));
-    } else {
-        call_wait_leader(pc); /* the next leader is asked: nothing was proposed */
-    }
-}
-
-/* Whether this leader is known to be one still. If not, that is asked first, and the call begins anew. */
-static bool is_confirmed(struct pending_call *pc)
-{
-    if (pc->confirmed) {
-        return true;
-    }
-    pc->read = (struct core_read){.data = pc};
-    /* Any host on the network may ask to join, and any user of a member for a login. */
-    bool stranger = strcmp(pc->actor_kind, ACTOR_NODE) == 0;
-    int rv = (stranger ? core_read_index_patient : core_read_index)(pc->a->core, &pc->read,
-                                                                    confirmed);
-    if (rv == 0) {
-        pc->state = CALL_CONFIRM;
-        pc->outstanding = true;
-    } else if (rv == -ERR_NOT_LEADER) {
-        call_wait_leader(pc);
-    } else {
-        call_answer_no_quorum(pc);
-    }
-    return false;
-}
-
-void call_refuse(struct pending_call *pc, int rc, const struct errmsg *em)
-{
-    if (is_confirmed(pc)) {
-        call_answer_text(pc, rc, em);
-    }
-}
-
 /* What was prepared, as the log would have it. */
 static void encode_command(const struct pending_call *pc, const struct uuid *request_id,
                            struct buf *out)
@@ -357,7 +271,7 @@ int call_would_result(struct pending_call *pc, struct fsm_rehearsal *r, struct b
 static void try_command(struct pending_call *pc, const char *method)
 {
     struct errmsg em = ERRMSG_INIT;
-    if (!is_confirmed(pc)) {
+    if (!call_is_confirmed(pc)) {
         return;
     }
     struct buf doc;
@@ -482,32 +396,15 @@ void call_propose_prepared(struct pending_call *pc, const char *method)
 
 /* --- the start of a call --- */
 
-static void begin_read(struct pending_call *pc, bool leader)
-{
-    pc->read = (struct core_read){.data = pc};
-    int rc;
-    if (leader) {
-        pc->state = CALL_READ_INDEX;
-        rc = core_read_index(pc->a->core, &pc->read, read_ready);
-        pc->outstanding = rc == 0;
-    } else {
-        rc = call_forward(pc, "read.index", call_seen_args(pc), read_index_answered);
-    }
-    if (rc != 0) {
-        call_wait_leader(pc);
-    }
-}
-
 /* Whether this would be answered from a state that lacks what was decided before. Other changes are not held up: what
  * they are refused for is confirmed first, and what they become is checked again when it is applied. */
 static bool is_behind(const struct pending_call *pc, const struct core_status *s)
 {
     bool leader = s->role == CORE_LEADER;
-    if (pc->reads || pc->way == WAY_STALE || pc->way == WAY_MAJORITY) {
+    if (pc->reads || pc->way == WAY_STALE) {
         return (leader || pc->stale) && !state_is_known(pc->a);
     }
-    return (pc->way == WAY_MEMBERS || pc->kind == CMD_JOIN_SUBMIT) && leader && s->quorum &&
-           !authority_is_current(pc->a);
+    return pc->kind == CMD_JOIN_SUBMIT && leader && s->quorum && !authority_is_current(pc->a);
 }
 
 /* Before anything is done for it, and without an entry of the log for each attempt. Apply says the same of whatever a
@@ -523,7 +420,7 @@ static bool refuse_local(struct pending_call *pc)
     return true;
 }
 
-static void begin(struct pending_call *pc)
+void call_begin(struct pending_call *pc)
 {
     struct authority *a = pc->a;
     struct core_status s;
@@ -553,7 +450,7 @@ static void begin(struct pending_call *pc)
         return;
     }
     if (pc->reads && !pc->stale) {
-        begin_read(pc, leader);
+        call_read_confirmed(pc, leader);
         return;
     }
     if (is_behind(pc, &s)) {
@@ -564,12 +461,8 @@ static void begin(struct pending_call *pc)
         call_answer_read(pc);
         return;
     }
-    /* A leader confirms its state first: it may be deposed, or may not have applied its predecessor's last entries. */
-    const bool accepts_stale = pc->way == WAY_STALE && pc->stale;
-    if (accepts_stale || (leader && (pc->way == WAY_STALE || pc->way == WAY_MAJORITY))) {
-        if (accepts_stale || is_confirmed(pc)) {
-            call_run(pc);
-        }
+    if (pc->way == WAY_STALE && pc->stale) {
+        call_run(pc);
         return;
     }
     if (pc->way == WAY_NONE && pc->kind == 0) {
@@ -593,18 +486,18 @@ static void begin(struct pending_call *pc)
     if (refuse_local(pc)) {
         return;
     }
-    if (pc->way != WAY_NONE) {
+    if (pc->way == WAY_NONE) {
+        call_execute(pc, pc->method, NULL);
+    } else if (pc->way == WAY_UNCONFIRMED || call_is_confirmed(pc)) {
         call_run(pc);
-        return;
     }
-    call_execute(pc, pc->method, NULL);
 }
 
 static void begin_deferred(void *arg)
 {
     struct pending_call *pc = arg;
     if (!call_returned(pc)) {
-        begin(pc);
+        call_begin(pc);
     }
 }
 
@@ -651,8 +544,7 @@ void authority_call(struct authority *a, const struct authority_call *call)
 
 void call_cancel_all(struct authority *a)
 {
-    struct pending_call *pc;
-    struct pending_call *next;
+    struct pending_call *pc, *next;
     call_forget_round(a);
     for (pc = LIST_FIRST(&a->calling->calls); pc != NULL; pc = next) {
         next = LIST_NEXT(pc, link);
@@ -674,7 +566,7 @@ static void tick(struct pending_call *pc, const struct core_status *s, uint64_t 
     } else if (pc->state == CALL_WAIT_BACKLOG) {
         call_wait_backlog(pc, s->quorum);
     } else if (pc->state == CALL_WAIT_LEADER && s->leader != 0 && s->quorum) {
-        begin(pc);
+        call_begin(pc);
     } else if (pc->state == CALL_WAIT_LEADER && now >= pc->leader_by_ms) {
         call_answer_no_quorum(pc);
     } else if (pc->state == CALL_FORWARDED && (s->leader != pc->sent_to || !s->quorum)) {

@@ -34,15 +34,17 @@ enum call_state {
     CALL_DONE,
 };
 
-/* How a row CALL is answered, by its function call_<noun>_<verb>. */
+/* How a row CALL is answered, by its function call_<noun>_<verb>. The function runs after the read barrier (barrier.c),
+ * unless its way says otherwise. */
 enum call_way {
-    WAY_NONE,     /* no such row */
-    WAY_LOCAL,    /* by this authority, about itself, whoever leads */
-    WAY_INDEX,    /* as a query: from the state, at an index that is confirmed */
-    WAY_STALE,    /* by the leader; with `stale` by whoever is asked */
-    WAY_MAJORITY, /* by a leader who has a majority */
-    WAY_MEMBERS,  /* by the leader, who asks the node or the voters first */
-    WAY_LEADER,   /* by the leader, in steps of its own */
+    WAY_NONE,   /* no such row */
+    WAY_LOCAL,  /* by this authority, without a barrier; docs/reference/api.md lists these reads */
+    WAY_INDEX,  /* by this authority, as a query; with `stale` without a barrier */
+    WAY_STALE,  /* by the leader; with `stale` by this authority, without a barrier */
+    WAY_LEADER, /* by the leader, also with `stale` */
+    /* By the leader, without a barrier. The function may answer from the state only through a command in the log,
+     * call_refuse or call_is_confirmed. */
+    WAY_UNCONFIRMED,
 };
 
 struct pending_call {
@@ -62,7 +64,7 @@ struct pending_call {
     struct fabric_peer via; /* the authority that passed it on; not authenticated: it came to us */
     bool stale, dry_run;
     bool passed_on;  /* authority_call */
-    bool confirmed;  /* a refusal was made by a leader known to be one */
+    bool confirmed;  /* this leader has passed the read barrier for the call */
     bool maybe_done; /* a leader we lost may have decided it */
     bool settling;   /* it is decided, and waits to be applied here (settle.c) */
     bool answered;
@@ -150,9 +152,9 @@ int call_read_cluster(struct pending_call *pc, struct buf *out, struct errmsg *e
 /* summary.c. Writes the part of the summary that only the leader knows. */
 void summary_put_live(struct authority *a, struct mp_writer *w);
 
-/* fault.c. On whoever is asked to clear faults: tells those in reach, whatever the majority says. */
+/* fault_clear.c. The authority that receives a clear notifies the reachable nodes, even without a quorum. */
 void fault_clear_in_reach(struct pending_call *pc);
-/* "faults_allowed", "faults_seq", "faults_on" of the cluster. */
+/* fault.c. "faults_allowed", "faults_seq", "faults_on" of the cluster. */
 void fault_put_cluster(struct authority *a, struct mp_writer *w, struct mp_doc *d);
 
 /* split_tries.c */
@@ -233,6 +235,16 @@ void call_settled(struct pending_call *pc);
 bool call_returned(struct pending_call *pc);
 /* Begins anew with the next tick that finds a leader with a majority, this one or another. */
 void call_wait_leader(struct pending_call *pc);
+/* Starts the call, or starts it again. */
+void call_begin(struct pending_call *pc);
+
+/* --- barrier.c --- */
+#define READ_BARRIER_METHOD "read.barrier" /* of authority_barrier; it has no route in the API */
+void call_read_barrier(struct pending_call *pc);
+/* Runs call_answer_read after the barrier. */
+void call_read_confirmed(struct pending_call *pc, bool leader);
+/* On the leader: whether the call has passed the barrier. If not, pc may be gone, or the call begins again later. */
+bool call_is_confirmed(struct pending_call *pc);
 /* Answers with a refusal. It is an answer about the state, so it comes from a leader that still is one:
  * that is confirmed first, and the call begins anew. */
 void call_refuse(struct pending_call *pc, int rc, const struct errmsg *em);

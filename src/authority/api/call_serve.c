@@ -115,7 +115,10 @@ static void on_person_op(struct authority *a, struct fabric_request *rq,
     struct errmsg em = ERRMSG_INIT;
     buf_init(&p.args, RPC_FRAME_MAX);
     int rc = take_person(a, op, &p, &em);
-    if (rc != 0) {
+    if (rc != 0 && !authority_is_current(a)) {
+        /* A new leader may not have applied the user's login or role yet. The other authority asks again. */
+        fabric_answer(rq, -ERR_NOT_LEADER, blob_of(NULL, 0));
+    } else if (rc != 0) {
         refuse_text(rq, rc, em.text);
     } else {
         call_for(a, rq, passes,

@@ -20,7 +20,8 @@ static const struct {
 #include "wire/method_rows.h"
     {SCIM_METHOD_READ, WAY_INDEX, call_scim_read},
     {SCIM_METHOD_CHECK, WAY_INDEX, call_scim_check},
-    {SCIM_METHOD_WRITE, WAY_LEADER, call_scim_write},
+    {SCIM_METHOD_WRITE, WAY_UNCONFIRMED, call_scim_write},
+    {READ_BARRIER_METHOD, WAY_INDEX, call_read_barrier},
 };
 
 const char *call_query(const char *method)

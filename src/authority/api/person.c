@@ -196,6 +196,25 @@ int person_admit(struct authority *a, const struct person_call *c, const struct 
     return rc != 0 ? rc : person_confirmed(a, c, wants, ret, touch, em);
 }
 
+static int check_standing(struct authority *a, const struct person_call *c, const char *method,
+                          struct blob args, struct person_who *who, struct errmsg *em)
+{
+    const bool logs_out = logout_needs_only_the_key(a->fsm, c->device_key, method, args);
+    const int rc = find_device(a, c, logs_out, who, em);
+    if (rc != 0) {
+        return rc;
+    }
+    return check_right(a, c, &(struct person_wants){.method = method, .args = args}, who, em);
+}
+
+int person_admit_again(struct authority *a, struct blob person, const char *method,
+                       struct blob args, struct person_who *who, struct errmsg *em)
+{
+    struct person_call c;
+    CHECK(msg_decode(&person_call_desc, MSG_LENIENT, person, &c) == 0);
+    return check_standing(a, &c, method, args, who, em);
+}
+
 void person_find(struct authority *a, struct blob person, struct person_who *ret)
 {
     struct person_call c;
@@ -269,6 +288,29 @@ int authority_person(struct authority *a, const struct authority_call *call,
                      op_kind(call->method), rc, em->text);
     }
     return rc;
+}
+
+bool authority_person_needs_barrier(struct authority *a, const struct authority_call *call,
+                                    bool even_if_allowed)
+{
+    /* Each barrier is an entry of the log, which refusals must not fill. */
+    static const struct budget_rate refusals = {.burst = 5, .per_minute = 6};
+    struct errmsg em = ERRMSG_INIT;
+    struct person_who who = {.user = ""};
+    struct person_call c;
+    uint8_t touch[PKI_HASH_BYTES];
+    const bool is_current_leader = a->leader_since_ms != 0 && authority_is_current(a);
+    if ((is_current_leader && !even_if_allowed) || !state_is_known(a) ||
+        fsm_level(a->fsm) < LEVEL_RIGHTS ||
+        msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c) != 0) {
+        return false;
+    }
+    const bool allowed = check_standing(a, &c, call->method, call->args, &who, &em) == 0;
+    const bool wanted = allowed ? even_if_allowed : who.user[0] != '\0' && !is_current_leader;
+    if (!wanted || person_check(&a->cfg.cluster_id, authority_now_ms(a), &c, touch, &em) != 0) {
+        return false;
+    }
+    return allowed || authority_has_budget(a, 0, blob_str(who.user), &refusals);
 }
 
 int authority_code_root(struct authority *a, struct blob person, struct blob code_id,

@@ -28,6 +28,9 @@ struct person_wants {
  * if they lack only the right, or a factor's confirmation. */
 int person_admit(struct authority *a, const struct person_call *c, const struct person_wants *wants,
                  struct person_who *ret, struct errmsg *em);
+/* For a call that was admitted: checks the device and the roles against the state as it is now, and updates `who`. */
+int person_admit_again(struct authority *a, struct blob person, const char *method,
+                       struct blob args, struct person_who *who, struct errmsg *em);
 /* Refused unless one of the user's roles allows the method. Updates who->scoped. */
 int person_may_call(struct authority *a, const char *method, struct person_who *who,
                     struct errmsg *em);

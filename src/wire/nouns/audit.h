@@ -47,7 +47,7 @@ CALL(audit, verify, INDEX, READ, AUDITOR, "GET", "/v1/audit/verify", 200, "Verif
 
 ANSWER(segment, KEYS(NUMBER, "offset size_bytes") KEYS(TEXT, "data", "The bytes, in hex"))
 
-CALL(audit, segment, LOCAL, READ, AUDITOR, "GET", "/v1/audit/segments/{id}", 200,
+CALL(audit, segment, INDEX, READ, AUDITOR, "GET", "/v1/audit/segments/{id}", 200,
     "Read part of a file of archived audit events, for a backup",
     .fields = {ID("ID"), FILTER("offset", NULL, "", .type = METHOD_UINT)}, .bare = true, .answer = "segment")
 

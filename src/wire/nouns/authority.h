@@ -22,11 +22,11 @@ QUERY(authority, list, authorities, AUDITOR, "/v1/authorities", "List the author
         "lost authority. Run `rap doctor` for advice.",
     .many = true, .empty = "No authorities found.")
 
-CALL(authority, prepare, MEMBERS, ACTION, RECOVERY_ADMIN, "POST", "/v1/authorities/prepare", 200,
+CALL(authority, prepare, LEADER, ACTION, RECOVERY_ADMIN, "POST", "/v1/authorities/prepare", 200,
     "Get a certificate request for a node's issuing CA key", .fields = {NEED("node", NULL, "", .key = "id")},
     .bare = true, .answer = "prepared", .neutral = true)
 
-CALL(authority, add, MEMBERS, CHANGE, OWNER, "POST", "/v1/authorities", 202,
+CALL(authority, add, LEADER, CHANGE, OWNER, "POST", "/v1/authorities", 202,
     "Make a node an authority (needs the root key)",
     .fields = {
         NEED("node", NULL, "", .key = "id"),
@@ -36,7 +36,7 @@ CALL(authority, renew, LEADER, CHANGE, OWNER, "POST", "/v1/authorities/{id}/rene
     "Renew the issuing CA of an authority (needs the root key)",
     .fields = {ID("ID"), NEED("issuer", NULL, "The certificate of the issuing CA, as DER in hex")})
 
-CALL(authority, remove, MEMBERS, CHANGE, RECOVERY_ADMIN, "DELETE", "/v1/authorities/{id}", 200,
+CALL(authority, remove, LEADER, CHANGE, RECOVERY_ADMIN, "DELETE", "/v1/authorities/{id}", 200,
     "Remove an authority from the control plane",
     .fields = {
         ID("ID"),
@@ -46,11 +46,11 @@ CALL(authority, remove, MEMBERS, CHANGE, RECOVERY_ADMIN, "DELETE", "/v1/authorit
 CHANGE(authority, promote, AUTHORITY_VOTE, RECOVERY_ADMIN, "POST", "/v1/authorities/{id}/promote", 200,
     "Restore the vote of a demoted authority once it has caught up", .fields = {ID("ID"), REASON})
 
-CALL(authority, demote, MEMBERS, CHANGE, RECOVERY_ADMIN, "POST", "/v1/authorities/{id}/demote", 200,
+CALL(authority, demote, LEADER, CHANGE, RECOVERY_ADMIN, "POST", "/v1/authorities/{id}/demote", 200,
     "Make an authority a non-voting standby",
     .fields = {ID("ID"), REASON, OPTION("force", NULL, "Proceed even if this reduces fault tolerance")})
 
-CALL(authority, transfer, MEMBERS, ACTION, RECOVERY_ADMIN, "POST", "/v1/authorities/transfer", 200,
+CALL(authority, transfer, UNCONFIRMED, ACTION, RECOVERY_ADMIN, "POST", "/v1/authorities/transfer", 200,
     "Transfer leadership to another authority", .fields = {OPTION("node", NULL, "", .key = "id")},
     .details = "N is the new leader. Without N, any suitable voter takes over.",
     .answer = "leadership", .neutral = true)

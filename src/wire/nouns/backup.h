@@ -10,7 +10,7 @@ ANSWER(piece, KEYS(NUMBER, "offset") KEYS(TEXT, "data", "The bytes, in hex"))
 CALL(backup, create, INDEX, ACTION, RECOVERY_ADMIN, "POST", "/v1/backups", 201,
     "Create a backup at a linearizable index, which can be read in parts for one minute", .bare = true)
 
-CALL(backup, read, LOCAL, READ, RECOVERY_ADMIN, "GET", "/v1/backups/{id}", 200, "Read up to 512 KiB of a backup",
+CALL(backup, read, INDEX, READ, RECOVERY_ADMIN, "GET", "/v1/backups/{id}", 200, "Read up to 512 KiB of a backup",
     .fields = {ID("ID"), FILTER("offset", NULL, "", .type = METHOD_UINT, .required = true)},
     .bare = true, .answer = "piece")
 /* clang-format on */

@@ -4,7 +4,7 @@
 
 ANSWER(batch, KEYS(DOCS, "results", "The answer of each request, in order") KEYS(LIST, "warnings"))
 
-CALL(batch, apply, LEADER, CHANGE, ORGANIZATION_ADMIN, "POST", "/v1/batch", 200,
+CALL(batch, apply, UNCONFIRMED, CHANGE, ORGANIZATION_ADMIN, "POST", "/v1/batch", 200,
     "Apply several requests in order, completely or not at all",
     .fields = {NEED("requests", NULL, "Changes of users, teams, resources, grants, subnets, tokens and settings",
                     .type = METHOD_REQUESTS)},

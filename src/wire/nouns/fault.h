@@ -23,7 +23,7 @@ CHANGE(fault, allow, FAULTS_ALLOW, CLUSTER_ADMIN, "PATCH", "/v1/faults", 200,
         OPTION("signature", NULL, "To allow faults, the root key's signature of {cluster id, seq}, in hex")},
     .bare = true, .answer = "permit")
 
-CALL(fault, inject, LEADER, CHANGE, CLUSTER_ADMIN, "POST", "/v1/faults", 201,
+CALL(fault, inject, UNCONFIRMED, CHANGE, CLUSTER_ADMIN, "POST", "/v1/faults", 201,
     "Inject a temporary fault, which starts about one second after the response",
     .fields = {
         NEED("kind", NULL, "The type of fault; see `rap help fault inject`"),
@@ -36,7 +36,7 @@ CALL(fault, inject, LEADER, CHANGE, CLUSTER_ADMIN, "POST", "/v1/faults", 201,
         REASON,
         FLAG("force", "Proceed even if no authority would be left to clear the fault")})
 
-CALL(fault, clear, LEADER, CHANGE, CLUSTER_ADMIN, "POST", "/v1/faults/clear", 200,
+CALL(fault, clear, UNCONFIRMED, CHANGE, CLUSTER_ADMIN, "POST", "/v1/faults/clear", 200,
     "Clear one fault or all faults on every reachable node",
     .fields = {OPTION("id", NULL, "The fault to clear (default: all)"), REASON}, .answer = "cleared")
 

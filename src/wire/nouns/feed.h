@@ -68,9 +68,9 @@ EVENTS("feed_created", "feed_deleted")
     X(T, 5, STR, ca, FEED_CA_MAX_BYTES, 0) /* Base64 certificates, between spaces */   \
     X(T, 6, U64, after_seq, 0, 0)                                                      \
     X(T, 7, FLAG, local_allowed, 0, 0)                                                 \
-    X(T, 8, STR, framing, FEED_FRAMING_MAX_BYTES, MSG_SINCE(LEVEL_31))                 \
-    X(T, 9, STR, token_ref, RESOURCE_REF_MAX_BYTES, MSG_SINCE(LEVEL_31))               \
-    X(T, 10, STR, token_header, FEED_TOKEN_HEADER_MAX_BYTES, MSG_SINCE(LEVEL_31))
+    X(T, 8, STR, framing, FEED_FRAMING_MAX_BYTES, MSG_SINCE(LEVEL_FEED_OPTIONS))       \
+    X(T, 9, STR, token_ref, RESOURCE_REF_MAX_BYTES, MSG_SINCE(LEVEL_FEED_OPTIONS))     \
+    X(T, 10, STR, token_header, FEED_TOKEN_HEADER_MAX_BYTES, MSG_SINCE(LEVEL_FEED_OPTIONS))
 MSG_DECLARE(feed_create, FEED_CREATE_FIELDS)
 
 #define FEED_DELETE_FIELDS(X, T) X(T, 1, ID, feed_id, 0, MSG_REQUIRED)

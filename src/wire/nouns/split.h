@@ -48,7 +48,7 @@ CHANGE(split, cancel, SPLIT_CANCEL, OWNER, "POST", "/v1/splits/{id}/cancel", 200
     "Cancel a split and keep its nodes (needs the root key)",
     .fields = {ID("ID"), REASON, NEED("signature", NULL, "The root key's signature of the end of the split, in hex")})
 
-CALL(split, report, MAJORITY, READ, OWNER, "GET", "/v1/split-report", 200,
+CALL(split, report, LEADER, READ, OWNER, "GET", "/v1/split-report", 200,
     "Create the new cluster's readiness report (needs its root key)",
     .fields = {FILTER("nodes", NULL, "Report only on these nodes, as comma-separated names")}, .answer = "split_report")
 

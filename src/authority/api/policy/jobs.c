@@ -222,10 +222,11 @@ void call_policy_show(struct pending_call *pc)
 {
     struct errmsg em = ERRMSG_INIT;
     const unsigned level = fsm_level(pc->a->fsm);
-    if (level < LEVEL_30) {
-        call_answer_text(
-            pc, errmsg_set(&em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level, pc->method, LEVEL_30),
-            &em);
+    if (level < LEVEL_POLICY_AS_CODE) {
+        call_answer_text(pc,
+                         errmsg_set(&em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level, pc->method,
+                                    LEVEL_POLICY_AS_CODE),
+                         &em);
         return;
     }
     if (!policy_pages_answer(pc)) {
@@ -239,10 +240,6 @@ static void start_trial(struct pending_call *pc, enum job_kind kind)
     struct blob plan = blob_of(NULL, 0);
     struct policy_series *series = NULL;
     struct policy_plan head;
-    if (!authority_is_current(pc->a)) { /* A new leader may lack the plan's revision. */
-        call_wait_leader(pc);
-        return;
-    }
     if (kind == JOB_APPLY && policy_series_take(pc)) {
         call_execute(pc, pc->method, NULL);
         return;
