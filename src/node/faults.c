@@ -22,7 +22,7 @@ struct node_fault {
     struct uuid id;
     enum fault_kind kind;
     uint64_t for_ms;
-    int64_t ends_at_ms; /* by the host's clock */
+    int64_t received_ms, ends_at_ms; /* by the host's clock */
     size_t len;
     uint8_t bytes[]; /* the encoded fault */
 };
@@ -81,9 +81,27 @@ static void on_closed(uv_handle_t *h)
     free(h->data);
 }
 
+static bool has_ended(const struct node *n, const struct uuid *id)
+{
+    for (size_t i = 0; i < n->faults.ended_count && i < ARRAY_SIZE(n->faults.ended); i++) {
+        if (uuid_equal(&n->faults.ended[i], id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void remember_ended(struct node *n, const struct uuid *id)
+{
+    if (!has_ended(n, id)) {
+        n->faults.ended[n->faults.ended_count++ % ARRAY_SIZE(n->faults.ended)] = *id;
+    }
+}
+
 static void end(struct node_fault *nf, const char *why)
 {
     struct node *n = nf->n;
+    remember_ended(n, &nf->id);
     if (nf->on) {
         fabric_fault_end(n->fabric, &nf->id);
     }
@@ -156,6 +174,9 @@ static int check(struct node *n, const struct fault_ask *ask, struct fault *ret,
     if (rc != 0) {
         return errmsg_set(em, rc, "the fault definition is malformed");
     }
+    if (has_ended(n, &ret->fault_id)) {
+        return errmsg_set(em, -ERR_DECIDED, "the fault was cleared before it started");
+    }
     /* Either the owner allowed faults only a moment ago, or this node has heard nothing for long. */
     if (!n->faults.allowed) {
         return errmsg_set(
@@ -177,6 +198,7 @@ static struct node_fault *add(struct node *n, const struct fault *f, enum fault_
     nf->id = f->fault_id;
     nf->kind = kind;
     nf->for_ms = f->for_ms;
+    nf->received_ms = clock_host_ms();
     nf->len = bytes.len;
     memcpy(nf->bytes, bytes.data, nf->len);
     CHECK(uv_timer_init(&n->loop, &nf->timer) == 0);
@@ -208,6 +230,7 @@ static void restore(struct node *n)
         if (left_ms > 0 && left_ms <= (int64_t)f.for_ms) {
             struct node_fault *nf = add(n, &f, kind, k.fault, 0);
             nf->for_ms = (uint64_t)left_ms;
+            nf->received_ms = k.ends_at_ms - (int64_t)f.for_ms - FAULT_LEAD_MS;
         }
     }
     if (list.count > 0 && list_empty(&n->faults.list)) {
@@ -223,6 +246,23 @@ static void end_all(struct node *n, const char *why)
     }
 }
 
+static void clear_faults(struct node *n, const struct fault_ask *ask)
+{
+    const bool all = uuid_is_nil(&ask->fault_id);
+    const int64_t until_ms = ask->received_until_ms == 0 ? INT64_MAX : ask->received_until_ms;
+    for (struct link *l = n->faults.list.next; l != &n->faults.list;) {
+        struct node_fault *nf = container_of(l, struct node_fault, link);
+        l = l->next;
+        if (all ? nf->received_ms <= until_ms : uuid_equal(&nf->id, &ask->fault_id)) {
+            end(nf, "cleared");
+        }
+    }
+    if (!all) {
+        remember_ended(n, &ask->fault_id);
+    }
+    keep(n);
+}
+
 int faults_handle(struct node *n, const struct fault_ask *ask, struct errmsg *em)
 {
     struct fault f;
@@ -231,13 +271,7 @@ int faults_handle(struct node *n, const struct fault_ask *ask, struct errmsg *em
         return -ERR_CANCELED;
     }
     if (ask->step == FAULT_END) {
-        struct node_fault *nf = find_fault(n, &ask->fault_id);
-        if (uuid_is_nil(&ask->fault_id)) {
-            end_all(n, "cleared");
-        } else if (nf != NULL) {
-            end(nf, "cleared");
-        }
-        keep(n);
+        clear_faults(n, ask);
         return 0;
     }
     int rc = check(n, ask, &f, &kind, em);

@@ -9,9 +9,14 @@
 
 struct node;
 
+#define FAULTS_ENDED_MAX (8 * FAULTS_MAX)
+
 struct faults {
     struct link list; /* of struct node_fault */
     bool allowed;
+    /* A ring of the faults that have ended or were cleared. A FAULT_BEGIN can arrive after its FAULT_END. */
+    struct uuid ended[FAULTS_ENDED_MAX];
+    size_t ended_count;
 };
 
 /* Whoever starts this process again when it ends says so with RAP_SUPERVISED=1. Without it nothing is injected that ends the

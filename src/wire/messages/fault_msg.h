@@ -76,7 +76,8 @@ MSG_DECLARE(fault_kept, FAULT_KEPT_FIELDS)
     X(T, 1, U64, step, 0, MSG_REQUIRED)    \
     X(T, 2, BIN, fault, FAULT_BYTES_MAX, 0) \
     X(T, 3, U64, in_ms, 0, 0)              \
-    X(T, 4, ID, fault_id, 0, 0)
+    X(T, 4, ID, fault_id, 0, 0)            \
+    X(T, 5, I64, received_until_ms, 0, 0) /* without fault_id: faults that came later stay; by the node's host clock */
 MSG_DECLARE(fault_ask, FAULT_ASK_FIELDS)
 
 #endif
