@@ -114,6 +114,7 @@ struct authority_call {
     bool
         passed_on; /* `via` got no answer of the leader, and wants to know whether this authority does */
     uint32_t timeout_ms;
+    int64_t faults_until_ms; /* as in op_request */
     authority_call_cb cb;
     void *data;
 };

@@ -72,8 +72,8 @@ static const struct row {
      "{\"kind\":\"loss\",\"nodes\":[\"web1\",\"db1\"],\"amount\":\"2.5%\",\"for\":\"10s\","
      "\"force\":true}",
      "", ""},
-    {"fault.clear", "", "{\"id\":\"" FRESH_ID "5\",\"reason\":\"seen enough\"}", "", ""},
-    {"fault.clear", "", "{}", "", ""},
+    {"fault.clear", "", "{\"id\":\"" FRESH_ID "5\",\"reason\":\"seen enough\"}", "", "until_ms"},
+    {"fault.clear", "", "{}", "", "until_ms"},
     {"mirror.enable", "",
      "{\"dsn\":\"host=/run  dbname = 'it\\\\'s' user=rap\",\"mode\":\"required\"}", "", ""},
     {"mirror.enable", "",

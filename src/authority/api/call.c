@@ -60,6 +60,7 @@ void call_put_op(const struct pending_call *pc, const char *method, struct blob 
                    .dry_run = pc->dry_run,
                    .epoch = authority_epoch(pc->a) > EPOCH_FIRST ? authority_epoch(pc->a) : 0,
                    .pass_on = pass_on,
+                   .faults_until_ms = pc->faults_until_ms,
                },
                out);
 }
@@ -532,6 +533,7 @@ void authority_call(struct authority *a, const struct authority_call *call)
     pc->stale = call->stale;
     pc->dry_run = call->dry_run;
     pc->passed_on = call->passed_on;
+    pc->faults_until_ms = call->faults_until_ms;
     uint32_t timeout_ms = call->timeout_ms == 0 ? CALL_TIMEOUT_MS : call->timeout_ms;
     pc->began_ms = authority_mono_ms();
     pc->deadline_ms = pc->began_ms + timeout_ms;

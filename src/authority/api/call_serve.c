@@ -130,6 +130,7 @@ static void on_person_op(struct authority *a, struct fabric_request *rq,
                      .actor_id = p.actor,
                      .person = op->person,
                      .dry_run = p.dry_run,
+                     .faults_until_ms = op->faults_until_ms,
                  });
     }
     buf_fini(&p.args);
@@ -188,6 +189,7 @@ static void on_op(void *data, struct fabric_request *rq, struct blob body)
                  .actor_kind = kind,
                  .actor_id = id,
                  .dry_run = op.dry_run,
+                 .faults_until_ms = op.faults_until_ms,
              });
 }
 

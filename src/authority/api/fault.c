@@ -4,9 +4,8 @@
  *   inject ─> prepared, and tried against the state ─> each node: would you? ─> committed, with its audit row
  *               ─> each node: begin in FAULT_LEAD_MS ─┬ all said yes ─> answer
  *                                                     └ one did not ─> all: end; committed as failed ─> refusal
- *   clear ──> each node in reach: end ─> committed ─> answer
  *
- * An authority that is asked to clear tells the nodes also when it does not lead: the fault may be why there is no leader. */
+ * fault_clear.c ends them early. */
 #include "authority/api/fault_tell.h"
 #include "authority/nouns/operations/fault.h"
 #include "authority/api/calls.h"
@@ -15,8 +14,6 @@
 
 #define ASK_MS 2000
 #define BEGIN_MS (FAULT_LEAD_MS - 300) /* who answers later may have been told too late */
-#define END_MS 1000
-#define CLEARED_NODES_MAX 256
 
 void fault_put_cluster(struct authority *a, struct mp_writer *w, struct mp_doc *d)
 {
@@ -32,8 +29,6 @@ void fault_put_cluster(struct authority *a, struct mp_writer *w, struct mp_doc *
     mp_doc_int(w, d, "faults_on", on);
 }
 
-/* --- inject --- */
-
 /* Some may have begun to wait for its beginning. */
 static void call_off(struct fault_round *r, const struct fault *f, const struct errmsg *why)
 {
@@ -42,8 +37,8 @@ static void call_off(struct fault_round *r, const struct fault *f, const struct 
     (void)snprintf(reason, sizeof reason, "%.255s", why->text);
     const struct fault_clear body = {
         .fault_id = f->fault_id, .outcome = blob_str("failed"), .reason = blob_str(reason)};
-    fault_tell(
-        &(struct fault_told_to){.a = r->a, .nodes = &f->nodes, .ask = &end, .deadline_ms = END_MS});
+    fault_tell(&(struct fault_told_to){
+        .a = r->a, .nodes = &f->nodes, .ask = &end, .deadline_ms = FAULT_END_MS});
     call_system(r->a, "fault.failed", &fault_clear_desc, &body, call_ignore, NULL);
 }
 
@@ -54,7 +49,7 @@ static void begun(struct fault_round *r)
     struct fault f;
     const struct fault_told *not = fault_tell_refusal(r, &em);
     if (not!= NULL) {
-        CHECK(msg_decode(&fault_ask_desc, MSG_STRICT, buf_blob(&r->ask), &ask) == 0);
+        CHECK(msg_decode(&fault_ask_desc, MSG_STRICT, buf_blob(&not->ask), &ask) == 0);
         CHECK(msg_decode(&fault_desc, MSG_STRICT, ask.fault, &f) == 0);
         call_off(r, &f, &em);
     }
@@ -130,86 +125,11 @@ static void inject(struct pending_call *pc)
                                        .deadline_ms = ASK_MS});
 }
 
-/* --- clear --- */
-
-/* Whom the faults befall that are to end, and this node in any case: it may know of one that its state does not. */
-static void befallen(struct authority *a, const struct uuid *fault_id, struct buf *out,
-                     struct mp_list *ret)
-{
-    char id[UUID_TEXT_MAX];
-    struct mp_writer w;
-    mp_writer_init(&w, out);
-    mp_put_uuid(&w, &a->cfg.node_id);
-    ret->count = 1;
-    uuid_format(fault_id, id);
-    if (fsm_level(a->fsm) >= LEVEL_FAULTS) {
-        struct db_stmt *st = faults_befall(state_db(a), uuid_is_nil(fault_id) ? "" : id,
-                                           CLEARED_NODES_MAX);
-        while (db_step(st) == 1) {
-            struct uuid node;
-            if (uuid_parse(db_col_text(st, "node_id"), &node) == 0 &&
-                !uuid_equal(&node, &a->cfg.node_id)) {
-                mp_put_uuid(&w, &node);
-                ret->count++;
-            }
-        }
-        db_done(st);
-    }
-    ret->raw = buf_blob(out);
-}
-
-static void tell_end(struct pending_call *pc, bool waits, void (*done)(struct fault_round *r))
-{
-    char text[64];
-    struct buf ids;
-    struct mp_list nodes;
-    struct fault_ask end = {.step = FAULT_END};
-    mp_find_str(buf_blob(&pc->args), "id", text, sizeof text);
-    if (text[0] != '\0' &&
-        query_resolve(pc->a->fsm, &rows_faults, text, &end.fault_id, NULL) != 0) {
-        end.fault_id = pc->request_id; /* of no fault: the command says what is wrong with it */
-    }
-    buf_init(&ids, RPC_FRAME_MAX);
-    befallen(pc->a, &end.fault_id, &ids, &nodes);
-    fault_tell(&(struct fault_told_to){.a = pc->a,
-                                       .pc = waits ? pc : NULL,
-                                       .done = done,
-                                       .nodes = &nodes,
-                                       .ask = &end,
-                                       .deadline_ms = END_MS});
-    buf_fini(&ids);
-}
-
-void fault_clear_in_reach(struct pending_call *pc)
-{
-    if (strcmp(pc->method, "fault.clear") == 0 && !pc->dry_run) {
-        tell_end(pc, false, NULL);
-    }
-}
-
-static void ended(struct fault_round *r)
-{
-    char silent[512];
-    if (!call_returned(r->pc)) {
-        fault_tell_silent(r, silent, sizeof silent);
-        call_execute_with(r->pc, "not_reached", silent);
-    }
-}
-
 void call_fault_inject(struct pending_call *pc)
 {
     if (pc->dry_run) {
         call_execute(pc, pc->method, NULL);
     } else {
         inject(pc);
-    }
-}
-
-void call_fault_clear(struct pending_call *pc)
-{
-    if (pc->dry_run) {
-        call_execute(pc, pc->method, NULL);
-    } else {
-        tell_end(pc, true, ended);
     }
 }

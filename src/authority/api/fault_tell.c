@@ -10,7 +10,9 @@ static void one_back(struct fault_round *r)
     if (r->done != NULL) {
         r->done(r);
     }
-    buf_fini(&r->ask);
+    for (size_t i = 0; i < r->count; i++) {
+        buf_fini(&r->nodes[i].ask);
+    }
     buf_fini(&r->doc);
     free(r);
 }
@@ -31,7 +33,7 @@ static void all_told(void *arg)
 void fault_tell(const struct fault_told_to *to)
 {
     struct authority *a = to->a;
-    struct mp_reader ids;
+    struct mp_reader ids, fault_ids;
     size_t count = to->nodes->count;
     struct fault_round *r = xcalloc(1, sizeof *r + count * sizeof r->nodes[0]);
     r->a = a;
@@ -40,22 +42,27 @@ void fault_tell(const struct fault_told_to *to)
     r->deadline_ms = to->deadline_ms;
     r->count = count;
     r->left = 1; /* until all are told */
-    buf_init(&r->ask, RPC_FRAME_MAX);
+    r->until_ms = to->until_ms;
     buf_init(&r->doc, CALL_DOC_MAX);
-    msg_encode(&fault_ask_desc, to->ask, &r->ask);
     buf_add(&r->doc, to->doc.data, to->doc.len);
     if (r->pc != NULL) {
         r->pc->state = CALL_ASK_NODE;
         r->pc->outstanding = true;
     }
     mp_reader_init(&ids, to->nodes->raw);
+    mp_reader_init(&fault_ids, to->fault_ids);
     for (size_t i = 0; i < count; i++) {
         struct fault_told *t = &r->nodes[i];
         struct errmsg em = ERRMSG_INIT;
         *t = (struct fault_told){.round = r, .node_id = mp_get_uuid(&ids)};
+        struct fault_ask ask = *to->ask;
+        if (to->fault_ids.len > 0) {
+            ask.fault_id = mp_get_uuid(&fault_ids);
+        }
+        buf_init(&t->ask, RPC_FRAME_MAX);
+        msg_encode(&fault_ask_desc, &ask, &t->ask);
         if (uuid_equal(&t->node_id, &a->cfg.node_id)) {
-            t->rc = a->cfg.fault == NULL ? -ERR_NO_SERVICE
-                                         : a->cfg.fault(a->cfg.data, to->ask, &em);
+            t->rc = a->cfg.fault == NULL ? -ERR_NO_SERVICE : a->cfg.fault(a->cfg.data, &ask, &em);
             (void)snprintf(t->detail, sizeof t->detail, "%s", em.text);
             continue;
         }
@@ -63,7 +70,7 @@ void fault_tell(const struct fault_told_to *to)
         t->reach = (struct reach){.a = a,
                                   .node_id = t->node_id,
                                   .method = "fault",
-                                  .body = buf_blob(&r->ask),
+                                  .body = buf_blob(&t->ask),
                                   .deadline_ms = r->deadline_ms,
                                   .done = answered};
         t->rc = reach_node(&t->reach);
@@ -107,13 +114,23 @@ const struct fault_told *fault_tell_refusal(const struct fault_round *r, struct 
     return NULL;
 }
 
+static bool is_first_failure_of_node(const struct fault_round *r, size_t at)
+{
+    for (size_t i = 0; i < at; i++) {
+        if (r->nodes[i].rc != 0 && uuid_equal(&r->nodes[i].node_id, &r->nodes[at].node_id)) {
+            return false;
+        }
+    }
+    return r->nodes[at].rc != 0;
+}
+
 void fault_tell_silent(const struct fault_round *r, char *out, size_t size)
 {
     size_t at = 0;
     out[0] = '\0';
     for (size_t i = 0; i < r->count && at < size; i++) {
         char name[NAME_MAX_BYTES + 1];
-        if (r->nodes[i].rc != 0) {
+        if (is_first_failure_of_node(r, i)) {
             name_of(r, &r->nodes[i], name);
             at += (size_t)snprintf(out + at, size - at, "%s%s", at == 0 ? "" : ", ", name);
         }

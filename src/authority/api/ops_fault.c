@@ -118,7 +118,9 @@ int op_fault_clear(struct prepare *p)
     char text[64];
     struct mp_writer w;
     struct mp_doc d;
-    struct fault_clear body = {.outcome = blob_str("cleared"), .reason = prepare_text(p, "reason")};
+    struct fault_clear body = {.outcome = blob_str("cleared"),
+                               .reason = prepare_text(p, "reason"),
+                               .until_ms = mp_find_int(p->args, "until_ms")};
     mp_find_str(p->args, "id", text, sizeof text);
     int rc = text[0] == '\0' ? 0 : query_resolve(p->fsm, &rows_faults, text, &body.fault_id, p->em);
     if (rc == 0 && body.reason.len > REASON_MAX_BYTES) {

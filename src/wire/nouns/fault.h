@@ -71,7 +71,8 @@ MSG_DECLARE(fault_inject, FAULT_INJECT_FIELDS)
 #define FAULT_CLEAR_FIELDS(X, T)                                  \
     X(T, 1, ID, fault_id, 0, 0)                                   \
     X(T, 2, STR, outcome, 16, MSG_REQUIRED) /* cleared, failed */ \
-    X(T, 3, STR, reason, REASON_MAX_BYTES, 0)
+    X(T, 3, STR, reason, REASON_MAX_BYTES, 0)                     \
+    X(T, 4, I64, until_ms, 0, MSG_SINCE(LEVEL_BOUNDED_FAULT_CLEAR)) /* faults that were injected later stay; 0: none does */
 MSG_DECLARE(fault_clear, FAULT_CLEAR_FIELDS)
 
 /* Faults whose time was over by before_ms: nobody had to end them. */

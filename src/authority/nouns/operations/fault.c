@@ -24,6 +24,9 @@
     "  WHERE p.fault_id = f.id AND p.befallen = 0 ORDER BY 1)) AS from_names,"                  \
     " f.reason, f.injected_by, f.begins_at, f.ends_at, f.ended_at FROM cluster_faults f"
 
+#define FAULT_INJECTED_AT "(begins_at - 1000)"
+_Static_assert(FAULT_LEAD_MS == 1000, "FAULT_INJECTED_AT subtracts it");
+
 int fault_settings_get(struct db *state, unsigned level, struct fault_settings *ret)
 {
     *ret = (struct fault_settings){.allowed = false};
@@ -94,7 +97,8 @@ static void count_doc(struct fsm_ctx *x, const char *key, uint32_t count)
 
 COMMAND(fault_clear, IN_CLUSTER, NEUTRAL, .alone = ALONE_ANYBODY,
         .asked = {ASKED(fault_clear, fault, clear, NAMED(fault_id, "id", faults),
-                        IS_TEXT(outcome, "cleared"), TEXT(reason, "reason"))});
+                        IS_TEXT(outcome, "cleared"), TEXT(reason, "reason"),
+                        MADE_BY(until_ms, .since = LEVEL_BOUNDED_FAULT_CLEAR))});
 
 int fsm_fault_clear(struct fsm_ctx *x, const struct fault_clear *b)
 {
@@ -103,9 +107,11 @@ int fsm_fault_clear(struct fsm_ctx *x, const struct fault_clear *b)
     uint32_t count = 0;
     (void)snprintf(outcome, sizeof outcome, "%.*s", (int)b->outcome.len,
                    (const char *)b->outcome.data);
-    struct db_stmt *st = db_prepare(x->db, "SELECT id FROM cluster_faults WHERE ended_at IS NULL"
-                                           " AND (?1 = '' OR id = ?1) ORDER BY id");
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT id FROM cluster_faults WHERE ended_at IS NULL"
+               " AND (?1 = '' OR id = ?1) AND (?2 = 0 OR " FAULT_INJECTED_AT " <= ?2) ORDER BY id");
     db_bind_text(st, uuid_is_nil(&b->fault_id) ? "" : fsm_id(&b->fault_id, id));
+    db_bind_int(st, b->until_ms);
     int rc = end_faults(x, st, outcome, b->reason, &count);
     if (rc == 0 && count == 0 && !uuid_is_nil(&b->fault_id)) {
         return fsm_refuse(x, -ERR_DECIDED, WHY(fault_already_ended), "the fault has already ended");
@@ -474,16 +480,26 @@ ROWS(faults,
           .status = "on",
           .some = FSM_SQL_FAULT " WHERE f.id > ?1 AND f.ended_at IS NULL ORDER BY f.id LIMIT ?2"}});
 
-struct db_stmt *faults_befall(struct db *db, const char *fault_id, int64_t max)
+struct db_stmt *faults_befall(struct db *db, const char *fault_id, int64_t until_ms)
 {
     struct db_stmt *st = fsm_select(
         db,
-        "SELECT DISTINCT p.node_id FROM cluster_fault_nodes p JOIN cluster_faults f"
-        " ON f.id = p.fault_id WHERE f.ended_at IS NULL AND p.befallen = 1 AND"
-        " (?1 = '' OR f.id = ?1) ORDER BY p.node_id LIMIT ?2",
+        "SELECT p.node_id, p.fault_id, " FAULT_INJECTED_AT " AS injected_at"
+        " FROM cluster_fault_nodes p JOIN cluster_faults f ON f.id = p.fault_id"
+        " WHERE f.ended_at IS NULL AND p.befallen = 1 AND"
+        " (f.id = ?1 OR (?1 = '' AND " FAULT_INJECTED_AT " <= ?2)) ORDER BY 3, 2, 1",
         fault_id);
-    db_bind_int(st, max);
+    db_bind_int(st, until_ms);
     return st;
+}
+
+int64_t faults_newest_ms(struct db *db)
+{
+    int64_t newest_ms = 0;
+    (void)fsm_one_int(db_prepare(db, "SELECT max(" FAULT_INJECTED_AT ") FROM cluster_faults"
+                                     " WHERE ended_at IS NULL"),
+                      &newest_ms);
+    return newest_ms;
 }
 
 struct db_stmt *faults_open(struct db *db)

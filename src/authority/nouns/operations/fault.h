@@ -13,8 +13,11 @@ struct fault_settings {
 int fault_settings_get(struct db *state, unsigned level, struct fault_settings *ret);
 /* Counts the faults that are on at now_ms. */
 int faults_on(struct db *state, unsigned level, int64_t now_ms, int64_t *ret);
-/* The nodes that this fault befalls, or with "" that any open fault befalls: node_id. From LEVEL_FAULTS on. */
-struct db_stmt *faults_befall(struct db *db, const char *fault_id, int64_t max);
+/* The targets of this open fault, or with "" of each open fault that was injected until that time: node_id, fault_id,
+ * injected_at. The oldest fault is first. From LEVEL_FAULTS on. */
+struct db_stmt *faults_befall(struct db *db, const char *fault_id, int64_t until_ms);
+/* When the newest open fault was injected, or 0. From LEVEL_FAULTS on. */
+int64_t faults_newest_ms(struct db *db);
 /* The first 20 faults that have not ended: id, kind. */
 struct db_stmt *faults_open(struct db *db);
 bool fault_is_open(struct db *db, const char *id);

@@ -1,0 +1,79 @@
+"""A `rap fault clear` that is delayed or repeated ends the faults that were injected before it, and no later one."""
+
+import os
+import time
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+
+from lib import expect, wait_until
+
+HARMLESS = ("duplicate", "--amount", "1%")
+
+
+def cluster_with_faults(env, authorities, nodes):
+    c = env.cluster(authorities=authorities, nodes=nodes)
+    c.a1.ok("cluster", "update", "--faults", "allow", "--owner-dir", c.owner_dir())
+    wait_until(lambda: all(n.status()["faults_allowed"] for n in c.nodes.values()), "every node to allow faults")
+    return c
+
+
+def active_on(node):
+    return {fault["id"] for fault in node.status()["faults"]}
+
+
+def inject(via, targets, fault=HARMLESS):
+    made = via.ok("fault", "inject", *fault, "--nodes", ",".join(n.name for n in targets), "--for", "10m")["id"]
+    wait_until(lambda: all(made in active_on(n) for n in targets), "the fault to start")
+    return made
+
+
+def expect_only(fault, targets):
+    for node in targets:
+        expect(active_on(node) == {fault}, f"{node.name} has only the later fault", active_on(node), fault)
+    listed = [f["id"] for f in targets[0].get("/v1/faults?status=on")["items"]]
+    expect(listed == [fault], "the cluster lists only the later fault", listed)
+
+
+def key_of_a_command():
+    """The idempotency key that a command makes now: a UUIDv7."""
+    key = bytearray((time.time_ns() // 10**6).to_bytes(6, "big") + os.urandom(10))
+    key[6], key[8] = 0x70 | key[6] & 0x0f, 0x80 | key[8] & 0x3f
+    return str(uuid.UUID(bytes=bytes(key)))
+
+
+def clear(via, key):
+    status, answer, _ = via.api("POST", "/v1/faults/clear", {}, {"Idempotency-Key": key}, timeout=30)
+    expect(status == 200, "the clear succeeds", status, answer)
+    return answer["cleared"]
+
+
+def test_a_repeated_or_late_fault_clear_spares_a_later_fault(env):
+    c = cluster_with_faults(env, 1, 1)
+    both, repeated = [c.a1, c.n1], str(uuid.uuid4())
+    inject(c.a1, both)
+    expect(clear(c.a1, repeated) == 1, "the first request clears the fault")
+    second = inject(c.a1, both)
+    expect(clear(c.a1, repeated) == 1, "the repeated request gets the first answer")
+    expect_only(second, both)
+
+    late = key_of_a_command()  # This request waits, as in the socket of a frozen daemon.
+    third = inject(c.a1, both)
+    expect(clear(c.a1, late) == 1, "the late request clears only the fault that was injected before it")
+    expect_only(third, both)
+
+
+def test_a_fault_clear_that_reaches_the_leader_late_spares_a_later_fault(env):
+    c = cluster_with_faults(env, 3, 0)
+    c.a1.ok("mesh", "set", "--overlay", "off", "--yes")  # Otherwise the clear takes a faster path, over the third authority.
+    leader = c.settle()
+    follower, third = c.others(leader)
+    inject(leader, [follower])
+    inject(leader, [leader], ("delay", "--amount", "2500ms", "--from", follower.name))
+    with ThreadPoolExecutor(1) as pool:
+        # The follower can give up on the slow leader. The request is then repeated as the CLI does, but for longer.
+        key = key_of_a_command()
+        clearing = pool.submit(wait_until, lambda: clear(follower, key) is not None, "the clear to be committed")
+        wait_until(lambda: not active_on(follower), "the follower to receive the clear")
+        later = inject(leader, [leader, third])
+        clearing.result()
+    expect_only(later, [leader, third])
