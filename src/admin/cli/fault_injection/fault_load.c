@@ -203,6 +203,8 @@ struct fault_load *fault_load_start(struct cli *c, FILE *out)
         x->c.err = x->c.out = l->silence;
         x->c.hurry = true;
     }
+    l->carrier.c = l->clients[0].c; /* before that client's thread changes it */
+    l->carrier.c.gone = &l->stop;
     atomic_store(&l->next_number, ARRAY_SIZE(l->clients));
     for (size_t i = 0; i < ARRAY_SIZE(l->clients); i++) {
         l->clients[i].thread = thread_start(work, &l->clients[i]);
@@ -262,8 +264,6 @@ void fault_load_stream(struct fault_load *l, const char *node, int64_t for_ms)
     struct carrier *k = &l->carrier;
     if (!k->begun) {
         k->begun = true;
-        k->c = l->clients[0].c;
-        k->c.gone = &l->stop;
         k->bytes = for_ms / PACE_MS * PACE_BYTES;
         k->timeout_ms = (uint32_t)for_ms + OUTAGE_MS;
         (void)snprintf(k->node, sizeof k->node, "%s", node);
