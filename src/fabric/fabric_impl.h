@@ -308,50 +308,6 @@ struct datagram {
     uint8_t data[];
 };
 
-/* Who brought a relayed packet, and its place among those of its class that its source has sent. */
-struct relay_arrival {
-    struct uuid by;
-    enum overlay_class class;
-    uint64_t sequence;
-};
-
-/* Which way a session goes, and what is known of that way (path.c). */
-struct path_state {
-    bool relayed;
-    bool half_open;            /* counted among the relayed handshakes */
-    uint8_t generation;        /* dialled: of our virtual address */
-    bool waiting;              /* for an acknowledgement */
-    bool genuine;              /* the packet being read had something in it */
-    bool withdrawn;            /* accepted: the dialler was asked to leave this direct path */
-    struct link opening;       /* in relay->openings, */
-    struct uuid opener;        /* the neighbour that brought the handshake */
-    struct uuid remote;        /* relayed: the other end's id */
-    struct uuid via;           /* relayed: where our packets went last; nil: nowhere yet */
-    struct relay_arrival came; /* relayed: the first packet, then the last genuine one */
-    struct link parked;        /* in relay->parked: its queue is full */
-    uint64_t since_ns;    /* what came before says nothing: this way, or its keep-alive, is new */
-    uint64_t progress_ns; /* something of ours was acknowledged, or nothing was under way */
-    uint64_t sample_ns;   /* the latest round trip, */
-    uint64_t sampled_ns;  /* and when an acknowledgement gave it */
-    uint64_t least_ns;    /* the shortest one: the library forgets its own at each migration */
-    struct {              /* consecutive samples far above least_ns */
-        uint64_t since_ns, least_ns;
-        unsigned count;
-    } slower;
-    uint64_t carried_ns;  /* last packet relayed over it */
-    uint64_t active_ns;   /* last data of a stream that is not routine, or its acknowledgement */
-    struct uuid asked_by; /* accepted: who brought the last packet of another generation */
-    uint8_t asked_generation; /* ... which may be a challenge, and no proof that the peer moved */
-    struct uuid shunned;      /* accepted: nothing of ours arrives over this neighbour */
-    uint64_t shortcut_at_ns, retreat_at_ns, redial_at_ns;
-    uint64_t routes_ns; /* the routes moved then, and nothing has been acknowledged since; 0: no */
-    uint64_t tried_ns;  /* the last retreat */
-    unsigned tries;     /* retreats since something of ours was acknowledged */
-    unsigned shortcut_failures, shortcut_address;
-    uint32_t keepalive_ms;
-    bool remeasuring; /* the round trip is measured anew, by keep-alives in quick succession */
-};
-
 struct session {
     struct fabric *f;
     struct link link;       /* in fabric->sessions */

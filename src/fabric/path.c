@@ -7,6 +7,7 @@
  * the dialler moves it:
  *
  *     relayed --path_sweep, path_want_direct: the direct way answers a challenge--> direct (shortcut)
+ *     relayed --path_tick: the same, when the relay is late or an outage ends--> direct (nat/shortcut.c)
  *     direct  --path_tick: it is suspect, and a neighbour relays--> relayed  (retreat)
  *     relayed --path_tick: it is suspect--> relayed                          (a new generation)
  *
@@ -25,6 +26,7 @@
 #include "fabric/fabric_impl.h"
 
 #include "base/log.h"
+#include "fabric/nat/shortcut.h"
 
 /* Marks a virtual address, in the field for the flow label. The mark has more than 20 bits, so the kernel never gives
  * such a label. Only this file looks at it: to the library a virtual address is an address like any other. */
@@ -48,9 +50,6 @@
 #define WAITED_MIN_NS (100 * NS_PER_MS)
 #define CARRIED_FOR_NS (10000 * NS_PER_MS)
 #define ACTIVE_FOR_NS (3000 * NS_PER_MS)
-#define SHORTCUT_FIRST_NS (1000 * NS_PER_MS)
-#define SHORTCUT_MAX_NS (60000 * NS_PER_MS)
-#define SHORTCUT_NEIGHBOUR_NS (2000 * NS_PER_MS) /* until it is direct there is no link, for others neither */
 #define STABLE_NS (60000 * NS_PER_MS)
 
 void path_virtual(const struct uuid *id, uint8_t generation, struct addr *ret)
@@ -121,7 +120,7 @@ void path_init(struct session *ss, const struct addr *remote)
     p->relayed = path_is_virtual(&remote->ss);
     if (p->relayed) {
         path_virtual_id(&remote->ss, &p->remote);
-        p->shortcut_at_ns = ss->f->now_ns + SHORTCUT_FIRST_NS;
+        shortcut_schedule(ss);
     }
 }
 
@@ -154,16 +153,6 @@ void path_address(const struct session *ss, struct addr *ret)
     *ret = (struct addr){.len = remote->addrlen};
     memcpy(&ret->ss, remote->addr, (size_t)remote->addrlen);
     endpoint_unmap(ret);
-}
-
-static void schedule_shortcut(struct session *ss)
-{
-    struct path_state *p = &ss->path;
-    unsigned n = p->shortcut_failures > 6 ? 6 : p->shortcut_failures;
-    uint64_t wait_ns = SHORTCUT_FIRST_NS << n;
-    bool neighbour = ss->peer != NULL && (ss->peer->keep & KEEP_OVERLAY) != 0;
-    uint64_t max_ns = neighbour ? SHORTCUT_NEIGHBOUR_NS : SHORTCUT_MAX_NS;
-    p->shortcut_at_ns = ss->f->now_ns + (wait_ns > max_ns ? max_ns : wait_ns);
 }
 
 static bool judges_paths(const struct session *ss)
@@ -259,12 +248,13 @@ void path_settle(struct session *ss)
         relay_note_session(ss);
         sweep_include_session(ss);
         p->relayed = relayed;
+        p->was_direct = true;
         p->since_ns = ss->f->now_ns;
         p->via = UUID_NIL;
         list_del(&p->parked);
         if (relayed) {
             path_virtual_id(now->remote.addr, &p->remote);
-            schedule_shortcut(ss);
+            shortcut_schedule(ss);
         } else {
             path_direct_works(ss);
         }
@@ -284,6 +274,7 @@ void path_settle(struct session *ss)
     p->waiting = ci.bytes_in_flight > 0;
     if (ci.latest_rtt != 0 && ci.latest_rtt != p->sample_ns) {
         note_round_trip(p, ci.latest_rtt, ss->f->now_ns);
+        shortcut_note_acknowledgement(ss);
     }
     remeasure(ss, &ci);
 }
@@ -351,10 +342,17 @@ bool path_is_stalled(const struct session *ss)
     return ss->f->now_ns >= too_long(ss, last_progress_ns(ss));
 }
 
+uint64_t path_late_at(const struct session *ss)
+{
+    if (!ss->path.waiting) {
+        return UINT64_MAX;
+    }
+    return unanswered_since(ss) + WAITED_MIN_NS + 2 * round_trip_ns(ss, REDIAL_RTT_NS);
+}
+
 bool path_is_late(const struct session *ss)
 {
-    return ss->path.waiting && ss->f->now_ns - unanswered_since(ss) >
-                                   WAITED_MIN_NS + 2 * round_trip_ns(ss, REDIAL_RTT_NS);
+    return ss->f->now_ns > path_late_at(ss);
 }
 
 static bool may_move(const struct session *ss)
@@ -429,6 +427,8 @@ uint64_t path_deadline(const struct session *ss)
     uint64_t at = suspect_at(ss);
     at = at > ss->path.retreat_at_ns ? at : ss->path.retreat_at_ns;
     at = at < redial_ns ? at : redial_ns;
+    const uint64_t early_ns = shortcut_early_at(ss);
+    at = at < early_ns ? at : early_ns;
     uint64_t follow_ns = ss->path.routes_ns != 0 ? follow_at(ss) : UINT64_MAX;
     return at < follow_ns ? at : follow_ns;
 }
@@ -497,6 +497,9 @@ void path_tick(struct session *ss)
     if (f->now_ns >= redial_at(ss)) {
         redial(ss);
     }
+    if (may_move(ss) && f->now_ns >= shortcut_early_at(ss)) {
+        shortcut_try_early(ss);
+    }
     if (p->routes_ns != 0 && may_move(ss)) {
         follow_routes(ss);
     }
@@ -504,7 +507,11 @@ void path_tick(struct session *ss)
         return;
     }
     p->retreat_at_ns = f->now_ns + RETREAT_AGAIN_NS;
-    if (relay_way_to(ss->peer, class_of(ss), &hop) != 0) {
+    const bool has_relay = relay_way_to(ss->peer, class_of(ss), &hop) == 0;
+    if (!has_relay || p->relayed) {
+        p->outage = OUTAGE_ONGOING;
+    }
+    if (!has_relay) {
         path_log(ss, "session is unresponsive and has no alternative path");
         return;
     }
@@ -515,7 +522,7 @@ void path_tick(struct session *ss)
     if (moved && was_direct) {
         /* A way that has just failed is not tried again at once, and one that fails often is tried rarely. */
         p->shortcut_failures++;
-        schedule_shortcut(ss);
+        shortcut_schedule(ss);
         if (is_redialled(ss) &&
             f->now_ns >= p->redial_at_ns) { /* relayed, it is not suspect again */
             redial(ss);
@@ -529,29 +536,6 @@ void path_routes_moved(struct session *ss)
         ss->path.routes_ns = ss->f->now_ns;
         follow_routes(ss);
         session_arm(ss);
-    }
-}
-
-static void try_shortcut(struct session *ss)
-{
-    struct path_state *p = &ss->path;
-    struct peer *peer = ss->peer;
-    struct addr remote;
-    ngtcp2_path_storage ps;
-    schedule_shortcut(ss);
-    size_t count = peer_addresses(peer);
-    if (count == 0 || !peer_may_direct(peer)) {
-        return;
-    }
-    const struct addr *to = nat_found_address(peer);
-    to = to != NULL ? to : peer_address(peer, p->shortcut_address++ % count);
-    if (nat_suspends(peer, to) || endpoint_map(ss->f, to, &remote) != 0) {
-        return;
-    }
-    p->shortcut_failures++; /* until it succeeds */
-    fill(ss, &remote, 0, &ps);
-    if (ngtcp2_conn_initiate_migration(ss->conn, &ps.path, ss->f->now_ns) == 0) {
-        session_dirty(ss);
     }
 }
 
@@ -598,7 +582,7 @@ void path_want_direct(struct session *ss)
 {
     if (may_move(ss) && ss->path.relayed && uuid_is_nil(&ss->peer->pin)) {
         fabric_tick(ss->f);
-        try_shortcut(ss);
+        shortcut_try(ss);
     }
 }
 
@@ -651,7 +635,7 @@ void path_sweep(struct session *ss)
     } else if (may_move(ss) && (!uuid_is_nil(&ss->peer->pin) || !peer_may_direct(ss->peer))) {
         (void)path_leave_direct(ss);
     } else if (may_move(ss) && p->relayed && f->now_ns >= p->shortcut_at_ns) {
-        try_shortcut(ss);
+        shortcut_try(ss);
     }
 }
 
