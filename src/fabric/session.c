@@ -278,8 +278,10 @@ static void session_end(struct session *ss, enum session_state state, int rc)
         relay_note_session(ss);
     }
     /* The stream that was malformed has been told so where that was found (stream.c). The others only lose their
-     * connection. */
-    int told = was_up && rc == -ERR_MALFORMED ? -ERR_CLOSED : rc;
+     * connection. A joining host has one stream, so the peer's close is about that stream, also if pacing or loss has kept
+     * its reset from arriving. */
+    const bool one_stream = ss->kind == KIND_ENROLL && ss->dialled && state == SESSION_DRAINING;
+    int told = was_up && rc == -ERR_MALFORMED && !one_stream ? -ERR_CLOSED : rc;
     struct link ended;
     list_init(&ended);
     list_splice(&ended, &ss->streams);

@@ -476,12 +476,38 @@ static void test_an_ordinary_node_that_calls_an_authority_service_is_named(void 
     assert_memory_equal(t.last.peer.identity.node_id.b, w->b->id.b, 16);
 }
 
+static void accept_with_writes_delayed(void *data, struct fabric_stream *s)
+{
+    s->ss->pace.next_ns = s->f->now_ns + 60000 * NS_PER_MS;
+    refuse_stream(data, s);
+}
+
+static void test_an_oversized_request_is_malformed_although_its_reset_is_not_sent(void **state)
+{
+    struct echo_world *w = *state;
+    struct fabric_node *s = echo_add(w, (struct fabric_node_opts){.authority = true});
+    struct fabric_node *j = echo_add(w, (struct fabric_node_opts){.no_identity = true});
+    struct attempt a = {.s = NULL};
+    const struct fabric_stream_to to = {.enroll_addr = s->addr, .service = "enroll"};
+    int served = 0;
+    fabric_serve(s->f, &(struct fabric_service){.name = "enroll",
+                                                .flags = FABRIC_SVC_ENROLL,
+                                                .frame_max_bytes = 4,
+                                                .data = &served,
+                                                .stream = accept_with_writes_delayed});
+    assert_int_equal(fabric_stream_open(j->f, &to, &vtab, &a, &a.s), 0);
+    assert_int_equal(fabric_stream_send(a.s, blob_str("too long")), 0);
+    fabric_world_run(&w->w, ended, &a);
+    assert_int_equal(a.rc, -ERR_MALFORMED);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, echo_setup, echo_teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_a_host_that_asks_too_often_loses_its_connection),
+        TEST(test_an_oversized_request_is_malformed_although_its_reset_is_not_sent),
         TEST(test_a_source_that_failed_too_often_waits_as_told),
         TEST(test_members_behind_the_same_address_are_let_in),
         TEST(test_refused_certificates_count),
