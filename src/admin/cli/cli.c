@@ -12,6 +12,7 @@
 #include "admin/cli/vpn/cli_keep.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/os/consumer.h"
 #include "base/os/terminal.h"
 #include "base/quantity.h"
 #include "base/text.h"
@@ -570,6 +571,15 @@ static int check_data_dir(struct cli *c)
     return rc;
 }
 
+/* Whether the command can wait for a long time without writing, and is useless after its output pipe is closed. */
+static bool serves_its_output(const struct cli *c)
+{
+    if (c->cmd->run == cli_run_connect) {
+        return cli_get(c, "stdio") != NULL || c->rest != NULL;
+    }
+    return c->cmd->run == cli_run_ssh || cli_get(c, "follow") != NULL;
+}
+
 int cli_main_on(int argc, char **argv, const struct cli_ops *ops, FILE *in, FILE *out, FILE *err)
 {
     struct cli c = {.ops = ops, .in = in, .out = out, .err = err};
@@ -583,6 +593,9 @@ int cli_main_on(int argc, char **argv, const struct cli_ops *ops, FILE *in, FILE
         if (cli_get(&c, "help") != NULL && c.cmd->run != cli_run_help) {
             cli_help_command(&c, c.cmd);
         } else {
+            if (out == stdout && serves_its_output(&c)) {
+                consumer_watch();
+            }
             if (OS_HAS_TUN && c.cmd->run != cli_run_disconnect && c.cmd->run != cli_run_logout) {
                 keep_start_missed();
             }

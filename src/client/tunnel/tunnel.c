@@ -152,6 +152,13 @@ static void on_timer_closed(uv_handle_t *h)
     talk_release(h->data);
 }
 
+static void announce_end(const struct tunnel *t, int rc)
+{
+    if (rc != 0 && !t->closing && t->cfg.failing != NULL) {
+        t->cfg.failing(t->cfg.data);
+    }
+}
+
 static void talk_end(struct talk *k, int rc, const char *detail)
 {
     if (k->over) {
@@ -162,6 +169,7 @@ static void talk_end(struct talk *k, int rc, const char *detail)
     (void)snprintf(k->detail, sizeof k->detail, "%s", detail);
     uv_close((uv_handle_t *)&k->again, on_timer_closed);
     if (is_stream(k)) {
+        announce_end(k->t, rc);
         duct_end(&k->duct, rc, "");
     }
     if (k->line != NULL) {
@@ -470,6 +478,9 @@ static void on_frame(void *data, struct blob frame)
         k->lost_ms = frame.data[0] == ACCESS_PATH_LOST ? clock_mono_ms() : 0;
         report_path(k->t);
     } else if (is_stream(k)) {
+        if (duct_is_bye(frame, &rc, why)) {
+            announce_end(k->t, rc);
+        }
         rc = OS_HAS_LOANS ? lending_receive(&k->lending, frame) : duct_frame(&k->duct, frame);
         if (rc != 0) {
             talk_end(k, -ERR_MALFORMED, "malformed frame");

@@ -31,6 +31,8 @@ struct tunnel_config {
     /* The session is over: refused, ended by somebody else, or its way was gone for too long; detail is for
      * people. Not after tunnel_close. With many, no stream is left. */
     void (*ended)(void *data, int rc, const char *detail, const struct uuid *lease_id);
+    /* A stream has failed, and its local end is about to be closed. `ended` follows later. May be NULL. */
+    void (*failing)(void *data);
     /* Each time it answers: the node behind which the service is, of so many. May be NULL. */
     void (*at)(void *data, const struct uuid *node_id, uint64_t of);
     /* Called when the grant wants a recording; must: nothing is opened without one. Returns the recording's id, or nil

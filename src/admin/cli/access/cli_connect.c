@@ -11,6 +11,7 @@
 #include "client/tunnel/tunnel.h"
 #include "client/login/ssh_file.h"
 #include "client/login/whoami.h"
+#include "base/os/consumer.h"
 #include "base/os/process.h"
 #include "base/os/stdio.h"
 #include "base/thread.h"
@@ -165,11 +166,20 @@ static void on_at(void *data, const struct uuid *node_id, uint64_t of)
     host_key_note(n->noted ? node_id : NULL); /* another program may have had this number */
 }
 
+static void on_stdio_failing(void *data)
+{
+    (void)data;
+    stdio_delay_hangup(true);
+}
+
 /* The ssh of Git for Windows sends Ctrl-C to the remote shell, but its terminal also interrupts each Windows program. If ssh exits
  * instead, the end of its pipes closes the connection. */
 static void on_stdio_signal(void *data)
 {
-    const struct connection *n = data;
+    struct connection *n = data;
+    if (consumer_is_gone() && !n->ended) {
+        n->rc = CLI_FAILED;
+    }
     if (!OS_IS_WINDOWS || !n->carries_ssh || n->lost) {
         connect_close(data);
     }
@@ -296,6 +306,7 @@ int connect_for(struct cli *c, struct keeper *keeper)
         .ssh_login = blob_str(as != NULL && strlen(as) <= SSH_LOGIN_MAX_BYTES ? as : ""),
         .client_address = browser,
         .many = !stdio,
+        .failing = stdio && !OS_IS_WINDOWS ? on_stdio_failing : NULL,
         .desk = stdio && getenv(SHELL_OF_DESK) != NULL,
         .record = stdio && getenv(RECORDER_DOOR) != NULL ? on_record : NULL,
         .patient = stdio, /* ssh, most of the time */

@@ -2,6 +2,7 @@
 #include "admin/cli/access/cli_use.h"
 
 #include "admin/cli/access/client_program.h"
+#include "base/os/consumer.h"
 #include "base/os/process.h"
 #include "client/tunnel/ending.h"
 #include "client/tunnel/port.h"
@@ -135,6 +136,7 @@ static void on_opened(void *data, int rc, const char *detail, const struct uuid 
         return;
     }
     char **argv = r->program.argv;
+    consumer_unwatch(); /* From now on, this command lasts as long as the program. */
     for (int i = 0; i < 3; i++) {
         io[i] = (uv_stdio_container_t){.flags = UV_INHERIT_FD, .data.fd = i};
     }

@@ -1,5 +1,7 @@
 #include "base/os/stdio.h"
 
+#include "base/os/consumer.h"
+#include "base/os/posix/support.h"
 #include "base/os/socket.h"
 
 #include <errno.h>
@@ -54,7 +56,8 @@ static void *pump(void *arg)
         (void)shutdown(p->to, SHUT_RD);
         return NULL;
     }
-    if (p->is_input) { /* which stays open, so a close would tell nobody */
+    if (p->is_input) {      /* The input keeps the socket open, so a close would not send EOF. */
+        consumer_unwatch(); /* A socket that both sides have shut down looks like a closed one. */
         (void)shutdown(p->to, SHUT_WR);
     }
     close(p->to); /* whoever reads there waits for it */
@@ -92,6 +95,9 @@ static int near_end(struct stdio_pump *p, int fd, bool input)
     int pair[2];
     int own = open_anew(fd, input);
     int old = move_away(fd);
+    if (!input) {
+        posix_consumer_moved(own >= 0 ? own : old);
+    }
     if (own >= 0) {
         close(old);
         return own;

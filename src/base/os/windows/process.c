@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/os/files.h"
+#include "base/os/consumer.h"
 #include "base/os/windows/support.h"
 
 #include <errno.h>
@@ -61,6 +62,7 @@ void os_exec(char *const argv[])
         streams[fd] = (uv_stdio_container_t){.flags = UV_INHERIT_FD, .data.fd = fd};
     }
     (void)fflush(NULL);
+    consumer_unwatch();
     SetConsoleCtrlHandler(leave_to_child, TRUE);
     const int rv = path == NULL
                        ? UV_ENOENT

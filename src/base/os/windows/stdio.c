@@ -1,5 +1,6 @@
 #include "base/os/stdio.h"
 
+#include "base/os/consumer.h"
 #include "base/os/socket.h"
 #include "base/os/windows/support.h"
 
@@ -94,6 +95,7 @@ static void pump_output(void *arg)
     if (hangup_is_delayed) { /* ssh terminates the process without a signal */
         return;
     }
+    consumer_unwatch();
     if (p->is_pipe) {
         close_inherited_copies(p->file);
     }
@@ -111,6 +113,9 @@ static int start_pump(struct pump *p, uv_loop_t *loop, int fd, uv_thread_cb run)
         return uv_translate_sys_error((int)GetLastError());
     }
     p->is_pipe = GetFileType(p->file) == FILE_TYPE_PIPE;
+    if (p == &output) {
+        windows_consumer_moved(p->file);
+    }
     const int null_device = _open(OS_NULL_DEVICE, O_RDWR | O_BINARY | O_CLOEXEC);
     if (null_device < 0 || _dup2(null_device, fd) != 0 || _close(null_device) != 0 ||
         os_socket_pair(pair) != 0) {

@@ -18,6 +18,9 @@ HANDLE windows_spawn_detached(char *const args[], int output);
 /* Turns off the buffering of standard error, and of standard output on a console. */
 void windows_prepare_output(void);
 
+/* For consumer.c: standard output has this handle from now on. Call it before the old handle is closed. */
+void windows_consumer_moved(HANDLE pipe);
+
 /* Sets errno from a Win32 or Winsock error code, and returns -1. */
 int windows_fail(DWORD error);
 
