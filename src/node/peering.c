@@ -83,6 +83,24 @@ static void on_applied(void *data, enum peer_poll_result result)
     }
 }
 
+static bool same_target(const struct peer_target *a, const struct peer_target *b)
+{
+    return uuid_equal(&a->id, &b->id) && a->version == b->version;
+}
+
+/* The peering may have been renewed since the last tick. The result of an earlier poll says nothing about its new terms. */
+static bool target_is_current(struct authority *a, const struct peer_target *target)
+{
+    struct peer_target targets[TARGETS_MAX];
+    const size_t count = authority_peer_targets(a, targets, TARGETS_MAX);
+    for (size_t i = 0; i < count; i++) {
+        if (same_target(&targets[i], target)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_handle_closed(uv_handle_t *h)
 {
     struct poller *p = h->data;
@@ -90,7 +108,7 @@ static void on_handle_closed(uv_handle_t *h)
     if (--p->open_handles > 0) {
         return;
     }
-    if (p->obsolete || n->authority == NULL) {
+    if (p->obsolete || n->authority == NULL || !target_is_current(n->authority, &p->target)) {
         poller_free(p);
     } else {
         authority_peer_response(n->authority, &p->target.id, buf_blob(&p->output), p->failures,
@@ -186,11 +204,6 @@ static void poller_stop(struct poller *p)
     }
 }
 
-static bool same_target(const struct peer_target *a, const struct peer_target *b)
-{
-    return uuid_equal(&a->id, &b->id) && a->version == b->version;
-}
-
 static struct poller *poller_for(struct peerings *all, const struct peer_target *target)
 {
     struct poller *p;
@@ -234,27 +247,24 @@ static void run_pollers(struct peerings *all, const struct peer_target *targets,
 
 static void answer_sealed(struct admin_call *call, struct blob sealed)
 {
-    struct buf text, doc;
     struct mp_writer w;
     struct mp_doc d;
-    buf_init(&text, OUTPUT_MAX);
-    buf_init(&doc, OUTPUT_MAX);
+    AUTO_BUF(text, OUTPUT_MAX);
+    AUTO_BUF(doc, OUTPUT_MAX);
     b64url_encode(sealed, &text);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     mp_doc_str(&w, &d, "sealed", buf_cstr(&text));
     mp_doc_end(&w, &d);
     admin_answer(call, 0, buf_blob(&doc));
-    buf_fini(&text);
-    buf_fini(&doc);
 }
 
 /* Frees `h` if it answers. */
 static void try_answer(struct node *n, struct held_poll *h, bool last)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct buf sealed, doc;
-    buf_init(&sealed, OUTPUT_MAX);
+    struct buf doc;
+    AUTO_BUF(sealed, OUTPUT_MAX);
     const int rc = n->authority == NULL || n->stopping
                        ? errmsg_set(&em, -ERR_BUSY, "this authority is stopping")
                        : authority_peer_waiter_answer(n->authority, h->waiter, last, &sealed, &em);
@@ -269,7 +279,6 @@ static void try_answer(struct node *n, struct held_poll *h, bool last)
         authority_peer_waiter_free(h->waiter);
         free(h);
     }
-    buf_fini(&sealed);
 }
 
 static void answer_held(struct peerings *all)
@@ -298,17 +307,14 @@ static void limit_held(struct peerings *all, const struct uuid *peer_id)
 static int read_request(struct blob args, struct buf *out)
 {
     struct mp_reader r;
-    struct buf text;
-    buf_init(&text, (size_t)2 * PEER_REQUEST_MAX);
+    AUTO_BUF(text, (size_t)2 * PEER_REQUEST_MAX);
     mp_reader_init(&r, mp_find(args, "request"));
     for (uint32_t left = mp_get_array(&r, UINT32_MAX); left > 0 && r.err == 0; left--) {
         const struct blob piece = mp_get_str(&r, SIZE_MAX);
         buf_add(&text, piece.data, piece.len);
     }
-    const int rc = r.err != 0 || text.err != 0 ? -ERR_MALFORMED
-                                               : b64url_decode(buf_cstr(&text), text.len, out);
-    buf_fini(&text);
-    return rc;
+    return r.err != 0 || text.err != 0 ? -ERR_MALFORMED
+                                       : b64url_decode(buf_cstr(&text), text.len, out);
 }
 
 int here_login_peer(struct node *n, struct admin_call *c, struct mp_writer *w, struct errmsg *em)
