@@ -219,6 +219,22 @@ static void test_sessions_move_to_the_grants_that_replace_theirs(void **state)
     pki_key_free(dev.key);
 }
 
+static void test_sessions_stay_when_two_grants_exchange_their_users(void **state)
+{
+    struct fsm_world *w = platform_with_users(state);
+    struct admin dev;
+    admin_make(w, 1, "dev", "", "", &dev);
+    fsm_must(w, policy_apply_text(
+                    w, NULL,
+                    BOXES "grants: {f: {user: dev, resource: a}, g: {user: u0, resource: a}}\n",
+                    PRUNE));
+    fsm_must(w, fsm_request_lease(w, &dev, "a"));
+    apply_in_steps(w, BOXES "grants: {f: {user: u0, resource: a}, g: {user: dev, resource: a}}\n",
+                   (struct policy_stepping){.requests_max = 1});
+    assert_int_equal(fsm_count(w, "SELECT count(*) FROM service_channel_leases"), 1);
+    pki_key_free(dev.key);
+}
+
 static void test_deletions_with_many_dependent_rows_need_steps(void **state)
 {
     struct fsm_world *w = *state;
@@ -263,6 +279,7 @@ int main(void)
         FSM_TEST_RAISED(test_no_step_gives_access_that_neither_policy_gives),
         FSM_TEST_RAISED(test_a_plan_that_is_interrupted_after_each_step_is_completed),
         FSM_TEST_RAISED(test_sessions_move_to_the_grants_that_replace_theirs),
+        FSM_TEST_RAISED(test_sessions_stay_when_two_grants_exchange_their_users),
         FSM_TEST_RAISED(test_deletions_with_many_dependent_rows_need_steps),
         FSM_TEST_RAISED(test_removals_come_first_at_a_limit),
     };

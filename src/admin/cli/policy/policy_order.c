@@ -204,9 +204,8 @@ static void note_grant(struct order *o, const struct policy_object *grant, bool 
 
 static void note_grants(struct order *o)
 {
-    struct buf labels;
     bool *changed = xcalloc(o->current->count + 1, sizeof *changed);
-    buf_init(&labels, 2 * POLICY_OBJECTS_MAX_BYTES);
+    AUTO_BUF(labels, 2 * POLICY_OBJECTS_MAX_BYTES);
     for (size_t i = 0; i < o->diff->change_count; i++) {
         const struct policy_object *old, *wanted;
         find_versions(&o->diff->changes[i], &old, &wanted);
@@ -225,7 +224,6 @@ static void note_grants(struct order *o)
     }
     policy_value_set(&o->labels, (size_t)policy_key_find(POLICY_GRANT, "labels"),
                      buf_cstr(&labels));
-    buf_fini(&labels);
     free(changed);
 }
 
@@ -278,11 +276,10 @@ static void note_labels(struct order *o)
     const char *rest = policy_value(&o->labels, "labels");
     const size_t count = count_missing(rest, NULL);
     struct blob *sorted = xcalloc(count + 1, sizeof *sorted);
-    struct buf kept;
     for (size_t i = 0; i < count; i++) {
         (void)policy_set_next(&rest, &sorted[i]);
     }
-    buf_init(&kept, CMD_BODY_MAX);
+    AUTO_BUF(kept, CMD_BODY_MAX);
     for (size_t i = 0; i < o->diff->change_count; i++) {
         const struct policy_difference *c = &o->diff->changes[i];
         struct effect *e = &o->effects[i];
@@ -304,7 +301,6 @@ static void note_labels(struct order *o)
             free(narrowed.values[key]);
         }
     }
-    buf_fini(&kept);
     free(sorted);
 }
 
@@ -527,22 +523,43 @@ static bool is_core(const struct policy_step_item *item)
     return item->stage >= STAGE_NARROW && item->stage <= STAGE_WIDEN;
 }
 
-/* Returns false if the core exceeds a step. */
-static bool join_core(struct policy_steps *s)
+/* Outside the core, such an edit can end a user's access before another change restores it. */
+static bool is_grant_edit(const struct policy_steps *s, const struct policy_step_item *item)
+{
+    return item->stage == STAGE_EDIT &&
+           s->diff->changes[item->request.change].current->kind == POLICY_GRANT;
+}
+
+static bool core_fits(const struct policy_steps *s, bool with_edits)
 {
     size_t count = 0, bytes = 0;
-    for (size_t i = 0; i < s->count; i++) {
-        struct policy_step_item *item = &s->items[i];
-        s->core_start += item->stage < STAGE_NARROW ? 1 : 0;
-        if (is_core(item)) {
-            item->stage = STAGE_NARROW;
-            item->group = CORE_GROUP;
+    for (const struct policy_step_item *item = s->items; item < s->items + s->count; item++) {
+        if (is_core(item) || (with_edits && is_grant_edit(s, item))) {
             bytes += policy_step_item_bytes(item);
             count++;
         }
     }
-    s->core_end = s->core_start + count;
     return count <= POLICY_CHANGES_MAX && bytes < POLICY_PLAN_MAX_BYTES;
+}
+
+/* Makes the core one step, with all edits of grants if they fit. Returns false if the core alone exceeds a step. */
+static bool join_core(struct policy_steps *s)
+{
+    const bool with_edits = core_fits(s, true);
+    size_t count = 0;
+    if (!with_edits && !core_fits(s, false)) {
+        return false;
+    }
+    for (struct policy_step_item *item = s->items; item < s->items + s->count; item++) {
+        if (is_core(item) || (with_edits && is_grant_edit(s, item))) {
+            item->stage = STAGE_NARROW;
+            item->group = CORE_GROUP;
+            count++;
+        }
+        s->core_start += item->stage < STAGE_NARROW ? 1 : 0;
+    }
+    s->core_end = s->core_start + count;
+    return true;
 }
 
 static int compare_items(const void *a, const void *b)
