@@ -147,7 +147,9 @@ static void check_continuity(struct access_world *world, const struct world_step
     const bool moved = strcmp(world->before->resources[old.resource].node_id,
                               world->facts->resources[old.resource].node_id) != 0;
     decide_lease(world->facts, &old, step->at_ms, &c, &after);
-    if (moved || is_step(step, "access.revoke", old.id) ||
+    /* The only `vpn.set` adds an IPv6 prefix, which an approval must not come to cover. */
+    const bool widened = is_step(step, "vpn.set", world->facts->resources[old.resource].name);
+    if (moved || widened || is_step(step, "access.revoke", old.id) ||
         exceeds_approval(c.facts.resource.kind, find_own_grant(&after, &old), &old.approved)) {
         WORLD_EXPECT(world, &c, l == NULL || l->approved_until_ms <= step->at_ms,
                      "lease %s keeps its approval", old.id);

@@ -79,7 +79,8 @@ static void test_the_evaluator_agrees_with_the_model_on_random_cases(void **stat
 }
 
 /* Each grant has an account of its own. Returns how many of them have no room in the lease. */
-static size_t fill_lease(size_t count, const char *hours, const char *access_rules)
+static size_t fill_lease(size_t count, const char *hours, const char *zone_rule,
+                         const char *access_rules)
 {
     char names[MODEL_GRANTS_MAX][8];
     struct drawn_case c = {.facts = {.grants = c.grants, .count = count},
@@ -91,6 +92,7 @@ static size_t fill_lease(size_t count, const char *hours, const char *access_rul
         c.grants[i] = (struct access_grant){.id = names[i],
                                             .ssh_logins = names[i],
                                             .hours = hours,
+                                            .zone_rule = blob_str(zone_rule),
                                             .access_rules = i == 0 ? access_rules : "",
                                             .expires_at_ms = ACCESS_NEVER,
                                             .max_session_ms = ACCESS_NEVER};
@@ -112,11 +114,25 @@ static void test_a_lease_takes_grants_up_to_its_limits(void **state)
     };
     char rules[SPARE_BYTES + 2] = "";
     (void)state;
-    assert_int_equal(fill_lease(LEASE_GRANTS_MAX + 2, "", ""), 2);
+    assert_int_equal(fill_lease(LEASE_GRANTS_MAX + 2, "", "", ""), 2);
     memset(rules, '1', SPARE_BYTES);
-    assert_int_equal(fill_lease(LEASE_GRANTS_MAX, "00:00-24:00", rules), 0);
+    assert_int_equal(fill_lease(LEASE_GRANTS_MAX, "00:00-24:00", "", rules), 0);
     rules[SPARE_BYTES] = '1';
-    assert_int_equal(fill_lease(LEASE_GRANTS_MAX, "00:00-24:00", rules), 1);
+    assert_int_equal(fill_lease(LEASE_GRANTS_MAX, "00:00-24:00", "", rules), 1);
+}
+
+static void test_the_rules_of_time_zones_take_room_in_a_lease(void **state)
+{
+    const char *hours = "mon-sat 22:00-06:00 Europe/Berlin", *zone_rule = model_zones[0].rule;
+    const size_t bytes_of_each = 40 + 3 + strlen(hours) + 4 + strlen(zone_rule);
+    const size_t count = LEASE_RULES_MAX_BYTES / bytes_of_each;
+    const size_t spare_bytes = LEASE_RULES_MAX_BYTES % bytes_of_each;
+    char rules[LEASE_RULES_MAX_BYTES] = "";
+    (void)state;
+    memset(rules, '1', spare_bytes);
+    assert_int_equal(fill_lease(count, hours, zone_rule, rules), 0);
+    rules[spare_bytes] = '1';
+    assert_int_equal(fill_lease(count, hours, zone_rule, rules), 1);
 }
 
 static void test_three_shifts_keep_a_lease_for_its_whole_lifetime(void **state)
@@ -395,6 +411,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_list_of_accounts_takes_each_new_account_that_fits),
         cmocka_unit_test(test_a_lease_takes_grants_up_to_its_limits),
+        cmocka_unit_test(test_the_rules_of_time_zones_take_room_in_a_lease),
         cmocka_unit_test(test_three_shifts_keep_a_lease_for_its_whole_lifetime),
         cmocka_unit_test(test_the_evaluator_agrees_with_the_model_on_random_cases),
         cmocka_unit_test(test_a_cluster_agrees_with_the_model_about_a_full_lease),

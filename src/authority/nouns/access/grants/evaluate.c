@@ -70,7 +70,7 @@ static bool grant_can_record(enum resource_kind kind, const struct access_grant 
             return true;
         case RESOURCE_KUBERNETES:
         case RESOURCE_DATABASE:
-            return g->record == RECORD_OFF || (g->role_terms & ROLE_TERM_RECORD) != 0;
+            return (g->role_terms & ROLE_TERM_RECORD) != 0;
         case RESOURCE_SUBNET:
         case RESOURCE_OTHER:
             break;
@@ -112,11 +112,10 @@ static bool can_record(enum resource_kind kind, enum device_kind device,
 
 /* A device that is limited to an organization gets no roles, for the same reason as it gets no SSH accounts. The whole grant is
  * excluded, because a grant without its roles would open the default role. */
-static bool excludes_device(enum resource_kind kind, const struct access_device *device,
-                            const struct grant_part *p)
+static bool excludes_device(const struct access_device *device, const struct grant_part *p)
 {
     return (p->grant->excludes_wireguard && device->kind == DEVICE_WIREGUARD) ||
-           (resource_has_roles(kind) && p->accounts[0] != '\0' && device->organization[0] != '\0');
+           (p->accounts[0] != '\0' && device->organization[0] != '\0');
 }
 
 static enum grant_state state_of(const struct access_case *c, const struct access_question *q,
@@ -125,7 +124,7 @@ static enum grant_state state_of(const struct access_case *c, const struct acces
     if (p->expires_at_ms <= q->now_ms) {
         return GRANT_EXPIRED;
     }
-    if (excludes_device(c->resource.kind, &q->device, p)) {
+    if (excludes_device(&q->device, p)) {
         return GRANT_EXCLUDES_DEVICE;
     }
     if (p->record == RECORD_MUST && !can_record(c->resource.kind, q->device.kind, p->grant)) {
