@@ -446,6 +446,7 @@ static bool send_some(struct fabric *f)
         return true;
     }
     f->peer_exit.resends = 0;
+    CHECK((size_t)sent <= n);
     settle_sent(f, batch, (size_t)sent);
     return true;
 }

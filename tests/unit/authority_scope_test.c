@@ -325,11 +325,13 @@ static void test_desktops_are_open_only_while_the_node_has_the_role(void **state
 static int switch_role(struct fsm_world *w, enum cmd_kind kind, struct uuid id, const char *role)
 {
     const struct blob name = blob_str(role);
-    return kind == CMD_ROLE_DISABLE
-               ? fsm_do(w, kind, &(struct role_disable){.node_id = id, .role = name})
-           : kind == CMD_ROLE_ENABLE
-               ? fsm_do(w, kind, &(struct role_enable){.node_id = id, .role = name})
-               : fsm_do(w, kind, &(struct role_unassign){.node_id = id, .role = name});
+    if (kind == CMD_ROLE_DISABLE) {
+        return fsm_do(w, kind, &(struct role_disable){.node_id = id, .role = name});
+    }
+    if (kind == CMD_ROLE_ENABLE) {
+        return fsm_do(w, kind, &(struct role_enable){.node_id = id, .role = name});
+    }
+    return fsm_do(w, kind, &(struct role_unassign){.node_id = id, .role = name});
 }
 
 /* The assignments of all nodes except those of authorities. A disabled one has its reason in brackets. */

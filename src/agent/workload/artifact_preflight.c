@@ -92,10 +92,10 @@ void artifact_preflight_clean(const struct artifact_store *store, const struct w
 static void log_preflight_line(struct preflight_output *o)
 {
     char text[sizeof LINE_PREFIX + PREFLIGHT_LINE_MAX] = LINE_PREFIX;
-    size_t len = sizeof LINE_PREFIX - 1;
-    memcpy(text + len, o->line, o->line_len);
-    len += o->line_len;
-    text[len++] = '\n';
+    char *line = text + strlen(LINE_PREFIX);
+    memcpy(line, o->line, o->line_len);
+    line[o->line_len] = '\n';
+    const size_t len = strlen(LINE_PREFIX) + o->line_len + 1;
     (void)!write(o->log, text, len);
     o->logged_bytes += len;
     if (o->logged_bytes >= PREFLIGHT_LOG_MAX) {
@@ -146,9 +146,8 @@ static size_t control_sequence_len(const char *text, size_t len)
 /* Returns the beginning of the last line that is not blank, as printable UTF-8 without colours, or "". */
 static const char *preflight_output_finish(struct preflight_output *o)
 {
-    struct buf text;
     end_preflight_line(o);
-    buf_init(&text, PREFLIGHT_LINE_MAX + 1);
+    AUTO_BUF(text, PREFLIGHT_LINE_MAX + 1);
     for (size_t at = 0, next = 0; at < o->last_len; at = next) {
         next += control_sequence_len(o->last + at, o->last_len - at);
         if (next > at) {
@@ -163,7 +162,6 @@ static const char *preflight_output_finish(struct preflight_output *o)
         }
     }
     text_copy(o->shown, sizeof o->shown, buf_blob(&text));
-    buf_fini(&text);
     return o->shown;
 }
 

@@ -120,12 +120,12 @@ int subprocess_run(const struct subprocess *p, struct errmsg *em)
         stream_of(&c, &loop, 0, p->input.len > 0 ? SUBPROCESS_CAPTURE : SUBPROCESS_DISCARD),
         stream_of(&c, &loop, 1, p->out), stream_of(&c, &loop, 2, p->err)};
     (void)fflush(NULL);
-    const int rv = uv_spawn(&loop, &c.process,
-                            &(uv_process_options_t){.file = program,
-                                                    .args = (char **)(uintptr_t)p->argv,
-                                                    .exit_cb = on_exited,
-                                                    .stdio = streams,
-                                                    .stdio_count = ARRAY_SIZE(streams)});
+    const uv_process_options_t options = {.file = program,
+                                          .args = (char **)(uintptr_t)p->argv,
+                                          .exit_cb = on_exited,
+                                          .stdio = streams,
+                                          .stdio_count = ARRAY_SIZE(streams)};
+    const int rv = uv_spawn(&loop, &c.process, &options);
     free(program);
     c.process.data = &c;
     if (rv != 0) {

@@ -227,13 +227,12 @@ static int trust_cluster(const struct carrier_plan *plan, struct lane *l, struct
         LANE_SETOPT(l, CURLOPT_PREREQDATA, l);
         return 0;
     }
-    struct buf pem;
-    buf_init(&pem, 2 * CERT_DER_MAX);
-    int rc = pki_pem_add(blob_of(plan->root, plan->root_len), &pem);
-    rc = rc != 0 ? errmsg_set(em, rc, "the cluster's root certificate is invalid")
-                 : curl_trust_only(l->curl, buf_blob(&pem), &l->root, em);
-    buf_fini(&pem);
-    return rc;
+    AUTO_BUF(pem, 2 * CERT_DER_MAX);
+    const int rc = pki_pem_add(blob_of(plan->root, plan->root_len), &pem);
+    if (rc != 0) {
+        return errmsg_set(em, rc, "the cluster's root certificate is invalid");
+    }
+    return curl_trust_only(l->curl, buf_blob(&pem), &l->root, em);
 }
 
 static const char *lane_host(const struct lane *l)
@@ -441,9 +440,9 @@ static struct lane *run_race(struct dial_race *r)
 
 static void stop_other_lanes(struct dial_race *r, const struct lane *keep)
 {
-    for (struct lane *l = r->lanes; l < r->lanes + r->count; l++) {
-        if (l != keep) {
-            stop_lane(r, l);
+    for (size_t i = 0; i < r->count; i++) {
+        if (&r->lanes[i] != keep) {
+            stop_lane(r, &r->lanes[i]);
         }
     }
 }

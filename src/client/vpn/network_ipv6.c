@@ -25,7 +25,8 @@ bool network_ipv6_update(struct network_ipv6 *v, int helper, const char *leased,
     text_copy(v->offered, sizeof v->offered, blob_str(offered));
     if (strcmp(leased, offered) == 0 && ip6_prefix_parse(leased, &wanted)) {
         v->refused = request_prefix(helper, leased, em) != 0;
-        *routed = v->refused ? (struct ip6_prefix){.length = 0} : wanted;
+        const struct ip6_prefix none = {.length = 0};
+        *routed = v->refused ? none : wanted;
         return true;
     }
     /* If rap-net fails here, it has exited, and the tunnel closes. */

@@ -111,7 +111,7 @@ bool firewall_drop_in_counters(const char *const *saves, size_t count, struct fi
 {
     const char *at[SAVES_MAX];
     struct firewall_drop d[SAVES_MAX] = {{.family = ""}};
-    unsigned long long packets[SAVES_MAX], fewest = 0;
+    unsigned long long packets[SAVES_MAX] = {0}, fewest = 0;
     CHECK(count >= 2 && count <= SAVES_MAX);
     memcpy((void *)at, (const void *)saves, count * sizeof *at);
     for (;;) {

@@ -318,8 +318,10 @@ static bool has_destination(const struct request_destinations *all, const char *
 static void follow_destinations(struct outbox *o, struct outbox_message *m,
                                 const struct request_destinations *all)
 {
-    const bool has_receiver = all->count > 1 || all->names[0][0] != '\0' ||
-                              memchr(o->env.has_channel, true, sizeof o->env.has_channel) != NULL;
+    bool has_receiver = all->count > 1 || all->names[0][0] != '\0';
+    for (size_t c = 0; c < OUTBOX_TEAM; c++) {
+        has_receiver = has_receiver || o->env.has_channel[c];
+    }
     bool moved = false;
     for (struct outbox_delivery *d = m->by + OUTBOX_TEAM; d < m->by + OUTBOX_DELIVERIES; d++) {
         if (!is_waiting(d) || is_received(d) || has_destination(all, d->destination)) {

@@ -129,7 +129,8 @@ static void put_release(struct util_body *b, const struct release_set_item *rele
     mp_doc_time(&b->w, &b->d, "signed_at", m->signed_at_ms);
     put_signers(b, &release->whole);
     put_files(b, "files", m);
-    put_migrations(b, put_signed_commands(b, m) ? (struct mp_list){.count = 0} : m->migrations);
+    const struct mp_list none = {.count = 0};
+    put_migrations(b, put_signed_commands(b, m) ? none : m->migrations);
 }
 
 static int print_release(struct cli *c, struct blob bytes)
@@ -155,9 +156,8 @@ int cli_run_release_inspect(struct cli *c)
 {
     const char *name = c->operands[0];
     struct errmsg em = ERRMSG_INIT;
-    struct buf bytes;
     int rc = CLI_OK;
-    buf_init(&bytes, RELEASE_SET_BYTES);
+    AUTO_BUF(bytes, RELEASE_SET_BYTES);
     if (os_path_name(name) == name && !file_exists(name)) {
         rc = fetch_release(c, name, &bytes);
     } else {
@@ -167,6 +167,5 @@ int cli_run_release_inspect(struct cli *c)
     if (rc == CLI_OK) {
         rc = print_release(c, buf_blob(&bytes));
     }
-    buf_fini(&bytes);
     return rc;
 }

@@ -12,14 +12,13 @@ static void note_meaning_of_login(struct cli *c, const char *resource)
     char protocol[PROTOCOL_MAX_BYTES + 1] = "";
     const bool covers_many = resource == NULL || strchr(resource, '*') != NULL;
     if (!covers_many) {
-        struct buf path, doc;
+        struct buf path;
         util_path(&path, "/v1/resources/", resource, "");
-        buf_init(&doc, CLIENT_DOC_MAX);
+        AUTO_BUF(doc, CLIENT_DOC_MAX);
         if (client_once(c, "GET", buf_cstr(&path), blob_of(NULL, 0), NULL, c->timeout_ms, &doc) ==
             0) {
             mp_find_str(buf_blob(&doc), "protocol", protocol, sizeof protocol);
         }
-        buf_fini(&doc);
         buf_fini(&path);
     }
     if (protocol_family(blob_str(protocol)) == FAMILY_OTHER) {
@@ -52,7 +51,11 @@ static bool is_grant_called(struct blob grant, const char *typed)
 {
     char subject[OUT_NAME_MAX], target[RESOURCE_TEXT_MAX + 1024], kind[16];
     char accounts[SSH_LOGINS_MAX_BYTES + 1], wanted[SSH_LOGINS_MAX_BYTES + 1] = "";
-    const char *slash = strchr(typed, '/'), *at = strrchr(slash, '@');
+    const char *slash = strchr(typed, '/');
+    if (slash == NULL) {
+        return false;
+    }
+    const char *at = strrchr(slash, '@');
     mp_find_str(grant, "subject_name", subject, sizeof subject);
     mp_find_str(grant, "subject_kind", kind, sizeof kind);
     mp_find_str(grant, "resource_name", target, sizeof target);
@@ -101,10 +104,10 @@ static void find_matches(struct blob grants, uint32_t count, const char *typed, 
 /* The cluster resolves USER/RESOURCE itself, and leaves *m empty then. Returns an exit code. */
 static int resolve_grant(struct cli *c, const char *typed, struct grant_matches *m)
 {
-    struct buf all, path;
+    struct buf path;
     uint32_t count = 0;
     int status = CLI_OK;
-    buf_init(&all, CLIENT_DOC_MAX);
+    AUTO_BUF(all, CLIENT_DOC_MAX);
     util_path(&path, "/v1/grants/", typed, "");
     const int rc = client_once(c, "GET", buf_cstr(&path), blob_of(NULL, 0), NULL, c->timeout_ms,
                                &all);
@@ -117,7 +120,6 @@ static int resolve_grant(struct cli *c, const char *typed, struct grant_matches 
         find_matches(buf_blob(&all), count, typed, pass == 1, m);
     }
     buf_fini(&path);
-    buf_fini(&all);
     return status;
 }
 

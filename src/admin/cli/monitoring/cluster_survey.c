@@ -116,13 +116,13 @@ static void start_query(const struct cli *c, struct surveyed_cluster *k, bool no
     uv_stdio_container_t streams[] = {
         {.flags = UV_IGNORE}, child_pipe(&r->pipe, UV_WRITABLE_PIPE), {.flags = UV_IGNORE}};
     uv_process_t *process = xcalloc(1, sizeof *process);
-    const int rv = uv_spawn(survey_loop(), process,
-                            &(uv_process_options_t){.file = self == NULL ? "" : self,
-                                                    .args = (char **)(uintptr_t)argv,
-                                                    .flags = UV_PROCESS_DETACHED,
-                                                    .exit_cb = on_query_exit,
-                                                    .stdio = streams,
-                                                    .stdio_count = ARRAY_SIZE(streams)});
+    const uv_process_options_t options = {.file = self == NULL ? "" : self,
+                                          .args = (char **)(uintptr_t)argv,
+                                          .flags = UV_PROCESS_DETACHED,
+                                          .exit_cb = on_query_exit,
+                                          .stdio = streams,
+                                          .stdio_count = ARRAY_SIZE(streams)};
+    const int rv = uv_spawn(survey_loop(), process, &options);
     free(self);
     if (rv != 0) {
         uv_close((uv_handle_t *)process, free_process);
@@ -245,7 +245,6 @@ static int add_context(struct survey *s, const char *name, struct errmsg *em)
 
 static int find_clusters(const char *only, struct survey *s, struct errmsg *em)
 {
-    struct buf doc;
     struct mp_reader r;
     if (only != NULL && strcmp(only, CONTEXT_LOCAL) == 0) {
         (void)add_cluster(s, only);
@@ -254,7 +253,7 @@ static int find_clusters(const char *only, struct survey *s, struct errmsg *em)
     if (only != NULL) {
         return add_context(s, only, em);
     }
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     int rc = context_all(&doc, em);
     uint32_t n = survey_list(buf_blob(&doc), "contexts", &r);
     for (; rc == 0 && n > 0 && s->count < CONTEXTS_MAX; n--) {
@@ -262,7 +261,6 @@ static int find_clusters(const char *only, struct survey *s, struct errmsg *em)
         mp_find_str(mp_skip(&r), "name", name, sizeof name);
         rc = add_context(s, name, em);
     }
-    buf_fini(&doc);
     return rc;
 }
 

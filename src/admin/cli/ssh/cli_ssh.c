@@ -270,10 +270,10 @@ static bool is_local_account(const char *user)
     if (uv_os_get_passwd(&self) != 0) {
         return false;
     }
-    const char *separator = strpbrk(user, "\\+");
-    const bool same = OS_IS_WINDOWS
-                          ? strcasecmp(self.username, separator == NULL ? user : separator + 1) == 0
-                          : strcmp(self.username, user) == 0;
+    const char *separator = OS_IS_WINDOWS ? strpbrk(user, "\\+") : NULL;
+    const char *name = separator == NULL ? user : separator + 1;
+    const bool same = OS_IS_WINDOWS ? strcasecmp(self.username, name) == 0
+                                    : strcmp(self.username, name) == 0;
     uv_os_free_passwd(&self);
     return same;
 }

@@ -117,7 +117,8 @@ static void add_entry(struct buf *out, sqlite3_stmt *row, int own,
     add_key_columns(&key, row, own + 1, end, reversed);
     add_key_columns(&key, row, 1, own, reversed && own + 1 == end);
     key.len = request->by_id ? 0 : key.len;
-    buf_add(out, &(uint8_t){(uint8_t)key.len}, 1);
+    const uint8_t key_len = (uint8_t)key.len;
+    buf_add(out, &key_len, 1);
     buf_add(out, key.bytes, key.len);
     buf_add_str(out, (const char *)sqlite3_column_text(row, 0));
     buf_add(out, "", 1);
@@ -194,7 +195,7 @@ int query_order_get(struct fsm *f, const struct query_order_request *request,
                     const struct query_order **ret)
 {
     struct buf question;
-    bool found;
+    bool found = false;
     int rc = 0;
     if (f->orders == NULL) {
         f->orders = xcalloc(1, sizeof *f->orders);

@@ -149,7 +149,7 @@ size_t os_udp_receive_capacity(int fd)
 static ssize_t send_with_ttl(int fd, const struct udp_outgoing *m)
 {
     static const int options[][2] = {{IPPROTO_IP, IP_TTL}, {IPPROTO_IPV6, IPV6_UNICAST_HOPS}};
-    int before[ARRAY_SIZE(options)];
+    int before[ARRAY_SIZE(options)] = {0};
     for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
         before[i] = get_int_option(fd, options[i][0], options[i][1]);
     }

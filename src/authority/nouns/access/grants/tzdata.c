@@ -47,7 +47,7 @@ static int64_t tzif_offset_before(const struct tzif *z, size_t i)
 static bool tzif_take_block(struct blob *rest, uint64_t time_bytes, struct tzif *ret)
 {
     enum { UT_FLAGS, STANDARD_FLAGS, LEAP_SECONDS, TIMES, TYPES, CHARACTERS, COUNTS };
-    uint64_t n[COUNTS];
+    uint64_t n[COUNTS] = {0};
     if (rest->len < TZIF_HEADER_BYTES || memcmp(rest->data, "TZif", 4) != 0) {
         return false;
     }
@@ -104,7 +104,6 @@ bool tzdata_rule_from_file(const char *name, struct blob file, int64_t now_s,
 {
     const int64_t from_s = now_s > TZDATA_YEAR_S ? now_s - TZDATA_YEAR_S : 0;
     struct zone_offset offset;
-    struct buf rule;
     struct tzif z;
     size_t first = 0;
     if (!tzif_parse(file, &z)) {
@@ -113,7 +112,7 @@ bool tzdata_rule_from_file(const char *name, struct blob file, int64_t now_s,
     while (first < z.count && tzif_time(&z, first) <= from_s) {
         first++;
     }
-    buf_init(&rule, TZIF_MAX_BYTES);
+    AUTO_BUF(rule, TZIF_MAX_BYTES);
     buf_addf(&rule, "%s %.*s", name, (int)z.footer.len, (const char *)z.footer.data);
     const size_t end = count_irregular(&z, first, from_s, buf_blob(&rule));
     buf_clear(&rule);
@@ -130,7 +129,6 @@ bool tzdata_rule_from_file(const char *name, struct blob file, int64_t now_s,
     if (usable) {
         text_copy(ret, ZONE_RULE_MAX_BYTES + 1, buf_blob(&rule));
     }
-    buf_fini(&rule);
     return usable;
 }
 
@@ -209,11 +207,9 @@ static bool find_alias(const char *directory, struct blob name, char ret_target[
 static int read_zone_file(const char *path, const char *name, int64_t now_s,
                           char ret[ZONE_RULE_MAX_BYTES + 1], struct errmsg *em)
 {
-    struct buf file;
-    buf_init(&file, TZIF_MAX_BYTES);
+    AUTO_BUF(file, TZIF_MAX_BYTES);
     const bool usable = file_read(path, &file, &ERRMSG_INIT) == 0 &&
                         tzdata_rule_from_file(name, buf_blob(&file), now_s, ret);
-    buf_fini(&file);
     return usable ? 0
                   : errmsg_set(em, -ERR_UNSUPPORTED,
                                "the leader cannot use its time zone file %s, which is unreadable, "
@@ -225,9 +221,8 @@ static int read_zone(const char *directory, struct blob name, int64_t now_s,
                      char ret[ZONE_RULE_MAX_BYTES + 1], struct errmsg *em)
 {
     char target[ZONE_NAME_BYTES], alias[ZONE_NAME_BYTES];
-    struct buf path;
     int rc;
-    buf_init(&path, SIZE_MAX);
+    AUTO_BUF(path, SIZE_MAX);
     enum zone_match match = find_zone_file(directory, name, &path);
     const bool is_alias = match != ZONE_EXACT && find_alias(directory, name, target, alias);
     if (is_alias) {
@@ -245,7 +240,6 @@ static int read_zone(const char *directory, struct blob name, int64_t now_s,
                  : errmsg_set(em, -ERR_INVALID, "there is no time zone %.*s; did you mean %s?",
                               (int)name.len, (const char *)name.data, found);
     }
-    buf_fini(&path);
     return rc;
 }
 
