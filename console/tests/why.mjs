@@ -69,12 +69,12 @@ await run(async (given, browser) => {
   await confirm("Enable bob", "regains their previous access");
   await verdict("bob can reach db.");
 
-  // No grant, from the audit log
+  // No grant, from the audit log. A refusal that was repeated gets a second row after a minute.
   await visit("#/audit?q=access_refused");
-  await page.getByText("The serving node refused the target").waitFor();
+  await page.getByText("The serving node refused the target").first().waitFor();
   assert.doesNotMatch(await page.getByRole("table").first().innerText(), /target_refused|grant_required/);
   found.push(...await inspect(page, given, "audit-refusals", { skipsDark: true }));
-  await page.getByRole("link", { name: "See why dan cannot reach db" }).click();
+  await page.getByRole("link", { name: "See why dan cannot reach db" }).first().click();
   await verdict("dan cannot reach db.");
   await checks.getByText("A grant of the user for this resource has expired.").waitFor();
   await button(checks, "Change the labels").waitFor();

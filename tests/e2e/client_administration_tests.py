@@ -8,6 +8,7 @@ import pty
 import re
 import subprocess
 import termios
+import tty
 import urllib.parse
 
 from access_tests import offer
@@ -37,6 +38,7 @@ def test_sso_takes_the_code_from_the_browser_or_the_keyboard_on_windows(env):
     user = WindowsUser(env)
     site, a1, provider = company(env)
     keyboard, console = pty.openpty()
+    tty.setraw(console)  # Until Wine first reads the terminal, it would turn the Enter key into a line feed.
     env.at_end.append(lambda: (os.close(keyboard), os.close(console)))
     p, url = start_sso_login(user, site, console)
     os.write(keyboard, b"x")  # a stray keystroke must not block the browser

@@ -52,7 +52,7 @@ def test_deleting_a_team_with_19900_grants_causes_no_election(env):
     c.stop_all()
     for authority in c.authorities():
         authority.run_args = []
-    c.start_all()
+    c.start_all(limit=180)  # Each authority replays 40,000 commands.
     c.one_digest()
 
     leader = c.wait_leader()
