@@ -1,14 +1,14 @@
 /** Every page that console/src/pages.ts has, and the first thing that each leads to, as whoever may see all has them; what opens over a
  * page; and what people see who may not, or not yet. given.furnished: there is something of each kind.
  *
- * Each view takes four runs of axe, so one run inspects only the views of given.part: "pages", "details" (the first item of each page)
+ * Each view takes up to four runs of axe, so one run inspects only the views of given.part: "pages", "details" (the first item of each page)
  * or "other" (sign-in, errors, dialogs and a guest's views). */
 import { inspect, run } from "./browser.mjs";
 import { arrived, go, opened, PAGES, signIn } from "./steps.mjs";
 
 await run(async (given, browser) => {
   const found = [];
-  const look = async (page, name) => found.push(...(await inspect(page, given, `${given.furnished ? "" : "empty-"}${name}`)));
+  const look = async (page, name) => found.push(...(await inspect(page, given, `${given.furnished ? "" : "empty-"}${name}`, { skipsDark: given.skipsDark })));
   const boss = await browser();
   const { page, errors } = boss;
 

@@ -67,6 +67,7 @@ def check_cli(env, authority, name, provider, login_words, user):
 
 
 def test_each_provider_type_logs_in_renews_steps_up_and_logs_out(env):
+    """With --long, both clients use both paths to each provider. Otherwise each client uses one, and the providers alternate."""
     site = Site(env, nodes=1, run_args=("--agent-heartbeat", "1s"))
     a1, n1, ingress_port = site.cluster.a1, site.cluster.n1, free_port()
     n1.stop()
@@ -84,12 +85,15 @@ def test_each_provider_type_logs_in_renews_steps_up_and_logs_out(env):
         expect(made.rc == OK and f"rap login {urls['ingress'][:-1]} --provider {name}" in made.err, "the address of the ingress", made)
         a1.ok("team", "create", name, "--from", name, "--group", provider.profile.group)
 
+    def paths(name, client):
+        return list(ports) if env.long else [list(ports)[(list(providers).index(name) + (client == "cli")) % 2]]
+
     for name, provider in providers.items():
-        for path, port in ports.items():
+        for path in paths(name, "cli"):
             user = f"{name}-cli-{path}"
             provider.users = {urls[path]: user}
-            check_cli(env, a1, name, provider, ("login", f"https://127.0.0.1:{port}", "--provider", name, "--root", root), user)
-        provider.users = {url: f"{name}-console-{path}" for path, url in urls.items()}
+            check_cli(env, a1, name, provider, ("login", f"https://127.0.0.1:{ports[path]}", "--provider", name, "--root", root), user)
+        provider.users = {urls[path]: f"{name}-console-{path}" for path in paths(name, "console")}
 
     logins = [{"provider": name, "url": url, "user": user, "reauthenticates": p.profile.reauthenticates, "logout": p.profile.logout}
               for name, p in providers.items() for url, user in p.users.items()]
@@ -98,17 +102,18 @@ def test_each_provider_type_logs_in_renews_steps_up_and_logs_out(env):
     expect("could not be renewed: No quorum. The renewal is retried" in seen["warning"] and 1700 < seen["retry_s"] <= 1800,
            "the console to show the failure, and to wait as the provider asks", seen)
 
-    users = {name: sorted(f"{name}-{client}-{path}" for client in ("cli", "console") for path in ports) for name in providers}
+    users = {name: sorted(f"{name}-{client}-{path}" for client in ("cli", "console") for path in paths(name, client))
+             for name in providers}
     members = {name: a1.ok("team", "show", name)["member_names"] for name in providers}
     expect(members == users, "each user in the team of their group", members)
     states = [device["trust_state"] for device in items(a1.cli("device", "list"))]
-    expect(states == ["revoked"] * 4 * len(providers), "every device to be logged out", states)
-    step_ups = 2 * sum(profile.reauthenticates for profile in PROFILES.values())
+    expect(states == ["revoked"] * sum(map(len, users.values())), "every device to be logged out", states)
+    step_ups = sum(len(paths(name, "cli")) for name, profile in PROFILES.items() if profile.reauthenticates)
     for event in ("user_created", "factor_added"):
         confirmed = [d for d in audit_details(a1, event) if d.get("by", {}).get("confirmed_by") == "provider"]
         expect(len(confirmed) == step_ups, f"each step-up authentication in the audit log as {event}", confirmed)
-    shown = a1.ok("user", "show", "google-cli-direct")
-    expect((shown["display_name"], shown["email"]) == ("山田太郎", "google-cli-direct@corp.example"), "the provider's labels", shown)
+    shown = a1.ok("user", "show", user := users["google"][0])
+    expect((shown["display_name"], shown["email"]) == ("山田太郎", f"{user}@corp.example"), "the provider's labels", shown)
 
 
 def test_provider_problems_are_named_and_settings_fix_them(env):

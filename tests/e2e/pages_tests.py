@@ -55,13 +55,15 @@ def furnish(env, c):
 
 
 def inspect_furnished_console(env, part):
-    """Each part is a test of its own, because all views together exceed the time limit of one test on a busy machine."""
+    """Each part is a test of its own, because all views together exceed the time limit of one test on a busy machine.
+    With --long, each view is also inspected in the dark scheme."""
     site = Site(env, nodes=2, run_args=QUICK)
     a1 = site.cluster.a1
     furnish(env, site.cluster)
     boss = a1.ok("user", "create", "boss", "--role", "platform_admin", "--grant", "web1")["code"]
     guest = a1.ok("user", "create", "guest", "--grant", "web1", "--grant", "desk1")["code"]
-    site.browse("every_page", link=f"{site.url}/#code={boss}", guest=f"{site.url}/#code={guest}", furnished=True, part=part)
+    site.browse("every_page", link=f"{site.url}/#code={boss}", guest=f"{site.url}/#code={guest}", furnished=True, part=part,
+                skipsDark=not env.long)
 
 
 def test_everybody_can_use_every_page(env):
