@@ -155,7 +155,10 @@ if(RAP_TESTS OR RAP_FUZZ)
   include(CheckLinkerFlag)
   check_linker_flag(C -fuse-ld=mold RAP_HAVE_MOLD)
   if(RAP_HAVE_MOLD)
-    add_link_options(-fuse-ld=mold)
+    add_link_options(-fuse-ld=mold -Wl,--threads=1) # Ninja already keeps every core busy.
+    if(NOT RAP_SANITIZE) # Copying line numbers takes half of the time. `./dev test unit` builds programs that have them.
+      add_link_options(-Wl,--strip-debug,--build-id=none)
+    endif()
   endif()
   add_subdirectory(tests)
 endif()

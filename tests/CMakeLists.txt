@@ -65,6 +65,7 @@ foreach(src ${fuzz_sources})
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)
   else()
     add_executable(${name} ${src} $<TARGET_OBJECTS:fuzz_replay>)
+    set_property(SOURCE ${src} PROPERTY COMPILE_OPTIONS -O0 -U_FORTIFY_SOURCE) # as for the unit tests below
     add_test(NAME ${name} COMMAND ${name} ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus/${name})
   endif()
   target_include_directories(${name} PRIVATE .)
@@ -97,17 +98,15 @@ if(RAP_TESTS)
   # The code under test is optimised. The tests themselves compile twice as fast without.
   target_compile_options(unit_tests PUBLIC -O0 -g1 -U_FORTIFY_SOURCE)
   target_link_libraries(unit_tests PUBLIC ${RAP_LIBS} PkgConfig::CMOCKA PkgConfig::JANSSON)
-  if(RAP_SANITIZE) # The release build has none, so it still finds a missing #include.
-    target_precompile_headers(unit_tests PRIVATE <errno.h> <fcntl.h> <unistd.h> <uv.h> <base/clock.h> <base/file.h>
-                              <base/log.h> <base/text.h> <pki/pki.h> <wire/cmd.h>)
-  endif()
+  target_precompile_headers(unit_tests PRIVATE <errno.h> <fcntl.h> <unistd.h> <uv.h> <base/clock.h> <base/file.h>
+                            <base/log.h> <base/text.h> <pki/pki.h> <wire/cmd.h>)
   # These define a function such as `send` or `revoke`, which the precompiled header declares.
   set(with_a_system_calls_name "^(agent_join_prepare|authority_fsm_(factor|held|person)|worker_screen)_test$")
   foreach(src ${unit_sources})
     get_filename_component(name ${src} NAME_WE)
     add_executable(${name} ${src})
     target_link_libraries(${name} PRIVATE unit_tests)
-    if(RAP_SANITIZE AND NOT name MATCHES ${with_a_system_calls_name})
+    if(NOT name MATCHES ${with_a_system_calls_name})
       target_precompile_headers(${name} REUSE_FROM unit_tests)
     endif()
     add_test(NAME ${name} COMMAND ${name})

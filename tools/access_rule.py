@@ -86,6 +86,8 @@ def check(path: str, code: str) -> Iterator[tuple[int, str]]:
     if path.startswith(FROZEN):
         return
     for pattern, allowed in CODE_RULES:
+        if not re.search(pattern.replace(r"\b", ""), code):  # Without word boundaries, the search is much faster.
+            continue
         for match in re.finditer(pattern, code) if not path.startswith(allowed) else ():
             yield match.start(), f"{match.group()}: {ADVICE}"
     if not path.startswith("src/authority/"):

@@ -47,8 +47,10 @@ RETIRED = [
     (r"of before", "\"previous\""),
     (r"for good(?! reason)|for ever", "\"permanently\""),
 ]
-PATTERNS = [(re.compile(r"(?<![\w-])(?:" + re.sub(r" (?![^\[]*\])", r"\\s+", phrase) + r")(?![\w-])", re.I), advice)
-            for phrase, advice in RETIRED]
+WORDS = [re.sub(r" (?![^\[]*\])", r"\\s+", phrase) for phrase, _ in RETIRED]
+PATTERNS = [(re.compile(rf"(?<![\w-])(?:{words})(?![\w-])", re.I), advice) for words, (_, advice) in zip(WORDS, RETIRED)]
+# Almost every text has no retired phrase. This pattern shows that in one pass over the text in lower case.
+ANY_PHRASE = re.compile(r"(?<![\w-])(?=[a-z])(?:" + re.sub(r"\((?!\?)", "(?:", "|".join(WORDS)) + r")(?![\w-])")
 
 FENCE = re.compile(r"^[ \t]*```.*?^[ \t]*```$", re.M | re.S)
 CODE_SPAN = re.compile(r"`[^`]*`")
@@ -61,6 +63,9 @@ COMMENT = r"/\*.*?\*/|//[^\n]*"
 STRING = r'"(?:[^"\\\n]|\\.)*"'
 C_TOKEN = re.compile(rf"{COMMENT}|'(?:[^'\\\n]|\\.)+'|(?P<text>{STRING}(?:[\s\\]*{STRING})*)", re.S)
 TS_TOKEN = re.compile(rf"{COMMENT}|(?P<text>{STRING}|`(?:[^`\\]|\\.)*`)", re.S)
+GAP = re.compile(r'(?<!\\)"([\s\\]*)"')  # between adjacent literals
+NOT_TEXT = re.compile(r"\\[nt]|\$\{[^}]*\}")
+KEY = re.compile(r"[a-z0-9_./-]*")
 JSX_TEXT = re.compile(r"(?<=[>}])[^<>{}=]+(?=[<{])")
 # These macros build the text of an earlier release, which replicas must reproduce byte for byte.
 FROZEN = re.compile(rf"\b(?:OLD_TEXT|WHY|WHY_VARIANT)\((?:{STRING}|[^()\"]|\([^()]*\))*\)")
@@ -74,6 +79,8 @@ def blank(match: re.Match[str]) -> str:
 
 
 def phrase_faults(path: str, text: str, first_line: int = 1) -> Iterator[str]:
+    if not ANY_PHRASE.search(text.lower()):
+        return
     found = [(match, advice) for pattern, advice in PATTERNS for match in pattern.finditer(text)]
     for match, advice in sorted(found, key=lambda item: item[0].start()):
         line = first_line + text.count("\n", 0, match.start())
@@ -101,11 +108,17 @@ def page_faults(path: str, page: str) -> Iterator[str]:
 def literals(path: str, source: str) -> Iterator[tuple[int, str]]:
     """Yields the line and text of each string literal, and of the text between JSX tags."""
     is_c = path.endswith((".c", ".h"))
-    source = VERBATIM.sub(blank, FROZEN.sub(blank, source))
+    if "OLD_TEXT(" in source or "WHY" in source:
+        source = FROZEN.sub(blank, source)
+    source = VERBATIM.sub(blank, source)
+    line, position = 1, 0
     for token in (C_TOKEN if is_c else TS_TOKEN).finditer(source):
         if token["text"]:
-            parts = re.sub(r'(?<!\\)"([\s\\]*)"', lambda gap: "\n" * gap[1].count("\n"), token["text"][1:-1])
-            yield source.count("\n", 0, token.start()) + 1, re.sub(r"\\[nt]|\$\{[^}]*\}", " ", parts).replace("\\'", "'")
+            line, position = line + source.count("\n", position, token.start()), token.start()
+            text = token["text"][1:-1]
+            if '"' in text:
+                text = GAP.sub(lambda gap: "\n" * gap[1].count("\n"), text)
+            yield line, NOT_TEXT.sub(" ", text).replace("\\'", "'")
     if path.endswith(".tsx"):
         markup = TS_TOKEN.sub(blank, source)
         for text in JSX_TEXT.finditer(markup):
@@ -116,5 +129,5 @@ def literals(path: str, source: str) -> Iterator[tuple[int, str]]:
 def source_faults(path: str, source: str) -> Iterator[str]:
     """Checks the text in a C or TypeScript file. Comments, identifiers and one-word keys are not read by users."""
     for line, text in sorted(literals(path, source), key=lambda literal: literal[0]):
-        if not re.fullmatch(r"[a-z0-9_./-]*", text):
+        if not KEY.fullmatch(text):
             yield from phrase_faults(path, text, line)
