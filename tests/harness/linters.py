@@ -48,15 +48,20 @@ def latest_release():
         return re.findall(r"^\w+", f.read(), re.M)[-1]
 
 
-def changed_c_files():
-    """The C files that differ from the latest release, whose files all passed. Without its history, all C files."""
+def changed(candidates, configuration=None):
+    """The candidates that differ from the latest release, whose files all passed. All of them if its history is missing,
+    or if the checker's configuration file differs."""
     listings = [subprocess.run(["git", *command], capture_output=True, text=True, check=False)
                 for command in (["diff", "-z", "--name-only", "--no-renames", latest_release(), "--"],
                                 ["ls-files", "-z", "--others", "--exclude-standard"])]
-    changed = {path for listed in listings for path in listed.stdout.split("\0")}
-    if any(listed.returncode != 0 for listed in listings) or ".clang-format" in changed:
-        return c_files()
-    return [path for path in c_files() if path in changed]
+    different = {path for listed in listings for path in listed.stdout.split("\0")}
+    if any(listed.returncode != 0 for listed in listings) or configuration in different:
+        return candidates
+    return [path for path in candidates if path in different]
+
+
+def changed_c_files():
+    return changed(c_files(), ".clang-format")
 
 
 def check_format(session, stage, sources):
@@ -69,8 +74,10 @@ def quick(session):
     shell = [path for path, first in files() if re.match(r"#!.*\b(ba)?sh$", first.strip())]
     check_format(session, "clang-format on changed files", changed_c_files())
     session.check("shellcheck", ["shellcheck", *shell])
-    session.check("pyflakes", ["pyflakes3", *python])
+    if python := changed(python):  # pyflakes reads each file by itself.
+        session.check("pyflakes on changed files", ["pyflakes3", *python])
     session.check("mypy on new files", ["tools/lint_new", "mypy"])
+    session.check("Conventions on added lines", ["tools/lint_new", "conventions"])
     session.check("Console types and unit tests", ["console/test"])
 
 
