@@ -134,8 +134,11 @@ class Trial:
         self.lab.sh(self.pair.home.router, f"tc qdisc replace dev lan root tbf rate {rate} burst 32k latency 30ms")
 
     def start_transfers(self, size):
+        """Each connection stays open after its last byte. Relayed packets cross a link of 1,200 bytes in fragments until
+        the session with the relay closes, so a transfer can finish before its path is lost."""
         pair = self.pair
-        ssh = pair.client.start("ssh", f"{getpass.getuser()}@{self.shell}", "-i", self.sshd.key, f"head -c 1 >/dev/null; head -c {size} /dev/zero")
+        ssh = pair.client.start("ssh", f"{getpass.getuser()}@{self.shell}", "-i", self.sshd.key,
+                                f"head -c 1 >/dev/null; head -c {size} /dev/zero; exec cat")
         copy = pair.client.start("connect", pair.service, "--stdio")
         ssh.stdin.write(b"\n")
         ssh.stdin.flush()
