@@ -4,6 +4,7 @@
 #include "lib/policy_fixture.h"
 #include "lib/test_size.h"
 
+#include "admin/cli/policy/policy_steps.h"
 #include "authority/nouns/access/grants/candidates.h"
 #include "authority/nouns/policy/policy.h"
 
@@ -235,6 +236,29 @@ static void test_sessions_stay_when_two_grants_exchange_their_users(void **state
     pki_key_free(dev.key);
 }
 
+/* The team's new member interacts with its deleted grant. The edit of the grant f interacts with nothing. */
+static void test_a_refused_core_loses_the_grant_edits_before_it_is_divided(void **state)
+{
+    static const char old[] = BOXES
+        "teams: {t: {}}\ngrants: {f: {user: u0, resource: a}, g: {team: t, resource: a}}\n";
+    static const char wanted[] = BOXES
+        "teams: {t: {members: [u2]}}\ngrants: {f: {user: u1, resource: a}}\n";
+    struct fsm_world *w = platform_with_users(state);
+    struct policy_attempt a;
+    struct policy_steps steps;
+    fsm_must(w, policy_apply_text(w, NULL, old, PRUNE));
+    fsm_must(w, policy_attempt_plan(w, wanted, PRUNE, &a));
+    policy_steps_init(&steps, &a.diff, &a.current, false);
+    assert_true(steps.core_end - steps.core_start > 2);
+    policy_steps_shrink_core(&steps, &a.current);
+    assert_int_equal(steps.core_end - steps.core_start, 2);
+    assert_int_equal(policy_steps_find_end(&steps, steps.core_start, 1), steps.core_end);
+    policy_steps_shrink_core(&steps, &a.current);
+    assert_int_equal(steps.core_end, steps.core_start);
+    policy_steps_fini(&steps);
+    policy_attempt_fini(&a);
+}
+
 static void test_deletions_with_many_dependent_rows_need_steps(void **state)
 {
     struct fsm_world *w = *state;
@@ -280,6 +304,7 @@ int main(void)
         FSM_TEST_RAISED(test_a_plan_that_is_interrupted_after_each_step_is_completed),
         FSM_TEST_RAISED(test_sessions_move_to_the_grants_that_replace_theirs),
         FSM_TEST_RAISED(test_sessions_stay_when_two_grants_exchange_their_users),
+        FSM_TEST_RAISED(test_a_refused_core_loses_the_grant_edits_before_it_is_divided),
         FSM_TEST_RAISED(test_deletions_with_many_dependent_rows_need_steps),
         FSM_TEST_RAISED(test_removals_come_first_at_a_limit),
     };

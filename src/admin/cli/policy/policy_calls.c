@@ -265,15 +265,16 @@ int policy_stepper_preview(struct policy_stepper *s, struct buf *ret_preview)
 {
     int rc = CLI_OK;
     extend_timeout(s->c);
-    for (bool divide_core = false;; divide_core = true) {
-        policy_steps_fini(&s->steps);
-        policy_steps_init(&s->steps, s->diff, s->current, divide_core);
+    policy_steps_fini(&s->steps);
+    policy_steps_init(&s->steps, s->diff, s->current, false);
+    for (;;) {
         for (int attempt = 1; begin_attempt(s->c, attempt, rc, ret_preview); attempt++) {
             rc = try_steps(s, ret_preview);
         }
         if (rc != CLI_OK || !is_refused_for_its_core(s, ret_preview)) {
             return rc;
         }
+        policy_steps_shrink_core(&s->steps, s->current);
     }
 }
 

@@ -27,6 +27,8 @@ enum stage {
     STAGE_REMOVE,
 };
 
+enum core_form { CORE_WITH_EDITS, CORE_ALONE, CORE_DIVIDED };
+
 /* What the plan does to an object. An object without a change has `none`. */
 struct effect {
     const struct policy_object *object;
@@ -542,16 +544,18 @@ static bool core_fits(const struct policy_steps *s, bool with_edits)
     return count <= POLICY_CHANGES_MAX && bytes < POLICY_PLAN_MAX_BYTES;
 }
 
-/* Makes the core one step, with all edits of grants if they fit. Returns false if the core alone exceeds a step. */
-static bool join_core(struct policy_steps *s)
+/* Makes the core one step, with all grant edits if the form allows them and they fit.
+ * Returns false if the core alone exceeds a step. */
+static bool join_core(struct policy_steps *s, enum core_form form)
 {
-    const bool with_edits = core_fits(s, true);
+    const bool with_edits = form == CORE_WITH_EDITS && core_fits(s, true);
     size_t count = 0;
     if (!with_edits && !core_fits(s, false)) {
         return false;
     }
     for (struct policy_step_item *item = s->items; item < s->items + s->count; item++) {
         if (is_core(item) || (with_edits && is_grant_edit(s, item))) {
+            s->core_has_edits = s->core_has_edits || !is_core(item);
             item->stage = STAGE_NARROW;
             item->group = CORE_GROUP;
             count++;
@@ -586,8 +590,8 @@ static void sort_items(struct policy_steps *s)
     free(seen);
 }
 
-void policy_steps_init(struct policy_steps *s, const struct policy_diff *diff,
-                       const struct policy_objects *current, bool divide_core)
+static void order_plan(struct policy_steps *s, const struct policy_diff *diff,
+                       const struct policy_objects *current, enum core_form form)
 {
     struct order o = {
         .steps = s,
@@ -596,7 +600,7 @@ void policy_steps_init(struct policy_steps *s, const struct policy_diff *diff,
         .effects = xcalloc(diff->change_count + 1, sizeof *o.effects),
         .by_name = (struct effect **)xcalloc(diff->change_count + 1, sizeof *o.by_name),
         .labels.kind = POLICY_GRANT,
-        .divide_core = divide_core};
+        .divide_core = form == CORE_DIVIDED};
     *s = (struct policy_steps){.diff = diff};
     policy_requests_init(&s->added);
     for (size_t i = 0; i < diff->change_count; i++) {
@@ -616,10 +620,24 @@ void policy_steps_init(struct policy_steps *s, const struct policy_diff *diff,
     free(o.labels.values[policy_key_find(POLICY_GRANT, "labels")]);
     free((void *)o.by_name);
     free(o.effects);
-    if (o.divide_core || join_core(s)) {
+    if (o.divide_core || join_core(s, form)) {
         sort_items(s);
     } else {
         policy_steps_fini(s);
-        policy_steps_init(s, diff, current, true);
+        order_plan(s, diff, current, CORE_DIVIDED);
     }
+}
+
+void policy_steps_init(struct policy_steps *s, const struct policy_diff *diff,
+                       const struct policy_objects *current, bool divide_core)
+{
+    order_plan(s, diff, current, divide_core ? CORE_DIVIDED : CORE_WITH_EDITS);
+}
+
+void policy_steps_shrink_core(struct policy_steps *s, const struct policy_objects *current)
+{
+    const struct policy_diff *diff = s->diff;
+    const enum core_form form = s->core_has_edits ? CORE_ALONE : CORE_DIVIDED;
+    policy_steps_fini(s);
+    order_plan(s, diff, current, form);
 }

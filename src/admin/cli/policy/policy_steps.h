@@ -20,11 +20,15 @@ struct policy_steps {
     size_t count;
     struct policy_requests added; /* those that only steps need */
     size_t core_start, core_end;  /* the changes that interact, if they are one group */
+    bool core_has_edits;          /* that group also has grant edits that do not interact */
 };
 
 /* The result points into the diff. divide_core: the changes that interact are ordered even if they seem to fit into one step. */
 void policy_steps_init(struct policy_steps *s, const struct policy_diff *diff,
                        const struct policy_objects *current, bool divide_core);
+/* Orders the plan again after an authority has refused the core as too large. The core loses the grant edits that do not
+ * interact. A core without such edits is divided. */
+void policy_steps_shrink_core(struct policy_steps *s, const struct policy_objects *current);
 void policy_steps_fini(struct policy_steps *s);
 
 /* The end of the step that begins at the item `start`. Only a single group makes a step exceed requests_max. */
