@@ -24,6 +24,18 @@ def expect_exits(commands):
         expect(rc in (FAILED, -signal.SIGTERM), f"{what}: the command ends because its consumer is gone", rc, process.stderr.read())
 
 
+def start_with_blocked_output(user):
+    """Returns a command and the unread end of its output. The socket has room for only a part of the echo."""
+    near, far = socket.socketpair()
+    with far:
+        far.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1)
+        process = user.start("connect", "echo", "--stdio", stdout=far)
+    process.stdin.write(bytes(16384))
+    process.stdin.flush()
+    expect(near.recv(1, socket.MSG_PEEK) == bytes(1), "the echo begins")
+    return process, near
+
+
 def test_connect_stdio_exits_without_its_consumer_but_not_after_a_half_close(env):
     c, echo = env.cluster(authorities=1, nodes=1), Echo(env)
     with socket.create_server(("127.0.0.1", 0)) as slow:
@@ -40,21 +52,23 @@ def test_connect_stdio_exits_without_its_consumer_but_not_after_a_half_close(env
     far.close()
     near.sendall(b"x")
     expect(near.recv(1) == b"x" and talk(idle) == talk(resuming) == b"hello\n", "the connections work")
+    writing, unread = start_with_blocked_output(ops)
 
     idle.stdout.close()
     expect_exits({"connected": idle})
-    wait_until(lambda: echo.open == 2, "the service's connection to close")
+    wait_until(lambda: echo.open == 3, "the service's connection to close")
     with service:
         expect(service.recv(1) == b"", "the service sees the half-close")
         service.sendall(b"answer")
     expect(asking.stdout.read() == b"answer" and asking.wait(LIMIT) == OK, "a late answer arrives after a half-close")
 
     c.stop_all()
-    for process in (resuming, on_socket):
+    for process in (resuming, on_socket, writing):
         expect(b"lost the path" in process.stderr.readline(), "the command notices the outage")
     resuming.stdout.close()
     near.close()
-    expect_exits({"resuming": resuming, "resuming on a socket": on_socket})
+    unread.close()
+    expect_exits({"resuming": resuming, "resuming on a socket": on_socket, "blocked in its last write": writing})
 
 
 def test_commands_that_wait_exit_without_their_consumer(env):

@@ -33,28 +33,34 @@ static bool may_retry(int fd, short event)
             (poll(&(struct pollfd){.fd = fd, .events = event}, 1, -1) > 0 || errno == EINTR));
 }
 
-static void *pump(void *arg)
+/* Returns false if a write fails. */
+static bool pump_until_eof(const struct stdio_pump *p)
 {
-    struct stdio_pump *p = arg;
     char buf[32768];
     ssize_t n;
     while ((n = read(p->from, buf, sizeof buf)) > 0 || (n < 0 && may_retry(p->from, POLLIN))) {
         for (ssize_t done = 0; done < n;) {
             ssize_t w = write(p->to, buf + done, (size_t)(n - done));
             if (w < 0 && !may_retry(p->to, POLLOUT)) {
-                n = 0;
-                break;
+                return false;
             }
             done += w > 0 ? w : 0;
         }
-        if (n == 0) {
-            break;
-        }
     }
+    return true;
+}
+
+static void *pump(void *arg)
+{
+    struct stdio_pump *p = arg;
+    const bool delivered = pump_until_eof(p);
     close(p->from);
     if (p->ends_input) {
         (void)shutdown(p->to, SHUT_RD);
         return NULL;
+    }
+    if (!delivered && p == &output_pump) {
+        return NULL; /* consumer.c needs the descriptor to see that its reader is gone. */
     }
     if (p->is_input) {      /* The input keeps the socket open, so a close would not send EOF. */
         consumer_unwatch(); /* A socket that both sides have shut down looks like a closed one. */
