@@ -31,7 +31,8 @@ PROCESS_NAME = re.compile(PROGRAM.pattern + r"|exe|\d+|memfd:.*|ld-linux.*|qemu-
 # Each pattern starts with a literal text, which makes the search fast.
 REPORTS = [re.compile(pattern) for pattern in (
     r"process crashed\W.*?\bpid\W+(?P<pid>\d+)", r"check failed\W+expr", r"Sanitizer: ", r": runtime error: (?<=\d.{17})",
-    r"wine: Unhandled ", r"rap[\w@-]*\.service: \w+ process exited, code=(?:killed|dumped), status=\d+/(?:ABRT|BUS|FPE|ILL|SEGV|SYS|TRAP)")]
+    r"wine: Unhandled ", r"rap[\w@-]*\.service: \w+ process exited, code=(?:killed|dumped), status=\d+/(?:ABRT|BUS|FPE|ILL|SEGV|SYS|TRAP)",
+    r"rap[\w@-]*\.service: Main process exited, code=exited, status=70/")]
 REPORT_CHARACTERS = 4000
 LOG_NAME = re.compile(r"(.*\.)?(log|err|stderr)(\.\d+)?")
 LOG_BYTES = 16 << 20  # The end of a larger file is searched.
