@@ -5,7 +5,7 @@ import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 
-from lib import expect, wait_until
+from lib import OK, expect, run_rap, wait_until
 
 HARMLESS = ("duplicate", "--amount", "1%")
 
@@ -77,3 +77,24 @@ def test_a_fault_clear_that_reaches_the_leader_late_spares_a_later_fault(env):
         later = inject(leader, [leader, third])
         clearing.result()
     expect_only(later, [leader, third])
+
+
+def test_a_fault_clear_on_an_isolated_follower_covers_faults_with_a_future_time(env):
+    c = cluster_with_faults(env, 3, 0)
+    leader = c.settle()
+    follower, third = c.others(leader)
+    inject(leader, [follower], ("partition",))
+    inject(leader, [leader, third], ("clock", "--amount", "2m"))
+    inject(leader, [third])
+    key = key_of_a_command()
+    wait_until(lambda: clear(follower, key) is not None, "the clear to be committed")
+    listed = leader.get("/v1/faults?status=on")["items"]
+    expect(listed == [], "the clear covers the faults that the follower has not seen", listed)
+
+
+def test_a_fault_clear_names_the_nodes_that_it_did_not_reach(env):
+    c = cluster_with_faults(env, 1, 1)
+    inject(c.a1, [c.n1])
+    c.n1.kill9()
+    cleared = run_rap(env.rap, "fault", "clear", "--data-dir", c.a1.dir)
+    expect(cleared.rc == OK and "unreachable nodes: n1" in cleared.err, "the command reports that the fault continues", cleared)

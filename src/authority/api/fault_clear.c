@@ -52,6 +52,17 @@ static bool clear_names_a_fault(const struct pending_call *pc)
     return text[0] != '\0';
 }
 
+/* A fault's time is in the future if a leader's clock is ahead, or has been. The times cannot be compared then, so the
+ * request covers every known fault. */
+static void clear_cover_future_faults(struct pending_call *pc)
+{
+    struct authority *a = pc->a;
+    const int64_t newest_ms = fsm_level(a->fsm) >= LEVEL_FAULTS ? faults_newest_ms(state_db(a)) : 0;
+    if (newest_ms > clock_host_ms()) {
+        pc->faults_until_ms = newest_ms;
+    }
+}
+
 /* Fixes the limit, once for each call, and ends this node's own faults up to it. */
 static void clear_begin(struct pending_call *pc)
 {
@@ -59,15 +70,9 @@ static void clear_begin(struct pending_call *pc)
     if (pc->faults_until_ms != 0 || clear_names_a_fault(pc)) {
         return;
     }
-    const int64_t now_ms = clock_host_ms();
-    const int64_t issued_ms = clear_issued_ms(pc, now_ms);
+    const int64_t issued_ms = clear_issued_ms(pc, clock_host_ms());
     pc->faults_until_ms = issued_ms;
-    /* A fault's time is in the future if the leader's clock is ahead. The times cannot be compared then, so the request
-     * covers every known fault. */
-    const int64_t newest_ms = fsm_level(a->fsm) >= LEVEL_FAULTS ? faults_newest_ms(state_db(a)) : 0;
-    if (newest_ms > now_ms) {
-        pc->faults_until_ms = newest_ms;
-    }
+    clear_cover_future_faults(pc);
     /* After a restart without a quorum, this node can have a fault that its state lacks. */
     if (a->cfg.fault != NULL) {
         const struct fault_ask end = {.step = FAULT_END, .received_until_ms = issued_ms};
@@ -193,6 +198,7 @@ void call_fault_clear(struct pending_call *pc)
         return;
     }
     clear_begin(pc);
+    clear_cover_future_faults(pc); /* A follower that fixed the limit may not have seen them. */
     /* A new leader may not have applied its predecessor's last faults yet. */
     core_status_brief(pc->a->core, &s);
     const bool may_lack_faults = s.quorum && !authority_is_current(pc->a);

@@ -127,6 +127,17 @@ int cli_run_fault_list(struct cli *c)
     return out_list(c, &list);
 }
 
+static void print_cleared(struct cli *c, const char *id, struct blob answer)
+{
+    char nodes[512];
+    util_done(c, answer, "Cleared %s%s.", id == NULL ? "all faults" : "fault ",
+              id == NULL ? "" : id);
+    mp_find_str(answer, "not_reached", nodes, sizeof nodes);
+    if (nodes[0] != '\0' && !c->json) {
+        cli_note(c, "the faults continue until they expire on these unreachable nodes: %s", nodes);
+    }
+}
+
 int cli_run_fault_clear(struct cli *c)
 {
     struct buf path;
@@ -140,11 +151,13 @@ int cli_run_fault_clear(struct cli *c)
         mp_doc_str(&body.w, &body.d, "reason", cli_get(c, "why"));
     }
     const char *id = c->operands[0];
-    int rc = util_mutate(c, "POST", &path, util_body_end(&body), "Cleared %s%s.",
-                         id == NULL ? "all faults" : "fault ", id == NULL ? "" : id);
-    if (rc == CLI_UNREACHABLE || rc == CLI_TIMED_OUT) {
+    AUTO_BUF(answer, CLIENT_DOC_MAX);
+    int rc = client_send(c, "POST", &path, util_body_end(&body), &answer);
+    if (rc == CLI_OK) {
+        print_cleared(c, id, buf_blob(&answer));
+    } else if (rc == CLI_UNREACHABLE || rc == CLI_TIMED_OUT) {
         cli_note(c, "the faults are cleared on this node and all reachable nodes; on other nodes, "
-                    "wait for the faults to expire or run `rap fault clear` locally");
+                    "wait for the faults to expire, or run `rap fault clear` on each authority");
     }
     util_body_fini(&body);
     buf_fini(&path);
