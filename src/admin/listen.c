@@ -30,7 +30,13 @@ static int clear_stale(int fd, const struct sockaddr_un *sa, struct errmsg *em)
     if (!S_ISSOCK(st.st_mode)) {
         return errmsg_set(em, -ERR_EXISTS, "%s exists and is not a socket", sa->sun_path);
     }
-    if (connect(fd, (const struct sockaddr *)sa, sizeof *sa) == 0 || errno != ECONNREFUSED) {
+    const int error = connect(fd, (const struct sockaddr *)sa, sizeof *sa) == 0 ? 0 : errno;
+    if (error == EACCES) {
+        return errmsg_set(em, -ERR_BUSY,
+                          "%s belongs to another user: remove it if no daemon is running",
+                          sa->sun_path);
+    }
+    if (error != ECONNREFUSED) {
         return errmsg_set(em, -ERR_BUSY, "%s is in use by another process", sa->sun_path);
     }
     return unlink(sa->sun_path) == 0 ? 0 : sys_error(em, "unlink", sa->sun_path);

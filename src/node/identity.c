@@ -97,7 +97,9 @@ int node_open_identity(struct node *n, struct errmsg *em)
     if (member_is_pending(n->member)) {
         return errmsg_set(em, -ERR_CONFLICT,
                           "the join request of this host is not approved yet: run `rap join` with "
-                          "the same token to wait for approval");
+                          "the same token to wait for approval; after an interrupted `rap init`, "
+                          "move %s aside and run `rap init` again",
+                          n->options->data_dir);
     }
     log_set_node(n->member->node_name);
     rc = set_addresses(n, em);

@@ -327,8 +327,8 @@ int node_init(const struct cli_init *o, struct cli_init_result *ret, struct errm
     if (rc != 0) {
         goto out;
     }
-    /* The member is pending (nil node id) until everything below is on disk. An init that was cut off then starts
-     * over cleanly, and member_create refuses a directory that is in use. */
+    /* The member is pending (nil node id) until everything below is on disk. No daemon starts from an interrupted
+     * init, and member_create refuses a directory that is in use. */
     struct member_settings settings = {
         .cluster_name = o->cluster,
         .node_name = b.node_name,

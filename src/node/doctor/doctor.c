@@ -482,7 +482,7 @@ static void check_daemon(struct doctor *d)
                          em.text);
         advise(&c,
                "check the end of the daemon's log; if the daemon runs as another user, run `rap "
-               "doctor` as that user",
+               "doctor` as that user; if it is starting or stopping, run `rap doctor` again",
                "");
         found(d, &c);
     }
