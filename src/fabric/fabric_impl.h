@@ -391,6 +391,8 @@ bool session_write(struct session *ss);
 bool session_answers(const struct session *ss);
 /* Tells the peer, ends the streams with rc. */
 void session_close(struct session *ss, enum fabric_close_code code, int rc);
+/* Closes the session of a malformed stream. The reason phrase has the stream's id: "malformed 4". */
+void session_close_malformed(struct fabric_stream *s);
 /* Without telling the peer. */
 void session_drop(struct session *ss, int rc);
 void session_free(struct session *ss);

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 
+#define MALFORMED_REASON_MAX 32
 #define CONN_WINDOW_START (1u << 20)
 #define CONN_WINDOW_MAX (16u << 20)
 #define ACCEPT_TIMEOUT_MS 5000
@@ -277,9 +278,8 @@ static void session_end(struct session *ss, enum session_state state, int rc)
         f->counters.sessions--;
         relay_note_session(ss);
     }
-    /* The stream that was malformed has been told so where that was found (stream.c). The others only lose their
-     * connection. A joining host has one stream, so the peer's close is about that stream, also if pacing or loss has kept
-     * its reset from arriving. */
+    /* The malformed stream has already ended with that error. The others only lose their connection. A joining host has
+     * one stream, so the close is about that stream even if the authority is older than 0.4.0 and does not name it. */
     const bool one_stream = ss->kind == KIND_ENROLL && ss->dialled && state == SESSION_DRAINING;
     int told = was_up && rc == -ERR_MALFORMED && !one_stream ? -ERR_CLOSED : rc;
     struct link ended;
@@ -373,6 +373,39 @@ void session_close(struct session *ss, enum fabric_close_code code, int rc)
     session_finish(ss, &e, rc);
 }
 
+static struct blob malformed_reason(const struct fabric_stream *s, char out[MALFORMED_REASON_MAX])
+{
+    (void)snprintf(out, MALFORMED_REASON_MAX, "malformed %lld", (long long)s->id);
+    return blob_str(out);
+}
+
+void session_close_malformed(struct fabric_stream *s)
+{
+    char text[MALFORMED_REASON_MAX];
+    const struct blob reason = malformed_reason(s, text);
+    ngtcp2_ccerr e;
+    ngtcp2_ccerr_default(&e);
+    ngtcp2_ccerr_set_application_error(&e, FABRIC_CLOSE_PROTOCOL, reason.data, reason.len);
+    fabric_tick(s->f);
+    session_finish(s->ss, &e, -ERR_MALFORMED);
+}
+
+/* Ends the stream that the peer's close names. Pacing or loss may have kept the stream's reset from arriving. */
+static void end_malformed_stream(struct session *ss, const ngtcp2_ccerr *theirs)
+{
+    char text[MALFORMED_REASON_MAX];
+    if (rc_for_close(theirs) != -ERR_MALFORMED) {
+        return;
+    }
+    for (struct link *l = ss->streams.next; l != &ss->streams; l = l->next) {
+        struct fabric_stream *s = container_of(l, struct fabric_stream, link);
+        if (blob_equal(malformed_reason(s, text), blob_of(theirs->reason, theirs->reasonlen))) {
+            stream_end(s, -ERR_MALFORMED);
+            return;
+        }
+    }
+}
+
 static void set_limit_error(ngtcp2_ccerr *e, uint32_t wait_ms, char reason[LIMIT_REASON_MAX])
 {
     size_t len = session_limit_reason(wait_ms, reason);
@@ -416,6 +449,7 @@ void session_failed(struct session *ss, int rv)
                                            is_passing(theirs->error_code));
             if (!ss->mute_close) {
                 ss->retry_ms = session_limit_told(theirs);
+                end_malformed_stream(ss, theirs);
             }
             session_end(ss, ss->mute_close ? SESSION_DEAD : SESSION_DRAINING,
                         ss->mute_close ? -ERR_CLOSED : rc_for_close(theirs));

@@ -311,6 +311,25 @@ static void test_oversize_frame_closes_the_session(void **state)
     assert_int_equal(w->b->last_down_rc, -ERR_MALFORMED);
 }
 
+static void test_only_the_oversize_stream_is_malformed_although_its_reset_is_not_sent(void **state)
+{
+    struct world *w = *state;
+    struct end ends[3];
+    const uint8_t frame[101] = {0};
+    for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
+        open_stream(&ends[i], w->b, w->a, "small", false, 1000);
+        assert_int_equal(fabric_stream_send(ends[i].s, blob_of(frame, 100)), 0);
+        ends[i].expect_count = 1;
+        fabric_world_run(&w->w, got_all, &ends[i]);
+    }
+    w->accepted[1].s->ss->pace.next_ns = w->a->f->now_ns + 60000 * NS_PER_MS;
+    assert_int_equal(fabric_stream_send(ends[1].s, blob_of(frame, 101)), 0);
+    for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
+        fabric_world_run(&w->w, is_closed, &ends[i]);
+        assert_int_equal(ends[i].rc, i == 1 ? -ERR_MALFORMED : -ERR_CLOSED);
+    }
+}
+
 static void test_frame_over_our_own_bound_is_refused(void **state)
 {
     struct world *w = *state;
@@ -583,6 +602,7 @@ int main(void)
         T(test_reset_carries_its_reason),
         T(test_unknown_service_ends_the_stream),
         T(test_oversize_frame_closes_the_session),
+        T(test_only_the_oversize_stream_is_malformed_although_its_reset_is_not_sent),
         T(test_frame_over_our_own_bound_is_refused),
         T(test_full_queue_is_busy_and_drains),
         T(test_offered_data_keeps_the_queue_short_and_leaves_room_for_other_frames),
