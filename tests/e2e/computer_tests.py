@@ -273,6 +273,24 @@ def test_what_runs_for_long_outlives_the_node_of_a_computer(env):
     p.wait(20)
 
 
+def test_a_command_replaces_a_client_node_that_dies_before_its_first_answer(env):
+    c, port, _, _ = served(env)
+    ana = Computer(env)
+    ana.environ["RAP_COMPUTER_IDLE"] = "10m"
+    ana.log_in(c.a1, port, "ana", "echo").ok("connect", "echo", "--", "true")
+    node, = ana.nodes()
+    os.kill(node, signal.SIGSTOP)
+    command = ana.start("connect", "echo", "--", "true")
+
+    def request_is_unread():
+        rows = subprocess.check_output(["ss", "-Hxp"], text=True, errors="replace").splitlines()
+        return any(f"pid={command.pid}," in row and int(row.split()[3]) > 0 for row in rows)
+    wait_until(request_is_unread, "the command to send its first request")
+    os.kill(node, signal.SIGKILL)
+    output = command.communicate(timeout=60)
+    expect(command.returncode == OK, "the command succeeds with a new node", output)
+
+
 def test_a_computer_that_nobody_used_for_long_joins_anew(env):
     """Its node renews the certificate while it runs, and after a long holiday there is none that counts."""
     c, port, _, _ = served(env)

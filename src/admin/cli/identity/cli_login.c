@@ -18,6 +18,8 @@
 #include <errno.h>
 #include <unistd.h>
 
+#define HELLO_ATTEMPTS 3
+
 /* Whoever wants a service on a computer where no node runs: who they are here, and the way on. */
 static int no_node(struct cli *c, int rc, const struct errmsg *em)
 {
@@ -69,6 +71,21 @@ static int no_node(struct cli *c, int rc, const struct errmsg *em)
                                    "or its node is not running");
 }
 
+/* A client node can exit after it was found running. While it exits, its listener can take one more connection. */
+static int ask_hello(const char *data_dir, uint32_t timeout_ms, struct buf *raw,
+                     struct access_answer *ret, struct errmsg *em)
+{
+    const struct access_request request = {.verb = ACCESS_HELLO};
+    for (int attempt = 1;; attempt++) {
+        const int rc = ask_node(data_dir, &request, timeout_ms, raw, ret, em);
+        if (rc != -ERR_UNREACHABLE || attempt == HELLO_ATTEMPTS ||
+            computer_wake(data_dir, NULL) != 0) {
+            return rc;
+        }
+        buf_clear(raw);
+    }
+}
+
 int use_hello(struct cli *c, struct use *u)
 {
     struct buf raw;
@@ -80,8 +97,7 @@ int use_hello(struct cli *c, struct use *u)
         return began;
     }
     buf_init(&raw, RPC_FRAME_MAX);
-    int rc = ask_node(c->data_dir, &(struct access_request){.verb = ACCESS_HELLO}, u->timeout_ms,
-                      &raw, &a, &em);
+    int rc = ask_hello(c->data_dir, u->timeout_ms, &raw, &a, &em);
     if (rc == 0 && a.error != 0) {
         const int exit_code = use_refused(c, &a);
         buf_fini(&raw);
