@@ -362,6 +362,8 @@ def check_optional_recording(scene):
     process, port = k.forward("brief")
     wait_until(lambda: b"hello" in fetch(port), "the forwarded port")
     scene.lab.api("DELETE", f"{PODS}/brief")
+    # While the pod's network is being removed, containerd's connection to the pod can hang until TCP times out.
+    scene.lab.wait(lambda: scene.lab.request("GET", f"{PODS}/brief")[0] == 404, "the pod's deletion")
     wait_until(lambda: not fetch(port) and process.poll() is not None, "port-forward to end with its pod")
     check_restart(scene, k)
 
