@@ -594,7 +594,7 @@ def guess(x, node, n, rate, **args):
 
     def work(what):
         if what == "guess":
-            tally.update(x.run("guess", timeout=7200, token=token, to=node.address, n=n, **args))
+            tally.update(x.run("guess", timeout=7200, limit_s=7000, token=token, to=node.address, n=n, **args))
             over.append(True)
             return
         while not over and len(took) < 20 or not took:
@@ -611,6 +611,7 @@ def guess(x, node, n, rate, **args):
     print(f"note: {n} guesses in {tally.pop('seconds'):.1f} s at --enroll-rate {rate}: {tally};"
           f" the authority grew by {grown} KiB, has {rows} audit rows more; {len(took)} hosts enrolled"
           f" beside it, the slowest in {max(took):.1f} s", flush=True)
+    expect(sum(tally.values()) == n, f"all {n} guesses were made before the time limit", tally)
     expect(tally.get("pending", 0) == 0, "no guess wins", tally)
     # Those of the hosts that join, and of refusals 60 at once and 60 a minute.
     expect(rows < 60 + seconds + 20 * len(took), "the audit is not flooded", rows)
