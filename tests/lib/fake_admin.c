@@ -21,6 +21,7 @@ struct rule {
 struct record {
     char text[2048];
     struct uuid request_id;
+    uint32_t timeout_ms;
     char actor[160];
 };
 
@@ -78,6 +79,7 @@ static void record_call(struct fake_admin *f, const struct admin_call *c)
                    c->stale ? " stale" : "", c->dry_run ? " dry_run" : "");
     buf_fini(&text);
     r->request_id = c->request_id;
+    r->timeout_ms = c->timeout_ms;
     (void)snprintf(r->actor, sizeof r->actor, "%s %s", c->actor_kind, c->actor_id);
 }
 
@@ -306,6 +308,14 @@ struct uuid fake_admin_request_id(struct fake_admin *f, size_t i)
     struct uuid id = i < f->calls_count ? f->calls[i].request_id : UUID_NIL;
     CHECK(pthread_mutex_unlock(&f->lock) == 0);
     return id;
+}
+
+uint32_t fake_admin_timeout_ms(struct fake_admin *f, size_t i)
+{
+    CHECK(pthread_mutex_lock(&f->lock) == 0);
+    const uint32_t timeout_ms = i < f->calls_count ? f->calls[i].timeout_ms : 0;
+    CHECK(pthread_mutex_unlock(&f->lock) == 0);
+    return timeout_ms;
 }
 
 void fake_admin_actor(struct fake_admin *f, size_t i, char *out, size_t size)

@@ -32,6 +32,7 @@ size_t fake_admin_calls(struct fake_admin *f);
 /* Copies; "" past the end. */
 void fake_admin_call(struct fake_admin *f, size_t i, char *out, size_t size);
 struct uuid fake_admin_request_id(struct fake_admin *f, size_t i);
+uint32_t fake_admin_timeout_ms(struct fake_admin *f, size_t i);
 void fake_admin_actor(struct fake_admin *f, size_t i, char *out, size_t size);
 
 #endif

@@ -378,6 +378,16 @@ static void test_retry_uses_the_same_key(void **state)
     contains(o.err, "retrying");
 }
 
+static void test_the_last_retry_has_time_for_an_answer(void **state)
+{
+    (void)state;
+    fake_admin_rule(fake, "role.assign", -ERR_MIRROR_UNAVAILABLE, "{\"detail\":\"behind\"}", 0);
+    assert_int_equal(rap("role assign n relay-node --timeout 3s"), CLI_UNREACHABLE);
+    const size_t calls = fake_admin_calls(fake);
+    assert_true(calls > 1);
+    assert_int_equal(fake_admin_timeout_ms(fake, calls - 1), 2000);
+}
+
 static void test_refusals_are_not_repeated(void **state)
 {
     static const struct {
@@ -662,6 +672,7 @@ int main(void)
         CLI_TEST(test_approve_sends_the_whole_fingerprint),
         CLI_TEST(test_approve_refuses_another_fingerprint),
         CLI_TEST(test_retry_uses_the_same_key),
+        CLI_TEST(test_the_last_retry_has_time_for_an_answer),
         CLI_TEST(test_refusals_are_not_repeated),
         CLI_TEST(test_a_refusal_does_not_drive_the_terminal),
         CLI_TEST(test_no_quorum_is_reported_soon),

@@ -23,6 +23,7 @@
 
 #define SERVER_TIMEOUT_MAX_MS 120000u
 #define GRACE_MS 4000u
+#define ATTEMPT_MIN_MS 2000u
 #define SILENT_MS 5000
 #define CONNECT_MS 10000L
 #define NEWS_PAUSE_MS 100
@@ -573,6 +574,12 @@ bool client_again(int rc, struct blob problem, bool contacted, int64_t since_ms,
     return true;
 }
 
+uint32_t client_attempt_ms(uint64_t spent_ms, uint32_t timeout_ms)
+{
+    const uint32_t least_ms = timeout_ms < ATTEMPT_MIN_MS ? timeout_ms : ATTEMPT_MIN_MS;
+    return spent_ms + least_ms < timeout_ms ? timeout_ms - (uint32_t)spent_ms : least_ms;
+}
+
 /* Refusals that say nothing was begun: these may be repeated even without an Idempotency-Key. */
 static bool nothing_begun(int rc, struct blob problem)
 {
@@ -592,9 +599,8 @@ static int exchange_until(struct cli *c, const char *method, struct buf *path, s
     unsigned wait_ms = 50;
     char fresh[UUID_TEXT_MAX];
     for (;;) {
-        int64_t since = now_ms() - start;
-        int64_t left = (int64_t)c->timeout_ms > since ? (int64_t)c->timeout_ms - since : 1;
-        int rc = client_once(c, method, buf_cstr(path), body, key, (uint32_t)left, doc);
+        const uint32_t attempt_ms = client_attempt_ms((uint64_t)(now_ms() - start), c->timeout_ms);
+        int rc = client_once(c, method, buf_cstr(path), body, key, attempt_ms, doc);
         if (rc == 0) {
             touch_done(c);
             return CLI_OK;
@@ -611,7 +617,7 @@ static int exchange_until(struct cli *c, const char *method, struct buf *path, s
             start = now_ms();
             continue;
         }
-        since = now_ms() - start;
+        const int64_t since = now_ms() - start;
         bool may = repeatable || nothing_begun(rc, buf_blob(doc));
         const uint32_t delay_ms = c->retry_after_ms;
         if (delay_ms > 0) {

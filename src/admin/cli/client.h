@@ -33,5 +33,8 @@ int client_act(struct cli *c, const char *method, struct buf *path, struct blob 
 /* Whether an answer is worth the same request again. since_ms: how long this went on. Pure. */
 bool client_again(int rc, struct blob problem, bool contacted, int64_t since_ms,
                   int64_t timeout_ms);
+/* Returns the time limit of the next attempt, which may end shortly after the timeout. An attempt
+ * without time for an answer would replace a clear refusal with an unknown outcome. */
+uint32_t client_attempt_ms(uint64_t spent_ms, uint32_t timeout_ms);
 
 #endif

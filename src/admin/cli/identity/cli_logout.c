@@ -59,7 +59,7 @@ static void request_over_https(struct logout *l, const char *method, const char 
     for (uint64_t spent_ms = 0;;) {
         buf_clear(doc);
         l->rc = client_once(l->c, method, path, body, body.len > 0 ? request_id : NULL,
-                            limit_ms - (uint32_t)spent_ms, doc);
+                            client_attempt_ms(spent_ms, limit_ms), doc);
         const uint32_t pause_ms = RETRY_PAUSE_MS + l->c->retry_after_ms;
         spent_ms = clock_mono_ms() - start_ms + pause_ms;
         if (!client_again(l->rc, buf_blob(doc), false, (int64_t)spent_ms, limit_ms)) {
