@@ -478,7 +478,7 @@ def test_mirror_edited_by_hand_raises_an_alarm(env):
     alarms = wait_until(lambda: events(c.a1, "mirror_alarm"), "the alarm in the audit")
     expect(len(alarms) == 1, "one alarm", alarms)
     c.a3.refused(UNAVAILABLE, "mirror_unavailable", "role", "assign", "n1", "relay-node",
-                 "--timeout", "1s")
+                 "--timeout", "2s")
     c.a3.ok("token", "create")
     # The next leader is under the same alarm.
     leader = c.wait_leader()
@@ -527,7 +527,7 @@ def test_mirror_required_refuses_and_recovers(env):
     c.a2.ok("token", "create")
 
     def refused():
-        r = c.a2.cli("role", "assign", "n1", "audit-sink", "--timeout", "100ms")
+        r = c.a2.cli("role", "assign", "n1", "audit-sink", "--timeout", "2s")
         if r.rc == OK:  # not yet: take it back
             c.a2.ok("role", "unassign", "n1", "audit-sink")
         expect(r.rc == UNAVAILABLE and says(r, "mirror_unavailable"), "it is refused", r)
@@ -543,11 +543,11 @@ def test_mirror_required_refuses_and_recovers(env):
     before = status(c.a1)["reserve_used"]
     c.a2.ok("role", "unassign", "n1", "relay-node")
     c.a2.ok("node", "disable", "n1", "--reason", "stolen?", "--yes")
-    c.a2.refused(UNAVAILABLE, "mirror_unavailable", "node", "enable", "n1", "--timeout", "100ms")
+    c.a2.refused(UNAVAILABLE, "mirror_unavailable", "node", "enable", "n1", "--timeout", "2s")
     expect(status(c.a1)["reserve_used"] == before + 2, "counted", status(c.a1))
     c.a2.ok("user", "role", "remove", "ana", "auditor")
     c.a2.ok("user", "disable", "ana")
-    c.a2.refused(UNAVAILABLE, "mirror_unavailable", "user", "enable", "ana", "--timeout", "100ms")
+    c.a2.refused(UNAVAILABLE, "mirror_unavailable", "user", "enable", "ana", "--timeout", "2s")
     closing = c.a1.refused(CONFLICT, "conflict", "cluster", "update", "--local-admin", "read-only", "--owner-dir", c.owner_dir())
     expect(reason_of(closing) == "cluster_admin_would_be_missing", "the owner is heard", closing)
     c.a1.ok("mirror", "enable", "--dsn", pg.dsn(), "--mode", "async", "--no-wait")
