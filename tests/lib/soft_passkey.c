@@ -20,12 +20,41 @@ static EVP_PKEY *generate_rsa(void)
     return key;
 }
 
+/* The cases of a test program share RSA keys. Two passkeys that exist at once never have the same key. */
+static struct {
+    EVP_PKEY *key;
+    bool borrowed;
+} rsa_pool[4];
+
+static EVP_PKEY *borrow_rsa(void)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(rsa_pool); i++) {
+        if (!rsa_pool[i].borrowed) {
+            rsa_pool[i].key = rsa_pool[i].key != NULL ? rsa_pool[i].key : generate_rsa();
+            rsa_pool[i].borrowed = true;
+            return rsa_pool[i].key;
+        }
+    }
+    return generate_rsa();
+}
+
+static void release_key(EVP_PKEY *key)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(rsa_pool); i++) {
+        if (rsa_pool[i].key == key) {
+            rsa_pool[i].borrowed = false;
+            return;
+        }
+    }
+    EVP_PKEY_free(key);
+}
+
 void soft_passkey_init(struct soft_passkey *p, enum soft_passkey_kind kind)
 {
     unsigned char *der = NULL;
     p->key = kind == SOFT_P256      ? EVP_EC_gen("P-256")
              : kind == SOFT_ED25519 ? EVP_PKEY_Q_keygen(NULL, NULL, "ED25519")
-                                    : generate_rsa();
+                                    : borrow_rsa();
     CHECK(p->key != NULL);
     rng_bytes(p->credential_id, sizeof p->credential_id);
     int len = i2d_PUBKEY(p->key, &der);
@@ -37,7 +66,7 @@ void soft_passkey_init(struct soft_passkey *p, enum soft_passkey_kind kind)
 
 void soft_passkey_fini(struct soft_passkey *p)
 {
-    EVP_PKEY_free(p->key);
+    release_key(p->key);
     buf_fini(&p->spki);
 }
 
