@@ -26,7 +26,7 @@ def test_lists_are_sorted_filtered_and_counted(env):
            "the cursor continues a reversed list", first)
     refused = admin.cli("resource", "list", "--sort", "size")
     expect(refused.rc == USAGE and "name, status, protocol, node, target or created" in refused.err, "the keys are listed", refused)
-    expect(names(admin, "resource", "--search", " w e  b -10 ") == ["web2"], "a search has four words")
+    expect(names(admin, "resource", "--search", " w e  b -web10 ") == ["web2"], "a search has four words")
     for text in ("w e b 2 -2", "w" * 256):
         refused = admin.cli("resource", "list", "--search", text)
         expect(refused.rc == USAGE and "at most 4 words" in refused.err, "no part of a search is ignored", refused)
