@@ -258,17 +258,22 @@ def test_a_failed_key_fetch_is_repeated_unless_the_provider_asks_to_wait(env):
     a1.stop()
     a1.environment = clock.environment
     a1.start()
-    busy, broken = providers = [ProfileProvider(env, PROFILES["dex"], key) for _ in range(2)]
+    busy, broken = [ProfileProvider(env, PROFILES["dex"], key) for _ in range(2)]
     for name, provider, status in ("busy", busy, 429), ("broken", broken, 503):
         a1.ok("sso", "create", name, "--issuer", provider.issuer, "--client-id", "rap")
         provider.trouble["/keys"] = status, {"error": "temporarily_unavailable"}
 
+    def failures(provider):
+        return a1.log().count(f"/keys returned HTTP {provider.trouble['/keys'][0]}")
+
     def fetched_after(seconds, *expected):
-        for provider in providers:
-            provider.requests.clear()
+        """Waits for the end of each fetch, because the next step of the clock would make it time out."""
+        before = {provider: failures(provider) for provider in expected}
         clock.lived(seconds)
-        wait_until(lambda: all(("/keys", {}) in provider.requests for provider in expected), "a fetch of the keys")
+        wait_until(lambda: all(failures(provider) > count for provider, count in before.items()), "a failed fetch of the keys")
+        a1.status()  # The authority schedules its next fetch just after it logs the failure.
     fetched_after(3610, busy, broken)
+    busy.requests.clear()
     fetched_after(3670, broken)
     fetched_after(3730, broken)
     expect(busy.requests == [], "no request during Retry-After", busy.requests)
