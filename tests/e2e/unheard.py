@@ -26,7 +26,9 @@ def check(told, used, resources):
     for e in closed:
         d = e["details"]
         fresh = d["reason"] == "node_stopped" and d["seconds"] < 20  # nothing was written down of it yet but that it is open
-        expect(d["seconds"] >= 0 and d["reason"] and d["bytes_in"] == d["bytes_out"] and (fresh or d["bytes_in"] > 0),
+        # A killed node reports the counts that it last saved, possibly between a line and its echo.
+        unanswered = (0, len(b"hello\n")) if d["reason"] == "node_stopped" else (0,)
+        expect(d["seconds"] >= 0 and d["reason"] and d["bytes_in"] - d["bytes_out"] in unanswered and (fresh or d["bytes_in"] > 0),
                "how long, how much, and why", d)
 
 
@@ -46,7 +48,7 @@ def run(env, seconds, every):
     pg.kill9()
 
     start, lasting = time.monotonic(), []
-    while time.monotonic() - start < seconds:
+    while time.monotonic() - start < seconds or len(lasting) < 2:
         begin = time.monotonic()
         expect(ops.rap("connect", "db1", "--stdio", stdin="more").out == "more", "a new one opens", begin - start)
         used["db1"] += 1
