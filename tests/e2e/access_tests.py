@@ -471,11 +471,24 @@ def test_a_desktop_is_shown_by_the_client_that_is_installed(env):
     try:
         wait_until(lambda: says("default pixel format"), "the viewer to get its picture")
         viewer.terminate()
-        expect(viewer.wait(10) == OK, "the session ends as it is told to", viewer.stderr.read())
+        expect(viewer.wait(30) == OK, "the session ends as it is told to", viewer.stderr.read())
         wait_until(lambda: says("closed: 127.0.0.1::"), "the viewer to end with it")
     finally:
         server.terminate()  # it takes its lock of the display away
         server.wait()
+
+
+def test_a_viewer_that_ignores_sigterm_is_killed(env):
+    a1 = env.cluster(authorities=1, nodes=0).a1
+    offer(a1, "screen1", a1, Echo(env).target, "vnc")
+    ops = Person(env, "ops", a1).log_in(a1, "screen1")
+    with open(os.open(f"{ops.home}/vncviewer", os.O_CREAT | os.O_WRONLY, 0o755), "w", encoding="ascii") as f:
+        f.write("#!/bin/sh\ntrap '' TERM\necho $$\nread -r _\n")
+    ops.environ["PATH"] = f"{ops.home}:{os.environ['PATH']}"
+    desktop = ops.start("desktop", "screen1")
+    viewer_pid = int(desktop.stdout.readline())
+    desktop.terminate()
+    expect(desktop.wait(30) == OK and not os.path.exists(f"/proc/{viewer_pid}"), "the command and the viewer exit")
 
 
 def test_who_has_no_account_leaves_a_handful_of_rows_however_often_they_ask(env):

@@ -11,6 +11,7 @@
 #include <signal.h>
 
 #define HAND_OVER_MS 60000 /* somebody may type a password first */
+#define VIEWER_EXIT_MS 5000
 
 struct run {
     struct cli *c;
@@ -21,11 +22,19 @@ struct run {
     struct client_program program;
     uv_process_t process;
     struct ending ending;
-    uv_timer_t patience; /* for the first connection of a program that handed over */
-    unsigned open;       /* connections */
+    uv_timer_t
+        patience;  /* for the first connection of a program that handed over, or a viewer's exit */
+    unsigned open; /* connections */
     bool started, connected, handed_over, closed;
     int rc;
 };
+
+/* A viewer can hang in its signal handler, as TigerVNC calls exit() there. Other programs may need time to save their work. */
+static void kill_viewer(uv_timer_t *timer)
+{
+    struct run *r = timer->data;
+    (void)uv_process_kill(&r->process, SIGKILL);
+}
 
 static void close_all(void *data)
 {
@@ -36,10 +45,14 @@ static void close_all(void *data)
     r->closed = true;
     port_close(&r->port);
     ending_close(&r->ending);
-    uv_close((uv_handle_t *)&r->patience, NULL);
     tunnel_close(r->tunnel);
-    if (r->started) {
-        (void)uv_process_kill(&r->process, SIGTERM);
+    if (!r->started) {
+        uv_close((uv_handle_t *)&r->patience, NULL);
+        return;
+    }
+    (void)uv_process_kill(&r->process, SIGTERM);
+    if (r->with->has_window) {
+        (void)uv_timer_start(&r->patience, kill_viewer, VIEWER_EXIT_MS, 0);
     }
 }
 
@@ -66,6 +79,7 @@ static void on_exit_of_program(uv_process_t *p, int64_t status, int term_signal)
     r->started = false;
     uv_close((uv_handle_t *)p, NULL);
     if (r->closed) {
+        uv_close((uv_handle_t *)&r->patience, NULL);
         return;
     }
     if (status == 0 && term_signal == 0 && r->with->hands_over && (r->open > 0 || !r->connected)) {
