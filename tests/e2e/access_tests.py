@@ -489,6 +489,7 @@ def test_a_viewer_that_ignores_sigterm_is_killed(env):
     viewer_pid = int(desktop.stdout.readline())
     desktop.terminate()
     expect(desktop.wait(30) == OK and not os.path.exists(f"/proc/{viewer_pid}"), "the command and the viewer exit")
+    expect(b"killing vncviewer" in desktop.stderr.read(), "the command reports the kill")
 
 
 def test_who_has_no_account_leaves_a_handful_of_rows_however_often_they_ask(env):

@@ -22,17 +22,19 @@ struct run {
     struct client_program program;
     uv_process_t process;
     struct ending ending;
-    uv_timer_t
-        patience;  /* for the first connection of a program that handed over, or a viewer's exit */
-    unsigned open; /* connections */
+    uv_timer_t patience; /* for HAND_OVER_MS or VIEWER_EXIT_MS */
+    unsigned open;       /* connections */
     bool started, connected, handed_over, closed;
     int rc;
 };
 
-/* A viewer can hang in its signal handler, as TigerVNC calls exit() there. Other programs may need time to save their work. */
+/* A viewer can hang after SIGTERM. For example, TigerVNC calls exit() in its signal handler.
+ * Only viewers are killed, because another program may still be saving its work. */
 static void kill_viewer(uv_timer_t *timer)
 {
     struct run *r = timer->data;
+    cli_note(r->c, "killing %s, which did not exit within %d seconds", r->with->argv[0],
+             VIEWER_EXIT_MS / 1000);
     (void)uv_process_kill(&r->process, SIGKILL);
 }
 
