@@ -6,7 +6,6 @@ import pwd
 import re
 import shutil
 import subprocess
-import tempfile
 from pathlib import Path
 
 from lib import clean_env, expect, need_root, wait_until
@@ -79,8 +78,7 @@ def test_the_demo_offers_a_working_ssh_command(env):
 def test_the_demo_works_for_an_ordinary_user(env):
     """The account exists only in a mount namespace, and gets a copy of the demo that it can read."""
     need_root()
-    folder = Path(tempfile.mkdtemp(prefix="rap-user-"))
-    env.at_end.append(lambda: shutil.rmtree(folder))
+    folder = Path(env.outside_folder())
     for name in ("tools", "tests/e2e"):
         shutil.copytree(SOURCE / name, folder / name)
     shutil.copy(env.rap, folder / "rap")

@@ -551,7 +551,8 @@ class Env:
         self.shared = shared or os.path.dirname(folder)  # a directory of all tests of this run
         self.long = long  # instead of the short form that every run can afford
         self.processes, self.helpers, self.clusters = [], [], []
-        self.at_end = []  # called when all processes have ended
+        self.at_end = []  # called in order when nodes and helpers have ended; detached processes may still run
+        self.outside_folders = []
         self.skipped_parts = []
         self.openssh = None  # the directory of another OpenSSH than the system's; see openssh.py
         os.makedirs(folder, exist_ok=True)
@@ -617,6 +618,11 @@ class Env:
         c.start_all()
         return c
 
+    def outside_folder(self):
+        """A new directory that other accounts can reach. It is removed after the processes that use it have ended."""
+        self.outside_folders.append(tempfile.mkdtemp(prefix="rap-", dir="/var/tmp"))
+        return self.outside_folders[-1]
+
     def token_folder(self):
         return os.path.join(self.folder, "tokens")
 
@@ -646,16 +652,18 @@ class Env:
         for end in self.at_end:
             end()
         wait_until(lambda: not self.end_what_outlives_nodes(), "what nodes started to end")
+        while self.outside_folders:
+            shutil.rmtree(self.outside_folders.pop())
 
     def end_what_outlives_nodes(self):
         """Terminals, parents of workloads and the program under a launcher are no children of ours. Whether there were any."""
-        ours, found = self.folder + "/", False
+        ours, found = tuple(folder + "/" for folder in (self.folder, *self.outside_folders)), False
         for pid in filter(str.isdigit, os.listdir("/proc")):
             with contextlib.suppress(OSError):  # it ended since, or is another user's
                 with open(f"/proc/{pid}/cmdline", encoding="utf-8", errors="replace") as f:
                     words = f.read().split("\0")
                 if words[1:2] in (["__shell"], ["__workload"], ["__computer"], ["agent"]) and any(
-                        x.startswith(ours) for x in words + [os.readlink(fd) for fd in glob.glob(f"/proc/{pid}/fd/*")]):
+                        x.startswith(ours) for x in words + visible_files(pid)):
                     os.kill(int(pid), signal.SIGTERM if words[1] == "__workload" else signal.SIGKILL)
                     found = True
         return found
@@ -670,6 +678,13 @@ class Env:
                         tail = collections.deque(f, lines)
                     out.append(f"--- {n.name} ({n.log_path})\n{''.join(tail)}")
         return "".join(out)
+
+
+def visible_files(pid):
+    """Like open_files, but empty for a process that this account may not inspect."""
+    with contextlib.suppress(NeedsRoot):
+        return open_files(pid)
+    return []
 
 
 def skip_sockets(folder, names):

@@ -5,13 +5,11 @@ import os
 import shutil
 import signal
 import tarfile
-import tempfile
-import types
 
 from lib import CONFLICT, DEGRADED, NOT_FOUND, OK, expect, need_root, reason_of, run_rap, wait_until
 from recovery_tests import backup, owner_copy
 from releasing import Signers
-from workload_tests import QUICK, alive, apply, cluster, end_all, manifest, on, parents
+from workload_tests import QUICK, alive, apply, cluster, manifest, on, parents
 
 # The program logs its release and its data. The migration appends its version to the data.
 RUN = '#!/bin/sh\necho "$RAP_RELEASE has $(cat "$RAP_DATA_DIR/schema")"\n%s\n'
@@ -203,9 +201,7 @@ def ancestors(pid):
 def test_workload_release_of_another_user_rolls_back_with_its_secrets(env):
     """The first release replaces a program of the host, which has a secret that the release's manifest does not name."""
     need_root()
-    folder = tempfile.mkdtemp(dir="/var/tmp")
-    env.at_end.append(lambda: end_all(types.SimpleNamespace(folder=folder)))
-    env.at_end.append(lambda: shutil.rmtree(folder))
+    folder = env.outside_folder()
     secrets = os.path.join(env.folder, "secrets")
     os.makedirs(os.path.join(secrets, "workloads/shop"), 0o700)
     for name in ("old", "new"):

@@ -1,7 +1,6 @@
 """What the supervisor provides to a program: secrets, files, probes, stop signals, its data and its log."""
 
 import os
-import shutil
 import subprocess
 import tempfile
 import types
@@ -184,9 +183,7 @@ def test_workload_logs_have_times_and_data_survives_a_delete(env):
 
 def test_workload_user_owns_its_pipes_and_data_and_writes_to_no_other_device(env):
     need_root()
-    folder = tempfile.mkdtemp(dir="/var/tmp")
-    env.at_end.append(lambda: shutil.rmtree(folder))
-    env.at_end.append(lambda: end_all(types.SimpleNamespace(folder=folder)))
+    folder = env.outside_folder()
     c = cluster(env, nodes=0)
     c.a1.stop()
     c.a1.environment = {"RAP_WORKLOAD_DIR": folder}

@@ -10,12 +10,10 @@ import shutil
 import signal
 import socket
 import subprocess
-import tempfile
 import threading
 import time
-import types
 
-from lib import CONFLICT, DEGRADED, NOT_FOUND, OK, USAGE, expect, free_port, need_root, run_rap, wait_until
+from lib import CONFLICT, DEGRADED, NOT_FOUND, OK, USAGE, expect, free_port, need_root, run_rap, visible_files, wait_until
 from releasing import patched
 
 QUICK = ("--agent-heartbeat", "1s")
@@ -30,7 +28,7 @@ def parents(env):
             with open(f"/proc/{pid}/cmdline", "rb") as f:
                 if b"__workload" not in f.read():
                     continue
-            links = [os.readlink(f"/proc/{pid}/fd/{fd}") for fd in os.listdir(f"/proc/{pid}/fd")]
+            links = visible_files(pid)
         except OSError:
             continue
         if any(link.startswith(env.folder + "/") for link in links):
@@ -541,9 +539,7 @@ def test_workload_on_a_disk_that_takes_nothing_is_degraded_and_tried_with_patien
 def test_workload_of_another_user_has_its_own_directory(env):
     """As with `User=root` for the parents, in a directory like the package's. What the programs there can replace leads root nowhere."""
     need_root()
-    folder = tempfile.mkdtemp(dir="/var/tmp")
-    env.at_end.append(lambda: shutil.rmtree(folder))
-    env.at_end.append(lambda: end_all(types.SimpleNamespace(folder=folder)))
+    folder = env.outside_folder()
     shutil.chown(folder, "nobody")  # as rap-workload has it
     c = cluster(env)
     c.n1.stop()

@@ -5,14 +5,12 @@ import json
 import os
 import shutil
 import subprocess
-import tempfile
-import types
 
 import file_changes
 from lib import expect, need_root, wait_until
 from refusing import refusing
 from workload_runtime_tests import log_of, wait_detail
-from workload_tests import Spawner, apply, cluster, end_all, wait_state
+from workload_tests import Spawner, apply, cluster, wait_state
 
 PYTHON = "/usr/bin/python3"
 AS_NOBODY = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"]
@@ -21,10 +19,8 @@ SHARED_MOUNTS = ["unshare", "--mount", "sh", "-ec", 'mount --make-rshared /; exe
 
 
 def public_folder(env):
-    folder = tempfile.mkdtemp(dir="/var/tmp")
+    folder = env.outside_folder()
     os.chmod(folder, 0o755)
-    env.at_end.append(lambda: shutil.rmtree(folder))
-    env.at_end.append(lambda: end_all(types.SimpleNamespace(folder=folder)))
     return folder
 
 
