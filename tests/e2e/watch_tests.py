@@ -5,13 +5,12 @@ import json
 import os
 import re
 import shutil
-import socket
 import subprocess
 import xml.etree.ElementTree
 
 import prom
 from access_tests import offer
-from lib import Cluster, DENIED, Failure, OK, USAGE, expect, wait_until
+from lib import Cluster, DENIED, Failure, OK, USAGE, expect, free_port, wait_until
 from pg import postgres
 from services import Echo
 from workload_tests import apply
@@ -35,12 +34,6 @@ BAD_TEXTS = {
         + "a_sum 1\na_count 2\n",
     "no +Inf": '# HELP a A.\n# TYPE a histogram\na_bucket{le="1"} 2\na_sum 1\na_count 2\n',
 }
-
-
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
 
 
 def fetch(port, path="/metrics", host=None):
