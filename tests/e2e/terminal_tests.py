@@ -80,7 +80,9 @@ def test_a_person_has_8_terminals_though_they_ask_for_more_at_once(env):
     a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
     ana = Browser(env.folder, port)
     expect(ana.log_in(a1.ok("user", "create", "ana")["code"])[0] == 200, "ana signs in")
-    tabs = [(connect(ana), request_for_shell(ana, f"https://127.0.0.1:{port}")) for _ in range(30)]
+    # Signing is slow, and the server closes idle connections.
+    requests = [request_for_shell(ana, f"https://127.0.0.1:{port}") for _ in range(30)]
+    tabs = [(connect(ana), request) for request in requests]
     for sock, request in tabs:
         sock.sendall(request)
     seen = [status_of(sock) for sock, _ in tabs]
