@@ -383,10 +383,10 @@ def test_stolen_ordinary_node_directory_cannot_act_as_authority(env):
     head, secret, _ = token_parts(token)
     lured = c.add("h1")
 
-    def lure(to, *slugs):
+    def lure(to, *slugs, timeout="20s"):
         """A host is sent there with a token whose secret and pin are right."""
         bent = env.token_file(token_text(head, secret, to.address.encode()))
-        r = lured.cli(*lured.join_args(bent, "--no-wait", "--timeout", "2s"))
+        r = lured.cli(*lured.join_args(bent, "--no-wait", "--timeout", timeout))
         expect(r.rc != OK and any(says(r, s) for s in slugs), f"{to.name} enrols nobody: {slugs}", r)
         counters = to.api("GET", "/v1/fabric/sessions")[1]["counters"]
         expect(counters["rpcs_served"] == 0 and counters["sessions"] == 0 or to is c.n1,
@@ -399,7 +399,7 @@ def test_stolen_ordinary_node_directory_cannot_act_as_authority(env):
         for file in stolen:
             shutil.copy(os.path.join(c.n1.dir, "member", file), os.path.join(seed.dir, "member", file))
         return seed
-    lure(c.n1, "timeout")
+    lure(c.n1, "timeout", timeout="2s")
     # A build that serves enrolment with n1's certificate is met by agent_join_test (stolen_node_is_no_authority);
     # ours does not even start with it.
     mixed = foreign("mixed", "node.key", "node.crt")
@@ -410,7 +410,7 @@ def test_stolen_ordinary_node_directory_cannot_act_as_authority(env):
     lure(foreign("own").start(), "wrong_cluster")
     # The right name of the cluster on the token, and the pin of another root, at the real authority.
     wrong = env.token_file(token_text(head[:16] + os.urandom(32), secret, c.a1.address.encode()))
-    r = lured.cli(*lured.join_args(wrong, "--no-wait", "--timeout", "2s"))
+    r = lured.cli(*lured.join_args(wrong, "--no-wait", "--timeout", "20s"))
     expect(r.rc != OK and says(r, "bad_certificate") and "pinned" in r.err, "the root is another", r)
 
     expect(c.request("h1") is None, "no request was made")

@@ -150,7 +150,7 @@ class Device:
         """The last address of the response, NXDOMAIN, or None."""
         query = dns_query(name)
         try:
-            with connect(self.space, DNS, 53, kind, timeout=1 if name.endswith(".rap") else 3) as s:
+            with connect(self.space, DNS, 53, kind, timeout=3) as s:  # The gateway waits 4 s for a silent resolver.
                 s.send(query if kind == UDP else struct.pack("!H", len(query)) + query)
                 response = s.recv(4096) if kind == UDP else s.recv(int.from_bytes(s.recv(2), "big"), socket.MSG_WAITALL)
         except OSError:
