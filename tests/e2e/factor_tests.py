@@ -127,7 +127,9 @@ def test_what_everybody_may_ask_for_does_not_fill_the_log(env):
     answers = [ana.ask("POST", "/v1/factors/codes", codes) for _ in range(50)]
     made = sum(status == 200 for status, _ in answers)
     expect(20 <= made <= 40, "as often as somebody may need it", answers[-1])
-    refused(answers[-1], "rate_limited", "then she waits")
+    for answer in answers:  # The budget gains a request every 10 s, so the last one can succeed.
+        if answer[0] != 200:
+            refused(answer, "rate_limited", "then she waits")
     ok(bob.ask("POST", "/v1/factors/codes", {"public_keys": [
         RecoveryCode(env.folder).key.public.hex() for _ in range(10)]}), "and nobody else does")
     expect(len(items(c.a1.cli("audit", "list", "--event-type", "recovery_codes_made", "--limit", 100))) == made + 1, "events")
@@ -160,10 +162,13 @@ def test_guesses_are_slowed_for_who_makes_them(env):
     ok(bo.ask("POST", "/v1/factors", right["bo"].factor()), "a password")
     thief, wrong = Browser(env.folder, port), right["bo"]
     before = len(audit(c))
-    for _ in range(5):
-        refused(thief.sign_in(wrong, "ana", wrong.code()), "touch_wrong", "a guess")
-    refused(thief.sign_in(wrong, "ana", wrong.code()), "rate_limited", "the next has to wait")
-    refused(thief.sign_in(right["ana"], "ana", right["ana"].code()), "rate_limited", "a right one, too")
+    # The first wait lasts 1 s, so all requests are signed in advance.
+    *guesses, sixth, correct = thief.send_all(*(thief.ready("POST", "/v1/login/factor", {"login": "ana"}, p, **{"Rap-Totp": p.code()})
+                                                for p in [wrong] * 6 + [right["ana"]]))
+    for answer in guesses:
+        refused(answer, "touch_wrong", "a guess")
+    refused(sixth, "rate_limited", "the next has to wait")
+    refused(correct, "rate_limited", "a right one, too")
     expect(len(audit(c)) == before, "guesses are not in the log")
     ok(Browser(env.folder, port).sign_in(right["bo"], "bo", right["bo"].code()), "somebody else from there")
     ok(Browser(env.folder, port, "127.0.0.2").sign_in(right["ana"], "ana", right["ana"].code()), "from elsewhere")
@@ -183,11 +188,13 @@ def test_a_sign_in_of_ones_own_helps_to_guess_at_nobody_else(env):
     ok(thief.send("POST", target, b"{}", own), "he signs in")
 
     def guess(touch):
-        return thief.send("POST", target, said, thief.sign("POST", target, said, touch, own["Idempotency-Key"]))
-    refused(guess(hers), "touch_wrong", "her password without a code")
-    for _ in range(4):
-        refused(guess(RecoveryCode(env.folder)), "touch_wrong", "a code that is none")
-    refused(guess(hers), "rate_limited", "each was a guess")
+        return "POST", target, said, thief.sign("POST", target, said, touch, own["Idempotency-Key"])
+    # The first wait lasts 1 s, so all requests are signed in advance.
+    first, *codes, last = thief.send_all(guess(hers), *(guess(RecoveryCode(env.folder)) for _ in range(4)), guess(hers))
+    refused(first, "touch_wrong", "her password without a code")
+    for answer in codes:
+        refused(answer, "touch_wrong", "a code that is none")
+    refused(last, "rate_limited", "each was a guess")
     other = Passkey(env.folder)
     for _ in range(5):
         refused(thief.sign_in(other), "touch_wrong", "an unknown passkey")
