@@ -290,4 +290,5 @@ def test_workload_with_privileges_runs_once_a_second_person_has_approved_just_th
     expect(ana.rap("workload", "apply", manifest(env, text % "cat /proc/self/status")).rc == OK, "it stays approved")
     ana.rap("workload", "apply", manifest(env, text % "id"))
     wait_until(lambda: not parents(env), "what was approved to end")
-    expect(on(c.a1, "box", "a1")["state"] == "unapproved", "and the other to wait", on(c.a1, "box", "a1"))
+    wait_state(c.a1, "box", "unapproved", "a1")
+    expect(not parents(env), "the unapproved manifest does not run", parents(env))

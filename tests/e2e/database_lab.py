@@ -63,7 +63,12 @@ class Session:
 
     def __init__(self, lab, resource):
         self.lab, self.resource = lab, resource
+        self.earlier_ids = {s["id"] for s in self.recorded_sessions()}
         self.port, self.process = lab.user.connect(resource)
+
+    def recorded_sessions(self):
+        """Newest first. A session appears only when the authority has committed the serving node's report."""
+        return [s for s in self.lab.admin.get("/v1/sessions?order=newest&status=recorded")["items"] if s["resource_name"] == self.resource]
 
     def command(self, program, *args, role="app"):
         return [binary(program), "-h", "127.0.0.1", "-p", str(self.port), "-U", role, *map(str, args)]
@@ -95,7 +100,7 @@ class Session:
         self.process.wait()
 
         def stored():
-            latest = [s for s in self.lab.admin.get("/v1/sessions?order=newest&status=recorded")["items"] if s["resource_name"] == self.resource][:1]
+            latest = [s for s in self.recorded_sessions() if s["id"] not in self.earlier_ids][:1]
             return latest and latest[0]["closed_at"] and latest[0]["recording_sha256"] and latest[0]
         return wait_until(stored, "the recording to be stored", limit=120)
 

@@ -19,6 +19,14 @@ def test_sessions_go_on_and_are_audited_without_authorities_and_postgresql(env):
     unheard.run(env, seconds=5, every=1)
 
 
+def wait_for_extended_leases(c):
+    """A node closes a session if its clock passes the lease's previous expiry before the extension arrives."""
+    extended = items(c.a1.cli("audit", "list", "--event-type", "lease_extended"))
+    expect(extended, "a lease was extended")
+    wait_until(lambda: all(n.status()["config_version"] >= extended[-1]["authority_index"] for n in (c.n1, c.n2)),
+               "the nodes to receive the extended leases")
+
+
 def test_a_session_outlives_its_lease_as_long_as_its_grant_stands(env):
     """A lease lasts for eight hours. Who is still there after half of it gets a later end, but no longer session than the grant
     allows."""
@@ -52,6 +60,7 @@ def test_a_session_outlives_its_lease_as_long_as_its_grant_stands(env):
     first = ends()
     later(5)
     wait_until(renewed, "later ends of both leases")
+    wait_for_extended_leases(c)
     later(9)
     expect(open_now["vault"].wait(20) != OK, "six hours are over", open_now["vault"].stderr.read())
     expect(talk(open_now["db1"]) == b"hello\n", "nine hours, by a lease for eight")
@@ -76,6 +85,7 @@ def test_a_session_that_begins_in_the_last_seconds_of_a_lease_goes_on(env):
     client = ops.start("connect", "db1", "--stdio")
     expect(talk(client) == b"hello\n", "open")
     wait_until(lambda: ends() != [first], "the lease to end, or to get a later end")
+    wait_for_extended_leases(c)
     before_its_end(-60)
     expect(talk(client) == b"hello\n" and ends() > [first], "it goes on", ends())
 
