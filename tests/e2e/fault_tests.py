@@ -25,7 +25,7 @@ def here(node):
 def test_partition_of_the_leader_is_decided_audited_and_ends_by_itself(env):
     c = env.cluster(authorities=3, nodes=0, run_args=QUICK)
     leader = c.settle()
-    ask = ("fault", "inject", "partition", "--nodes", leader.name, "--for", "12s", "--why", "drill")
+    ask = ("fault", "inject", "partition", "--nodes", leader.name, "--for", "18s", "--why", "drill")
     leader.refused(DENIED, "faults_forbidden", *ask)
     allow(c)
     wait_until(lambda: all(n.status()["faults_allowed"] for n in c.authorities()), "all to be told")
@@ -97,8 +97,10 @@ def test_fault_is_cleared_from_any_authority_and_needs_somebody_who_can(env):
             (USAGE, "invalid", ("earthquake", "--nodes", "a1", *long))):
         leader.refused(rc, slug, "fault", "inject", *args)
     # No majority anywhere: two of three are alone, and so is the third.
-    for a in c.others(c.a1):
-        c.a1.ok("fault", "inject", "partition", "--nodes", a.name, *long)
+    c.a1.ok("fault", "inject", "partition", "--nodes", "a2", *long)
+    wait_until(lambda: here(c.a2) == ["partition"], "a2 to be cut off")
+    c.settle([c.a1, c.a3])  # A leader that is cut off after it commits a fault cannot start that fault.
+    c.a1.ok("fault", "inject", "partition", "--nodes", "a3", *long)
     wait_until(lambda: here(c.a2) == here(c.a3) == ["partition"], "two to be cut off")
     wait_until(lambda: not any(has_quorum(a.status()) for a in c.authorities()), "the majority to be gone")
     for a in (c.a2, c.a3):
@@ -164,7 +166,7 @@ def test_paused_killed_and_diskless_authorities_come_back(env):
     # A leader that does nothing is replaced, and finds its way back.
     leader = c.settle()
     rest = c.others(leader)
-    leader.ok("fault", "inject", "pause", "--nodes", leader.name, "--for", "3s")
+    leader.ok("fault", "inject", "pause", "--nodes", leader.name, "--for", "6s")
     wait_until(lambda: c.leader(rest) is not None, "another leader")
     c.settle()
     c.one_digest()
