@@ -239,13 +239,15 @@ def test_thirty_programs_that_start_at_once_start_one_node(env):
 def test_a_computer_in_use_goes_on_however_short_each_use_is(env):
     """Nobody is connected for most of the time, and its end would meet one of them."""
     c, port, _, _ = served(env)
-    ana = Computer(env).log_in(c.a1, port, "ana", "echo")
+    ana, idle_s = Computer(env), 4
+    ana.environ["RAP_COMPUTER_IDLE"] = f"{idle_s}s"
+    ana.log_in(c.a1, port, "ana", "echo")
     expect(ana.ok("connect", "echo", "--stdio", stdin="hi").out == "hi", "it works")
     first = ana.nodes()
-    until = time.monotonic() + 3 * float(IDLE[:-1])
+    until = time.monotonic() + 3 * idle_s
     while time.monotonic() < until:
         expect(ana.ok("connect", "echo", "--stdio", stdin="hi").out == "hi", "and again")
-        time.sleep(float(IDLE[:-1]) / 4)  # the person does something else
+        time.sleep(0.5)  # the person does something else
     expect(ana.nodes() == first, "by the same node", first, ana.nodes())
 
 

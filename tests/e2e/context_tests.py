@@ -138,6 +138,8 @@ def test_one_device_uses_two_clusters_at_once(env):
     expect(laptop.run("getent", "ahosts", "blog.rap", RAP_CONTEXT="staging").stdout != "", "RAP_CONTEXT moves no bare name")
     expect([laptop.plain_ssh(host) for host in ("web1", "web1.staging")] == ["prod", "staging"], "`context use` moves them")
 
+    # The timed request below must not have to start prod's background processes.
+    expect(laptop.fetches(f"http://wiki.prod.rap:{prod.web.port}/"), "prod works while staging is online")
     expect(laptop.address("wiki.staging.rap") != "", "staging's names resolve")
     staging.a1.stop()
     waiting = subprocess.Popen([*laptop.prefix, "getent", "ahosts", "unknown.staging.rap"], env=laptop.environ)
