@@ -44,9 +44,11 @@ def wait_update(via, state, version, node="n1"):
 
 
 def wait_log(via, line, count=1, node="n1"):
-    def log():
-        return via.get(f"/v1/workloads/shop/logs?node={node}")["text"]
-    wait_until(lambda: log().splitlines().count(line) == count, f"{count} times {line!r} in {log()!r}")
+    def logged():
+        log = via.get(f"/v1/workloads/shop/logs?node={node}")["text"]
+        expect(log.splitlines().count(line) == count, "the end of the log", log[-1000:])
+        return True
+    wait_until(logged, f"{count} times {line!r}")
 
 
 def stored(node):

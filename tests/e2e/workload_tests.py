@@ -313,6 +313,7 @@ def test_workload_says_itself_when_it_is_ready_and_runs_once_whatever_becomes_of
     with open(go, "w", encoding="ascii"):
         pass
     wait_state(c.a1, "polite", "running")
+    wait_until(lambda: os.path.exists(count) and os.path.getsize(count), "the job to record its run")
     # Power is gone: nobody is left to tell how anything ended.
     c.n1.kill9()
     for pid in parents(env):
