@@ -15,7 +15,7 @@ def test_workload_logs_are_followed_over_files_that_come_and_go(env):
                      "- |\n  import sys, time\n  for i in range(300000):\n    print(f'{i:099d}')\n"
                      "    if i % 10000 == 0: time.sleep(0.02)\n")
     cursor = "1.0"
-    text = b""
+    text = bytearray()
     def read():
         nonlocal cursor, text
         answer = c.a1.get(f"/v1/workloads/chatty/logs?wait=500ms&cursor={cursor}")

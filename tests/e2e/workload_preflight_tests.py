@@ -144,9 +144,9 @@ def test_workload_preflight_guards_the_running_version_and_the_signed_migration_
     # A manifest's own preflight has the same limits, and its failure does not fence the node.
     set_mode("flood")
     release(signers, "3", "--no-downgrade", check=CHECK % mode)
-    apply(env, c.a1, shop("3", "preflight: [./bin/check, '${RAP_DATA_DIR}']\npreflight_timeout: 4s\n"))
+    apply(env, c.a1, shop("3", "preflight: [./bin/check, '${RAP_DATA_DIR}']\npreflight_timeout: 12s\n"))
     now = wait_update(c.a1, "failed", "1")
-    expect("the preflight did not finish within 4s: stuck" in now["detail"], "the time limit is reported", now)
+    expect("the preflight did not finish within 12s: stuck" in now["detail"], "the time limit is reported", now)
     expect(len(leftovers()) == 9 and os.path.getsize(folder + "/log.1") < 1100_000, "the log has only part of the flood")
     expect_untouched(now)
 

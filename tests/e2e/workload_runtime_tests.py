@@ -113,12 +113,14 @@ nodes: a1
 name: noisy
 run: [/bin/sh, -c, 'until [ -e go ]; do sleep 0.1; done']
 ready: [/bin/sh, -c, 'echo no response; echo >> attempts; exit 3']
+probe: {{timeout: 20s}}
 nodes: a1
 ---
 name: late
 run: sleep 600
 ready: tcp://127.0.0.1:1
-start_timeout: 1s
+probe: {{timeout: 20s}}
+start_timeout: 5s
 restart: never
 nodes: a1
 ---
@@ -139,7 +141,7 @@ nodes: a1
     expect("killed" in seen["detail"] and "rap: the workload was killed" in log_of(c.a1, "deaf"), "a kill is reported", seen)
     wait_detail(c.a1, "misspelt", "cannot run pg_isredy")
     seen = wait_state(c.a1, "late", "failed", "a1")
-    expect("start timeout of 1s: cannot connect to 127.0.0.1:1" in seen["detail"], "the timeout and its cause", seen)
+    expect("start timeout of 5s: cannot connect to 127.0.0.1:1" in seen["detail"], "the timeout and its cause", seen)
     for name in ("noisy", "slow"):
         attempts = os.path.join(own_folder(c.a1, name, c.a1), "data/attempts")
         wait_until(lambda path=attempts: os.path.exists(path) and len(read_bytes(path)) > 5, f"several probes of {name}")
@@ -152,6 +154,7 @@ nodes: a1
 def test_workload_logs_have_times_and_data_survives_a_delete(env):
     c = cluster(env, nodes=0)
     apply(env, c.a1, "name: job\nrun: [/usr/bin/printf, 'one\\n\\377two\\n']\nrestart: never\nnodes: a1\n")
+    wait_until(lambda: c.a1.status()["workloads"] == 1, "the node to receive the job")
 
     def logs(*options):
         return subprocess.run([env.rap, "workload", "logs", "job", *options, "--data-dir", c.a1.dir], env=clean_env(),
