@@ -34,7 +34,8 @@ class Desk:
         person.environ["RAP_DESK"] = "1"
         self.process = person.start("connect", name, "--stdio")
         del person.environ["RAP_DESK"]
-        self.say(3, struct.pack("<BHHHI", 1, 800, 600, 100, 0x407))
+        with contextlib.suppress(BrokenPipeError):  # A refused command may have exited already.
+            self.say(3, struct.pack("<BHHHI", 1, 800, 600, 100, 0x407))
 
     def say(self, channel, body):
         self.process.stdin.write(struct.pack("<BBHIII", channel, 0, 1, 0, 0, len(body)) + body)
@@ -48,7 +49,8 @@ class Desk:
         channel, _, _, sequence, _, length = struct.unpack("<BBHIII", head)
         body = self.process.stdout.read(length)
         if channel == 1:  # it was drawn: more may come
-            self.say(3, struct.pack("<BI", 2, sequence))
+            with contextlib.suppress(BrokenPipeError):  # The last frames are still readable after the command's exit.
+                self.say(3, struct.pack("<BI", 2, sequence))
         return channel, sequence, body
 
     def until(self, wanted, channel=3):
@@ -58,11 +60,15 @@ class Desk:
             heard.append((batch[0], batch[2][:60]))
             if batch[0] == channel and batch[2].startswith(wanted):
                 return batch[2]
-        self.process.stdin.close()
+        self.close_input()
         raise AssertionError(f"{wanted} never came, but {heard}, {self.process.stderr.read()}")
 
+    def close_input(self):
+        with contextlib.suppress(BrokenPipeError):  # Closing repeats a write that has failed.
+            self.process.stdin.close()
+
     def end(self):
-        self.process.stdin.close()
+        self.close_input()
         self.process.wait(10)
 
 
@@ -363,7 +369,8 @@ def test_nothing_stays_pressed_on_a_desktop_whose_page_is_gone(env):
     threading.Thread(target=lambda: hands(listener.accept()[0], seen), daemon=True).start()
     c.a1.ok("workspace", "open", "n1", "vnc")
     offer(c.a1, "desk1", c.n1, f"127.0.0.1:{listener.getsockname()[1]}", "vnc")
-    desk = wait_until(lambda: open_desk(Person(env, "ops", c.a1).log_in(c.a1, "desk1"), "desk1"), "the node to know")
+    ops = Person(env, "ops", c.a1).log_in(c.a1, "desk1")
+    desk = wait_until(lambda: open_desk(ops, "desk1"), "the node to know")
     desk.until(b"\x10open")
     desk.say(2, struct.pack("<BBHI", 1, 1, 0x1d, 0) + struct.pack("<BBHHH", 3, 1, 20, 10, 0))
     wait_until(lambda: list(seen.values()) == [1, 1], "Ctrl and a button to be pressed")
