@@ -507,7 +507,7 @@ class Cluster:
             expect(len({s["index"] for s in seen}) == 1, "one index", seen)
             return True
         wait_until(same, "the authorities to agree")
-        return self.leader(running)
+        return self.wait_leader(running)
 
     def one_digest(self):
         """Every authority holds the same state, seen at one index: something may be committed while
