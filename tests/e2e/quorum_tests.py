@@ -295,8 +295,8 @@ def test_authority_that_was_started_again_dials_the_others(env):
 
 
 def test_request_that_runs_out_of_time_is_not_told_that_there_is_no_majority(env):
-    """Both followers answer, and take long to write."""
-    c = env.cluster(authorities=3, nodes=0)
+    """Both followers answer, and take long to write. Each request lasts for one election timeout."""
+    c = env.cluster(authorities=3, nodes=0, run_args=("--election", "1500ms"))
     leader = c.settle()
     slow = c.others(leader)
     disks = [FailingDisk(env, a) for a in slow]
@@ -305,10 +305,10 @@ def test_request_that_runs_out_of_time_is_not_told_that_there_is_no_majority(env
         leader.ok("authority", "transfer", c.others(*slow)[0].name, "--yes", "--timeout", "30s")
         leader = c.settle()
     for disk in disks:
-        disk.fail("sync WAIT raft.db 2000")
+        disk.fail("sync WAIT raft.db 6000")
     for via in c.authorities():
         key = {"Idempotency-Key": str(uuid.uuid4())}
-        status, problem, _ = via.api("POST", "/v1/tokens?timeout=500ms", {"ttl": "1h"}, key)
+        status, problem, _ = via.api("POST", "/v1/tokens?timeout=1500ms", {"ttl": "1h"}, key)
         expect(status == 504 and problem["code"] == "timeout" and problem["outcome"] == "unknown" and
                problem["seen"] >= problem["needed"], f"{via.name} says what is known", problem)
     for disk in disks:

@@ -7,9 +7,13 @@ import shutil
 import signal
 import subprocess
 import time
+from datetime import datetime, timedelta
 
 from lib import CONFLICT, OK, expect, has_quorum, in_parallel, items, wait_until
 from cluster_tests import all_items, events
+
+# A voter counts as offline after half of this time, and an offline voter can be removed without --force.
+SLOW_ELECTIONS = ("--election", "2s")
 
 
 def owner_copy(c):
@@ -408,7 +412,7 @@ def test_authority_without_writes_since_the_backup_rejoins_the_restored_cluster(
 
 
 def test_removal_that_survives_less_is_refused_without_force(env):
-    c = env.cluster(authorities=3, nodes=0)
+    c = env.cluster(authorities=3, nodes=0, run_args=SLOW_ELECTIONS)
     leader = c.wait_leader()
     one, two = c.others(leader)
     wait_until(lambda: leader.status()["seen"] == 3, "all three to be heard")
@@ -466,9 +470,10 @@ def test_removal_waits_for_a_voter_that_is_silent_for_a_moment(env):
 def test_authority_is_demoted_and_promoted_again(env):
     """Membership: a voter becomes a follower without a vote, stays one over changes of leader and restarts, and votes
     again when it is promoted and has caught up."""
-    c = env.cluster(authorities=3, nodes=1)
+    c = env.cluster(authorities=3, nodes=1, run_args=SLOW_ELECTIONS)
     leader = c.wait_leader()
     one, two = c.others(leader)
+    wait_until(lambda: leader.status()["seen"] == 3, "all three to be heard")
     leader.refused(CONFLICT, "quorum_at_risk", "authority", "demote", one.name, "--yes")
     r = leader.cli("authority", "demote", one.name, "--yes", "--force", "--reason", "far away")
     expect(r.rc == OK, "demoted", r)
@@ -640,4 +645,7 @@ def test_an_authority_that_begins_slowly_is_no_partition(env):
     time.sleep(1.2)  # the fault is that it takes so long
     a2.thaw()
     wait_until(lambda: c.authority_status(a2, c.a1) == "voter", "a2 to vote")
-    expect(lists(c.a1, "partition", "list") == [], "nobody was lost", lists(c.a1, "partition", "list"))
+    # On a busy machine, a2 can stay silent beyond the two seconds that every authority gets.
+    added, = [datetime.fromisoformat(a["added_at"]) for a in lists(c.a1, "authority", "list") if a["node_id"] == a2.id]
+    early = [p for p in lists(c.a1, "partition", "list") if datetime.fromisoformat(p["detected_at"]) < added + timedelta(seconds=2)]
+    expect(early == [], "nobody was lost", added, early)

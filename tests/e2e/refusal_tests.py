@@ -55,6 +55,10 @@ def test_refusals_keep_digests_equal_during_a_rolling_upgrade(env):
     finally:
         env.rap = current
     wait_until(lambda: c.a1.status()["level"] == 29, "the release to reach its schema level")
+    c.stop_all()
+    for node in c.authorities():
+        node.run_args = ["--election", "2s"]  # An unplanned leader could be of the other version.
+    c.start_all()
     c.a1.ok("team", "create", "developers")
     upgraded, level = [], 29
     refuse_under_each_leader(c, upgraded, level)
