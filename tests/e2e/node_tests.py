@@ -63,7 +63,7 @@ def test_an_authority_that_has_just_started_turns_no_node_away(env):
 def test_health_membership_and_identity_are_three_things(env):
     """Enrolled and not healthy; its heartbeats move last_seen_at; its silence is
     noticed and audited, and takes nothing from it."""
-    c = env.cluster(authorities=1, nodes=2, run_args=("--agent-heartbeat", "300ms"))
+    c = env.cluster(authorities=1, nodes=2, run_args=("--agent-heartbeat", "1s"))
     c.a1.ok("cluster", "update", "--heartbeat-sample", "1s")
     c.n1.wait_healthy(c.a1)
     row = show(c, "n1")
@@ -122,7 +122,7 @@ def test_a_role_for_one_organization_is_none_for_another(env):
 
 def test_every_authority_tells_when_a_node_was_seen(env):
     """The leader alone hears the heartbeats; the others ask it."""
-    c = env.cluster(authorities=3, nodes=1)
+    c = env.cluster(authorities=3, nodes=1, run_args=("--election", "2s"))  # A new leader has heard no heartbeat.
     leader = c.wait_leader()
     wait_until(lambda: leader.ok("node", "show", "n1")["last_heartbeat_at"], "the leader to hear n1")
     for a in c.others(leader):
@@ -133,8 +133,8 @@ def test_every_authority_tells_when_a_node_was_seen(env):
 
 def test_nobody_makes_up_when_a_node_was_seen_or_how_it_is(env):
     """Not a new leader, which has not heard it yet; nor anybody about a node that nobody listens to any more."""
-    c = env.cluster(authorities=3, nodes=1, run_args=("--agent-heartbeat", "300ms"))
-    c.wait_leader()
+    c = env.cluster(authorities=3, nodes=1, run_args=("--agent-heartbeat", "1s"))
+    c.n1.wait_healthy(c.wait_leader())
     c.n1.kill9()
     wait_until(lambda: show(c, "n1")["health_status"] == "stale", "its silence to be noticed")
     seen = show(c, "n1")["last_seen_at"]

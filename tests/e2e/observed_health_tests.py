@@ -12,10 +12,13 @@ from access_tests import offer
 from lib import USAGE, UnixConnection, expect, free_port, items, run_rap, wait_until
 from workload_tests import apply, end_all, on, wait_state
 
+# Only the leader has the reports, so a busy machine must not cause an election.
+STEADY_LEADER = ("--election", "2s")
+
 
 def test_health_follows_what_nodes_report(env):
     """A relay, a workload and a resource's target fail and recover. Every query goes to a follower."""
-    c = env.cluster(authorities=2, nodes=2, run_args=("--agent-heartbeat", "1s", "--alert-program", "/bin/false"))
+    c = env.cluster(authorities=2, nodes=2, run_args=(*STEADY_LEADER, "--agent-heartbeat", "1s", "--alert-program", "/bin/false"))
     leader = c.wait_leader()
     admin = c.a2 if leader is c.a1 else c.a1
 
@@ -87,7 +90,7 @@ def test_health_follows_what_nodes_report(env):
 
 
 def test_the_last_report_of_an_offline_node_outlasts_the_leader(env):
-    c = env.cluster(authorities=3, nodes=1, run_args=("--agent-heartbeat", "1s"))
+    c = env.cluster(authorities=3, nodes=1, run_args=(*STEADY_LEADER, "--agent-heartbeat", "1s"))
     env.at_end.append(lambda: end_all(env))
     leader = c.wait_leader()
     admin = c.others(leader)[0]
@@ -111,7 +114,8 @@ def test_the_last_report_of_an_offline_node_outlasts_the_leader(env):
     expect({name: (s["reported_state"], s["last_reported_state"]) for name, s in past.items()} ==
            {name: ("unknown", s["reported_state"]) for name, s in current.items()}, "the last states", past)
     at = past["relay-node"]["last_reported_at"]
-    expect(began <= datetime.fromisoformat(at).timestamp() <= stopped, "the time of the last heartbeat", at, began, stopped)
+    # The leader can receive the last heartbeat after the node's exit. It declares the node offline three seconds later.
+    expect(began <= datetime.fromisoformat(at).timestamp() <= stopped + 1, "the time of the last heartbeat", at, began, stopped)
 
     leader.kill9()
     c.wait_leader(c.others(leader))
