@@ -233,9 +233,10 @@ def test_release_one_that_fills_the_disk_leaves_room_for_the_old_one(env):
     good, number = patched(env, "good", 2)
     signers.release(good, "next")
     c.a1.ok("rollout", "start", "next", "--canary", "a1", "--window", "20s", *SOON)
-    now = wait_rollout(c.a1, "done")
-    n1 = next(n for n in now["nodes"] if n["node_name"] == "n1")
-    expect(runs(c.a1) == number and "not enough disk space" in n1["detail"], "one without room says so", n1)
+    wait_rollout(c.a1, "done")
+    expect(runs(c.a1) == number, "the authority runs the release")
+    # The rollout does not wait for a node that has yet to reconnect to the restarted authority.
+    wait_until(lambda: "not enough disk space" in (row_of(c.a1, "n1")["detail"] or ""), "n1 to report its full disk")
     expect(c.n1.is_ready() and runs(c.n1) == number_of(env.rap), "and goes on with what it has")
     os.unlink(os.path.join(c.n1.dir, "filled"))
     subprocess.run(["mount", "-o", "remount,size=96m", c.n1.dir], check=True)
