@@ -1,6 +1,7 @@
 """Terminals that grants want recorded."""
 
 import base64
+import contextlib
 import getpass
 import json
 import os
@@ -8,7 +9,6 @@ import re
 import socket
 import struct
 import subprocess
-import time
 
 from access_tests import offer
 from browser import Browser
@@ -113,24 +113,14 @@ def test_people_read_what_the_leader_knows_at_any_authority(env):
         expect(status == 200, "a list that the leader has", answer)
 
 
-def frames(sock, limit=60, until=None):
-    """What a browser hears, until the end: [(kind, bytes)]"""
-    sock.settimeout(limit)
-    seen = b""
-    try:
-        while not (until and until in seen) and (data := sock.recv(65536)):
-            seen += data
-    except ConnectionResetError:  # it did not hear all that was said
-        pass
-    told = []
-    while seen:
-        kind, size, at = seen[0] & 15, seen[1], 2
-        if size >= 126:
-            at = 4 if size == 126 else 10
-            size = int.from_bytes(seen[2:at], "big")
-        told.append((kind, seen[at:at + size]))
-        seen = seen[at + size:]
-    return told
+def frames(sock):
+    """Yields the kind and the data of each frame that a browser receives."""
+    sock.settimeout(60)
+    # The connection is reset if the terminal exits with unread input.
+    with sock.makefile("rb") as stream, contextlib.suppress(ConnectionResetError):
+        while head := stream.read(2):
+            size = head[1] if head[1] < 126 else int.from_bytes(stream.read(2 if head[1] == 126 else 8), "big")
+            yield head[0] & 15, stream.read(size)
 
 
 def without_room_to_record(env, wanted):
@@ -150,19 +140,20 @@ def without_room_to_record(env, wanted):
         asks.send(wanted)
         name = asks.recv(200).decode()
         file = os.path.join(env.folder, "recordings", f"{name}.cast")
-        for i in range(400):
-            line = f"line-{i:04}\n".encode()
-            try:
-                browser.sendall(bytes([0x82, 0x80 | len(line)]) + bytes(4) + line)
-            except BrokenPipeError:
-                break
-            time.sleep(0.005)  # each is shown by itself
-        told = frames(browser) if wanted == b"must" else frames(browser, until=b"line-0399")
+        told, shown = [], b""
+        with contextlib.closing(frames(browser)) as received:
+            for i in range(400):
+                line = f"line-{i:04}\n".encode()
+                with contextlib.suppress(ConnectionError):
+                    browser.sendall(bytes([0x82, 0x80 | len(line)]) + bytes(4) + line)
+                # Lines that are echoed together share one event, and too few events would not fill the file.
+                while line.strip() not in shown and (frame := next(received, None)):
+                    told.append(frame)
+                    shown += frame[1] if frame[0] == 2 else b""
         asked.close()
     with open(file, encoding="utf-8") as f:
         kept = "".join(json.loads(line)[2] for line in f.read().split("\n")[1:-1])  # the last one is no whole line
-    shown = b"".join(data for kind, data in told if kind == 2).decode()
-    return told, shown, kept
+    return told, shown.decode(), kept
 
 
 def test_a_terminal_goes_on_without_room_where_recording_is_only_tried(env):
