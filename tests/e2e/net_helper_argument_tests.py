@@ -24,7 +24,7 @@ def host_with_list(env, networks):
     h.path += "2"
     env.helpers.append(subprocess.Popen([*h.prefix, "unshare", "--mount", "sh", "-c", mount, listed, h.program, "--listen", h.path],
                                         preexec_fn=env.child_setup))
-    wait_until(lambda: os.path.exists(h.path), "rap-net to listen")
+    wait_until(h.is_listening, "rap-net to listen")
     return h, listed
 
 

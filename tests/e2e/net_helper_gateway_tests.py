@@ -28,12 +28,12 @@ def gateway(env):
     listener = subprocess.Popen([*h.prefix, "env", f"LD_PRELOAD={os.path.dirname(env.rap)}/tests/libnetprobe.so",
                                  f"RAP_NET_PROBE={env.folder}", h.program, "--listen", h.path], preexec_fn=env.child_setup)
     env.helpers.append(listener)
-    wait_until(lambda: os.path.exists(h.path), "rap-net to listen")
+    wait_until(h.is_listening, "rap-net to listen")
     tunnels = []
     env.at_end.append(lambda: [os.close(fd) for fd in tunnels])
     node, answer = h.ask("lead", kept=tunnels)
     expect(answer.startswith("ok "), "the gateway has a tunnel", answer)
-    return h, node, children(listener.pid)[0]
+    return h, node, children(listener.pid)[-1]
 
 
 @contextlib.contextmanager

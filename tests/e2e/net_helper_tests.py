@@ -30,8 +30,13 @@ class Host:
         wait_until(self.is_listening, "rap-net to listen")
 
     def is_listening(self):
+        """Waits for the process that serves this probe, because it holds the host's locks while it tidies up."""
         with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as s:
-            return s.connect_ex(self.path) == 0
+            if s.connect_ex(self.path) != 0:
+                return False
+            s.settimeout(30)
+            s.shutdown(socket.SHUT_WR)
+            return s.recv(1) == b""
 
     def ask(self, *lines, kept=None):
         """A connection that has said this, and what the last line was answered. kept: gets its tunnel, which else ends."""
@@ -104,6 +109,7 @@ def test_node_is_no_router_between_the_networks_that_it_leads_to(env):
         return subprocess.run(["ip", "netns", "exec", places["office"], "ping", "-c", "1", "-W", "1", host], capture_output=True, check=False).returncode == 0
     wait_until(lambda: reach("10.21.0.15"), "the node to be reached")
     expect(not reach("10.30.0.9"), "the node forwarded before")
+    wait_until(lambda: reach("2001:db8:30::9"), "the host to route IPv6 after duplicate address detection")
     _, answer = h.ask("lead", "hold 5000 10.21.0.0/16 -", "hold 5000 10.30.0.0/16 -")
     expect(answer == "", "it leads to both", answer)
     wait_until(lambda: not reach("10.30.0.9"), "the hosts of the one not to reach the other, for nobody joined them")
@@ -188,8 +194,8 @@ def test_comment_in_the_list_of_networks_allows_nothing(env):
     path = h.path + "2"
     env.helpers.append(subprocess.Popen([*h.prefix, "unshare", "--mount", "sh", "-c", mount, f"{env.folder}/networks", h.program, "--listen", path],
                                         preexec_fn=env.child_setup))
-    wait_until(lambda: os.path.exists(path), "rap-net to listen")
     h.path = path
+    wait_until(h.is_listening, "rap-net to listen")
     expect(h.ask("person 198.18.0.9 10.30.0.0/16")[1].startswith("ok "), "what is listed is allowed")
     expect(h.ask("person 198.18.0.9 10.40.0.0/16")[1].startswith("ok "), "and so is what an editor of Windows wrote")
     _, answer = h.ask("person 198.18.0.9 10.20.0.0/16")
@@ -230,8 +236,9 @@ def test_what_other_programs_take_away_of_a_tunnel_comes_back(env):
     expect(answer.startswith("ok "), "a tunnel to the internet", answer)
     device = answer.split()[1]
     person.send(b"through 6")
-    wait_until(lambda: "7400" in shown("rule"), "the internet to be reached by the tunnel")
-    rules = shown("rule")
+    person.send(b"parts ")  # `through` has no answer, and adds its rules one by one.
+    expect((answer := person.recv(500)) == b"ok parts", "the rules are installed", answer)
+    expect("7400" in (rules := shown("rule")), "the internet is routed through the tunnel", rules)
     for priority in (line.partition(":")[0] for line in rules.splitlines() if line.startswith("740")):
         ip("-n", h.space, "rule", "delete", "priority", priority)
     ip("-n", h.space, "link", "set", device, "down")
@@ -368,7 +375,7 @@ def test_peer_does_not_take_away_what_its_host_needs(env):
     own = "mkdir -p /run/wireguard && mount -t tmpfs none /run/wireguard && exec \"$0\" \"$@\""
     h.path += "2"
     env.helpers.append(subprocess.Popen([*h.prefix, "unshare", "--mount", "sh", "-c", own, h.program, "--listen", h.path], preexec_fn=env.child_setup))
-    wait_until(lambda: os.path.exists(h.path), "rap-net to listen")
+    wait_until(h.is_listening, "rap-net to listen")
     key = subprocess.run(["wg", "genkey"], capture_output=True, text=True, check=True).stdout.strip()
     router = ip("-n", h.space, "route", "get", "1.0.0.1").split()[2]
     near = ".".join(router.split(".")[:2])

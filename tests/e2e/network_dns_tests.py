@@ -153,6 +153,8 @@ def check_second_subnet(c):
     expect(lookup(c, "ci.lab.corp.example") == LAB, "the longest domain wins")
     p.terminate()
     p.wait()
+    wait_until(lambda: "rap_dns_rap1" not in ip("netns", "exec", c.net.space_of("n1"), "nft", "list", "tables"),
+               "rap-net to stop diverting TCP queries to the closed forwarder")
 
 
 def test_split_dns_sends_each_name_to_its_own_server_only(env):
