@@ -79,6 +79,7 @@ def test_programs_reach_services_by_name_without_another_command(env):
     offer(c.a1, "db1", c.n1, f"127.0.0.1:{db.port}", "postgres")
     offer(c.a1, "grafana", c.n1, f"127.0.0.1:{web.port}", "http")
     ana = Installed(env).log_in(c.a1, port, "ana", "db1", "grafana")
+    ana.environ["RAP_COMPUTER_IDLE"] = "5s"  # The list has the address of db1 only while the process that psql started runs.
     expect(not ana.nodes(), "nothing runs")
     asked = ana.run(binary("psql"), "-h", "db1.rap", "-p", db.port, "-U", ADMIN, "-d", "postgres", "-Atc", "SELECT 6 * 7")
     expect(asked.stdout == "42\n", "a query", asked)
@@ -130,6 +131,7 @@ def test_a_program_that_asks_for_a_name_hears_of_no_child(env):
     """Its C library starts what answers; shells, servers and test runners wait for children of their own. Thirty at once start one."""
     c, port, _, echo = served(env)
     ana = Installed(env).log_in(c.a1, port, "ana", "echo")
+    ana.environ["RAP_COMPUTER_IDLE"] = "10m"  # Lookups of a known name do not keep the node running.
     asks = """
 import os, signal, socket
 signal.signal(signal.SIGCHLD, lambda *_: print("a child ended"))
@@ -152,6 +154,7 @@ def test_names_are_those_of_the_context_in_use(env):
     """What is open under a name goes on when another person's names come."""
     c, port, _, echo = served(env)
     both = Installed(env).log_in(c.a1, port, "ana", "echo").log_in(c.a1, port, "ben", "web1")
+    both.environ["RAP_COMPUTER_IDLE"] = "10m"  # Only a process that was replaced may exit.
     expect(list(both.names()) == ["web1.rap"], "who logged in last")
     both.ok("context", "use", "demo")
     p = both.dial("echo.rap", echo.target.split(":")[1])
