@@ -15,11 +15,12 @@ from pg import postgres
 
 def counted(c, flow, witness, since):
     """The longest silence that the client saw after that, and how often the far end saw another node."""
+    end = time.time()
     flow.send_signal(signal.SIGTERM)
     witness.send_signal(signal.SIGTERM)
     told, seen = json.loads(flow.communicate()[0]), json.loads(witness.communicate()[0].splitlines()[-1])
     expect(not told["error"], "the connection went on", told)
-    times = [*told["times"], time.time()]
+    times = [*told["times"], end]
     gap = max(b - a for a, b in zip(times, times[1:]) if b > since)
     return gap, seen
 
@@ -92,7 +93,9 @@ def test_node_that_is_fenced_is_out_at_once_until_somebody_lets_it_in(env):
     c.connect()
     wait_until(lambda: reaches(c), "the network to be reached")
     c.n5.freeze()  # it neither hears of it nor answers
+    c.n6.freeze()  # Otherwise n6 becomes active after a second, and a slow command fences n6.
     said = run_rap(env.rap, "vpn", "fence", "office", "--data-dir", c.a1.dir)
+    c.n6.thaw()
     expect(said.rc == OK and "rap pool add office n5" in said.err + said.out, "who lets it in again", said)
     expect("Make sure that it is switched off" in said.err + said.out, "the warning about an unreachable gateway", said)
     v = c.vpn()
@@ -261,6 +264,7 @@ def fail_in_turns(env, relayed):
             harm(owner, other)
             c.wait_led_by(other.name)
             comes(flow)
+            witness.stdout.readline()  # Until the sender changes, the client may receive data through the previous router.
             comes(beat)
             mend(owner)
             owner.wait_healthy(admin)
