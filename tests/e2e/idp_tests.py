@@ -197,7 +197,9 @@ def test_a_terminal_is_signed_in_by_a_browser(env):
     for _ in range(7):
         there.begin(*words)
         tries.append(there.end("made-up\n")[1])
-    expect("rejected the authorization code" in tries[0] and "too many failed attempts" in tries[-1], "whoever tries codes waits", tries)
+    # The first delay is one second, so it can end just before any one of these attempts.
+    expect("rejected the authorization code" in tries[0] and any("too many failed attempts" in said for said in tries),
+           "whoever tries codes waits", tries)
     battery = Clock(env, os.path.join(env.folder, "battery"))
     battery.ahead(-2 * HOUR)
     late = Terminal(env, ["env", *(f"{k}={v}" for k, v in battery.environment.items())], name="late").rap(*words)
@@ -211,6 +213,7 @@ def test_a_terminal_is_signed_in_by_a_browser(env):
                  stderr=subprocess.PIPE, env=clean_env() | {"HOME": here.home})
     expect(talk(used) == b"hello\n", "they use it")
     a1.ok("idp", "delete", "corp")
+    used.wait(30)  # Its input stays open, because the end of the input would close the session too.
     said = used.communicate(timeout=30)[1].decode()
     expect("next: run the command again" in said, "it ends, and what to do is said to them, no administrator", said)
     gone = here.rap("whoami", "--can")
