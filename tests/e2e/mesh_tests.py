@@ -4,6 +4,7 @@ import os
 import sqlite3
 from contextlib import closing
 
+from intent_tests import goes
 from lib import DENIED, FAILED, OK, UNAVAILABLE, USAGE, expect, items, says, wait_until
 
 
@@ -104,8 +105,8 @@ def test_members_of_an_organization_are_told_each_others_addresses(env):
     expect(peers(c.n3) == set(), "n3 is told of nobody", config(c.n3))
     expect({p["address"] for p in config(c.n1)["peers"]} == {c.n2.address}, "where n2 is",
            config(c.n1))
-    answer = wait_until(lambda: c.n1.cli("node", "ping", c.n2.id, "--timeout", "5s").json, "an echo")
-    expect(answer["path"] == "direct" and answer["received"] == 1, "the direct way", answer)
+    answer = goes(c.n1, c.n2, "direct")  # A session starts on the relay if the direct handshake is slow.
+    expect(answer["received"] == 1, "an echo", answer)
     answer = wait_until(lambda: c.n1.cli("node", "ping", c.n3.id, "--timeout", "5s").json, "an echo of a stranger")
     expect(answer["path"] == "relayed" and answer["via"] == c.a1.id, "over the authority alone", answer)
     # It moves, keeps its identity, and is found again; the next start needs no option.
@@ -115,7 +116,7 @@ def test_members_of_an_organization_are_told_each_others_addresses(env):
     expect(r.rc != OK and "--advertise HOST:PORT" in r.err, "an address that is none", r)
     c.n2.start(args=("--advertise", moved))
     wait_until(lambda: {p["address"] for p in config(c.n1)["peers"]} == {moved}, "n1 to be told")
-    expect(c.n1.ok("node", "ping", c.n2.id, "--timeout", "10s")["path"] == "direct", "there")
+    goes(c.n1, c.n2, "direct")
     c.n2.stop()
     c.n2.start()
     expect(c.n2.status()["advertise"] == moved, "kept", c.n2.status())

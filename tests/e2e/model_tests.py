@@ -125,6 +125,9 @@ def test_root_rotation_under_load(env):
         expect(root_of(trust(c), "active")["root_id"] == new, "the new root is active")
         expect(root_of(trust(c), "retiring")["root_id"] == old, "the old one is going")
         wait_until(lambda: all_under(c, new), "every node under the new root")
+        # The authorities count a certificate when they issue it. The node then stores it, and loads it from the file.
+        wait_until(lambda: certificates(c.n1)[2] != before[2], "n1 to store its new certificate")
+        c.n1.wait_for_log("certificate renewed")
         # Authorities show the new root while a node's own certificate is of the old one: no attack.
         now = certificates(c.n1)
         write_certificates(c.n1, before)
@@ -527,4 +530,5 @@ def test_two_clusters_on_one_host(env):
     b.n1.start(wait=False)
     wait_until(lambda: "cannot use the signed configuration that is saved on disk" in b.n1.log(),
                "A's configuration to be refused in B")
+    wait_until(b.n1.status, "n1 to open its socket")
     expect("entry-node" not in b.n1.roles(), "and to give no role")
