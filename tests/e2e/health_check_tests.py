@@ -56,7 +56,8 @@ def expect_checks(name, connect, ready):
 
 
 def test_health_checks_pass_on_every_listener_and_readiness_follows_the_quorum(env):
-    c = env.cluster(authorities=2, nodes=0)
+    # A short pause of either authority must not cost the quorum.
+    c = env.cluster(authorities=2, nodes=0, run_args=("--heartbeat", "300ms", "--election", "3s"))
     api, metrics = free_port(), free_port()
     c.a1.stop()
     c.a1.start(args=("--api", f"127.0.0.1:{api}", "--metrics", f"127.0.0.1:{metrics}"))

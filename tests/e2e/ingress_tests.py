@@ -90,7 +90,7 @@ def test_people_come_in_at_a_node_and_an_authority_dies(env):
     person = Browser(env.folder, site.port)
     code = c.a1.ok("user", "create", "ana", "--role", "cluster_admin")["code"]
     expect(person.log_in(code)[0] == 200, "signed in")
-    expect(site.state() == ["n1: open"], "what the cluster says", site.state())
+    wait_until(lambda: site.state() == ["n1: open"], "the ingress to be reported as open")  # A new leader needs a heartbeat.
     laptop = Laptop(env, name="ops").log_in(c.a1, f"127.0.0.1:{site.port}", "ops", "--role", "cluster_admin")
     laptop.ok("node", "list")
     kinds = items(c.a1.cli("role", "kinds"))

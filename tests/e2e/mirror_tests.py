@@ -19,9 +19,9 @@ def enable(c, pg, *more, via=None):
     return (via or c.a1).ok("mirror", "enable", "--dsn", pg.dsn(), *more)
 
 
-def mirrored(env, authorities, *more, nodes=0):
+def mirrored(env, authorities, *more, nodes=0, run_args=()):
     """A cluster, and PostgreSQL with its mirror switched on (`more`: options of `rap mirror enable`)."""
-    c = env.cluster(authorities=authorities, nodes=nodes)
+    c = env.cluster(authorities=authorities, nodes=nodes, run_args=run_args)
     pg = postgres(env)
     pg.prepare(c.a1)
     enable(c, pg, *more)
@@ -295,15 +295,21 @@ def test_mirror_survives_the_death_of_leaders(env):
             leader.kill9()
             c.wait_leader(c.others(leader))
             load.reach(20)
+            wait_until(lambda old=leader: pg.value("SELECT writer_node_id FROM rap.authority_applied") != old.id,
+                       "the next leader to claim the mirror")
             leader.start()
     whole(c, pg, load.acknowledged)
     expect(pg.position(c.a1.status()["cluster_id"])[0] >= 3, "each leader took the mirror over")
-    terms = pg.value("SELECT count(*), count(ended_at), count(DISTINCT leader_node_id) FROM"
-                     " rap.cluster_authority_terms WHERE epoch = 1")
-    told = items(c.a1.cli("authority", "terms", "--limit", "500"))
-    expect([int(n) for n in terms.split("|")] ==
-           [len(told), len(told) - 1, len({t["leader_node_id"] for t in told})] and len(told) >= 3,
-           "PostgreSQL has who led when", terms, told)
+
+    def has_each_term():
+        terms = pg.value("SELECT count(*), count(ended_at), count(DISTINCT leader_node_id) FROM"
+                         " rap.cluster_authority_terms WHERE epoch = 1")
+        told = items(c.a1.cli("authority", "terms", "--limit", "500"))
+        expect([int(n) for n in terms.split("|")] ==
+               [len(told), len(told) - 1, len({t["leader_node_id"] for t in told})] and len(told) >= 3,
+               "PostgreSQL has who led when", terms, told)
+        return True
+    wait_until(has_each_term, "the latest term to reach the mirror")
 
 
 def test_mirror_connection_cut_under_load(env):
@@ -520,7 +526,9 @@ def test_mirror_ahead_of_the_log_raises_an_alarm(env):
 
 def test_mirror_required_refuses_and_recovers(env):
     """High-risk requests wait for PostgreSQL, the rest goes on, and the way out is always open."""
-    c, pg = mirrored(env, 3, "--mode", "required", "--max-lag", "1s", nodes=1)
+    # The leader must stay the same, because it counts the lag and the reserve in its memory.
+    c, pg = mirrored(env, 3, "--mode", "required", "--max-lag", "1s", nodes=1,
+                     run_args=("--heartbeat", "300ms", "--election", "3s"))
     c.a1.ok("role", "assign", "n1", "relay-node")
     c.a1.ok("user", "create", "ana", "--role", "auditor")
     pg.kill9()
