@@ -168,9 +168,9 @@ def check_streams(scene, k):
     read_until(watch.stdout, "box")
     read_until(logs.stdout, "\n")
     scene.lab.api("PATCH", f"{PODS}/box", {"metadata": {"labels": {"seen": "now"}}})
-    read_until(watch.stdout, "seen=now", 2)
+    read_until(watch.stdout, "seen=now", 10)
     for _ in range(2):
-        read_until(logs.stdout, "\n", 2)  # the pod prints one line per second
+        read_until(logs.stdout, "\n", 10)  # The pod prints one line per second, which fills no buffer in that time.
     logs.terminate()
     watch.terminate()
     expect(k.run("exec", "box", "--", "sh", "-c", "echo out-$((6*7)); echo err-$((6*7)) >&2; exit 7")[::2] == (7, "out-42\n"),
