@@ -8,7 +8,7 @@ import subprocess
 from access_tests import offer
 from lib import OK, expect
 from ssh_channels import Channel, numbers, string
-from ssh_recording_tests import ACCOUNT, Client, finished, open_session, played, recording_host, share_connection
+from ssh_recording_tests import ACCOUNT, Client, disconnect, finished, open_session, played, recording_host, share_connection
 
 INIT, OPEN, CLOSE, REMOVE, STAT = 1, 3, 4, 13, 17
 FORGED = 'x" new "y\r\nsent status Permission denied'
@@ -98,7 +98,7 @@ def test_sftp_and_scp_operations_are_audited_with_their_results(env):
         r = client.person.run("scp", *client.options, *operands)
         expect((r.rc == OK) == entry.startswith("ok"), f"scp {operands}", r)
     remove_without_an_answer(master.control, home)
-    master.terminate()
+    disconnect(master)
 
     session = finished(a1, session)
     listed = [entry.replace("./", "") for entry in file_entries(session, home)]
@@ -122,7 +122,7 @@ def test_a_large_copy_hides_no_later_command_or_deletion(env):
     sftp.wait(lambda: sftp.out.count(b"No such file") == count).end_input().finish()
     person.ok("sftp", *client.options, "-b", "-", "db1", stdin="rm many/0\n")
     expect(client.ssh("db1", "echo after").out == "after\n", "a command after the copies")
-    master.terminate()
+    disconnect(master)
 
     session = finished(a1, session)
     commands = session["commands"]
@@ -139,7 +139,7 @@ def test_a_large_copy_hides_no_later_command_or_deletion(env):
 def test_a_command_that_cannot_be_recorded_is_audited_as_refused(env):
     a1, home, _, master, session = recorded_connection(env, "--recording-size-mib", "1")
     last = next(i for i in range(200) if Channel(master.control, f"touch {i} # {'x' * 16000}").finish()[2] != 0)
-    master.terminate()
+    disconnect(master)
     commands = [c for c in finished(a1, session)["commands"] if c["type"] == "exec"]
     expect([c.get("result") for c in commands] == [None] * last + ["refused"] and not (home / str(last)).exists(),
            "only the command that did not run is refused", commands[-2:])

@@ -74,6 +74,11 @@ def share_connection(client, destination):
     return master
 
 
+def disconnect(master):
+    """ssh can miss a signal that arrives while it is busy with a channel."""
+    wait_until(lambda: master.terminate() or master.poll() is not None, "ssh to exit")
+
+
 class Terminal:
     def __init__(self, client, *args):
         self.fd, slave = pty.openpty()
@@ -107,7 +112,9 @@ class Terminal:
 
 
 def last_session(admin):
-    return admin.get("/v1/sessions?order=newest&status=recorded&limit=1")["items"][0]
+    sessions = admin.get("/v1/sessions?order=newest&status=recorded&limit=1")["items"]
+    expect(sessions, "a recorded session is reported")
+    return sessions[0]
 
 
 def finished(admin, session):
@@ -284,7 +291,7 @@ def test_native_ssh_is_recorded_with_its_commands_and_cannot_escape(env):
     other = subprocess.run(["setpriv", "--reuid", FORCED_ACCOUNT, "/proc/self/fd/0", "__record", c.n2.dir, session["id"], "must"],
                            stdin=os.open(env.rap, os.O_RDONLY), capture_output=True, text=True, check=False, timeout=LIMIT)
     expect(other.returncode == 254 and "no such session" in other.stderr, "another account cannot add to the recording", other)
-    master.terminate()
+    disconnect(master)
 
     session = finished(a1, session)
     expect_commands(session, host)

@@ -10,7 +10,7 @@ import subprocess
 from access_tests import offer
 from lib import OK, expect, items, wait_until
 from services import make_key, talk
-from ssh_recording_tests import ACCOUNT, FORCED_ACCOUNT, Client, finished, open_session, played, recording_host, share_connection
+from ssh_recording_tests import ACCOUNT, FORCED_ACCOUNT, Client, disconnect, finished, open_session, played, recording_host, share_connection
 
 # Like gitolite's shell, this runs nothing but Git.
 FORGE = """#!/bin/sh
@@ -123,7 +123,7 @@ def run_only_the_keys_command(forge):
     echo.communicate()
     forge.host.write(f"{ACCOUNT}/.ssh/rc", "echo from-rc\n")
     expect(forge.ssh("alice", *shared, "db1", "x").out.startswith("from-rc\nforge"), "the key allows ~/.ssh/rc")
-    master.terminate()
+    disconnect(master)
     session = finished(admin, session)
     expect(session["recording_status"] == "complete" and "from-rc\r\nforge for alice, a: x" in played(admin, session)[0], "the recording", session)
     expect(any(c.get("command", "").endswith('"alice, a" # requested: touch escaped') for c in session["commands"]),

@@ -10,7 +10,7 @@ import subprocess
 from access_tests import offer
 from lib import Failure, expect, in_parallel, items, wait_until
 from ssh_channels import Channel
-from ssh_recording_tests import Client, finished, played, recording_host, share_connection
+from ssh_recording_tests import Client, disconnect, finished, played, recording_host, share_connection
 
 # The node runs outside the mount namespace of sshd, so these are accounts that both know.
 ACCOUNTS = {"bash": "daemon", "zsh": "games", "fish": "man"}
@@ -211,11 +211,10 @@ def test_commands_behave_the_same_with_and_without_the_recorder(env):
     expect(ssh.returncode == 0, "ssh ends normally", ssh.returncode)
 
     # This command survives the loss of its terminal, so the audit log must not say that SIGHUP ended it.
-    survivor = "exec sh -c 'trap \"exit 42\" HUP; echo ready; sleep 2 & wait'"
+    survivor = "exec sh -c 'trap \"exit 42\" HUP; echo ready; sleep 20 & wait'"
     Channel(controls["bash"]["must"], survivor, TTY).wait_for(b"ready").finish(hang_up=True)
     for master in (master for modes in masters.values() for master in modes.values()):
-        # ssh can miss a signal that arrives while it is busy with a channel.
-        wait_until(lambda m=master: m.terminate() or m.poll() is not None, "ssh to exit")
+        disconnect(master)
     wait_until(lambda: not items(a1.cli("session", "list")), "the sessions to close")
     sessions = [finished(a1, s) for s in items(a1.cli("session", "list", "--all")) if s["recording_status"]]
     expect(sessions and all(s["recording_status"] == "complete" for s in sessions), "no recording has a gap", sessions)
