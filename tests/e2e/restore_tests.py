@@ -190,9 +190,13 @@ def test_leader_checks_the_mirror_by_itself(env):
     again = status(c.a1)["verified_at"]
     wait_until(lambda: status(c.a1)["verified_at"] > again, "a check that finds nothing")
     # A frozen PostgreSQL holds up neither the check's end nor the authority's.
-    seen = status(c.a1)["verified_at"]
-    wait_until(lambda: status(c.a1)["verified_at"] > seen, "a check to be over")
-    idle = connections(pg)
+    seen, counts = status(c.a1)["verified_at"], []
+
+    def checked_again():
+        counts.append(connections(pg))
+        return status(c.a1)["verified_at"] > seen
+    wait_until(checked_again, "a check to be over")
+    idle = min(*counts, connections(pg))  # A single count may include the connection of a check.
     pg.signal_all(signal.SIGSTOP)
     wait_until(lambda: connections(pg) > idle, "the next check to hang in its connection")
     start = time.monotonic()
@@ -217,7 +221,9 @@ def test_restored_cluster_is_obeyed_by_nodes_that_saw_later_epochs(env):
     port = c.a1.port
     del c.nodes["a1"]
     # Told an epoch that is over, it hears so from the first node, and is not healthy.
+    c.n1.freeze()  # restore() waits for readiness, which ends when the node connects.
     low = restore(c, "a8", file, owner, "--as", "a1", "--epoch", "2", port=port)
+    c.n1.thaw()
     s = wait_state(low, "fenced")
     expect(s["fenced_by_epoch"] == 3 and not s["ready"], "which epoch it missed", s)
     r = low.refused(CONFLICT, "fenced", "node", "revoke", "n1", "--reason", "lost", "--yes")
