@@ -90,6 +90,7 @@ def test_a_node_holds_nothing_of_another_organization_whatever_its_role(env):
         for org, address in (("acme", b"10.66.1.1"), ("rival", b"10.66.2.2"))}
     its_node = {"the id of rival's node": uuid.UUID(c.n2.id).bytes}
 
+    wait_until(lambda: "the id of rival's workload" in found(c.n2, marks["rival"]), "n2 to receive the last change")
     expect(len(found(c.n2, marks["rival"])) >= 5, "the search finds what is there", found(c.n2, marks["rival"]))
     (_, sent), = of_others(c.n2)
     there = [name for name, mark in marks["rival"].items() if mark in sent]

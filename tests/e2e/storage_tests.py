@@ -386,14 +386,20 @@ def test_torn_write_in_the_log_of_a_killed_standby_loses_nothing(env):
 
 def test_torn_write_in_the_store_of_a_killed_node_sends_it_back_to_nothing_older(env):
     """What it accepted before the last change is not in the write-ahead log any more (S17)."""
-    c = env.cluster(authorities=1, nodes=1)
+    c = env.cluster(authorities=1, nodes=1, run_args=("--agent-heartbeat", "300ms"))
+    c.a1.ok("cluster", "update", "--heartbeat-sample", "1s")
     n1 = c.n1
     n1.stop()  # begins a new write-ahead log
     n1.start()
     for role in ("relay-node", "core-mesh", "vpn-exit"):
         c.a1.ok("role", "assign", "n1", role)
         wait_until(lambda role=role: role in n1.roles(), f"n1 to hear of {role}")
-    held = n1.status()["config_version"]
+
+    def stored_version():
+        """After a slow write, a node postpones the next one. Its heartbeats report the version on its disk."""
+        reported = [heartbeat["config_version"] for heartbeat in items(c.a1.cli("node", "heartbeats", "n1"))]
+        return (active := n1.status()["config_version"]) in reported and active
+    held = wait_until(stored_version, "n1 to store its configuration")
     n1.kill9()
     c.a1.stop()
     garble_frame(n1, last=False, name="node.db", least=1)
@@ -505,10 +511,14 @@ def test_no_vote_is_taken_while_a_damaged_one_is_to_come(env):
     wait_until(lambda: leader.status()["seen"] == 2, f"{victim.name} to be missed")
     r = leader.refused(CONFLICT, "quorum_at_risk", "authority", "demote", other.name, "--yes", "--force")
     expect("only 1 of the 2 remaining voters" in r.err, "what would be left", r.err)
-    for _ in range(5):
+
+    def removals():
+        """A poll of the status could miss the short time in which the authority has no vote."""
+        return len(leader.get("/v1/audit?event_type=authority_damaged")["items"])
+    for attempt in range(5):
         flip_entry(victim)
         victim.start(wait=False)
-        wait_until(lambda: c.authority_status(victim, leader) != "voter", "it to leave the vote")
+        wait_until(lambda n=attempt: removals() > n, "it to leave the vote")
         victim.kill9()
         if c.authority_status(victim, leader) != "voter":
             break  # else it was faster
