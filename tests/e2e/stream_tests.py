@@ -58,8 +58,8 @@ def read_all(s, pause_s=0.0, got=None):
     return bytes(got), True
 
 
-def numbered(size):
-    return b"".join(b"%015d\n" % i for i in range(size // 16))
+def numbered(size, offset=0):
+    return b"".join(b"%015d\n" % i for i in range(offset // 16, (offset + size) // 16))
 
 
 def test_a_program_ends_as_its_server_does(env):
@@ -150,8 +150,8 @@ def test_psql_scp_and_rsync_end_when_their_server_is_killed(env):
         p = spawn(env, [*ops.prefix, *args], env=ops.environ, cwd=ops.home, stdin=subprocess.DEVNULL,
                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         wait_until(begun, f"{what} to be at work")
+        kill()  # It first searches /proc for the server's processes.
         start = time.monotonic()
-        kill()
         rc = p.wait(20)
         expect(rc not in (OK, None) and time.monotonic() - start < 2, f"{what} ends", rc, time.monotonic() - start)
 
@@ -188,8 +188,7 @@ def test_a_pipe_that_others_share_stays_as_it_was(env):
 
 def test_an_upload_is_whole_when_the_node_behind_the_service_is_restarted(env):
     c = env.cluster(authorities=1, nodes=2)
-    data = numbered(12 * MIB)
-    got = bytearray()
+    data, got, restarted = bytearray(numbered(12 * MIB)), bytearray(), threading.Event()
     service = Service(env, lambda s: read_all(s, 0.002, got))
     offer(c.a1, "up1", c.n2, service.target)
     ops = Person(env, "ops", c.n1).log_in(c.a1, "up1")
@@ -198,6 +197,9 @@ def test_an_upload_is_whole_when_the_node_behind_the_service_is_restarted(env):
 
     def send():
         s.sendall(data)
+        while not restarted.is_set():
+            data.extend(more := numbered(MIB, len(data)))
+            s.sendall(more)
         s.shutdown(socket.SHUT_WR)
     sender = threading.Thread(target=send, daemon=True)
     sender.start()
@@ -206,10 +208,11 @@ def test_an_upload_is_whole_when_the_node_behind_the_service_is_restarted(env):
         wait_until(lambda n=before: len(got) > n + MIB, "more of it to come")
         c.n2.stop()
         c.n2.start()
+    restarted.set()
     wait_until(lambda: service.done, "the service to have it all", 60)
     sender.join(10)
     (_, ended), = service.done
-    same = next((i for i, (a, b) in enumerate(zip(got, data)) if a != b), min(len(got), len(data)))
+    same = len(data) if got == data else next((i for i, (a, b) in enumerate(zip(got, data)) if a != b), min(len(got), len(data)))
     expect(ended and got == data, "every byte, once", len(got), same)
 
 
