@@ -119,6 +119,6 @@ def test_two_commands_show_who_deleted_rows_and_who_approved(env):
 
     survivor = c.a2 if storing is c.a1 else c.a1
     storing.stop()
-    r = survivor.cli(*search, "--timeout", "1s")
+    r = survivor.cli(*search, "--timeout", "4s")
     expect(r.rc == DEGRADED and f"could not read the recording of session {sessions[0]['id']}" in r.err,
            "a search names the recordings that it cannot read", r)
