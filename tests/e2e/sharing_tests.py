@@ -31,7 +31,7 @@ def test_two_people_work_on_one_host(env):
     """Without options, as the manual says; each gets a port, the same one each time."""
     c = env.cluster(authorities=1, nodes=2)
     service = Echo(env)
-    offer(c.a1, "db1", c.n2, service.target)
+    offer(c.a1, "duet", c.n2, service.target)  # The name determines the port, so no other test may use it.
     offer(c.a1, "page", c.n2, service.target, "http")
 
     def begin(person, *args):
@@ -39,14 +39,14 @@ def test_two_people_work_on_one_host(env):
         line = p.stdout.readline().decode().strip()
         expect(line != "", "an address", person.name, args, p.poll(), p.poll() is not None and p.stderr.read())
         return p, line
-    ops, eve = Person(env, "ops", c.n1).log_in(c.a1, "db1", "page"), Person(env, "eve", c.n1).log_in(c.a1, "db1", "page")
-    for what in (("connect", "db1"), ("proxy",)):
+    ops, eve = Person(env, "ops", c.n1).log_in(c.a1, "duet", "page"), Person(env, "eve", c.n1).log_in(c.a1, "duet", "page")
+    for what in (("connect", "duet"), ("proxy",)):
         (_, one), (second, two) = begin(ops, *what), begin(eve, *what)
         expect(one != two, "a port each", one, two)
         second.terminate()
         second.wait(10)
         expect(begin(eve, *what)[1] == two, "the same one again", two)
-    named = ops.rap("connect", "db1", "--port", str(service.server.getsockname()[1]))
+    named = ops.rap("connect", "duet", "--port", str(service.server.getsockname()[1]))
     expect(named.rc != OK and "--port" in named.err, "a port that was asked for is that one, or none", named)
 
 
