@@ -1,5 +1,6 @@
 """The audit has no end, the state has: old events lie in files, and are found there."""
 
+import contextlib
 import glob
 import json
 import os
@@ -48,6 +49,18 @@ def files(node):
 def wait_files(nodes, count):
     for n in nodes:
         wait_until(lambda n=n: len(files(n)) == count, f"{n.name} to have {count} files")
+
+
+def metrics_text(node):
+    with contextlib.closing(UnixConnection(os.path.join(node.dir, "rap.sock"), 10)) as connection:
+        connection.request("GET", "/v1/metrics")
+        return connection.getresponse().read().decode()
+
+
+def wait_first_segment(node):
+    """A leader writes the file first, and only then commits the removal of its events from the state."""
+    wait_files([node], 1)
+    wait_until(lambda: 'kind="audit_seal"' in metrics_text(node), "the events to leave the state")
 
 
 def test_verifying_a_long_audit_causes_no_election(env):
@@ -123,7 +136,7 @@ def test_a_backup_has_the_old_events_and_each_is_fetched_once(env):
     c = env.cluster(authorities=1, nodes=0, run_args=FEW)
     owner = owner_copy(c)
     make_events(c.a1, PART + 20, "r")
-    wait_files([c.a1], 1)
+    wait_first_segment(c.a1)
     folder = os.path.join(env.folder, "backups")
     os.mkdir(folder)
     first, second = (os.path.join(folder, n) for n in ("one", "two"))
@@ -157,7 +170,7 @@ def test_a_backup_after_a_restore_has_the_events_of_its_own_history(env):
     first, lost, second = (os.path.join(folder, n) for n in ("first", "lost", "second"))
     c.a1.ok("authority", "backup", first)
     make_events(c.a1, PART + 20, "before")
-    wait_files([c.a1], 1)
+    wait_first_segment(c.a1)
     c.a1.ok("authority", "backup", lost)
     c.a1.kill9()
     new = restore(c, "a8", first, owner, "--as", "a1")
@@ -165,7 +178,7 @@ def test_a_backup_after_a_restore_has_the_events_of_its_own_history(env):
     new.run_args = list(FEW)
     new.start()
     make_events(new, PART + 20, "after")
-    wait_files([new], 1)
+    wait_first_segment(new)
     new.ok("authority", "backup", second)
     new.kill9()
     last = restore(c, "a9", second, owner, "--as", "a1")
@@ -197,7 +210,7 @@ def test_postgresql_keeps_old_events_and_gives_them_back(env):
     c.a1.run_args = list(FEW)
     c.a1.start()
     make_events(c.a1, PART + 20, "r")
-    wait_files([c.a1], 1)
+    wait_first_segment(c.a1)
     caught_up(c.a1)
     expect(pg.value("SELECT count(*), max(seq) FROM rap.cluster_audit_archive") == f"{PART}|{PART}",
            "they are beside the others")

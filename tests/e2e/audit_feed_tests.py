@@ -10,8 +10,7 @@ import ssl
 import threading
 import time
 
-from archive_tests import FEW, PART, files, make_events, wait_files
-from audit_query_tests import metrics_text
+from archive_tests import FEW, PART, files, make_events, metrics_text, wait_files
 from door_tests import make_certificate
 from lib import USAGE, expect, items, wait_until
 

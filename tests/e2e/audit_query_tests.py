@@ -1,15 +1,13 @@
 """The audit log answers who used which resource, as which account, from where and when."""
 
-import contextlib
 import json
-import os
 import socket
 import subprocess
 
 from access_tests import offer
-from archive_tests import FEW, PART, make_events, wait_files
+from archive_tests import FEW, PART, make_events, metrics_text, wait_files
 from console_tests import Site
-from lib import OK, USAGE, UnixConnection, expect, items, run_rap, wait_until
+from lib import OK, USAGE, expect, items, run_rap, wait_until
 from services import Echo, Person, spawn, talk
 from ssh_server_tests import Host, key_of, ssh
 from upgrading import old_cluster, upgrade, using_release, wait_for_the_level
@@ -17,12 +15,6 @@ from upgrading import old_cluster, upgrade, using_release, wait_for_the_level
 
 def listed(node, *filters):
     return items(node.cli("audit", "list", *filters))
-
-
-def metrics_text(node):
-    with contextlib.closing(UnixConnection(os.path.join(node.dir, "rap.sock"), 10)) as connection:
-        connection.request("GET", "/v1/metrics")
-        return connection.getresponse().read().decode()
 
 
 def create_failing_feed(env, node, name):

@@ -12,7 +12,7 @@ import tty
 import urllib.parse
 
 from access_tests import offer
-from archive_tests import FEW, PART, make_events, wait_files
+from archive_tests import FEW, PART, make_events, wait_first_segment
 from client_systems import PosixUser, WindowsUser
 from idp_tests import company, way_in
 from lib import CONFLICT, OK, USAGE, expect, free_port, items, run_rap, wait_until
@@ -95,7 +95,7 @@ def check_audit_times(user):
 
 def check_backup(user, a1):
     make_events(a1, PART + 20, "r")
-    wait_files([a1], 1)
+    wait_first_segment(a1)
     path = f"{user.home}/Sicherung ä/demo.backup"
     os.mkdir(os.path.dirname(path))
     expect("rap authority verify" in user.ok("authority", "backup", user.path(path)).err, "the client reports what it cannot check")
