@@ -92,7 +92,9 @@ def test_everyday_tools_reach_what_is_behind_a_node(env):
     failed = ops.rap("connect", "db1", "--", "sh", "-c", f"psql -XAt -p {{port}} -U {ADMIN} -d postgres -c 'SELECT 1'; exit 3")
     expect(failed.rc == 3 and failed.out == "1\n", "its exit code is passed on", failed)
 
-    def all_closed():
+    def all_closed():  # The list is also empty before the last session's opening is reported.
+        ended = [e["details"]["resource"] for e in events(c.a1, "access_closed")]
+        expect(ended.count("db1") >= 3, "the three database sessions have closed", ended)
         expect(not (left := items(c.a1.cli("session", "list"))), "none is left", left)
         return True
     wait_until(all_closed, "every session to be reported as over")

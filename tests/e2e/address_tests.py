@@ -133,8 +133,8 @@ def test_a_copied_machine_is_named(env):
                    f"{node.name} names the other", checks)
         return True
     wait_until(both, "both to be told")
-    rows = [e for e in all_items(c.a1, "audit") if "two hosts" in json.dumps(e)]
-    expect(rows and rows[0]["subject_id"] == c.n1.id, "audited", rows)
+    rows = wait_until(lambda: [e for e in all_items(c.a1, "audit") if "two hosts" in json.dumps(e)], "the audit event")
+    expect(rows[0]["subject_id"] == c.n1.id, "audited", rows)
     r = run_rap(env.rap, "audit", "list", "--data-dir", c.a1.dir)
     expect("n1: two hosts use this node's identity" in r.out and "must join again" in r.out, "in words", r.out, r.err)
     copy.stop()

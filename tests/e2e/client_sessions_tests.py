@@ -300,7 +300,7 @@ def check_fallback(env, user_class):
     p, data = user.start("connect", "echo", "--stdio"), TEXT_MODE_BYTES * 5000
     expect(talk(p, data) == data, "a connection works without UDP", p.poll())
     log = pathlib.Path(user.data, "demo/node.log")
-    expect("using HTTPS fallback" in log.read_text(encoding="utf-8"), "the node uses the fallback")
+    wait_until(lambda: "using HTTPS fallback" in log.read_text(encoding="utf-8"), "the node to log the fallback")
     c.let_out()
     wait_until(lambda: "from HTTPS fallback to UDP" in log.read_text(encoding="utf-8"), "the node to return to UDP")
     expect(talk(p, data) == data, "the connection continues over UDP", p.poll())
