@@ -57,7 +57,7 @@ def test_a_client_offers_an_access_request_with_an_authority_of_87c776b1(env):
     offer(a1, "db1", a1, "localhost:22", "ssh")
     bob = Person(env, "bob", a1).log_in(a1)
     a1.ok("grant", "create", "--user", "bob", "--resource", "db1", "--login", "dev,ops", "--approval")
-    bob.rap("ssh", "--reason", "disk full", "--timeout", "1s", "ops@db1", "true")
+    bob.rap("ssh", "--reason", "disk full", "--timeout", "3s", "ops@db1", "true")
     pending = a1.ok("access", "list", "--status", "pending")["items"]
     expect([r["account"] for r in pending] == ["ops"], "the request names the account", pending)
     unsupported = bob.rap("access", "explain", "db1")

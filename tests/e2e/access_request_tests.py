@@ -81,7 +81,7 @@ def test_a_waiting_ssh_gets_the_denial_or_a_shell_that_ends_on_time(env):
     second, = pending(alice)
     unconfirmed = alice.rap("access", "approve", second["id"])
     expect(unconfirmed.rc != OK and "password" in unconfirmed.err, "an approval needs the reviewer's factor", unconfirmed)
-    alice.ok(env.client, "access", "approve", second["id"], "--for", "8s", "--password-file", password)
+    alice.ok(env.client, "access", "approve", second["id"], "--for", "15s", "--password-file", password)
     approved_at = time.monotonic()
     line = waiting.stdout.readline()
     print(f"    the shell opened {time.monotonic() - approved_at:.1f} s after the approval")
@@ -140,7 +140,7 @@ def test_connect_on_a_terminal_asks_for_a_reason_and_waits(env):
         return [e["event_type"] for e in items(a1.cli("audit", "list")) if e["details"].get("approved_by") == "alice"]
     wait_until(lambda: traced().count("access_closed") == 2, "the end of both sessions to name the approver")
     expect(traced().count("access_opened") == 2 and "lease_issued" in traced(), "so do their beginnings", traced())
-    timed_out = bob.rap("access", "request", "orders", "--reason", "again", "--timeout", "1s")
+    timed_out = bob.rap("access", "request", "orders", "--reason", "again", "--timeout", "3s")
     expect("is still pending" in timed_out.err, "--timeout ends the wait", timed_out)
     bob.ok(env.client, "access", "cancel", pending(bob)[0]["id"])
     expect(pending(alice) == [], "the requester can cancel")

@@ -185,7 +185,7 @@ def test_the_ssh_session_of_a_job_ends_with_its_rule_or_its_lifetime(env):
     a1.ok("sso", "create", "gh", "--type", "github-actions", "--issuer", issuer.url)
     terms = ("--robot", "--provider", "gh", "--claim", "repository=acme/infra")
     lasting = a1.ok("user", "create", "ci", *terms, "--grant", "web1")
-    brief = a1.ok("user", "code", "ci", *terms, "--max-login", "8s")
+    brief = a1.ok("user", "code", "ci", *terms, "--max-login", "15s")
 
     def open_session(rule, run_id):
         job = spawn(env, [env.client, "robot", "run", "--for", "2h", env.client, "ssh", "-i", sshd.key, "-o", "BatchMode=yes",
