@@ -18,6 +18,8 @@ from join_tests import token_parts, token_text
 NOBODY = "names nobody: not ours, or not proven"
 UNREAD = "refused before it was read"
 
+STABLE_LEADER = ("--heartbeat", "300ms", "--election", "3s")  # A busy machine alone must cause no election.
+
 Attack = collections.namedtuple("Attack", "name args error detail event silent", defaults=("", "", ""))
 
 
@@ -292,7 +294,7 @@ def test_a_member_that_asks_for_too_much_is_refused_and_audited(env):
 def test_a_stolen_authority_that_sends_nonsense_harms_nobody(env):
     """Raft and RPC, from a peer that may speak them. What it may *decide* is another
     matter (docs/security.md)."""
-    c = env.cluster(authorities=3, nodes=1)
+    c = env.cluster(authorities=3, nodes=1, run_args=STABLE_LEADER)
     if c.wait_leader() is c.a3:
         c.a1.ok("authority", "transfer", "a1", "--yes")
         wait_until(lambda: c.leader() is c.a1, "a1 to lead")
@@ -353,7 +355,7 @@ def test_a_stolen_authority_that_sends_nonsense_harms_nobody(env):
     # What it may still do, because an administrator at its socket might: the audit says on whose word.
     answer = x.call(c.a3, service="op", body="op:token.create")
     expect(answer["error"] == "ok", "a call as an administrator's is taken", answer)
-    row = next(r for r in audit(c) if r["event_type"] == "token_created" and "via" in details(r))
+    row = next(r for r in reversed(audit(c)) if r["event_type"] == "token_created" and "via" in details(r))
     expect(details(row)["via"] == c.a3.id and row["actor_id"] == "uid:0", "on a3's word", row)
     # A name of which the last character has no room: what is kept of it can be read by every replica.
     answer = x.call(c.a3, service="op", body="op:token.create", id="uid:" + "a" * 122 + "\u00e9")
@@ -442,7 +444,7 @@ def test_decisions_cannot_be_bent(env):
 
 def test_a_token_revoked_while_it_is_used_admits_nobody_afterwards(env):
     """Revoked between check and commit. In the order of the log, none comes later."""
-    c = env.cluster(authorities=3, nodes=0)
+    c = env.cluster(authorities=3, nodes=0, run_args=STABLE_LEADER)
     x = Attacker(env, c)
     token, answer = c.token("--uses", "1000")
 
@@ -473,8 +475,7 @@ def test_a_token_revoked_while_it_is_used_admits_nobody_afterwards(env):
 def test_one_use_token_used_by_1000_at_once_admits_one(env):
     """S6. Each with its own key, connected beforehand, asking in the same instant."""
     # All come from one address, and 999 fail: more than that address may. Nor is this about elections.
-    c = env.cluster(authorities=3, nodes=0, run_args=(
-        "--enroll-rate", 1000000, "--heartbeat", "300ms", "--election", "3s"))
+    c = env.cluster(authorities=3, nodes=0, run_args=("--enroll-rate", 1000000, *STABLE_LEADER))
     x = Attacker(env, c)
     token, answer = c.token("--uses", "1")
     tally = x.run("race", token=token, to=x.target.address, n=1000)
@@ -491,7 +492,7 @@ def test_one_use_token_used_by_1000_at_once_admits_one(env):
 
 def test_a_thousand_hosts_behind_one_address_may_ask(env):
     """What the limit for each address must not be in the way of, with its default."""
-    c = env.cluster(authorities=3, nodes=0, run_args=("--heartbeat", "300ms", "--election", "3s"))
+    c = env.cluster(authorities=3, nodes=0, run_args=STABLE_LEADER)
     x = Attacker(env, c)
     token, answer = c.token("--uses", "1000")
     tally = x.run("race", token=token, to=x.target.address, n=1000, spread=1)

@@ -64,12 +64,16 @@ def check_healthy_clusters(hq, laptop):
     version = hq.a1.status()["version"]
     expect([row[k] for k in ("STATE", "NODES", "QUORUM", "VERSIONS", "PARTITIONS")] == ["healthy", "5/5", "3/3", version, "0"]
            and row["CPU"].endswith("%"), "the row of a healthy cluster", row)
+
+    def has_cells(option, name, cells):  # After an election in site-b, its leader needs new heartbeats.
+        rows = table(laptop, option)
+        expect([rows[name][c] for c in ("hq", "site-b", "site-c")] == cells, f"the row {name}", rows)
+        return True
     for option, name, cells in (("--roles", "authority", ["3/3", "2/2", "1/1"]),
                                 ("--workloads", "shop", ["1/1 on n1", "-", "-"]),
                                 ("--nodes", f"version {version}", ["5", "2", "1"]),
                                 ("--capacity", "workloads", ["1/256", "0/256", "0/256"])):
-        rows = table(laptop, option)
-        expect([rows[name][c] for c in ("hq", "site-b", "site-c")] == cells, f"{option} has a column per cluster", rows)
+        wait_until(lambda: has_cells(option, name, cells), f"{option} to have a column per cluster")
     if "host" in hq.a1.ok("node", "show", "n1")["facts"]:
         row, = table(laptop, "--hosts").values()
         expect((row["hq"], row["site-c"]) == ("a1, a2, a3, n1, n2", "a1"), "one host runs nodes of all clusters", row)
@@ -112,7 +116,7 @@ def check_organization_admin(env, hq, address):
 
 
 def test_cluster_list_shows_the_worst_cluster_first_and_is_audited_once(env):
-    hq = env.cluster(3, 2, run_args=FAST)
+    hq = env.cluster(3, 2, run_args=(*FAST, "--heartbeat", "300ms", "--election", "3s"))  # A busy machine must cause no election.
     site_b, site_c = env.new_cluster("site-b").bootstrap(2, 0), env.new_cluster("site-c").bootstrap(1, 0)
     laptop = Laptop(env)
     addresses = {}
