@@ -111,11 +111,18 @@ def test_audit_list_shows_what_happened_last_and_who_did_it(env):
     c = env.cluster(authorities=3, nodes=1)
     c.a2.ok("role", "assign", "n1", "relay-node")
     c.a1.ok("node", "rename", "n1", "web-01")
-    table = run_rap(env.rap, "audit", "list", "--limit", "2", "--data-dir", c.a1.dir).out
-    last = table.split("\n\n")[0].splitlines()[-1]
-    expect("node_renamed" in last and "web-01" in last, "the newest at the end", table)
-    newest = c.a1.ok("audit", "list", "--newest", "--limit", "5")["items"]
-    expect(newest[0]["event_type"] == "node_renamed", "first with --newest", newest)
+
+    def read_unchanged_log():  # An election or a node's first heartbeat can add events at any time.
+        log = all_items(c.a1, "audit")
+        recent = log[max(i for i, e in enumerate(log) if e["event_type"] == "role_assigned"):]
+        table = run_rap(env.rap, "audit", "list", "--limit", len(recent), "--data-dir", c.a1.dir).out
+        newest = c.a1.ok("audit", "list", "--newest", "--limit", len(recent))["items"]
+        return len(all_items(c.a1, "audit")) == len(log) and (recent, table, newest)
+    recent, table, newest = wait_until(read_unchanged_log, "no new event between the lists")
+    rows = table.split("\n\n")[0].splitlines()[1:]
+    expect(len(rows) == len(recent) and all(e["event_type"] in row for e, row in zip(recent, rows)), "the newest at the end", table)
+    expect(any("node_renamed" in row and "web-01" in row for row in rows), "the table has the new name", table)
+    expect([e["seq"] for e in newest] == [e["seq"] for e in reversed(recent)], "first with --newest", newest)
     assigned = next(e for e in newest if e["event_type"] == "role_assigned")
     expect(assigned["subject_name"] == "web-01" and assigned["actor_host"] == "a2", "who, where, about whom", assigned)
     oldest = c.a1.ok("audit", "list", "--limit", "1")["items"]

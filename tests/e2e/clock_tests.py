@@ -77,6 +77,10 @@ def test_clock_skew_is_told_and_harms_nothing_before_an_hour(env):
     leader = c.wait_leader()
     follower = c.others(leader)[0]
     term = leader.status()["term"]
+    # A node can go stale while it reconnects after a start, before any clock is wrong.
+    wait_until(lambda: all(n["last_heartbeat_at"] and n["health_status"] == "healthy" for n in all_items(leader, "node")),
+               "a heartbeat of every node")
+    before = len(all_items(leader, "audit"))
     for node in (c.n1, follower):
         for seconds in (HOUR, -HOUR, 0):
             clocks[node.name].ahead(seconds)
@@ -92,7 +96,7 @@ def test_clock_skew_is_told_and_harms_nothing_before_an_hour(env):
         leader.ok("role", "unassign", "n1", "relay-node")
         wait_until(lambda: "relay-node" not in c.n1.roles(), "n1 to lose it")
     expect(leader.status()["term"] == term, "nobody was elected", term, leader.status()["term"])
-    expect(not [e for e in all_items(leader, "audit") if e["event_type"] == "health_changed" and
+    expect(not [e for e in all_items(leader, "audit")[before:] if e["event_type"] == "health_changed" and
                 "stale" in str(e["details"])], "nobody went stale")
     # What is decided is stamped by a majority's clocks, and the audit is in order.
     times = [e["created_at"] for e in sorted(all_items(leader, "audit"), key=lambda e: e["seq"])]
