@@ -29,7 +29,7 @@ TOOLS = os.path.join(ROOT, "build", "tests", "bench")
 SKIPPED = 77  # the exit status of a benchmark that cannot run on this machine
 TINY = False
 
-lib.PORTS = range(10000, 20000)  # below those of the end-to-end tests
+lib.PORTS = range(20000, 32000)  # above those of the end-to-end tests
 
 
 def parse_args(parser, **tiny):

@@ -23,7 +23,7 @@ import time
 import crashes
 
 CHECKOUT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-PORTS = range(20000, 32000)  # for nodes; a worker narrows it (run)
+PORTS = range(10000, 20000)  # below the default ports of `rap connect`; a worker narrows it (run)
 LIMIT = 30.0  # seconds; a condition that needs longer is a failure
 OK, FAILED, USAGE, NOT_FOUND, DENIED, CONFLICT, UNAVAILABLE, TIMED_OUT, DEGRADED = range(9)
 FATAL = 70  # the exit status of a daemon that cannot continue
@@ -126,14 +126,15 @@ TAKEN_PORTS = set()
 
 
 def free_port():
-    """A UDP port on loopback that nobody has, below the ephemeral range, so that it is still free
+    """A UDP and TCP port on loopback that nobody has, below the ephemeral range, so that it is still free
     when a node that was killed starts again. A port is not returned twice until release_ports()."""
     for port in random.sample(PORTS, len(PORTS)):
         if port in TAKEN_PORTS:
             continue
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as udp, socket.socket() as tcp:
             try:
-                s.bind(("127.0.0.1", port))
+                udp.bind(("127.0.0.1", port))
+                tcp.bind(("127.0.0.1", port))
             except OSError:
                 continue
         TAKEN_PORTS.add(port)
