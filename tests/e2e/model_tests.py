@@ -531,4 +531,4 @@ def test_two_clusters_on_one_host(env):
     wait_until(lambda: "cannot use the signed configuration that is saved on disk" in b.n1.log(),
                "A's configuration to be refused in B")
     wait_until(b.n1.status, "n1 to open its socket")
-    expect("entry-node" not in b.n1.roles(), "and to give no role")
+    expect("relay-node" not in b.n1.roles(), "and to give no role")

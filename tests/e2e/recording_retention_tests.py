@@ -25,7 +25,7 @@ def record_terminal(env, node):
     port = free_port()
     node.stop()
     node.start(args=("--api", f"127.0.0.1:{port}"))
-    ana = Tenant(env, port, wait_until(lambda: node.cli("user", "create", "ana").json.get("code"), "a login code"))
+    ana = Tenant(env, port, wait_until(lambda: node.ok("user", "create", "ana")["code"], "a login code"))
     with socket.create_server(("127.0.0.1", 0)) as target:
         offer(node, "web1", node, f"127.0.0.1:{target.getsockname()[1]}", "ssh")
         node.ok("grant", "create", "--user", "ana", "--resource", "web1", "--record", "must")
