@@ -333,7 +333,8 @@ def test_people_are_told_when_no_majority_is_left(env):
     clock.ahead(-3600)
     begun = "The cluster has no quorum"
     hear(post, begun, limit=60)
-    c.a2.start()
+    c.a2.start(wait=False)  # Two clocks that disagree cannot confirm an entry that a1 stored before its clock changed.
+    c.a3.start()
     hear(post, f"resolved: {begun}")
     expect(count(post, begun) == 1, "one each", post.subjects())
 
