@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import time
 
 from cluster_tests import all_items
 from lib import DENIED, LIBC, LIMIT, NOT_FOUND, OK, Cluster, expect, in_parallel, releases, wait_until
@@ -78,9 +79,11 @@ def wait_for_the_level(node, limit=LIMIT):
 
 
 def make_leader(c, node):
-    if c.wait_leader() is not node:
+    """Each transfer must succeed, but an election can follow it before the test has seen the new leader."""
+    deadline = time.monotonic() + LIMIT
+    while c.wait_leader() is not node:
+        expect(time.monotonic() < deadline, f"{node.name} does not keep the leadership")
         node.ok("authority", "transfer", node.name, "--yes")
-        wait_until(lambda: c.leader() is node, f"{node.name} to lead")
 
 
 def audit_hashes(node):
