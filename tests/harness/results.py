@@ -13,7 +13,8 @@ import re
 
 TOTALS = re.compile(r"(\d+) passed, (\d+) failed(?:, (\d+) skipped)?")
 NAMED = re.compile(r"(FAIL|SKIP|RETRIED) (.+?)(?:: (.*))?")
-REASON_MAX = 300  # characters in the summary
+EVIDENCE = re.compile(r"^ +((?:saw:|at) .*)", re.M)  # what a failed test saw, and where it failed
+REASON_MAX = 300  # characters of a line in the summary
 
 
 @dataclasses.dataclass
@@ -54,7 +55,7 @@ class Results:
         for title, tests in (("Skipped:", self.skipped), ("Passed only on a retry (log of the first attempt):", self.retried),
                              ("Failed:", self.failed)):
             if tests:
-                lines += [title, *(f"  {name}: {first_line(detail)}" for name, detail in tests)]
+                lines += [title, *(f"  {name}: {abstract(detail)}" for name, detail in tests)]
         return "\n".join([*lines, self.totals()])
 
 
@@ -62,14 +63,24 @@ def first_line(text):
     return text.strip().partition("\n")[0][:REASON_MAX]
 
 
+def abstract(reason):
+    """Includes the evidence, because a CI service may keep only the end of the output."""
+    return "\n    ".join([first_line(reason), *(line[:REASON_MAX] for line in EVIDENCE.findall(reason)[-4:])])
+
+
 def parse(runner, output, status):
     """The results in a runner's output. A runner that crashes, or whose totals or exit status contradict its other
     lines, counts as a failure, so that no failure is lost."""
     results, totals = Results(), None
     lists = {"FAIL": results.failed, "SKIP": results.skipped, "RETRIED": results.retried}
+    in_failure = False
     for line in output.splitlines():
+        if not line.startswith(" "):
+            in_failure = line.startswith("FAIL ")
         if named := NAMED.fullmatch(line):
             lists[named[1]].append([named[2], named[3] or runner])
+        elif in_failure and EVIDENCE.match(line):
+            results.failed[-1][1] += "\n" + line
         totals = TOTALS.fullmatch(line) or totals
     if totals is None:
         results.failed.append([runner, f"it exited with status {status} before it printed its totals"])
