@@ -156,6 +156,9 @@ def listen(inbox):
 
 
 def main():
+    # Linux divides the CPU between sessions first (autogroups in sched(7)). In a common session, all tests together
+    # would get as much as one detached process, and authorities, which raise their priority, would take most of that.
+    os.setsid()
     o = json.loads(sys.argv[1])
     answers = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)  # only results go to the runner
