@@ -2,11 +2,13 @@
 
 Most tests wait for timers, so many can share a core. A few keep a core busy. durations.txt has each test's measured
 wall and CPU time; their ratio is the test's load. The longest tests start first, while the load of all running tests
-stays within a budget."""
+stays within a budget. The recorded load omits detached processes and other stages, and is too low for a slower machine.
+A test therefore also waits while the kernel's run queue is long."""
 
 import collections
 import os
 import threading
+import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 DURATIONS = os.path.join(HERE, "durations.txt")
@@ -16,6 +18,7 @@ HEADER = """\
 """
 Duration = collections.namedtuple("Duration", "seconds cpu")
 UNKNOWN = Duration(10.0, 2.0)
+SAMPLE_SECONDS = 0.1
 
 
 def lines_of(path):
@@ -44,14 +47,38 @@ def write_durations(durations):
         f.writelines(f"{name} {d.seconds:.1f} {d.cpu:.1f}\n" for name, d in sorted(durations.items()))
 
 
+def runnable_threads():
+    with open("/proc/loadavg", encoding="ascii") as f:
+        return int(f.read().split()[3].partition("/")[0])
+
+
+class Throttle:
+    """Admits two tests per core in any case, so that a run also finishes beside other work. Each further test needs
+    a second in which at most four threads per core were runnable on average."""
+
+    def __init__(self, cores, measure=runnable_threads, clock=time.monotonic):
+        self.cores, self.measure, self.clock = cores, measure, clock
+        self.samples, self.next_sample = collections.deque(maxlen=round(1 / SAMPLE_SECONDS)), 0
+
+    def admits(self, running):
+        if self.clock() >= self.next_sample:
+            self.next_sample = self.clock() + SAMPLE_SECONDS
+            self.samples.append(self.measure())
+        is_quiet = len(self.samples) == self.samples.maxlen and sum(self.samples) / len(self.samples) <= 4 * self.cores
+        if running >= 2 * self.cores and not is_quiet:
+            return False
+        self.samples.clear()  # They do not include the test that starts now.
+        return True
+
+
 class Schedule:
     """A queue of tests that several threads take from. budget is the load, in cores, that may run at once."""
 
-    def __init__(self, names, durations, budget):
+    def __init__(self, names, durations, budget, throttle=None):
         cost = {name: durations.get(name, UNKNOWN) for name in names}
         self.load = {name: min(d.cpu / max(d.seconds, 1.0), budget) for name, d in cost.items()}
         self.waiting = sorted(names, key=lambda name: -cost[name].seconds)
-        self.running, self.budget = set(), budget
+        self.running, self.budget, self.throttle = set(), budget, throttle
         self.changed = threading.Condition()
 
     def next_that_fits(self):
@@ -63,11 +90,11 @@ class Schedule:
         with self.changed:
             while self.waiting:
                 name = self.next_that_fits()
-                if name is not None:
+                if name is not None and (self.throttle is None or self.throttle.admits(len(self.running))):
                     self.waiting.remove(name)
                     self.running.add(name)
                     return name
-                self.changed.wait()
+                self.changed.wait(None if name is None else SAMPLE_SECONDS)
             return None
 
     def finish(self, name):
