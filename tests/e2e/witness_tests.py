@@ -242,19 +242,14 @@ def test_one_authority_is_stolen(env):
 
 def test_owner_vouches_when_a_voter_is_lost_before_the_new_one_signs(env):
     """Two of three voters are a majority, and one of the two that nodes believe is none."""
-    c = env.cluster(authorities=3, nodes=1, run_args=("--election", "4s"))  # The leader is alone for a moment.
-    a1, a2, a3 = c.a1, c.a2, c.a3
+    c = env.cluster(authorities=2, nodes=1, run_args=("--election", "4s"))  # The leader has no quorum until a3 votes.
+    a1, a2, a3 = c.a1, c.a2, c.enroll("a3")
     if c.wait_leader() is not a1:
         a2.ok("authority", "transfer", "a1", "--yes")
-    a1.ok("authority", "demote", "a3", "--yes", "--force")
-    wait_until(lambda: believes(c.n1, 2), "a3 to leave the authority set")
-    # The leader gives a3 its vote only while they are in contact, so a2 commits the promotion but cannot sign the new set.
-    a3.freeze()
-    wait_until(lambda: any(a["node_id"] == a3.id and a["in_contact"] is False for a in a1.get("/v1/authorities")["items"]),
-               "the leader to lose contact with a3")
-    a1.ok("authority", "promote", "a3", "--no-wait")
+    a1.ok("authority", "add", "a3", "--owner-dir", c.owner_dir(), "--yes", "--no-wait")
+    # The leader logs this line when it promotes a3. Every earlier step needs a2 for a quorum.
+    wait_until(lambda: f"authority={a3.id} status=standby" in a1.log(), "the promotion of a3 to begin", every=0.005)
     a2.freeze()
-    a3.thaw()
     wait_until(lambda: c.authority_status(a3, a1) == "voter", "a3 to vote")
     a1.ok("role", "assign", "n1", "relay-node")  # a majority decides
     r = a1.cli("doctor")
