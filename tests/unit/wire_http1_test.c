@@ -199,7 +199,7 @@ static void test_what_is_between_two_neighbours_goes_no_further(void **state)
         http1_read_request(
             blob_str("GET / HTTP/1.1\r\nHost: a\r\nConnection: x-mine, host, Upgrade\r\n"
                      "X-Mine: 1\r\nProxy-Authorization: b\r\nUpgrade: WebSocket\r\n"
-                     "TE: trailers\r\nX-Other: 2\r\n\r\n"),
+                     "TE: trailers\r\nclose: 3\r\nX-Other: 2\r\n\r\n"),
             &h),
         1);
     assert_true(h.websocket);

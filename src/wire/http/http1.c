@@ -178,8 +178,10 @@ static bool next_connection_field(struct blob *fields, struct http1_field *ret)
 
 bool http1_is_for_hop(const struct http1_head *h, const struct http1_field *f)
 {
-    static const char *const always[] = {"Connection",          "Keep-Alive", "Proxy-Connection",
-                                         "Proxy-Authorization", "Upgrade",    "TE"};
+    /* The name "Close" is reserved, because "Connection: close" would refer to it (RFC 9112, section 9.6). */
+    static const char *const always[] = {
+        "Connection",          "Close",   "Keep-Alive", "Proxy-Connection",
+        "Proxy-Authorization", "Upgrade", "TE"};
     /* What says how the message reads, or whose it is, stays, whoever wants to be rid of it. */
     static const char *const never[] = {"Host",          "Content-Length", "Transfer-Encoding",
                                         "Authorization", "Origin",         "Cookie"};
