@@ -1,4 +1,4 @@
-"""Every way of connecting fails within seconds if the serving node is offline, and reports the cause."""
+"""Every way of connecting fails within seconds if the serving node is offline, and reports the cause. A short stall is no failure."""
 
 import os
 import time
@@ -6,13 +6,14 @@ import time
 from access_tests import offer
 from computer_tests import served
 from context_tests import Laptop
-from lib import OK, expect, free_port, in_parallel, wait_until
-from services import Web, talk
+from lib import OK, expect, free_port, in_parallel, items, wait_until
+from services import Echo, Person, Web, talk
 from tenant_tests import Tenant, signed_ask
 from terminal_tests import ask_for_shell, say
 
 LIMIT_S = 14  # The entry node gives up after 8 s. Its limit for a node that answers is 20 s.
 CAUSE = "serving node is offline"
+STALL_S = 3  # The first dial times out after 2 s.
 
 
 def test_connections_to_an_offline_node_fail_within_seconds(env):
@@ -59,3 +60,17 @@ def test_connections_to_an_offline_node_fail_within_seconds(env):
         expect(CAUSE in said and seconds < LIMIT_S, f"{name} reports the offline node in time", said, seconds)
     in_parallel(len(ways), list(ways), check)
     c.n1.thaw()
+
+
+def test_a_new_connection_outlasts_a_short_stall_of_the_serving_node(env):
+    c = env.cluster(authorities=1, nodes=2)
+    c.a1.ok("mesh", "set", "--overlay", "off", "--yes")  # A dial through a relay has a longer timeout.
+    offer(c.a1, "echo", c.n2, Echo(env).target)
+    ana = Person(env, "ana", c.n1).log_in(c.a1, "echo")
+    c.n2.freeze()
+    connection = ana.start("connect", "echo", "--stdio")
+    wait_until(lambda: items(c.a1.cli("lease", "list")), "the lease")
+    time.sleep(STALL_S)  # the duration of the fault
+    c.n2.thaw()
+    expect(connection.poll() is None, "the client still waits", connection.returncode)
+    expect(talk(connection) == b"hello\n", "the connection opens")

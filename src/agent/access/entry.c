@@ -83,6 +83,7 @@ static void refuse(struct client *c, int rc, const char *detail)
 
 static void open_next(struct client *c);
 static bool ask_anew(struct client *c);
+static int send_request(struct client *c);
 
 /* The first frame that comes back says whether it is open. */
 static int take_answer(struct client *c, struct blob frame)
@@ -151,6 +152,13 @@ static void on_stream_closed(struct fabric_stream *s, void *data, int rc)
     if (!is_at_egress(c)) {
         return;
     }
+    /* A dial times out after 2 s, and this stream may have joined it late. A node can stall for that long while it stores the lease. */
+    if (c->state == CL_OPENING && rc == -ERR_UNREACHABLE && c->may_redial) {
+        c->may_redial = false;
+        if (send_request(c) == 0) {
+            return;
+        }
+    }
     if (c->state == CL_OPENING && rc != 0) {
         c->tries++;
         open_next(c);
@@ -201,10 +209,21 @@ static bool admit(struct client *c, const struct uuid *egress)
     return rc == 0;
 }
 
-static int open_at(struct client *c, const struct uuid *egress)
+static int send_request(struct client *c)
 {
     static const struct fabric_stream_vtab vtab = {
         .frame = on_stream_frame, .closed = on_stream_closed, .drained = on_stream_drained};
+    struct fabric_stream *before = c->stream; /* of ask_anew: while there is one the way is kept */
+    c->stream = NULL;
+    int rc = entry_open_stream(c, &vtab);
+    if (before != NULL) {
+        fabric_stream_close(before);
+    }
+    return rc != 0 ? rc : fabric_stream_send(c->stream, buf_blob(&c->request));
+}
+
+static int open_at(struct client *c, const struct uuid *egress)
+{
     struct access *a = c->a;
     c->state = CL_OPENING;
     c->opening_ms = clock_mono_ms();
@@ -219,14 +238,8 @@ static int open_at(struct client *c, const struct uuid *egress)
     if (!admit(c, egress)) {
         return 0;
     }
-    struct fabric_stream *before = c->stream; /* of ask_anew: while there is one the way is kept */
-    c->stream = NULL;
     c->egress = *egress;
-    int rc = entry_open_stream(c, &vtab);
-    if (before != NULL) {
-        fabric_stream_close(before);
-    }
-    return rc != 0 ? rc : fabric_stream_send(c->stream, buf_blob(&c->request));
+    return send_request(c);
 }
 
 static void open_with(struct client *c, const struct config_lease *l)
@@ -267,8 +280,9 @@ static void open_with(struct client *c, const struct config_lease *l)
     c->needs_recording = l->ssh_record == RECORD_MUST && uuid_is_nil(&rq.recording_id) && !rq.look;
     c->needs_features = l->features != 0 || c->needs_recording;
     struct uuid next;
-    c->has_next = (c->network || c->self_service || c->needs_features) && !fixed &&
-                  access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
+    const bool is_last = fixed || !access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
+    c->has_next = (c->network || c->self_service || c->needs_features) && !is_last;
+    c->may_redial = is_last && !c->network && !rq.resume; /* those clients retry by themselves */
     int rc = open_at(c, &egress);
     if (rc != 0 && c->state == CL_OPENING) {
         c->tries++;
@@ -653,7 +667,7 @@ void entry_tick(struct access *a, uint64_t now_ms)
         entry_notify_path(c);
         if (entry_serving_node_is_silent(c, now_ms)) {
             fabric_stream_reset(c->stream, -ERR_CANCELED);
-            on_stream_closed(NULL, c, -ERR_UNREACHABLE);
+            on_stream_closed(NULL, c, -ERR_TIMEOUT);
         } else if (now_ms < c->until_ms) {
             continue;
         } else if (c->state == CL_NEW) {

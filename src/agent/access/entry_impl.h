@@ -39,6 +39,7 @@ struct client {
     bool asked;    /* for a lease: once is enough */
     bool asking;   /* an authority has our question: the client waits for it even when it is gone */
     bool gone;
+    bool may_redial;   /* the last serving node gets a second dial if the first one fails */
     bool path_lost;    /* as the client was last notified */
     bool awaits_loan;  /* the stream is paused until the client has answered LOAN_READY */
     struct loan *loan; /* NULL: the client reads and writes its own socket */
