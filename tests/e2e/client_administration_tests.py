@@ -90,7 +90,7 @@ def check_audit_times(user):
     event, = created("--until", "9999-01-01")
     local, minute = datetime.datetime.fromisoformat(event["created_at"]) + datetime.timedelta(hours=9), datetime.timedelta(minutes=1)
     expect(created("--since", f"{local - minute:%F %T}", "--until", f"{local + minute:%F %T}") == [event], "times are local")
-    expect(created("--since", "2040-01-01") == [], "no event is in the future")
+    expect(created("--since", "2099-01-01") == [], "no event is in the future")
 
 
 def check_backup(user, a1):

@@ -9,7 +9,7 @@ from pathlib import Path
 from lib import CONFLICT, FAILED, USAGE, expect
 from releasing import Signers
 
-NUMBER = 20270101000000
+NUMBER = 29990101000000  # later than the program under test, whose number is the time of its commit
 
 
 def program(system, number=NUMBER):

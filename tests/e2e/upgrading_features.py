@@ -350,7 +350,7 @@ class ClientDownloads(Feature):
         super().__init__(d)
         self.archive = pathlib.Path(self.env.folder, "client.zip")
         with zipfile.ZipFile(self.archive, "w", zipfile.ZIP_DEFLATED) as client:  # Signing reads only these two lines.
-            client.writestr("top/rap.exe", "rap-build: number=20270101000000 version=9.9.9 system=windows-amd64 forms=1,1,1,1\n"
+            client.writestr("top/rap.exe", "rap-build: number=29990101000000 version=9.9.9 system=windows-amd64 forms=1,1,1,1\n"
                                            "rap-kind: client\n")
         self.file = d.signers.sign(self.archive, "1.4")
         self.c.a1.ok("release", "add", self.file, self.archive)
