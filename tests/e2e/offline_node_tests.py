@@ -1,4 +1,4 @@
-"""Every way of connecting fails within seconds if the serving node is offline, and reports the cause. A short stall is no failure."""
+"""Every way of connecting fails within seconds if the serving node is offline, and reports the cause. A short stall is tolerated."""
 
 import os
 import time

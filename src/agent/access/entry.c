@@ -213,13 +213,16 @@ static int send_request(struct client *c)
 {
     static const struct fabric_stream_vtab vtab = {
         .frame = on_stream_frame, .closed = on_stream_closed, .drained = on_stream_drained};
-    struct fabric_stream *before = c->stream; /* of ask_anew: while there is one the way is kept */
+    struct fabric_stream *before = c->stream; /* closed last, so that the session stays in use */
     c->stream = NULL;
     int rc = entry_open_stream(c, &vtab);
     if (before != NULL) {
         fabric_stream_close(before);
     }
-    return rc != 0 ? rc : fabric_stream_send(c->stream, buf_blob(&c->request));
+    if (rc != 0) {
+        return rc;
+    }
+    return fabric_stream_send(c->stream, buf_blob(&c->request));
 }
 
 static int open_at(struct client *c, const struct uuid *egress)
@@ -282,7 +285,8 @@ static void open_with(struct client *c, const struct config_lease *l)
     struct uuid next;
     const bool is_last = fixed || !access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
     c->has_next = (c->network || c->self_service || c->needs_features) && !is_last;
-    c->may_redial = is_last && !c->network && !rq.resume; /* those clients retry by themselves */
+    /* The client itself retries a subnet stream or a resumed connection. */
+    c->may_redial = is_last && !c->network && !rq.resume;
     int rc = open_at(c, &egress);
     if (rc != 0 && c->state == CL_OPENING) {
         c->tries++;
