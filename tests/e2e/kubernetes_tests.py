@@ -122,7 +122,8 @@ def read_until(stream, text, limit=LIMIT):
     while text.encode() not in seen:
         ready = select.select([stream], [], [], max(deadline - time.monotonic(), 0))[0]
         if not (more := ready and os.read(stream.fileno(), 65536)):
-            raise Failure(f"waited {limit} s for '{text}'; saw: {seen[-600:]}")
+            cause = "the output ended" if ready else f"{limit} s passed"
+            raise Failure(f"{cause} before '{text}'; saw: {seen[-600:]}")
         seen += more
     return seen.decode(errors="replace")
 
@@ -217,7 +218,8 @@ def check_terminals(scene, k):
         read_until(screen, "tty-42")
         expect(shell.wait(LIMIT) == 0, "the shell exits")
     debug = k.start("debug", "box", "-i", f"--image={BUSYBOX}", "--image-pull-policy=Never", "--profile=general", "--", "sh")
-    debug.stdin.write(b"echo debugged-$((6*7)); exit\n")
+    # The shell keeps running. Even without RAP, an attached client can miss the last output of a container that exits.
+    debug.stdin.write(b"echo debugged-$((6*7))\n")
     read_until(debug.stdout, "debugged-42")
     debug.terminate()
 
