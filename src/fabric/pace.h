@@ -5,6 +5,8 @@
  * inside, which probes by itself, finds no room. So a connection that has become fast sends half as fast again as the
  * library would, as long as its round trip shows no queue. The library's window still holds.
  *
+ * A control connection also uses this pacing if its handshake was answered late (session_write.c).
+ *
  * A connection never returns to the library's pacing, which would then wait for all that was sent meanwhile. */
 #ifndef RAP_FABRIC_PACE_H
 #define RAP_FABRIC_PACE_H

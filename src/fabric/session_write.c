@@ -3,6 +3,7 @@
 
 #define BURST_BYTES 125000 /* with the packet that exceeds it, two GSO messages */
 #define VEC_MAX 16
+#define LATE_HANDSHAKE_NS (100 * NS_PER_MS)
 #define CHANNEL_LEAD_BYTES 1200 /* so that a flood of datagrams does not starve the streams */
 
 int session_datagram(struct session *ss, struct blob payload)
@@ -288,9 +289,22 @@ static size_t burst_bytes(struct session *ss)
     return ss->pace.own ? ngtcp2_conn_get_send_quantum(ss->conn) : BURST_BYTES;
 }
 
+/* A stalled peer answers a handshake late, and the library takes that delay for the round-trip time. Its pacing would
+ * then hold back link probes until the overlay gives up the link. Our own pacing never pauses for that long. */
+static bool had_late_handshake(const struct session *ss)
+{
+    ngtcp2_conn_info ci;
+    ngtcp2_conn_get_conn_info(ss->conn, &ci);
+    const bool is_new = ss->f->now_ns - ss->up_ns < ci.smoothed_rtt;
+    return is_new && ci.smoothed_rtt > 2 * ci.latest_rtt + LATE_HANDSHAKE_NS;
+}
+
 static void note_sent(struct session *ss, uint64_t bytes)
 {
-    if (ss->is_far && ss->state == SESSION_UP) {
+    if (ss->kind == KIND_CONTROL && ss->state == SESSION_UP && had_late_handshake(ss)) {
+        ss->pace.own = true;
+    }
+    if ((ss->is_far || ss->pace.own) && ss->state == SESSION_UP) {
         ngtcp2_conn_info ci;
         ngtcp2_conn_get_conn_info(ss->conn, &ci);
         const struct pace_way way = {.quantum_bytes = ngtcp2_conn_get_send_quantum(ss->conn),
