@@ -495,15 +495,15 @@ def test_a_thousand_hosts_behind_one_address_may_ask(env):
     c = env.cluster(authorities=3, nodes=0, run_args=STABLE_LEADER)
     x = Attacker(env, c)
     token, answer = c.token("--uses", "1000")
-    tally = x.run("race", token=token, to=x.target.address, n=1000, spread=1)
-    # A handshake that a busy machine does not finish counts as a guess would: some are told to come again, and do.
-    expect(tally["pending"] >= 800, "nearly all are taken at once", tally)
-    deadline = time.monotonic() + 2 * LIMIT
-    taken = tally["pending"]
-    while taken < 1000:
-        expect(time.monotonic() < deadline, "the others are taken when they come again", taken, tally)
-        tally = x.run("race", token=token, to=x.target.address, n=1000 - taken, spread=1)
-        taken += tally.get("pending", 0)
+    deadline = time.monotonic() + 3 * LIMIT
+    total = collections.Counter()
+    while total["pending"] < 1000:
+        expect(time.monotonic() < deadline, "deferred hosts are accepted when they try again", total)
+        total.update(x.run("race", token=token, to=x.target.address, n=1000 - total["pending"], spread=1))
+        # An authority that is short of CPU time defers handshakes. It reports the same error as the limit per address.
+        counters = x.target.get("/v1/fabric/sessions")["counters"]
+        expect(counters["rate_limited"] == 0 and total["rate_limited"] <= counters["sent_away"],
+               "the limit per address refuses no host", total, counters)
     row = next(t for t in all_items(c.a1, "token") if t["id"] == answer["id"])
     expect(row["used_count"] == 1000, "a thousand uses", row)
 
