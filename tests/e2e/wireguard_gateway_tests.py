@@ -261,6 +261,9 @@ def check_short_names(c, ana, bob):
         return next(line for line in text.splitlines() if line.startswith("DNS = "))[6:].split(", ")
     c.a1.ok("vpn", "set", "office", "--domain", "corp.example", "--domain", "lan", "--search", "Lan.", "--search", "eng.example")
     wait_until(lambda: ana.lookup("nas.lan") == OFFICE, "the gateway to resolve the private top-level domain")
+    observed_until = time.monotonic() + 1.2  # The node checks once a second whether to reopen a tunnel.
+    while time.monotonic() < observed_until:
+        expect((seen := ana.lookup("nas.lan")) == OFFICE, "a change of the DNS settings loses no query", seen)
     expect(ana.lookup("NAS.Lan", TCP) == ana.lookup("ci.eng.example") == OFFICE, "the subnet resolves its domains and search domains")
     expect(bob.lookup("nas.lan") == PUBLIC and dns_line(bob) == [DNS], "another user gets neither the domain nor the search domains")
     expect((line := dns_line(ana)) == [DNS, "lan", "eng.example"], "the DNS line has the search domains in order", line)

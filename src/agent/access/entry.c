@@ -280,6 +280,7 @@ static void open_with(struct client *c, const struct config_lease *l)
     buf_fini(&c->request);
     c->request = out;
     entry_network_use_lease(c, l);
+    c->ignores_settings = rq.ignores_settings;
     c->needs_recording = l->ssh_record == RECORD_MUST && uuid_is_nil(&rq.recording_id) && !rq.look;
     c->needs_features = l->features != 0 || c->needs_recording;
     struct uuid next;

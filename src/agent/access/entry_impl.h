@@ -23,6 +23,7 @@ struct client {
     char leased_network[VPN_NETWORK_MAX_BYTES + 1]; /* "": the lease names none */
     char leased_network6[IP6_PREFIX_TEXT_MAX];      /* "": the lease names none */
     char *leased_dns;                               /* wire/split_dns.h; NULL: none */
+    bool ignores_settings;                          /* as in the request */
     bool settings_changed;                          /* since the stream was opened */
     char resource[RESOURCE_TEXT_MAX + 1]; /* the lease's NAME or ORG/NAME; "": no lease yet */
     struct access_link link;              /* of the two ways to an egress node: */

@@ -98,7 +98,7 @@ void entry_network_answered(struct client *c, const struct access_answer *answer
 void entry_network_recheck(struct client *c)
 {
     struct config_lease lease;
-    if (!c->network ||
+    if (!c->network || c->ignores_settings ||
         lease_find(c->a->cfg.config(c->a->cfg.data), &(struct lease_wanted){.id = &c->lease_id},
                    clock_wall_ms(), &lease) != 0) {
         return;

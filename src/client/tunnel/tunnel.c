@@ -294,6 +294,7 @@ static void send_request(struct talk *k)
         .stream = is_stream(k) ? k->number : 0,
         .resume = k->was_open,
         .path_notices = true,
+        .ignores_settings = t->cfg.ignores_settings,
         .received = is_stream(k) ? k->duct.received : 0,
         .speaks = t->cfg.network ? DUCT_DATAGRAMS : DUCT_EXACT,
         .desk = t->cfg.desk && is_stream(k),

@@ -25,6 +25,8 @@ struct tunnel_config {
     bool desk;    /* a desktop, as the pictures of a worker (wire/messages/workspace_batch.h) */
     bool many;    /* the session is held open for streams to come; else it is its one stream */
     bool network; /* the stream is the way into a whole network, and not a program's */
+    /* With `network`: the stream is not reopened for new DNS settings or a new IPv6 prefix. */
+    bool ignores_settings;
     void *data;
     /* many: it is open (rc 0), or was refused. May be NULL. */
     void (*opened)(void *data, int rc, const char *detail, const struct uuid *lease_id);

@@ -415,6 +415,7 @@ static void open_router(struct router *r)
     struct tunnel_config config = device_tunnel_config(r->owner->device, r->owner->resource);
     config.egress = r->node_id;
     config.network = true;
+    config.ignores_settings = true; /* the catalog has them */
     config.data = r;
     config.ended = on_stream_ended;
     packets_init(&r->packets,

@@ -91,6 +91,7 @@ enum access_verb {
     X(T, 40, STR, cursor, RESOURCES_CURSOR_MAX, 0) /* WHOAMI: the previous page's resources_cursor */ \
     X(T, 60, STR, web_host, WEB_PUBLIC_HOST_MAX, 0) /* OPEN, by the reverse proxy: the public HOST[:PORT] of the application */ \
     X(T, 61, FLAG, path_notices, 0, 0)     /* OPEN: the client reads enum access_path_notice */ \
+    X(T, 62, FLAG, ignores_settings, 0, 0) /* OPEN of a subnet: the client does not use the answer's DNS settings and IPv6 prefix */ \
     X(T, 145, U64, speaks, 0, 0)           /* OPEN: DUCT_EXACT; an old entry node leaves it out */ \
     X(T, 146, FLAG, look, 0, 0)            /* OPEN of stream 0: nothing is opened; the answer says where it would be */ \
     X(T, 147, U64, egress_count, 0, 0)     /* set by the entry node: so many nodes serve it */ \
