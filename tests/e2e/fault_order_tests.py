@@ -1,11 +1,15 @@
 """A `rap fault clear` that is delayed or repeated ends the faults that were injected before it, and no later one."""
 
+import contextlib
+import http.server
+import json
 import os
+import socketserver
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 
-from lib import OK, expect, run_rap, wait_until
+from lib import OK, UNAVAILABLE, expect, run_rap, wait_until
 
 HARMLESS = ("duplicate", "--amount", "1%")
 
@@ -92,9 +96,53 @@ def test_a_fault_clear_on_an_isolated_follower_covers_faults_with_a_future_time(
     expect(listed == [], "the clear covers the faults that the follower has not seen", listed)
 
 
+@contextlib.contextmanager
+def first_answer_lost(node, data_dir):
+    """Serves the node's API in another data directory, and closes the first connection instead of answering."""
+    answers = []
+
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+            status, answer, _ = node.api("POST", self.path, body, {"Idempotency-Key": self.headers["Idempotency-Key"]}, timeout=30)
+            answers.append(answer)
+            if len(answers) > 1:
+                self.send_response_only(status)
+                self.end_headers()
+                self.wfile.write(json.dumps(answer).encode())
+
+    os.makedirs(data_dir, exist_ok=True)
+    with socketserver.UnixStreamServer(os.path.join(data_dir, "rap.sock"), Proxy) as server, ThreadPoolExecutor(1) as pool:
+        pool.submit(server.serve_forever, 0.05)
+        try:
+            yield answers
+        finally:
+            server.shutdown()
+
+
 def test_a_fault_clear_names_the_nodes_that_it_did_not_reach(env):
     c = cluster_with_faults(env, 1, 1)
     inject(c.a1, [c.n1])
     c.n1.kill9()
     cleared = run_rap(env.rap, "fault", "clear", "--data-dir", c.a1.dir)
     expect(cleared.rc == OK and "unreachable nodes: n1" in cleared.err, "the command reports that the fault continues", cleared)
+
+
+def test_a_fault_clear_reports_only_what_an_authority_confirmed(env):
+    c = cluster_with_faults(env, 1, 1)
+    for options in ((), ("--dry-run",)):
+        cleared = run_rap(env.rap, "fault", "clear", *options, "--data-dir", c.a1.dir)
+        expect(cleared.rc == OK and "unreachable" not in cleared.err, "a complete answer needs no warning", options, cleared)
+    inject(c.a1, [c.n1])
+    c.n1.kill9()
+    proxy_dir = c.a1.dir + "p"
+    with first_answer_lost(c.a1, proxy_dir) as answers:
+        cleared = run_rap(env.rap, "fault", "clear", "--data-dir", proxy_dir)
+    expect(cleared.rc == OK and len(answers) == 2, "the command repeats its request", cleared, answers)
+    expect("may continue on unreachable nodes" in cleared.err, "the repeated answer does not name the nodes", cleared)
+
+    c.a1.stop()
+    failed = run_rap(env.rap, "fault", "clear", "--data-dir", c.a1.dir)
+    expect(failed.rc == UNAVAILABLE and "may still be active" in failed.err, "a clear without a daemon claims no success", failed)
+    failed = run_rap(env.rap, "fault", "clear", "--dry-run", "--data-dir", c.a1.dir)
+    expect(failed.rc == UNAVAILABLE and "the faults" not in failed.err, "a failed dry run reports only its error", failed)

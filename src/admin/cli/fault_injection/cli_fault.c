@@ -132,8 +132,14 @@ static void print_cleared(struct cli *c, const char *id, struct blob answer)
     char nodes[512];
     util_done(c, answer, "Cleared %s%s.", id == NULL ? "all faults" : "fault ",
               id == NULL ? "" : id);
+    if (c->json || c->dry_run) {
+        return;
+    }
     mp_find_str(answer, "not_reached", nodes, sizeof nodes);
-    if (nodes[0] != '\0' && !c->json) {
+    /* The answer to a repeated request comes from the log, which does not record these nodes. */
+    if (mp_find(answer, "not_reached").len == 0) {
+        cli_note(c, "the faults may continue on unreachable nodes until they expire");
+    } else if (nodes[0] != '\0') {
         cli_note(c, "the faults continue until they expire on these unreachable nodes: %s", nodes);
     }
 }
@@ -155,9 +161,9 @@ int cli_run_fault_clear(struct cli *c)
     int rc = client_send(c, "POST", &path, util_body_end(&body), &answer);
     if (rc == CLI_OK) {
         print_cleared(c, id, buf_blob(&answer));
-    } else if (rc == CLI_UNREACHABLE || rc == CLI_TIMED_OUT) {
-        cli_note(c, "the faults are cleared on this node and all reachable nodes; on other nodes, "
-                    "wait for the faults to expire, or run `rap fault clear` on each authority");
+    } else if ((rc == CLI_UNREACHABLE || rc == CLI_TIMED_OUT) && !c->dry_run) {
+        cli_note(c, "the faults may still be active; wait for them to expire, or run `rap fault "
+                    "clear` on each authority, which stops them there even without a quorum");
     }
     util_body_fini(&body);
     buf_fini(&path);
