@@ -85,7 +85,9 @@ static int write_owner(struct birth *b, struct errmsg *em)
     char *key_path = path_join(b->owner_dir, "root.key");
     int rc = file_mkdirs(b->owner_dir, em);
     if (rc == 0 && file_exists(key_path)) {
-        rc = errmsg_set(em, -ERR_EXISTS, "%s already exists and is the root key of another cluster",
+        rc = errmsg_set(em, -ERR_EXISTS,
+                        "%s already exists and is the root key of another cluster or of an "
+                        "interrupted `rap init`",
                         key_path);
     }
     if (rc == 0) {

@@ -2,6 +2,7 @@
 
 import fcntl
 import os
+import pathlib
 import pty
 import re
 import struct
@@ -247,3 +248,18 @@ def test_a_daemon_that_is_stuck_is_named(env):
     expect(r.rc == TIMED_OUT and "waiting for the daemon" in r.err and "rap doctor" in r.err, "it says what it does", r)
     c.a1.thaw()
     expect(c.a1.ok("status")["quorum"], "and it goes on")
+
+
+def test_init_keeps_an_existing_root_key_and_names_the_next_step(env):
+    c = env.new_cluster()
+    first, second = c.add("a1"), c.add("b1")
+    first.ok("init", "--cluster", "one", "--listen", first.address)
+    key = pathlib.Path(c.owner_dir(), "root.key")
+    before = key.read_bytes()
+    init = ("init", "--cluster", "two", "--listen", second.address, "--owner-dir")
+    r = second.refused(CONFLICT, "exists", *init, c.owner_dir())
+    expect(key.read_bytes() == before, "the key is unchanged")
+    expect("another directory with --owner-dir" in r.out + r.err, "the error names the next step", r)
+    second.ok(*init, second.dir + "-owner")
+    r = second.refused(CONFLICT, "exists", *init, second.dir + "-owner")
+    expect("another --data-dir" in r.err, "an existing node has its own next step", r)

@@ -188,6 +188,18 @@ static void show_init(struct cli *c, const struct cli_init_result *r, bool runs)
     }
 }
 
+/* A failed init removes the node that it created. If no node is left, the conflict was with a root key. */
+static const char *init_advise_on_conflict(struct cli *c)
+{
+    char *node_key = path_join(c->data_dir, "member/node.key");
+    const bool has_node = file_exists(node_key);
+    free(node_key);
+    if (!has_node && cli_get(c, "owner-dir") != NULL) {
+        return "specify another directory with --owner-dir";
+    }
+    return "use another --data-dir, or start the existing node with `rap agent run`";
+}
+
 int cli_run_init(struct cli *c)
 {
     struct cli_init_result r = {0};
@@ -216,12 +228,8 @@ int cli_run_init(struct cli *c)
     int err = c->ops->init(&o, &r, &em);
     buf_wipe(&passphrase);
     if (err != 0) {
-        return cli_fail_here(
-            c, err,
-            err == -ERR_EXISTS
-                ? "use another --data-dir, or start the existing node with `rap agent run`"
-                : NULL,
-            "init", &em);
+        return cli_fail_here(c, err, err == -ERR_EXISTS ? init_advise_on_conflict(c) : NULL, "init",
+                             &em);
     }
     struct cli_pin pin = {.cluster_id = r.cluster_id};
     if (hex_decode(r.root_fingerprint, pin.root_fingerprint, sizeof pin.root_fingerprint) == 0) {
