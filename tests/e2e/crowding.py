@@ -124,7 +124,8 @@ class Crowd:
         return {"rows": c.a1.get("/v1/audit?limit=1&order=newest")["items"][0]["seq"], "entries": c.a1.status()["index"],
                 "term": c.a1.status()["term"], "disk": size, "memory": {n.name: rss_kib(n.process.pid) for n in running}}
 
-    def run(self, seconds):
+    def run(self, seconds, alone=True):
+        """ADMIN_S applies only if the test runs `alone`. Beside other tests, the percentile measures their load."""
         disturbers = self.everybody(seconds)
         before, start = self.kept(), time.monotonic()
         works = Times("an administrator", self.administer), Times("a person", self.use)
@@ -141,12 +142,15 @@ class Crowd:
             expect(p.returncode == 0, f"{name} came to the end", out[-300:], err[-600:])
             print(f"    {name}: {out.strip()[:400]}", flush=True)
         print(f"    before: {before}\n    after {passed:.0f} s: {after}", flush=True)
-        self.judge(works, took, before, after, passed)
+        self.judge(works, took, before, after, passed, alone)
 
-    def judge(self, works, took, before, after, passed):
+    def judge(self, works, took, before, after, passed, alone):
         for work, times in zip(works, took):
             expect(not work.failed, f"{work.name} is served each time", len(work.failed), work.failed[:3])
-            expect(times[len(times) * 9 // 10] < ADMIN_S and times[-1] < WORST_S, f"{work.name} does not wait", times[-5:])
+            expect(times[-1] < WORST_S, f"{work.name} does not wait", times[-5:])
+            if alone:
+                slowest = times[len(times) * 9 // 10:]
+                expect(slowest[0] < ADMIN_S, f"{work.name} gets nine of ten answers within {ADMIN_S} s", slowest)
         expect(after["term"] == before["term"], "no election", before["term"], after["term"])
         rows = after["rows"] - before["rows"] - 2 * self.made  # a group that was made, and deleted
         what = collections.Counter((e["event_type"], e["actor_kind"], e["details"].get("error")) for e in audit(self.c)[before["rows"]:])
