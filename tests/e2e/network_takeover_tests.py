@@ -11,6 +11,7 @@ from mirror_tests import caught_up
 from netns import ip
 from network_tests import FAR, SHARED, Site, always, reaches, site
 from pg import postgres
+from services import Person
 
 
 def counted(c, flow, witness, since):
@@ -109,6 +110,32 @@ def test_node_that_is_fenced_is_out_at_once_until_somebody_lets_it_in(env):
     alone = run_rap(env.rap, "vpn", "fence", "office", "--data-dir", c.a1.dir)
     expect(alone.rc == OK and "active router: none" in alone.err + alone.out, "the last one", alone)
     expect("n6 is fenced" in c.vpn()["detail"], "why nobody leads there", c.vpn())
+
+
+def test_fence_activates_a_standby_that_the_fenced_router_never_knew(env):
+    c = site(env)
+    recovery = Person(env, "recovery", c.a1).log_in(c.a1)
+    c.a1.ok("user", "role", "add", recovery.name, "recovery_admin")
+    c.a1.ok("subnet", "fence", "office", "n6")
+    wait_until(lambda: c.n6.status()["networks"] == 0, "n6 to forget the subnet")
+    c.wait_led_by("n5")
+    r = c.a1.cli("subnet", "fence", "office", "--dry-run")
+    expect(r.rc == OK and "would be excluded" in r.err and c.vpn()["node_names"] == ["n5"], "a dry run changes nothing", r)
+    c.a1.ok("role", "assign", "a1", "vpn-connector", "--yes")
+    c.n5.kill9()
+    c.a1.ok("pool", "add", "office", "a1")  # It is the first standby by name, and loses its role.
+    c.a1.ok("role", "remove", "a1", "vpn-connector", "--yes")
+    c.a1.ok("pool", "add", "office", "n6")
+    r = run_rap(env.rap, "subnet", "fence", "office", "n5", "--data-dir", c.a1.dir)
+    expect(r.rc == OK and "active router: n6" in r.err, "the command waits until the new standby is eligible", r)
+    c.wait_led_by("n6")
+    c.connect()
+    wait_until(lambda: reaches(c), "the subnet to be reached through n6")
+
+    c.a1.ok("pool", "add", "office", "n5")
+    r = recovery.rap("subnet", "fence", "office", "n6")
+    expect(r.rc == OK and "rap subnet move office NODE" in r.err, "a role that may not move a subnet learns the next step", r)
+    expect(c.vpn()["node_names"] == ["a1", "n5"], "the router is fenced nevertheless", c.vpn())
 
 
 def test_tunnel_outlives_the_authority_and_nobody_takes_over_without_one(env):

@@ -440,6 +440,8 @@ const struct cli_cmd cli_access_commands[] = {
     {"subnet", "fence", "NETWORK [NODE]", "Exclude a router from a subnet",
      "Without NODE, the command excludes the router that is active now, which may have just taken over. A standby "
      "replaces it immediately. To include the router again, run `rap pool add NETWORK NODE`.\n\n"
+     "If all standbys were added in the last ten seconds, the command waits to activate one of them. This step needs "
+     "the right to run `rap subnet move`.\n\n"
      "A router that cannot reach an authority may continue to forward traffic. Make sure that it is powered off.",
      CLI_MUTATES, cli_run_vpn_fence, {{0}}},
     {"subnet", "create", "NAME", "Publish a subnet through subnet routers, or create an exit node",

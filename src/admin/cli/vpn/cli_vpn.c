@@ -1,8 +1,11 @@
 /* Commands about networks that are more than one request, or read a file. */
 #include "admin/cli/cli_util.h"
 #include "admin/cli/vpn/vpn_file.h"
+#include "base/clock.h"
 #include "wire/method.h"
 #include "wire/messages/vpn_msg.h"
+
+#define MOVE_RETRY_MS 500
 
 static void put_list(struct cli *c, struct util_body *b, const char *option, const char *key)
 {
@@ -251,25 +254,23 @@ int cli_run_vpn_show(struct cli *c)
 
 struct joined {
     char name[NAME_MAX_BYTES + 1], network[32], address[32], owner[NAME_MAX_BYTES + 1];
-    char next[NAME_MAX_BYTES + 1]; /* another node that may lead there; "": none */
-    bool owner_is_in;              /* it is still one of the network's nodes */
-    char real[32], state[16];      /* real "": people know it by the addresses that it has */
+    bool owner_is_in;         /* it is still one of the network's nodes */
+    char real[32], state[16]; /* real "": people know it by the addresses that it has */
     char nodes[VPN_NODES_MAX][NAME_MAX_BYTES + 1];
     size_t node_count;
 };
 
-static void find_next(struct blob doc, struct joined *ret)
+static void read_routers(struct blob doc, struct joined *ret)
 {
     struct mp_reader r;
     mp_reader_init(&r, mp_find(doc, "node_names"));
     ret->node_count = 0;
+    ret->owner_is_in = false;
     for (uint32_t n = mp_get_array(&r, VPN_NODES_MAX); n > 0; n--) {
         const struct blob one = mp_get_str(&r, NAME_MAX_BYTES);
         text_copy(ret->nodes[ret->node_count++], sizeof ret->nodes[0], one);
         if (blob_equal(one, blob_str(ret->owner))) {
             ret->owner_is_in = true;
-        } else if (r.err == 0 && ret->next[0] == '\0') {
-            text_copy(ret->next, sizeof ret->next, one);
         }
     }
 }
@@ -285,7 +286,7 @@ static int look_up(struct cli *c, const char *name, struct joined *ret)
         mp_find_str(buf_blob(&doc), "owner_name", ret->owner, sizeof ret->owner);
         mp_find_str(buf_blob(&doc), "real_network", ret->real, sizeof ret->real);
         mp_find_str(buf_blob(&doc), "state", ret->state, sizeof ret->state);
-        find_next(buf_blob(&doc), ret);
+        read_routers(buf_blob(&doc), ret);
     }
     buf_fini(&doc);
     return rc;
@@ -401,30 +402,96 @@ static int say_node(struct cli *c, const char *of, const char *name, const char 
     return rc;
 }
 
-/* Out first: whoever is next takes over by itself, should it not be told. */
-static int remove_and_move(struct cli *c, const struct joined *v, const char *node)
+static int move_once(struct cli *c, const char *subnet, const char *node, struct buf *doc)
 {
-    struct joined now = {.name = ""};
-    int rc = say_node(c, "/v1/egress-pools/", v->name, "/members/remove", node);
-    rc = rc != CLI_OK ? rc : look_up(c, v->name, &now);
-    return rc != CLI_OK || now.owner_is_in || now.next[0] == '\0'
-               ? rc
-               : say_node(c, "/v1/vpn-connections/", v->name, "/move", now.next);
+    struct util_body body;
+    struct buf path;
+    util_path(&path, "/v1/vpn-connections/", subnet, "/move");
+    util_body_begin(&body);
+    mp_doc_str(&body.w, &body.d, "node", node);
+    const int rc = client_once(c, "POST", buf_cstr(&path), util_body_end(&body), NULL,
+                               c->timeout_ms, doc);
+    util_body_fini(&body);
+    buf_fini(&path);
+    return rc;
 }
 
-/* To fence is a recovery admin's, and needs authorities that know it. Who administers the cluster may take its two steps. */
-static int fence(struct cli *c, const struct joined *v, const char *node)
+/* Skips standbys that cannot route the subnet, such as one that has lost its role. */
+static int move_to_any(struct cli *c, const struct joined *v, struct buf *doc)
+{
+    int rc = -ERR_NOT_FOUND;
+    for (size_t i = 0; i < v->node_count; i++) {
+        rc = move_once(c, v->name, v->nodes[i], doc);
+        if (rc == 0 || rc == -ERR_DECIDED || rc == -ERR_DENIED || err_retryable(rc)) {
+            break;
+        }
+    }
+    return rc;
+}
+
+static bool needs_move(const struct joined *v)
+{
+    return !v->owner_is_in && v->node_count > 0;
+}
+
+static void warn_of_refused_move(struct cli *c, const char *subnet, int rc, struct blob problem)
+{
+    char why[256];
+    mp_find_str(problem, "detail", why, sizeof why);
+    cli_note(c, "cannot activate a standby: %s", why[0] != '\0' ? why : err_text(rc));
+    cli_note(c,
+             "If the subnet does not fail over, a cluster administrator must run `rap subnet move "
+             "%s NODE`.",
+             subnet);
+}
+
+/* The authority's fence skips a standby that was just added. Automatic failover also skips it, unless the excluded
+ * router had contacted it. A refused move fails the command only if `required` is set. */
+static int activate_standby(struct cli *c, const char *subnet, bool required, struct joined *ret)
+{
+    const uint64_t start_ms = clock_mono_ms();
+    struct buf doc;
+    int moved = 0;
+    bool again = true;
+    int rc = look_up(c, subnet, ret);
+    buf_init(&doc, CLIENT_DOC_MAX);
+    for (unsigned attempt = 0; rc == CLI_OK && again && needs_move(ret); attempt++) {
+        if (attempt == 1) {
+            cli_note(c,
+                     "waiting for a standby; if you interrupt this, run `rap subnet move %s NODE`",
+                     subnet);
+        }
+        moved = move_to_any(c, ret, &doc);
+        const int64_t spent_ms = (int64_t)(clock_mono_ms() - start_ms);
+        again = client_again(moved, buf_blob(&doc), true, spent_ms, c->timeout_ms);
+        if (again) {
+            clock_pause_ms(MOVE_RETRY_MS);
+        }
+        rc = look_up(c, subnet, ret);
+    }
+    if (rc == CLI_OK && moved != 0 && needs_move(ret)) {
+        if (required) {
+            rc = cli_problem(c, moved, buf_blob(&doc));
+        } else {
+            warn_of_refused_move(c, subnet, moved, buf_blob(&doc));
+        }
+    }
+    buf_fini(&doc);
+    return rc;
+}
+
+/* Older authorities lack the fence route, or allow it only for a recovery_admin. The command then removes the router
+ * from the pool and moves the subnet. */
+static bool can_use_fence_route(struct cli *c, const char *subnet)
 {
     struct buf trial, doc;
-    util_path(&trial, "/v1/vpn-connections/", v->name, "/fence?dry_run=true");
+    util_path(&trial, "/v1/vpn-connections/", subnet, "/fence?dry_run=true");
     buf_init(&doc, CLIENT_DOC_MAX);
     int rc = client_once(c, "POST", buf_cstr(&trial), blob_of(NULL, 0), NULL,
                          (uint32_t)c->timeout_ms, &doc);
     buf_fini(&doc);
     buf_fini(&trial);
-    return rc == -ERR_DENIED || rc == -ERR_UNSUPPORTED || rc == -ERR_NOT_FOUND
-               ? remove_and_move(c, v, node)
-               : say_node(c, "/v1/vpn-connections/", v->name, "/fence", node);
+    return rc != -ERR_DENIED && rc != -ERR_UNSUPPORTED && rc != -ERR_NOT_FOUND;
 }
 
 int cli_run_vpn_fence(struct cli *c)
@@ -432,20 +499,31 @@ int cli_run_vpn_fence(struct cli *c)
     struct joined v = {.name = ""}, now = {.name = ""};
     const char *node = c->operands[1] != NULL ? c->operands[1] : v.owner;
     int rc = look_up(c, c->operands[0], &v);
-    rc = rc != CLI_OK ? rc : fence(c, &v, node);
-    rc = rc != CLI_OK ? rc : look_up(c, v.name, &now);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    const bool one_step = can_use_fence_route(c, v.name);
+    rc = one_step ? say_node(c, "/v1/vpn-connections/", v.name, "/fence", node)
+                  : say_node(c, "/v1/egress-pools/", v.name, "/members/remove", node);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    if (c->dry_run) {
+        cli_note(c, "dry run: node %s would be excluded from subnet %s", node, v.name);
+        return CLI_OK;
+    }
+    cli_note(c, "excluded node %s from subnet %s (undo with `rap pool add %s %s`)", node, v.name,
+             v.name, node);
+    if (strcasecmp(node, v.owner) == 0) {
+        cli_note(c,
+                 "If %s cannot reach an authority, it may still be forwarding. Make sure that "
+                 "it is switched off.",
+                 node);
+    }
+    rc = activate_standby(c, v.name, !one_step, &now);
     if (rc == CLI_OK) {
-        cli_note(
-            c,
-            "excluded node %s from subnet %s (undo with `rap pool add %s %s`); active router: %s",
-            node, v.name, v.name, node,
-            now.owner_is_in && strcmp(now.state, "disabled") != 0 ? now.owner : "none");
-        if (strcasecmp(node, v.owner) == 0) {
-            cli_note(c,
-                     "If %s cannot reach an authority, it may still be forwarding. Make sure that "
-                     "it is switched off.",
-                     node);
-        }
+        cli_note(c, "active router: %s",
+                 now.owner_is_in && strcmp(now.state, "disabled") != 0 ? now.owner : "none");
     }
     return rc;
 }
