@@ -1,6 +1,7 @@
 """Applying several manifests, plans, history and rolling restarts."""
 
 import os
+import time
 
 from lib import DEGRADED, NOT_FOUND, OK, expect, run_rap, wait_until
 from upgrading import old_cluster
@@ -67,6 +68,31 @@ def test_workload_apply_is_atomic_and_can_be_planned_and_reverted(env):
     expect(r.rc == TIMED_OUT, "a slow workload times out", r)
     r = typed(env, c.a1, "apply", manifest(env, "name: bad\nnodes: n1\nrun: [/bin/false]\nrestart: never\n"), "--timeout", "60s")
     expect(r.rc == DEGRADED, "a broken workload does not", r)
+
+
+def process_age(pid):
+    """In seconds. The kernel rounds the start time down."""
+    with open(f"/proc/{pid}/stat", encoding="ascii") as f:
+        started = int(f.read().rsplit(")", 1)[1].split()[19]) / os.sysconf("SC_CLK_TCK")
+    return time.clock_gettime(time.CLOCK_BOOTTIME) - started
+
+
+def test_workload_change_succeeds_only_after_the_first_second_of_a_late_start(env):
+    """Each instance ignores its stop signal, so the next one starts long after the command."""
+    c = cluster(env, nodes=1)
+    text = "name: web\nnodes: [n1]\nrun: [/bin/sleep, '%d']\nstop: {signal: WINCH, timeout: 1s}\n"
+    c.a1.ok("workload", "apply", manifest(env, text % 600))
+    wait_state(c.a1, "web", "running")
+
+    r = typed(env, c.a1, "apply", manifest(env, text % 601), "--timeout", "60s")
+    ages = {"apply": process_age(on(c.a1, "web")["pid"])}
+    expect(r.rc == OK, "the change succeeds", r)
+
+    c.a1.ok("workload", "apply", manifest(env, text % 602), "--rollout", "--watch", "1h")
+    wait_until(lambda: c.a1.get("/v1/rollouts/web")["done_count"] == 1, "the node to be updated", 60)
+    ages["rollout"] = process_age(on(c.a1, "web")["pid"])
+    expect(min(ages.values()) >= 1, "the program had run for a second", ages)
+    expect(on(c.a1, "web")["just_started"] is False, "the node has confirmed it", on(c.a1, "web"))
 
 
 def test_workload_rolling_restart_halts_at_the_first_instance_that_is_not_ready(env):

@@ -19,6 +19,7 @@
 #define READY_PATIENCE_MS 300000 /* without start_timeout: then `alive` counts all the same */
 #define ADOPTED_EVERY_MS 100 /* no signal tells a subreaper that it has adopted a process */
 #define RECORD_AGAIN_MS 5000
+#define FIRST_SECOND_MS 1000
 
 enum workload_state run_next(enum workload_restart restart, bool good, uint64_t up_ms,
                              uint64_t *pause_ms)
@@ -152,6 +153,8 @@ void run_start(struct run *r, uint64_t now_ms)
     }
     r->phase = RUN_UP;
     r->now.pid = (uint64_t)r->pid;
+    r->now.just_started = true;
+    r->first_second_end_ms = 0;
     note_shortfall(r, limited);
     run_is(r,
            r->spec->ready.kind == PROBE_NONE && !r->detached ? WORKLOAD_RUNNING : WORKLOAD_STARTING,
@@ -479,6 +482,30 @@ static uint64_t look_alive(struct run *r, uint64_t now_ms)
     return due(&r->alive);
 }
 
+static bool has_unreaped_child(void)
+{
+    siginfo_t child = {.si_signo = 0};
+    return waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0 && child.si_signo != 0;
+}
+
+/* A wrong argument or a port in use makes a program exit at once. Only the supervisor can tell that this did not
+ * happen, because the report of an exit can be delayed for any time. */
+static uint64_t watch_first_second(struct run *r, uint64_t now_ms)
+{
+    if (!r->now.just_started) {
+        return UINT64_MAX;
+    }
+    if (r->first_second_end_ms == 0) { /* now_ms can be from before a slow start. */
+        r->first_second_end_ms = clock_mono_ms() + FIRST_SECOND_MS;
+    }
+    if (now_ms < r->first_second_end_ms || has_unreaped_child()) {
+        return r->first_second_end_ms;
+    }
+    r->now.just_started = false;
+    r->changed = true;
+    return UINT64_MAX;
+}
+
 uint64_t run_tick(struct run *r, uint64_t now_ms)
 {
     if (r->next_ms != 0 && now_ms >= r->next_ms) {
@@ -494,11 +521,13 @@ uint64_t run_tick(struct run *r, uint64_t now_ms)
     uint64_t ready = there ? look_ready(r, now_ms) : UINT64_MAX;
     uint64_t alive = there ? look_alive(r, now_ms) : UINT64_MAX;
     uint64_t start = there ? check_start_timeout(r, now_ms) : UINT64_MAX;
+    uint64_t first = there ? watch_first_second(r, now_ms) : UINT64_MAX;
     uint64_t next = r->next_ms == 0 ? UINT64_MAX : r->next_ms;
     if (r->phase == RUN_ENDING && !r->detached) {
         send_stop_signals(r, now_ms);
         next = now_ms + ADOPTED_EVERY_MS < next ? now_ms + ADOPTED_EVERY_MS : next;
     }
+    next = first < next ? first : next;
     next = start < next ? start : next;
     next = ready < next ? ready : next;
     next = alive < next ? alive : next;

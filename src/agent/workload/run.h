@@ -35,10 +35,11 @@ struct run {
     bool detached;      /* a container that is left to a process which watches it (container.h) */
     bool in_background; /* its first process ended well, and others went on */
     int left_status; /* of the last of those; of what watches a container, which ends as that did */
-    uint64_t kill_ms;  /* when it was first killed */
-    uint64_t up_ms;    /* monotonic; since then it runs */
-    uint64_t next_ms;  /* the next try, or the end of patience; 0: none */
-    uint64_t pause_ms; /* before the next try */
+    uint64_t kill_ms;             /* when it was first killed */
+    uint64_t up_ms;               /* monotonic; since then it runs */
+    uint64_t next_ms;             /* the next try, or the end of patience; 0: none */
+    uint64_t pause_ms;            /* before the next try */
+    uint64_t first_second_end_ms; /* monotonic; 0: the second has not begun */
     struct probe ready, alive;
     struct work_log *log; /* not owned */
     /* Stores the state on disk before a run-once program starts. False: the program must not start. */

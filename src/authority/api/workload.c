@@ -121,6 +121,7 @@ static void take_node(struct authority *a, const struct uuid *workload, struct d
     mp_doc_str(w, &d, "node_name", db_col_text(st, "name"));
     mp_doc_str(w, &d, "state", word);
     mp_doc_bool(w, &d, "current", current);
+    mp_doc_bool(w, &d, "just_started", known && s.state == WORKLOAD_RUNNING && s.just_started);
     mp_doc_time(w, &d, "since", s.since_ms);
     mp_doc_int(w, &d, "restarts", (int64_t)s.restarts);
     mp_doc_time(w, &d, "next_try_at", s.next_ms);

@@ -45,7 +45,8 @@ static bool read_next(struct authority *a, const char *after, struct manifest_ro
 
 enum well {
     IS_ON_ITS_WAY,
-    IS_NOT_READY, /* it has the manifest */
+    IS_NOT_READY,    /* it has the manifest */
+    IS_JUST_STARTED, /* it is ready, but may still exit at once */
     IS_WELL,
     IS_ILL
 };
@@ -70,7 +71,9 @@ static void look_at(struct authority *a, const struct manifest_rollout *m, const
     }
     const char *word = workload_state_word(s.state), *end = workload_exit_word(s.exit_reason);
     const bool reboots = blob_equal(s.detail, blob_str(WORKLOAD_HOST_STOPPED));
-    if (s.state == WORKLOAD_RUNNING || s.state == WORKLOAD_FINISHED) {
+    if (s.state == WORKLOAD_RUNNING && s.just_started) {
+        ret->well = IS_JUST_STARTED;
+    } else if (s.state == WORKLOAD_RUNNING || s.state == WORKLOAD_FINISHED) {
         ret->well = IS_WELL;
     } else if ((s.state == WORKLOAD_WAITING && !reboots) || s.state == WORKLOAD_FAILED ||
                s.state == WORKLOAD_DEGRADED) {
@@ -115,7 +118,8 @@ static const char *take(struct authority *a, const struct manifest_rollout *m, s
     const int64_t well_ms = db_col_int(st, "ended_at");
     n->watched = done && rollout_is_watched(a, &m->o, &id,
                                             well_ms > m->changed_ms ? well_ms : m->changed_ms);
-    bool late = told_ms > m->o.window_ms + (seen->heard ? 0 : SILENT_MS) &&
+    const bool awaits_report = !seen->heard || seen->well == IS_JUST_STARTED;
+    bool late = told_ms > m->o.window_ms + (awaits_report ? SILENT_MS : 0) &&
                 (seen->heard || !m->o.rule.new_leader);
     if (told && late && seen->well != IS_WELL) {
         seen->well = IS_ILL;
@@ -135,7 +139,8 @@ static const char *take(struct authority *a, const struct manifest_rollout *m, s
         }
     }
     /* Who was well, and is not any more, has to become so anew. */
-    bool lost = seen->heard ? seen->well == IS_NOT_READY : !m->o.rule.new_leader;
+    bool lost = seen->heard ? seen->well == IS_NOT_READY || seen->well == IS_JUST_STARTED
+                            : !m->o.rule.new_leader;
     return (told || n->watched) && seen->well == IS_ILL ? "failed"
            : told && seen->well == IS_WELL              ? "done"
            : n->watched && lost                         ? "told"

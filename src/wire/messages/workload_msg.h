@@ -54,7 +54,8 @@ bool workload_data_is_valid(const struct workload_data *d);
     X(T, 13, STR, release, NAME_MAX_BYTES, 0) /* that is installed, such as shop@2.1 */ \
     X(T, 14, U64, update_state, 0, 0) /* enum workload_update */ \
     X(T, 15, FLAG, reports_data, 0, 0) \
-    X(T, 16, LIST, data, WORKLOAD_COPIES_REPORTED + 1, 0) /* of bin: workload_data */
+    X(T, 16, LIST, data, WORKLOAD_COPIES_REPORTED + 1, 0) /* of bin: workload_data */ \
+    X(T, 17, FLAG, just_started, 0, 0) /* the supervisor has not yet seen the program survive its first second */
 MSG_DECLARE(workload_sample, WORKLOAD_SAMPLE_FIELDS)
 
 /* The detail of a workload that is starting, while the instance that it replaces has not exited. */

@@ -50,6 +50,7 @@ struct settling {
     char since[32]; /* the time of the change, in RFC 3339 */
     bool broken;    /* an instance has failed, or cannot start */
     bool kept;      /* a node still runs the previous version */
+    bool just_started; /* an instance has not survived its first second yet */
 };
 
 /* Whether the program has exited by itself since the change. It is then starting again, and not just slow. */
@@ -81,7 +82,7 @@ static bool read_settled(struct blob instances, struct settling *s)
     buf_clear(&s->well);
     buf_clear(&s->ill);
     s->wrote[0] = '\0';
-    s->done = s->broken = s->kept = false;
+    s->done = s->broken = s->kept = s->just_started = false;
     mp_reader_init(&r, instances);
     for (uint32_t n = instances.len == 0 ? 0 : mp_get_array(&r, UINT32_MAX); n > 0; n--) {
         struct blob one = mp_skip(&r);
@@ -99,6 +100,7 @@ static bool read_settled(struct blob instances, struct settling *s)
                     strcmp(state, "unapproved") == 0 ||
                     (!is_good && mp_find_bool(one, "current") &&
                      (!moves || has_crashed(one, s->since)));
+        s->just_started = s->just_started || mp_find_bool(one, "just_started");
         if (is_good) {
             buf_addf(&s->well, "%s%s", s->well.len == 0 ? "" : ", ", node);
         } else {
@@ -146,8 +148,8 @@ static void print_last_line(struct cli *c, const char *name, const char *node)
     buf_fini(&path);
 }
 
-/* People want to know whether it runs, and not that it was noted. Looked at a moment after it was sent, too: a wrong argument or a
- * port that is taken ends a program when it has begun. */
+/* Waits until each instance has failed or has survived its first second. The wait lasts at least until moment_ms,
+ * because older nodes do not report `just_started`, and an authority does not report which manifest it runs. */
 static int wait_for(struct cli *c, const char *name, uint64_t sent_ms, int *ret_outcome)
 {
     uint64_t now_ms = clock_mono_ms();
@@ -163,15 +165,15 @@ static int wait_for(struct cli *c, const char *name, uint64_t sent_ms, int *ret_
     buf_init(&s.well, CLIENT_DOC_MAX);
     buf_init(&s.ill, CLIENT_DOC_MAX);
     do {
-        clock_pause_ms(settled ? (uint32_t)(moment_ms - now_ms) : LOOK_MS);
+        clock_pause_ms(settled && now_ms < moment_ms ? (uint32_t)(moment_ms - now_ms) : LOOK_MS);
         now_ms = clock_mono_ms(); /* before it is asked: what it says is not older */
         buf_clear(&doc);
         rc = client_get(c, &path, &doc);
         mp_find_str(buf_blob(&doc), "desired", desired, sizeof desired);
         mp_find_str(buf_blob(&doc), "updated_at", s.since, sizeof s.since);
         settled = rc == CLI_OK && read_settled(mp_find(buf_blob(&doc), "instances"), &s);
-    } while (rc == CLI_OK && strcmp(desired, "stopped") != 0 && (!settled || now_ms < moment_ms) &&
-             now_ms < until_ms);
+    } while (rc == CLI_OK && strcmp(desired, "stopped") != 0 &&
+             (!settled || s.just_started || now_ms < moment_ms) && now_ms < until_ms);
     if (rc == CLI_OK && strcmp(desired, "stopped") == 0) {
         fprintf(c->out, "%s: stays stopped; run `rap workload start %s` to start it\n", name, name);
     } else if (rc == CLI_OK) {
@@ -184,6 +186,8 @@ static int wait_for(struct cli *c, const char *name, uint64_t sent_ms, int *ret_
         if (*ret_outcome == CLI_TIMED_OUT) {
             cli_note(c, "workload %s is applied but not ready yet; use --timeout to wait longer",
                      name);
+        } else if (s.just_started) {
+            cli_note(c, "workload %s has only just started; use --timeout to wait longer", name);
         }
         if (s.wrote[0] != '\0') {
             print_last_line(c, name, s.wrote);
