@@ -63,3 +63,16 @@ def test_a_published_host_is_reached_by_label_and_edits_keep_allowed_shells(env)
 
     c.a1.ok("node", "revoke", "web1", "--yes", "--reason", "replaced")
     expect([r["name"] for r in items(c.a1.cli("resource", "list"))] == ["db1"], "the published resource leaves with its node")
+
+
+def test_a_resource_list_changes_a_target_and_its_labels_together(env):
+    a1 = env.cluster(authorities=1, nodes=0).a1
+    a1.ok("resource", "create", "db", "--node", "a1", "--protocol", "tcp", "--target", "10.0.0.1:5432", "--label", "env=dev")
+    done = run_rap(env.rap, "apply", "-", "--data-dir", a1.dir, stdin="db: {target: '10.9.0.1:5432', labels: {env: prod}}\n")
+    expect(done.rc == OK and "Updated the labels of resource db" in done.out + done.err, "the list is applied", done)
+    db = a1.ok("resource", "show", "db")
+    expect((db["target_ref"], db["labels"]) == ("10.9.0.1:5432", ["env=prod"]), "both changes", db)
+    events = [e for e in items(a1.cli("audit", "list"))
+              if e["event_type"].startswith("resource_") and e["event_type"] != "resource_created"]
+    expect(len(events) == 2 and len({e["authority_index"] for e in events}) == 1,
+           "no state has the new target under the old label", events)

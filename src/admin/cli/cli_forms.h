@@ -14,6 +14,10 @@ int cli_forms_run(struct cli *c);
 
 /* These are in cli_method.c. Each part is a command line whose command sends one change. */
 int cli_run_methods_as_batch(struct cli *c, struct cli *parts, size_t count);
+/* Writes one item of a batch's list `requests`. An empty body is left out. */
+struct mp_writer;
+void cli_put_batch_request(struct mp_writer *w, const char *http, const char *path,
+                           struct blob body);
 bool cli_method_has_option(const struct method *m, const char *name);
 
 /* Returns the command that a line of those tables starts with. */

@@ -432,26 +432,32 @@ int cli_run_method(struct cli *c)
 
 /* --- several changes as one batch --- */
 
+void cli_put_batch_request(struct mp_writer *w, const char *http, const char *path,
+                           struct blob body)
+{
+    struct mp_doc d;
+    mp_doc_begin(w, &d);
+    mp_doc_str(w, &d, "method", http);
+    mp_doc_str(w, &d, "path", path);
+    if (body.len > 0) {
+        mp_doc_key(w, &d, "body");
+        mp_put_raw(w, body);
+    }
+    mp_doc_end(w, &d);
+}
+
 static int put_batched_request(struct cli *part, struct mp_writer *w)
 {
     const struct method *m = cli_method_of(part->cmd);
     struct util_body body;
     struct buf path;
-    struct mp_doc d;
     bool any;
     mean_local(part);
     put_path(&path, m->path, part->operands[0]);
     util_body_begin(&body);
     const int rc = put_fields(part, m, &body, &path, &any);
     const struct blob bytes = util_body_end(&body);
-    mp_doc_begin(w, &d);
-    mp_doc_str(w, &d, "method", m->http);
-    mp_doc_str(w, &d, "path", buf_cstr(&path));
-    if (has_body(m)) {
-        mp_doc_key(w, &d, "body");
-        mp_put_raw(w, bytes);
-    }
-    mp_doc_end(w, &d);
+    cli_put_batch_request(w, m->http, buf_cstr(&path), has_body(m) ? bytes : blob_of(NULL, 0));
     util_body_fini(&body);
     buf_fini(&path);
     return rc;

@@ -2,6 +2,7 @@
  * changed to that, and nothing is deleted, so that it may be said again after each change of the file. */
 #include "admin/cli/access/cli_resource.h"
 
+#include "admin/cli/cli_forms.h"
 #include "admin/cli/cli_util.h"
 #include "admin/cli/cli_yaml_doc.h"
 #include "base/labels.h"
@@ -298,21 +299,82 @@ static bool labels_differ(const char *wanted, struct blob now)
     return differ;
 }
 
+/* Initializes `path` and `body`, and returns the encoded body. */
+static struct blob build_relabeling(const struct service *s, const char *labels, struct buf *path,
+                                    struct util_body *body)
+{
+    util_path(path, "/v1/resources/", s->name, "/labels");
+    util_body_begin(body);
+    put_labels(body, labels);
+    mp_doc_bool(&body->w, &body->d, "replace", true);
+    return util_body_end(body);
+}
+
 static int replace_labels(struct cli *c, const struct service *s, const char *labels,
                           bool check_only)
 {
     struct util_body body;
     struct buf path;
-    util_path(&path, "/v1/resources/", s->name, "/labels");
-    util_body_begin(&body);
-    put_labels(&body, labels);
-    mp_doc_bool(&body.w, &body.d, "replace", true);
-    const struct blob bytes = util_body_end(&body);
+    const struct blob bytes = build_relabeling(s, labels, &path, &body);
     const int rc = check_only ? check_change(c, "POST", &path, bytes)
                               : util_mutate(c, "POST", &path, bytes,
                                             "Updated the labels of resource %s.", s->name);
     util_body_fini(&body);
     buf_fini(&path);
+    return rc;
+}
+
+/* Clusters before 0.3.0 have no batches. */
+static bool cluster_takes_batch(struct cli *c, struct blob batch)
+{
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
+    const int rc = client_once(c, "POST", "/v1/batch?dry_run=true", batch, NULL, c->timeout_ms,
+                               &doc);
+    return rc != -ERR_UNSUPPORTED && rc != -ERR_NOT_FOUND;
+}
+
+/* Prints what the two requests print when they are sent separately. */
+static int send_update_batch(struct cli *c, const struct service *s, struct blob batch)
+{
+    AUTO_BUF(path, CLI_PATH_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
+    buf_add_str(&path, "/v1/batch");
+    const int rc = client_send(c, "POST", &path, batch, &doc);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    struct mp_reader results;
+    mp_reader_init(&results, mp_find(buf_blob(&doc), "results"));
+    (void)mp_get_array(&results, 2);
+    util_done(c, mp_skip(&results), "Updated resource %s.", s->name);
+    util_done(c, mp_skip(&results), "Updated the labels of resource %s.", s->name);
+    util_warnings(c, buf_blob(&doc));
+    return CLI_OK;
+}
+
+/* Between two separate requests, the grants for the old labels would open the new target. */
+static int update_with_labels(struct cli *c, const struct service *s, struct buf *path,
+                              struct blob changes, const char *labels)
+{
+    struct util_body body, relabeling;
+    struct buf labels_path;
+    int rc;
+    const struct blob new_labels = build_relabeling(s, labels, &labels_path, &relabeling);
+    util_body_begin(&body);
+    mp_doc_key(&body.w, &body.d, "requests");
+    mp_put_array(&body.w, 2);
+    cli_put_batch_request(&body.w, "PATCH", buf_cstr(path), changes);
+    cli_put_batch_request(&body.w, "POST", buf_cstr(&labels_path), new_labels);
+    const struct blob batch = util_body_end(&body);
+    if (cluster_takes_batch(c, batch)) {
+        rc = send_update_batch(c, s, batch);
+    } else if ((rc = util_mutate(c, "PATCH", path, changes, "Updated resource %s.", s->name)) ==
+               CLI_OK) {
+        rc = replace_labels(c, s, labels, false);
+    }
+    util_body_fini(&body);
+    util_body_fini(&relabeling);
+    buf_fini(&labels_path);
     return rc;
 }
 
@@ -339,6 +401,7 @@ static int apply(struct cli *c, const struct method *m, const struct service *s,
     const struct blob bytes = util_body_end(&body);
     const char *labels = s->said[find_field(m, "labels")];
     const bool relabel = there && labels_differ(labels, buf_blob(&now));
+    const bool as_batch = relabel && changes > 0 && !check_only;
     if (rc == CLI_OK && !there) {
         buf_fini(&path);
         util_path(&path, "/v1/resources", NULL, "");
@@ -349,12 +412,14 @@ static int apply(struct cli *c, const struct method *m, const struct service *s,
     } else if (rc == CLI_OK && !there) {
         rc = util_mutate(c, "POST", &path, bytes, "Created resource %s.", s->name);
         *ret_made = true;
+    } else if (rc == CLI_OK && as_batch) {
+        rc = update_with_labels(c, s, &path, bytes, labels);
     } else if (rc == CLI_OK && changes > 0) {
         rc = util_mutate(c, "PATCH", &path, bytes, "Updated resource %s.", s->name);
     } else if (rc == CLI_OK && !relabel) {
         util_done(c, buf_blob(&now), "Resource %s is unchanged.", s->name);
     }
-    if (rc == CLI_OK && relabel) {
+    if (rc == CLI_OK && relabel && !as_batch) {
         rc = replace_labels(c, s, labels, check_only);
     }
     if (rc == CLI_OK && check_only && c->dry_run) {
