@@ -3,6 +3,7 @@
 #include "lib/lease_scene.h"
 
 #include "authority/state/fsm_impl.h"
+#include "lib/enforcement_alert.h"
 #include "lib/peer_fixture.h"
 #include "lib/test_size.h"
 
@@ -220,7 +221,9 @@ static void test_a_team_with_many_grants(void **state)
     run(s, "team.create", "", "{'name':'all'}");
     run(s, "team.add", "all", "{'user':'ana'}");
     assert_int_equal(fsm_request_lease(s->w, &s->ana, "r1400"), -ERR_NO_GRANT);
+    assert_string_equal(enforcement_alert(s->w->fsm), "bad deletion_stuck after 60 s");
     finish(s);
+    assert_string_equal(enforcement_alert(s->w->fsm), "");
     ASSERT_ROWS(s, "access_grants", 0);
     ASSERT_ROWS(s, "team_members", 1);
     ASSERT_ROWS(s,

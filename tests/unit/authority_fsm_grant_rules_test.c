@@ -1,4 +1,5 @@
 /* Access rules in the state: which ones a grant accepts, and which ones a gateway finds in a lease. */
+#include "lib/enforcement_alert.h"
 #include "lib/fsm_request.h"
 #include "lib/fsm_signed.h"
 
@@ -292,6 +293,7 @@ static void test_rules_that_do_not_fit_are_refused_or_left_out(void **state)
         grant_through(s, team, "office", many_rules(44, 100 + (unsigned)(team[0] - 'a'), &terms));
     }
     assert_in_range(strlen(at_gateway(s)), 3 * (GRANT_RULES_MAX_BYTES - 22), LEASE_RULES_MAX_BYTES);
+    assert_string_equal(enforcement_alert(s->w->fsm), "");
     /* Ana has 120 more devices, whose leases would not fit into the gateway's configuration. */
     run_sql(s,
             "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 120)"
@@ -303,7 +305,18 @@ static void test_rules_that_do_not_fit_are_refused_or_left_out(void **state)
             " user_id, device_id, format('%064d', i), status, issued_at, expires_at, terms FROM n,"
             " service_channel_leases");
     grant_through(s, "web", "office", TO(WEB));
+    assert_string_equal(enforcement_alert(s->w->fsm), "warn node_size_limit gateway");
+    assert_string_equal(enforcement_alert_after_restart(s->w->fsm), "warn node_size_limit gateway");
     assert_string_equal(at_gateway(s), SSH);
+
+    run_sql(s, "UPDATE organization_resources SET credential_ref = hex(zeroblob(5000))");
+    assert_string_equal(enforcement_alert_after_restart(s->w->fsm), "bad node_size_limit gateway");
+    run_sql(s, "UPDATE organization_resources SET credential_ref = NULL");
+
+    for (char team[] = "a"; team[0] < 'f'; team[0]++) {
+        fsm_request_must(s->w, "team.delete", team, "{}");
+    }
+    assert_string_equal(enforcement_alert(s->w->fsm), "");
     buf_fini(&terms);
 }
 

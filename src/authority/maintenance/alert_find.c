@@ -485,6 +485,7 @@ void alert_find(struct authority *a, struct findings *ret)
     }
     find_certificates(a, ret);
     find_mirror(a, ret);
+    alert_find_enforcement(a->fsm, ret);
     alert_find_observed(a, ret);
     alert_find_peers(a, ret);
     alert_find_feeds(a->fsm, authority_now_ms(a), ret);

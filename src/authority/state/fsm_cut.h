@@ -47,6 +47,7 @@ struct cut {
     char membership[16];
     uint8_t fingerprint[PKI_HASH_BYTES]; /* of the node's key */
     uint64_t config_index;               /* nodes.config_index */
+    bool rules_omitted;                  /* the leases do not fit with all their grants */
 };
 
 void cut_init(struct cut *c);

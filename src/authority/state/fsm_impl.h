@@ -17,6 +17,7 @@
 #ifndef RAP_AUTHORITY_FSM_IMPL_H
 #define RAP_AUTHORITY_FSM_IMPL_H
 
+#include "authority/state/config_sizes.h"
 #include "authority/state/fsm.h"
 #include "base/text.h"
 #include "pki/pki.h"
@@ -71,6 +72,7 @@ struct fsm {
     /* fsm_witness.c; empty while no authority set is known. */
     struct witness_set set; /* the newest */
     struct merkle *tree;
+    struct config_sizes sizes;
     struct history history;
     struct buf audit_new; /* hashes of audit rows of the entry being applied */
     struct fsm_witness witnesses[FSM_WITNESS_RING];

@@ -21,6 +21,7 @@ void fsm_witness_reset(struct fsm *f)
 {
     merkle_unref(f->tree);
     f->tree = NULL;
+    config_sizes_clear(&f->sizes);
     history_fini(&f->history);
     history_init(&f->history);
     buf_fini(&f->audit_new);
@@ -33,9 +34,10 @@ void fsm_witness_reset(struct fsm *f)
 /* --- items --- */
 
 /* rc: what cutting it came to. A part that is too large to be told has a hash like any other, that of no
- * configuration: there is a tree of all rows, whatever they hold, and only whom it is about is told nothing new. */
-static void part_hash(int rc, const struct config_body *body, enum witness_part part,
-                      uint8_t ret[PKI_HASH_BYTES])
+ * configuration: there is a tree of all rows, whatever they hold, and only whom it is about is told nothing new.
+ * Returns the encoded size, which is at least CONFIG_MAX_BYTES for such a part. */
+static size_t part_hash(int rc, const struct config_body *body, enum witness_part part,
+                        uint8_t ret[PKI_HASH_BYTES])
 {
     struct buf bytes;
     buf_init(&bytes, 4 * CONFIG_MAX_BYTES);
@@ -46,7 +48,9 @@ static void part_hash(int rc, const struct config_body *body, enum witness_part 
     if (rc != 0 || witness_part_hash(buf_blob(&bytes), part, ret) != 0) {
         pki_sha256(blob_str("nothing that can be told"), ret);
     }
+    const size_t size = rc == -ERR_TOO_LARGE ? CONFIG_MAX_BYTES : bytes.len;
     buf_fini(&bytes);
+    return size;
 }
 
 static struct merkle *put_cluster(struct fsm *f, struct merkle *t)
@@ -57,7 +61,7 @@ static struct merkle *put_cluster(struct fsm *f, struct merkle *t)
     cut_init(&c);
     int rc = fsm_telling.cut_cluster(f->db, f->vars.level, &c);
     CHECK(rc != -ERR_IO);
-    part_hash(rc, &c.body, WITNESS_CLUSTER_PART, value);
+    f->sizes.shared_bytes = part_hash(rc, &c.body, WITNESS_CLUSTER_PART, value);
     witness_cluster_key(key);
     cut_fini(&c);
     return merkle_put(t, key, value);
@@ -76,10 +80,11 @@ static struct merkle *put_node(struct fsm *f, struct merkle *t, const struct uui
     int rc = fsm_telling.cut_node(f->db, f->vars.level, id, &c);
     CHECK(rc != -ERR_IO);
     *ret_index = c.config_index;
+    struct config_size size = {.node_id = *id, .rules_omitted = c.rules_omitted};
     if (rc == -ERR_NOT_FOUND || strcmp(c.membership, "revoked") == 0) {
         t = merkle_drop(t, key);
     } else {
-        part_hash(rc, &c.body, WITNESS_NODE_PART, config);
+        size.bytes = part_hash(rc, &c.body, WITNESS_NODE_PART, config);
         witness_node_value(&(struct node_leaf){.node_id = *id,
                                                .fingerprint = blob_of(c.fingerprint, 32),
                                                .membership_status = blob_str(c.membership),
@@ -87,6 +92,7 @@ static struct merkle *put_node(struct fsm *f, struct merkle *t, const struct uui
                            value);
         t = merkle_put(t, key, value);
     }
+    config_sizes_note(&f->sizes, &size);
     cut_fini(&c);
     return t;
 }
@@ -265,6 +271,8 @@ void fsm_witness_move(struct fsm *from, struct fsm *to)
     struct merkle *tree = to->tree;
     struct history history = to->history;
     struct buf audit_new = to->audit_new;
+    const struct config_sizes sizes = to->sizes;
+    to->sizes = from->sizes;
     to->set = from->set;
     to->tree = from->tree;
     to->history = from->history;
@@ -272,6 +280,7 @@ void fsm_witness_move(struct fsm *from, struct fsm *to)
     memcpy(to->witnesses, from->witnesses, sizeof to->witnesses);
     to->witness_count = from->witness_count;
     to->witness_next = from->witness_next;
+    from->sizes = sizes;
     from->tree = tree;
     from->history = history;
     from->audit_new = audit_new;
@@ -475,6 +484,11 @@ size_t fsm_voters(struct db *db, struct witness_member ret[AUTHORITIES_MAX])
 const struct witness_set *fsm_authority_set(const struct fsm *f)
 {
     return &f->set;
+}
+
+const struct config_sizes *fsm_config_sizes(const struct fsm *f)
+{
+    return &f->sizes;
 }
 
 struct merkle *fsm_tree(const struct fsm *f)

@@ -251,6 +251,7 @@ int cut_node_access(struct db *state, unsigned level, const char *id, struct cut
     for (size_t i = 0; level >= LEVEL_ACCESS && i < ARRAY_SIZE(scopes); i++) {
         struct leases_pass pass = {.scope = scopes[i]};
         buf_clear(leases);
+        c->rules_omitted = pass.scope != LEASE_RULES_ALL;
         int rc = cut_leases(state, level, id, c, &pass);
         if (rc != 0 || pass.rules_bytes <= RULES_RESERVE_BYTES ||
             (leases->err == 0 && leases->len <= LEASES_BYTES_MAX)) {
