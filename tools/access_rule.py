@@ -43,12 +43,13 @@ TERM_COPIERS = ("src/authority/state/tenant_view.c",) + in_nouns(
     "access/explain/explain.c", "access/grants/candidates", "access/grants/grant.c", "access/grants/grant_rules.c",
     "access/grants/grant_schedule.c", "access/grants/grant_set.c", "access/grants/schema_view.c", "access/lease_room.c",
     "access/requests/access_request_review.c", "access/requests/request_coverage.c", "access/workspace.c",
-    "identity/panel.c", "policy/access.c", "policy/export.c")
+    "access/grants/grant_roles.c", "identity/panel.c", "policy/access.c", "policy/export.c")
 EXEMPT_SQL = {NOUNS + path: text for path, text in {  # file -> texts in the statements that are not checked
     "access/grants/candidates.c": "g.approval AND r.id",  # finds the grants that require approval
     "access/grants/coverage.h": "",  # lists that give no access
     "access/grants/grant.c": "expires_at <= ?|AS ssh_only",  # deletes expired grants; labels options of an earlier level
     "access/grants/grant.h": "g.max_session_ms",  # formats the session limit
+    "access/grants/grant_roles.h": "g.role_terms",  # labels a grant of an earlier level
     "access/grants/grant_set.c": "AS lacks_login_none",  # limits the edits of an organization administrator
     "access/grants/grant_unique.c": "",  # refuses a duplicate
     "access/resource_credential.c": "g.role_terms",  # refuses or reports an option that needs a credential
@@ -56,7 +57,7 @@ EXEMPT_SQL = {NOUNS + path: text for path, text in {  # file -> texts in the sta
 }.items()}
 
 STRING = re.compile(r'"(?:\\.|[^"\\\n])*"(?:[\s\\]*"(?:\\.|[^"\\\n])*")*')  # with the literals that continue it
-GRANT_TERMS = "approval|hours|ssh_logins|max_session_ms|clipboard|access_rules"
+GRANT_TERMS = "approval|hours|ssh_logins|db_roles|kube_groups|max_session_ms|clipboard|access_rules"
 SHARED_TERMS = "expires_at|record|wireguard"  # Other tables have these columns too.
 
 

@@ -26,15 +26,10 @@ static void draw_schedule(struct prng *rng, struct access_grant *g)
 
 static void change_one_term(struct prng *rng, int64_t now_ms, struct access_grant *g)
 {
-    static const char *const logins[] = {"",
-                                         "none",
-                                         "dev",
-                                         "root",
-                                         "dev,root",
-                                         "devs,de",
-                                         "root,ana,dev",
-                                         MODEL_GROUP,
-                                         ("dev," MODEL_GROUP)};
+    static const char *const logins[] = {
+        "",        "none",          "dev",          "root",      "dev,root",
+        "devs,de", "postgres,root", "root,ana,dev", MODEL_GROUP, ("dev," MODEL_GROUP)};
+    static const char *const roles[] = {"", "none", "root", "ana,dev"};
     static const char *const rules[] = {"", "10.20.3.0/24:22", "10.20.4.7 [fd00:1::7]:22"};
     static const int64_t sessions[] = {ACCESS_NEVER, MODEL_HOUR_MS, 2 * MODEL_HOUR_MS,
                                        12 * MODEL_HOUR_MS, MODEL_WEEK_MS};
@@ -84,7 +79,9 @@ static void change_one_term(struct prng *rng, int64_t now_ms, struct access_gran
             g->approval = !g->approval;
             break;
         case ROLE_TERMS:
-            g->role_terms = (unsigned)prng_below(rng, ROLE_TERMS_ALL + 1);
+            g->role_terms = (unsigned)prng_below(rng, ROLE_TERM_SEPARATE << 1);
+            g->db_roles = ONE_OF(rng, roles);
+            g->kube_groups = ONE_OF(rng, roles);
             break;
         case WIREGUARD:
             g->excludes_wireguard = !g->excludes_wireguard;
@@ -103,8 +100,11 @@ static void draw_grants(struct prng *rng, struct drawn_case *c)
         struct access_grant *g = &c->grants[i];
         *g = (struct access_grant){.hours = "",
                                    .ssh_logins = "",
+                                   .db_roles = "",
+                                   .kube_groups = "",
                                    .access_rules = "",
-                                   .role_terms = ROLE_TERMS_ALL,
+                                   .role_terms = ROLE_TERMS_ALL |
+                                                 (i % 2 == 0 ? ROLE_TERM_NO_SUPERUSER : 0),
                                    .expires_at_ms = ACCESS_NEVER,
                                    .max_session_ms = ACCESS_NEVER};
         if (i > 0 && prng_below(rng, 2) == 0) {
@@ -287,11 +287,12 @@ void access_case_describe(const struct access_case *c, const struct access_quest
         buf_addf(out,
                  "grant %s: login \"%s\", hours \"%s\", to \"%.40s\", expires in %lld, max session "
                  "%lld, record %d, "
-                 "clipboard %u, role terms %u%s%s%s%s\n",
+                 "clipboard %u, role terms %u, roles \"%s\", groups \"%s\"%s%s%s%s\n",
                  g->id, g->ssh_logins, g->hours, g->access_rules, offset_ms(q, g->expires_at_ms),
                  (long long)g->max_session_ms, (int)g->record, g->clipboard_shut, g->role_terms,
-                 g->of_team ? ", of a team" : "", g->temporary ? ", temporary" : "",
-                 g->approval ? ", approval" : "", g->excludes_wireguard ? ", no WireGuard" : "");
+                 g->db_roles, g->kube_groups, g->of_team ? ", of a team" : "",
+                 g->temporary ? ", temporary" : "", g->approval ? ", approval" : "",
+                 g->excludes_wireguard ? ", no WireGuard" : "");
     }
     access_decide(c, q, &decision);
     model_decide(c, q, &model);

@@ -97,6 +97,23 @@ static bool is_held_grant(const struct access_question *q, const struct grant_pa
     return q->held_grant_id != NULL && strcmp(p->grant->id, q->held_grant_id) == 0;
 }
 
+static void list_roles(enum resource_kind kind, const struct access_grant *g, struct grant_part *p)
+{
+    char names[sizeof p->accounts], *rest = names;
+    const char *option = kind == RESOURCE_KUBERNETES ? g->kube_groups : g->db_roles;
+    const bool from_login = (g->role_terms & ROLE_TERM_SEPARATE) == 0;
+    const bool restricted = from_login && (g->role_terms & ROLE_TERM_NO_SUPERUSER) != 0;
+    size_t len = 0;
+    (void)snprintf(names, sizeof names, "%s", from_login ? g->ssh_logins : option);
+    for (const char *name; (name = strsep(&rest, ",")) != NULL;) {
+        const bool superuser = strcmp(name, "root") == 0 || strcmp(name, "postgres") == 0;
+        if (strcmp(name, "none") != 0 && !(restricted && superuser)) {
+            len += (size_t)snprintf(p->accounts + len, sizeof p->accounts - len, "%s%s",
+                                    len == 0 ? "" : ",", name);
+        }
+    }
+}
+
 static void judge_grant(const struct access_case *c, const struct access_question *q,
                         const struct access_grant *g, struct grant_part *p)
 {
@@ -121,10 +138,16 @@ static void judge_grant(const struct access_case *c, const struct access_questio
         if (group != NULL) {
             group[group == p->accounts ? 0 : -1] = '\0';
         }
-    } else if (roles && (g->role_terms & ROLE_TERM_LOGIN) != 0 &&
-               strcmp(g->ssh_logins, "none") != 0) {
-        (void)snprintf(p->accounts, sizeof p->accounts, "%s", g->ssh_logins);
+    } else if (roles && (g->role_terms & ROLE_TERM_LOGIN) != 0) {
+        list_roles(c->resource.kind, g, p);
     }
+    const bool names_logins = g->ssh_logins[0] != '\0' && strcmp(g->ssh_logins, "none") != 0;
+    const bool has_default_role = (g->role_terms & ROLE_TERM_SEPARATE) != 0
+                                      ? strcmp(g->db_roles, "none") != 0
+                                      : (g->role_terms & ROLE_TERM_NO_SUPERUSER) == 0 ||
+                                            !names_logins || g->record != RECORD_MUST;
+    const bool no_role = c->resource.kind == RESOURCE_DATABASE && p->accounts[0] == '\0' &&
+                         !has_default_role;
     const bool excluded = (wireguard && g->excludes_wireguard) ||
                           (roles && p->accounts[0] != '\0' && q->device.organization[0] != '\0');
     const bool recordable = desktop || (ssh && !wireguard) ||
@@ -139,6 +162,7 @@ static void judge_grant(const struct access_case *c, const struct access_questio
     p->ends_ms = find_end(p, q, q->now_ms);
     const bool needs_browser = desktop && (must || p->clipboard_shut != 0);
     p->state = q->now_ms >= g->expires_at_ms                       ? GRANT_EXPIRED
+               : no_role                                           ? GRANT_NO_ROLE
                : excluded                                          ? GRANT_EXCLUDES_DEVICE
                : must && !recordable                               ? GRANT_CANNOT_RECORD
                : needs_browser && q->device.kind != DEVICE_BROWSER ? GRANT_REQUIRES_BROWSER

@@ -19,7 +19,7 @@ static const char *const verdict_words[] = {"deny", "request", "allow"};
 static const char *const state_words[] = {
     "chosen",  "adds",          "redundant",        "requestable",   "shadowed",
     "no_room", "outside_hours", "requires_browser", "cannot_record", "excludes_device",
-    "expired"};
+    "no_role", "expired"};
 static const char *const probed_accounts[] = {"", "dev", "root", "ana"};
 
 /* --- lines --- */
@@ -233,7 +233,8 @@ static void expect_own_resource(struct comparison *x)
 {
     const struct access_decision *d = ask_model(x, "");
     const char *id = x->c.facts.resource.id;
-    if (d->reason != ACCESS_BY_GRANT || d->decisive->state == GRANT_EXPIRED) {
+    if (d->reason != ACCESS_BY_GRANT || d->decisive->state == GRANT_EXPIRED ||
+        d->decisive->state == GRANT_NO_ROLE) {
         return;
     }
     buf_addf(&x->expected, "\n%s %s %s\n", id, verdict_words[d->verdict],

@@ -83,6 +83,8 @@ enum grant_term {
     TERM_SESSION,
     TERM_APPROVAL,
     TERM_WIREGUARD,
+    TERM_DB_ROLE,
+    TERM_KUBE_GROUP,
     TERM_COUNT
 };
 
@@ -91,6 +93,7 @@ static void put_term(const struct draw *d, enum grant_term term, bool in_policy)
 {
     static const char *const logins[] = {"dev", "root", "dev,root",
                                          "ops", "none", ("dev," MODEL_GROUP)};
+    static const char *const roles[] = {"dev", "root", "dev,root", "none"};
     static const char *const clipboards[] = {"in", "out", "none"};
     static const char *const sessions[] = {"1h", "2h", "12h"};
     const int64_t now_ms = d->step->at_ms;
@@ -128,6 +131,14 @@ static void put_term(const struct draw *d, enum grant_term term, bool in_policy)
         case TERM_WIREGUARD:
             put_json(d, ", \"wireguard\": \"deny\"");
             break;
+        case TERM_DB_ROLE:
+            put_json(d, in_policy ? ", \"db-role\": [%s]" : ", \"db_role\": \"%s\"",
+                     ONE_OF(d->rng, roles));
+            break;
+        case TERM_KUBE_GROUP:
+            put_json(d, in_policy ? ", \"kube-group\": [%s]" : ", \"kube_group\": \"%s\"",
+                     ONE_OF(d->rng, roles));
+            break;
         case TERM_COUNT:
             break;
     }
@@ -139,11 +150,15 @@ static bool can_have_roles(const struct world_resource *r)
 }
 
 /* r is NULL for a wildcard or a label. */
-static bool term_suits(enum grant_term term, const struct world_resource *r)
+static bool term_suits(const struct draw *d, enum grant_term term, const struct world_resource *r)
 {
     const bool ssh = r == NULL || r->terms.kind == RESOURCE_SSH;
     const bool desktop = r == NULL || r->terms.kind == RESOURCE_DESKTOP;
     const bool roles = r != NULL && can_have_roles(r);
+    if (term == TERM_DB_ROLE || term == TERM_KUBE_GROUP) {
+        return fsm_level(d->world->w->fsm) >= LEVEL_ROLE_OPTIONS &&
+               (r == NULL || strcmp(r->name, term == TERM_DB_ROLE ? "db" : "kube") == 0);
+    }
     return term == TERM_LOGIN       ? ssh || roles
            : term == TERM_RULES     ? r != NULL && strcmp(r->name, "office") == 0
            : term == TERM_CLIPBOARD ? desktop
@@ -193,7 +208,7 @@ static void put_grant(const struct draw *d, bool in_policy)
     const struct world_resource *r = put_target(
         d, l == NULL ? draw_resource(d) : &d->facts->resources[l->resource], in_policy);
     for (enum grant_term term = 0; term < TERM_COUNT; term++) {
-        if (term_suits(term, r) && (for_users || term != TERM_RECORD) &&
+        if (term_suits(d, term, r) && (for_users || term != TERM_RECORD) &&
             one_in(d, term <= TERM_RULES       ? 2
                       : term == TERM_WIREGUARD ? 6
                                                : 3)) {
@@ -227,9 +242,9 @@ static void draw_grant_delete(const struct draw *d)
 
 static void draw_grant_set(const struct draw *d)
 {
-    static const char *const options[TERM_COUNT] = {"login",       "to",       "clipboard",
-                                                    "record",      "hours",    "for",
-                                                    "max-session", "approval", "wireguard"};
+    static const char *const options[TERM_COUNT] = {
+        "login",       "to",       "clipboard", "record",  "hours",     "for",
+        "max-session", "approval", "wireguard", "db-role", "kube-group"};
     const struct world_grant *g = draw_grant(d);
     const struct world_resource *r = NULL;
     enum grant_term term;
@@ -239,7 +254,7 @@ static void draw_grant_set(const struct draw *d)
     }
     do {
         term = (enum grant_term)prng_below(d->rng, TERM_COUNT);
-    } while (!term_suits(term, r));
+    } while (!term_suits(d, term, r));
     begin_step(d, "grant.set", g->name[0] != '\0' ? g->name : g->terms.id);
     put_json(d, "{\"name\": \"%s\"", g->name);
     if (one_in(d, 8)) {

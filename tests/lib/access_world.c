@@ -311,9 +311,11 @@ static void load_grants(struct db *db, struct world_facts *f)
     static const char *const clipboard_words[] = {"", "in", "out", "none", NULL};
     /* From level 31, the table's columns hide the NULLs. */
     struct db_stmt *st = db_prepare(
-        db, "SELECT *, NULL AS zone_rule, NULL AS role_terms, coalesce(expires_at, ?1) AS expiry, "
-            "coalesce(nullif(max_session_ms, 0), ?1) AS session"
-            " FROM access_grants ORDER BY id");
+        db,
+        "SELECT *, NULL AS zone_rule, NULL AS role_terms, NULL AS db_roles, NULL AS kube_groups, "
+        "coalesce(expires_at, ?1) AS expiry, "
+        "coalesce(nullif(max_session_ms, 0), ?1) AS session"
+        " FROM access_grants ORDER BY id");
     db_bind_int(st, ACCESS_NEVER);
     while (db_step(st) == 1) {
         CHECK(f->grant_count < MODEL_GRANTS_MAX);
@@ -330,6 +332,8 @@ static void load_grants(struct db *db, struct world_facts *f)
                       .hours = keep_text(f, st, "hours"),
                       .zone_rule = blob_str(keep_text(f, st, "zone_rule")),
                       .ssh_logins = keep_text(f, st, "ssh_logins"),
+                      .db_roles = keep_text(f, st, "db_roles"),
+                      .kube_groups = keep_text(f, st, "kube_groups"),
                       .access_rules = keep_text(f, st, "access_rules"),
                       .expires_at_ms = db_col_int(st, "expiry"),
                       .max_session_ms = db_col_int(st, "session"),

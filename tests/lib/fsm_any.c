@@ -104,6 +104,8 @@ static const char *const words[][9] = {
     {"credential_ref", ""},
     {"subject_kind", "user", "node", "group", "team", "network"},
     {"ssh_logins", "", "dev", "dev,root"},
+    {"db_roles", "", "", "", "app"},
+    {"kube_groups", "", "", "", "none"},
     {"clipboard", "", "in", "none"},
     {"wireguard", "", "", "", "deny"},
     {"record", "", "", "try", "must"},

@@ -90,6 +90,8 @@ static size_t fill_lease(size_t count, const char *hours, const char *zone_rule,
     for (size_t i = 0; i < count; i++) {
         (void)snprintf(names[i], sizeof names[i], "u%02zu", i % 100);
         c.grants[i] = (struct access_grant){.id = names[i],
+                                            .db_roles = "",
+                                            .kube_groups = "",
                                             .ssh_logins = names[i],
                                             .hours = hours,
                                             .zone_rule = blob_str(zone_rule),
@@ -144,6 +146,8 @@ static void test_three_shifts_keep_a_lease_for_its_whole_lifetime(void **state)
         const char *shift = model_schedules[i].text;
         c.grants[i] = (struct access_grant){.id = shift,
                                             .hours = shift,
+                                            .db_roles = "",
+                                            .kube_groups = "",
                                             .ssh_logins = "",
                                             .access_rules = "",
                                             .expires_at_ms = ACCESS_NEVER,

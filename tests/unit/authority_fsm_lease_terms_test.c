@@ -345,6 +345,8 @@ static void test_each_input_of_the_evaluator_causes_a_review(void **state)
         {OF_NODE, JOIN_POOL, "request"},
         {EXPIRED_GRANTS, "UPDATE access_grants SET created_at = 1", "lease request"},
         {EXPIRED_GRANTS, "UPDATE access_grants SET role_terms = 0", ""},
+        {EXPIRED_GRANTS, "UPDATE access_grants SET db_roles = 'app'", ""},
+        {EXPIRED_GRANTS, "UPDATE access_grants SET kube_groups = 'view'", ""},
         {EXPIRED_GRANTS, "UPDATE access_grants SET zone_rule = 'UTC UTC0'", ""},
         {OF_NODE JOIN_POOL,
          "UPDATE organization_resources SET node_id = NULL, egress_pool_id = 'p'", "request"},

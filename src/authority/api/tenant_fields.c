@@ -49,13 +49,15 @@ static const struct {
      " id cluster_id organization_id subject_kind subject_id subject_name resource_id"
      " resource_name protocol expires_at hours approval ssh_logins record clipboard wireguard"
      " access_rules max_session_ms max_session pattern labels parent_grant_id created_at "
-     "ssh_only "},
+     "ssh_only db_roles kube_groups superuser_role "},
     {"who",
      " login user_id status subject_kind team_name resource_id resource_name grant_id applies state"
+     " db_roles kube_groups"
      " ssh_logins expires_at hours approval record access_rules wireguard max_session_ms "},
     {"user_access", " resource_name resource_id organization_id protocol source selected_by"
                     " ssh_logins record approval expires_at hours max_session max_session_ms"
-                    " access_rules wireguard grant_id user_id position applies state "},
+                    " access_rules wireguard grant_id user_id position applies state"
+                    " db_roles kube_groups "},
     {"access", " id login resource_name account duration duration_ms reason status reviewers"
                " created_at expires_at approved_by approved_at ended_by ended_at end_reason"
                " organization_id resource_id grant_id lease_id relation protocol "},

@@ -5,7 +5,9 @@
 ANSWER(grant, COL("NAME", "name", TEXT) COL("SUBJECT", "subject_name", TEXT) COL("KIND", "subject_kind", TEXT)
        COL("RESOURCE", "resource_name", TEXT, "The name of the resource, or the wildcard and labels that select resources")
        COL("LOGINS", "ssh_logins", TEXT,
-           "The Unix accounts for keyless SSH, the Kubernetes groups or the database roles; null selects the default")
+           "The Unix accounts for keyless SSH; null selects the default. Without db_roles and kube_groups, also the roles and groups")
+       COL("DB ROLES", "db_roles", TEXT, "The database roles, or none; null if the option is not set")
+       COL("KUBE GROUPS", "kube_groups", TEXT, "The Kubernetes groups, or none; null if the option is not set")
        COL("RECORD", "record", TEXT, "try or must if sessions are recorded, otherwise null")
        COL("APPROVAL", "approval", FLAG) COL("EXPIRES", "expires_at", TIME) COL("SCHEDULE", "hours", TEXT)
        COL("MAX SESSION", "max_session", TEXT, "max_session_ms as a duration, such as 2h; null without a limit")
@@ -24,6 +26,8 @@ ANSWER(grant, COL("NAME", "name", TEXT) COL("SUBJECT", "subject_name", TEXT) COL
        WIDE("SSH ONLY", "ssh_only", TEXT,
             "The options that date from release 0.2.0 or earlier, and do not apply to databases and Kubernetes until they "
             "are set again: login, record or login,record; otherwise null")
+       WIDE("SUPERUSER ROLE", "superuser_role", FLAG,
+            "Whether root or postgres in the ssh_logins of a wildcard or label grant is also a role and a group, as in release 0.3.0")
        WIDE("POLICY", "policy_name", TEXT, "The policy that owns the grant (see `rap help apply`); null if there is none"))
 
 QUERY(grant, list, grants, ORGANIZATION_ADMIN, "/v1/grants", "List grants",
@@ -44,7 +48,9 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
         OPTION("labels", "K=V", "Grant access to the resources that have all of these labels", .type = METHOD_STRS,
                .option = "label"),
         OPTION("name", "NAME", "Name of the grant, which also allows several grants for one subject, resource and account"),
-        OPTION("login", "L", "Unix accounts for keyless SSH, Kubernetes groups or database roles, such as dev,root, or none"),
+        OPTION("login", "L", "Unix accounts for keyless SSH, such as dev,root, or none"),
+        OPTION("db_role", "ROLES", "Database roles, such as readonly,app, or none to allow no database login"),
+        OPTION("kube_group", "GROUPS", "Kubernetes groups, such as viewers,team:dev, or none"),
         OPTION("to", "RULE",
                "Allow only these addresses and ports of a subnet, such as 10.20.3.0/24:22,443 (default: all)",
                .type = METHOD_STRS),
@@ -62,10 +68,11 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
                "Session recording; with must, a session that cannot be recorded is refused (default: off)")},
     .details = "Specify exactly one of --user, --team, --node, --group and --network. Specify --resource, --label or both: "
         "`--resource 'ORG/*'` selects by label in an organization.\n\n"
-        "The option --login applies to hosts on which `rap ssh-server on` has enabled keyless SSH, and to Kubernetes and "
-        "database resources that have a credential. Without it, a user gets the Unix account with the user's own name, no "
-        "Kubernetes group, and the first database role of the secret. The value none gives no Unix account, and otherwise "
-        "means the same.\n\n"
+        "The option --login applies to hosts on which `rap ssh-server on` has enabled keyless SSH. The options --db-role and "
+        "--kube-group apply to resources that have a credential. By default, a user gets the Unix account with the user's "
+        "own name, the first database role of the secret, and no Kubernetes group.\n\n"
+        "In a grant that has neither --db-role nor --kube-group, --login also names roles and groups. With a wildcard or "
+        "labels, root and postgres name only Unix accounts.\n\n"
         "A schedule ends with a time zone, which follows daylight saving time, or with a fixed offset such as +01:00. "
         "Without either, its times are UTC.\n\n"
         "An access rule has the form [tcp:|udp:|icmp:]ADDRESS[:PORTS]. ADDRESS is an IP address or a CIDR. PORTS is "
@@ -86,7 +93,9 @@ CHANGE(grant, set, GRANT_SET, ORGANIZATION_ADMIN, "PATCH", "/v1/grants/{id}", 20
         OPTION("resource", "R", "Resource name or wildcard that the grant covers from now on"),
         OPTION("labels", "K=V", "Cover the resources that have all of these labels; replaces the grant's labels",
                .type = METHOD_STRS, .option = "label"),
-        OPTION("login", "L", "Unix accounts for keyless SSH, Kubernetes groups or database roles, such as dev,root, or none"),
+        OPTION("login", "L", "Unix accounts for keyless SSH, such as dev,root, or none"),
+        OPTION("db_role", "ROLES", "Database roles, such as readonly,app, or none to allow no database login"),
+        OPTION("kube_group", "GROUPS", "Kubernetes groups, such as viewers,team:dev, or none"),
         OPTION("to", "RULE", "Allow only these addresses and ports of a subnet; replaces the grant's rules",
                .type = METHOD_STRS),
         TIME("for", "T", "Remaining lifetime of the grant, counted from now", .key = "for_ms"),
@@ -115,7 +124,8 @@ CHANGE(grant, delete, GRANT_DELETE, ORGANIZATION_ADMIN, "DELETE", "/v1/grants/{i
     "Delete a grant and close the sessions that depend on it", .fields = {ID("GRANT")},
     .details = "GRANT is the grant's name, its ID, SUBJECT/RESOURCE or SUBJECT/ACCOUNT@RESOURCE. If it matches several "
         "grants, the command lists them, deletes none and exits with 5.",
-    .done = "Deleted grant [{answer.name}|{answer.subject_name}/{answer.resource_name}|{id}][ (logins: {answer.ssh_logins})]. "
+    .done = "Deleted grant [{answer.name}|{answer.subject_name}/{answer.resource_name}|{id}][ (logins: {answer.ssh_logins})]"
+        "[ (database roles: {answer.db_roles})][ (Kubernetes groups: {answer.kube_groups})]. "
         "Sessions that depend on the grant close " REVOCATION_TIME ".")
 
 ANSWER(who, COL("USER", "login", TEXT) COL("TEAM", "team_name", TEXT) COL("RESOURCE", "resource_name", TEXT)
@@ -124,6 +134,7 @@ ANSWER(who, COL("USER", "login", TEXT) COL("TEAM", "team_name", TEXT) COL("RESOU
        COL("LOGINS", "ssh_logins", TEXT) COL("EXPIRES", "expires_at", TIME) COL("SCHEDULE", "hours", TEXT)
        COL("RECORD", "record", TEXT) COL("APPROVAL", "approval", FLAG) COL("TO", "access_rules", TEXT)
        COL("WIREGUARD", "wireguard", TEXT, "deny if WireGuard devices cannot use the grant, otherwise null") COL("GRANT", "grant_id", ID)
+       KEYS(TEXT, "db_roles kube_groups", "The names in ssh_logins, if the resource is of this kind")
        KEYS(TEXT, "user_id resource_id subject_kind status") KEYS(NUMBER, "max_session_ms"))
 
 QUERY(grant, who, who, ORGANIZATION_ADMIN, "/v1/resources/{id}/who",
@@ -143,6 +154,7 @@ ANSWER(user_access, COL("RESOURCE", "resource_name", TEXT) COL("ORGANIZATION", "
        COL("SCHEDULE", "hours", TEXT) COL("MAX SESSION", "max_session", TEXT) COL("TO", "access_rules", TEXT)
        COL("WIREGUARD", "wireguard", TEXT, "deny if WireGuard devices cannot use the grant, otherwise null")
        COL("GRANT", "grant_name|grant_id", ID) KEYS(TEXT, "user_id resource_id grant_id")
+       KEYS(TEXT, "db_roles kube_groups", "The names in ssh_logins, if the resource is of this kind")
        KEYS(TEXT, "position", "The cursor that continues after this row") KEYS(NUMBER, "max_session_ms"))
 
 QUERY(user, access, user_access, ORGANIZATION_ADMIN, "/v1/users/{id}/access",
@@ -180,6 +192,8 @@ EVENTS("grant_changed", "grant_created", "grant_deleted")
     X(T, 18, LIST, labels, LABEL_ITEMS_MAX, MSG_SINCE(LEVEL_30)) /* of str: KEY=VALUE; only with a pattern */ \
     X(T, 24, ID, reviewers_team_id, 0, MSG_SINCE(LEVEL_30)) /* implies approval; from LEVEL_31 the cluster's ID means no team */ \
     X(T, 25, STR, zone_rule, ZONE_RULE_MAX_BYTES, MSG_SINCE(LEVEL_31)) /* of the zone in `hours`: base/time_zone.h */ \
+    X(T, 26, STR, db_roles, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_ROLE_OPTIONS))    \
+    X(T, 27, STR, kube_groups, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_ROLE_OPTIONS)) \
     X(T, 90, STR, wireguard, 8, MSG_SINCE(LEVEL_30)) /* deny; "": WireGuard devices can use the grant */
 MSG_DECLARE(grant_create, GRANT_CREATE_FIELDS)
 
@@ -201,6 +215,8 @@ MSG_DECLARE(grant_create, GRANT_CREATE_FIELDS)
     X(T, 14, LIST, unset, 16, 0) /* of str: the options that return to their defaults */ \
     X(T, 24, ID, reviewers_team_id, 0, 0)               \
     X(T, 25, STR, zone_rule, ZONE_RULE_MAX_BYTES, MSG_SINCE(LEVEL_31)) \
+    X(T, 26, STR, db_roles, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_ROLE_OPTIONS))    \
+    X(T, 27, STR, kube_groups, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_ROLE_OPTIONS)) \
     X(T, 90, STR, wireguard, 8, 0) /* also allow */
 MSG_DECLARE(grant_set, GRANT_SET_FIELDS)
 

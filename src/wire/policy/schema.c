@@ -79,6 +79,8 @@ static const struct special_key special_keys[] = {
     {POLICY_GRANT, POLICY_LABEL_SET, "label", .name = "labels", .reset = "label"},
     {POLICY_GRANT, POLICY_NAME, "reviewers", .reset = "reviewers"},
     {POLICY_GRANT, POLICY_TEXT_SET, "login", .reset = "login"},
+    {POLICY_GRANT, POLICY_TEXT_SET, "db-role", .reset = "db-role"},
+    {POLICY_GRANT, POLICY_TEXT_SET, "kube-group", .reset = "kube-group"},
     {POLICY_GRANT, POLICY_RULE_SET, "to", .reset = "to"},
     {POLICY_GRANT, POLICY_DURATION, "for", .name = ""}, /* a relative time would differ at each run */
     {POLICY_GRANT, POLICY_TEXT, "wireguard", .implied = "allow", .reset = "wireguard"},

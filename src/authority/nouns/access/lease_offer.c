@@ -73,6 +73,7 @@ static enum lease_refusal refusal_of_grant(const struct grant_part *p,
                                                     : LEASE_ROLES_ON_LIMITED_DEVICE;
         case GRANT_SHADOWED:
         case GRANT_NO_ROOM:
+        case GRANT_NO_ROLE:
         case GRANT_EXPIRED:
             break;
     }

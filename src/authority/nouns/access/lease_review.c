@@ -28,7 +28,8 @@ struct input {
 #define USERS_OF_SUBJECT "(SELECT ?2 AS id UNION ALL SELECT user_id FROM team_members WHERE team_id = ?2) u"
 #define GRANT_INPUTS                                                                            \
     " subject_id resource_id organization_id pattern selector expires_at max_session_ms hours" \
-    " zone_rule approval ssh_logins record clipboard access_rules wireguard role_terms "
+    " zone_rule approval ssh_logins record clipboard access_rules wireguard role_terms"        \
+    " db_roles kube_groups "
 
 #define REQUESTS_OF_USER "SELECT id FROM access_requests WHERE +ended_at IS NULL AND user_id = ?1"
 #define REQUESTS_OF_RESOURCE "SELECT id FROM access_requests q WHERE ended_at IS NULL AND resource_id = ?1"

@@ -2,6 +2,7 @@
 
 #include "authority/nouns/access/grants/evaluate.h"
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/requests/request_rules.h"
 #include "wire/credential.h"
 #include "wire/protocol.h"
 
@@ -48,16 +49,20 @@ static int store_has_roles(struct fsm_ctx *x, const char *resource_id, struct bl
 int resource_credential_apply(struct fsm_ctx *x, const char *resource_id, struct blob protocol,
                               struct blob credential)
 {
-    const int rc = x->v->level < LEVEL_RESOURCE_ROLES
-                       ? 0
-                       : store_has_roles(x, resource_id, protocol, credential);
-    if (rc != 1) {
+    if (x->v->level < LEVEL_RESOURCE_ROLES) {
+        return 0;
+    }
+    int rc = store_has_roles(x, resource_id, protocol, credential);
+    if (rc == 1) {
+        struct db_stmt *st = fsm_select(
+            x->db, "SELECT id FROM service_channel_leases WHERE resource_id = ? ORDER BY id",
+            resource_id);
+        rc = fsm_leases_end(x, st, "resource_changed");
+    }
+    if (rc != 0 || x->v->level < LEVEL_ROLE_OPTIONS) {
         return rc;
     }
-    struct db_stmt *st = fsm_select(
-        x->db, "SELECT id FROM service_channel_leases WHERE resource_id = ? ORDER BY id",
-        resource_id);
-    return fsm_leases_end(x, st, "resource_changed");
+    return requests_review_resource(x, resource_id);
 }
 
 /* The first release stored any credential for any protocol. Nodes have ignored those of MySQL and Kubernetes, and still must. */
@@ -78,7 +83,8 @@ int resource_credentials_upgrade(struct fsm_ctx *x)
     return more < 0 ? more : rc < 0 ? rc : 0;
 }
 
-_Static_assert(ROLE_TERM_LOGIN == 1 && ROLE_TERM_RECORD == 2, "the statement below has these bits");
+_Static_assert(ROLE_TERM_LOGIN == 1 && ROLE_TERM_RECORD == 2 && ROLE_TERM_SEPARATE == 8,
+               "the statement below has these bits");
 #define GRANT_WITH(which, condition)                                                           \
     "(SELECT coalesce(g.name, g.id) FROM access_grants g WHERE g.resource_id = r.id AND " which  \
     " AND g.parent_grant_id IS NULL AND " condition " ORDER BY g.id LIMIT 1)"
@@ -87,6 +93,7 @@ _Static_assert(ROLE_TERM_LOGIN == 1 && ROLE_TERM_RECORD == 2, "the statement bel
     "SELECT iif(organization_id = '', name, organization_id || '/' || name) AS name, protocol, record," \
     SQL_CREDENTIAL_IGNORED " AS ignored,"                                                               \
     GRANT_WITH(which, "g.record IS NOT NULL AND g.role_terms & 2") " AS recorded_grant,"                \
+    GRANT_WITH(which, "g.role_terms & 8") " AS grant_with_option,"                                      \
     GRANT_WITH(which, "g.ssh_logins <> 'none' AND g.role_terms & 1") " AS grant_with_roles"             \
     " FROM organization_resources r WHERE r.id = ?1 AND r.has_roles IS NULL"
 /* clang-format on */
@@ -110,11 +117,18 @@ static int check_dependents(struct fsm_ctx *x, struct db_stmt *row, bool of_gran
                           "grant set %s --record off` first",
                           name, grant);
     }
-    if (!db_col_is_null(row, "grant_with_roles")) {
+    const char *option = strcmp(db_col_text(row, "protocol"), "kubernetes") == 0 ? "--kube-group"
+                                                                                 : "--db-role";
+    grant = db_col_text(row, "grant_with_option");
+    if (grant[0] == '\0') {
+        option = "--login";
+        grant = db_col_text(row, "grant_with_roles");
+    }
+    if (grant[0] != '\0') {
         fsm_warn(x,
-                 "the --login of grant %s has no effect, because the users of %s log in with their "
+                 "the %s of grant %s has no effect, because the users of %s log in with their "
                  "own credentials; to enforce it, %s",
-                 db_col_text(row, "grant_with_roles"), name, remedy);
+                 option, grant, name, remedy);
     } else if (db_col_int(row, "ignored") != 0 && !of_grant) {
         fsm_warn(x,
                  "the credential of %s dates from a release that could not use it; to use it, %s",

@@ -21,7 +21,7 @@ int resource_credential_apply(struct fsm_ctx *x, const char *resource_id, struct
 /* Fills in has_roles at the raise to level 31. */
 int resource_credentials_upgrade(struct fsm_ctx *x);
 /* After a change of a resource or of a grant that names it. If the resource is a database or a Kubernetes cluster without a
- * credential, this refuses --record and warns about --login. With a grant_id, only that grant is checked. */
+ * credential, this refuses --record and warns about roles and groups. With a grant_id, only that grant is checked. */
 int resource_credential_check(struct fsm_ctx *x, const char *resource_id, const char *grant_id);
 
 #endif

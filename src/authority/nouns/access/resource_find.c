@@ -36,7 +36,8 @@ struct name_search {
 static enum match match_of(const struct access_result *r)
 {
     const bool usable = r->decision.verdict != ACCESS_DENY;
-    if (r->facts.count == 0 || r->decision.reason == ACCESS_OTHER_ORGANIZATION) {
+    if (r->facts.count == 0 || r->decision.reason == ACCESS_OTHER_ORGANIZATION ||
+        r->decision.decisive->state == GRANT_NO_ROLE) {
         return MATCH_NO_GRANT;
     }
     if (r->decision.decisive->state == GRANT_EXPIRED) {

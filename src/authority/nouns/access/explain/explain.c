@@ -154,6 +154,8 @@ static const char *describe_state(const struct grant_part *p, const struct acces
                        ? "excludes WireGuard devices"
                        : "has groups or roles, which a device that is limited to an organization "
                          "cannot use";
+        case GRANT_NO_ROLE:
+            return "gives no database role";
         case GRANT_EXPIRED:
             break;
     }

@@ -1,6 +1,7 @@
 /* The commands that would change a verdict. The evaluator checks each change of a grant before it is suggested. */
 #include "authority/nouns/access/explain/explain_impl.h"
 
+#include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_unique.h"
 
 struct command_list {
@@ -28,6 +29,16 @@ static void add(struct command_list *l, const char *fixed, const char *word)
 {
     buf_add_str(&l->text, fixed);
     explain_add_word(&l->text, word);
+}
+
+static void add_account(struct command_list *l)
+{
+    const struct explanation *e = l->e;
+    if (e->account[0] != '\0') {
+        buf_addf(&l->text, " --%s",
+                 grant_account_option(fsm_level(e->fsm), e->result.facts.resource.kind));
+        explain_add_word(&l->text, e->account);
+    }
 }
 
 /* The action and its object let the web console offer the command as a button. */
@@ -80,9 +91,7 @@ static int suggest_request(struct command_list *l, const struct access_grant *g)
         put_command(l, "approver", "approve_request", db_col_text(st, "id"));
     } else if (rc == 0) {
         add(l, "rap access request", e->resource);
-        if (e->account[0] != '\0') {
-            add(l, " --login", e->account);
-        }
+        add_account(l);
         buf_add_str(&l->text, " --reason REASON");
         put_command(l, "user", "request_access", NULL);
     }
@@ -130,7 +139,7 @@ static bool needs_grant_name(const struct explanation *e)
 {
     struct fsm_ctx x = {.f = e->fsm, .db = e->db, .v = &e->fsm->vars};
     struct grant_create b = {.subject_kind = blob_str(e->kind == SUBJECT_NODE ? "node" : "user")};
-    struct grant_terms terms = {.logins = blob_str(e->account)};
+    struct grant_terms terms = {.logins = blob_str(e->account), .role_terms = ROLE_TERMS_ALL};
     text_copy(terms.resource, sizeof terms.resource, blob_str(e->resource_id));
     return uuid_parse(e->subject_id, &b.subject_id) != 0 ||
            grant_check_unique(&x, &b, &terms, GRANT_NEW) != 0;
@@ -160,6 +169,8 @@ static void suggest_grant_create(struct command_list *l)
                                    .hours = "",
                                    .access_rules = "",
                                    .ssh_logins = e->account,
+                                   .db_roles = "",
+                                   .kube_groups = "",
                                    .role_terms = ROLE_TERMS_ALL,
                                    .expires_at_ms = ACCESS_NEVER,
                                    .max_session_ms = ACCESS_NEVER};
@@ -170,9 +181,7 @@ static void suggest_grant_create(struct command_list *l)
     add(l, e->kind == SUBJECT_NODE ? "rap grant create --node" : "rap grant create --user",
         e->subject);
     add(l, " --resource", e->resource);
-    if (e->account[0] != '\0') {
-        add(l, " --login", e->account);
-    }
+    add_account(l);
     add_grant_name(l);
     put_command(l, "administrator", "create_grant", NULL);
 }

@@ -105,6 +105,25 @@ static int put_label_mismatches(struct miss_list *l)
     return rc;
 }
 
+/* The names that an expired grant had for this resource. An event of release 0.3.0 lacks superuser_role, and yields too few. */
+static void find_expired_accounts(enum resource_kind kind, struct db_stmt *event,
+                                  char ret[SSH_LOGINS_MAX_BYTES + 1])
+{
+    const struct blob logins = blob_str(db_col_text(event, "accounts"));
+    unsigned role_terms = ROLE_TERMS_ALL;
+    if (!resource_has_roles(kind)) {
+        text_copy(ret, SSH_LOGINS_MAX_BYTES + 1, logins);
+        return;
+    }
+    if (!db_col_is_null(event, "roles") || !db_col_is_null(event, "group_names")) {
+        role_terms |= ROLE_TERM_SEPARATE;
+    } else if (db_col_int(event, "no_superuser") != 0) {
+        role_terms |= ROLE_TERM_NO_SUPERUSER;
+    }
+    const char *option = db_col_text(event, kind == RESOURCE_DATABASE ? "roles" : "group_names");
+    access_find_roles(role_terms, logins, blob_str(option), ret);
+}
+
 /* The leader deletes a grant soon after it expires, so only the audit log knows it. */
 static int put_expired(struct miss_list *l)
 {
@@ -112,22 +131,28 @@ static int put_expired(struct miss_list *l)
     struct db_stmt *st = fsm_select(
         e->db,
         "SELECT iif(a.details ->> 'subject_kind' = 'team', a.details ->> 'subject_name', NULL) AS"
-        " team, a.details ->> 'ssh_logins' AS accounts FROM organization_resources r CROSS JOIN"
+        " team, a.details ->> 'ssh_logins' AS accounts, a.details ->> 'db_roles' AS roles,"
+        " a.details ->> 'kube_groups' AS group_names, a.details ->> 'resource_name' <> r.name AND"
+        " a.details ->> 'superuser_role' IS NULL AS no_superuser"
+        " FROM organization_resources r CROSS JOIN"
         " cluster_audit_events a WHERE r.id = ?1 AND a.seq > ?2 AND a.event_type = 'grant_deleted'"
         " AND a.created_at >= r.created_at AND a.details ->> 'reason' = 'grant_expired' AND"
         " a.details ->> 'parent_grant_id' IS NULL AND coalesce(a.organization_id, '') ="
         " r.organization_id AND r.name GLOB (a.details ->> 'resource_name') AND (a.details ->>"
         " 'subject_kind', a.details ->> 'subject_name') IN (SELECT 'user', ?3 UNION ALL SELECT"
         " 'team', t.name FROM team_members m JOIN teams t ON t.id = m.team_id WHERE m.user_id = ?4)"
+        " AND NOT (?5 AND a.details ->> 'db_roles' IS 'none')"
         " ORDER BY a.seq DESC LIMIT 1",
         e->resource_id);
     db_bind_int(st, explain_first_event(e));
     db_bind_text(st, e->subject);
     db_bind_text(st, e->subject_id);
+    db_bind_int(st, e->result.facts.resource.kind == RESOURCE_DATABASE);
     const int rc = db_step(st);
     if (rc == 1) {
-        const struct miss miss = {.team = db_col_text(st, "team"),
-                                  .accounts = db_col_text(st, "accounts")};
+        char accounts[SSH_LOGINS_MAX_BYTES + 1];
+        find_expired_accounts(e->result.facts.resource.kind, st, accounts);
+        const struct miss miss = {.team = db_col_text(st, "team"), .accounts = accounts};
         put_miss(l, "grant_expired", miss,
                  xasprintf("A grant of the %s%s for this resource has expired.",
                            miss.team[0] == '\0' ? "user" : "team ", miss.team));

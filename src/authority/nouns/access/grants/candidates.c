@@ -1,6 +1,7 @@
 #include "authority/nouns/access/grants/candidates.h"
 
 #include "authority/nouns/access/grants/candidates_impl.h"
+#include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_schedule.h"
 #include "base/text.h"
 #include "wire/messages/workspace_batch.h"
@@ -37,8 +38,8 @@ int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_gran
 {
     char loaded[ZONE_RULE_MAX_BYTES + 1];
     const char *zone_rule = "";
-    const int rc = grant_load_zone_rule(db, db_col_text(row, "id"), db_col_text(row, "hours"),
-                                        loaded);
+    struct grant_roles roles = {.db_roles = ""};
+    int rc = grant_load_zone_rule(db, db_col_text(row, "id"), db_col_text(row, "hours"), loaded);
     *ret = (struct access_grant){.expires_at_ms = read_limit(row, "expires_at"),
                                  .max_session_ms = read_limit(row, "max_session_ms"),
                                  .record = read_record(row, "record"),
@@ -48,6 +49,9 @@ int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_gran
                                  .temporary = !db_col_is_null(row, "parent_grant_id"),
                                  .approval = db_col_int(row, "approval") != 0,
                                  .excludes_wireguard = !db_col_is_null(row, "wireguard")};
+    if (rc == 0 && (ret->role_terms & ROLE_TERM_SEPARATE) != 0) {
+        rc = grant_roles_load(db, db_col_text(row, "id"), &roles);
+    }
     const struct {
         const char **field, *value;
     } texts[] = {{&ret->id, db_col_text(row, "id")},
@@ -56,6 +60,8 @@ int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_gran
                  {&ret->hours, db_col_text(row, "hours")},
                  {&zone_rule, loaded},
                  {&ret->ssh_logins, db_col_text(row, "ssh_logins")},
+                 {&ret->db_roles, roles.db_roles},
+                 {&ret->kube_groups, roles.kube_groups},
                  {&ret->access_rules, db_col_text(row, "access_rules")}};
     size_t size = 0;
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {

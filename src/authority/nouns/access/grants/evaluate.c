@@ -42,18 +42,48 @@ static void find_ssh_accounts(const struct access_case *c, const struct access_d
     }
 }
 
+static bool is_superuser(struct blob name)
+{
+    return blob_equal(name, blob_str("root")) || blob_equal(name, blob_str("postgres"));
+}
+
+void access_find_roles(unsigned role_terms, struct blob logins, struct blob option,
+                       char ret[SSH_LOGINS_MAX_BYTES + 1])
+{
+    const bool separate = (role_terms & ROLE_TERM_SEPARATE) != 0;
+    struct blob names = separate ? option : logins;
+    ret[0] = '\0';
+    if ((role_terms & ROLE_TERM_LOGIN) == 0 || blob_equal(names, blob_str("none"))) {
+        return;
+    }
+    for (struct blob name; account_list_next(&names, &name);) {
+        if (separate || (role_terms & ROLE_TERM_NO_SUPERUSER) == 0 || !is_superuser(name)) {
+            (void)account_list_add(ret, SSH_LOGINS_MAX_BYTES, name);
+        }
+    }
+}
+
 static void find_accounts(const struct access_case *c, const struct access_device *device,
                           struct grant_part *p)
 {
-    if (strcmp(p->grant->ssh_logins, "none") == 0) {
-        return;
-    }
-    if (c->resource.kind == RESOURCE_SSH) {
+    const struct access_grant *g = p->grant;
+    if (resource_has_roles(c->resource.kind)) {
+        const char *option = c->resource.kind == RESOURCE_DATABASE ? g->db_roles : g->kube_groups;
+        access_find_roles(g->role_terms, blob_str(g->ssh_logins), blob_str(option), p->accounts);
+    } else if (c->resource.kind == RESOURCE_SSH && strcmp(g->ssh_logins, "none") != 0) {
         find_ssh_accounts(c, device, p);
-    } else if (resource_has_roles(c->resource.kind) &&
-               (p->grant->role_terms & ROLE_TERM_LOGIN) != 0) {
-        accounts_add(p->accounts, SSH_LOGINS_MAX_BYTES, p->grant->ssh_logins);
     }
+}
+
+/* A grant without roles gives a database's default role, unless it has --db-role none. The other exception is a wildcard grant
+ * with --login root --record must, which gave that role in no release. */
+static bool withholds_default_role(const struct access_grant *g)
+{
+    if ((g->role_terms & ROLE_TERM_SEPARATE) != 0) {
+        return strcmp(g->db_roles, "none") == 0;
+    }
+    return (g->role_terms & ROLE_TERM_NO_SUPERUSER) != 0 && g->record == RECORD_MUST &&
+           g->ssh_logins[0] != '\0' && strcmp(g->ssh_logins, "none") != 0;
 }
 
 bool access_accounts_include(enum resource_kind kind, const char *a, const char *b)
@@ -123,6 +153,10 @@ static enum grant_state state_of(const struct access_case *c, const struct acces
 {
     if (p->expires_at_ms <= q->now_ms) {
         return GRANT_EXPIRED;
+    }
+    if (c->resource.kind == RESOURCE_DATABASE && p->accounts[0] == '\0' &&
+        withholds_default_role(p->grant)) {
+        return GRANT_NO_ROLE;
     }
     if (excludes_device(&q->device, p)) {
         return GRANT_EXCLUDES_DEVICE;
@@ -375,6 +409,7 @@ static enum access_verdict verdict_of(enum grant_state state)
         case GRANT_REQUIRES_BROWSER:
         case GRANT_CANNOT_RECORD:
         case GRANT_EXCLUDES_DEVICE:
+        case GRANT_NO_ROLE:
         case GRANT_EXPIRED:
             break;
     }

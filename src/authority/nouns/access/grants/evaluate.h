@@ -45,12 +45,23 @@ struct access_resource {
 
 /* The options of a grant that apply to resources with roles. Below level 31 they had no such meaning, so a grant of that time has
  * neither bit until the option is set again. */
-enum role_term { ROLE_TERM_LOGIN = 1, ROLE_TERM_RECORD = 2, ROLE_TERMS_ALL = 3 };
+enum role_term {
+    ROLE_TERM_LOGIN = 1,
+    ROLE_TERM_RECORD = 2,
+    ROLE_TERMS_ALL = 3,
+    /* From level 32, these bits restrict ROLE_TERM_LOGIN. */
+    ROLE_TERM_NO_SUPERUSER = 4, /* root and postgres in --login are only Unix accounts */
+    ROLE_TERM_SEPARATE =
+        8, /* the grant has --db-role or --kube-group, so --login is only for SSH */
+};
+/* The roles or groups of a grant with these bits and this --login. `option` is its --db-role or its --kube-group. */
+void access_find_roles(unsigned role_terms, struct blob logins, struct blob option,
+                       char ret[SSH_LOGINS_MAX_BYTES + 1]);
 
 /* A row of access_grants. No string is NULL, and "" stands for an option that is not set. */
 struct access_grant {
     const char *id, *subject_id, *reviewers_team_id;
-    const char *hours, *ssh_logins, *access_rules;
+    const char *hours, *ssh_logins, *db_roles, *kube_groups, *access_rules;
     struct blob zone_rule;  /* of the time zone in `hours`, or empty */
     char *memory;           /* of those strings, if the grant owns them */
     int64_t expires_at_ms;  /* or ACCESS_NEVER */
@@ -122,6 +133,7 @@ enum grant_state {
     GRANT_REQUIRES_BROWSER,
     GRANT_CANNOT_RECORD,
     GRANT_EXCLUDES_DEVICE, /* a WireGuard device, or one that is limited to an organization and so gets no roles */
+    GRANT_NO_ROLE, /* it gives no role of this database, not even the default one */
     GRANT_EXPIRED,
 };
 

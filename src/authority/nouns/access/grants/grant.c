@@ -3,6 +3,7 @@
 #include "authority/state/command.h"
 #include "authority/state/fsm_person.h"
 #include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_schedule.h"
 #include "authority/nouns/access/grants/grant_terms.h"
 #include "authority/nouns/access/lease.h"
@@ -47,15 +48,21 @@
                        SQL_LABELS_LIST("g.selector") " AS labels, " FSM_GRANT_MAX_SESSION more)
 #define FSM_SQL_GRANT_30 FSM_SQL_GRANT_30_WITH("")
 /* The options that the grant has without their bits of enum role_term, where that can matter. */
-#define FSM_SQL_GRANT_31                                                                             \
+#define FSM_SQL_GRANT_31_WITH(more)                                                                  \
     FSM_SQL_GRANT_30_WITH(                                                                           \
         ", CASE WHEN coalesce(r.protocol, '') NOT IN ('ssh', 'vnc', 'rdp') THEN nullif(trim("        \
         "iif(g.ssh_logins <> 'none' AND coalesce(g.role_terms, 0) & 1 = 0, 'login', '') ||"          \
         " iif(g.record IS NOT NULL AND coalesce(g.role_terms, 0) & 2 = 0, ',record', ''), ','), '')" \
-        " END AS ssh_only")
+        " END AS ssh_only" more)
+#define FSM_SQL_GRANT_31 FSM_SQL_GRANT_31_WITH("")
+#define FSM_SQL_GRANT_32 \
+    FSM_SQL_GRANT_31_WITH(", g.db_roles, g.kube_groups, " SQL_GRANT_SUPERUSER_ROLE " AS superuser_role")
 
 static const char *sql_grant(const struct fsm_ctx *x)
 {
+    if (x->v->level >= LEVEL_ROLE_OPTIONS) {
+        return FSM_SQL_GRANT_32 " WHERE g.id = ?";
+    }
     return x->v->level >= LEVEL_31   ? FSM_SQL_GRANT_31 " WHERE g.id = ?"
            : x->v->level >= LEVEL_30 ? FSM_SQL_GRANT_30 " WHERE g.id = ?"
            : x->v->level >= LEVEL_29 ? FSM_SQL_GRANT_29 " WHERE g.id = ?"
@@ -76,6 +83,19 @@ static int describe_name(struct fsm_ctx *x, struct db_stmt *grant, const char *k
                               : 0;
     fsm_json_text(j, key, rc == 1 ? deleted->name : db_col_text(grant, key));
     return rc < 0 ? rc : 1;
+}
+
+static void describe_roles(struct db_stmt *grant, struct fsm_json *j)
+{
+    static const char *const options[] = {"db_roles", "kube_groups"};
+    for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
+        if (!db_col_is_null(grant, options[i])) {
+            fsm_json_text(j, options[i], db_col_text(grant, options[i]));
+        }
+    }
+    if (db_col_int(grant, "superuser_role") != 0) {
+        fsm_json_int(j, "superuser_role", 1);
+    }
 }
 
 int grant_describe(struct fsm_ctx *x, const char *id, struct fsm_json *j,
@@ -112,6 +132,9 @@ int grant_describe(struct fsm_ctx *x, const char *id, struct fsm_json *j,
     if (rc == 1 && x->v->level >= LEVEL_31 && resource.name[0] == '\0' &&
         !db_col_is_null(st, "ssh_only")) {
         fsm_json_text(j, "ssh_only", db_col_text(st, "ssh_only"));
+    }
+    if (rc == 1 && x->v->level >= LEVEL_ROLE_OPTIONS) {
+        describe_roles(st, j);
     }
     if (rc == 1 && x->v->level >= LEVEL_30 && db_col_int(st, "expires_at") != 0) {
         fsm_json_int(j, "expires_at", db_col_int(st, "expires_at"));
@@ -369,9 +392,21 @@ static int make_new_zone_rule(struct prepare *p, void *body)
     return grant_make_zone_rule(p, b->hours, &b->zone_rule);
 }
 
+/* An empty variable in a script must not turn --db-role into the default role. */
+static int judge_create(struct prepare *p, const void *body)
+{
+    const struct grant_create *b = body;
+    if ((b->db_roles.len == 0 && mp_find(p->args, "db_role").len > 0) ||
+        (b->kube_groups.len == 0 && mp_find(p->args, "kube_group").len > 0)) {
+        return errmsg_set(p->em, -ERR_INVALID,
+                          "--db-role and --kube-group need a list of names, or none");
+    }
+    return 0;
+}
+
 COMMAND(grant_create,
         IN_EACH(resource_id, "SELECT organization_id FROM organization_resources WHERE id = ?1"),
-        WIDENS,
+        WIDENS, .judge = judge_create,
         .asked = {ASKED(grant_create, grant, create, FRESH(grant_id),
                         BY(subject_kind, subject, .make = make_subject), WITH(subject_id),
                         BY(resource_id, granted, .make = make_granted), EXPIRY(expires_at_ms),
@@ -385,6 +420,8 @@ COMMAND(grant_create,
                         BY(reviewers_team_id, new_reviewers, .key = "reviewers", .since = LEVEL_30,
                            .make = make_new_reviewers),
                         MADE_BY(zone_rule, .make = make_new_zone_rule),
+                        TEXT(db_roles, "db_role", .since = LEVEL_ROLE_OPTIONS),
+                        TEXT(kube_groups, "kube_group", .since = LEVEL_ROLE_OPTIONS),
                         TEXT(wireguard, "wireguard", .since = LEVEL_30, .none = "allow"))});
 
 static int create_grant(struct fsm_ctx *x, const struct grant_create *b)
@@ -394,7 +431,10 @@ static int create_grant(struct fsm_ctx *x, const struct grant_create *b)
     struct grant_terms terms;
     int rc = delegation_check_grant_subject(x, b->subject_kind, fsm_id(&b->subject_id, subject));
     rc = rc != 0 ? rc : check_subject(x, b, subject);
-    rc = rc != 0 ? rc : grant_terms_check(x, b, GRANT_NEW, &terms);
+    if (rc == 0) {
+        rc = grant_terms_check(x, b, GRANT_NEW,
+                               grant_role_terms(x->v->level, b, ROLE_TERMS_ALL, false), &terms);
+    }
     rc = rc != 0 ? rc : quota_check_grant(x, terms.resource);
     if (rc != 0) {
         return rc;
@@ -628,7 +668,8 @@ ROWS(
              .by_name_30 = GRANT_BY_NAME,
              .by_part = PART_OF("access_grants", "id")},
     .list = &grant_list,
-    .query = {{.level = LEVEL_31, .all = FSM_SQL_GRANT_31},
+    .query = {{.level = LEVEL_ROLE_OPTIONS, .all = FSM_SQL_GRANT_32},
+              {.level = LEVEL_31, .all = FSM_SQL_GRANT_31},
               {.level = LEVEL_30, .all = FSM_SQL_GRANT_30},
               {.level = LEVEL_29, .all = FSM_SQL_GRANT_29},
               {.level = LEVEL_ACCESS, .all = FSM_SQL_GRANT}});

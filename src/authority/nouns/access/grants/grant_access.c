@@ -43,6 +43,10 @@ static void put_terms(const struct review *r, const struct access_entry *e,
     mp_doc_bool(w, d, "applies", !disabled && grant_applies(p));
     mp_doc_str(w, d, "state", disabled ? "user_disabled" : grant_state_name(p->state));
     mp_doc_str(w, d, "ssh_logins", shown_accounts(r, &e->facts.resource, p));
+    access_put_text(w, d, "db_roles",
+                    e->facts.resource.kind == RESOURCE_DATABASE ? p->accounts : "");
+    access_put_text(w, d, "kube_groups",
+                    e->facts.resource.kind == RESOURCE_KUBERNETES ? p->accounts : "");
     mp_doc_str(w, d, "record", access_record_name(p->record));
     mp_doc_bool(w, d, "approval", g->approval);
     mp_doc_time(w, d, "expires_at", zero_if_never(g->expires_at_ms));

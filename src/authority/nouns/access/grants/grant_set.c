@@ -2,6 +2,7 @@
  * stays open if its user could open it again under the new terms or under another grant. */
 #include "authority/nouns/access/grants/evaluate.h"
 #include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_schedule.h"
 #include "authority/nouns/access/grants/grant_terms.h"
 #include "authority/nouns/access/rule_set.h"
@@ -15,6 +16,8 @@
     X(NAME, "name", "name")                           \
     X(LABEL, "label", "labels")                       \
     X(LOGIN, "login", "login")                        \
+    X(DB_ROLE, "db-role", "db_role")                  \
+    X(KUBE_GROUP, "kube-group", "kube_group")         \
     X(TO, "to", "to")                                 \
     X(FOR, "for", "for_ms")                           \
     X(MAX_SESSION, "max-session", "max_session_ms")   \
@@ -127,20 +130,24 @@ static int make_changed_zone_rule(struct prepare *p, void *body)
     return grant_make_zone_rule(p, b->hours, &b->zone_rule);
 }
 
-COMMAND(
-    grant_set,
-    IN_EACH(grant_id, "SELECT r.organization_id FROM access_grants g JOIN organization_resources r"
-                      " ON r.id = g.resource_id WHERE g.id = ?1"),
-    WIDENS, .judge = judge_set,
-    .asked = {
-        ASKED(grant_set, grant, set, AT(grant_id, grants), TEXT(name, "name"),
-              BY(resource_id, target, .make = make_target), WITH(pattern), LIST(labels, "labels"),
-              EXPIRY(expires_at_ms), TIME(max_session_ms, "max_session"), TEXT(hours, "hours"),
-              SWITCH(approval, "approval"), TEXT(ssh_logins, "login"), TEXT(record, "record"),
-              TEXT(clipboard, "clipboard"), LIST(access_rules, "to"), LIST(unset, "unset"),
-              BY(reviewers_team_id, changed_reviewers, .key = "reviewers",
-                 .make = make_changed_reviewers),
-              MADE_BY(zone_rule, .make = make_changed_zone_rule), TEXT(wireguard, "wireguard"))});
+COMMAND(grant_set,
+        IN_EACH(grant_id,
+                "SELECT r.organization_id FROM access_grants g JOIN organization_resources r"
+                " ON r.id = g.resource_id WHERE g.id = ?1"),
+        WIDENS, .judge = judge_set,
+        .asked = {ASKED(grant_set, grant, set, AT(grant_id, grants), TEXT(name, "name"),
+                        BY(resource_id, target, .make = make_target), WITH(pattern),
+                        LIST(labels, "labels"), EXPIRY(expires_at_ms),
+                        TIME(max_session_ms, "max_session"), TEXT(hours, "hours"),
+                        SWITCH(approval, "approval"), TEXT(ssh_logins, "login"),
+                        TEXT(record, "record"), TEXT(clipboard, "clipboard"),
+                        LIST(access_rules, "to"), LIST(unset, "unset"),
+                        BY(reviewers_team_id, changed_reviewers, .key = "reviewers",
+                           .make = make_changed_reviewers),
+                        MADE_BY(zone_rule, .make = make_changed_zone_rule),
+                        TEXT(db_roles, "db_role", .since = LEVEL_ROLE_OPTIONS),
+                        TEXT(kube_groups, "kube_group", .since = LEVEL_ROLE_OPTIONS),
+                        TEXT(wireguard, "wireguard"))});
 
 /* --- the edited grant --- */
 
@@ -150,8 +157,9 @@ struct edit {
     struct grant_create grant;
     struct buf labels, rules; /* the bytes of the grant's lists */
     char pattern[RESOURCE_TEXT_MAX + 1];
+    unsigned role_terms; /* of the row */
     bool unset[TERM_COUNT];
-    bool retargeted;
+    bool retargeted, changes_roles;
 };
 
 static struct blob merge_text(const struct edit *e, enum term term, struct blob changed,
@@ -218,6 +226,21 @@ static void merge_terms(struct edit *e)
                           : list_of(db_col_text(e->row, "access_rules"), &e->rules);
 }
 
+static void merge_roles(unsigned level, struct edit *e)
+{
+    struct grant_create *g = &e->grant;
+    if (level >= LEVEL_RESOURCE_ROLES) {
+        e->role_terms = (unsigned)db_col_int(e->row, "role_terms");
+    }
+    if (level >= LEVEL_ROLE_OPTIONS) {
+        g->db_roles = merge_text(e, TERM_DB_ROLE, e->changes->db_roles, "db_roles");
+        g->kube_groups = merge_text(e, TERM_KUBE_GROUP, e->changes->kube_groups, "kube_groups");
+        e->changes_roles = !blob_equal(g->db_roles, blob_str(db_col_text(e->row, "db_roles"))) ||
+                           !blob_equal(g->kube_groups,
+                                       blob_str(db_col_text(e->row, "kube_groups")));
+    }
+}
+
 /* One resource replaces the labels. Labels replace one resource, and select within its organization. */
 static int merge_target(struct fsm_ctx *x, struct edit *e)
 {
@@ -271,12 +294,14 @@ static int check_editable(struct fsm_ctx *x, const struct edit *e)
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(site_grant_target_fixed),
                           "cannot change the target of a site-to-site grant; create another grant");
     }
-    if (x->person.delegated && (e->retargeted || e->changes->name.len > 0 || e->unset[TERM_NAME] ||
-                                db_col_int(e->row, "lacks_login_none") != 0 ||
-                                !blob_equal(e->grant.subject_kind, blob_str("user")))) {
-        return fsm_refuse(x, -ERR_DENIED, WHY_NEW(grant_edit_requires_cluster_admin),
-                          "only a cluster administrator can change the name or target of a grant, "
-                          "or edit a grant that opens an SSH account or is not for a user");
+    if (x->person.delegated &&
+        (e->retargeted || e->changes->name.len > 0 || e->unset[TERM_NAME] ||
+         db_col_int(e->row, "lacks_login_none") != 0 || (e->role_terms & ROLE_TERM_SEPARATE) != 0 ||
+         !blob_equal(e->grant.subject_kind, blob_str("user")))) {
+        return fsm_refuse(
+            x, -ERR_DENIED, WHY_NEW(grant_edit_requires_cluster_admin),
+            "only a cluster administrator can change the name or target of a grant, "
+            "or edit a grant that opens an SSH account, has roles or groups, or is not for a user");
     }
     return delegation_check_grant_subject(x, e->grant.subject_kind,
                                           db_col_text(e->row, "subject_id"));
@@ -284,23 +309,38 @@ static int check_editable(struct fsm_ctx *x, const struct edit *e)
 
 /* --- the command --- */
 
+static enum grant_change change_of(const struct edit *e)
+{
+    if (e->retargeted || e->unset[TERM_NAME]) {
+        return GRANT_NEW_TARGET;
+    }
+    const bool same_logins = blob_equal(e->grant.ssh_logins,
+                                        blob_str(db_col_text(e->row, "ssh_logins")));
+    return same_logins && !e->changes_roles ? GRANT_SAME_TARGET : GRANT_NEW_ACCOUNTS;
+}
+
+static unsigned edited_role_terms(const struct fsm_ctx *x, const struct edit *e)
+{
+    unsigned bits = e->role_terms;
+    if (e->changes->ssh_logins.len > 0) {
+        bits |= ROLE_TERMS_ALL;
+    } else if (e->changes->record.len > 0) {
+        bits |= ROLE_TERM_RECORD;
+    } else if (x->v->level < LEVEL_ROLE_OPTIONS) {
+        return 0; /* The column is not written, because even the same value changes the digest. */
+    }
+    return grant_role_terms(x->v->level, &e->grant, bits, !db_col_is_null(e->row, "pattern"));
+}
+
 static int store(struct fsm_ctx *x, const char *id, const struct edit *e)
 {
     const struct grant_create *g = &e->grant;
     struct grant_terms checked;
-    const bool same_accounts = blob_equal(g->ssh_logins,
-                                          blob_str(db_col_text(e->row, "ssh_logins")));
-    int rc = grant_terms_check(x, g,
-                               e->retargeted || e->unset[TERM_NAME] ? GRANT_NEW_TARGET
-                               : same_accounts                      ? GRANT_SAME_TARGET
-                                                                    : GRANT_NEW_ACCOUNTS,
-                               &checked);
+    int rc = grant_terms_check(x, g, change_of(e), edited_role_terms(x, e), &checked);
     if (rc != 0) {
         return rc;
     }
-    checked.role_terms = e->changes->ssh_logins.len > 0 ? ROLE_TERMS_ALL
-                         : e->changes->record.len > 0   ? ROLE_TERM_RECORD
-                                                        : 0;
+    grant_roles_warn(x, g, e->changes->ssh_logins.len > 0, e->role_terms, checked.role_terms);
     struct db_stmt *st = db_prepare(
         x->db, "UPDATE access_grants SET resource_id = ?, expires_at = nullif(?, 0), max_session_ms"
                " = ?, hours = ?, approval = ?, ssh_logins = NULL, pattern = NULL, organization_id ="
@@ -344,6 +384,8 @@ static int store_and_audit(struct fsm_ctx *x, const char *id, const struct edit 
 static int edit_grant(struct fsm_ctx *x, const char *id, struct edit *e)
 {
     if (!read_unset(&e->changes->unset, e->unset) ||
+        ((e->unset[TERM_DB_ROLE] || e->unset[TERM_KUBE_GROUP]) &&
+         x->v->level < LEVEL_ROLE_OPTIONS) ||
         (e->unset[TERM_APPROVAL] && x->v->level < LEVEL_31)) {
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(grant_unset_invalid),
                           "--unset must be one of:" TERM_WORDS);
@@ -353,6 +395,7 @@ static int edit_grant(struct fsm_ctx *x, const char *id, struct edit *e)
         return rc;
     }
     merge_terms(e);
+    merge_roles(x->v->level, e);
     rc = grant_resolve_reviewers(x, &e->grant);
     rc = rc != 0 ? rc : merge_target(x, e);
     rc = rc != 0 ? rc : check_editable(x, e);

@@ -1,7 +1,7 @@
 /* Checks and stores the terms of a grant. */
 #include "authority/nouns/access/grants/grant_terms.h"
 
-#include "authority/nouns/access/grants/evaluate.h"
+#include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_rules.h"
 #include "authority/nouns/access/grants/grant_schedule.h"
 #include "authority/nouns/access/grants/grant_unique.h"
@@ -40,7 +40,8 @@ static bool is_login(unsigned level, struct blob text)
 }
 
 /* A colon would end the role in a line of a database's secret. */
-static int check_role(struct fsm_ctx *x, enum protocol_family family, struct blob name)
+static int check_role(struct fsm_ctx *x, const char *option, enum protocol_family family,
+                      struct blob name)
 {
     const bool is_database = family == FAMILY_POSTGRES || family == FAMILY_MYSQL;
     if (role_name_is_valid(name) && has_valid_start(name) &&
@@ -48,8 +49,9 @@ static int check_role(struct fsm_ctx *x, enum protocol_family family, struct blo
         return 0;
     }
     return fsm_refuse(x, -ERR_INVALID, WHY_NEW(grant_role_invalid),
-                      "--login must be none or a list of %s, and \"%.*s\" is not a valid name: the "
+                      "%s must be none or a list of %s, and \"%.*s\" is not a valid name: the "
                       "limit is 64 letters, digits and . _ - @ + $ /%s",
+                      option,
                       is_database ? "database roles such as readonly,app"
                       : family == FAMILY_KUBERNETES
                           ? "Kubernetes groups such as viewers,team:dev"
@@ -65,7 +67,8 @@ static int check_logins(struct fsm_ctx *x, const struct grant_create *b, const c
     int rc = load_protocol(x, resource, protocol);
     const enum protocol_family family = protocol_family(blob_str(protocol));
     const bool has_roles = x->v->level >= LEVEL_RESOURCE_ROLES &&
-                           (b->pattern.len > 0 || family != FAMILY_OTHER);
+                           ((b->pattern.len > 0 && !grant_has_role_options(b)) ||
+                            family != FAMILY_OTHER);
     size_t from = 0;
     for (size_t i = 0; rc == 0 && i <= text.len; i++) {
         if (i < text.len && text.data[i] != ',') {
@@ -73,7 +76,7 @@ static int check_logins(struct fsm_ctx *x, const struct grant_create *b, const c
         }
         const struct blob name = blob_of(text.data + from, i - from);
         if (has_roles) {
-            rc = check_role(x, family, name);
+            rc = check_role(x, "--login", family, name);
         } else if (!is_login(x->v->level, name)) {
             return fsm_refuse(
                 x, -ERR_INVALID,
@@ -86,6 +89,66 @@ static int check_logins(struct fsm_ctx *x, const struct grant_create *b, const c
         from = i + 1;
     }
     return rc;
+}
+
+static int check_role_list(struct fsm_ctx *x, const char *option, enum protocol_family family,
+                           struct blob list)
+{
+    if (list.len == 0 || blob_equal(list, blob_str("none"))) {
+        return 0;
+    }
+    if (account_list_has(list, blob_str("none"))) {
+        return fsm_refuse(x, -ERR_INVALID, WHY_NEW(grant_role_none_in_list),
+                          "%s cannot combine none with other names", option);
+    }
+    int rc = 0;
+    for (size_t from = 0, i = 0; rc == 0 && i <= list.len; i++) {
+        if (i == list.len || list.data[i] == ',') {
+            rc = check_role(x, option, family, blob_of(list.data + from, i - from));
+            from = i + 1;
+        }
+    }
+    return rc;
+}
+
+/* The wrong option would silently give the default account or role. A resource can change its protocol later, which must not
+ * block the edits of other terms. */
+static int check_role_options(struct fsm_ctx *x, const struct grant_create *b, const char *resource,
+                              enum grant_change change)
+{
+    char protocol[PROTOCOL_MAX_BYTES + 1];
+    int rc;
+    if (!grant_has_role_options(b) || change == GRANT_SAME_TARGET) {
+        return 0;
+    }
+    if ((rc = check_role_list(x, "--db-role", FAMILY_POSTGRES, b->db_roles)) != 0 ||
+        (rc = check_role_list(x, "--kube-group", FAMILY_KUBERNETES, b->kube_groups)) != 0 ||
+        (rc = load_protocol(x, resource, protocol)) != 0) {
+        return rc;
+    }
+    const enum protocol_family family = protocol_family(blob_str(protocol));
+    const char *wrong = b->db_roles.len > 0 ? "--db-role" : "--kube-group";
+    bool has_own_option = false;
+    switch (family) {
+        case FAMILY_POSTGRES:
+        case FAMILY_MYSQL:
+            has_own_option = b->db_roles.len > 0;
+            break;
+        case FAMILY_KUBERNETES:
+            has_own_option = b->kube_groups.len > 0;
+            break;
+        case FAMILY_OTHER:
+            has_own_option = b->ssh_logins.len > 0 && strcmp(protocol, "ssh") == 0;
+            break;
+    }
+    if (b->pattern.len == 0 && !has_own_option) {
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY_NEW(grant_role_option_mismatch),
+            "%s does not apply to the protocol %s; use --login for SSH, --db-role for "
+            "PostgreSQL and MySQL, and --kube-group for Kubernetes",
+            wrong, protocol);
+    }
+    return 0;
 }
 
 /* "prod/web-*" -> "prod", "web-*"; without an organization it is for the platform's own. */
@@ -209,6 +272,12 @@ static int take_logins(struct fsm_ctx *x, const struct grant_create *b, struct b
     if (rc != 0) {
         return rc < 0 ? rc : 0;
     }
+    if (grant_has_role_options(b)) {
+        return fsm_refuse(
+            x, -ERR_DENIED, WHY_NEW(grant_roles_require_cluster_admin),
+            "only a cluster administrator can use --db-role and --kube-group, because "
+            "roles and groups do not belong to an organization");
+    }
     if (ret->len > 0 && !blob_equal(*ret, blob_str("none"))) {
         return fsm_refuse(
             x, -ERR_DENIED, WHY(grant_login_requires_cluster_admin),
@@ -331,9 +400,9 @@ static int put_wireguard(struct fsm_ctx *x, const struct grant_create *b, const 
 }
 
 int grant_terms_check(struct fsm_ctx *x, const struct grant_create *b, enum grant_change change,
-                      struct grant_terms *ret)
+                      unsigned role_terms, struct grant_terms *ret)
 {
-    *ret = (struct grant_terms){.role_terms = change == GRANT_NEW ? ROLE_TERMS_ALL : 0};
+    *ret = (struct grant_terms){.role_terms = role_terms};
     (void)fsm_id(b->pattern.len > 0 ? &b->grant_id : &b->resource_id, ret->resource);
     int rc = check_limits(x, b, ret->resource);
     rc = rc != 0 || change != GRANT_NEW ? rc : check_count(x);
@@ -346,20 +415,11 @@ int grant_terms_check(struct fsm_ctx *x, const struct grant_create *b, enum gran
     rc = rc != 0 ? rc : check_name(x, b);
     rc = rc != 0 ? rc : check_reviewers(x, b, change);
     rc = rc != 0 ? rc : check_object(x, b, ret->resource, &ret->pattern);
-    rc = rc != 0 ? rc : grant_check_unique(x, b, ret, change);
-    return rc != 0 ? rc : check_record(x, b, ret->resource);
-}
-
-static int add_role_terms(struct fsm_ctx *x, const struct grant_terms *t, const char *id)
-{
-    if (x->v->level < LEVEL_RESOURCE_ROLES || t->role_terms == 0) {
-        return 0;
+    if (rc != 0 || (rc = check_role_options(x, b, ret->resource, change)) != 0 ||
+        (rc = grant_check_unique(x, b, ret, change)) != 0) {
+        return rc;
     }
-    struct db_stmt *st = fsm_select(
-        x->db, "UPDATE access_grants SET role_terms = coalesce(role_terms, 0) | ?2 WHERE id = ?1",
-        id);
-    db_bind_int(st, t->role_terms);
-    return db_run(st);
+    return check_record(x, b, ret->resource);
 }
 
 int grant_terms_store(struct fsm_ctx *x, const struct grant_create *b, const struct grant_terms *t,
@@ -367,7 +427,9 @@ int grant_terms_store(struct fsm_ctx *x, const struct grant_create *b, const str
 {
     int rc = put_more(x, b, t->logins, &t->pattern, id);
     rc = rc != 0 ? rc : put_name_and_selector(x, b, &t->pattern, id);
-    rc = rc != 0 ? rc : add_role_terms(x, t, id);
+    if (rc == 0) {
+        rc = grant_roles_store(x, b, t->role_terms, id);
+    }
     rc = rc != 0 ? rc : resource_credential_check(x, t->resource, id);
     rc = rc != 0 ? rc : put_reviewers(x, b, id);
     rc = rc != 0 ? rc : put_wireguard(x, b, id);

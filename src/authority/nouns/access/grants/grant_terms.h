@@ -18,13 +18,14 @@ struct grant_terms {
     struct blob logins;
     char resource[UUID_TEXT_MAX];
     struct grant_pattern pattern;
-    unsigned role_terms; /* enum role_term: those that the command sets */
+    unsigned role_terms; /* enum role_term */
 };
 
 enum grant_change { GRANT_NEW, GRANT_NEW_TARGET, GRANT_NEW_ACCOUNTS, GRANT_SAME_TARGET };
 
+/* role_terms is the result of grant_role_terms. */
 int grant_terms_check(struct fsm_ctx *x, const struct grant_create *b, enum grant_change change,
-                      struct grant_terms *ret);
+                      unsigned role_terms, struct grant_terms *ret);
 int grant_refuse_delegated_reviewers(struct fsm_ctx *x);
 /* Stores the optional terms. Their columns must be NULL. */
 int grant_terms_store(struct fsm_ctx *x, const struct grant_create *b, const struct grant_terms *t,

@@ -1,7 +1,9 @@
 #include "authority/nouns/access/grants/grant_unique.h"
 
+#include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/state/fsm_person.h"
 #include "wire/messages/ssh_login.h"
+#include "wire/protocol.h"
 
 /* The last condition lets the index skip the subject's grants for other resources. */
 #define SAME_TARGET(columns, more)                                                                \
@@ -89,6 +91,96 @@ static int refuse_duplicate(struct fsm_ctx *x, const char *grant, struct blob ac
                       x->person.delegated ? "" : ", or add --name to create a second grant");
 }
 
+/* --- grants with --db-role or --kube-group --- */
+
+enum name_kind { NAMES_UNIX, NAMES_DATABASE, NAMES_KUBERNETES, NAME_KINDS };
+
+/* An empty list stands for the default. */
+struct names_by_kind {
+    char list[NAME_KINDS][SSH_LOGINS_MAX_BYTES + 1];
+};
+
+static struct names_by_kind sort_names(unsigned role_terms, struct blob logins,
+                                       struct blob db_roles, struct blob kube_groups)
+{
+    struct names_by_kind names;
+    text_copy(names.list[NAMES_UNIX], sizeof names.list[0], logins);
+    access_find_roles(role_terms, logins, db_roles, names.list[NAMES_DATABASE]);
+    access_find_roles(role_terms, logins, kube_groups, names.list[NAMES_KUBERNETES]);
+    if (blob_equal(db_roles, blob_str("none"))) {
+        text_copy(names.list[NAMES_DATABASE], sizeof names.list[0], db_roles);
+    }
+    return names;
+}
+
+/* A wildcard or label grant has no protocol. */
+static bool names_apply(enum name_kind kind, const char *protocol)
+{
+    switch (protocol_family(blob_str(protocol))) {
+        case FAMILY_POSTGRES:
+        case FAMILY_MYSQL:
+            return kind == NAMES_DATABASE;
+        case FAMILY_KUBERNETES:
+            return kind == NAMES_KUBERNETES;
+        case FAMILY_OTHER:
+            break;
+    }
+    return kind == NAMES_UNIX || protocol[0] == '\0';
+}
+
+/* Two grants overlap if they share a name of one kind, or differ in no kind. A shared default alone does not count, so that two
+ * label grants can differ in only their database roles. */
+static bool names_overlap(const struct names_by_kind *a, const struct names_by_kind *b,
+                          const char *protocol, struct blob *ret_shared)
+{
+    bool differ = false;
+    for (enum name_kind kind = NAMES_UNIX; kind < NAME_KINDS; kind++) {
+        if (!names_apply(kind, protocol)) {
+            continue;
+        }
+        if (strcmp(a->list[kind], "none") != 0 &&
+            find_shared_account(blob_str(a->list[kind]), blob_str(b->list[kind]), ret_shared)) {
+            return true;
+        }
+        differ = differ || strcmp(a->list[kind], b->list[kind]) != 0;
+    }
+    *ret_shared = blob_str("");
+    return !differ;
+}
+
+/* Compares the grant with another for the same target. Returns 1 if neither has the options, so that --login decides. */
+static int check_names_by_kind(struct fsm_ctx *x, const struct grant_create *b,
+                               const struct grant_terms *t, const char *other_id)
+{
+    if (x->v->level < LEVEL_ROLE_OPTIONS) {
+        return 1;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT g.role_terms, g.ssh_logins, g.db_roles, g.kube_groups, r.protocol FROM "
+        "access_grants g"
+        " LEFT JOIN organization_resources r ON r.id = g.resource_id WHERE g.id = ?",
+        other_id);
+    int rc = db_step(st);
+    const unsigned other_terms = rc == 1 ? (unsigned)db_col_int(st, "role_terms") : 0;
+    if (rc == 1 && ((t->role_terms | other_terms) & ROLE_TERM_SEPARATE) != 0) {
+        const struct names_by_kind own = sort_names(t->role_terms, t->logins, b->db_roles,
+                                                    b->kube_groups);
+        const struct names_by_kind other = sort_names(
+            other_terms, blob_str(db_col_text(st, "ssh_logins")),
+            blob_str(db_col_text(st, "db_roles")), blob_str(db_col_text(st, "kube_groups")));
+        struct blob shared;
+        rc = 0;
+        if (names_overlap(&own, &other, db_col_text(st, "protocol"), &shared)) {
+            rc = refuse_duplicate(x, other_id, shared);
+        }
+    }
+    db_done(st);
+    return rc;
+}
+
+/* --- the check --- */
+
 static int check_accounts(struct fsm_ctx *x, const struct grant_create *b,
                           const struct grant_terms *t, enum grant_change change)
 {
@@ -105,9 +197,14 @@ static int check_accounts(struct fsm_ctx *x, const struct grant_create *b,
         const char *others = db_col_text(st, "ssh_logins");
         struct blob shared;
         /* A grant could always be edited beside one that has a name. */
-        const bool counts = change != GRANT_NEW_ACCOUNTS || db_col_is_null(st, "name");
-        if (counts && find_shared_account(t->logins.len > 0 ? t->logins : blob_str(own),
-                                          blob_str(others[0] != '\0' ? others : own), &shared)) {
+        if (change == GRANT_NEW_ACCOUNTS && !db_col_is_null(st, "name")) {
+            continue;
+        }
+        if ((rc = check_names_by_kind(x, b, t, db_col_text(st, "id"))) < 0) {
+            break;
+        }
+        if (rc == 1 && find_shared_account(t->logins.len > 0 ? t->logins : blob_str(own),
+                                           blob_str(others[0] != '\0' ? others : own), &shared)) {
             rc = refuse_duplicate(x, db_col_text(st, "id"), shared);
             break;
         }

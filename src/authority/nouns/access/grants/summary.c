@@ -30,6 +30,8 @@ const char *grant_state_name(enum grant_state state)
             return "cannot_record";
         case GRANT_EXCLUDES_DEVICE:
             return "excludes_device";
+        case GRANT_NO_ROLE:
+            return "no_role";
         case GRANT_EXPIRED:
             break;
     }
@@ -48,7 +50,8 @@ void access_put_text(struct mp_writer *w, struct mp_doc *d, const char *key, con
 
 bool access_is_offered(const struct access_decision *d)
 {
-    return d->reason == ACCESS_BY_GRANT && d->decisive->state != GRANT_EXPIRED;
+    return d->reason == ACCESS_BY_GRANT && d->decisive->state != GRANT_EXPIRED &&
+           d->decisive->state != GRANT_NO_ROLE;
 }
 
 bool grant_can_matter(const struct access_decision *d, const struct grant_part *p)

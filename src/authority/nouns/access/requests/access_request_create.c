@@ -161,9 +161,9 @@ static int check_arguments(struct fsm_ctx *x, const struct access_request_create
                           "the duration of an access request must be at least 1s");
     }
     if (b->account.len > 0 && memchr(b->account.data, ',', b->account.len) != NULL) {
-        return fsm_refuse(
-            x, -ERR_INVALID, WHY_NEW(access_account_invalid),
-            "--login takes one account; omit it to request all accounts of the grant");
+        return fsm_refuse(x, -ERR_INVALID, WHY_NEW(access_account_invalid),
+                          "a request takes one account, role or group; omit the option to request "
+                          "all of the grant");
     }
     return access_request_check_reason(x, b->reason);
 }

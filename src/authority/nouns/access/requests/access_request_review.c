@@ -150,10 +150,13 @@ static int insert_temporary_grant(struct fsm_ctx *x, const char *id, int64_t unt
     db_bind_int(st, x->now_ms);
     int rc = db_run(st);
     if (rc == 0 && x->v->level >= LEVEL_RESOURCE_ROLES) {
-        rc = db_run(fsm_select(x->db,
-                               "UPDATE access_grants AS t SET role_terms = (SELECT role_terms FROM"
-                               " access_grants WHERE id = t.parent_grant_id) WHERE id = ?",
-                               id));
+        /* The grant is for one resource, so ssh_logins holds the approved names of any kind. */
+        st = fsm_select(x->db,
+                        "UPDATE access_grants AS t SET role_terms = (SELECT role_terms & ?2 FROM"
+                        " access_grants WHERE id = t.parent_grant_id) WHERE id = ?1",
+                        id);
+        db_bind_int(st, ROLE_TERMS_ALL);
+        rc = db_run(st);
     }
     if (rc == 0) {
         rc = db_run(fsm_select(

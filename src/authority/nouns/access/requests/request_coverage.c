@@ -234,6 +234,21 @@ int requests_review_all(struct fsm_ctx *x)
     return rc;
 }
 
+int requests_review_resource(struct fsm_ctx *x, const char *resource_id)
+{
+    struct node_ids all = {0};
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT id FROM access_requests WHERE ended_at IS NULL AND resource_id = ? ORDER BY id",
+        resource_id);
+    int rc = node_ids_read(st, "id", &all);
+    if (rc == 0) {
+        rc = review_each(x, &all, "resource_changed");
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
 int requests_lose_grant(struct fsm_ctx *x, struct db_stmt *ids, const char *cause)
 {
     struct node_ids all = {0};

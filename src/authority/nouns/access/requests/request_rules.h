@@ -24,6 +24,8 @@ bool grant_allows_request(enum resource_kind kind, const struct grant_part *p, c
 int request_review(struct fsm_ctx *x, const char *id, const char *cause);
 /* For the raise to level 31. */
 int requests_review_all(struct fsm_ctx *x);
+/* After a change of the protocol or credential, so that an approved Unix account does not become a database role. */
+int requests_review_resource(struct fsm_ctx *x, const char *resource_id);
 int requests_lose_grant(struct fsm_ctx *x, struct db_stmt *ids, const char *cause);
 
 #endif

@@ -60,7 +60,8 @@ static int try_part(struct fsm_ctx *x, const struct access_request_create *b,
 
 static bool is_candidate(const struct access_decision *d, const struct grant_part *p)
 {
-    return d->reason == ACCESS_BY_GRANT && p->grant->approval && p->state != GRANT_EXPIRED;
+    return d->reason == ACCESS_BY_GRANT && p->grant->approval && p->state != GRANT_EXPIRED &&
+           p->state != GRANT_NO_ROLE;
 }
 
 /* Grants with reviewers come first, because the first grant supplies the accounts and the duration that the user has omitted. */
