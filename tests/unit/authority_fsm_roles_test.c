@@ -292,6 +292,192 @@ static void test_one_policy_removes_a_credential_and_the_recording_that_needs_it
                         "none");
 }
 
+/* --- --db-role and --kube-group --- */
+
+static void publish_each_kind(struct scene *s)
+{
+    use_protocol(s, "postgres");
+    run(s, "resource.create", "", "{'name':'web','protocol':'ssh','node':'host'}");
+    run(s, "resource.create", "",
+        "{'name':'k1','protocol':'kubernetes','node':'host','credential_ref':'file:k1'}");
+}
+
+/* What `rap grant who` lists for the only grant, as "ACCOUNTS|ROLES|GROUPS". A dash means no access. */
+static const char *opened(struct scene *s)
+{
+    static const char *const columns[][2] = {
+        {"web", "ssh_logins"}, {"db", "db_roles"}, {"k1", "kube_groups"}};
+    size_t len = 0;
+    for (size_t i = 0; i < ARRAY_SIZE(columns); i++) {
+        char names[SSH_LOGINS_MAX_BYTES + 1] = "-";
+        struct mp_reader r;
+        mp_reader_init(&r, mp_find(show(s, "who", columns[i][0]), "items"));
+        const struct blob row = mp_get_array(&r, 1) == 1 ? mp_skip(&r) : blob_str("");
+        assert_int_equal(r.err, 0);
+        if (mp_find_bool(row, "applies")) {
+            mp_find_str(row, columns[i][1], names, sizeof names);
+        }
+        len += (size_t)snprintf(s->text + len, sizeof s->text - len, "%s%s", i == 0 ? "" : "|",
+                                names);
+    }
+    return s->text;
+}
+
+static int try_grant(struct scene *s, const char *resource, const char *terms)
+{
+    char json[256];
+    (void)snprintf(json, sizeof json, "{'user':'ana','resource':'%s',%s}", resource, terms);
+    return try_as(s, NULL, "grant.create", "", json);
+}
+
+static void test_each_option_of_a_wildcard_grant_names_one_kind(void **state)
+{
+    static const char *const cases[][2] = {
+        {"'login':'dev'", "dev|dev|dev"},
+        {"'login':'root'", "root||"},
+        {"'login':'postgres,rooted,root'", "postgres,rooted,root|rooted|rooted"},
+        {"'login':'root','record':'must'", "root|-|"},
+        {"'record':'must'", "ana||"},
+        {"'login':'dev','db_role':'root,app'", "dev|root,app|"},
+        {"'login':'dev','kube_group':'team:dev'", "dev||team:dev"},
+        {"'login':'dev','db_role':'none','kube_group':'none'", "dev|-|"},
+        {"'login':'none','db_role':'app'", "none|app|"}};
+    struct scene *s = *state;
+    publish_each_kind(s);
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        char id[UUID_TEXT_MAX];
+        fsm_must(s->w, try_grant(s, "*", cases[i][0]));
+        text_copy(id, sizeof id, blob_str(fsm_doc_text(s->w, "id")));
+        assert_string_equal(opened(s), cases[i][1]);
+        run(s, "grant.set", id, "{'max_session':'1h'}");
+        assert_string_equal(opened(s), cases[i][1]);
+        run(s, "grant.delete", id, "{}");
+    }
+}
+
+static void test_no_edit_opens_a_superuser_role_through_a_new_wildcard(void **state)
+{
+    struct scene *s = *state;
+    publish_each_kind(s);
+    grant(s, "g", "'login':'root'");
+    assert_string_equal(opened(s), "-|root|-");
+    run(s, "grant.set", "g", "{'resource':'*'}");
+    expect_detail(s, 0, 0, "no longer names the database roles root");
+    assert_string_equal(opened(s), "root||");
+    run(s, "grant.set", "g", "{'login':'postgres,dev','db_role':'read'}");
+    open_session(s);
+    assert_int_equal(served(s).serves_if, LEASE_FEATURE_DATABASE);
+    run(s, "grant.set", "g", "{'db_role':'app'}");
+    assert_string_equal(listed(s), "[app]");
+    run(s, "grant.set", "g", "{'unset':['db-role']}");
+    expect_detail(s, 0, 0, "now also names");
+    assert_string_equal(listed(s), "[dev]");
+}
+
+static void test_wrong_and_duplicate_roles_are_refused(void **state)
+{
+    static const struct {
+        const char *resource, *terms;
+        int rc;
+    } cases[] = {{"*", "'db_role':''", -ERR_INVALID},
+                 {"*", "'db_role':'a,'", -ERR_INVALID},
+                 {"*", "'db_role':'a:b'", -ERR_INVALID},
+                 {"*", "'kube_group':'a,none'", -ERR_INVALID},
+                 {"*", "'login':'team:dev','db_role':'a'", -ERR_INVALID},
+                 {"web", "'db_role':'a'", -ERR_INVALID},
+                 {"db", "'login':'a','kube_group':'a'", -ERR_INVALID},
+                 {"db", "'login':'a'", 0},
+                 {"db", "'db_role':'b'", 0},
+                 {"db", "'db_role':'a'", -ERR_EXISTS},
+                 {"db", "'login':'b'", -ERR_EXISTS},
+                 {"db", "'approval':true", 0},
+                 {"*", "'db_role':'a'", 0},
+                 {"*", "'db_role':'root'", 0},
+                 {"*", "'kube_group':'a'", 0},
+                 {"*", "'login':'root'", 0},
+                 {"*", "'login':'dev','db_role':'c,a'", -ERR_EXISTS},
+                 {"*", "'db_role':'none'", 0},
+                 {"*", "'db_role':'none'", -ERR_EXISTS}};
+    struct scene *s = *state;
+    publish_each_kind(s);
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        if (try_grant(s, cases[i].resource, cases[i].terms) != cases[i].rc) {
+            fail_msg("case %zu: %s", i, cases[i].terms);
+        }
+    }
+}
+
+static void test_an_organization_administrator_cannot_set_or_remove_roles(void **state)
+{
+    struct scene *s = *state;
+    struct admin olga;
+    char id[UUID_TEXT_MAX];
+    admin_make(s->w, 2, "olga", "organization_admin", "acme", &olga);
+    run(s, "resource.create", "",
+        "{'name':'pg','organization_id':'acme','protocol':'postgres','node':'host','credential_ref'"
+        ":'"
+        "file:db'}");
+    static const char wanted[] = "{'user':'olga','resource':'acme/pg','db_role':'app'}";
+    expect_detail(s, try_as(s, &olga, "grant.create", "", wanted), -ERR_DENIED,
+                  "grant_roles_require_cluster_admin");
+    run(s, "grant.create", "", wanted);
+    text_copy(id, sizeof id, blob_str(fsm_doc_text(s->w, "id")));
+    expect_detail(s, try_as(s, &olga, "grant.set", id, "{'unset':['db-role']}"), -ERR_DENIED,
+                  "grant_edit_requires_cluster_admin");
+    pki_key_free(olga.key);
+}
+
+static void test_an_approved_unix_account_never_becomes_a_role(void **state)
+{
+    static const char root[] = "{'resource':'db','reason':'repair','login':'root'}";
+    struct scene *s = *state;
+    fsm_must(s->w, try_grant(s, "*", "'login':'root','db_role':'postgres','approval':true"));
+    request_and_approve(s, root);
+    use_protocol(s, "postgres");
+    assert_int_equal(try_as(s, &s->ana, "access.request", "", root), -ERR_NO_GRANT);
+    request_and_approve(s, "{'resource':'db','reason':'repair'}");
+    open_session(s);
+    assert_string_equal(listed(s), "[postgres]");
+}
+
+static void test_a_superuser_role_of_level_31_survives_edits_policies_and_an_export(void **state)
+{
+    static const char policy[] = POLICY_HEAD
+        "grants: {all: {user: ana, resource: '*', login: [root]}}\n";
+    static const char edits[] =
+        "SELECT count(*) FROM cluster_audit_events WHERE event_type = 'grant_changed'";
+    struct scene *s = *state;
+    publish_each_kind(s);
+    assert_int_equal(try_grant(s, "*", "'db_role':'app'"), -ERR_UNSUPPORTED);
+    fsm_must(s->w, policy_apply_text(s->w, NULL, policy, POLICY_FORCE));
+    fsm_world_raise(s->w);
+    char *exported = policy_export_text(s->w, "prod");
+    fsm_must(s->w, policy_apply_text(s->w, NULL, policy, (struct policy_options){0}));
+    fsm_must(s->w, policy_apply_text(s->w, NULL, exported, POLICY_FORCE));
+    assert_int_equal(fsm_count(s->w, edits), 0);
+    run(s, "grant.set", "all", "{'resource':'**','login':'root,dev','record':'must'}");
+    expect_detail(s, 0, 0, "dates from an earlier release");
+    assert_string_equal(opened(s), "root,dev|root,dev|root,dev");
+    run(s, "grant.delete", "all", "{}");
+    fsm_must(s->w, policy_apply_text(s->w, NULL, exported, POLICY_FORCE));
+    free(exported);
+    assert_string_equal(opened(s), "root|root|root");
+}
+
+static void test_listed_grants_of_a_policy_differ_by_their_roles(void **state)
+{
+    struct scene *s = *state;
+    publish_each_kind(s);
+    fsm_must(s->w,
+             policy_apply_text(
+                 s->w, NULL,
+                 POLICY_HEAD
+                 "grants: [{user: ana, resource: '*', db-role: [app]},\n"
+                 "         {user: ana, resource: '*', kube-group: [app], approval: true}]\n"
+                 "tests: [{user: ana, allow: [app@db], request: [app@k1], deny: [app@web]}]\n",
+                 POLICY_FORCE));
+}
+
 /* --- the upgrade --- */
 
 static void test_level_30_refuses_what_its_nodes_cannot_enforce(void **state)
@@ -369,7 +555,13 @@ static void test_a_credential_that_was_ignored_stays_ignored_until_it_is_set_aga
     assert_string_equal(listed(s), "[]");
 }
 
+static int setup_31(void **state)
+{
+    return setup_at(state, LEVEL_31);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST_31(name) cmocka_unit_test_setup_teardown(name, setup_31, teardown)
 #define TEST_30(name) cmocka_unit_test_setup_teardown(name, setup_30, teardown)
 
 int main(void)
@@ -387,6 +579,13 @@ int main(void)
         TEST(test_the_reviewers_of_a_role_cannot_approve_the_default_role),
         TEST(test_a_session_names_the_approver_of_every_role),
         TEST(test_one_policy_removes_a_credential_and_the_recording_that_needs_it),
+        TEST(test_each_option_of_a_wildcard_grant_names_one_kind),
+        TEST(test_no_edit_opens_a_superuser_role_through_a_new_wildcard),
+        TEST(test_wrong_and_duplicate_roles_are_refused),
+        TEST(test_an_organization_administrator_cannot_set_or_remove_roles),
+        TEST(test_an_approved_unix_account_never_becomes_a_role),
+        TEST_31(test_a_superuser_role_of_level_31_survives_edits_policies_and_an_export),
+        TEST(test_listed_grants_of_a_policy_differ_by_their_roles),
         TEST_30(test_level_30_refuses_what_its_nodes_cannot_enforce),
         TEST_30(test_an_upgrade_neither_widens_nor_narrows_a_grant),
         TEST_30(test_an_upgrade_does_not_open_a_database_to_a_grant_that_must_record),

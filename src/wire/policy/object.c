@@ -307,6 +307,7 @@ void policy_objects_encode(const struct policy_objects *all, struct mp_writer *w
         encode_flag(w, &d, "deleted", o->deleted);
         encode_flag(w, &d, "implicit", o->implicit);
         encode_flag(w, &d, "external", o->external);
+        encode_flag(w, &d, "superuser_role", o->superuser_role);
         mp_doc_key(w, &d, "settings");
         encode_settings(o, w);
         mp_doc_end(w, &d);
@@ -389,6 +390,7 @@ static int decode_object(struct blob doc, struct policy_objects *all, struct err
     o->deleted = mp_find_bool(doc, "deleted");
     o->implicit = mp_find_bool(doc, "implicit");
     o->external = mp_find_bool(doc, "external");
+    o->superuser_role = mp_find_bool(doc, "superuser_role");
     if (kind == POLICY_USER) {
         decode_user(doc, o);
     }

@@ -31,6 +31,8 @@ struct policy_object {
     bool implicit; /* a node or an SSO user without roles, which no administrator has configured */
     bool name_reused; /* with an origin: the owner applied an earlier user of this name */
     bool external;    /* a host, a tenant, a peer, a subnet or an access request manages it */
+    /* Of a grant: its `login` opens the role root or postgres, which a new grant with the same values does not. */
+    bool superuser_role;
 };
 
 struct policy_objects {

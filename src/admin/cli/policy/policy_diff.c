@@ -612,6 +612,10 @@ static void plan_changes(struct planner *p)
     decide_fates(p);
     policy_accounts_check(p->source, p->current, p->matches, p->options, p->diff);
     for (size_t i = 0; i < p->source->objects.count; i++) {
+        const struct policy_object *old = p->matches[i];
+        if (old != NULL && old->superuser_role && find_ending_parent(p, old, true) == NULL) {
+            policy_grant_read_roles(&p->source->objects.items[i], old);
+        }
         plan_wanted(p, p->matches[i], &p->source->objects.items[i]);
     }
     for (size_t i = p->current->count; i > 0; i--) { /* an object goes before those that it uses */

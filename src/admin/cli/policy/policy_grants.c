@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "pki/pki.h"
+#include "wire/messages/ssh_login.h"
 #include "wire/nouns/grant.h"
 #include "wire/protocol.h"
 
@@ -23,10 +24,58 @@ bool policy_resource_has_roles(const struct policy_object *resource)
            protocol_family(blob_str(policy_value(resource, "protocol"))) != FAMILY_OTHER;
 }
 
-static const char *accounts_of_grant(const struct policy_object *grant, bool has_roles)
+static bool has_role_keys(const struct policy_object *grant)
 {
-    const char *login = policy_value(grant, "login"), *user = policy_value(grant, "user");
-    return login[0] != '\0' ? login : has_roles ? "none" : user[0] != '\0' ? user : "*";
+    return policy_value(grant, "db-role")[0] != '\0' ||
+           policy_value(grant, "kube-group")[0] != '\0';
+}
+
+/* The names of one kind. The key is login, db-role or kube-group. */
+static const char *names_of_grant(const struct policy_object *grant, const char *key)
+{
+    return policy_value(grant, has_role_keys(grant) ? key : "login");
+}
+
+static const char *accounts_of_grant(const struct policy_object *grant, const char *key)
+{
+    const char *names = names_of_grant(grant, key), *user = policy_value(grant, "user");
+    if (names[0] != '\0') {
+        return names;
+    }
+    if (strcmp(key, "login") != 0) {
+        return "none";
+    }
+    return user[0] != '\0' ? user : "*";
+}
+
+static bool share_account(const struct policy_object *a, const struct policy_object *b,
+                          const char *key)
+{
+    struct blob account, other;
+    for (const char *rest = accounts_of_grant(a, key); policy_set_next(&rest, &account);) {
+        for (const char *others = accounts_of_grant(b, key); policy_set_next(&others, &other);) {
+            if (blob_equal(account, other)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* As in the cluster, grants for several resources overlap if they share a name of one kind, or differ in no kind. */
+static bool overlap_by_kind(const struct policy_object *a, const struct policy_object *b)
+{
+    static const char *const keys[] = {"login", "db-role", "kube-group"};
+    bool differ = false;
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        const char *names = names_of_grant(a, keys[i]);
+        if (!share_account(a, b, keys[i])) {
+            differ = true;
+        } else if (names[0] != '\0' && strcmp(names, "none") != 0) {
+            return true;
+        }
+    }
+    return !differ;
 }
 
 bool policy_grants_overlap(const struct policy_objects *cluster, const struct policy_object *a,
@@ -34,20 +83,15 @@ bool policy_grants_overlap(const struct policy_objects *cluster, const struct po
 {
     const struct policy_object *resource = policy_objects_find(cluster, POLICY_RESOURCE,
                                                                policy_value(a, "resource"));
-    struct blob account, other;
-    const bool has_roles = resource != NULL && policy_resource_has_roles(resource);
-    if (resource != NULL && !has_roles && strcmp(policy_value(resource, "protocol"), "ssh") != 0) {
-        return true;
+    if (resource == NULL) {
+        return has_role_keys(a) || has_role_keys(b) ? overlap_by_kind(a, b)
+                                                    : share_account(a, b, "login");
     }
-    for (const char *rest = accounts_of_grant(a, has_roles); policy_set_next(&rest, &account);) {
-        for (const char *others = accounts_of_grant(b, has_roles);
-             policy_set_next(&others, &other);) {
-            if (blob_equal(account, other)) {
-                return true;
-            }
-        }
+    const char *protocol = policy_value(resource, "protocol");
+    if (policy_resource_has_roles(resource)) {
+        return share_account(a, b, strcmp(protocol, "kubernetes") == 0 ? "kube-group" : "db-role");
     }
-    return false;
+    return strcmp(protocol, "ssh") != 0 || share_account(a, b, "login");
 }
 
 /* --- names --- */
@@ -71,8 +115,8 @@ static void add_name_part(char name[NAME_MAX_BYTES + 1], const char *text)
 
 static char *name_stem(const struct policy_object *grant)
 {
-    static const char *const parts[] = {"user",    "team",     "node",   "group",
-                                        "network", "resource", "labels", "login"};
+    static const char *const parts[] = {"user",     "team",   "node",  "group",   "network",
+                                        "resource", "labels", "login", "db-role", "kube-group"};
     char name[NAME_MAX_BYTES + 1] = "";
     for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
         const char *value = policy_value(grant, parts[i]);
@@ -86,7 +130,10 @@ void policy_grant_name_listed(struct policy_object *grant)
 {
     uint8_t hash[PKI_HASH_BYTES];
     char *stem = name_stem(grant), *identity = policy_grant_identity(grant);
-    char *whole = xasprintf("%s|%s", identity, policy_value(grant, "login"));
+    char *whole = has_role_keys(grant)
+                      ? xasprintf("%s|%s|%s|%s", identity, policy_value(grant, "login"),
+                                  policy_value(grant, "db-role"), policy_value(grant, "kube-group"))
+                      : xasprintf("%s|%s", identity, policy_value(grant, "login"));
     pki_sha256(blob_str(whole), hash);
     free(grant->name);
     grant->name = xasprintf("%s-%02x%02x%02x%02x", stem, hash[0], hash[1], hash[2], hash[3]);
@@ -164,5 +211,59 @@ void policy_grants_write_reviewers(struct policy_objects *cluster)
         if (policy_value(o, "reviewers")[0] != '\0') {
             set_grant_value(o, "approval", "");
         }
+    }
+}
+
+/* --- superuser roles of release 0.3.0 --- */
+
+static bool is_database_role(struct blob name)
+{
+    return memchr(name.data, ':', name.len) == NULL;
+}
+
+/* Gives each key the names of `logins` that are valid for it. */
+static void spell_out_logins(struct policy_object *grant, const char *logins)
+{
+    static const struct {
+        const char *key;
+        bool (*accepts)(struct blob name);
+    } kinds[] = {{"db-role", is_database_role},
+                 {"kube-group", role_name_is_valid},
+                 {"login", ssh_login_is_valid}}; /* last, because that can free `logins` */
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+        AUTO_BUF(names, SIZE_MAX);
+        struct blob name;
+        for (const char *rest = logins; policy_set_next(&rest, &name);) {
+            if (kinds[i].accepts(name) && !blob_equal(name, blob_str("none"))) {
+                buf_addf(&names, "%.*s\n", (int)name.len, (const char *)name.data);
+            }
+        }
+        set_grant_value(grant, kinds[i].key, buf_cstr(&names));
+    }
+}
+
+void policy_grants_write_roles(struct policy_objects *cluster)
+{
+    for (size_t i = 0; i < cluster->count; i++) {
+        if (cluster->items[i].superuser_role) {
+            spell_out_logins(&cluster->items[i], policy_value(&cluster->items[i], "login"));
+        }
+    }
+}
+
+void policy_grant_read_roles(struct policy_object *wanted, const struct policy_object *current)
+{
+    struct policy_object spelled = {.kind = POLICY_GRANT};
+    bool same = true;
+    spell_out_logins(&spelled, policy_value(current, "login"));
+    for (size_t key = 0; key < POLICY_KEYS_MAX; key++) {
+        same = same &&
+               policy_value_equal(wanted, spelled.values[key] != NULL ? &spelled : current, key);
+        free(spelled.values[key]);
+    }
+    if (same) {
+        set_grant_value(wanted, "login", policy_value(current, "login"));
+        set_grant_value(wanted, "db-role", "");
+        set_grant_value(wanted, "kube-group", "");
     }
 }

@@ -21,6 +21,11 @@ void policy_grants_read_reviewers(struct policy_objects *files,
                                   const struct policy_objects *cluster);
 void policy_grants_write_reviewers(struct policy_objects *cluster);
 
+/* An export spells out the `login` of a grant with superuser_role in all three keys, so that it means the same in any cluster. */
+void policy_grants_write_roles(struct policy_objects *cluster);
+/* If `wanted` is the export of such a grant, this converts it back, so that the plan has no change. */
+void policy_grant_read_roles(struct policy_object *wanted, const struct policy_object *current);
+
 /* Whether the object is a database or a Kubernetes cluster with a credential, so that grants can name roles or groups. */
 bool policy_resource_has_roles(const struct policy_object *resource);
 

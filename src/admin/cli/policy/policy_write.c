@@ -176,6 +176,7 @@ void policy_write(struct policy_objects *all, const char *policy, struct buf *ou
     const char *section = "";
     policy_grants_name_exported(all);
     policy_grants_write_reviewers(all);
+    policy_grants_write_roles(all);
     list_named_accounts(all, policy);
     buf_add_str(out, "version: 1\npolicy: ");
     put_scalar(out, blob_str(policy));

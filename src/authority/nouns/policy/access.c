@@ -1,6 +1,7 @@
 #include "authority/nouns/policy/access.h"
 
 #include "authority/nouns/access/grants/candidates.h"
+#include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/summary.h"
 
@@ -87,12 +88,15 @@ static void put_accounts(const char *accounts, const char *own_account, struct b
     }
 }
 
-static void describe_grant(const struct policy_object *grant, const struct access_case *facts,
-                           const struct grant_part *part, struct buf *out)
+static void describe_grant(unsigned level, const struct policy_object *grant,
+                           const struct access_case *facts, const struct grant_part *part,
+                           struct buf *out)
 {
-    static const char *const not_terms[] = {"user",   "team",     "node",  "group",   "network",
-                                            "labels", "resource", "login", "approval"};
-    const size_t login_key = (size_t)policy_key_find(POLICY_GRANT, "login");
+    static const char *const not_terms[] = {"user",    "team",       "node",     "group",
+                                            "network", "labels",     "resource", "login",
+                                            "db-role", "kube-group", "approval"};
+    const size_t login_key = (size_t)policy_key_find(
+        POLICY_GRANT, grant_account_option(level, facts->resource.kind));
     struct policy_object terms = *grant; /* borrows the values */
     for (size_t i = 0; i < ARRAY_SIZE(not_terms); i++) {
         terms.values[policy_key_find(POLICY_GRANT, not_terms[i])] = NULL;
@@ -130,7 +134,7 @@ int access_describe(const struct access_state *s, enum policy_kind subject_kind,
         if (grant != NULL && grant_can_matter(&r.decision, part)) {
             const bool adds = grant_applies(part) || part->state == GRANT_REQUESTABLE;
             buf_add_str(out, out->len == start ? "" : adds ? " and " : ", else ");
-            describe_grant(grant, &r.facts, part, out);
+            describe_grant(s->x->v->level, grant, &r.facts, part, out);
         }
     }
     access_result_fini(&r);

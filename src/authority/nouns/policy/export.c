@@ -2,6 +2,7 @@
  * Without such a column, it is in the column that is named like the command's field for the option. */
 #include "authority/nouns/policy/policy.h"
 
+#include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/identity/user_origin.h"
 #include "authority/state/command.h"
 #include "base/quantity.h"
@@ -236,6 +237,24 @@ static int read_former_users(struct db *db, struct policy_objects *all)
     return rc;
 }
 
+static int mark_superuser_roles(struct db *db, struct policy_objects *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        struct policy_object *o = &all->items[i];
+        if (policy_value(o, "login")[0] == '\0') {
+            continue;
+        }
+        const int found = fsm_exists(fsm_select(
+            db, "SELECT 1 FROM access_grants g WHERE g.id = ? AND " SQL_GRANT_SUPERUSER_ROLE,
+            o->id));
+        if (found < 0) {
+            return found;
+        }
+        o->superuser_role = found == 1;
+    }
+    return 0;
+}
+
 int policy_export(struct db *db, unsigned level, struct policy_objects *ret)
 {
     *ret = (struct policy_objects){.has_desktop_role = level >= LEVEL_DESKTOP_ROLE,
@@ -243,6 +262,9 @@ int policy_export(struct db *db, unsigned level, struct policy_objects *ret)
     int rc = policy_revision(db, &ret->revision);
     for (int kind = 0; rc == 0 && kind < POLICY_KIND_COUNT; kind++) {
         rc = read_kind(db, (enum policy_kind)kind, ret);
+    }
+    if (rc == 0 && level >= LEVEL_ROLE_OPTIONS) {
+        rc = mark_superuser_roles(db, ret);
     }
     if (rc == 0) {
         policy_objects_sort(ret);
