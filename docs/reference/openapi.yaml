@@ -1345,9 +1345,11 @@ components:
     grant: {type: object, properties: {name: {type: [string, 'null']}, subject_name: {type: [string, 'null']},
       subject_kind: {type: [string, 'null']}, resource_name: {type: [string, 'null'], description: "The name of the
       resource, or the wildcard and labels that select resources"}, ssh_logins: {type: [string, 'null'], description:
-      "The Unix accounts for keyless SSH, the Kubernetes groups or the database roles; null selects the default"},
-      record: {type: [string, 'null'], description: "try or must if sessions are recorded, otherwise null"},
-      approval: {type: [boolean, 'null']}, expires_at: {type: [string, 'null'], format: date-time},
+      "The Unix accounts for keyless SSH; null selects the default. Without db_roles and kube_groups, also the roles
+      and groups"}, db_roles: {type: [string, 'null'], description: "The database roles, or none; null if the option
+      is not set"}, kube_groups: {type: [string, 'null'], description: "The Kubernetes groups, or none; null if the
+      option is not set"}, record: {type: [string, 'null'], description: "try or must if sessions are recorded,
+      otherwise null"}, approval: {type: [boolean, 'null']}, expires_at: {type: [string, 'null'], format: date-time},
       hours: {type: [string, 'null']}, max_session: {type: [string, 'null'], description: "max_session_ms as a
       duration, such as 2h; null without a limit"}, access_rules: {type: [string, 'null'], description: "The access
       rules for a subnet, separated by spaces; null allows all of it"}, id: {type: [string, 'null']},
@@ -1365,8 +1367,9 @@ components:
       wireguard: {type: [string, 'null'], description: "deny if WireGuard devices cannot use the grant, otherwise null"},
       ssh_only: {type: [string, 'null'], description: "The options that date from release 0.2.0 or earlier, and do not
       apply to databases and Kubernetes until they are set again: login, record or login,record; otherwise null"},
-      policy_name: {type: [string, 'null'], description: "The policy that owns the grant (see `rap help apply`); null
-      if there is none"}}}
+      superuser_role: {type: [boolean, 'null'], description: "Whether root or postgres in the ssh_logins of a wildcard
+      or label grant is also a role and a group, as in release 0.3.0"}, policy_name: {type: [string, 'null'],
+      description: "The policy that owns the grant (see `rap help apply`); null if there is none"}}}
     who: {type: object, properties: {login: {type: [string, 'null']}, team_name: {type: [string, 'null']},
       resource_name: {type: [string, 'null']}, applies: {type: [boolean, 'null'], description: "Whether the grant
       gives access now, without a request"}, state: {type: [string, 'null'], description: "Why the grant applies or
@@ -1374,7 +1377,9 @@ components:
       expires_at: {type: [string, 'null'], format: date-time}, hours: {type: [string, 'null']},
       record: {type: [string, 'null']}, approval: {type: [boolean, 'null']}, access_rules: {type: [string, 'null']},
       wireguard: {type: [string, 'null'], description: "deny if WireGuard devices cannot use the grant, otherwise null"},
-      grant_id: {type: [string, 'null']}, user_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']},
+      grant_id: {type: [string, 'null']}, db_roles: {type: [string, 'null'], description: "The names in ssh_logins, if
+      the resource is of this kind"}, kube_groups: {type: [string, 'null'], description: "The names in ssh_logins, if
+      the resource is of this kind"}, user_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']},
       subject_kind: {type: [string, 'null']}, status: {type: [string, 'null']},
       max_session_ms: {type: [integer, 'null']}}}
     user_access: {type: object, properties: {resource_name: {type: [string, 'null']},
@@ -1390,8 +1395,10 @@ components:
       max_session: {type: [string, 'null']}, access_rules: {type: [string, 'null']},
       wireguard: {type: [string, 'null'], description: "deny if WireGuard devices cannot use the grant, otherwise null"},
       grant_name: {type: [string, 'null']}, grant_id: {type: [string, 'null']}, user_id: {type: [string, 'null']},
-      resource_id: {type: [string, 'null']}, position: {type: [string, 'null'], description: "The cursor that
-      continues after this row"}, max_session_ms: {type: [integer, 'null']}}}
+      resource_id: {type: [string, 'null']}, db_roles: {type: [string, 'null'], description: "The names in ssh_logins,
+      if the resource is of this kind"}, kube_groups: {type: [string, 'null'], description: "The names in ssh_logins,
+      if the resource is of this kind"}, position: {type: [string, 'null'], description: "The cursor that continues
+      after this row"}, max_session_ms: {type: [integer, 'null']}}}
     policy: {type: object, properties: {revision: {type: [integer, 'null'], description: "The number of commands that
       have changed the objects of a policy"}, has_desktop_role: {type: [boolean, 'null'], description: "True if the
       node role desktop can replace rdp-worker and vnc-worker; otherwise absent"}, has_steps: {type: [boolean, 'null'],
@@ -1400,8 +1407,8 @@ components:
       objects: {type: [array, 'null'], items: {type: object}, description: "Each has kind, name, id and settings. An
       object that a policy owns also has policy_name and applied, the digest of its settings at the last apply. A user
       whom a policy has released has former_policy_name and former_teams. A user whom an SSO login or an organization
-      created has origin, a description, and an SSO user has sso_accounts. The flags deleted, implicit, external and
-      name_reused appear when they are true"}}}
+      created has origin, a description, and an SSO user has sso_accounts. The flags deleted, implicit, external,
+      name_reused and superuser_role appear when they are true"}}}
     policy_upload: {type: object, properties: {received: {type: [integer, 'null'], description: "The number of bytes
       of the plan that the leader has"}}}
     policy_preview: {type: object, properties: {audit_events: {type: [integer, 'null']},
@@ -3299,20 +3306,22 @@ paths:
       name, or a wildcard such as 'web-*' that also matches resources created later"}, labels: {type: array,
       items: {type: string}, description: "Grant access to the resources that have all of these labels"}, name: {type: string,
       description: "Name of the grant, which also allows several grants for one subject, resource and account"},
-      login: {type: string, description: "Unix accounts for keyless SSH, Kubernetes groups or database roles, such as
-      dev,root, or none"}, to: {type: array, items: {type: string}, description: "Allow only these addresses and ports
-      of a subnet, such as 10.20.3.0/24:22,443 (default: all)"}, for: {type: string, examples: [15m], description: "Lifetime
-      of the grant, counted from its creation (default: no expiry)"}, until: {type: string, description: "Expiry with
-      a time zone, such as 2027-03-31T18:00:00Z, instead of --for"}, max_session: {type: string, examples: [15m],
-      description: "Maximum length of a session (default: no limit)"}, clipboard: {type: string, description: "Restrict
-      the clipboard of browser desktops to in, out or none (default: both directions)"}, hours: {type: string,
-      description: "Schedule, such as \"mon-fri 08:00-18:00 Europe/Berlin\" (default: always)"}, approval: {type: boolean,
-      description: "Require an access request, which an administrator approves with `rap access approve`"},
-      reviewers: {type: string, description: "Require an access request, which this team's members can approve; with
-      admins, only administrators can"}, wireguard: {type: string, enum: ["allow", "deny"], description: "Whether
-      WireGuard devices can use the grant (default: allow)"}, record: {type: string, enum: ["off", "try", "must"],
-      description: "Session recording; with must, a session that cannot be recorded is refused (default: off)"}}}}}},
-      responses: {'201': {$ref: '#/components/responses/grant'}, default: {$ref: '#/components/responses/problem'}}}
+      login: {type: string, description: "Unix accounts for keyless SSH, such as dev,root, or none"}, db_role: {type: string,
+      description: "Database roles, such as readonly,app, or none to allow no database login"}, kube_group: {type: string,
+      description: "Kubernetes groups, such as viewers,team:dev, or none"}, to: {type: array, items: {type: string},
+      description: "Allow only these addresses and ports of a subnet, such as 10.20.3.0/24:22,443 (default: all)"},
+      for: {type: string, examples: [15m], description: "Lifetime of the grant, counted from its creation (default: no
+      expiry)"}, until: {type: string, description: "Expiry with a time zone, such as 2027-03-31T18:00:00Z, instead of
+      --for"}, max_session: {type: string, examples: [15m], description: "Maximum length of a session (default: no
+      limit)"}, clipboard: {type: string, description: "Restrict the clipboard of browser desktops to in, out or none
+      (default: both directions)"}, hours: {type: string, description: "Schedule, such as \"mon-fri 08:00-18:00
+      Europe/Berlin\" (default: always)"}, approval: {type: boolean, description: "Require an access request, which an
+      administrator approves with `rap access approve`"}, reviewers: {type: string, description: "Require an access
+      request, which this team's members can approve; with admins, only administrators can"}, wireguard: {type: string,
+      enum: ["allow", "deny"], description: "Whether WireGuard devices can use the grant (default: allow)"}, record: {type: string,
+      enum: ["off", "try", "must"], description: "Session recording; with must, a session that cannot be recorded is
+      refused (default: off)"}}}}}}, responses: {'201': {$ref: '#/components/responses/grant'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/grants/{id}:
     patch: {operationId: grant.set, tags: [grant], x-right: organization_admin, summary: "Change a grant and keep the
       sessions that it still allows", parameters: [{$ref: '#/components/parameters/id'},
@@ -3322,18 +3331,20 @@ paths:
       description: "New name of the grant"}, resource: {type: string, description: "Resource name or wildcard that the
       grant covers from now on"}, labels: {type: array, items: {type: string}, description: "Cover the resources that
       have all of these labels; replaces the grant's labels"}, login: {type: string, description: "Unix accounts for
-      keyless SSH, Kubernetes groups or database roles, such as dev,root, or none"}, to: {type: array,
-      items: {type: string}, description: "Allow only these addresses and ports of a subnet; replaces the grant's
-      rules"}, for: {type: string, examples: [15m], description: "Remaining lifetime of the grant, counted from now"},
-      until: {type: string, description: "Expiry with a time zone, such as 2027-03-31T18:00:00Z, instead of --for"},
-      max_session: {type: string, examples: [15m], description: "Maximum length of a session"}, clipboard: {type: string,
-      description: "Restrict the clipboard of browser desktops to in, out or none"}, hours: {type: string,
-      description: "Schedule, such as \"mon-fri 08:00-18:00 Europe/Berlin\""}, approval: {type: boolean, description:
-      "Require an approved access request; off also removes the reviewers"}, reviewers: {type: string, description: "Require
-      an access request, which this team's members can approve; with admins, only administrators can"}, record: {type: string,
-      enum: ["off", "try", "must"], description: "Session recording"}, wireguard: {type: string, enum: ["allow",
-      "deny"], description: "Whether WireGuard devices can use the grant"}, unset: {type: array, items: {type: string},
-      description: "Restore the default of an option, such as hours or for; approval removes the need for a request"}}}}}},
+      keyless SSH, such as dev,root, or none"}, db_role: {type: string, description: "Database roles, such as
+      readonly,app, or none to allow no database login"}, kube_group: {type: string, description: "Kubernetes groups,
+      such as viewers,team:dev, or none"}, to: {type: array, items: {type: string}, description: "Allow only these
+      addresses and ports of a subnet; replaces the grant's rules"}, for: {type: string, examples: [15m], description:
+      "Remaining lifetime of the grant, counted from now"}, until: {type: string, description: "Expiry with a time
+      zone, such as 2027-03-31T18:00:00Z, instead of --for"}, max_session: {type: string, examples: [15m],
+      description: "Maximum length of a session"}, clipboard: {type: string, description: "Restrict the clipboard of
+      browser desktops to in, out or none"}, hours: {type: string, description: "Schedule, such as \"mon-fri
+      08:00-18:00 Europe/Berlin\""}, approval: {type: boolean, description: "Require an approved access request; off
+      also removes the reviewers"}, reviewers: {type: string, description: "Require an access request, which this
+      team's members can approve; with admins, only administrators can"}, record: {type: string, enum: ["off", "try",
+      "must"], description: "Session recording"}, wireguard: {type: string, enum: ["allow", "deny"], description: "Whether
+      WireGuard devices can use the grant"}, unset: {type: array, items: {type: string}, description: "Restore the
+      default of an option, such as hours or for; approval removes the need for a request"}}}}}},
       responses: {'200': {$ref: '#/components/responses/grant'}, default: {$ref: '#/components/responses/problem'}}}
     get: {operationId: grant.show, tags: [grant], x-right: organization_admin, summary: "Show a grant",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},

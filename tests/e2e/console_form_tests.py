@@ -133,7 +133,7 @@ COMPARED = {
     "resources": ("name", "protocol", "node_name", "target_ref", "local_allowed", "purpose", "check_interval_ms", "labels", "record",
                   "identity", "tls_verify", "sso_callbacks"),
     "grants": ("name", "subject_name", "resource_name", "ssh_logins", "approval", "record", "hours", "max_session_ms", "clipboard", "access_rules",
-               "reviewers"),
+               "reviewers", "db_roles", "kube_groups"),
     "vpn-connections": ("name", "network", "real_network", "node_names", "dns_servers", "dns_domains", "dns_search", "route_count", "desired_state",
                         "network6"),
     "idps": ("name", "issuer", "client_id", "local_allowed", "type", "scopes", "groups_claim", "auth_params"),

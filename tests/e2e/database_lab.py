@@ -22,10 +22,10 @@ ALTER TABLE orders OWNER TO app; GRANT SELECT ON orders TO reader
 class DatabaseLab:
     """The database `shop` has the roles `reader` and `app`. Users work on n1, and the other nodes have the secret `db`."""
 
-    def __init__(self, env, nodes=2, prepare=None):
+    def __init__(self, env, nodes=2, prepare=None, secret=SECRET):
         self.env, self.secrets = env, os.path.join(env.folder, "secrets")
         self.program = os.path.join(env.folder, "secrets-program")
-        keep_secret(self.secrets, "db", SECRET)
+        keep_secret(self.secrets, "db", secret)
         keep_secret(env.folder, "secrets-program", b"#!/bin/sh\n", 0o700)
         self.c = env.cluster(authorities=1, nodes=nodes,
                              run_args=["--secrets-dir", self.secrets, "--secrets-program", self.program])

@@ -53,7 +53,7 @@ class Scene:
         keep_secret(self.secrets, f"{name}.ca", read(ca_file or self.lab.ca_file))
 
     def grant(self, resource, groups, *more):
-        return self.admin.ok("grant", "create", "--user", "ana", "--resource", resource, "--login", groups, *more)["id"]
+        return self.admin.ok("grant", "create", "--user", "ana", "--resource", resource, "--kube-group", groups, *more)["id"]
 
     def publish(self, name, *more, groups="viewers,editors", secret="k1"):
         offer(self.admin, name, self.node, self.lab.target, "kubernetes", "--credential", f"file:{secret}", *more)
@@ -391,7 +391,7 @@ def check_approval_and_revocation(scene):
     k.refused('User "rap:ana" cannot create', "create", "configmap", "fix")
     recorded = scene.publish("recorded", "--record", "must", groups="viewers")
     recorded.refused('cannot get resource "pods/exec"', "exec", "box", "--", "true")
-    scene.ana.ok(scene.env.client, "access", "request", "prod", "--login", "editors", "--for", "1h", "--reason", "INC-1", "--no-wait")
+    scene.ana.ok(scene.env.client, "access", "request", "prod", "--kube-group", "editors", "--for", "1h", "--reason", "INC-1", "--no-wait")
     request, = items(sam.rap("access", "list", "--status", "pending", "-o", "json"))
     sam.ok(scene.env.client, "access", "approve", request["id"], "--password-file", password)
     wait_until(lambda: k.request("GET /api/v1/secrets")[0] == 200, "the approved group")

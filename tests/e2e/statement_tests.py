@@ -30,8 +30,8 @@ def publish_database(env, c, secrets):
             "GRANT SELECT ON orders TO readonly; GRANT ALL ON orders TO app", db="postgres")
     keep_secret(secrets, "db1", b"readonly:r\napp:a\n")
     offer(c.a1, "db1", c.n1, f"127.0.0.1:{pg.port}", "postgres", "--credential", "file:db1", "--record", "must")
-    c.a1.ok("grant", "create", "--team", "dev", "--resource", "db1", "--login", "readonly")
-    c.a1.ok("grant", "create", "--team", "dev", "--resource", "db1", "--login", "app", "--reviewers", "dba")
+    c.a1.ok("grant", "create", "--team", "dev", "--resource", "db1", "--db-role", "readonly")
+    c.a1.ok("grant", "create", "--team", "dev", "--resource", "db1", "--db-role", "app", "--reviewers", "dba")
 
 
 def finished_sessions(admin, count):
@@ -81,7 +81,7 @@ def test_two_commands_show_who_deleted_rows_and_who_approved(env):
     long_text = "SELECT '" + "€" * 100000 + "'"
     bob.ok(env.client, *psql("readonly"),
            stdin="SELECT count(deleted_at) FROM orders;\n" * 600 + long_text)
-    ana.ok(env.client, "access", "request", "db1", "--login", "app", "--reason", "Fix order 7", "--no-wait")
+    ana.ok(env.client, "access", "request", "db1", "--db-role", "app", "--reason", "Fix order 7", "--no-wait")
     dana.ok(env.client, "access", "approve", pending(dana)[0]["id"])
     ana.ok(env.client, *psql("app"), "-c", 'Delete\n  From public."orders" WHERE id < 4')
     sessions = finished_sessions(a1, 2)

@@ -413,6 +413,32 @@ def test_upgrade_turns_no_ssh_account_into_a_database_role(env):
     expect(re.search(r"LOGINS\n.* dba\n", (r := ana.rap("ls")).out), "rap ls shows the role", r)
 
 
+def test_upgrade_keeps_a_superuser_role_and_a_node_of_76be9ee4_enforces_db_role(env):
+    c, secrets = old_cluster(env, "76be9ee4", authorities=1, nodes=1), os.path.join(env.folder, "secrets")
+    pg = Postgres(env, tcp=True).start()
+    pg.psql("CREATE ROLE reader LOGIN; CREATE ROLE app LOGIN; CREATE ROLE root LOGIN", db="postgres")
+    keep_secret(secrets, "db", b"reader:one\napp:two\nroot:three\n")
+    restart_with(c.n1, "--secrets-dir", secrets)
+    policy = os.path.join(env.folder, "policy.yaml")
+    write(policy, "{version: 1, policy: prod, grants: [{user: ana, resource: '*', login: [root]}]}")
+    with using_release(env, "76be9ee4"):
+        offer(c.a1, "db1", c.n1, f"127.0.0.1:{pg.port}", "postgres", "--credential", "file:db")
+        ana = Person(env, "ana", c.a1).log_in(c.a1)
+        c.a1.ok("apply", policy, "--yes")
+
+    def query(role):
+        return ana.rap("connect", "db1", "--", "psql", "-XAtw", "-U", role, "-d", "postgres", "-c", "SELECT current_user")
+
+    upgrade(c.a1)
+    wait_for_the_level(c.a1)
+    c.a1.ok("apply", policy, "--check")
+    expect((grant := c.a1.ok("grant", "show", "ana/*"))["superuser_role"] is True, "the grant is marked", grant)
+    wait_until(lambda: query("root").out == "root\n", "the stored grant to open its role")
+    c.a1.ok("grant", "set", "ana/*", "--db-role", "app")
+    wait_until(lambda: query("app").out == "app\n", "the older node to open the new role")
+    expect((r := query("root")).out == "", "the older node refuses the Unix account", r)
+
+
 def test_upgrade_keeps_ignoring_a_credential_that_9e0db4a_ignored(env):
     c = old_cluster(env, "9e0db4a", authorities=1, nodes=0)
     with using_release(env, "9e0db4a"):

@@ -46,16 +46,35 @@ int cli_run_access(struct cli *c)
     return rc != CLI_OK ? rc : cli_run_method(c);
 }
 
+/* A request is for one resource, so the API has one field for the three kinds of names. */
+static int read_requested_account(struct cli *c, const char **ret)
+{
+    static const char *const options[] = {"login", "db-role", "kube-group"};
+    const char *account = NULL;
+    for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
+        const char *value = cli_get(c, options[i]);
+        if (value != NULL && account != NULL) {
+            return cli_usage(c, "keep the option for this kind of resource",
+                             "use only one of --login, --db-role and --kube-group");
+        }
+        account = value != NULL ? value : account;
+    }
+    *ret = account;
+    return CLI_OK;
+}
+
 int cli_run_access_request(struct cli *c)
 {
     struct qualified_name name;
     const char *resource = use_resource(c, c->operands[0], &name);
-    int rc = choose_login(c, false);
-    if (rc != CLI_OK) {
+    const char *account = NULL;
+    int rc;
+    if ((rc = read_requested_account(c, &account)) != CLI_OK ||
+        (rc = choose_login(c, false)) != CLI_OK) {
         return rc;
     }
     AUTO_BUF(doc, CLIENT_DOC_MAX);
-    rc = access_create(c, resource, cli_get(c, "login"), cli_get(c, "reason"), &doc);
+    rc = access_create(c, resource, account, cli_get(c, "reason"), &doc);
     if (rc == CLI_OK && (c->dry_run || cli_get(c, "no-wait") != NULL)) {
         util_method_done(c, METHOD(access, request), c->operands, buf_blob(&doc));
     } else if (rc == CLI_OK) {

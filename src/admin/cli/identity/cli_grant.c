@@ -1,17 +1,22 @@
 /* The commands for grants that do more than their methods. A grant without a name is SUBJECT/RESOURCE, or
  * SUBJECT/ACCOUNT@RESOURCE if the subject has several grants for the resource. */
-#include "admin/cli/cli_util.h"
+#include "admin/cli/identity/cli_grant.h"
 
+#include "admin/cli/cli_util.h"
 #include "wire/messages/ssh_login.h"
 #include "wire/protocol.h"
 
 #define MATCHES_SHOWN 6
 
-static void note_meaning_of_login(struct cli *c, const char *resource)
+static bool covers_many(const char *resource)
+{
+    return resource == NULL || strchr(resource, '*') != NULL;
+}
+
+static void note_keyless_ssh(struct cli *c, const char *resource)
 {
     char protocol[PROTOCOL_MAX_BYTES + 1] = "";
-    const bool covers_many = resource == NULL || strchr(resource, '*') != NULL;
-    if (!covers_many) {
+    if (!covers_many(resource)) {
         struct buf path;
         util_path(&path, "/v1/resources/", resource, "");
         AUTO_BUF(doc, CLIENT_DOC_MAX);
@@ -24,20 +29,53 @@ static void note_meaning_of_login(struct cli *c, const char *resource)
     if (protocol_family(blob_str(protocol)) == FAMILY_OTHER) {
         cli_note(c, "Keyless SSH login requires `sudo rap ssh-server on` on each target host.");
     }
-    if (covers_many) {
-        cli_note(c, "--login also names the roles of the databases and the groups of the "
-                    "Kubernetes clusters that the grant covers.");
+}
+
+/* A grant for several resources can reach databases that its author did not think of. */
+static void note_database_roles(struct cli *c)
+{
+    const char *login = cli_get(c, "login"), *record = cli_get(c, "record");
+    const bool has_logins = login != NULL && strcmp(login, "none") != 0;
+    const bool has_groups = cli_get(c, "kube-group") != NULL;
+    if (has_logins && !has_groups) {
+        cli_note(c, "Without --db-role or --kube-group, --login also names database roles and "
+                    "Kubernetes groups. From level 32, root and postgres name only Unix accounts.");
+    } else if (has_groups || (record != NULL && strcmp(record, "must") == 0)) {
+        cli_note(c, "The grant also opens the first role of each database that it covers, unless "
+                    "you add --db-role.");
     }
 }
 
 int cli_run_grant_create(struct cli *c)
 {
-    const char *login = cli_get(c, "login");
-    int rc = cli_run_method(c);
-    if (rc == CLI_OK && login != NULL && strcmp(login, "none") != 0 && !c->json && !c->dry_run) {
-        note_meaning_of_login(c, cli_get(c, "resource"));
+    const char *login = cli_get(c, "login"), *resource = cli_get(c, "resource");
+    const int rc = cli_run_method(c);
+    if (rc != CLI_OK || c->json || c->dry_run) {
+        return rc;
     }
-    return rc;
+    if (login != NULL && strcmp(login, "none") != 0) {
+        note_keyless_ssh(c, resource);
+    }
+    if (covers_many(resource) && cli_get(c, "db-role") == NULL) {
+        note_database_roles(c);
+    }
+    return CLI_OK;
+}
+
+void cli_grant_accounts(struct blob grant, char *ret, size_t size)
+{
+    static const char *const keys[] = {"ssh_logins", "db_roles", "kube_groups"};
+    ret[0] = '\0';
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        char names[SSH_LOGINS_MAX_BYTES + 1];
+        mp_find_str(grant, keys[i], names, sizeof names);
+        if (strcmp(names, "none") != 0) {
+            accounts_add(ret, size - 1, names);
+        }
+    }
+    if (ret[0] == '\0') {
+        mp_find_str(grant, "ssh_logins", ret, size);
+    }
 }
 
 struct grant_matches {
@@ -50,7 +88,7 @@ struct grant_matches {
 static bool is_grant_called(struct blob grant, const char *typed)
 {
     char subject[OUT_NAME_MAX], target[RESOURCE_TEXT_MAX + 1024], kind[16];
-    char accounts[SSH_LOGINS_MAX_BYTES + 1], wanted[SSH_LOGINS_MAX_BYTES + 1] = "";
+    char accounts[3 * (SSH_LOGINS_MAX_BYTES + 1)], wanted[SSH_LOGINS_MAX_BYTES + 1] = "";
     const char *slash = strchr(typed, '/');
     if (slash == NULL) {
         return false;
@@ -59,7 +97,7 @@ static bool is_grant_called(struct blob grant, const char *typed)
     mp_find_str(grant, "subject_name", subject, sizeof subject);
     mp_find_str(grant, "subject_kind", kind, sizeof kind);
     mp_find_str(grant, "resource_name", target, sizeof target);
-    mp_find_str(grant, "ssh_logins", accounts, sizeof accounts);
+    cli_grant_accounts(grant, accounts, sizeof accounts);
     if (!blob_equal(blob_str(subject), blob_of(typed, (size_t)(slash - typed)))) {
         return false;
     }
@@ -79,7 +117,7 @@ static void add_match(struct grant_matches *m, struct blob grant)
     char kind[16], accounts[64];
     mp_find_str(grant, "id", m->id, sizeof m->id);
     mp_find_str(grant, "subject_kind", kind, sizeof kind);
-    mp_find_str(grant, "ssh_logins", accounts, sizeof accounts);
+    cli_grant_accounts(grant, accounts, sizeof accounts);
     if (++m->count <= MATCHES_SHOWN) {
         buf_addf(&m->list, "%s%s (%s%s%s)", m->count == 1 ? "" : ", ", m->id, kind,
                  accounts[0] == '\0' ? "" : ", as ", accounts);

@@ -7,6 +7,7 @@
 #include "pki/code_key.h"
 #include "pki/login_code.h"
 #include "wire/messages/ssh_login.h"
+#include "wire/protocol.h"
 #include "wire/method.h"
 
 #define PAGE_MS 2000
@@ -176,8 +177,42 @@ static int send_for_rule(struct cli *c, const char *prefix, const char *value, c
     return rc;
 }
 
+enum account_option { ACCOUNT_LOGIN, ACCOUNT_DB_ROLE, ACCOUNT_KUBE_GROUP, ACCOUNT_OPTIONS };
+
+static const struct {
+    const char *name, *field;
+} account_options[ACCOUNT_OPTIONS] = {
+    {"login", "login"}, {"db-role", "db_role"}, {"kube-group", "kube_group"}};
+
+/* Without the other two options, --login applies to every resource. */
+static int find_account_option(struct cli *c, const char *resource, enum account_option *ret)
+{
+    char protocol[PROTOCOL_MAX_BYTES + 1];
+    struct buf doc;
+    const int rc = util_fetch(c, "/v1/resources/", resource, &doc);
+    mp_find_str(buf_blob(&doc), "protocol", protocol, sizeof protocol);
+    buf_fini(&doc);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    const enum protocol_family family = protocol_family(blob_str(protocol));
+    if (family == FAMILY_OTHER ||
+        (cli_get(c, "db-role") == NULL && cli_get(c, "kube-group") == NULL)) {
+        *ret = ACCOUNT_LOGIN;
+    } else {
+        *ret = family == FAMILY_KUBERNETES ? ACCOUNT_KUBE_GROUP : ACCOUNT_DB_ROLE;
+    }
+    return CLI_OK;
+}
+
 static int grant(struct cli *c, const char *user, const char *resource)
 {
+    enum account_option option = ACCOUNT_LOGIN;
+    int rc = find_account_option(c, resource, &option);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    const char *names = cli_get(c, account_options[option].name);
     struct buf path;
     struct buf answer;
     struct util_body body;
@@ -186,10 +221,10 @@ static int grant(struct cli *c, const char *user, const char *resource)
     buf_init(&answer, CLIENT_DOC_MAX);
     mp_doc_str(&body.w, &body.d, "user", user);
     mp_doc_str(&body.w, &body.d, "resource", resource);
-    if (cli_get(c, "login") != NULL) {
-        mp_doc_str(&body.w, &body.d, "login", cli_get(c, "login"));
+    if (names != NULL) {
+        mp_doc_str(&body.w, &body.d, account_options[option].field, names);
     }
-    int rc = client_send(c, "POST", &path, util_body_end(&body), &answer);
+    rc = client_send(c, "POST", &path, util_body_end(&body), &answer);
     buf_fini(&answer);
     util_body_fini(&body);
     buf_fini(&path);
@@ -245,35 +280,47 @@ int cli_run_user_role(struct cli *c)
     return rc;
 }
 
-static int check_login_option(struct cli *c)
+static int check_account_option(struct cli *c, const char *option, bool is_used)
 {
-    const char *logins = cli_get(c, "login");
-    if (logins != NULL && cli_get(c, "grant") == NULL) {
-        return cli_usage(c, "add --grant RESOURCE",
-                         "--login applies only to the grants of --grant");
+    const char *names = cli_get(c, option);
+    if (names != NULL && !is_used) {
+        return cli_usage(c, "add --grant RESOURCE for a resource of that kind",
+                         "--%s applies only to the grants of --grant", option);
     }
-    while (logins != NULL) {
-        const size_t len = strcspn(logins, ",");
-        if (!role_name_is_valid(blob_of(logins, len))) {
+    while (names != NULL) {
+        const size_t len = strcspn(names, ",");
+        if (!role_name_is_valid(blob_of(names, len))) {
             return cli_usage(c, "for example --login deploy,root",
-                             "--login: expected a list of Unix accounts, groups or roles, or none");
+                             "--%s: expected a list of Unix accounts, groups or roles, or none",
+                             option);
         }
-        logins = logins[len] == ',' ? logins + len + 1 : NULL;
+        names = names[len] == ',' ? names + len + 1 : NULL;
     }
     return CLI_OK;
+}
+
+static int check_grants(struct cli *c)
+{
+    bool used[ACCOUNT_OPTIONS] = {false};
+    const char *resource;
+    int rc = check_account_option(c, "login", true);
+    for (size_t i = 0; rc == CLI_OK && (resource = cli_get_nth(c, "grant", i)) != NULL; i++) {
+        enum account_option option = ACCOUNT_LOGIN;
+        rc = find_account_option(c, resource, &option);
+        used[option] = true;
+    }
+    for (size_t i = 0; rc == CLI_OK && i < ACCOUNT_OPTIONS; i++) {
+        rc = check_account_option(c, account_options[i].name, used[i]);
+    }
+    return rc;
 }
 
 int cli_run_user_create(struct cli *c)
 {
     struct util_body body;
     const char *resource, *team;
-    int rc = check_login_option(c);
     /* A mistyped resource or team is noticed before there is a user. */
-    for (size_t i = 0; rc == CLI_OK && (resource = cli_get_nth(c, "grant", i)) != NULL; i++) {
-        struct buf doc;
-        rc = util_fetch(c, "/v1/resources/", resource, &doc);
-        buf_fini(&doc);
-    }
+    int rc = check_grants(c);
     for (size_t i = 0; rc == CLI_OK && (team = cli_get_nth(c, "team", i)) != NULL; i++) {
         struct buf doc;
         rc = util_fetch(c, "/v1/teams/", team, &doc);

@@ -1,6 +1,7 @@
 /* The audit as people read it: the last events, with the names of hosts and people. */
 #include "admin/cli/monitoring/audit_query.h"
 
+#include "admin/cli/identity/cli_grant.h"
 #include "admin/cli/monitoring/time_input.h"
 #include "base/os/host.h"
 #include "json/json.h"
@@ -299,7 +300,7 @@ static void put_name_cell(struct blob event, struct mp_writer *w, struct mp_doc 
     mp_find_str(event, "subject_name", name, sizeof name);
     mp_find_str(event, "account", accounts, sizeof accounts);
     if (accounts[0] == '\0') {
-        mp_find_str(buf_blob(&details), "ssh_logins", accounts, sizeof accounts);
+        cli_grant_accounts(buf_blob(&details), accounts, sizeof accounts);
     }
     buf_init(&cell, 4 * CELL_BYTES);
     buf_add_str(&cell, name);
