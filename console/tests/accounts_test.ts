@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { accessOf } from "../src/api/access";
-import type { AccessRequest, Person, Resource } from "../src/api/types";
+import type { AccessRequest, Grant, Person, Resource } from "../src/api/types";
 import { commandsFor } from "../src/api/ways";
 import { Input, type Layout, type Values } from "../src/forms/form";
-import { createGrant } from "../src/forms/grant";
+import { createGrant, editGrant } from "../src/forms/grant";
 import { errorOf } from "../src/forms/refusal";
 import { createResource } from "../src/forms/resource";
 
@@ -23,8 +23,28 @@ test("a grant's names are called what they are on the resources that it covers",
   const layout = createGrant().layout(ANSWERS, ADMIN);
   const targets: Values[] = [{ resource: "web1" }, { resource: "db1" }, { resource: "k1" }, { resource: "plain" }, { labels: "tier=db" }, { labels: "env=prod" }];
   assert.deepEqual(targets.map((values) => fieldsOf(layout, values).find(({ key }) => key === "login")!.label),
-    ["SSH accounts", "Database roles", "Kubernetes groups", "Access", "Database roles", "Accounts, groups or roles"]);
+    ["SSH accounts", "Database roles", "Kubernetes groups", "Access", "Database roles", "SSH accounts"]);
   assert.deepEqual(targets.map((values) => fieldsOf(layout, values).some(({ key }) => key === "record")), [true, true, true, false, true, true]);
+});
+
+test("each kind of name goes into its own option", async () => {
+  const layout = createGrant().layout(ANSWERS, ADMIN);
+  const cases: [string, object, string][] = [
+    ["web1", {}, "--login a"], ["db1", {}, "--db-role a"], ["k1", {}, "--kube-group a"], ["web*", { db_role: "hidden" }, "--login a --db-role none"],
+    ["*", {}, "--login a --kube-group none"], ["*", { db_role: "b, c", kube_group: "d" }, "--login a --db-role b,c --kube-group d"],
+  ];
+  for (const [resource, more, options] of cases) {
+    const values = { kind: "user", user: "ana", resource, login: JSON.stringify([{ accounts: "a", access: "", ...more }]) };
+    assert.equal((await layout.plan(new Input(fieldsOf(layout, values), values))).steps[0]!.command.replace(/.*--resource \S+ /, ""), options);
+  }
+});
+
+test("an edit changes the option that holds the grant's names", () => {
+  const optionsOf = (grant: object) => {
+    const layout = editGrant({ subject_kind: "user", resource_name: "db1", ...grant } as Grant).layout(ANSWERS, ADMIN);
+    return fieldsOf(layout, layout.current!).map(({ option }) => option).filter((option) => /login|role|group/.test(option ?? "")).join();
+  };
+  assert.deepEqual([{}, { db_roles: "a" }, { ssh_logins: "a" }, { pattern: "*" }].map(optionsOf), ["db-role", "db-role", "login", "login,db-role,kube-group"]);
 });
 
 test("a bulk grant does not turn an SSH account into a role or a group", async () => {

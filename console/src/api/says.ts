@@ -1,4 +1,5 @@
 /** The events of the audit log as sentences: the actor, and what the actor did. */
+import { withRoles } from "../parts/conditions";
 import { roleName } from "./desktop_role";
 import type { AuditEvent, Panel } from "./types";
 
@@ -69,6 +70,7 @@ const recording = (d: Detail): string => `the recording of a session${part(" of 
 const request = (d: Detail): string => `${d("other") === "" ? "a request" : `the request of ${d("other")}`} for ${access(d)}`;
 const grantee = (d: Detail): string => d("subject_name") || named(d("subject_kind") || "user", "");
 const granted = (d: Detail): string => access(d) + (d("ssh_logins") === "none" ? " without an SSH account" : accounts(d("ssh_logins"))) +
+  withRoles({ db_roles: d("db_roles"), kube_groups: d("kube_groups") }) +
   part(", only to ", d("access_rules")) + (d("approval") === "1" ? ", on request" : "");
 
 /** The phrase, followed by the event's subject if it has a name. */

@@ -16,7 +16,7 @@ export const hasTerminal = (s: Typed): boolean => s.protocol === "ssh";
 
 export type AccountKind = "account" | "group" | "role";
 
-/** What a grant's --login names for this protocol. */
+/** The kind of name that a grant gives for this protocol. */
 export const accountKindOf = ({ protocol }: { protocol?: string | null }): AccountKind | undefined =>
   protocol === "ssh" ? "account" : protocol === "kubernetes" ? "group" : /^(postgres(ql)?|mysql|mariadb)$/.test(protocol ?? "") ? "role" : undefined;
 

@@ -6,6 +6,7 @@ import type { Device, Grant, MethodName, Person, Resource, Session, Team, Token,
 import { accountKindOf, fullName, type AccountKind } from "../api/ways";
 import { count, list, named, word } from "../base/format";
 import { homeOf } from "../parts/peers";
+import { withRoles } from "../parts/conditions";
 import { hasAccounts } from "./accounts";
 import { accessChanges, covers, selectingGrants } from "./coverage";
 import { command, Input, isClusterAdmin, sentences, splitItems, type Field, type Layout, type Plan, type Step, type Values } from "./form";
@@ -178,7 +179,7 @@ export const sessionsOf = (g: Grant, open: Session[]): Session[] => open.filter(
 const REVOKE = { button: "Revoke", title: "Revoke %", did: "revoked %", result: "revoked", danger: "permanent" } as const;
 
 export const grantActions: Bulk<Grant> = {
-  noun: "grant", name: (g) => `${g.subject_name} on ${fullName({ ...g, name: g.resource_name })}${g.ssh_logins == null ? "" : ` as ${g.ssh_logins}`}`,
+  noun: "grant", name: (g) => `${g.subject_name} on ${fullName({ ...g, name: g.resource_name })}${g.ssh_logins == null ? "" : ` as ${g.ssh_logins}`}${withRoles(g)}`,
   actions: [action<Grant>()({
     ...REVOKE, method: "grant.delete", reads: { open: optional(reads.open) },
     layout: ({ open }, _, rows) => repeat(rows, (g) => deleteGrant(g, sessionsOf(g, open?.items ?? []))),

@@ -5,11 +5,11 @@ import { optional, reads } from "../api/reads";
 import type { Grant, Person, Resource, Team } from "../api/types";
 import { fullName } from "../api/ways";
 import { count, durationOption, exact, list, named } from "../base/format";
-import { asAccounts } from "../parts/conditions";
-import { accountTerms, hasAccounts, type AccountTerms } from "./accounts";
+import { asGranted, hasRoleOptions } from "../parts/conditions";
+import { ALL_TERMS, hasAccounts, termsOfEach, type AccountTerms } from "./accounts";
 import { covers, selectorOf } from "./coverage";
 import { command, form, isClusterAdmin, sentences, splitItems, type Choice, type Field, type Input, type Values } from "./form";
-import { ALWAYS, BY_ADMINS, checkRows, GrantRows, rowsOf, type Row } from "./grant_rows";
+import { ALWAYS, BY_ADMINS, checkRows, GrantRows, namesIn, rowsOf, type Row } from "./grant_rows";
 import { suggest, type Suggestions } from "./suggestions";
 
 const SUBJECTS: Record<string, { label: string; names: Suggestions; describe: (name: string) => string }> = {
@@ -56,8 +56,9 @@ function irrelevantKeys(subjectKind: string, value: (key: string) => string, res
   const covered = coveredBy(value, resources);
   const isUnknown = covered.length === 0 && (value("resource") !== "" || value("labels") !== "");
   const hasProtocol = (...protocols: string[]) => isUnknown || covered.some((r) => protocols.includes(r.protocol));
+  const hasNames = isClusterAdmin(person) && subjectKind !== "network" && (covered.length === 0 || covered.some(hasAccounts));
   const applies = {
-    login: isClusterAdmin(person) && subjectKind !== "network" && (covered.length === 0 || covered.some(hasAccounts)),
+    login: hasNames, db_role: hasNames, kube_group: hasNames,
     record: hasUsers(subjectKind) && (covered.length === 0 || hasProtocol("ssh", "vnc", "rdp") || covered.some(hasAccounts)),
     clipboard: hasUsers(subjectKind) && hasProtocol("vnc", "rdp"),
     wireguard: hasUsers(subjectKind),
@@ -92,9 +93,20 @@ const targetFields = (value: (key: string) => string, person: Person): (Field | 
     hint: "Covers the resources that have all of these labels, such as `env=staging, tier=web`." },
 ];
 
-function rowEffect({ accounts, access }: Row, terms: AccountTerms | null): string | false {
-  const when = access === ALWAYS ? "always" : `on request, after ${reviewedBy(access)} approves`;
-  return (terms !== null || access !== ALWAYS) && `${terms?.access(splitItems(accounts)) ?? "Access"} is available ${when}.`;
+function rowEffects(row: Row, kinds: AccountTerms[]): string[] {
+  const when = row.access === ALWAYS ? "always" : `on request, after ${reviewedBy(row.access)} approves`;
+  const subjects = kinds.length === 0 && row.access !== ALWAYS ? ["Access"] : kinds.map((terms) => terms.access(namesIn(row, terms, kinds)));
+  return subjects.map((subject) => `${subject} is available ${when}.`);
+}
+
+/** The row's names by API field. A wildcard's --login alone would also name roles and groups, so it gets a second option. */
+function rowNames(row: Row, kinds: AccountTerms[], resource: string): Record<string, string> {
+  const given = kinds.map((terms) => [terms.key, namesIn(row, terms, kinds).join(",")] as const).filter(([, text]) => text !== "");
+  const names = Object.fromEntries(given);
+  if (!isSingle(resource) && given.length === 1 && (names.login ?? "none") !== "none") {
+    names[kinds.some(({ key }) => key === "db_role") ? "kube_group" : "db_role"] = "none";
+  }
+  return names;
 }
 
 export const recordingEffect = (input: Input): string | false =>
@@ -124,7 +136,11 @@ function coveredBy(value: (key: string) => string, resources: Resource[]): Resou
   return qualified.length > 0 ? qualified : resources.filter((r) => r.name === text);
 }
 
-const termsFor = (value: (key: string) => string, resources: Resource[]): AccountTerms => accountTerms(coveredBy(value, resources).filter(hasAccounts));
+const termsFor = (value: (key: string) => string, resources: Resource[]): AccountTerms[] => {
+  const covered = coveredBy(value, resources);
+  const isForLater = covered.length === 0 && (value("resource").includes("*") || value("labels") !== "");
+  return isForLater ? ALL_TERMS : termsOfEach(covered.filter(hasAccounts));
+};
 
 const coverageEffect = (input: Input, covered: Resource[]): string | false => !isSingle(input.text("resource")) &&
   `The grant now covers ${named(covered.map(fullName), "resource") || "no resource"}. It also covers matching resources that are created later.`;
@@ -144,28 +160,29 @@ export const createGrant = (initial: Values = {}) => form({
     const shownRows = (value: (key: string) => string) => {
       const kind = value("kind") || "user";
       const hidden = irrelevantKeys(kind, value, resources.items, person);
-      const terms = hidden.includes("login") ? null : termsFor(value, resources.items);
+      const kinds = hidden.includes("login") ? [] : termsFor(value, resources.items);
       const choices = accessChoices(kind, teamNames, person);
       const all = rowsOf(value("login")).map((row) => (choices.some(([access]) => access === row.access) ? row : { ...row, access: BY_ADMINS }));
-      return { kind, hidden, terms, choices, all, rows: terms !== null ? all : [{ ...all[0]!, accounts: "" }] };
+      return { kind, hidden, kinds, choices, all, rows: kinds.length > 0 ? all : [{ ...all[0]!, accounts: "" }] };
     };
     return {
       initial: { kind: "user", ...initial },
       fields: (value) => {
-        const { kind, hidden, terms, choices, all, rows } = shownRows(value);
+        const { kind, hidden, kinds, choices, all, rows } = shownRows(value);
         return [
           isClusterAdmin(person) && { key: "kind", label: "Grant to", choices: Object.entries(SUBJECTS).map(([key, { label }]): Choice => [key, label]) },
           { key: kind, option: kind, label: SUBJECTS[kind]!.label, required: true, suggest: SUBJECTS[kind]!.names },
           ...targetFields(value, person),
-          { key: "login", kind: "custom", label: terms?.label ?? "Access", validate: (text) => (terms === null ? undefined : checkRows(text, terms)),
-            render: (props) => h(GrantRows, { ...props, value: JSON.stringify(all), choices, terms }) },
+          { key: "login", kind: "custom", label: kinds[0]?.label ?? "Access", validate: (text) => (kinds.length === 0 ? undefined : checkRows(text, kinds)),
+            render: (props) => h(GrantRows, { ...props, value: JSON.stringify(all), choices, kinds }) },
           ...conditions().filter((field) => !hidden.includes(field.key)),
           isClusterAdmin(person) && rows.length === 1 && NAME,
         ];
       },
       plan: (input) => {
         const { body, words } = input.options();
-        const { kind, terms, rows } = shownRows(input.text);
+        const { kind, kinds, rows } = shownRows(input.text);
+        const namesOf = (row: Row) => rowNames(row, kinds, input.text("resource"));
         const subject = input.text(kind);
         const labels = list(input.items("labels"));
         const resource = labels === "" ? input.text("resource") : `${input.text("resource") || "resources"} labelled ${labels}`;
@@ -173,15 +190,16 @@ export const createGrant = (initial: Values = {}) => form({
           effects: sentences(
             accessEffect(kind, subject, teams?.items ?? [], resource),
             coverageEffect(input, coveredBy(input.text, resources.items)),
-            ...rows.map((row) => rowEffect(row, terms)),
+            ...rows.flatMap((row) => rowEffects(row, kinds)),
+            rows.every((row) => namesOf(row).db_role === "none") && "The grant gives no database role.",
             ...conditionEffects(input)),
           steps: rows.map((row) => {
-            const login = splitItems(row.accounts).join(",");
+            const names = namesOf(row);
             const access = accessOptions(row.access, teamNames);
             return {
-              command: command("grant create", [], [...words, ...(login === "" ? [] : ["--login", login]), ...access.words]),
-              request: ["POST", "/v1/grants", { ...body, ...(login === "" ? {} : { login }), ...access.body }],
-              field: terms !== null ? "login" : "resource",
+              command: command("grant create", [], [...words, ...ALL_TERMS.flatMap(({ key, option }) => (key in names ? [`--${option}`, names[key]!] : [])), ...access.words]),
+              request: ["POST", "/v1/grants", { ...body, ...names, ...access.body }],
+              field: kinds.length > 0 ? "login" : "resource",
             };
           }),
           did: `granted ${subject} access to ${resource}`, about: subject,
@@ -199,20 +217,32 @@ function targetOf(g: Grant): string {
 
 /** The grant of an approved access request cannot be edited, and an organization administrator edits only the grants of users. */
 export const isEditable = (g: Grant, person: Person): boolean =>
-  g.parent_grant_id == null && (isClusterAdmin(person) || (g.subject_kind === "user" && g.pattern == null && (g.protocol !== "ssh" || g.ssh_logins === "none")));
+  g.parent_grant_id == null && (isClusterAdmin(person) || (g.subject_kind === "user" && g.pattern == null && !hasRoleOptions(g) && (g.protocol !== "ssh" || g.ssh_logins === "none")));
 
-const loginField = ({ label, unset, hint }: AccountTerms): Field => ({ key: "login", option: "login", label, placeholder: unset, hint });
+/** A grant that has only --login keeps its names in that option, whatever their kind. */
+function nameFields(g: Grant, value: (key: string) => string, resources: Resource[]): Field[] {
+  const fieldOf = ({ key, option, label, unset, hint }: AccountTerms): Field => ({ key, option, label, placeholder: unset, hint });
+  if (!isSingle(value("resource"))) {
+    const [login, ...others] = ALL_TERMS.map(fieldOf);
+    return [{ ...login!, hint: `${login!.hint} While the next two fields are empty, these names can also be roles and groups.` }, ...others];
+  }
+  const own = termsFor(value, resources)[0]!;
+  if (g.ssh_logins != null && !hasRoleOptions(g)) {
+    return [{ ...fieldOf(own), key: "login", option: "login" }];
+  }
+  return ALL_TERMS.filter((terms) => terms === own || currentValues(g)[terms.key] !== "").map(fieldOf);
+}
 
 function currentValues(g: Grant): Values {
   return {
     name: g.name ?? "", resource: targetOf(g), labels: (g.labels ?? []).join(", "), login: g.ssh_logins ?? "", record: g.record ?? "",
     max_session: durationOption(g.max_session_ms), hours: g.hours ?? "", clipboard: g.clipboard ?? "", to: g.access_rules ?? "",
-    access: g.approval === true ? g.reviewers ?? BY_ADMINS : ALWAYS, wireguard: g.wireguard ?? "",
+    access: g.approval === true ? g.reviewers ?? BY_ADMINS : ALWAYS, wireguard: g.wireguard ?? "", db_role: g.db_roles ?? "", kube_group: g.kube_groups ?? "",
   };
 }
 
 export const editGrant = (g: Grant) => form({
-  method: "grant.set", button: "Edit", title: `Edit access to ${g.resource_name}${asAccounts(g.ssh_logins)} for ${g.subject_name}`, verb: "Save",
+  method: "grant.set", button: "Edit", title: `Edit access to ${g.resource_name}${asGranted(g)} for ${g.subject_name}`, verb: "Save",
   reads: { resources: reads.resources, teams: optional(reads.teams) },
   layout: ({ resources, teams }, person) => ({
     current: currentValues(g),
@@ -224,7 +254,7 @@ export const editGrant = (g: Grant) => form({
       const isShown = ({ key }: Field) => !hidden.includes(key) || ((currentValues(g)[key] ?? "") !== "" && !(key === "login" && g.ssh_logins === "none"));
       return [
         ...(isClusterAdmin(person) && g.subject_kind !== "network" ? targetFields(value, person) : []),
-        ...[loginField(termsFor(value, resources.items)), access, ...conditions(g.hours ?? "")].filter(isShown).flatMap((field): (Field | false)[] => field.key !== "for" || g.expires_at == null ? [field] : [
+        ...[...nameFields(g, value, resources.items), access, ...conditions(g.hours ?? "")].filter(isShown).flatMap((field): (Field | false)[] => field.key !== "for" || g.expires_at == null ? [field] : [
           value("permanent") === "" && { ...field, placeholder: "unchanged", hint: `The grant expires on ${exact(g.expires_at)}. A new duration counts from now.` },
           { key: "permanent", kind: "flag", label: "Remove the expiry" },
         ]),

@@ -7,7 +7,8 @@ import { splitItems, type Choice, type ControlProps } from "./form";
 export const ALWAYS = "";
 export const BY_ADMINS = "*";
 
-export interface Row {
+/** `accounts` holds the first kind of name. A target with several kinds has the others under their keys. */
+export interface Row extends Partial<Record<AccountTerms["key"], string>> {
   accounts: string;
   access: string;
 }
@@ -17,11 +18,21 @@ const ROWS_MAX = 8;
 /** The field's value is JSON, or the accounts with which the form was opened. */
 export const rowsOf = (value: string): Row[] => (value.startsWith("[{") ? JSON.parse(value) as Row[] : [{ accounts: value, access: ALWAYS }]);
 
-export function checkRows(value: string, { noun }: AccountTerms): string | undefined {
-  const lists = rowsOf(value).map((row) => splitItems(row.accounts));
-  const repeated = lists.flat().find((account, i, all) => all.indexOf(account) < i);
-  return repeated !== undefined ? `The ${noun} ${repeated} is in two rows. Keep it in one of them.`
-    : lists.filter((accounts) => accounts.length === 0).length > 1 ? `Enter the ${noun}s of each row, or remove the empty row.` : undefined;
+const slotOf = (terms: AccountTerms, kinds: AccountTerms[]) => (terms === kinds[0] ? "accounts" : terms.key);
+
+/** The row's names of one of the kinds that the form shows. */
+export const namesIn = (row: Row, terms: AccountTerms, kinds: AccountTerms[]): string[] => splitItems(row[slotOf(terms, kinds)] ?? "");
+
+export function checkRows(value: string, kinds: AccountTerms[]): string | undefined {
+  const rows = rowsOf(value);
+  for (const terms of kinds) {
+    const repeated = rows.flatMap((row) => namesIn(row, terms, kinds)).find((name, i, all) => all.indexOf(name) < i && (name !== "none" || kinds.length === 1));
+    if (repeated !== undefined) {
+      return `The ${terms.noun} ${repeated} is in two rows. Keep it in one of them.`;
+    }
+  }
+  const empty = rows.filter((row) => kinds.every((terms) => namesIn(row, terms, kinds).length === 0));
+  return empty.length > 1 ? `Enter the ${kinds[0]!.noun}s of each row, or remove the empty row.` : undefined;
 }
 
 export function AccessMenu({ choices, value, set, ...attributes }: { choices: Choice[]; value: string; set: (value: string) => void; "aria-label"?: string }) {
@@ -32,18 +43,19 @@ export function AccessMenu({ choices, value, set, ...attributes }: { choices: Ch
   );
 }
 
-/** Without `terms`, only the access of the first row can be chosen. */
-export function GrantRows({ value, set, control, choices, terms }: ControlProps & { choices: Choice[]; terms: AccountTerms | null }) {
+/** Without `kinds`, only the access of the first row can be chosen. */
+export function GrantRows({ value, set, control, choices, kinds }: ControlProps & { choices: Choice[]; kinds: AccountTerms[] }) {
+  const [terms, ...others] = kinds;
   const rows = rowsOf(value);
   const root = useRef<HTMLDivElement>(null);
   const count = useRef(rows.length);
   useLayoutEffect(() => {
-    count.current !== rows.length && [...root.current?.querySelectorAll("input") ?? []].at(-1)?.focus();
+    count.current !== rows.length && [...root.current?.querySelectorAll("input") ?? []].at(-kinds.length)?.focus();
     count.current = rows.length;
   }, [rows.length]);
   const store = (all: Row[]) => set(JSON.stringify(all));
   const change = (index: number, part: Partial<Row>) => store(rows.map((row, i) => (i === index ? { ...row, ...part } : row)));
-  if (terms === null) {
+  if (terms === undefined) {
     return <AccessMenu {...control} choices={choices} value={rows[0]!.access} set={(access) => change(0, { access })} />;
   }
   return (
@@ -56,6 +68,13 @@ export function GrantRows({ value, set, control, choices, terms }: ControlProps 
               autocapitalize="none" placeholder={i === 0 ? terms.unset : `such as ${terms.example}`} onInput={(e) => change(i, { accounts: e.currentTarget.value })} />
             <AccessMenu aria-label={`Access${place}`} choices={choices} value={row.access} set={(access) => change(i, { access })} />
             {rows.length > 1 && <button type="button" aria-label={`Remove row ${i + 1}`} onClick={() => store(rows.filter((other) => other !== row))}>×</button>}
+            {others.map(({ key, label, unset }) => (
+              <label key={key}>
+                {label + place}
+                <input type="text" value={row[key] ?? ""} spellcheck={false} autocomplete="off" autocapitalize="none" placeholder={unset}
+                  onInput={(e) => change(i, { [key]: e.currentTarget.value })} />
+              </label>
+            ))}
           </div>
         );
       })}

@@ -15,6 +15,7 @@ const FIELDS_OF_REASON: [RegExp, string[]][] = [
   [/^route_policy_range/, ["cidr"]],
   [/^network_overlap/, ["as", "network"]],
   [/^grant_(already_exists|login)/, ["login"]],
+  [/^grant_role/, ["login", "db_role", "kube_group"]],
   [/^(grant_schedule|time_zone)/, ["hours"]],
   [/^access_rule/, ["to"]],
   [/^(grant_pattern|grant_target)/, ["resource"]],

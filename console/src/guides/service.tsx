@@ -50,7 +50,7 @@ const addService = (kind: Kind) => form({
       const { schemes = kind.protocols } = kind;
       const validate = () => (protocol === "" || schemes.includes(protocol) ? undefined : `The URL must begin with ${schemes.join(":// or ")}://.`);
       const usual = { protocol: kind.protocols[0]! };
-      const { label, unset, hint } = accountTerms([usual]);
+      const { label, unset, hint } = accountTerms(usual);
       return [
         { key: "name", label: "Name", required: true },
         ...targetFields(value, { ...kind.address, required: true, validate }, { node: nodes?.items.find((n) => n.name === value("node")), mayBeLocal: true, ...usual }),
@@ -66,19 +66,20 @@ const addService = (kind: Kind) => form({
       const name = input.text("name").toLowerCase();
       const protocol = (kind.schemes === undefined && parseTarget(input.typed("target_ref")).protocol) || input.text("protocol") || kind.protocols[0]!;
       const login = input.items("login").join(",");
+      const terms = accountTerms({ protocol });
       const { body, words } = input.options();
       return {
         effects: sentences(
           `The node ${input.text("node")} connects users of ${name} to ${input.text("target_ref")}, and checks that address every 30 seconds.`,
           ...loginEffects(input),
           accessEffect(input, name),
-          login !== "" && `${accountTerms([{ protocol }]).access(input.items("login"))} is available always.`,
+          login !== "" && `${terms.access(input.items("login"))} is available always.`,
           ...accessChanges(grants, null, { name, labels: input.items("labels") }),
           protocol === "https" && "The reverse proxy does not verify the application's certificate. You can change that on the resource's page."),
         steps: [ // The slash excludes an organization's resource of the same name.
           { command: command("resource create", [name], ["--protocol", protocol, ...words]), request: ["POST", "/v1/resources", { name, protocol, ...body }], field: "name" },
           { command: command("resource set", [name], ["--check", "30s"]), request: ["POST", at("resources", `/${name}`, "/check"), {}] },
-          ...grantSteps(input, { resource: `/${name}`, ...(login === "" ? {} : { login }) }, ["--resource", name, ...(login === "" ? [] : ["--login", login])]),
+          ...grantSteps(input, { resource: `/${name}`, ...(login === "" ? {} : { [terms.key]: login }) }, ["--resource", name, ...(login === "" ? [] : [`--${terms.option}`, login])]),
         ],
         did: `added ${name}`, about: name,
         outcome: ([created], { close }) => <ServiceProof kind={kind} login={login} id={String(created!.id)} name={name} close={close} />,

@@ -67,7 +67,7 @@ export const AccessRequests = () => (
 function factsOf(r: AccessRequest): [string, string | null | undefined][] {
   const isOpen = ["pending", "approved"].includes(r.status);
   return [
-    ["User", r.login], [hasStatements(r) ? accountTerms([r]).label : "Account", r.account], ["Duration", r.duration], ["Reason", r.reason ?? "No reason was given."],
+    ["User", r.login], [hasStatements(r) ? accountTerms(r).label : "Account", r.account], ["Duration", r.duration], ["Reason", r.reason ?? "No reason was given."],
     ["Reviewers", reviewersOf(r)], ["Requested", exact(r.created_at)], ["Approved by", r.approved_by && deciderName(r.approved_by)],
     ["Expires", isOpen ? exact(r.expires_at) : null], ["Ended", r.ended_at && exact(r.ended_at)],
     ["Ended by", r.ended_by && deciderName(r.ended_by)], ["End reason", r.end_reason],

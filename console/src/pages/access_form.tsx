@@ -8,6 +8,7 @@ import type { AccessRequest, Eligible } from "../api/types";
 import { accountKindOf } from "../api/ways";
 import { duration, until, word } from "../base/format";
 import { useAct } from "../factors/confirming";
+import { accountTerms } from "../forms/accounts";
 import { Command } from "../parts/command";
 import { useDialogs } from "../parts/deciding";
 import { Modal } from "../parts/modal";
@@ -130,7 +131,7 @@ function RequestDialog({ offers }: { offers: Offer[] }) {
           <input required autofocus={offers.length === 1} maxLength={REASON_MAX} value={reason} autocomplete="off" onInput={(e) => setReason(e.currentTarget.value)} />
         </label>
         <Choose label="Duration" options={choices} value={length} set={setLength} />
-        <Command wide text={`rap access request ${resource}${account && ` --login ${word(account)}`} --for ${length} --reason ${word(reason || "…")}`} />
+        <Command wide text={`rap access request ${resource}${account && ` --${accountTerms(eligible).option} ${word(account)}`} --for ${length} --reason ${word(reason || "…")}`} />
         <Trouble problem={problem} />
         <div class="acts">
           <button type="button" onClick={close}>Cancel</button>

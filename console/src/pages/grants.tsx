@@ -12,7 +12,7 @@ import { useBulk } from "../forms/bulk_dialog";
 import { covers, HOST_LABEL } from "../forms/coverage";
 import { FormButton, PermittedAct } from "../forms/dialog";
 import { createGrant, editGrant, isEditable } from "../forms/grant";
-import { asAccounts, conditions } from "../parts/conditions";
+import { asGranted, conditions, rolesOf } from "../parts/conditions";
 import { Filters, filtersOf, isFiltered, NoMatch, Search } from "../parts/filters";
 import { countRows, useLongList } from "../parts/long_list";
 import { Empty, Head, Section, With } from "../parts/page";
@@ -27,7 +27,8 @@ const KINDS: Record<string, string> = { team: "team", node: "root on this node",
 const endsSoon = (g: Grant): boolean => g.expires_at != null && until(g.expires_at) < WEEK_MS;
 
 const terms = (g: Grant): string => conditions({ ...g, expires_at: null }); // The expiry has its own column.
-const accounts = (g: Grant): string => g.ssh_logins ?? (g.protocol === "ssh" ? "own name" : g.pattern != null ? "own name for SSH" : "");
+const logins = (g: Grant): string => g.ssh_logins ?? (g.protocol === "ssh" ? "own name" : g.pattern != null ? "own name for SSH" : "");
+const accounts = (g: Grant): string => [logins(g), ...rolesOf(g)].filter(Boolean).join("; ");
 
 const isForHost = (g: Grant): boolean => g.labels?.some((label) => label.startsWith(HOST_LABEL)) === true;
 
@@ -75,7 +76,7 @@ function GrantTable({ grants, open, isSearch }: { grants: Grant[]; open: Session
         : <Empty title="No grants" command="rap grant create --user NAME --resource R" acts={<FormButton form={createGrant()} text="Create the first grant" />}>Create a grant to give a user access to a resource.</Empty>}
       columns={[
         { name: "Granted to", cell: (g) => <><strong>{g.subject_name}</strong> <span class="note">{KINDS[g.subject_kind]}</span></>,
-          under: (g) => `${target(g)}${asAccounts(g.ssh_logins)}, ${conditions(g)}` },
+          under: (g) => `${target(g)}${asGranted(g)}, ${conditions(g)}` },
         { name: "Resource", cell: (g) => <>{target(g)}{g.name != null && <div class="note">grant {g.name}</div>}</>, wide: true },
         { name: accountsHeading(grants), cell: accounts, wide: true },
         { name: "Conditions", cell: terms, wide: true },
@@ -106,7 +107,7 @@ function TeamGrantTable({ team, grants }: { team: Team; grants: Page<Grant> }) {
   const target = useTarget(grants.items);
   return (
     <Table label={`Grants of ${team.name}`} rows={grants.items.filter((g) => g.subject_id === team.id)} partial={grants.next_cursor !== null} id={(g) => g.id} columns={[
-      { name: "Resource", cell: target, under: (g) => `${g.ssh_logins == null ? "" : `${g.ssh_logins}: `}${conditions(g)}` },
+      { name: "Resource", cell: target, under: (g) => `${g.ssh_logins == null && rolesOf(g).length === 0 ? "" : `${accounts(g)}: `}${conditions(g)}` },
       { name: accountsHeading(grants.items), cell: accounts, wide: true },
       { name: "Conditions", cell: conditions, wide: true },
       { name: "Actions", end: true,

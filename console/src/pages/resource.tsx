@@ -93,7 +93,7 @@ function Access({ of: resource }: { of: Resource }) {
               { name: "Resource", wide: true, cell: (w) => w.resource_name },
               { name: "State", cell: (w) => <ListedState {...listed(w)} /> },
               { name: "Conditions", wide: true, cell: (w) => listedConditions(listed(w)) },
-              { name: accountTerms([resource]).label, end: true, cell: (w) => w.ssh_logins },
+              { name: accountTerms(resource).label, end: true, cell: (w) => w.ssh_logins },
             ]} />
           {more(who)}
         </Section>

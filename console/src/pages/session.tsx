@@ -35,7 +35,7 @@ function Details({ of: s }: { of: Session }) {
         acts={<>{mayRead && s.recording != null && !hasStatements(s) && <Play of={s} look="button" />}{s.closed_at == null && <PermittedAct act={endSession(s)} />}</>} />
       <Facts of={[
         ["Approved by", approversOf(s)],
-        [accountTerms([s]).label, (s.database_roles ?? s.account) && <Literal text={s.database_roles ?? s.account!} />],
+        [accountTerms(s).label, (s.database_roles ?? s.account) && <Literal text={s.database_roles ?? s.account!} />],
         ["Databases", s.database_names && <Literal text={s.database_names} />],
         ["Summary", s.statement_count != null && `${count(s.statement_count, "statement")}, ${count(s.error_count ?? 0, "error")}`],
         ["Path", [pathOf(s), s.source_address != null && `from ${s.source_address}`].filter(Boolean).join(", ")],

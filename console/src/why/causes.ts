@@ -33,7 +33,7 @@ export const CAUSES: Record<string, Cause | null> = {
   other_organization: OTHER_ORGANIZATION,
   excludes_device: { check: "Device", advice: "The user can connect with the client or the web console." },
   requires_browser: { check: "Device", advice: IN_CONSOLE },
-  no_grant: BY_GRANT, no_account: BY_GRANT, outside_hours: BY_GRANT, expired: BY_GRANT, shadowed: BY_GRANT,
+  no_grant: BY_GRANT, no_account: BY_GRANT, no_role: BY_GRANT, outside_hours: BY_GRANT, expired: BY_GRANT, shadowed: BY_GRANT,
   no_room: { check: "Grant", advice: "Merge or revoke some of the grants that are listed below." },
   cannot_record: { check: "Recording", fixes: ["changeGrants"], advice: NEEDS_CREDENTIAL },
   requestable: { check: "Approval", fixes: ["approve"] },
