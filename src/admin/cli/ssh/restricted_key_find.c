@@ -1,5 +1,6 @@
 /* For a session that must be recorded, sshd consults neither the account's authorized_keys nor the host's AuthorizedKeysCommand. This
- * file consults them in its place. Each source is read by a child process that has given up root. */
+ * file consults them in its place. Each source is read and parsed by a child process that has given up root, and
+ * root receives only a result of fixed size. */
 #include "admin/cli/ssh/restricted_key.h"
 
 #include "admin/cli/ssh/ssh_server.h"
@@ -126,47 +127,23 @@ static bool has_strict_modes(const char *path, struct stat st, const struct pass
     return false;
 }
 
-/* As in sshd, a file that is missing or unsafe counts as empty. */
-static bool print_key_file(const struct key_search *s, char *const *path)
+static int source_failed(const struct key_search *s, const char *source)
 {
-    char chunk[16384];
-    struct stat st;
-    ssize_t n;
-    if (!sshd_become_user(s->account)) {
-        return false;
-    }
-    const int fd = open(*path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
-    if (fd < 0 || fstat(fd, &st) != 0 || !S_ISREG(st.st_mode)) {
-        return true;
-    }
-    if (s->host->strict_modes && !has_strict_modes(*path, st, s->account)) {
-        (void)dprintf(STDERR_FILENO, "rap: StrictModes ignores %s: other users can modify it\n",
-                      *path);
-        return true;
-    }
-    while ((n = read(fd, chunk, sizeof chunk)) > 0 && write(STDOUT_FILENO, chunk, (size_t)n) == n) {
-    }
-    return n == 0;
+    return errmsg_set(s->em, -ERR_IO, "cannot get the keys from %s", source);
 }
 
-static bool exec_key_command(const struct key_search *s, char *const *argv)
+static bool child_succeeds(pid_t child)
 {
-    char *name[WORDS_MAX + 1] = {NULL};
-    const bool named = expand_words(s, s->host->user, name) == 0 && name[0] != NULL;
-    const struct passwd *user = named ? getpwnam(name[0]) : NULL;
-    if (user != NULL && sshd_become_user(user) && setenv("USER", user->pw_name, 1) == 0 &&
-        setenv("LOGNAME", user->pw_name, 1) == 0 && setenv("HOME", user->pw_dir, 1) == 0) {
-        (void)execv(argv[0], argv);
-    }
-    free_words(name);
-    return false;
+    int status = -1;
+    return child > 0 && waitpid(child, &status, 0) == child && status == 0;
 }
 
-/* --- the search --- */
-
-/* Reads to the end, so that the source can exit normally. A line that is too long ends the search, because it may be the key's. */
-static int search_lines(const struct key_search *s, FILE *lines, const char *source)
+/* Reads to the end, so that the source can exit normally, and closes fd.
+ * A line that is too long ends the search, because it may be the key's. */
+static int search_lines(const struct key_search *s, int fd, const char *source)
 {
+    FILE *lines = fdopen(fd, "r");
+    CHECK(lines != NULL);
     char *line = xmalloc(KEY_LINE_MAX);
     size_t len = 0;
     int rc = -ERR_NOT_FOUND;
@@ -186,33 +163,127 @@ static int search_lines(const struct key_search *s, FILE *lines, const char *sou
                             KEY_LINE_MAX);
         }
     }
+    if (ferror(lines)) {
+        rc = source_failed(s, source);
+    }
+    (void)fclose(lines);
     free(line);
     return rc;
 }
 
+/* As in sshd, a file that is missing or unsafe counts as empty. */
+static int search_key_file(const struct key_search *s, char *const *path)
+{
+    struct stat st;
+    if (!sshd_become_user(s->account)) {
+        return source_failed(s, *path);
+    }
+    const int fd = open(*path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
+    if (fd < 0) {
+        return -ERR_NOT_FOUND;
+    }
+    if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode)) {
+        if (!s->host->strict_modes || has_strict_modes(*path, st, s->account)) {
+            return search_lines(s, fd, *path);
+        }
+        (void)dprintf(STDERR_FILENO, "rap: StrictModes ignores %s: other users can modify it\n",
+                      *path);
+    }
+    close(fd);
+    return -ERR_NOT_FOUND;
+}
+
+static _Noreturn void exec_key_command(const struct key_search *s, char *const *argv, int out)
+{
+    char *name[WORDS_MAX + 1] = {NULL};
+    const bool named = expand_words(s, s->host->user, name) == 0 && name[0] != NULL;
+    const struct passwd *user = named ? getpwnam(name[0]) : NULL;
+    if (user != NULL && dup2(out, STDOUT_FILENO) >= 0 && sshd_become_user(user) &&
+        setenv("USER", user->pw_name, 1) == 0 && setenv("LOGNAME", user->pw_name, 1) == 0 &&
+        setenv("HOME", user->pw_dir, 1) == 0) {
+        (void)execv(argv[0], argv);
+    }
+    _exit(1);
+}
+
+/* The host's command may run as root, so its user does not parse the output. */
+static int search_command_output(const struct key_search *s, char *const *argv)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return source_failed(s, argv[0]);
+    }
+    const pid_t command = fork();
+    if (command == 0) {
+        exec_key_command(s, argv, ends[1]);
+    }
+    close(ends[1]);
+    if (!sshd_become_user(getpwnam(SSHD_UNPRIVILEGED_USER))) {
+        close(ends[0]);
+        return source_failed(s, argv[0]);
+    }
+    const int rc = search_lines(s, ends[0], argv[0]);
+    if (!child_succeeds(command)) {
+        return source_failed(s, argv[0]);
+    }
+    return rc;
+}
+
+/* --- as root --- */
+
+struct search_result {
+    int rc;
+    struct restricted_key key;
+    struct errmsg em;
+};
+
+/* The child has parsed untrusted text, so its result must not be able to add a field or a line to the answer for sshd. */
+static int accept_result(const struct key_search *s, struct search_result *r, const char *source)
+{
+    r->em.text[sizeof r->em.text - 1] = '\0';
+    r->key.command[sizeof r->key.command - 1] = '\0';
+    r->key.options[sizeof r->key.options - 1] = '\0';
+    if (r->rc == -ERR_NOT_FOUND) {
+        return r->rc;
+    }
+    if (r->rc != 0) {
+        return errmsg_set(s->em, -ERR_DENIED, "%s", r->em.text);
+    }
+    if (r->key.command[0] == '\0' || strpbrk(r->key.options, " \t\r\n") != NULL) {
+        return source_failed(s, source);
+    }
+    *s->found = r->key;
+    return 0;
+}
+
 static int search_source(const struct key_search *s,
-                         bool (*print)(const struct key_search *s, char *const *words),
+                         int (*search)(const struct key_search *s, char *const *words),
                          char *const *words)
 {
-    int ends[2], status = -1;
+    struct search_result r = {.rc = -ERR_IO};
+    int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0) {
         return file_errno("read", words[0], s->em);
     }
     const pid_t child = fork();
     if (child == 0) {
         close(ends[0]);
-        _exit(dup2(ends[1], STDOUT_FILENO) >= 0 && print(s, words) ? 0 : 1);
+        /* The child must not keep the standard output, which sshd reads. */
+        if (dup2(ends[1], STDOUT_FILENO) < 0) {
+            _exit(1);
+        }
+        r.rc = search(&(struct key_search){s->host, s->account, s->key, &r.key, &r.em}, words);
+        _exit(write(STDOUT_FILENO, &r, sizeof r) == sizeof r ? 0 : 1);
     }
     close(ends[1]);
-    FILE *lines = fdopen(ends[0], "r");
-    CHECK(lines != NULL);
-    const int rc = search_lines(s, lines, words[0]);
-    const bool complete = !ferror(lines);
-    (void)fclose(lines);
-    if (child < 0 || waitpid(child, &status, 0) != child || status != 0 || !complete) {
-        return errmsg_set(s->em, -ERR_IO, "cannot get the keys from %s", words[0]);
+    FILE *from_child = fdopen(ends[0], "r");
+    CHECK(from_child != NULL);
+    const bool complete = fread(&r, sizeof r, 1, from_child) == 1;
+    (void)fclose(from_child);
+    if (!child_succeeds(child) || !complete) {
+        return source_failed(s, words[0]);
     }
-    return rc;
+    return accept_result(s, &r, words[0]);
 }
 
 static int search_files(const struct key_search *s)
@@ -223,7 +294,7 @@ static int search_files(const struct key_search *s)
     for (char **name = names; rc == -ERR_NOT_FOUND && *name != NULL; name++) {
         char *path = **name == '/' ? xstrdup(*name) : path_join(s->account->pw_dir, *name);
         if (strcasecmp(*name, "none") != 0) {
-            rc = search_source(s, print_key_file, &path);
+            rc = search_source(s, search_key_file, &path);
         }
         free(path);
     }
@@ -243,7 +314,7 @@ static int search_command(const struct key_search *s)
         rc = argv[0] == NULL ? -ERR_NOT_FOUND : sshd_check_program(argv[0], s->em);
     }
     if (rc == 0) {
-        rc = search_source(s, exec_key_command, argv);
+        rc = search_source(s, search_command_output, argv);
     }
     free_words(argv);
     return rc;
