@@ -70,6 +70,8 @@ int ssh_recording_prepare(struct stream *st, const struct config_lease *l,
 /* Whether sshd may admit this account, and in *ret_mode how it is recorded. has_recorder: the key command can force the recorder. */
 bool ssh_recording_admits(const struct session *s, struct blob account, bool has_recorder,
                           enum access_record *ret_mode);
+/* Whether the host's root has listed the account. The key command of release 0.3.0 does not check that. */
+bool ssh_recording_allows_restricted_keys(const struct access *a, struct blob account);
 /* Closes a session that must be recorded and is not. The session may be freed. */
 void ssh_recording_check(struct session *s, uint64_t now_ms);
 

@@ -189,7 +189,8 @@ static bool awaits_restricted_key(const struct session *s, struct blob login)
     LIST_FOREACH(st, &s->streams, entry_)
     {
         if (is_logging_in_as(st, login)) {
-            return session_recording_is_required(s);
+            return session_recording_is_required(s) &&
+                   ssh_recording_allows_restricted_keys(s->a, login);
         }
     }
     return false;

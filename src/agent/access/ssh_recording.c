@@ -35,6 +35,11 @@ static enum listing find_in_rap_conf(const struct access *a, const char *heading
     return found;
 }
 
+bool ssh_recording_allows_restricted_keys(const struct access *a, struct blob account)
+{
+    return find_in_rap_conf(a, SSHD_RESTRICTED_ACCOUNTS, account) == LIST_HAS;
+}
+
 static bool is_authority(const struct access *a, const struct uuid *node_id)
 {
     const struct config *c = a->cfg.config(a->cfg.data);

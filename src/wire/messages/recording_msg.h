@@ -106,6 +106,8 @@ const char *ssh_quota_name(uint64_t quota);
  * that commas separate. The excluded accounts are those for which sshd would not start the recorder; * stands for all. */
 #define SSHD_RECORDED_PORTS "\n# Ports with session recording: "
 #define SSHD_EXCLUDED_ACCOUNTS "\n# Accounts that cannot be recorded: "
+/* The list of `rap ssh-server on --restricted-keys`. Without this line, the list is empty. */
+#define SSHD_RESTRICTED_ACCOUNTS "\n# Accounts with restricted keys: "
 
 /* The number of bytes at the end of `text` that begin a UTF-8 character without completing it. */
 size_t recording_incomplete_tail(struct blob text);

@@ -271,8 +271,13 @@ const struct cli_cmd cli_access_commands[] = {
      "without an SSH key. The authorization is valid only for the connection that RAP carries.\n\n"
      "The command writes a file to sshd_config.d, tests the configuration and reloads sshd. Existing keys, passwords "
      "and an existing AuthorizedKeysCommand keep working. Sessions that must be recorded accept such a key only "
-     "if it has the option command=. Run the command again after you change the ports, a ForceCommand or a Match block of sshd.",
-     CLI_OFFLINE | CLI_HOST, NULL, {SSHD_CONFIG_OPTION}},
+     "if it has the option command= and --restricted-keys lists its account. The key then works regardless of --login, "
+     "so list only accounts whose keys a service such as a Git forge manages.\n\n"
+     "Run the command again after you change the ports, a ForceCommand or a Match block of sshd.",
+     CLI_OFFLINE | CLI_HOST, NULL,
+     {SSHD_CONFIG_OPTION,
+      {"restricted-keys", "LIST", "Accounts whose keys with command= work with --record must, such as git, or none (default: unchanged)",
+       false, false}}},
     {"ssh-server", "off", "", "Disable keyless SSH on this host", NULL, CLI_OFFLINE | CLI_HOST, NULL,
      {SSHD_CONFIG_OPTION}},
     {"ssh-server", "keys", "USER TYPE KEY", "Authorize a key for keyless SSH (called by sshd)",

@@ -57,6 +57,9 @@ static void check_host(struct cli *c, struct blob status,
     if (!has_token && sshd_recording_check(c, &server) == 1) {
         found(data, &server);
     }
+    if (!has_token && restricted_accounts_check(c, &server) == 1) {
+        found(data, &server);
+    }
 }
 
 int cli_run_host_doctor(struct cli *c)

@@ -77,6 +77,7 @@ int sshd_check_program(const char *path, struct errmsg *em)
 
 struct server {
     char config[PATH_MAX], file[PATH_MAX + 16], mark[PATH_MAX + 16], program[PATH_MAX];
+    const char *restricted_line; /* from restricted_accounts_choose */
 };
 
 int sshd_find_config(struct cli *c, bool on, char ret[PATH_MAX])
@@ -189,6 +190,7 @@ static int put_file(const struct cli *c, const struct server *s, struct buf *out
         put_match(c, s, "", &all, out);
         sshd_recording_put_match(buf_cstr(&keys_command), &all, out);
         buf_fini(&keys_command);
+        buf_add_str(out, s->restricted_line);
     }
     return rc != 0         ? rc
            : out->err != 0 ? errmsg_set(em, -ERR_TOO_LARGE,
@@ -280,10 +282,13 @@ int cli_run_ssh_server_on(struct cli *c)
     struct server s;
     struct sshd_settings now;
     struct errmsg em = ERRMSG_INIT;
-    int rc = find_server(c, true, &s);
-    if (rc != CLI_OK) {
+    AUTO_BUF(restricted, CONFIG_MAX);
+    int rc;
+    if ((rc = find_server(c, true, &s)) != CLI_OK ||
+        (rc = restricted_accounts_choose(c, s.config, &restricted)) != CLI_OK) {
         return rc;
     }
+    s.restricted_line = buf_cstr(&restricted);
     struct buf before;
     buf_init(&before, CONFIG_MAX);
     const bool was_on = file_read(s.file, &before, NULL) == 0;
@@ -305,6 +310,7 @@ int cli_run_ssh_server_on(struct cli *c)
         return cli_fail(c, rc, next, "nothing was changed: %s", em.text);
     }
     rc = say(c, &s, true, reload_sshd(now.pid_file) == 1);
+    restricted_accounts_print(c, s.config);
     if (sshd_selinux_state(c->data_dir) == SSHD_SELINUX_UNLABELLED) {
         cli_note(c, SELINUX_BLOCKS "; " SELINUX_NEXT);
     }

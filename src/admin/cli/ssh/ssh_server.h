@@ -56,7 +56,17 @@ int sshd_recording_verify_login(const char *config, const char *account, struct 
 /* -ERR_CONFLICT: PAM lets an account set the environment of the shell that starts the recorder. Other errors: the check was not
  * possible. */
 int sshd_check_pam(struct errmsg *em);
+/* Whether this host has ever been asked to record a session. */
+bool sshd_has_recorded(const char *data_dir);
 /* A check of `rap doctor`, as sshd_check. */
 int sshd_recording_check(const struct cli *c, struct cli_check *ret);
+
+/* --- restricted_accounts.c: `rap ssh-server on --restricted-keys` --- */
+bool restricted_accounts_include(const char *config, const char *account);
+/* Appends the line for rap.conf. Without the option, that is the present line, if there is one. Returns an exit code. */
+int restricted_accounts_choose(struct cli *c, const char *config, struct buf *out);
+void restricted_accounts_print(struct cli *c, const char *config);
+/* A check of `rap doctor`, as sshd_check. */
+int restricted_accounts_check(const struct cli *c, struct cli_check *ret);
 
 #endif

@@ -1,7 +1,7 @@
 /* `rap ssh-server keys`, the AuthorizedKeysCommand of sshd. After any error it prints no key, which leaves the other login methods.
  *
  * For connections that must be recorded, sshd runs it as root. It then asks sshd for the account's settings, and also admits the
- * account's restricted keys (restricted_key.h). sshd discards the reasons that it prints to standard error.
+ * restricted keys (restricted_key.h) of the accounts that root has listed. sshd discards the reasons that it prints to standard error.
  * Root trusts neither the daemon nor its directories, so a child without privileges reads the node's answer. */
 #include "admin/cli/ssh/ssh_server.h"
 
@@ -80,8 +80,9 @@ static bool put_recorder(const struct key_question *q, struct blob connection, s
         return !must;
     }
     if (must) {
-        buf_addf(out, ",restrict%s%s", q->restricted == NULL || q->restricted->pty ? ",pty" : "",
-                 q->restricted == NULL ? "" : q->restricted->options);
+        /* In this order, no option of the key can lift a restriction. */
+        buf_addf(out, "%s,restrict%s", q->restricted == NULL ? "" : q->restricted->options,
+                 q->restricted == NULL || q->restricted->pty ? ",pty" : "");
     }
     buf_add_str(out, ",command=\"");
     struct buf preamble;
@@ -185,6 +186,10 @@ static int authorize_restricted_key(struct key_question q, const char *config,
     const struct passwd *account = getpwnam(q.account);
     if (account == NULL) {
         return errmsg_set(em, -ERR_NOT_FOUND, "the account does not exist");
+    }
+    if (!restricted_accounts_include(config, q.account)) {
+        return errmsg_set(em, -ERR_DENIED,
+                          "`rap ssh-server on --restricted-keys` does not list the account");
     }
     int rc = restricted_key_find(host, account, q.key, &key, em);
     if (rc == 0) {

@@ -242,20 +242,25 @@ static void diagnose_recording(const char *config, const char *rap_conf, struct 
     }
 }
 
+bool sshd_has_recorded(const char *data_dir)
+{
+    char *spool = path_join(data_dir, "recording-spool");
+    const bool exists = file_exists(spool);
+    free(spool);
+    return exists;
+}
+
 int sshd_recording_check(const struct cli *c, struct cli_check *ret)
 {
     char config[PATH_MAX];
     char *mark = path_join(c->data_dir, SSH_SERVER_MARK);
-    char *spool = path_join(c->data_dir, "recording-spool");
     AUTO_BUF(text, FILE_MAX);
-    /* The spool directory exists on hosts that have been asked to record. */
     const bool applies = sshd_marked_config(c->data_dir, config, NULL) == 0 && geteuid() == 0 &&
-                         file_exists(spool) && file_read(mark, &text, NULL) == 0 &&
+                         sshd_has_recorded(c->data_dir) && file_read(mark, &text, NULL) == 0 &&
                          strstr(buf_cstr(&text), SSHD_RECORDED_PORTS) != NULL;
     if (applies) {
         diagnose_recording(config, buf_cstr(&text), ret);
     }
-    free(spool);
     free(mark);
     return applies;
 }
