@@ -5,9 +5,10 @@ import datetime
 import os
 import time
 
-from lib import OK, expect, free_port, wait_until
+from lib import OK, expect, free_port, items, wait_until
 from cluster_tests import all_items, events
 from doctor_tests import doctor
+from services import Person
 
 HOUR = 3600
 
@@ -184,3 +185,23 @@ def test_a_cluster_that_slept_through_a_weekend_is_well_when_it_wakes(env):
         for node in c.nodes.values():
             wait_until(lambda: node.is_ready() and seconds_until(node.get("/v1/config")["expires_at"]) > days * 24 * HOUR,
                        f"{node.name} to have a configuration of today")
+
+
+def test_a_refused_connection_is_not_audited_again_a_minute_later(env):
+    """Repeated refusals are audited together after a minute, and before any newer refusal."""
+    c = env.cluster(authorities=1, nodes=0)
+    clock = skewed(env, c)["a1"]
+    ana = Person(env, "ana", c.a1).log_in(c.a1)
+
+    def refusals():
+        return [(e["resource"], e["details"]["count"]) for e in items(c.a1.cli("audit", "list", "--event-type", "access_refused"))]
+
+    def connect(name):
+        c.a1.ok("resource", "create", name, "--node", "a1", "--protocol", "tcp", "--target", f"localhost:{free_port()}")
+        expect(ana.rap("connect", "--stdio", name).rc != OK, "ana has no grant")
+        wait_until(lambda: name in dict(refusals()), "the refusal to be audited")
+
+    connect("first")
+    clock.ahead(61)
+    connect("second")
+    expect(sorted(refusals()) == [("first", 1), ("second", 1)], "each refusal counts once", refusals())

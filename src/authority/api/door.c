@@ -75,7 +75,8 @@ bool call_enters(struct pending_call *pc)
         return true;
     }
     int rc = call_would(pc, &em);
-    if (rc != 0 && pc->prep.kind == CMD_LEASE_ISSUE) {
+    /* call_refuse repeats an unconfirmed call after the read barrier, and it may then succeed. */
+    if (rc != 0 && pc->prep.kind == CMD_LEASE_ISSUE && pc->confirmed) {
         refused_lease(pc->a, buf_blob(&pc->prep.body), rc, em.reason);
     }
     if (rc == 0 && !has_budget(pc, &rates[i].rate)) {
