@@ -1,10 +1,11 @@
 /* The audit of SFTP, and the escaping of command lines and file names for the audit log. The input is a client's requests, and what
- * follows the last valid request is the server's replies. The same input also serves as the output of `sshd -T`, and
- * as a line of authorized_keys. */
+ * follows the last valid request is the server's replies. The same input also serves as the output of `sshd -T`,
+ * as a line of authorized_keys, and as both directions of an SSH login. */
 #include "fuzz/fuzz.h"
 
 #include "admin/cli/ssh/restricted_key.h"
 #include "agent/access/session_recording.h"
+#include "agent/observer/ssh_auth.h"
 #include "base/text.h"
 #include "client/ssh/sftp_audit.h"
 
@@ -44,6 +45,18 @@ static void check_key_line(struct blob bytes)
     free(line);
 }
 
+static void check_login(struct blob bytes)
+{
+    struct ssh_auth *auth = ssh_auth_new();
+    ssh_auth_from_client(auth, bytes);
+    for (size_t i = 0; i < bytes.len; i++) {
+        const enum ssh_auth_state before = ssh_auth_state(auth);
+        ssh_auth_from_server(auth, blob_of(bytes.data + i, 1));
+        CHECK(before < SSH_AUTH_ACCEPTED || ssh_auth_state(auth) == before);
+    }
+    ssh_auth_free(auth);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     size_t taken;
@@ -51,6 +64,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_escape(blob_of(data, size));
     check_sshd_settings(blob_of(data, size));
     check_key_line(blob_of(data, size));
+    check_login(blob_of(data, size));
     CHECK(recording_incomplete_tail(blob_of(data, size)) <= size);
     (void)sftp_audit_requests(audit, blob_of(data, size), &taken); /* a reply is no valid request */
     CHECK(taken <= size);
