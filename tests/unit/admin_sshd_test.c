@@ -1,5 +1,6 @@
 /* Reading the output and the files of OpenSSH. */
 #include "admin/cli/ssh/restricted_key.h"
+#include "admin/cli/ssh/ssh_ciphers.h"
 #include "admin/cli/ssh/ssh_setting.h"
 #include "admin/cli/ssh/sshd_settings.h"
 #include "base/text.h"
@@ -220,6 +221,21 @@ static void test_the_line_of_another_key_is_skipped(void **state)
     }
 }
 
+static void test_ciphers_are_reordered_only_if_chacha_is_first(void **state)
+{
+    static const char *const cases[][2] = {
+        {"ciphers chacha20,a-ctr,b-gcm,a-gcm\n", "Ciphers b-gcm,a-gcm,chacha20,a-ctr"},
+        {"ciphers chacha20\n", "Ciphers chacha20"},
+        {"ciphers a-ctr,chacha20,a-gcm\n", ""},
+        {"", ""}};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        char option[SSH_CIPHERS_OPTION_MAX];
+        ssh_ciphers_option(blob_str(cases[i][0]), option);
+        assert_string_equal(option, cases[i][1]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +248,7 @@ int main(void)
         cmocka_unit_test(test_a_restricted_key_keeps_its_command_and_options),
         cmocka_unit_test(test_a_key_without_one_enforceable_command_is_refused),
         cmocka_unit_test(test_the_line_of_another_key_is_skipped),
+        cmocka_unit_test(test_ciphers_are_reordered_only_if_chacha_is_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 #include "admin/cli/ssh/cli_ssh.h"
 
 #include "admin/cli/access/cli_access_request.h"
+#include "admin/cli/ssh/ssh_ciphers.h"
 #include "admin/cli/ssh/ssh_setting.h"
 #include "client/login/ssh_file.h"
 #include "base/clock.h"
@@ -247,19 +248,24 @@ static bool has_login(const char *logins, const char *login)
     return account_list_has(blob_str(logins), blob_str(login));
 }
 
-/* Whom ssh would ask for by its own configuration, and by what was typed. "": it does not say. */
-static void find_user(const char *const *argv, char ret[SSH_LOGIN_MAX_BYTES + 1])
+/* What ssh would use by its own configuration, and by what was typed. "": it does not say. */
+struct ssh_choices {
+    char user[SSH_LOGIN_MAX_BYTES + 1];
+    char ciphers[SSH_CIPHERS_OPTION_MAX]; /* from ssh_ciphers_option */
+};
+
+static struct ssh_choices find_choices(const char *const *argv)
 {
-    struct buf settings;
+    struct ssh_choices choices = {.user = ""};
     struct blob user;
-    ret[0] = '\0';
-    buf_init(&settings, SETTINGS_MAX);
+    AUTO_BUF(settings, SETTINGS_MAX);
     (void)subprocess_run(
         &(struct subprocess){.argv = argv, .out = SUBPROCESS_CAPTURE, .output = &settings}, NULL);
     if (ssh_setting_find(buf_blob(&settings), "User", &user) && user.len <= SSH_LOGIN_MAX_BYTES) {
-        text_copy(ret, SSH_LOGIN_MAX_BYTES + 1, user);
+        text_copy(choices.user, sizeof choices.user, user);
     }
-    buf_fini(&settings);
+    ssh_ciphers_option(buf_blob(&settings), choices.ciphers);
+    return choices;
 }
 
 /* Whether ssh has this name from the local account. The ssh of Windows writes it as domain\name in lower case, and the ssh of Git
@@ -298,7 +304,7 @@ static bool names_user(const struct cli *c)
     return strchr(c->operands[0], '@') != NULL;
 }
 
-static void configured_user(struct cli *c, size_t rest, char ret[SSH_LOGIN_MAX_BYTES + 1])
+static struct ssh_choices configured_choices(struct cli *c, size_t rest)
 {
     const char **argv = xcalloc(rest + 5, sizeof *argv);
     size_t n = 0;
@@ -308,8 +314,9 @@ static void configured_user(struct cli *c, size_t rest, char ret[SSH_LOGIN_MAX_B
     for (size_t i = 0; i < rest; i++) {
         argv[n++] = c->rest[i];
     }
-    find_user(argv, ret);
+    const struct ssh_choices choices = find_choices(argv);
     free(argv);
+    return choices;
 }
 
 /* As look_there, but first obtains an approval if the resource or the named account needs one. */
@@ -322,7 +329,8 @@ static bool look_or_request(struct cli *c, struct use *u, const char *resource, 
     const bool has_lease = may;
     const bool may_lack_account = may && (ret->logins[0] != '\0' || cli_get(c, "reason") != NULL);
     if ((may_lack_account || ret->needs_approval[0] != '\0') && names_user(c)) {
-        configured_user(c, rest, account);
+        const struct ssh_choices choices = configured_choices(c, rest);
+        memcpy(account, choices.user, sizeof account);
     }
     /* A full list may omit the account, unless the request specifies it. */
     if (account[0] != '\0' && !has_login(ret->logins, account) &&
@@ -353,8 +361,9 @@ static bool look_or_request(struct cli *c, struct use *u, const char *resource, 
 /* Where the host's sshd lets this device in, ssh shows the device's key first, and is somebody whom the grant names when nobody
  * else is meant. Where it does not, all is as ssh has it. */
 struct who_there {
-    char user[SSH_LOGIN_MAX_BYTES + 16]; /* an option; "": none */
-    struct buf key;                      /* likewise */
+    char user[SSH_LOGIN_MAX_BYTES + 16];  /* an option; "": none */
+    struct buf key;                       /* likewise */
+    char ciphers[SSH_CIPHERS_OPTION_MAX]; /* likewise */
 };
 
 static void choose_user(struct cli *c, const struct use *u, const struct there *t, size_t rest,
@@ -363,12 +372,14 @@ static void choose_user(struct cli *c, const struct use *u, const struct there *
     char user[SSH_LOGIN_MAX_BYTES + 1];
     char file[DEVICE_PATH_MAX];
     struct errmsg em = ERRMSG_INIT;
-    ret->user[0] = '\0';
+    ret->user[0] = ret->ciphers[0] = '\0';
     buf_init(&ret->key, (size_t)2 * DEVICE_PATH_MAX + 32);
     if (t->logins[0] == '\0' || ssh_file(&u->device, file, &em) != 0) {
         return;
     }
-    configured_user(c, rest, user);
+    const struct ssh_choices choices = configured_choices(c, rest);
+    memcpy(user, choices.user, sizeof user);
+    memcpy(ret->ciphers, choices.ciphers, sizeof ret->ciphers);
     if (!names_user(c) && !has_login(t->logins, user) &&
         (user[0] == '\0' || is_local_account(user))) {
         (void)snprintf(user, sizeof user, "%.*s", (int)strcspn(t->logins, ","), t->logins);
@@ -465,7 +476,7 @@ int cli_run_ssh(struct cli *c)
              there.node);
     char checking[64];
     (void)snprintf(checking, sizeof checking, "StrictHostKeyChecking=%s", w.checking);
-    const char *options[9] = {buf_cstr(&proxy), buf_cstr(&alias), buf_cstr(&known), checking};
+    const char *options[10] = {buf_cstr(&proxy), buf_cstr(&alias), buf_cstr(&known), checking};
     size_t options_count = 4;
     char host_name[RESOURCE_TEXT_MAX + NAME_MAX_BYTES + 32];
     if (format_host_name(c, resource, host_name, sizeof host_name)) {
@@ -473,6 +484,9 @@ int cli_run_ssh(struct cli *c)
     }
     if (who.user[0] != '\0') {
         options[options_count++] = who.user;
+    }
+    if (who.ciphers[0] != '\0') {
+        options[options_count++] = who.ciphers;
     }
     if (who.key.len > 0) { /* before all that an agent has, of which hosts try a few only */
         options[options_count++] = buf_cstr(&who.key);

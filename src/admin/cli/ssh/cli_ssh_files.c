@@ -9,6 +9,7 @@
 
 #include "admin/cli/client.h"
 #include "admin/cli/remote.h"
+#include "admin/cli/ssh/ssh_ciphers.h"
 #include "base/file.h"
 #include "base/os/files.h"
 #include "base/text.h"
@@ -108,6 +109,7 @@ struct section {
     const char *context;
     char cluster_id[UUID_TEXT_MAX];
     char key_file[DEVICE_PATH_MAX]; /* "": none */
+    const char *ciphers;            /* "": none */
 };
 
 static void find_key_file(const struct login *login, char ret[DEVICE_PATH_MAX])
@@ -150,6 +152,9 @@ static void put_options(const struct section *s, const char *resource, struct bu
     }
     buf_addf(out, "\n    UserKnownHostsFile \"%s\"\n    StrictHostKeyChecking %s\n",
              s->way.known_hosts, s->way.checking);
+    if (s->ciphers[0] != '\0') {
+        buf_addf(out, "    %s\n", s->ciphers);
+    }
     if (s->key_file[0] != '\0') {
         buf_add_str(out, "    IdentityFile \"");
         ssh_put_path(out, s->key_file, true);
@@ -176,7 +181,7 @@ static void put_host(const struct section *s, const char *name, bool is_default,
 
 /* The wildcards cover resources that were granted after the list was saved. */
 static int put_login(const struct login *login, bool is_default, const struct context_names *all,
-                     struct buf *out, struct errmsg *em)
+                     const char *ciphers, struct buf *out, struct errmsg *em)
 {
     struct section s;
     struct resource_list list;
@@ -185,6 +190,7 @@ static int put_login(const struct login *login, bool is_default, const struct co
     if (rc != 0) {
         return rc;
     }
+    s.ciphers = ciphers;
     (void)resource_list_read(login->context, &list); /* a missing list is empty */
     while (resource_list_next(&list, &resource)) {
         if (strcmp(resource.protocol, "ssh") == 0) {
@@ -213,15 +219,17 @@ static int write_config(const struct cli *c, struct errmsg *em)
     struct context_names all;
     struct login first, other;
     char *path = ssh_config_path();
+    char ciphers[SSH_CIPHERS_OPTION_MAX];
+    ssh_ciphers_default_option(ciphers);
     context_names(&all);
     AUTO_BUF(text, CONFIG_MAX);
     buf_add_str(&text, HEADER "IgnoreUnknown KnownHostsCommand\n\n");
     const bool has_default = find_default_login(c, &first);
-    int rc = has_default ? put_login(&first, true, &all, &text, em) : 0;
+    int rc = has_default ? put_login(&first, true, &all, ciphers, &text, em) : 0;
     for (size_t i = 0; i < all.count && rc == 0; i++) {
         if ((!has_default || strcmp(all.of[i], first.context) != 0) &&
             find_context_login(all.of[i], &other)) {
-            rc = put_login(&other, false, &all, &text, em);
+            rc = put_login(&other, false, &all, ciphers, &text, em);
         }
     }
     if (rc == 0) {
