@@ -109,8 +109,8 @@ int main(int argc, char **argv)
         pki_library_ignore_host_config();
     }
     /* The user's shell must not inherit the limit on core dumps. */
-    if ((argc == 5 || argc == 6) && strcmp(argv[1], SSH_RECORDER_COMMAND) == 0) {
-        return ssh_recorder_main(argv[2], argv[3], argv[4], argv[5]);
+    if (argc >= 5 && argc <= 7 && strcmp(argv[1], SSH_RECORDER_COMMAND) == 0) {
+        return ssh_recorder_main(argv[2], argv[3], argv[4], argv[5], argc == 7 ? argv[6] : NULL);
     }
     process_keep_memory_private();
     if (argc > 1 && strcmp(argv[1], "__keep") == 0) {

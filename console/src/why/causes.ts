@@ -65,6 +65,7 @@ export const CAUSES: Record<string, Cause | null> = {
   recording_impossible: { check: "Recording", advice: `${SSH_IN_CONSOLE} ${NEEDS_CREDENTIAL}` },
   recorded: { check: "Recording", advice: `${SSH_IN_CONSOLE} Other SSH clients need \`rap ssh-server on\`. For a database or Kubernetes, the node's log has the reason.`,
     onNode: ["sudo rap doctor", "sudo journalctl -u rap -n 50"] },
+  sshd_refused: { check: "Target", advice: "The log of sshd has the reason, such as a missing or locked account.", onNode: ["sudo journalctl -u ssh -u sshd -n 50"] },
   target_refused: { check: "Target", fixes: ["allowLocal", "editTarget"] },
   target_unreachable: { check: "Target", fixes: ["editTarget"], advice: "Start the service at the target, or correct the address." },
   secret_unusable: { check: "Target", fixes: ["editResource"], advice: "The node's log has the reason, such as a wrong secret, a missing role or a certificate that failed verification.", onNode: ["sudo journalctl -u rap -n 50"] },

@@ -11,6 +11,7 @@
  * lease does. */
 #include "agent/access/egress_impl.h"
 #include "agent/access/session_recording.h"
+#include "agent/access/ssh_audit.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -23,11 +24,9 @@
 
 static void answer(struct way *w, const struct access_answer *m)
 {
-    struct buf out;
-    buf_init(&out, ACCESS_FRAME_MAX);
+    AUTO_BUF(out, ACCESS_FRAME_MAX);
     msg_encode(&access_answer_desc, m, &out);
     (void)w->link.send(w->link.data, buf_blob(&out));
-    buf_fini(&out);
 }
 
 static void way_free(struct way *w)
@@ -144,7 +143,8 @@ static void set_reason(struct session *s, const char *reason)
 void egress_session_look(struct session *s)
 {
     struct session_report r;
-    if (!LIST_EMPTY(&s->streams) || s->held || session_recording_lingers(s)) {
+    if (ssh_audit_lingers(s) || !LIST_EMPTY(&s->streams) || s->held ||
+        session_recording_lingers(s)) {
         return;
     }
     session_recording_close(s);
@@ -259,6 +259,7 @@ static void on_ended(void *data, int rc, const char *why)
         way_close(st->way);
     }
     LIST_REMOVE(st, entry_);
+    ssh_audit_end(st);
     stream_transcript_close(st);
     free(st->rights.accounts);
     free(st->tcp);
@@ -331,7 +332,7 @@ void egress_opened(struct stream *st, int rc, const char *detail)
         return;
     }
     session_opened(s);
-    ssh_server_check_claim(st);
+    ssh_server_connected(st);
     s->streams_total++;
     if (w != NULL) {
         put_open_answer(w, s, 0, s->network ? blob_str("network") : blob_str(""), blob_str(""));
@@ -658,15 +659,11 @@ void egress_recheck(struct access *a)
 
 void egress_tick(struct access *a, uint64_t now_ms)
 {
-    struct session *s;
-    struct session *next;
-    for (s = LIST_FIRST(&a->sessions); s != NULL; s = next) {
-        struct stream *st;
-        struct stream *next_stream;
+    for (struct session *s = LIST_FIRST(&a->sessions), *next; s != NULL; s = next) {
         next = LIST_NEXT(s, entry_);
         fabric_note_use(a->cfg.fabric); /* the fabric does not see local sessions */
-        for (st = LIST_FIRST(&s->streams); st != NULL; st = next_stream) {
-            next_stream = LIST_NEXT(st, entry_);
+        for (struct stream *st = LIST_FIRST(&s->streams), *after; st != NULL; st = after) {
+            after = LIST_NEXT(st, entry_);
             egress_dial_tick(st, now_ms);
             egress_sign_in_tick(st, now_ms);
             if (st->way == NULL && st->lost_ms != 0 &&
@@ -678,6 +675,8 @@ void egress_tick(struct access *a, uint64_t now_ms)
         if (s->held && s->hold == NULL && now_ms - s->hold_lost_ms > ACCESS_WAIT_MS) {
             egress_session_end(s, -ERR_TIMEOUT, "network_lost",
                                "the client was unreachable for five minutes");
+        } else if (!LIST_EMPTY(&s->ssh_attempts)) {
+            egress_session_look(s);
         }
     }
 }

@@ -25,6 +25,7 @@ struct way {
 struct dial;
 struct observer;
 struct signing;
+struct ssh_attempt;
 struct transcript;
 struct stream {
     struct session *session;
@@ -47,7 +48,8 @@ struct stream {
                     1]; /* ssh.c: sshd let it in as one of these, by its lease; "": it did not */
     /* The account for which sshd has accepted a restricted key on this stream, or "". */
     char restricted_login[SSH_LOGIN_MAX_BYTES + 1];
-    struct { /* of a Kubernetes or database connection */
+    struct ssh_attempt *ssh_attempt; /* ssh_audit.c; may be NULL */
+    struct {                         /* of a Kubernetes or database connection */
         char *
             accounts; /* the groups, or the role; "": none, or the default role; NULL: not chosen */
         enum access_record record;
@@ -108,14 +110,16 @@ struct session {
     /* For the audit log (session_report). */
     char peer_address[ADDR_TEXT_MAX], browser_address[IP_TEXT_MAX_BYTES + 1];
     char claimed_account[SSH_LOGIN_MAX_BYTES + 1];
-    char denied_accounts[SSH_LOGINS_MAX_BYTES + 1]; /* that were reported, separated by commas */
-    char used_roles[SSH_LOGINS_MAX_BYTES + 1];      /* likewise */
-    struct database_summary *summary;               /* may be NULL */
+    char denied_accounts[SSH_LOGINS_MAX_BYTES + 1];  /* that were reported, separated by commas */
+    char allowed_accounts[SSH_LOGINS_MAX_BYTES + 1]; /* likewise */
+    char used_roles[SSH_LOGINS_MAX_BYTES + 1];       /* likewise */
+    struct database_summary *summary;                /* may be NULL */
     char reason[32]; /* why it ends; the first that is known counts */
     int64_t opened_at_ms, expires_at_ms;
     uint64_t bytes_in, bytes_out, streams_total, streams_now;
     struct stream_list streams;
-    bool reported; /* as opened */
+    LIST_HEAD(, ssh_attempt) ssh_attempts; /* of ended streams, until sshd has answered */
+    bool reported;                         /* as opened */
     /* SESSION_REFUSED or SESSION_RECOVERED, whichever was reported last while the session was open; 0: neither */
     enum session_event last_outcome;
     unsigned secret_told; /* events of its secret that were reported: 1 << event */
@@ -151,9 +155,8 @@ struct stream *egress_stream_new(struct session *s, uint64_t number);
 enum lease_cover ssh_server_cover(const struct stream *st, const struct lease_line *l,
                                   int64_t now_ms);
 
-/* Audits a denial if the client announced an account that its lease does not allow. Such a client offers no key of RAP's, so sshd
- * does not ask. */
-void ssh_server_check_claim(const struct stream *st);
+/* Starts to audit the login, if the stream has connected to this host's sshd and keyless SSH is on. */
+void ssh_server_connected(struct stream *st);
 
 /* stream_rights.c. The first two set st->rights, or write a message for the user. */
 int stream_choose_groups(struct stream *st, const struct config_lease *l, struct errmsg *em);
@@ -188,8 +191,6 @@ void egress_audit_role(struct session *s, struct blob role);
 void egress_audit_outcome(struct session *s, int rc);
 /* Notes the addresses and the claimed account of a session that is not reported yet. */
 void egress_note_client(struct session *s, const struct access_request *rq);
-/* Reports and logs the answer to sshd about a keyless login on this stream. */
-void egress_audit_login(const struct stream *st, struct blob account, bool allowed);
 
 /* egress_check.c */
 int egress_check_request(const struct way *w, const struct access_request *rq,

@@ -1,7 +1,6 @@
 /* A node's part of the audit log's answer to "who, as whom, and from where". */
 #include "agent/access/egress_impl.h"
 
-#include "base/log.h"
 #include "base/text.h"
 #include "wire/messages/ssh_login.h"
 
@@ -12,23 +11,6 @@ void egress_note_client(struct session *s, const struct access_request *rq)
         text_copy(s->browser_address, sizeof s->browser_address, rq->client_address);
         text_copy(s->claimed_account, sizeof s->claimed_account, access_request_ssh_login(rq));
     }
-}
-
-void egress_audit_login(const struct stream *st, struct blob account, bool allowed)
-{
-    const struct session *s = st->session;
-    struct session_report report;
-    char id[UUID_TEXT_MAX], from[INET_ADDRSTRLEN] = "";
-    egress_session_report(s, allowed ? SESSION_SSH_ALLOWED : SESSION_SSH_DENIED, &report);
-    report.account = account;
-    report_session(s->a, &report);
-    uuid_format(&s->id, id);
-    (void)uv_ip4_name(&st->from, from, sizeof from); /* The caller has checked the address. */
-    /* sshd logs the same loopback address and port, which joins the two logs. */
-    log_info(LOG_AGENT, allowed ? "ssh login allowed" : "ssh login denied",
-             "user=%s account=\"%.*s\" resource=%s session=%s sshd_client=%s:%u", s->person->login,
-             (int)account.len, (const char *)account.data, s->resource_name, id, from,
-             ntohs(st->from.sin_port));
 }
 
 void egress_audit_role(struct session *s, struct blob role)

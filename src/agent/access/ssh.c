@@ -9,6 +9,7 @@
  * one key, and sshd does not say about which it asks: so each says itself as whom it comes. */
 #include "agent/access/egress_impl.h"
 #include "agent/access/session_recording.h"
+#include "agent/access/ssh_audit.h"
 
 #include "base/clock.h"
 #include "base/file.h"
@@ -118,38 +119,25 @@ static bool is_logging_in(const struct stream *st)
            clock_mono_ms() - st->from_ms <= LOGIN_MS;
 }
 
-/* Reports each account once for each session. */
-static void note_denial(const struct stream *st, struct blob login)
-{
-    char *denied = st->session->denied_accounts;
-    if (!account_list_has(blob_str(denied), login) &&
-        account_list_add(denied, sizeof st->session->denied_accounts - 1, login)) {
-        egress_audit_login(st, login, false);
-    }
-}
-
-void ssh_server_check_claim(const struct stream *st)
+void ssh_server_connected(struct stream *st)
 {
     struct config_lease l;
     char memory[SSH_LOGINS_MAX_BYTES + 1];
     const struct access *a = st->session->a;
-    if (st->ssh_login[0] == '\0' || !is_logging_in(st) || !ssh_server_asks(a) ||
+    const struct blob account = blob_str(st->ssh_login);
+    if (is_logging_in(st) && ssh_server_asks(a) &&
         lease_find(a->cfg.config(a->cfg.data), &(struct lease_wanted){.id = &st->session->lease_id},
-                   clock_wall_ms(), &l) != 0) {
-        return;
-    }
-    const struct blob logins = lease_ssh_logins(&l, blob_str(st->ssh_login), memory);
-    if (logins.len > 0 && !account_list_has(logins, blob_str(st->ssh_login))) {
-        note_denial(st, blob_str(st->ssh_login));
+                   clock_wall_ms(), &l) == 0) {
+        ssh_audit_begin(st, account_list_has(lease_ssh_logins(&l, account, memory), account));
     }
 }
 
-/* Reports a refusal for the sessions with this key, and returns whether there are any. sshd does not say which connection it asks
+/* Notes a refusal for the sessions with this key, and returns whether there are any. sshd does not say which connection it asks
  * about. With `claimed`, only connections that announced this account are considered. */
 static bool audit_denial(const struct access *a, struct blob login, struct blob key, bool claimed)
 {
     const struct session *s;
-    const struct stream *st;
+    struct stream *st;
     bool found = false;
     LIST_FOREACH(s, &a->sessions, entry_)
     {
@@ -158,7 +146,7 @@ static bool audit_denial(const struct access *a, struct blob login, struct blob 
             if (blob_equal(key, blob_of(s->ssh_key, sizeof s->ssh_key)) && is_logging_in(st) &&
                 (!claimed || blob_equal(login, blob_str(st->ssh_login)))) {
                 found = true;
-                note_denial(st, login);
+                ssh_audit_key_refused(st, login);
             }
         }
     }
@@ -172,7 +160,7 @@ static bool admit_keyless(struct stream *st, struct blob login)
         return false;
     }
     if (!audited) {
-        egress_audit_login(st, login, true);
+        ssh_audit_key_authorized(st, login);
     }
     return true;
 }

@@ -2,6 +2,7 @@
  * logged in, so everything that it sends is untrusted. */
 #include "agent/access/session_recording.h"
 
+#include "agent/access/ssh_audit.h"
 #include "base/text.h"
 #include "wire/messages/ssh_login.h"
 #include "wire/messages/recording_msg.h"
@@ -105,6 +106,9 @@ void ssh_channel_open(struct access *a, const struct access_request *rq, struct 
     r->channels_count++;
     LIST_INSERT_HEAD(&r->channels, ch, entry_);
     *owner = ch;
+    if (rq->stream == 0) {
+        ssh_audit_recorder_started(r->session, blob_str(ch->account), rq->ssh_key);
+    }
     send_answer(pipe, &(struct access_answer){.received = ch->number});
 }
 

@@ -102,6 +102,9 @@ int op_session_report(struct prepare *p)
         body.database_roles = body.database_names = blob_of(NULL, 0);
         body.statement_count = body.error_count = 0;
     }
+    if (fsm_level(p->fsm) < LEVEL_AUDITED_SSH_KEYS) {
+        body.restricted_key_hash = blob_of(NULL, 0);
+    }
     return put(p, rc, CMD_SESSION_REPORT, &body);
 }
 

@@ -22,6 +22,8 @@ static const struct refusal_cause causes[] = {
      "The user's device was limited to another organization."},
     /* The serving node refused the connection. */
     {"ssh_login_denied", REFUSED_BY_GRANTS, "No grant allowed this account for keyless SSH."},
+    {"sshd_refused", REFUSED_FOR_CLIENT,
+     "RAP allowed the account, but the host's sshd refused the login."},
     {"recorded", REFUSED_FOR_CLIENT,
      "The session had to be recorded, but the serving node could not record it."},
     {"target_refused", REFUSED_AT_TARGET,

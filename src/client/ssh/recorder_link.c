@@ -117,8 +117,10 @@ void recorder_link_connect(struct recorder_link *link)
 {
     char refusal[DETAIL_MAX] = "the node on this host does not respond";
     const uint64_t until_ms = clock_mono_ms() + (link->must ? MUST_WAIT_MS : TRY_WAIT_MS);
-    const struct access_request rq = {
-        .verb = ACCESS_RECORD, .stream = link->channel, .recording_id = link->session};
+    const struct access_request rq = {.verb = ACCESS_RECORD,
+                                      .stream = link->channel,
+                                      .recording_id = link->session,
+                                      .ssh_key = link->key_hash};
     while (!(dial_node(link) && exchange(link, &access_request_desc, &rq, refusal)) &&
            clock_mono_ms() < until_ms) {
         clock_pause_ms(RETRY_MS);

@@ -1,6 +1,7 @@
 #include "client/ssh/recorder_channel.h"
 
 #include "base/text.h"
+#include "pki/pki.h"
 #include "wire/nouns/session.h"
 
 #include <errno.h>
@@ -156,8 +157,9 @@ int recorder_next_signal(const struct recorder_channel *ch)
 }
 
 int ssh_recorder_main(const char *data_dir, const char *session, const char *mode,
-                      const char *key_command)
+                      const char *key_command, const char *key_hash)
 {
+    static uint8_t hash[PKI_HASH_BYTES];
     static struct recorder_channel ch;
     struct termios terminal_mode;
     /* This keeps the account from tracing the recorder and from opening its descriptors in /proc. */
@@ -178,6 +180,9 @@ int ssh_recorder_main(const char *data_dir, const char *session, const char *mod
     recorder_restore_environment(&ch);
     if (key_command != NULL) {
         use_key_command(&ch, key_command);
+    }
+    if (key_hash != NULL && hex_decode(key_hash, hash, sizeof hash) == 0) {
+        ch.link.key_hash = blob_of(hash, sizeof hash);
     }
     if (ch.link.terminal) {
         recorder_run_with_terminal(&ch, &terminal_mode);

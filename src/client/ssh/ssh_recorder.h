@@ -1,9 +1,10 @@
-/* `rap __record DATA-DIR SESSION MODE [KEY-COMMAND]`: the command that sshd forces for each channel of a recorded session.
+/* `rap __record DATA-DIR SESSION MODE [KEY-COMMAND [KEY-HASH]]`: the command that sshd forces for each channel of a recorded session.
  *
  * It runs what the client asked for, as the account that logged in, and sends the output to the node before the client sees it. It
  * never sends input. The client sees the same exit code or signal as without the recorder.
  *
- * KEY-COMMAND is the command of a restricted key, in base64url. It runs in place of what the client asked for. */
+ * KEY-COMMAND is the command of a restricted key, in base64url. It runs in place of what the client asked for.
+ * KEY-HASH is that key's SHA-256 in hexadecimal, for the audit log. */
 #ifndef RAP_CLIENT_SSH_SSH_RECORDER_H
 #define RAP_CLIENT_SSH_SSH_RECORDER_H
 
@@ -14,7 +15,7 @@
 /* MODE is try, must, or this one, which also runs ~/.ssh/rc. Older recorders take every mode but try for must. */
 #define RECORDER_MUST_WITH_RC "must+rc"
 int ssh_recorder_main(const char *data_dir, const char *session, const char *mode,
-                      const char *key_command);
+                      const char *key_command, const char *key_hash);
 /* Appends what the shell of this account has to run before it starts the recorder: nothing, or commands that end with "; ". */
 void ssh_recorder_preamble(const char *login, bool must, struct buf *out);
 
@@ -30,8 +31,9 @@ void ssh_recorder_preamble(const char *login, bool must, struct buf *out);
 struct recorder_link {
     const char *data_dir;
     struct uuid session;
-    uint64_t channel; /* 0 until the node has given it a number */
-    int fd;           /* -1: none */
+    struct blob key_hash; /* of the restricted key that logged in; may be empty */
+    uint64_t channel;     /* 0 until the node has given it a number */
+    int fd;               /* -1: none */
     bool must;
     bool terminal; /* the user gets notices */
     bool stopped;  /* output is no longer recorded */

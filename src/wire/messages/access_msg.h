@@ -84,7 +84,7 @@ enum access_verb {
     X(T, 17, FIX, code_signature, 64, 0)   /* LOGIN: of access_bind, by code_key */ \
     X(T, 18, U64, life_ms, 0, 0)           /* LOGIN: for how long the device belongs to the person; 0: without end */ \
     X(T, 19, STR, ssh_login, SSH_LOGIN_MAX_BYTES_29, 0) /* SSH_KEYS; OPEN: as whom ssh signs in there, and as nobody else; "": unknown */ \
-    X(T, 20, FIX, ssh_key, 32, 0)                                                  \
+    X(T, 20, FIX, ssh_key, 32, 0)          /* SSH_KEYS: the public key; RECORD: the SHA-256 of a restricted key */ \
     X(T, 24, BIN, call, ACCESS_CALL_MAX, 0)                                        \
     X(T, 25, FLAG, lease_only, 0, 0)       /* with `look`: the entry node answers as soon as it has a lease */ \
     X(T, 28, STR, ssh_login_long, SSH_LOGIN_MAX_BYTES, 0) /* replaces ssh_login if that is too short; older nodes skip it */ \

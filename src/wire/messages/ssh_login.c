@@ -1,5 +1,7 @@
 #include "wire/messages/ssh_login.h"
 
+#include "base/text.h"
+
 #include <stdio.h>
 
 static bool is_valid(struct blob login, const char *more_letters)
@@ -29,6 +31,14 @@ bool ssh_login_is_valid(struct blob login)
 bool role_name_is_valid(struct blob name)
 {
     return is_valid(name, ":$/");
+}
+
+void ssh_put_fingerprint(struct blob hash, struct buf *out)
+{
+    AUTO_BUF(encoded, 2 * hash.len);
+    b64_encode(hash, &encoded);
+    const char *text = buf_cstr(&encoded);
+    buf_addf(out, "SHA256:%.*s", (int)strcspn(text, "="), text);
 }
 
 void access_request_set_ssh_login(struct access_request *rq, struct blob login)

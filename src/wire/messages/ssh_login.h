@@ -14,6 +14,9 @@ bool role_name_is_valid(struct blob name);
 void access_request_set_ssh_login(struct access_request *rq, struct blob login);
 struct blob access_request_ssh_login(const struct access_request *rq);
 
+/* Appends the SHA-256 of a public key in the form in which OpenSSH prints it. */
+void ssh_put_fingerprint(struct blob hash, struct buf *out);
+
 /* --- lists of the form "dev,root" --- */
 
 /* Removes the next account from `rest`. */

@@ -106,7 +106,7 @@ enum session_event {
     SESSION_REFUSED = 3,
     SESSION_SECRET_RESOLVED = 4,
     SESSION_SECRET_REFUSED = 5,
-    /* From LEVEL_30 on: the node's answer to sshd about a keyless login as `account`. */
+    /* From LEVEL_30 on: the outcome of a login to the node's own sshd as `account`. */
     SESSION_SSH_ALLOWED = 6,
     SESSION_SSH_DENIED = 7,
     /* From LEVEL_31 on: a connection of an open session succeeded after another one was refused. */
@@ -144,6 +144,7 @@ enum session_event {
     X(T, 42, U64, ssh_batch, 0, MSG_SINCE(LEVEL_30))       /* numbers the reports with commands, from 1 */ \
     X(T, 43, U64, ssh_omitted, 0, MSG_SINCE(LEVEL_30))     /* entries beyond SSH_COMMANDS_MAX */ \
     X(T, 44, STR, ssh_account, SSH_LOGIN_MAX_BYTES, MSG_SINCE(LEVEL_30)) \
+    X(T, 45, FIX, restricted_key_hash, 32, MSG_SINCE(LEVEL_AUDITED_SSH_KEYS)) /* SSH_ALLOWED: the SHA-256 of a key with command= */ \
     /* CLOSED: the summary of a recorded database session. Commas separate the names. */ \
     X(T, 50, STR, database_roles, DATABASE_NAMES_MAX_BYTES, MSG_SINCE(LEVEL_31)) \
     X(T, 51, STR, database_names, DATABASE_NAMES_MAX_BYTES, MSG_SINCE(LEVEL_31)) \

@@ -4,6 +4,7 @@
 #define RAP_ADMIN_CLI_SSH_RESTRICTED_KEY_H
 
 #include "admin/cli/ssh/sshd_settings.h"
+#include "pki/pki.h"
 
 #include <pwd.h>
 
@@ -13,6 +14,8 @@
 struct offered_key {
     const char *type, *base64;
 };
+/* The SHA-256 that the key's fingerprint shows. */
+void offered_key_hash(struct offered_key key, uint8_t ret[PKI_HASH_BYTES]);
 
 struct restricted_key {
     char command[RESTRICTED_COMMAND_MAX];

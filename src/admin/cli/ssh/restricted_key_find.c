@@ -6,6 +6,7 @@
 #include "admin/cli/ssh/ssh_server.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "wire/messages/ssh_login.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,19 +30,15 @@ struct key_search {
 
 /* --- the tokens of sshd_config --- */
 
-static void put_fingerprint(const char *base64, struct buf *out)
+void offered_key_hash(struct offered_key key, uint8_t ret[PKI_HASH_BYTES])
 {
-    uint8_t hash[PKI_HASH_BYTES];
-    char *url = xstrdup(base64);
+    char *url = xstrdup(key.base64);
     for (char *at = url; (at = strpbrk(at, "+/")) != NULL; at++) {
         *at = *at == '+' ? '-' : '_';
     }
     AUTO_BUF(raw, WORD_MAX);
     (void)b64url_decode(url, strcspn(url, "="), &raw); /* sshd has encoded it. */
-    pki_sha256(buf_blob(&raw), hash);
-    buf_clear(&raw);
-    b64_encode(blob_of(hash, sizeof hash), &raw);
-    buf_addf(out, "SHA256:%.*s", (int)strcspn(buf_cstr(&raw), "="), buf_cstr(&raw));
+    pki_sha256(buf_blob(&raw), ret);
     free(url);
 }
 
@@ -55,7 +52,9 @@ static bool put_token(const struct key_search *s, char token, struct buf *out)
     } else if (token == 'U') {
         buf_add_int(out, s->account->pw_uid);
     } else if (token == 'f') {
-        put_fingerprint(s->key.base64, out);
+        uint8_t hash[PKI_HASH_BYTES];
+        offered_key_hash(s->key, hash);
+        ssh_put_fingerprint(blob_of(hash, sizeof hash), out);
     }
     return name != NULL || token == 'U' || token == 'f';
 }

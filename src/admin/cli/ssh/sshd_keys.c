@@ -96,8 +96,13 @@ static bool put_recorder(const struct key_question *q, struct blob connection, s
     buf_addf(out, "exec %s " SSH_RECORDER_COMMAND " %s %s %s", program, data_dir, session,
              must ? mode : "try");
     if (q->restricted != NULL) {
+        uint8_t hash[PKI_HASH_BYTES];
+        char hex[2 * sizeof hash + 1];
+        offered_key_hash(q->key, hash);
+        hex_encode(hash, sizeof hash, hex);
         buf_add_str(out, " ");
         b64url_encode(blob_str(q->restricted->command), out);
+        buf_addf(out, " %s", hex);
     }
     buf_add_str(out, "\"");
     return out->err == 0;

@@ -253,6 +253,14 @@ static int add_database_summary(struct fsm_ctx *x, const struct session_report *
     return db_run(st);
 }
 
+static void put_restricted_key(struct blob hash, struct fsm_json *details)
+{
+    AUTO_BUF(fingerprint, 2 * hash.len);
+    ssh_put_fingerprint(hash, &fingerprint);
+    fsm_json_text(details, "method", "restricted_key");
+    fsm_json_str(details, "key_fingerprint", buf_blob(&fingerprint));
+}
+
 int session_context_add(struct fsm_ctx *x, const struct session_report *r, const char *session_id,
                         struct fsm_json *details)
 {
@@ -293,6 +301,10 @@ int session_context_add(struct fsm_ctx *x, const struct session_report *r, const
                                                                      : blob_str(c.accounts);
     put_if_known(details, account.len > 0 ? "account" : "account_claimed",
                  account.len > 0 ? account : r->account);
+    /* Below LEVEL_AUDITED_SSH_KEYS, a report cannot have a key. */
+    if (r->event == SESSION_SSH_ALLOWED && r->restricted_key_hash.len > 0) {
+        put_restricted_key(r->restricted_key_hash, details);
+    }
     put_if_known(details, "source_address", blob_str(c.address));
     put_if_known(details, "via", blob_str(is_wireguard == 1 ? "wireguard" : ""));
     put_if_known(details, "approved_by", blob_str(event.approver));

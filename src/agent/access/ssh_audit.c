@@ -1,0 +1,250 @@
+/*   observed                              the node authorized a key         it did not
+ *   sshd accepted, or a recorder started  allowed                           no event: the account is unknown
+ *   sshd closed without accepting         denied                            denied
+ *   neither                               allowed, with "unconfirmed"       no event
+ *
+ * A session that must be recorded can do nothing without a recorder, so it needs no unconfirmed event. */
+#include "agent/access/ssh_audit.h"
+
+#include "agent/access/session_recording.h"
+#include "agent/observer/ssh_auth.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "wire/messages/ssh_login.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#define SSHD_CLOSES_MS 10000 /* PAM delays a refusal by a few seconds */
+
+struct ssh_attempt {
+    struct session *session;
+    struct sockaddr_in from;
+    struct ssh_auth *auth; /* NULL once the observation is over */
+    /* A duplicate of the stream's socket. A client could otherwise send its login and close the stream before the node has read
+     * sshd's answer. */
+    int fd;
+    uint64_t ended_ms;
+    char account[SSH_LOGIN_MAX_BYTES + 1];     /* as sshd asked, or else as the client announced */
+    char authorized[SSH_LOGINS_MAX_BYTES + 1]; /* for the device's key */
+    bool granted;                              /* the lease allows `account` */
+    bool accepted;
+    LIST_ENTRY(ssh_attempt) entry_;
+};
+
+/* --- events --- */
+
+struct login_event {
+    struct blob account, key_hash, reason;
+    bool allowed;
+};
+
+/* Reports each account and outcome once for each session. If the list is full, the authority discards a repeated success. */
+static void report_login(struct session *s, const struct sockaddr_in *from, struct login_event e)
+{
+    struct session_report report;
+    char id[UUID_TEXT_MAX], address[INET_ADDRSTRLEN] = "";
+    char *reported = e.allowed ? s->allowed_accounts : s->denied_accounts;
+    if (e.account.len == 0 || account_list_has(blob_str(reported), e.account) ||
+        (!account_list_add(reported, SSH_LOGINS_MAX_BYTES, e.account) && !e.allowed)) {
+        return;
+    }
+    egress_session_report(s, e.allowed ? SESSION_SSH_ALLOWED : SESSION_SSH_DENIED, &report);
+    report.account = e.account;
+    report.restricted_key_hash = e.key_hash;
+    report.reason = e.reason;
+    report_session(s->a, &report);
+    uuid_format(&s->id, id);
+    (void)uv_ip4_name(from, address, sizeof address);
+    /* sshd logs the same loopback address and port, which joins the two logs. */
+    log_info(LOG_AGENT, e.allowed ? "ssh login allowed" : "ssh login denied",
+             "user=%s account=\"%.*s\" resource=%s session=%s sshd_client=%s:%u", s->person->login,
+             (int)e.account.len, (const char *)e.account.data, s->resource_name, id, address,
+             ntohs(from->sin_port));
+}
+
+static void report_unconfirmed(struct session *s, const struct sockaddr_in *from,
+                               struct blob accounts)
+{
+    struct login_event e = {.allowed = true, .reason = blob_str("unconfirmed")};
+    while (!session_recording_is_required(s) && account_list_next(&accounts, &e.account)) {
+        report_login(s, from, e);
+    }
+}
+
+/* sshd does not say which connection it asks about, so a stream that announced no account can have several. */
+static void report_authorized(const struct ssh_attempt *t)
+{
+    const struct blob accounts = blob_str(t->authorized);
+    if (t->accepted && strchr(t->authorized, ',') == NULL) {
+        report_login(t->session, &t->from,
+                     (struct login_event){.allowed = true, .account = accounts});
+    } else {
+        report_unconfirmed(t->session, &t->from, accounts);
+    }
+}
+
+/* --- while the stream is open --- */
+
+static void stop_observing(struct ssh_attempt *t)
+{
+    t->accepted = ssh_auth_state(t->auth) == SSH_AUTH_ACCEPTED;
+    ssh_auth_free(t->auth);
+    t->auth = NULL;
+    close(t->fd);
+}
+
+static bool has_final_state(const struct ssh_attempt *t)
+{
+    const enum ssh_auth_state state = ssh_auth_state(t->auth);
+    return state == SSH_AUTH_ACCEPTED || state == SSH_AUTH_UNKNOWN;
+}
+
+static size_t on_ssh_client_bytes(void *data, struct blob bytes)
+{
+    const struct stream *st = data;
+    ssh_auth_from_client(st->ssh_attempt->auth, bytes);
+    return bytes.len;
+}
+
+static void on_sshd_bytes(void *data, struct blob bytes)
+{
+    struct stream *st = data;
+    struct ssh_attempt *t = st->ssh_attempt;
+    ssh_auth_from_server(t->auth, bytes);
+    if (!has_final_state(t)) {
+        return;
+    }
+    st->duct.admit = NULL;
+    st->duct.inspect = NULL;
+    stop_observing(t);
+    if (st->restricted_login[0] == '\0') { /* Otherwise, only the recorder knows the key. */
+        report_authorized(t);
+    }
+}
+
+void ssh_audit_begin(struct stream *st, bool granted)
+{
+    uv_os_fd_t fd;
+    if (uv_fileno((uv_handle_t *)st->tcp, &fd) != 0 || (fd = fcntl(fd, F_DUPFD_CLOEXEC, 0)) < 0) {
+        return; /* A keyless login is then reported as unconfirmed. */
+    }
+    struct ssh_attempt *t = xmalloc(sizeof *t);
+    *t = (struct ssh_attempt){.session = st->session,
+                              .from = st->from,
+                              .auth = ssh_auth_new(),
+                              .fd = fd,
+                              .granted = granted};
+    text_copy(t->account, sizeof t->account, blob_str(st->ssh_login));
+    st->ssh_attempt = t;
+    st->duct.admit = on_ssh_client_bytes;
+    st->duct.inspect = on_sshd_bytes;
+}
+
+void ssh_audit_key_authorized(struct stream *st, struct blob account)
+{
+    struct ssh_attempt *t = st->ssh_attempt;
+    /* A client must not be able to hide its login by ending the observation early. */
+    if (t == NULL || t->auth == NULL) {
+        report_unconfirmed(st->session, &st->from, account);
+        return;
+    }
+    text_copy(t->authorized, sizeof t->authorized, blob_str(st->ssh_logins));
+    text_copy(t->account, sizeof t->account, account);
+    t->granted = true;
+}
+
+void ssh_audit_key_refused(struct stream *st, struct blob account)
+{
+    struct ssh_attempt *t = st->ssh_attempt;
+    if (t != NULL && t->authorized[0] == '\0') {
+        text_copy(t->account, sizeof t->account, account);
+        t->granted = false;
+    }
+}
+
+void ssh_audit_recorder_started(struct session *s, struct blob account, struct blob key_hash)
+{
+    const struct stream *st;
+    LIST_FOREACH(st, &s->streams, entry_)
+    {
+        const bool restricted = blob_equal(account, blob_str(st->restricted_login));
+        if (restricted || account_list_has(blob_str(st->ssh_logins), account)) {
+            report_login(
+                s, &st->from,
+                (struct login_event){.allowed = true,
+                                     .account = account,
+                                     .key_hash = restricted ? key_hash : blob_of(NULL, 0)});
+            return;
+        }
+    }
+}
+
+/* --- after the stream --- */
+
+void ssh_audit_end(struct stream *st)
+{
+    struct ssh_attempt *t = st->ssh_attempt;
+    if (t == NULL) {
+        return;
+    }
+    if (st->restricted_login[0] != '\0') {
+        text_copy(t->authorized, sizeof t->authorized, blob_str(st->restricted_login));
+        t->granted = true;
+    }
+    if (t->auth != NULL && ssh_auth_state(t->auth) == SSH_AUTH_NOT_STARTED && !st->left) {
+        stop_observing(t);
+        free(t);
+        return;
+    }
+    /* The next process continues a stream that was left, and a reset may have discarded sshd's answer. */
+    if (t->auth != NULL && (st->left || st->duct.broken || st->duct.deaf)) {
+        stop_observing(t);
+    }
+    if (t->auth == NULL) {
+        report_authorized(t);
+        free(t);
+        return;
+    }
+    (void)shutdown(t->fd, SHUT_WR); /* The duct may have done so already. */
+    t->ended_ms = clock_mono_ms();
+    LIST_INSERT_HEAD(&st->session->ssh_attempts, t, entry_);
+}
+
+/* Returns false if sshd may send more. */
+static bool conclude_attempt(struct ssh_attempt *t)
+{
+    uint8_t bytes[SSH_AUTH_WHOLE_READS_BYTES];
+    ssize_t n = 0;
+    while (!has_final_state(t) && (n = recv(t->fd, bytes, sizeof bytes, MSG_DONTWAIT)) > 0) {
+        ssh_auth_from_server(t->auth, blob_of(bytes, (size_t)n));
+    }
+    if (n < 0 && errno == EAGAIN && !t->session->a->closing &&
+        clock_mono_ms() - t->ended_ms < SSHD_CLOSES_MS) {
+        return false;
+    }
+    const bool denied = n == 0 && ssh_auth_state(t->auth) == SSH_AUTH_PENDING;
+    stop_observing(t);
+    if (denied) {
+        report_login(t->session, &t->from,
+                     (struct login_event){.account = blob_str(t->account),
+                                          .reason = blob_str(t->granted ? "sshd_refused" : "")});
+    } else {
+        report_authorized(t);
+    }
+    return true;
+}
+
+bool ssh_audit_lingers(struct session *s)
+{
+    for (struct ssh_attempt *t = LIST_FIRST(&s->ssh_attempts), *next; t != NULL; t = next) {
+        next = LIST_NEXT(t, entry_);
+        if (conclude_attempt(t)) {
+            LIST_REMOVE(t, entry_);
+            free(t);
+        }
+    }
+    return !LIST_EMPTY(&s->ssh_attempts);
+}
