@@ -19,3 +19,8 @@ def test_the_newest_openssh_is_recorded_and_its_bypasses_are_found(env):
 def test_the_newest_openssh_has_its_file_transfers_audited(env):
     use_newest(env)
     sftp_audit_tests.test_sftp_and_scp_operations_are_audited_with_their_results(env)
+
+
+def test_the_newest_openssh_agrees_with_the_audit_log(env):
+    use_newest(env)
+    ssh_server_tests.test_the_audit_log_agrees_with_sshd_about_each_login(env)

@@ -11,6 +11,7 @@ from access_tests import offer
 from lib import OK, expect, items, wait_until
 from services import make_key, talk
 from ssh_recording_tests import ACCOUNT, FORCED_ACCOUNT, Client, disconnect, finished, open_session, played, recording_host, share_connection
+from sshd_log import LoginJournal
 
 # Like gitolite's shell, this runs nothing but Git.
 FORGE = """#!/bin/sh
@@ -59,7 +60,7 @@ class Forge:
         lookup.write_text(LOOKUP.format(account=ACCOUNT, fingerprint=fingerprint, forge=forge, status=f"{host.dir}/status"), encoding="utf-8")
         lookup.chmod(0o755)
         host.write("status", "0")
-        host.write("sshd_config.d/z.conf", f'StrictModes yes\nMatch User {ACCOUNT}\n  AuthorizedKeysCommand /mnt/lookup "a b" %u %f %t %k\n'
+        host.write("sshd_config.d/z.conf", f'LogLevel VERBOSE\nStrictModes yes\nMatch User {ACCOUNT}\n  AuthorizedKeysCommand /mnt/lookup "a b" %u %f %t %k\n'
                                            "  AuthorizedKeysCommandUser nobody\n")
         host.turn("on")
         offer(a1, "db1", a1, f"localhost:{host.port}", "ssh")
@@ -79,6 +80,32 @@ class Forge:
         expect(r.rc == 255 and r.out == "", "the key is refused", key, r)
         told = self.host.rap("ssh-server", "keys", account, *self.public[key].split()[:2])
         expect(cause in told.stderr, "root can learn the cause", cause, told)
+
+
+def list_the_accounts(forge):
+    """Until then, rap.conf is the same as that of release 0.3.0."""
+    host = forge.host
+    forge.expect_refused("alice", "--restricted-keys")
+    host.add_account("git", 4010)
+    pathlib.Path(host.node.dir, "recording-spool").mkdir(exist_ok=True)
+    expect("ssh_restricted_keys_unset" in host.rap("doctor", "-o", "json").stdout, "doctor warns the owner of a forge")
+    for invalid in ("", "*", "git,", "git,none", "git\nMatch all", "missing"):
+        r = host.rap("ssh-server", "on", "--config", f"{host.dir}/sshd_config", "--restricted-keys", invalid)
+        expect(r.returncode != OK and "--restricted-keys" in r.stderr, "an invalid list is refused", r)
+    host.turn("on", "--restricted-keys", "git")
+    forge.expect_refused("alice", "--restricted-keys")
+    host.turn("on", "--restricted-keys", f"{FORCED_ACCOUNT},{ACCOUNT}")
+    shown = host.rap("doctor", "--wide").stdout
+    expect(f"{FORCED_ACCOUNT},{ACCOUNT}" in shown, "doctor shows the list", shown)
+
+
+def compare_with_sshd(forge):
+    """The key command authorizes the expired key too, so the event must not name the first key."""
+    for cipher in ("aes128-gcm@openssh.com", "chacha20-poly1305@openssh.com"):
+        expect(forge.ssh("expired", "-i", forge.keys["bob"], "-c", cipher, "db1", "x").rc == 3, "the second key logs in")
+    for accepted, events in LoginJournal(forge.host, forge.admin).compare():
+        expect([(e.get("method"), "key_fingerprint" in e) for e in events] == [("restricted_key", True) if accepted else (None, False)],
+               "each login has one event", accepted, events)
 
 
 def clone_and_push(forge):
@@ -143,7 +170,7 @@ def distrust_the_data_directory(forge):
     forge.expect_refused("alice", "does not belong to root")
     expect("does not belong to root" in host.rap("doctor").stdout, "doctor reports the link")
     host.turn("on")
-    expect(forge.ssh("alice", "db1", "x").rc == 3, "`on` replaces the link")
+    expect(forge.ssh("alice", "db1", "x").rc == 3, "`on` replaces the link, and keeps the list")
     with socket.socket(socket.AF_UNIX) as other:
         other.bind(f"{host.dir}/other.sock")
         other.listen()
@@ -156,14 +183,18 @@ def distrust_the_data_directory(forge):
 
 def test_a_restricted_key_runs_only_its_command_under_the_recorder(env):
     forge = Forge(env)
+    list_the_accounts(forge)
     clone_and_push(forge)
     run_only_the_keys_command(forge)
     forge.expect_refused("plain", "no option command=")
     forge.expect_refused("remote", "option from")
     forge.expect_refused("expired", "")
+    compare_with_sshd(forge)
     forge.expect_refused("alice", "ForceCommand", FORCED_ACCOUNT)
     distrust_the_data_directory(forge)
     forge.host.write("status", "1")
     forge.expect_refused("carol", "cannot get the keys from /mnt/lookup")
     (forge.home / ".ssh").chmod(0o777)
     forge.expect_refused("alice", "StrictModes")
+    forge.host.turn("on", "--restricted-keys", "none")
+    forge.expect_refused("alice", "--restricted-keys")

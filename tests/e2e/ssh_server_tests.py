@@ -1,6 +1,7 @@
 """A shell without a key on the host: its own sshd asks the node whom it may let in."""
 
 import os
+import shutil
 import subprocess
 
 from access_tests import offer
@@ -9,6 +10,7 @@ from console_tests import Site
 from lib import DENIED, OK, expect, free_port, items, need_root, parse_json, reason_of, wait_until
 from openssh import replace_system_programs
 from services import Person, make_key, spawn
+from sshd_log import LoginJournal
 
 # Root's own files, as on a host with the package: sshd runs nothing that others could change.
 PREPARE = """set -e
@@ -78,9 +80,9 @@ class Host:
                               capture_output=True, text=True, check=False, timeout=30, stdin=subprocess.DEVNULL)
         return done
 
-    def turn(self, way):
+    def turn(self, way, *options):
         again = self.log().count("Server listening") + 1
-        done = self.rap("ssh-server", way, "--config", f"{self.dir}/sshd_config")
+        done = self.rap("ssh-server", way, *options, "--config", f"{self.dir}/sshd_config")
         expect(done.returncode == OK, f"rap ssh-server {way}", done)
         wait_until(lambda: self.log().count("Server listening") >= again, "sshd to read its configuration again")
         return done
@@ -394,3 +396,74 @@ def test_who_administers_an_organization_opens_no_user_of_a_host(env):
     c.a1.ok("grant", "delete", "ops/web1")
     c.a1.ok("grant", "create", "--user", "ops", "--resource", "web1", "--login", "dev")
     expect(ssh(ops, "web1").out == "dev\n", "what the platform gives counts")
+
+
+def host_with_obstacles(env, node):
+    """Each further account is named after the reason for which sshd refuses its keyless login. The password is `secret`."""
+    host = Host(env, node, first="LogLevel VERBOSE\nPasswordAuthentication yes\nPermitRootLogin no\nDenyUsers listed\nPermitOpen none\n"
+                                 "AllowUsers root dev ops listed locked expired missing factor\n",
+                more="Match User factor\n  AuthenticationMethods publickey,password\n"
+                     f"Match User dev\n  Banner {env.folder}/host/banner\n")
+    host.write("banner", "Authorized use only.\n" * 20)
+    for uid, name in enumerate(("listed", "unlisted", "locked", "expired", "factor"), 4010):
+        host.add_account(name, uid)
+    secret = subprocess.check_output(["openssl", "passwd", "-6", "secret"], text=True).strip()
+    host.write("shadow", "".join(f"{name}:{secret}:::::::\n" for name in ("root", "dev", "ops", "factor"))
+               + f"locked:!:::::::\nexpired:{secret}::::::1:\n")
+    os.mkdir(f"{host.dir}/pam.d")
+    host.write("pam.d/sshd", "account required pam_deny.so\n")
+    for name in ("shadow", "pam.d"):
+        subprocess.run(["nsenter", "-t", str(host.process.pid), "-m", "mount", "--bind", f"{host.dir}/{name}", f"/etc/{name}"], check=True)
+    host.write("askpass", '#!/bin/sh\necho "$PASSWORD"\n')
+    os.chmod(f"{host.dir}/askpass", 0o755)
+    host.turn("on")
+    return host
+
+
+def test_the_audit_log_agrees_with_sshd_about_each_login(env):
+    a1 = env.cluster(authorities=1, nodes=0).a1
+    host = host_with_obstacles(env, a1)
+    offer(a1, "web1", a1, f"localhost:{host.port}", "ssh")
+    ana = Person(env, "ana", a1).log_in(a1)
+    a1.ok("grant", "create", "--user", "ana", "--resource", "web1", "--login", "dev,root,listed,unlisted,locked,expired,missing,factor")
+    host.write("ssh_config", ana.ok(env.rap, "ssh-config"))
+    own, other = make_key(f"{env.folder}/own"), make_key(f"{env.folder}/other")
+    shutil.copy(f"{own}.pub", f"{host.dir}/ops/.ssh/authorized_keys")
+    host.write("unproved.pub", ana.ok("ssh-keygen", "-yf", key_of(ana)))
+    by_rap, plain = (env.rap, "ssh"), ("ssh", "-F", f"{host.dir}/ssh_config")
+    by_hand = ("ssh", "-F", "none", "-o", f"ProxyCommand={env.rap} connect --stdio web1", "-o", "StrictHostKeyChecking=no",
+               "-o", "UserKnownHostsFile=/dev/null")
+    allowed, unconfirmed, unseen = (True, [None]), (True, ["unconfirmed"]), (True, [])
+    not_granted, refused = (False, [None]), (False, ["sshd_refused"])
+    chacha, cases = ("-c", "chacha20-poly1305@openssh.com"), []
+
+    def log_in(outcome, client, account, *options, password=None):
+        ana.run(*client, f"{account}@web1", "-o", "KexAlgorithms=curve25519-sha256", "-o", f"NumberOfPasswordPrompts={int(bool(password))}",
+                *options, "true", SSH_ASKPASS=f"{host.dir}/askpass", SSH_ASKPASS_REQUIRE="force", PASSWORD=password or "")
+        cases.append((outcome, account, options))
+
+    log_in(allowed, by_rap, "dev")
+    log_in(allowed, plain, "dev", "-C", "-i", other, "-c", "aes256-ctr")
+    log_in(allowed, plain, "dev", "-W", f"127.0.0.1:{host.port}")  # This login starts no command.
+    log_in(allowed, plain, "factor", password="secret")
+    log_in(unconfirmed, plain, "dev", *chacha)
+    log_in(unseen, by_rap, "ops", "-i", own)
+    log_in(unseen, plain, "ops", "-i", key_of(ana), "-i", other, "-i", own)
+    log_in(unseen, plain, "ops", "-i", own, *chacha)
+    log_in(unseen, plain, "ops", password="secret")
+    log_in(not_granted, by_rap, "ops", password="wrong")
+    log_in(refused, by_hand, "dev", "-i", f"{host.dir}/unproved.pub", "-c", "aes256-gcm@openssh.com")
+    for account in ("root", "listed", "unlisted", "locked", "expired", "missing", "factor"):
+        log_in(refused, plain, account)
+    a1.ok("resource", "set", "web1", "--record", "try")
+    log_in(unseen, plain, "ops", password="secret")
+    log_in(refused, by_rap, "root")
+    if not env.openssh:  # The newest OpenSSH is built without PAM.
+        host.write("sshd_config.d/pam.conf", "UsePAM yes\n")
+        host.turn("on")
+        log_in(refused, plain, "dev")
+    for (outcome, account, options), (accepted, events) in zip(cases, LoginJournal(host, a1).compare(), strict=True):
+        expect((accepted, [e.get("reason") for e in events]) == outcome and all(e["account"] == account for e in events),
+               "the outcome and its reason", account, options, outcome, accepted, events)
+    explained = a1.cli("access", "explain", "ana", "web1").out
+    expect("sshd_refused" in explained, "explain blames sshd, and not the grant", explained)
