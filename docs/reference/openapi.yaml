@@ -924,9 +924,13 @@ components:
     request: {type: object, properties: {node_name: {type: [string, 'null']}, status: {type: string},
       node_fingerprint: {type: string}, source_address: {type: [string, 'null']},
       oidc_identity: {type: [string, 'null'], description: "The pod or subject of the OIDC token that the host
-      presented"}, publish_ssh: {type: [boolean, 'null'], description: "The approval creates an SSH resource with the
-      host's name"}, labels: {type: [array, 'null'], items: {type: string}, description: "The labels of that resource,
-      as KEY=VALUE"}, created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
+      presented"}, revoked_node_name: {type: [string, 'null'], description: "A revoked node that had the host's OIDC
+      subject, so that the request is not approved automatically"},
+      warnings: {type: [array, 'null'], items: {type: string}, description: "After an approval, a notice if the
+      subject is approved automatically again"}, publish_ssh: {type: [boolean, 'null'], description: "The approval
+      creates an SSH resource with the host's name"}, labels: {type: [array, 'null'], items: {type: string},
+      description: "The labels of that resource, as KEY=VALUE"},
+      created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
       requested_roles: {type: [array, 'null'], items: {type: string}}, cluster_id: {type: [string, 'null']},
       address: {type: [string, 'null']}, join_token_id: {type: [string, 'null']},
       reviewed_by_user_id: {type: [string, 'null']}, approved_node_id: {type: [string, 'null']},
@@ -954,8 +958,10 @@ components:
       facts: {type: [object, 'null']}, mesh: {type: [object, 'null']}, authority: {type: [boolean, 'null']},
       test_telemetry: {type: [boolean, 'null']}, sole_provider_of: {type: [array, 'null'], items: {type: string},
       description: "For a single node, up to 64 roles and resources that no other active node provides, user logins,
-      and the session recordings that it stores"}, links: {type: [array, 'null'], items: {type: object}, description:
-      "For a single node, its overlay links from its last heartbeat to this leader; this data is not replicated"}}}
+      and the session recordings that it stores"}, warnings: {type: [array, 'null'], items: {type: string},
+      description: "After a node is revoked or disabled, the credentials with which it can join again"},
+      links: {type: [array, 'null'], items: {type: object}, description: "For a single node, its overlay links from
+      its last heartbeat to this leader; this data is not replicated"}}}
     node_count: {type: object, properties: {group_name: {type: [string, 'null'], description: "null for the nodes that
       are in no group"}, nodes: {type: [integer, 'null']}, stale: {type: [integer, 'null']},
       unhealthy: {type: [integer, 'null']}, degraded: {type: [integer, 'null']}}}
@@ -1295,7 +1301,8 @@ components:
       created_at: {type: [string, 'null'], format: date-time}, expires_at: {type: [string, 'null'], format: date-time},
       id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, user_id: {type: [string, 'null']},
       node_id: {type: [string, 'null']}, public_key: {type: [string, 'null']},
-      revoked_at: {type: [string, 'null'], format: date-time}}}
+      revoked_at: {type: [string, 'null'], format: date-time}, warnings: {type: [array, 'null'], items: {type: string},
+      description: "After a revocation, the related credentials that ended or are still valid"}}}
     providers: {type: object, properties: {page: {type: [string, 'null'], description: "The URL of the web console,
       which is the redirect URI"}, providers: {type: [array, 'null'], items: {type: object}, description: "For each
       provider: name, type, client_id, sign_in_url and, if it has one, sign_out_url"},

@@ -2,3 +2,17 @@
 
 ALTER TABLE rap.access_grants ADD COLUMN "db_roles" text;
 ALTER TABLE rap.access_grants ADD COLUMN "kube_groups" text;
+
+ALTER TABLE rap.admin_devices ADD COLUMN "copied_at" bigint;
+ALTER TABLE rap.admin_login_codes ADD COLUMN "created_by" text;
+ALTER TABLE rap.admin_login_codes ADD COLUMN "creator_device_id" text;
+ALTER TABLE rap.cluster_peers ADD COLUMN "offered_by" text;
+ALTER TABLE rap.node_join_requests ADD COLUMN "oidc_subject" text;
+ALTER TABLE rap.node_join_requests ADD COLUMN "revoked_node_name" text;
+CREATE TABLE rap.revoked_subjects (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "subject" text COLLATE "C" NOT NULL,
+    "node_name" text,
+    PRIMARY KEY ("cluster_id", "subject")
+);
+SELECT rap.protect('revoked_subjects');

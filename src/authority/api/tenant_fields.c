@@ -34,7 +34,7 @@ static const struct {
     {"user", " id cluster_id login status roles devices team_names resources factor created_at"
              " updated_at team_resources disabled_by "},
     {"device", " id cluster_id user_id login name public_key trust_state created_at expires_at"
-               " revoked_at kind exit_name "},
+               " revoked_at kind exit_name warnings "},
     {"wireguard_device",
      " id name login public_key state created_at expires_at gateway_id gateway_name endpoint "
      "gateway_public_key address dns mtu allowed_ips last_handshake_at last_endpoint "

@@ -267,6 +267,7 @@ const struct reference reference_rules[] = {
     RULE(DEVICE, "service_channel_leases", "device_id", CALL, CALL, .call = end_device_leases),
     RULE(DEVICE, "nodes", "device_id", CALL, CALL, .call = end_client_nodes, .only = "enrollment_status = 'enrolled'"),
     KEPT(DEVICE, "node_join_tokens", "device_id", ),
+    KEPT(DEVICE, "admin_login_codes", "creator_device_id", .since = LEVEL_CREDENTIAL_CREATORS), /* related_credentials.h */
     KEPT(OTHER, "admin_devices", "rule_id", .since = LEVEL_JOB_LOGIN), /* robot_rule.h: the login ends with the rule */
 
     RULE(TEAM, "access_grants", "subject_id", CALL, KEEP, STEPWISE(end_grants), .only = "subject_kind = 'team'"),
@@ -414,6 +415,7 @@ const struct reference reference_rules[] = {
     KEPT(OTHER, NULL, "created_by_user_id", ),
     KEPT(OTHER, NULL, "ended_by", ),
     KEPT(OTHER, NULL, "injected_by", ),
+    KEPT(OTHER, NULL, "offered_by", .since = LEVEL_CREDENTIAL_CREATORS),
     KEPT(OTHER, NULL, "resolved_by", ),
     KEPT(OTHER, NULL, "reviewed_by_user_id", ),
 

@@ -8,7 +8,8 @@ ANSWER(device, COL("USER", "login", TEXT) COL("DEVICE", "name", TEXT) COL("KIND"
        KEYS(TIME, "last_handshake_at") KEYS(TEXT, "last_endpoint", "The last address of a WireGuard device")
        COL("STATE", "trust_state", STATE) COL("CREATED", "created_at", TIME) COL("EXPIRES", "expires_at", TIME)
        COL("ID", "id", ID)
-       KEYS(TEXT, "cluster_id user_id node_id public_key") KEYS(TIME, "revoked_at"))
+       KEYS(TEXT, "cluster_id user_id node_id public_key") KEYS(TIME, "revoked_at")
+       KEYS(LIST, "warnings", "After a revocation, the related credentials that ended or are still valid"))
 
 QUERY(device, list, devices, ORGANIZATION_ADMIN, "/v1/devices", "List the devices that users have logged in on",
     .fields = {PAGE, SEARCH, SORT("user, name, status, expires or created"),
@@ -71,7 +72,8 @@ CALL(device, gateways, INDEX, READ, SELF, "GET", "/v1/person/gateways", 200, "Li
     .empty = "No WireGuard gateways found. Run `rap node role add NODE wireguard-gateway` to set one up.")
 
 EVENTS("device_accreditation_ended", "device_accredited", "device_added", "device_address_changed", "device_bound",
-       "device_key_delegated", "device_renewed", "device_revoked", "device_signed_in", "wireguard_gateway_changed")
+       "device_key_copied", "device_key_delegated", "device_renewed", "device_revoked", "device_signed_in",
+       "wireguard_gateway_changed")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_DEVICE_H)

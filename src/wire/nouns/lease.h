@@ -27,7 +27,7 @@ CHANGE(lease, approve, LEASE_APPROVE, ORGANIZATION_ADMIN, "POST", "/v1/leases/{i
 CHANGE(lease, revoke, LEASE_REVOKE, ORGANIZATION_ADMIN, "POST", "/v1/leases/{id}/revoke", 200,
     "Revoke a lease and close its sessions, or deny an access request", .fields = {ID("ID"), REASON},
     .done = "Revoked lease {id}[ of {answer.login} for {answer.resource_name}]. The lease's sessions close "
-        REVOCATION_TIME ".")
+        REVOCATION_TIME ". Grants allow new connections until you run `rap grant delete`.")
 
 EVENTS("lease_approved", "lease_ended", "lease_extended", "lease_issued", "lease_requested")
 /* clang-format on */

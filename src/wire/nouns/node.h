@@ -24,6 +24,7 @@ ANSWER(node, COL("NAME", "name", TEXT) COL("MEMBER", "membership_status", STATE)
        KEYS(LIST, "sole_provider_of",
             "For a single node, up to 64 roles and resources that no other active node provides, user logins, and the "
             "session recordings that it stores")
+       KEYS(LIST, "warnings", "After a node is revoked or disabled, the credentials with which it can join again")
        KEYS(DOCS, "links",
             "For a single node, its overlay links from its last heartbeat to this leader; this data is not replicated"))
 ANSWER(node_count, COL("GROUP", "group_name", TEXT, "null for the nodes that are in no group")

@@ -5,6 +5,9 @@
 ANSWER(request, COL("NAME", "node_name", TEXT) COL("STATUS", "status", STATE)
        COL("FINGERPRINT", "node_fingerprint", SHORT) COL("SOURCE", "source_address", TEXT)
        COL("OIDC IDENTITY", "oidc_identity", TEXT, "The pod or subject of the OIDC token that the host presented")
+       COL("REVOKED NODE", "revoked_node_name", TEXT,
+           "A revoked node that had the host's OIDC subject, so that the request is not approved automatically")
+       KEYS(LIST, "warnings", "After an approval, a notice if the subject is approved automatically again")
        COL("PUBLISH SSH", "publish_ssh", FLAG, "The approval creates an SSH resource with the host's name")
        COL("LABELS", "labels", LIST, "The labels of that resource, as KEY=VALUE")
        COL("CREATED", "created_at", TIME) COL("ID", "id", ID) WIDE("REQUESTED ROLES", "requested_roles", LIST)

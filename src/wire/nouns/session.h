@@ -61,7 +61,8 @@ QUERY(session, show, sessions, ORGANIZATION_ADMIN, "/v1/sessions/{id}", "Show a 
 
 CHANGE(session, end, LEASE_REVOKE, ORGANIZATION_ADMIN, "POST", "/v1/sessions/{id}/end", 200,
     "Close a session and revoke its lease", .fields = {ID("ID"), REASON},
-    .done = "Revoked the lease of session {id}. The session closes " REVOCATION_TIME ".")
+    .done = "Revoked the lease of session {id}. The session closes " REVOCATION_TIME
+        ". Grants allow new connections until you run `rap grant delete`.")
 
 CHANGE(session, watch, SESSION_WATCH, RECORDING_VIEWER, "POST", "/v1/sessions/{id}/watch", 200,
     "Start the playback of a session recording", .fields = {ID("ID")})

@@ -94,7 +94,7 @@ CHANGE(user, readmit, USER_READMIT, CLUSTER_ADMIN, "POST", "/v1/users/readmit", 
     .done = "Readmitted {login}. The next SSO login creates the user again, with the grants of their teams.")
 
 EVENTS("service_account_key_created",
-       "user_code_created", "user_created", "user_disabled", "user_enabled", "user_readmitted", "user_removed", "user_reset",
+       "user_code_created", "user_code_revoked", "user_created", "user_disabled", "user_enabled", "user_readmitted", "user_removed", "user_reset",
        "user_role_added", "user_role_removed")
 /* clang-format on */
 
