@@ -23,6 +23,7 @@
 #include "authority/nouns/identity/oidc/account.h"
 #include "authority/nouns/identity/scim/scim.h"
 #include "authority/nouns/identity/scim/status.h"
+#include "authority/nouns/identity/related_credentials.h"
 #include "pki/person.h"
 
 int fsm_user_get(struct fsm_ctx *x, const struct uuid *user_id, struct user_row *ret)
@@ -157,6 +158,9 @@ static int insert_code(struct fsm_ctx *x, const struct user_row *u, struct blob 
     db_bind_int(st, x->now_ms);
     db_bind_int(st, expires_at_ms);
     rc = db_run(st);
+    if (rc == 0) {
+        rc = fsm_credentials_record_creator(x, id);
+    }
     if (rc == 0 && robot && x->v->level >= LEVEL_30) { /* the key exempts the user from MFA */
         rc = audit_user(x, "service_account_key_created", u, blob_of(NULL, 0));
     }
@@ -431,6 +435,9 @@ int fsm_user_set(struct fsm_ctx *x, const struct user_set *b)
     rc = rc != 0 || !b->disabled ? rc : end_leases(x, "user", u.id, "user_disabled");
     rc = rc != 0 || !b->disabled ? rc : end_robot(x, u.id);
     rc = rc != 0 ? rc : fsm_computers_disable(x, u.id, b->disabled);
+    if (rc == 0 && b->disabled) {
+        rc = fsm_credentials_warn_of_user(x, u.id);
+    }
     rc = rc != 0 ? rc
                  : audit_user(x, b->disabled ? "user_disabled" : "user_enabled", &u, b->reason);
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
@@ -464,6 +471,9 @@ int fsm_user_remove(struct fsm_ctx *x, const struct user_remove *b)
     struct user_row u;
     int rc = fsm_user_get(x, &b->user_id, &u);
     rc = rc != 0 ? rc : fsm_guest_refuse(x, u.id, "remove");
+    if (rc == 0) {
+        rc = fsm_credentials_warn_of_user(x, u.id);
+    }
     rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
     if (rc == 0 && x->v->level >= LEVEL_30) {
         rc = fsm_object_delete(x, OBJECT_USER, u.id, "user_removed");
@@ -516,6 +526,9 @@ int fsm_user_reset(struct fsm_ctx *x, const struct user_reset *b)
     struct user_row u;
     int rc = fsm_user_get(x, &b->user_id, &u);
     rc = rc != 0 ? rc : end_credentials(x, u.id);
+    if (rc == 0) {
+        rc = fsm_credentials_distrust_user(x, u.id);
+    }
     rc = rc != 0 ? rc
                  : insert_code(x, &u, blob_of(NULL, 0), &b->code_id, b->code_hash,
                                b->code_expires_at_ms, false);

@@ -8,6 +8,7 @@
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/identity/user_origin.h"
 #include "authority/nouns/identity/user_role.h"
+#include "authority/nouns/identity/related_credentials.h"
 #include "wire/right.h"
 
 static int audit_role(struct fsm_ctx *x, const char *event, const char *user_id, struct blob role,
@@ -255,6 +256,9 @@ int fsm_user_role(struct fsm_ctx *x, const struct user_role *b)
     rc = fsm_each(x, find_binding(x, id, b), "DELETE FROM admin_role_bindings WHERE id = ?");
     rc = rc != 0 ? rc : end_grants_of_former_member(x, id, b->organization_id);
     rc = rc != 0 ? rc : policy_note_role_removal(x, id);
+    if (rc == 0) {
+        rc = fsm_credentials_warn_of_user(x, id);
+    }
     return rc != 0 ? rc : audit_role(x, "user_role_removed", id, b->role, b->organization_id);
 }
 

@@ -128,6 +128,11 @@ int fsm_peer_offer(struct fsm_ctx *x, const struct peer_offer *b)
     db_bind_int(st, x->now_ms + PEER_OFFER_LIFE_MS);
     db_bind_int(st, x->now_ms);
     rc = db_run(st);
+    if (rc == 0 && x->v->level >= LEVEL_CREDENTIAL_CREATORS) {
+        st = fsm_select(x->db, "UPDATE cluster_peers SET offered_by = ?2 WHERE id = ?1", id);
+        db_bind_opt(st, x->actor_id);
+        rc = db_run(st);
+    }
     rc = rc != 0 ? rc : audit_offer(x, id);
     return rc != 0
                ? rc

@@ -7,6 +7,7 @@
 #include "authority/nouns/peering/peer.h"
 #include "authority/state/command.h"
 #include "authority/state/step_up.h"
+#include "authority/nouns/identity/related_credentials.h"
 
 /* The column expires_at cannot be NULL, so a rule without an expiry ends in the year 9999. A correction of the log's time
  * moves that date, and so any date after the year 8000 means "never". */
@@ -158,7 +159,11 @@ static int insert_rule(struct fsm_ctx *x, const char *user_id, const struct clai
     db_bind_text(st, rule->claims);
     db_bind_int(st, rule->unbound);
     db_bind_int(st, b->max_login_ms);
-    return db_run(st);
+    const int rc = db_run(st);
+    if (rc != 0) {
+        return rc;
+    }
+    return fsm_credentials_record_creator(x, rule->id);
 }
 
 #define RULE_TERMS                                                                      \
