@@ -47,7 +47,7 @@ await run(async (given, browser) => {
   await page.getByText("A grant covers the resource: direct grant").waitFor();
   await page.goBack();
   await page.goBack();
-  await decide(`Revoke ${given.device} of dev`, "Revoke", "key is no longer accepted", `revoked ${given.device} of dev`);
+  await decide(`Revoke ${given.device} of dev`, "Revoke", "log in again with an unused invite code", `revoked ${given.device} of dev`);
   await page.getByRole("row", { name: new RegExp(`^${given.device} revoked`) }).waitFor();
   await decide("Disable dev", "Disable", "cannot open new ones", "disabled dev");
   await page.getByText("This user is disabled and has no access.").waitFor();

@@ -141,5 +141,7 @@ void agent_status(const struct agent *a, struct agent_status *ret);
 void agent_capabilities(struct buf *raw, uint32_t *count);
 /* Facts about this host as a JSON object (os, kernel, arch, cpus, memory_bytes, hostname). */
 void agent_facts(struct buf *out);
+/* The facts for a join request. They add a hash of the data directory's path, which distinguishes the nodes of one host. */
+void agent_join_facts(const char *data_dir, struct buf *out);
 
 #endif

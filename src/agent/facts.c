@@ -131,3 +131,17 @@ void agent_facts(struct buf *out)
                  (unsigned long long)build_own()->number);
     }
 }
+
+void agent_join_facts(const char *data_dir, struct buf *out)
+{
+    enum { DIRECTORY_ID_BYTES = 8 };
+    uint8_t hash[PKI_HASH_BYTES];
+    char hex[2 * DIRECTORY_ID_BYTES + 1];
+    pki_sha256(blob_str(data_dir), hash);
+    hex_encode(hash, DIRECTORY_ID_BYTES, hex);
+    agent_facts(out);
+    if (out->err == 0) {
+        out->len--; /* the closing brace */
+        buf_addf(out, ",\"directory\":\"%s\"}", hex);
+    }
+}

@@ -296,7 +296,7 @@ static int build(const struct join_options *o, struct member *m, struct buf *out
         rc = pki_csr_build(key, &csr);
     }
     if (rc == 0) {
-        agent_facts(&facts);
+        agent_join_facts(m->data_dir, &facts);
         if (o->capabilities != NULL) {
             o->capabilities(m->data_dir, &capabilities, &rq.capabilities.count);
         }

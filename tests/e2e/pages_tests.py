@@ -146,6 +146,7 @@ def test_who_administers_people_uses_every_button_once(env):
     expect(talk(client) == b"hello\n", "dev uses it")
     device, = items(a1.cli("device", "list"))
     code = a1.ok("user", "create", "boss", "--role", "platform_admin")["code"]
+    a1.ok("user", "code", "dev")  # The dialog that revokes the device warns of it.
     site.browse("people", link=f"{site.url}/#code={code}", device=device["name"])
     expect(client.wait(10) is not None, "dev's session ended")
     did = {e["event_type"] for e in items(a1.cli("audit", "list", "--actor", "boss"))}

@@ -1,6 +1,7 @@
 /* CI jobs that log in by a rule: what ends their access, and what cannot extend it. */
 #include "lib/fsm_company.h"
 #include "lib/fsm_request.h"
+#include "lib/fsm_warnings.h"
 
 #include "authority/nouns/identity/oidc/robot_rule.h"
 #include "authority/state/provider.h"
@@ -407,9 +408,28 @@ static void test_the_token_of_a_job_is_no_sso_token(void **state)
 
 #define LAB_TEST(name) cmocka_unit_test_setup_teardown(name, lab_setup, lab_teardown)
 
+static void test_a_revocation_names_the_rule_that_stays_valid(void **state)
+{
+    struct lab *l = *state;
+    struct admin ana;
+    struct uuid rule;
+    struct device_revoke job = {.reason = {0}};
+    admin_make(&l->w, 7, "ana", "owner", "", &ana);
+    fsm_must(&l->w, add_rule(l, &ana, "ci", ""));
+    assert_int_equal(uuid_parse(l->rule, &rule), 0);
+    (void)running_job(l, NULL);
+    assert_int_equal(uuid_parse(fsm_doc_text(&l->w, "id"), &job.device_id), 0);
+    fsm_must(&l->w, fsm_do(&l->w, CMD_DEVICE_REVOKE, &job));
+    assert_true(fsm_advised(&l->w, "rap robot revoke", rule));
+    fsm_request_must(&l->w, "device.revoke", "ana%2Flaptop", "{}");
+    assert_true(fsm_advised(&l->w, "rap robot revoke", rule));
+    pki_key_free(ana.key);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        LAB_TEST(test_a_revocation_names_the_rule_that_stays_valid),
         LAB_TEST(test_the_audit_log_names_the_repository_and_the_run),
         LAB_TEST(test_a_login_needs_a_new_token_for_its_own_key),
         LAB_TEST(test_the_id_of_a_key_is_no_rule),

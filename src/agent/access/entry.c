@@ -345,7 +345,7 @@ static void on_lease(struct client *c, const struct access_answer *m)
 /* Silence is silence, whether a way to them is still being tried or there is none. */
 static void refuse_unasked(struct client *c, int rc)
 {
-    refuse(c, rc == -ERR_TIMEOUT ? -ERR_UNREACHABLE : rc, entry_authority_error(rc));
+    refuse(c, rc == -ERR_TIMEOUT ? -ERR_UNREACHABLE : rc, entry_authority_error(c->a, rc));
 }
 
 static void on_answer(void *data, int rc, struct blob body)

@@ -76,7 +76,7 @@ bool entry_serving_node_is_silent(const struct client *c, uint64_t now_ms);
 /* Notifies the client when its stream has waited for a session with the serving node, and when it resumes. */
 void entry_notify_path(struct client *c);
 /* Explains why no authority answered a request. */
-const char *entry_authority_error(int rc);
+const char *entry_authority_error(const struct access *a, int rc);
 
 /* entry_identity.c. Checks that the request is meant for this node, and removes what this client may not claim. A request in
  * the name of the host is signed here, and then refers to `key` and `signature`. */

@@ -208,14 +208,26 @@ void entry_encode_answer(const struct client *c, const struct access_answer *ans
     msg_encode(&access_answer_desc, &with_path, out);
 }
 
-const char *entry_authority_error(int rc)
+const char *entry_authority_error(const struct access *a, int rc)
 {
-    return rc == -ERR_SUSPENDED    ? "this device or its user is disabled: contact an administrator"
-           : rc == -ERR_NO_SERVICE ? "the authorities of this cluster do not support user logins: "
-                                     "upgrade the authorities"
-           : rc == -ERR_REVOKED || rc == -ERR_KEY_REVOKED
-               ? "this device or host was revoked: ask an administrator for an invite code (`rap "
-                 "user code NAME`) for `rap login`, or for a join token for `rap join --again`"
-               : "no authority is reachable, and this host has no lease for the resource yet: run "
-                 "`rap doctor` to find the cause";
+    const bool is_revoked = rc == -ERR_REVOKED || rc == -ERR_KEY_REVOKED;
+    if (is_revoked && a->cfg.background) { /* A revoked node does not learn the reason. */
+        return "this computer's node was revoked. If `rap ls` still works, the device's key "
+               "was used on another computer, or an administrator revoked only the node: ask an "
+               "administrator to run `rap device revoke`. Then log in again, with SSO, a password "
+               "or a new invite code (`rap user code NAME`)";
+    }
+    if (is_revoked) {
+        return "this host was revoked: ask an administrator for a join token for `rap join "
+               "--again`";
+    }
+    if (rc == -ERR_SUSPENDED) {
+        return "this device or its user is disabled: contact an administrator";
+    }
+    if (rc == -ERR_NO_SERVICE) {
+        return "the authorities of this cluster do not support user logins: upgrade the "
+               "authorities";
+    }
+    return "no authority is reachable, and this host has no lease for the resource yet: run `rap "
+           "doctor` to find the cause";
 }

@@ -266,7 +266,8 @@ static void check_contact(struct doctor_run *r, struct blob doc)
             r, "contact", CLI_CHECK_FAIL, health, "this node's membership is revoked",
             computer_is(r->c->data_dir)
                 ? "ask an administrator for an invite code (`rap user code NAME`), then run `rap "
-                  "login https://HOST:PORT --code CODE`"
+                  "login https://HOST:PORT --code CODE`; if the key was used on another computer, "
+                  "also ask for `rap device revoke`"
                 : "get a new token, then run `rap join TOKEN --again`");
     } else if (strcmp(health, "disabled") == 0) {
         (void)snprintf(text, sizeof text,

@@ -18,6 +18,8 @@
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/identity/user_resources.h"
 #include "authority/nouns/references.h"
+#include "authority/nouns/identity/related_credentials.h"
+#include "authority/nouns/identity/copied_key.h"
 
 #define FSM_SQL_DEVICE                                                                        \
     "SELECT d.id, d.cluster_id, d.user_id, u.login, d.name, d.node_id, n.name AS node_name,"   \
@@ -392,6 +394,16 @@ static int get_device(struct fsm_ctx *x, const struct uuid *device_id, char ret_
                    : (rc < 0 ? rc : fsm_person_may_touch(x, user));
 }
 
+/* A logout casts no doubt on what the device did, unless its key was copied. */
+static int log_out(struct fsm_ctx *x, const char *id)
+{
+    const int copied = fsm_key_was_copied(x, id);
+    if (copied < 0) {
+        return copied;
+    }
+    return copied ? fsm_credentials_distrust_device(x, id) : fsm_computer_hand_over_leases(x, id);
+}
+
 #define IN_ORGANIZATIONS_OF_DEVICE                                                                    \
     IN_EACH(device_id, "SELECT b.organization_id FROM admin_devices d JOIN admin_role_bindings b ON" \
                        " b.user_id = d.user_id WHERE d.id = ?1 ORDER BY b.id")
@@ -416,6 +428,10 @@ int fsm_device_revoke(struct fsm_ctx *x, const struct device_revoke *b)
     db_bind_int(st, x->now_ms);
     db_bind_text(st, id);
     rc = db_run(st);
+    if (rc == 0) {
+        rc = fsm_said_is_logout(x, &b->device_id) ? log_out(x, id)
+                                                  : fsm_credentials_distrust_device(x, id);
+    }
     rc = rc != 0 ? rc : fsm_access_end(x, "device", id, "device_revoked");
     rc = rc != 0 ? rc : fsm_device_audit(x, "device_revoked", id, b->reason);
     return rc != 0 ? rc : fsm_device_put(x, id);

@@ -6,10 +6,11 @@
 #include "authority/state/command.h"
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/membership/membership.h"
+#include "authority/nouns/identity/copied_key.h"
 
 #define TOKEN_LIFE_MAX_MS (3600LL * 1000)
 
-/* Somebody logs in anew on the same computer: what is open there goes on, and the device before ends when it ends. 1: done. */
+/* Somebody logs in anew on the same computer: the node passes to the new device. 1: done. */
 static int keep(struct fsm_ctx *x, const struct uuid *node_id)
 {
     char id[UUID_TEXT_MAX];
@@ -94,6 +95,28 @@ int fsm_computer_admit(struct fsm_ctx *x, const struct computer_admit *b)
     db_bind_text(st, x->person.device_id);
     put_id(x, &b->token_id);
     return db_run(st);
+}
+
+int fsm_computer_hand_over_leases(struct fsm_ctx *x, const char *device_id)
+{
+    if (x->v->level < LEVEL_LEASE_HANDOVER) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT l.id FROM admin_devices old JOIN service_channel_leases l ON l.user_id ="
+        " old.user_id AND l.device_id = old.id JOIN nodes n ON n.id = l.entry_node_id"
+        " JOIN admin_devices d ON d.id = n.device_id WHERE old.id = ? AND l.status = 'active'"
+        " AND d.user_id = old.user_id AND d.organization_id IS old.organization_id"
+        " AND d.trust_state <> 'revoked' AND NOT EXISTS (SELECT 1 FROM service_channel_leases"
+        " WHERE device_key = d.public_key AND entry_node_id = n.id AND"
+        " resource_id = l.resource_id) ORDER BY l.id",
+        device_id);
+    return fsm_each(x, st,
+                    "UPDATE service_channel_leases AS l SET (device_id, device_key, expires_at) ="
+                    " (SELECT d.id, d.public_key, coalesce(min(l.expires_at, d.expires_at),"
+                    " l.expires_at) FROM nodes n JOIN admin_devices d ON d.id = n.device_id"
+                    " WHERE n.id = l.entry_node_id) WHERE l.id = ?");
 }
 
 /* --- the end --- */
@@ -282,7 +305,10 @@ int fsm_computer_joined(struct fsm_ctx *x, const char *join_id, const char *node
             x, -ERR_NOT_LOGGED_IN, WHY(client_device_inactive),
             "the login of this client device has expired or was revoked; log in again");
     }
-    rc = end_of_device(x, device, "joined_anew");
+    rc = fsm_key_detect_copy(x, device, join_id);
+    if (rc == 0) {
+        rc = end_of_device(x, device, "joined_anew");
+    }
     if (rc == 0) {
         st = db_prepare(x->db, "UPDATE nodes SET device_id = ? WHERE id = ?");
         db_bind_text(st, device);

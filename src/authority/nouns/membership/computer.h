@@ -9,6 +9,9 @@
 /* Call when a node came in by this join request. If a device asked for the request's token, the node becomes that
  * device's computer and replaces the computer that the device had. Refused when the device has ended meanwhile. */
 int fsm_computer_joined(struct fsm_ctx *x, const char *join_id, const char *node_id);
+/* Call when a device logs out. If a new login of its user has taken over its client node, the leases of that node pass to the new
+ * device, so that their sessions stay open. Both devices must have the same limit to an organization. */
+int fsm_computer_hand_over_leases(struct fsm_ctx *x, const char *device_id);
 /* Adds the login of its user to the details of an event, if the node is a client. */
 int fsm_computer_describe(struct fsm_ctx *x, const char *node_id, struct fsm_json *j);
 /* The devices that the statement names in its column id have ended: their computers are shut out. Takes over the
