@@ -67,8 +67,15 @@ def test_host_joins_with_an_oidc_token_from_a_command(env):
 
     # The authority fetches a new signing key while the host waits.
     issuer.kid = "key-2"
-    r = join(c.add("vm5"), c.token(*rule, "--auto-approve")[0], RAP_ID_TOKEN_COMMAND=command)
+    automatic_file, automatic = c.token(*rule, "--auto-approve")
+    r = join(c.add("vm5"), automatic_file, RAP_ID_TOKEN_COMMAND=command)
     expect(r.rc == OK, "a host joins after a key rotation", r)
+
+    revoked = c.a1.ok("node", "revoke", "vm5", "--reason", "compromised", "--yes")
+    expect(f"`rap token revoke {automatic['id']}`" in revoked["warnings"][0], "the revocation names the token", revoked)
+    join(c.add("vm8"), automatic_file, "--no-wait", RAP_ID_TOKEN_COMMAND=command)
+    wait_until(lambda: "revoked node vm5" in c.a1.cli("alert", "list").out, "an alert for the pending request")
+    expect(c.request("vm8")["revoked_node_name"] == "vm5", "the request names the revoked node")
 
     c.a1.ok("sso", "delete", "cloud", "--yes")
     expect_refused(c, "vm6", token_file, "revoked", RAP_ID_TOKEN_COMMAND=command)

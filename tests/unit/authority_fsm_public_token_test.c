@@ -4,6 +4,7 @@
 #include "authority/nouns/membership/request.h"
 #include "lib/fsm_request.h"
 #include "lib/fsm_time.h"
+#include "lib/fsm_warnings.h"
 #include "wire/token.h"
 
 #define SUBJECT "system:serviceaccount:rap:k1"
@@ -233,10 +234,95 @@ static void test_creation_needs_step_up_and_follows_the_signed_request(void **st
     pki_key_free(ana.key);
 }
 
+static int approve(struct scene *s, uint32_t key, bool by_token)
+{
+    char actor[sizeof ACTOR_TOKEN + UUID_TEXT_MAX] = ACTOR_TOKEN;
+    struct fsm_fake host;
+    struct cmd c = fsm_envelope(s->w, CMD_JOIN_APPROVE);
+    fsm_fake(key, &host);
+    uuid_format(&s->token.token_id, actor + strlen(actor));
+    if (by_token) {
+        c.actor_id = blob_str(actor);
+    }
+    const struct fsm_fake_cert cert = {.key = key, .issuer = 1, .serial = key};
+    return fsm_do_cmd(s->w, c,
+                      &(struct join_approve){.join_id = fsm_fake_id(4, key),
+                                             .node_id = host.id,
+                                             .cert = fsm_fake_cert(&cert)});
+}
+
+static bool leader_would_approve(struct scene *s)
+{
+    return fsm_exists(requests_to_admit(s->w->fsm, s->w->now_ms, 0, 1)) == 1;
+}
+
+static void enrol_first_pod(struct scene *s)
+{
+    s->token.auto_approve = true;
+    s->token.claims = FSM_LIST("sub=" SUBJECT, "sub=other");
+    fsm_must(s->w, create(s));
+    assert_string_equal(join(s, 50, "k1-0"), "");
+    fsm_must(s->w, approve(s, 50, true));
+}
+
+static void test_the_subject_of_a_revoked_host_needs_manual_approval(void **state)
+{
+    struct scene *s = *state;
+    enrol_first_pod(s);
+    assert_string_equal(join(s, 51, "early"), "");
+    assert_true(leader_would_approve(s));
+    fsm_request_must(s->w, "node.revoke", "k1-0", "{\"reason\":\"compromised\"}");
+    assert_true(fsm_advised(s->w, "rap token revoke", s->token.token_id));
+    assert_string_equal(join(s, 52, "late"), "");
+    assert_false(leader_would_approve(s));
+    assert_int_equal(approve(s, 51, true), -ERR_DENIED);
+    assert_int_equal(approve(s, 52, true), -ERR_DENIED);
+    issue(s, 53, "other");
+    assert_string_equal(submit(s, 53, "other"), "");
+    fsm_must(s->w, approve(s, 53, true));
+
+    fsm_must(s->w, approve(s, 52, false));
+    assert_true(fsm_warned(s->w, "revoked node k1-0"));
+    assert_int_equal(approve(s, 51, true), -ERR_DENIED);
+    assert_string_equal(join(s, 54, "next"), "");
+    fsm_must(s->w, approve(s, 54, true));
+}
+
+static void test_a_revoked_subject_outlasts_its_node_and_its_token(void **state)
+{
+    struct scene *s = *state;
+    enrol_first_pod(s);
+    fsm_request_must(s->w, "node.revoke", "k1-0", "{\"reason\":\"compromised\"}");
+    fsm_request_must(s->w, "node.remove", "k1-0", "{}");
+    s->token.token_id = fsm_fake_id(3, 78);
+    s->token.claims = FSM_LIST("sub=" SUBJECT);
+    token_public_secret(&s->token.token_id, s->public_secret);
+    fsm_must(s->w, create(s));
+    assert_string_equal(join(s, 51, "k1-0"), "");
+    assert_int_equal(approve(s, 51, true), -ERR_DENIED);
+}
+
+static void test_a_revoked_host_from_before_the_upgrade_holds_its_whole_token(void **state)
+{
+    struct scene *s = *state;
+    enrol_first_pod(s);
+    assert_int_equal(
+        db_exec(fsm_db(s->w->fsm), "UPDATE node_join_requests SET oidc_subject = NULL", NULL), 0);
+    fsm_request_must(s->w, "node.revoke", "k1-0", "{\"reason\":\"compromised\"}");
+    assert_string_equal(join(s, 51, "k1-1"), "");
+    assert_int_equal(approve(s, 51, true), -ERR_DENIED);
+    fsm_must(s->w, approve(s, 51, false));
+    assert_string_equal(join(s, 52, "k1-2"), "");
+    fsm_must(s->w, approve(s, 52, true));
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
+        T(test_the_subject_of_a_revoked_host_needs_manual_approval),
+        T(test_a_revoked_subject_outlasts_its_node_and_its_token),
+        T(test_a_revoked_host_from_before_the_upgrade_holds_its_whole_token),
         T(test_a_request_names_the_pod_and_is_repeated_without_a_new_token),
         T(test_the_public_token_alone_admits_no_host_and_discloses_nothing),
         T(test_an_unbound_token_admits_one_host),

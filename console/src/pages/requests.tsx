@@ -99,6 +99,7 @@ function findings(r: JoinRequest, near: Node[], alike: Node[], kinds: RoleKind[]
   const others = alike.filter((n) => family !== "" && familyOf(n.name) === family).length;
   return [
     ...(r.oidc_identity == null ? [] : [{ odd: false, says: `The host's OIDC token identifies it as ${r.oidc_identity}.` }]),
+    ...(r.revoked_node_name == null ? [] : [{ odd: true, says: `The revoked node ${r.revoked_node_name} had the same OIDC subject.` }]),
     ...(from === "" ? [] : [neighbours === 0 ? { odd: true, says: `The source address ${from} is not in the network of any existing node.` }
       : { odd: false, says: `The source address ${from} is in the same network as ${count(neighbours, "existing node")}.` }]),
     others === 0 ? { odd: true, says: "The hostname does not match the naming pattern of existing nodes." }

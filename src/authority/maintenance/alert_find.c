@@ -12,6 +12,7 @@
 #include "authority/nouns/trust/trust.h"
 #include "authority/node_api/serve.h"
 #include "authority/nouns/access/session.h"
+#include "authority/nouns/membership/revoked_subject.h"
 #include "base/clock.h"
 
 #define MIRROR_BEHIND_MS 60000
@@ -397,6 +398,13 @@ static void find_waiting(struct authority *a, struct findings *f)
             "A join request%s%s is pending. Verify the fingerprint, then approve or reject the "
             "request.",
             from[0] == '\0' ? "" : " from ", from);
+        char revoked[NAME_MAX_BYTES + 1];
+        if (request_is_held(a->fsm, one->subject_id, revoked)) {
+            say(one->detail,
+                "The host has the OIDC subject of the revoked node %s. Approve the request only if "
+                "that node can no longer get OIDC tokens.",
+                revoked);
+        }
         say(one->next, "rap node pending");
     }
     db_done(st);
@@ -487,6 +495,7 @@ void alert_find(struct authority *a, struct findings *ret)
     find_mirror(a, ret);
     alert_find_enforcement(a->fsm, ret);
     alert_find_observed(a, ret);
+    alert_find_devices(a->fsm, authority_now_ms(a), ret);
     alert_find_peers(a, ret);
     alert_find_feeds(a->fsm, authority_now_ms(a), ret);
     alert_find_scim(a->fsm, authority_now_ms(a), ret);

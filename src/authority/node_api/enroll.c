@@ -6,6 +6,7 @@
 #include "authority/nouns/membership/token.h"
 #include "authority/authority_impl.h"
 #include "authority/node_api/serve.h"
+#include "authority/nouns/membership/revoked_subject.h"
 
 #include "base/log.h"
 #include "base/text.h"
@@ -145,7 +146,10 @@ static void look(struct enrolling *e, bool say_pending)
                "the join request expired before it was approved; join again with a new token");
     } else if (say_pending) {
         /* Not applied here yet, or pending: the same to the host. */
-        const bool automatic = request_token_auto_approves(e->a->fsm, e->token_hash);
+        char id[UUID_TEXT_MAX], revoked[NAME_MAX_BYTES + 1];
+        uuid_format(&e->join_id, id);
+        const bool automatic = request_token_auto_approves(e->a->fsm, e->token_hash) &&
+                               !request_is_held(e->a->fsm, id, revoked);
         send_status(e, &(struct enroll_status){.state = ENROLL_PENDING,
                                                .auto_approve = automatic,
                                                .join_id = e->join_id,

@@ -34,15 +34,8 @@ static int find_obstacle(struct fsm_ctx *x, const char *name, const char **ret)
 static int report_obstacle(struct fsm_ctx *x, const struct published_host *host, const char *cause)
 {
     char node_id[UUID_TEXT_MAX];
-    char warning[256];
-    struct mp_writer w;
     struct fsm_json j;
-    fsm_warning_text(warning, sizeof warning, "no SSH resource was published for node %s: %s",
-                     host->name, cause);
-    buf_clear(&x->warnings);
-    mp_writer_init(&w, &x->warnings);
-    mp_put_array(&w, 1);
-    mp_put_str(&w, warning);
+    fsm_warn(x, "no SSH resource was published for node %s: %s", host->name, cause);
     fsm_json_begin(&j);
     fsm_json_text(&j, "resource_name", host->name);
     fsm_json_text(&j, "reason", cause);

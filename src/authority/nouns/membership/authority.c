@@ -16,6 +16,8 @@
 #include "authority/nouns/membership/role.h"
 #include "authority/nouns/membership/split.h"
 #include "authority/state/query_list.h"
+#include "authority/nouns/membership/revoked_subject.h"
+#include "authority/nouns/identity/related_credentials.h"
 
 static const char joining[] = "joining";
 static const char standby[] = "standby";
@@ -322,6 +324,12 @@ static int take_out(struct fsm_ctx *x, const struct fsm_node *node, struct blob 
     }
     if (rc == 0) {
         rc = fsm_node_shut_out(x, &n, reason);
+    }
+    if (rc == 0) {
+        rc = fsm_subject_revoke(x, &n);
+    }
+    if (rc == 0) {
+        rc = fsm_credentials_warn_of_node(x, n.id);
     }
     if (rc == 0) {
         x->config_changed = true;

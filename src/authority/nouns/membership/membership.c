@@ -12,6 +12,7 @@
 #include "authority/nouns/access/resource.h"
 #include "authority/nouns/membership/split.h"
 #include "authority/nouns/references.h"
+#include "authority/nouns/identity/related_credentials.h"
 
 #include <inttypes.h>
 
@@ -283,6 +284,9 @@ int fsm_membership_set(struct fsm_ctx *x, const struct membership_set *b)
         rc = rc != 0 ? rc : fsm_split_holds(x, &n, b->force);
     }
     rc = rc != 0 ? rc : fsm_membership_write(x, &n, b->disabled, b->reason);
+    if (rc == 0 && b->disabled) {
+        rc = fsm_credentials_warn_of_node(x, n.id);
+    }
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_NODE " WHERE n.id = ?", n.id);
 }
 

@@ -13,6 +13,8 @@
 #include "authority/nouns/membership/split.h"
 #include "authority/nouns/references.h"
 #include "authority/state/query_list.h"
+#include "authority/nouns/membership/revoked_subject.h"
+#include "authority/nouns/identity/related_credentials.h"
 
 int fsm_node_insert(struct fsm_ctx *x, const struct fsm_new_node *n)
 {
@@ -134,6 +136,12 @@ int fsm_node_revoke(struct fsm_ctx *x, const struct node_revoke *b)
     }
     rc = fsm_split_holds(x, &n, b->force);
     rc = rc != 0 ? rc : fsm_node_shut_out(x, &n, b->reason);
+    if (rc == 0) {
+        rc = fsm_subject_revoke(x, &n);
+    }
+    if (rc == 0) {
+        rc = fsm_credentials_warn_of_node(x, n.id);
+    }
     if (rc == 0) {
         x->config_changed = !PLANTED("revocation_not_told");
         rc = fsm_audit_simple(x, "node_revoked", "node", n.id, "reason", b->reason);

@@ -17,6 +17,7 @@
 #include "authority/nouns/sweep.h"
 #include "authority/nouns/membership/token.h"
 #include "authority/nouns/network/intent.h"
+#include "authority/nouns/membership/revoked_subject.h"
 
 struct pending_join {
     char id[UUID_TEXT_MAX];
@@ -220,6 +221,9 @@ int fsm_join_approve(struct fsm_ctx *x, const struct join_approve *b)
     int rc = pending_join_get(x, &b->join_id, &q);
     rc = rc != 0 ? rc : fsm_token_admits(x, q.id);
     if (rc == 0) {
+        rc = fsm_subject_approve(x, q.id);
+    }
+    if (rc == 0) {
         rc = fsm_cert_decode(x, b->cert, &cert);
     }
     if (rc == 0) {
@@ -370,6 +374,16 @@ static int query_requests_31(struct db *db, const struct query_args *args, struc
     return run_requests(REQUEST_QUERIES(REQUEST_WITH_TOKEN(SQL_OIDC_IDENTITY)), db, args, w, em);
 }
 
+#define SQL_REVOKED_NODE \
+    "(SELECT revoked_node_name FROM node_join_requests WHERE id = r.id) AS revoked_node_name, "
+
+static int query_requests_32(struct db *db, const struct query_args *args, struct mp_writer *w,
+                             struct errmsg *em)
+{
+    return run_requests(REQUEST_QUERIES(REQUEST_WITH_TOKEN(SQL_OIDC_IDENTITY SQL_REVOKED_NODE)), db,
+                        args, w, em);
+}
+
 ROWS(requests,
      .find = {.noun = "join request",
               .reason = "join_request_not_found",
@@ -385,4 +399,6 @@ ROWS(requests,
                   " LIMIT 2",
               .by_part = PART_OF("node_join_requests", "id"),
               .hosts = true},
-     .query = {{.level = LEVEL_31, .run = query_requests_31}, {.run = query_requests}});
+     .query = {{.level = LEVEL_REVOKED_SUBJECTS, .run = query_requests_32},
+               {.level = LEVEL_31, .run = query_requests_31},
+               {.run = query_requests}});

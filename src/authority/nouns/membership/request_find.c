@@ -89,14 +89,19 @@ bool request_is_pending(struct db *db, const char *id)
 #define TOKEN_AUTO_APPROVES "t.auto_approve = 1 AND t.revoked_at IS NULL" \
     " AND (? = 0 OR t.created_by_user_id GLOB '" ACTOR_USER "*')"
 
+#define REQUESTS_TO_ADMIT(condition)                                                     \
+    "SELECT r.id, r.node_fingerprint, r.join_token_id FROM node_join_requests r"         \
+    " INDEXED BY node_join_requests_ending"                                              \
+    " CROSS JOIN node_join_tokens t ON t.id = r.join_token_id"                           \
+    " WHERE r.status = 'pending' AND r.expires_at > ? AND " TOKEN_AUTO_APPROVES condition \
+    " LIMIT ? OFFSET ?"
+
 struct db_stmt *requests_to_admit(struct fsm *f, int64_t now_ms, int64_t skip, int64_t max)
 {
-    struct db_stmt *st = db_prepare(
-        f->db, "SELECT r.id, r.node_fingerprint, r.join_token_id FROM node_join_requests r"
-               " INDEXED BY node_join_requests_ending"
-               " CROSS JOIN node_join_tokens t ON t.id = r.join_token_id"
-               " WHERE r.status = 'pending' AND r.expires_at > ? AND " TOKEN_AUTO_APPROVES
-               " LIMIT ? OFFSET ?");
+    struct db_stmt *st = db_prepare(f->db,
+                                    fsm_level(f) >= LEVEL_REVOKED_SUBJECTS
+                                        ? REQUESTS_TO_ADMIT(" AND r.revoked_node_name IS NULL")
+                                        : REQUESTS_TO_ADMIT(""));
     db_bind_int(st, now_ms);
     db_bind_int(st, fsm_local_read_only(f));
     db_bind_int(st, max);

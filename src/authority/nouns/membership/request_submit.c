@@ -6,6 +6,7 @@
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/membership/request.h"
 #include "authority/nouns/membership/token.h"
+#include "authority/nouns/membership/revoked_subject.h"
 #include "base/match.h"
 #include "wire/token.h"
 
@@ -250,8 +251,9 @@ static int admit_id_token(struct fsm_ctx *x, const struct join_submit *b, const 
 {
     struct platform_identity identity;
     const struct platform_proof proof = proof_of(b);
-    const int rc = fsm_claim_rule_admit(x, rule, &proof, audit, &identity);
-    if (rc != 0) {
+    int rc;
+    if ((rc = fsm_claim_rule_admit(x, rule, &proof, audit, &identity)) != 0 ||
+        (rc = fsm_subject_record(x, id, identity.subject)) != 0) {
         return rc;
     }
     fsm_json_text(audit, "oidc_identity", identity.label);

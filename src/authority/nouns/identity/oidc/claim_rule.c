@@ -394,6 +394,9 @@ int fsm_claim_rule_admit(struct fsm_ctx *x, const struct claim_rule *rule,
         fsm_json_text(audit, "rule_id", rule->id);
         audit_claims(&v, audit);
         write_label(&v, ret->label);
+        char sub[PLATFORM_LABEL_MAX];
+        (void)snprintf(ret->subject, sizeof ret->subject, "%s %s", v.issuer.url,
+                       show_claim(&v.token, "sub", sub));
     }
     id_token_fini(&v.token);
     return rc;

@@ -31,6 +31,7 @@ struct platform_proof {
 #define PLATFORM_LABEL_MAX 256
 struct platform_identity {
     char label[PLATFORM_LABEL_MAX]; /* such as "acme/web run 4711" or "rap pod k1-0" */
+    char subject[1024];             /* the issuer, a space and the claim sub */
 };
 
 /* Refuses a token that the rule does not admit, or that was used before. It changes nothing, so an authority can call it before it
