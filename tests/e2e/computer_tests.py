@@ -308,6 +308,7 @@ def test_a_computer_that_nobody_used_for_long_joins_anew(env):
     for clock in clocks.values():
         clock.ahead(10 * 60)
     wait_until(lambda: ana.rap("connect", "echo", "--stdio", stdin="hi").out == "hi", "it works again, without a login", 30)
+    expect(not items(c.a1.cli("audit", "list", "--event-type", "device_key_copied")), "the key does not count as copied")
 
 
 def test_as_many_connections_as_a_host_has_fit_through_a_computer(env):
@@ -372,11 +373,14 @@ def test_a_login_anew_keeps_the_computer_and_what_is_open(env):
     before, = c.a1.ok("device", "list")["items"]
     code = c.a1.ok("user", "code", "ana")["code"]
     ana.ok("login", f"https://127.0.0.1:{port}", "--code", code)
+    expect(c.a1.ok("device", "show", before["id"])["trust_state"] == "revoked", "the previous device is revoked")
+    expect(ana.ok("connect", "echo", "--stdio", stdin="hi").out == "hi", "the device before is not missed")
     expect(talk(open_one) == b"hello\n", "it goes on")
+    node, = ana.nodes()
+    os.kill(node, signal.SIGKILL)
+    expect(talk(open_one) == b"hello\n", "the running command resumes with the new key")
     open_one.stdin.close()
     open_one.wait(20)
-    c.a1.ok("device", "revoke", before["id"], "--yes")
-    expect(ana.ok("connect", "echo", "--stdio", stdin="hi").out == "hi", "the device before is not missed")
     expect(c.a1.ok("cluster", "show")["computers_count"] == 1, "and the computer is one")
 
 

@@ -173,6 +173,7 @@ def test_a_password_and_an_authenticator_app_sign_a_new_machine_in(env):
     expect(wrong.rc == DENIED and says(wrong, "touch_wrong"), "another code", wrong)
     done = third.type([("Recovery code for ana: $", codes[1])], "login", "--user", "ana", "--recovery", "--for", "1h")
     expect(done.rc == OK, "without a URL and a fingerprint", done)
+    expect(len(items(c.a1.cli("device", "list", "--status", "revoked"))) == 1, "the login revokes the device that it replaces")
 
     # Everything is lost: an administrator gives a code, and what there was counts no more.
     code = c.a1.ok("user", "reset", "ana", "--yes")["code"]

@@ -260,6 +260,17 @@ def test_a_sign_in_lasts_as_long_as_the_company_knows_them(env):
     expect(seen.rc == DENIED and "rap login --provider corp" in seen.err, "and is out within twelve", seen)
 
 
+def test_a_new_sso_login_revokes_the_expired_one(env):
+    clock = Clock(env, os.path.join(env.folder, "clockskew"))
+    site, a1, provider = company(env, clock=clock)
+    here = Terminal(env, prefix=["env", *(f"{k}={v}" for k, v in clock.environment.items())])
+    expect(here.sign_in(provider, "dev1", way_in(site))[0] == OK, "a login")
+    old, = items(a1.cli("device", "list"))
+    clock.ahead(13 * HOUR)
+    expect(here.sign_in(provider, "dev1", way_in(site))[0] == OK and here.rap("whoami").rc == OK, "a second login")
+    expect(a1.ok("device", "show", old["id"])["trust_state"] == "revoked", "the first device to be revoked")
+
+
 def test_logout_revokes_an_expired_sso_login(env):
     clock = Clock(env, os.path.join(env.folder, "clockskew"))
     site, a1, provider = company(env, clock=clock)

@@ -3,6 +3,7 @@
 import http.server
 import os
 import pty
+import shutil
 import signal
 import subprocess
 import threading
@@ -67,6 +68,37 @@ def test_logout_revokes_the_device_and_closes_its_sessions(env):
            "audit events", events)
     c.settle()
     c.one_digest()
+
+
+def test_a_copied_key_raises_an_alert_until_a_new_login_revokes_it(env):
+    c, port, _ = serve_echo(env)
+    ana, copy = Computer(env).log_in(c.a1, port, "ana", "echo"), Computer(env, "copy")
+    device, = items(c.a1.cli("device", "list"))
+
+    def alerts():
+        return [a["next"] for a in items(c.a1.cli("alert", "list")) if a["kind"] == "device_key_copied"]
+    wait_until(lambda: not ana.nodes(), "the node to be stopped")
+    shutil.rmtree(f"{ana.home}/.local/share/rap")
+    original = open_session(ana)
+    expect(not items(c.a1.cli("audit", "list", "--event-type", "device_key_copied")), "no alarm for a deleted data directory")
+
+    shutil.copytree(f"{ana.home}/.config", f"{copy.home}/.config")
+    stolen = open_session(copy)
+    wait_until(lambda: alerts() == [f"rap device revoke {device['id']}"], "the alert")
+    original.kill()
+    wait_until(lambda: "rap device revoke" in ana.rap("connect", "echo", "--stdio").err, "the advice for the owner")
+    ana.ok("ls")  # The advice relies on this.
+    ana.ok("login", f"https://127.0.0.1:{port}", "--code", c.a1.ok("user", "code", "ana")["code"])
+    expect(stolen.wait(60) != OK and copy.rap("whoami").rc != OK, "the copy to lose its access")
+    open_session(ana)
+    wait_until(lambda: not alerts(), "the alert to end")
+
+
+def test_a_new_login_at_a_host_revokes_the_previous_device(env):
+    a1 = env.cluster(authorities=1, nodes=0).a1
+    ana = Person(env, "ana", a1).log_in(a1)
+    r = ana.rap("login", "--code", a1.ok("user", "code", "ana")["code"])
+    expect(device_states(a1, "ana") == ["known", "revoked"] and ana.rap("whoami").rc == OK, "only the new device to work", r)
 
 
 def test_logout_on_a_terminal_asks_a_user_who_needs_a_new_code(env):

@@ -268,6 +268,17 @@ int context_key(const struct context *x, struct pki_key **ret, struct errmsg *em
     return rc != 0 ? rc : pki_key_load(path, NULL, ret, em);
 }
 
+int context_device(const struct context *x, struct device *ret, struct errmsg *em)
+{
+    char path[DEVICE_PATH_MAX];
+    const int rc = key_path(x->name, false, path, em);
+    if (rc != 0) {
+        return rc;
+    }
+    *ret = (struct device){.cluster_id = x->cluster_id};
+    return device_load_key(ret, path, em);
+}
+
 static int forget_key(const char *name, struct errmsg *em)
 {
     char path[DEVICE_PATH_MAX];
@@ -338,7 +349,8 @@ int context_free_name(const char *name, const struct uuid *cluster_id, char ret[
     return rc;
 }
 
-static int store(struct context *x, const struct pki_key *key, bool select, struct errmsg *em)
+static int store(struct context *x, const struct pki_key *key, bool select,
+                 struct pki_key **ret_old, struct errmsg *em)
 {
     char path[DEVICE_PATH_MAX];
     struct contexts all;
@@ -354,6 +366,9 @@ static int store(struct context *x, const struct pki_key *key, bool select, stru
     }
     rc = rc != 0 ? rc : check_file_name(x->name, em);
     rc = rc != 0 ? rc : key_path(x->name, true, path, em);
+    if (rc == 0 && at != NULL && ret_old != NULL) {
+        (void)pki_key_load(path, NULL, ret_old, NULL); /* A new login also repairs a lost key. */
+    }
     rc = rc != 0 ? rc : pki_key_save(key, path, NULL, em);
     if (rc == 0 && select) {
         (void)snprintf(all.current, sizeof all.current, "%s", x->name);
@@ -367,14 +382,15 @@ static int store(struct context *x, const struct pki_key *key, bool select, stru
     return rc;
 }
 
-int context_keep(struct context *x, const struct pki_key *key, struct errmsg *em)
+int context_keep(struct context *x, const struct pki_key *key, struct pki_key **ret_old,
+                 struct errmsg *em)
 {
-    return store(x, key, true, em);
+    return store(x, key, true, ret_old, em);
 }
 
 int context_add(struct context *x, const struct pki_key *key, struct errmsg *em)
 {
-    return store(x, key, false, em);
+    return store(x, key, false, NULL, em);
 }
 
 void context_learned(const struct context *x)

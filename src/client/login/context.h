@@ -41,12 +41,17 @@ void context_names(struct context_names *ret);
 /* Finds a context of this cluster. */
 int context_of(const struct uuid *cluster_id, struct context *ret, struct errmsg *em);
 int context_key(const struct context *x, struct pki_key **ret, struct errmsg *em);
+struct device;
+/* As context_key, with device_load_key. */
+int context_device(const struct context *x, struct device *ret, struct errmsg *em);
 /* What a context of this cluster may be called: name, or name-2, -3 ... when that is another cluster's. */
 int context_free_name(const char *name, const struct uuid *cluster_id, char ret[NAME_MAX_BYTES + 1],
                       struct errmsg *em);
 /* With its key, and it is in use from now on. It takes the place of the one of that name; when that is another cluster's by
- * now, or another person's, x has another name afterwards. */
-int context_keep(struct context *x, const struct pki_key *key, struct errmsg *em);
+ * now, or another person's, x has another name afterwards. An overwritten key is returned, and the caller frees it even
+ * after a failure. */
+int context_keep(struct context *x, const struct pki_key *key, struct pki_key **ret_old,
+                 struct errmsg *em);
 /* As context_keep, but the current context does not change. */
 int context_add(struct context *x, const struct pki_key *key, struct errmsg *em);
 /* False: it is known already. */

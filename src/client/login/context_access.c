@@ -17,12 +17,10 @@ bool context_access_init(struct context_access *a, const char *name)
     struct context context;
     *a = (struct context_access){.who = {.data_dir = a->data_dir, .device = &a->device}};
     if (context_find(name, &context, NULL) != 0 || computer_dir(name, a->data_dir, NULL) != 0 ||
-        context_key(&context, &a->device.key, NULL) != 0) {
+        context_device(&context, &a->device, NULL) != 0) {
         return false;
     }
     text_copy(a->name, sizeof a->name, blob_str(name));
-    a->device.cluster_id = context.cluster_id;
-    pki_key_public(a->device.key, a->device.public_key);
     return true;
 }
 

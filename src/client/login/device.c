@@ -127,6 +127,60 @@ int device_lent(struct device *ret, struct errmsg *em)
                  : errmsg_set(em, -ERR_NOT_LOGGED_IN, "the browser did not provide its device key");
 }
 
+#define KEY_FILE_MAX 4096
+
+struct key_file {
+    char *path;
+    uint8_t hash[PKI_HASH_BYTES]; /* of the content that was last loaded */
+    struct device latest;         /* has no key until the file changes */
+};
+
+static bool hash_key_file(const char *path, uint8_t ret[PKI_HASH_BYTES])
+{
+    struct buf content;
+    buf_init(&content, KEY_FILE_MAX);
+    const bool is_readable = file_read(path, &content, NULL) == 0;
+    if (is_readable) {
+        pki_sha256(buf_blob(&content), ret);
+    }
+    buf_wipe(&content);
+    return is_readable;
+}
+
+int device_load_key(struct device *d, const char *path, struct errmsg *em)
+{
+    uint8_t hash[PKI_HASH_BYTES] = {0};
+    (void)hash_key_file(path, hash); /* pki_key_load reports the error */
+    const int rc = pki_key_load(path, NULL, &d->key, em);
+    if (rc != 0) {
+        return rc;
+    }
+    pki_key_public(d->key, d->public_key);
+    d->file = xcalloc(1, sizeof *d->file);
+    d->file->path = xstrdup(path);
+    memcpy(d->file->hash, hash, sizeof hash);
+    return 0;
+}
+
+/* The device of the last login that was saved in the key file of `d`. */
+static const struct device *latest_device(const struct device *d)
+{
+    struct key_file *f = d->file;
+    uint8_t hash[PKI_HASH_BYTES];
+    struct pki_key *key = NULL;
+    if (f == NULL) {
+        return d;
+    }
+    if (hash_key_file(f->path, hash) && memcmp(hash, f->hash, sizeof hash) != 0 &&
+        pki_key_load(f->path, NULL, &key, NULL) == 0) {
+        memcpy(f->hash, hash, sizeof hash);
+        pki_key_free(f->latest.key);
+        f->latest.key = key;
+        pki_key_public(key, f->latest.public_key);
+    }
+    return f->latest.key != NULL ? &f->latest : d;
+}
+
 int device_load(const struct uuid *cluster_id, struct device *ret, struct errmsg *em)
 {
     char path[DEVICE_PATH_MAX];
@@ -138,11 +192,7 @@ int device_load(const struct uuid *cluster_id, struct device *ret, struct errmsg
     if (rc != 0 || !file_exists(path)) {
         return rc;
     }
-    rc = pki_key_load(path, NULL, &ret->key, em);
-    if (rc == 0) {
-        pki_key_public(ret->key, ret->public_key);
-    }
-    return rc;
+    return device_load_key(ret, path, em);
 }
 
 void device_make(const struct uuid *cluster_id, struct device *ret)
@@ -202,6 +252,12 @@ void device_fini(struct device *d)
 {
     pki_key_free(d->key);
     d->key = NULL;
+    if (d->file != NULL) {
+        pki_key_free(d->file->latest.key);
+        free(d->file->path);
+        free(d->file);
+        d->file = NULL;
+    }
 }
 
 static void sign_bind(const struct access_bind *bind, const struct pki_key *key, const char *domain,
@@ -257,9 +313,10 @@ void device_sign_ask(const struct device *d, const struct access_ask *what, stru
     rq->ask = buf_blob(ask);
     rq->as_node = d->key == NULL;
     if (d->key != NULL) {
-        pki_sign(d->key, ACCESS_ASK_DOMAIN, rq->ask, signature);
+        const struct device *signer = latest_device(d);
+        pki_sign(signer->key, ACCESS_ASK_DOMAIN, rq->ask, signature);
         rq->signature = blob_of(signature, PKI_SIG_BYTES);
-        rq->device_key = blob_of(d->public_key, sizeof d->public_key);
+        rq->device_key = blob_of(signer->public_key, sizeof signer->public_key);
     }
 }
 

@@ -10,8 +10,9 @@ struct device {
     struct uuid cluster_id;
     struct pki_key *key; /* NULL: nobody is logged in */
     uint8_t public_key[PKI_KEY_BYTES];
-    const char *asks; /* NULL; else the key is in a browser: */
-    const char *said; /* what would be in that file; NULL: it is looked up there */
+    const char *asks;      /* NULL; else the key is in a browser: */
+    const char *said;      /* what would be in that file; NULL: it is looked up there */
+    struct key_file *file; /* from which `key` was loaded; may be NULL */
 };
 
 /* In the environment: a file with what a browser signed, renewed there while it is open: the device's public key, access_ask and
@@ -31,6 +32,8 @@ int device_lock(int *ret_fd, struct errmsg *em);
 int device_dir_name(char out[DEVICE_PATH_MAX], struct errmsg *em);
 /* 0 also when there is no key: ret->key is NULL then, and without `asks` nobody is logged in. */
 int device_load(const struct uuid *cluster_id, struct device *ret, struct errmsg *em);
+/* Loads the key of `d`. A new login replaces this file and revokes its key, so device_sign_ask uses the key that the file then has. */
+int device_load_key(struct device *d, const char *path, struct errmsg *em);
 /* Whether the user has logged in at a host's node, as opposed to a context. */
 bool device_has_host_login(void);
 /* Whose browser it was that signed, by `asks` or `said`. -ERR_NOT_LOGGED_IN: nobody's. */

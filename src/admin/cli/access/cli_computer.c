@@ -275,9 +275,8 @@ int computer_device(const char *data_dir, const struct uuid *cluster_id, struct 
     int rc = context_find(name, &at, em) == 0 && uuid_equal(&at.cluster_id, cluster_id)
                  ? 0
                  : context_of(cluster_id, &at, em);
-    rc = rc != 0 ? rc : context_key(&at, &ret->key, em);
-    if (rc == 0) {
-        pki_key_public(ret->key, ret->public_key);
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    return context_device(&at, ret, em);
 }

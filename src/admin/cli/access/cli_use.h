@@ -74,6 +74,12 @@ int context_post(struct cli *c, const char *path, struct util_body *body, struct
 int context_logged_in(struct cli *c, struct blob answer, const char *again);
 void context_device_name(char out[TEXT_NAME_MAX + 1]);
 
+/* --- cli_logout.c: revoke the device whose key a new login has overwritten. A failure is only a warning. --- */
+/* Of the context in c->remote. Frees the key. */
+void logout_replaced_context(struct cli *c, struct pki_key *old_key);
+/* Of the login at this host's node. */
+void logout_replaced_host_login(struct cli *c, const struct use *old);
+
 /* --- cli_computer.c: a person's own computer, where no administrator made the host a node --- */
 /* To be called before a command uses services. Makes c->data_dir that of the node that leads to them, and sees to it
  * that the node runs. Changes nothing where the host itself is a node. Exit code. */

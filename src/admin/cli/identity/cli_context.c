@@ -239,7 +239,9 @@ int context_logged_in(struct cli *c, struct blob answer, const char *again)
     renewal_forget(name);
     mp_find_str(answer, "login", r->at.login, sizeof r->at.login);
     (void)ssh_migrate(c, NULL); /* `rap ssh` reports a failure */
-    if (context_keep(&r->at, r->key, &em) != 0) {
+    struct pki_key *old_key = NULL;
+    if (context_keep(&r->at, r->key, &old_key, &em) != 0) {
+        pki_key_free(old_key);
         return cli_fail(c, -ERR_IO, again, "%s", em.text);
     }
     resource_list_remove(r->at.name);
@@ -270,6 +272,9 @@ int context_logged_in(struct cli *c, struct blob answer, const char *again)
     }
     if (c->own_dir) {
         guest_contexts_follow_login(c, &r->at);
+    }
+    if (old_key != NULL) { /* Any earlier, the client nodes would end with the old device. */
+        logout_replaced_context(c, old_key);
     }
     if (OS_HAS_TUN) {
         keep_logged_in(&r->at.cluster_id);

@@ -407,6 +407,9 @@ static int log_in_here(struct cli *c, const struct shown_code *code)
         }
         cli_tell(c, "Logged in as %s to cluster %s on this host. Run `rap ls` to see your access.",
                  login, u.cluster_name);
+        if (u.device.key != NULL && !computer_is(c->data_dir)) {
+            logout_replaced_host_login(c, &u);
+        }
         resource_list_remove(CONTEXT_LOCAL);
         ssh_config_update(c);
         if (OS_HAS_SYSTEMD && c->own_dir) {

@@ -1,5 +1,6 @@
 /* `rap logout` and `rap context remove`: revoke this device, then delete its key (decision 0115). The key is deleted
- * even if the revocation fails, and the command then succeeds with a warning. */
+ * even if the revocation fails, and the command then succeeds with a warning. A login revokes the device that it
+ * replaces in the same way. */
 #include "admin/cli/remote.h"
 #include "admin/cli/access/cli_guest.h"
 #include "admin/cli/ssh/cli_ssh.h"
@@ -161,6 +162,7 @@ static void revoke_device(struct logout *l)
     } else {
         revoke_through_node(l, buf_cstr(&path), &doc);
     }
+    util_warnings(l->c, buf_blob(&doc));
     buf_fini(&path);
 }
 
@@ -178,20 +180,10 @@ static int warn_of_lockout(const struct logout *l)
     return interactive ? cli_confirm(c, "Log out?") : CLI_OK;
 }
 
-static void report_outcome(const struct logout *l)
+static void explain_failure(const struct logout *l)
 {
-    if (l->rc == 0) {
-        cli_note(l->c, "Logged out. The cluster revoked this device and closed its sessions.");
-        return;
-    }
-    if (l->rc == -ERR_REVOKED || l->rc == -ERR_NOT_LOGGED_IN) {
-        cli_note(l->c, "Logged out. This device's login had already expired or been revoked.");
-        return;
-    }
     const bool too_old = l->device[0] != '\0' &&
                          (l->rc == -ERR_UNSUPPORTED || l->rc == -ERR_DENIED);
-    cli_note(l->c, "Warning: this device's key is deleted, but the cluster did not confirm the "
-                   "logout. Open sessions may continue.");
     cli_note(l->c, "Cause: %s",
              too_old                ? "the cluster or this host's node is not upgraded yet"
              : l->detail[0] != '\0' ? l->detail
@@ -202,6 +194,21 @@ static void report_outcome(const struct logout *l)
         cli_note(l->c, "Ask an administrator to find the device with `rap device list` and to run "
                        "`rap device revoke`.");
     }
+}
+
+static void report_outcome(const struct logout *l)
+{
+    if (l->rc == 0) {
+        cli_note(l->c, "Logged out. The cluster revoked this device and closed its sessions.");
+        return;
+    }
+    if (l->rc == -ERR_REVOKED || l->rc == -ERR_NOT_LOGGED_IN) {
+        cli_note(l->c, "Logged out. This device's login had already expired or been revoked.");
+        return;
+    }
+    cli_note(l->c, "Warning: this device's key is deleted, but the cluster did not confirm the "
+                   "logout. Open sessions may continue.");
+    explain_failure(l);
 }
 
 /* Returns an exit code, which is CLI_OK unless the user declines. */
@@ -220,6 +227,42 @@ static int end_login(struct logout *l, const char *context, const struct uuid *c
         revoke_device(l);
     }
     return CLI_OK;
+}
+
+/* --- after a new login --- */
+
+static void end_replaced_login(struct logout *l)
+{
+    identify_device(l);
+    if (l->rc == 0) {
+        revoke_device(l);
+    }
+    if (l->rc == 0) {
+        cli_note(l->c, "The cluster revoked the device of the previous login.");
+    } else if (l->rc != -ERR_REVOKED && l->rc != -ERR_NOT_LOGGED_IN) {
+        cli_note(l->c, "Warning: the cluster did not revoke the device of the previous login, so a "
+                       "copy of its key may still work.");
+        explain_failure(l);
+    }
+}
+
+void logout_replaced_context(struct cli *c, struct pki_key *old_key)
+{
+    struct remote *current = c->remote;
+    c->remote = xcalloc(1, sizeof *c->remote);
+    c->remote->at = current->at;
+    c->remote->key = old_key;
+    pki_key_public(old_key, c->remote->public_key);
+    end_replaced_login(&(struct logout){.c = c});
+    remote_close(c);
+    c->remote = current;
+}
+
+void logout_replaced_host_login(struct cli *c, const struct use *old)
+{
+    struct use host = *old;
+    host.device.file = NULL; /* It has the new key. */
+    end_replaced_login(&(struct logout){.c = c, .host = &host});
 }
 
 /* --- the commands --- */
