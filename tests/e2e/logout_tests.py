@@ -76,7 +76,7 @@ def test_a_copied_key_raises_an_alert_until_a_new_login_revokes_it(env):
     device, = items(c.a1.cli("device", "list"))
 
     def alerts():
-        return [a["next"] for a in items(c.a1.cli("alert", "list")) if a["kind"] == "device_key_copied"]
+        return [a["next"] for a in items(c.a1.cli("alert", "list", "--status", "open")) if a["kind"] == "device_key_copied"]
     wait_until(lambda: not ana.nodes(), "the node to be stopped")
     shutil.rmtree(f"{ana.home}/.local/share/rap")
     original = open_session(ana)
