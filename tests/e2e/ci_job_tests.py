@@ -123,8 +123,8 @@ def check_refusals(a1, runner, github, gitlab):
     bound, unbound = {"RAP_KEY": github.keys["APPLY"]}, {"RAP_KEY": gitlab.keys["APPLY"]}
     runner.refused("claim repository_id is 999", bound | github.issuer.github_job(repository_id="999"))
     runner.refused("claim ref is refs/pull/7/merge", bound | github.issuer.github_job(ref=PULL_REQUEST["ref"]))
-    runner.refused("pull or merge request", unbound | {
-        "RAP_ID_TOKEN": gitlab.issuer.token(gitlab.audience, pipeline_source="merge_request_event")})
+    for claim, value in (("pipeline_source", "parent_pipeline"), ("ref_protected", "false")):
+        runner.refused(f"claim {claim} is {value}", unbound | {"RAP_ID_TOKEN": gitlab.issuer.token(gitlab.audience, **{claim: value})})
     runner.refused("for another key", bound | {"RAP_ID_TOKEN": github.issuer.issued[0]})
     runner.refused(f"audience of the OIDC token must be {gitlab.audience}",
                    unbound | {"RAP_ID_TOKEN": gitlab.issuer.token(f"rap:{uuid.uuid4()}")})

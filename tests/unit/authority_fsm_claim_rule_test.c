@@ -34,9 +34,9 @@ static int create_provider(struct fsm_world *w, unsigned number, const char *typ
 }
 
 /* The provider p2 has the issuer and the key of the SSO provider corp, as GitLab's two providers do. */
-static void scene_begin(struct scene *s, struct fsm_world *w, const char *type)
+static void scene_begin_at(struct scene *s, struct fsm_world *w, const char *type, unsigned level)
 {
-    begin(&s->c, w);
+    begin_at(&s->c, w, level);
     see_key(&s->c);
     fsm_must(w, create_provider(w, 2, type));
     s->c.idp = fsm_fake_id(35, 2);
@@ -45,6 +45,11 @@ static void scene_begin(struct scene *s, struct fsm_world *w, const char *type)
     uuid_format(&cluster, s->cluster);
     s->rule = (struct claim_rule){.id = "rule"};
     uuid_format(&s->c.idp, s->rule.idp_id);
+}
+
+static void scene_begin(struct scene *s, struct fsm_world *w, const char *type)
+{
+    scene_begin_at(s, w, type, fsm_level_known(w->fsm));
 }
 
 static struct fsm_ctx *context(struct scene *s)
@@ -235,6 +240,54 @@ static void test_a_gitlab_rule_is_unbound_and_tells_branches_from_tags(void **st
     end(&s.c);
 }
 
+static void expect_events(struct scene *s, const char *claim, const char *const *events,
+                          bool must_be_named)
+{
+    for (; *events != NULL; events++) {
+        char *claims = xasprintf("\"sub\":\"s\",\"%s\":\"%s\"", claim, *events);
+        char *condition = xasprintf("%s=%s", claim, *events);
+        assert_string_equal(make_rule(s, CLAIMS("sub=s")), "");
+        expect_verdict(s, &(struct job_token){.claims = claims}, must_be_named ? condition : "");
+        assert_string_equal(make_rule(s, CLAIMS("sub=s", condition)), "");
+        expect_verdict(s, &(struct job_token){.claims = claims}, "");
+        free(claims);
+        free(condition);
+    }
+}
+
+static void test_a_github_rule_must_name_the_events_of_outsiders(void **state)
+{
+    struct scene s;
+    scene_begin(&s, *state, "github-actions");
+    expect_events(&s, "event_name",
+                  CLAIMS("push", "release", "schedule", "workflow_dispatch", "registry_package"),
+                  false);
+    expect_events(&s, "event_name",
+                  CLAIMS("pull_request_review", "workflow_run", "issue_comment", "issues",
+                         "merge_group", "check_run", "check_suite", "status", "deployment",
+                         "deployment_status", "discussion", "discussion_comment", "fork", "gollum",
+                         "watch", "not_invented_yet"),
+                  true);
+    assert_string_equal(make_rule(&s, CLAIMS("repository=acme/infra")), "");
+    expect_verdict(&s, &(struct job_token){.claims = GITHUB}, "event_name is missing");
+    end(&s.c);
+}
+
+static void test_a_gitlab_rule_must_name_downstream_pipelines_from_level_32(void **state)
+{
+    const char *const *downstream = CLAIMS("parent_pipeline", "pipeline");
+    struct scene s;
+    scene_begin_at(&s, *state, "gitlab-ci", LEVEL_31);
+    s.rule.unbound = true;
+    expect_events(&s, "pipeline_source", downstream, false);
+    expect_events(&s, "pipeline_source", CLAIMS("external_pull_request_event"), true);
+    fsm_world_raise(s.c.w);
+    expect_events(&s, "pipeline_source", downstream, true);
+    expect_events(&s, "pipeline_source", CLAIMS("push", "web", "schedule", "api", "trigger"),
+                  false);
+    end(&s.c);
+}
+
 static void admit(struct scene *s, const struct job_token *t, const char *label, const char *detail)
 {
     struct platform_identity identity;
@@ -359,6 +412,8 @@ int main(void)
         FSM_TEST(test_a_token_must_be_valid_and_for_this_key),
         FSM_TEST(test_each_claim_must_match_one_of_its_values),
         FSM_TEST(test_a_gitlab_rule_is_unbound_and_tells_branches_from_tags),
+        FSM_TEST(test_a_github_rule_must_name_the_events_of_outsiders),
+        FSM_TEST(test_a_gitlab_rule_must_name_downstream_pipelines_from_level_32),
         FSM_TEST(test_a_token_is_accepted_once_and_forgotten_after_it_expires),
         FSM_TEST(test_a_rule_reads_the_nested_claims_of_kubernetes),
         FSM_TEST(test_confirmed_kubernetes_keys_are_never_fetched_again),

@@ -8,7 +8,7 @@ export const platformsOf = (all: Page<IdentityProvider> | null | undefined): Ide
 export const providerChoices = (all: IdentityProvider[]): Choice[] => all.map((p) => [p.name, p.name]);
 
 const EXAMPLES: Record<string, string> = {
-  "github-actions": "repository_id=123\nref=refs/heads/main", "gitlab-ci": "project_id=123\nref_path=refs/heads/main", kubernetes: "sub=system:serviceaccount:rap:node",
+  "github-actions": "repository_id=123\nref=refs/heads/main", "gitlab-ci": "project_id=123\nref_path=refs/heads/main\nref_protected=true", kubernetes: "sub=system:serviceaccount:rap:node",
 };
 
 export const ruleFields = (p: IdentityProvider | undefined): Field[] => p === undefined ? [] : [

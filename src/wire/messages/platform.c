@@ -4,8 +4,12 @@ static const struct platform platforms[] = {
     {.type = "github-actions",
      .issuer = "https://token.actions.githubusercontent.com",
      .identifying = {"repository_id", "repository", "sub"},
-     /* The ref of a pull_request_target job is the base branch, so the ref alone does not exclude pull requests. */
+     /* Events such as pull_request_target, workflow_run and issue_comment have the ref of the default branch. Apps create
+      * checks, statuses and deployments for the pull requests of forks. */
      .trigger = "event_name",
+     .member_triggers = {"push", "create", "delete", "release", "schedule", "workflow_dispatch",
+                         "repository_dispatch", "branch_protection_rule", "image_version", "label",
+                         "milestone", "page_build", "public", "registry_package"},
      .proposals = {"pull_request*"},
      .source = "repository",
      .run_word = "run",
@@ -15,7 +19,11 @@ static const struct platform platforms[] = {
     {.type = "gitlab-ci",
      .issuer = "https://gitlab.com",
      .identifying = {"project_id", "project_path", "sub"},
+     /* A merge request can start child pipelines (parent_pipeline) and those of other projects (pipeline). */
      .trigger = "pipeline_source",
+     .member_triggers = {"push", "web", "schedule", "api", "trigger", "chat", "webide",
+                         "ondemand_dast_*", "security_orchestration_policy",
+                         "pipeline_execution_policy_schedule"},
      .proposals = {"merge_request_event", "external_pull_request_event"},
      .source = "project_path",
      .run_word = "job",

@@ -13,8 +13,11 @@ struct platform {
     const char *issuer; /* the default; NULL: there is none */
     /* A rule must fix one of these claims, because the platform signs the tokens of all its customers. */
     const char *identifying[4];
-    /* The claim that names the trigger of a job, and patterns for the triggers that run a contributor's proposal. */
-    const char *trigger, *proposals[3];
+    const char *trigger; /* the claim that names the event which started a job; NULL: none */
+    /* Patterns for the events that only a project's members can start. A rule must name any other event. */
+    const char *member_triggers[15];
+    /* Below LEVEL_MEMBER_TRIGGERS, a rule must name only the events that match these patterns. */
+    const char *proposals[3];
     const char *source, *run_word, *run; /* a job's label is "SOURCE RUN_WORD RUN" */
     const char *audited[10];
 };

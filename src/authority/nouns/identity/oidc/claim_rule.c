@@ -227,10 +227,47 @@ static const char *show_claim(const struct id_token *t, const char *name,
     return ret;
 }
 
+static bool matches_any(const char *const *patterns, const char *value)
+{
+    while (*patterns != NULL && !match_name(blob_str(*patterns), blob_str(value))) {
+        patterns++;
+    }
+    return *patterns != NULL;
+}
+
+/* Platforms add events, so an unknown one counts as an outsider's. */
+static int check_trigger(struct fsm_ctx *x, const struct verification *v)
+{
+    const struct platform *platform = v->issuer.platform;
+    char value[PLATFORM_LABEL_MAX];
+    if (platform->trigger == NULL || names_claim(&v->conditions, platform->trigger)) {
+        return 0;
+    }
+    const char *event = show_claim(&v->token, platform->trigger, value);
+    if (matches_any(platform->proposals, event)) {
+        return fsm_refuse(x, -ERR_DENIED, WHY_NEW(oidc_pull_request_refused),
+                          "the job belongs to a pull or merge request, which a rule accepts "
+                          "only with --claim %s=%s",
+                          platform->trigger, event);
+    }
+    if (x->v->level < LEVEL_MEMBER_TRIGGERS || matches_any(platform->member_triggers, event)) {
+        return 0;
+    }
+    if (event[0] == '\0') {
+        return fsm_refuse(
+            x, -ERR_DENIED, WHY_NEW(oidc_event_missing),
+            "the OIDC token does not say what started the job, because its claim %s is missing",
+            platform->trigger);
+    }
+    return fsm_refuse(x, -ERR_DENIED, WHY_NEW(oidc_event_refused),
+                      "a pull or merge request or an outsider may have started the job, so a rule "
+                      "accepts it only with --claim %s=%s",
+                      platform->trigger, event);
+}
+
 /* A refusal shows the token's value and not the rule's, because any customer of the platform can provoke one. */
 static int check_claims(struct fsm_ctx *x, const struct verification *v)
 {
-    const struct platform *platform = v->issuer.platform;
     char value[PLATFORM_LABEL_MAX];
     for (size_t i = 0; i < v->conditions.count; i++) {
         const char *name = v->conditions.at[i].name;
@@ -240,17 +277,7 @@ static int check_claims(struct fsm_ctx *x, const struct verification *v)
                               show_claim(&v->token, name, value)[0] == '\0' ? "missing" : value);
         }
     }
-    for (const char *const *proposal = platform->proposals; *proposal != NULL; proposal++) {
-        if (!names_claim(&v->conditions, platform->trigger) &&
-            match_name(blob_str(*proposal),
-                       blob_str(show_claim(&v->token, platform->trigger, value)))) {
-            return fsm_refuse(x, -ERR_DENIED, WHY_NEW(oidc_pull_request_refused),
-                              "the job belongs to a pull or merge request, which a rule accepts "
-                              "only with --claim %s=%s",
-                              platform->trigger, value);
-        }
-    }
-    return 0;
+    return check_trigger(x, v);
 }
 
 static int check_token(struct fsm_ctx *x, const struct claim_rule *rule, struct blob public_key,
