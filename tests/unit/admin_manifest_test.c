@@ -101,6 +101,12 @@ static void test_text_that_would_be_misread_is_refused_with_line_and_cause(void 
         {"run: \"\\d\"\n", "f:3: invalid escape sequence"},
         {"run: \"\\ud83d\"\n", "f:3: invalid escape sequence"},
         {"run: \"a\\0\"\n", "f:3: the value contains a NUL"},
+        {RUN "# old\xe2\x80\xa8user: root\n",
+         "f:4: the line contains the invisible character U+2028"},
+        {"run: [x,\n<<<<<<< HEAD\n a]\n", "f:4: <<<<<<< is a Git conflict marker"},
+        {RUN "env: {A: [a, b]}\n", "f:4: A takes a single value, not a list: write one value"},
+        {RUN "writes: /srv/a, /srv/b\n", "f:4: writes: a comma separates items only in brackets"},
+        {RUN "user: None\n", "f:4: user would take None as a name"},
         {"run: a\x01\n", "f:3: invalid character"},
         {"run: [x\ndir: /\n", "f:4: expected a comma or the ] that closes the list on line 3"},
         {"run: |\n  x\n  y\n", "f:3: run: a line break starts a second command at \"y\""},
@@ -138,6 +144,8 @@ static void test_variable_that_nothing_expands_gets_a_warning(void **state)
     assert_non_null(strstr(all.warnings[1], "f:5: $PATH is not expanded"));
     assert_int_equal(parse("run: [/bin/sh, -c, echo $A]\nenv: {A: '$B', C: 5$, D: a$Bc}\n"), 0);
     assert_int_equal(all.warnings_count, 0);
+    assert_int_equal(parse(RUN "user: $USER\ndir: /srv/$USER\nwrites: [/srv/$USER]\n"), 0);
+    assert_int_equal(all.warnings_count, 3);
 }
 
 /* Each of `levels` anchors is a list of `width` aliases of the previous anchor. */

@@ -51,6 +51,8 @@ static void test_a_file_says_the_same_however_it_is_written(void **state)
     assert_int_equal(parse("authority: [a:1, b:2]\n"), 0);
     assert_int_equal(yaml.count, 2);
     assert_string_equal(yaml.given[1].value, "b:2");
+    assert_int_equal(parse("api-proxies: a , b\n"), 0);
+    assert_string_equal(value("api-proxies"), "a,b");
     assert_int_equal(parse(""), 0);
     assert_int_equal(parse("# nothing\n"), 0);
     assert_int_equal(yaml.count, 0);
@@ -75,6 +77,12 @@ static void test_what_is_wrong_is_named_with_its_line(void **state)
         {"listen:\n  - 192.0.2.1:7400\n", "f:2: listen takes a single value"},
         {"listen:\n  port: 7400\n", "f:2: listen takes a single value"},
         {"listen:\noverlay: true\n", "f:1: listen has no value"},
+        {"listen: [a, b]\n", "f:1: listen takes a single value, not a list: write one value"},
+        {"\n# old\xc2\x85overlay: true\n", "f:2: the line contains the invisible character U+0085"},
+        {"\n<<<<<<< HEAD\noverlay: true\n", "f:2: <<<<<<< is a Git conflict marker"},
+        {"overlay: true\n=======", "f:2: ======= is a Git conflict marker"},
+        {"api-proxies: [a, b]\n", "f:1: api-proxies takes a single value, not a list: separate"},
+        {"authority: a:1 , b:2\n", "f:1: authority: a comma separates items only in brackets"},
         {"listen: ~\n", "f:1: listen has no value"},
         {"overlay: perhaps\n", "f:1: overlay must be true or false"},
         {"overlay: true\noverlay: true\n", "f:2: overlay is already set on line 1"},
@@ -89,6 +97,18 @@ static void test_what_is_wrong_is_named_with_its_line(void **state)
             fail_msg("%s: %s", list[i][0], em.text);
         }
     }
+    cli_yaml_fini(&yaml);
+}
+
+static void test_a_keyword_or_variable_that_is_taken_as_text_gets_a_warning(void **state)
+{
+    (void)state;
+    assert_int_equal(parse("alert-mail: false\n"), 0);
+    assert_non_null(strstr(yaml.warning.text, "f:1: alert-mail takes false as text"));
+    assert_int_equal(parse("\nadvertise: $HOST:7400\n"), 0);
+    assert_non_null(strstr(yaml.warning.text, "f:2: variables in advertise are not expanded"));
+    assert_int_equal(parse("overlay: false\nhttps-fallback: off\nsecrets-dir: '/$a'\n"), 0);
+    assert_string_equal(yaml.warning.text, "");
     cli_yaml_fini(&yaml);
 }
 
@@ -128,6 +148,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_file_says_the_same_however_it_is_written),
         cmocka_unit_test(test_what_is_wrong_is_named_with_its_line),
+        cmocka_unit_test(test_a_keyword_or_variable_that_is_taken_as_text_gets_a_warning),
         cmocka_unit_test(test_the_installed_file_is_right_when_it_is_uncommented),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

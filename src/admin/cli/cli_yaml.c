@@ -69,14 +69,68 @@ static int find_option(struct reading *r, const char *key, size_t line, const st
                : yaml_wrong(&r->in, line, "unknown option \"%.64s\": did you mean %s?", key, best);
 }
 
+static bool takes_commas(const struct cli_opt *o)
+{
+    return o->value != NULL && strstr(o->value, ",...") != NULL;
+}
+
+/* Copies the value of an option, without the spaces around the commas that separate its items. */
+static char *copy_option_value(const struct cli_opt *o, const char *text)
+{
+    char *copy = xstrdup(text);
+    size_t len = 0;
+    while (*text != '\0') {
+        if (*text == ',' && takes_commas(o)) {
+            while (len > 0 && copy[len - 1] == ' ') {
+                len--;
+            }
+            copy[len++] = ',';
+            text += 1 + strspn(text + 1, " ");
+        } else {
+            copy[len++] = *text++;
+        }
+    }
+    copy[len] = '\0';
+    return copy;
+}
+
+/* A refusal would keep a node from starting after an upgrade. */
+static void warn_of_literal(struct reading *r, const struct cli_opt *o, const struct yaml_value *v)
+{
+    const struct yaml_file warning = {.name = r->in.name, .em = &r->out->warning};
+    if (!v->plain || o->value == NULL) {
+        return;
+    }
+    if (strchr(v->text, '$') != NULL) {
+        (void)yaml_wrong(&warning, v->line,
+                         "variables in %s are not expanded; quote the value if the $ is intended",
+                         o->name);
+    } else if (yaml_looks_like_keyword(v->text) && strcmp(o->name, "https-fallback") != 0) {
+        (void)yaml_wrong(&warning, v->line,
+                         "%s takes %s as text; to use the default, remove the line", o->name,
+                         v->text);
+    }
+}
+
 static int add_value(struct reading *r, const struct cli_opt *o, const struct yaml_value *v)
 {
     const char *text = "";
     bool on = true;
-    if (v->kind == YAML_LIST || v->kind == YAML_MAP) {
+    if (v->kind == YAML_MAP) {
         return yaml_wrong(
             &r->in, v->line,
-            "%s takes a single value, which must be quoted if it begins with [, { or *", o->name);
+            "%s takes a single value, not a mapping: quote text that contains \": \" or braces",
+            o->name);
+    }
+    if (v->kind == YAML_LIST && takes_commas(o)) {
+        return yaml_wrong(
+            &r->in, v->line,
+            "%s takes a single value, not a list: separate the items with commas, without brackets",
+            o->name);
+    }
+    if (v->kind == YAML_TEXT && o->many && strchr(v->text, ',') != NULL) {
+        return yaml_wrong(&r->in, v->line,
+                          "%s: a comma separates items only in brackets, as in [a, b]", o->name);
     }
     if (v->kind == YAML_TEXT && v->text[0] == '\0') {
         return yaml_wrong(&r->in, v->line, "%s has no value: set a value or remove the line",
@@ -88,9 +142,10 @@ static int add_value(struct reading *r, const struct cli_opt *o, const struct ya
     const int rc = o->value == NULL ? yaml_get_flag(&r->in, o->name, v, &on)
                                     : yaml_get_text(&r->in, o->name, v, &text);
     if (rc == 0) {
+        warn_of_literal(r, o, v);
         /* A flag that is off is kept without a value. */
         r->out->given[r->out->count++] = (struct cli_given){
-            .opt = o, .value = on ? xstrdup(text) : NULL, .line = (unsigned)v->line};
+            .opt = o, .value = on ? copy_option_value(o, text) : NULL, .line = (unsigned)v->line};
     }
     return rc;
 }

@@ -8,6 +8,7 @@
 struct cli_yaml {
     struct cli_given given[CLI_GIVEN_MAX]; /* values are owned */
     size_t count;
+    struct errmsg warning; /* about the last value that is probably a mistake; may be empty */
 };
 
 /* ret is set on errors too, and ended with cli_yaml_fini. -ERR_NOT_FOUND, -ERR_INVALID and others; em begins with the

@@ -178,6 +178,7 @@ static int read_scalar(struct builder *b, const yaml_event_t *e, struct yaml_val
         v->blank = tag == NULL && text[0] == '\0' && is_blank(b, e);
     }
     v->text = xstrdup(text);
+    v->plain = style == YAML_PLAIN_SCALAR_STYLE;
     v->single_quoted = style == YAML_SINGLE_QUOTED_SCALAR_STYLE;
     v->folded = style != YAML_LITERAL_SCALAR_STYLE && e->end_mark.line > e->start_mark.line;
     return count_expansion(b, e->data.scalar.length, v->line);
@@ -431,6 +432,17 @@ bool yaml_is_extension(const char *key)
     return strncmp(key, "x-", 2) == 0;
 }
 
+bool yaml_looks_like_keyword(const char *text)
+{
+    static const char *const words[] = {"none", "null", "false", "no", "off", "true", "yes", "on"};
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
+        if (strcasecmp(text, words[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int yaml_get_text(const struct yaml_file *f, const char *what, const struct yaml_value *v,
                   const char **ret)
 {
@@ -456,9 +468,15 @@ int yaml_get_text(const struct yaml_file *f, const char *what, const struct yaml
                           "quote text that contains \": \" or braces",
                           what, v->entries[0].key);
     }
-    return yaml_wrong(
-        f, v->line, "%.64s must be a single string, not a %s: quote text that begins with %c", what,
-        v->kind == YAML_LIST ? "list" : "mapping", v->kind == YAML_LIST ? '[' : '{');
+    if (v->kind == YAML_MAP) {
+        return yaml_wrong(
+            f, v->line,
+            "%.64s must be a single string, not a mapping: quote text that begins with {", what);
+    }
+    return yaml_wrong(f, v->line, "%.64s takes a single value, not a list: write one value%s", what,
+                      v->flow
+                          ? " without brackets, or use quotes if the brackets belong to the text"
+                          : " without a dash");
 }
 
 int yaml_get_flag(const struct yaml_file *f, const char *what, const struct yaml_value *v,

@@ -24,6 +24,7 @@ struct yaml_value {
     size_t line;
     char *text;         /* as typed, so 0755 and yes stay text; NULL in a list or map */
     bool blank;         /* a null that is written as `key:` with no value */
+    bool plain;         /* written without quotes, and not as a block */
     bool single_quoted; /* written as 'text' */
     bool folded;        /* YAML may have replaced line breaks in the text with spaces */
     bool flow;          /* a list or map in brackets */
@@ -59,6 +60,8 @@ const struct yaml_value *yaml_find(const struct yaml_value *map, const char *key
 bool yaml_is_empty(const struct yaml_value *v);
 /* Whether the key starts with "x-". A format may ignore such keys, so that they can hold anchors. */
 bool yaml_is_extension(const char *key);
+/* Whether the text is a word such as None or false, which a user hardly means as a name. */
+bool yaml_looks_like_keyword(const char *text);
 
 /* These refuse a value of another kind, and name it as `what`. The text belongs to the file. */
 int yaml_get_text(const struct yaml_file *f, const char *what, const struct yaml_value *v,

@@ -93,6 +93,9 @@ static int explain_error(const struct yaml_events *s)
     if (text_contains(text, YAML_NO_BREAK_SPACE)) {
         return yaml_refuse_no_break_space(f, line);
     }
+    if (mentions(p->context, "scanning an alias")) {
+        return yaml_wrong(f, line, "a value that begins with * must be quoted as a whole");
+    }
     if (mentions(p->context, "flow sequence") || mentions(p->context, "flow mapping")) {
         const bool list = mentions(p->context, "flow sequence");
         return yaml_wrong(f, line,
@@ -271,6 +274,45 @@ static int unmask_scalars(const struct yaml_file *f, struct blob text, struct bl
     return rc;
 }
 
+/* --- input that libyaml must not see --- */
+
+/* libyaml ends a line at these characters, as YAML 1.1 does. Editors and YAML 1.2 do not, so a comment could hide a key. */
+static int check_line_breaks(const struct yaml_file *f, struct blob text)
+{
+    for (size_t at = 0; at < text.len; at++) {
+        size_t end = at;
+        const uint32_t c = text.data[at] < 0xc2
+                               ? 0
+                               : text_next((const char *)text.data, text.len, &end);
+        if (c == 0x85 || c == 0x2028 || c == 0x2029) {
+            return yaml_wrong(
+                f, line_at(text, at),
+                "the line contains the invisible character U+%04X, which some programs read as a "
+                "line break: delete it, or write \\u%04X in double quotes",
+                c, c);
+        }
+    }
+    return 0;
+}
+
+/* Between brackets or quotes, a marker would become a part of the value. */
+static int check_conflict_markers(const struct yaml_file *f, struct blob text)
+{
+    static const char markers[][8] = {"<<<<<<<", "|||||||", "=======", ">>>>>>>"};
+    for (size_t at = 0; at < text.len; at = next_line(text, at)) {
+        const size_t end = at + sizeof markers[0] - 1;
+        const bool ends_word = end >= text.len || text.data[end] == ' ' || text.data[end] == '\n';
+        for (size_t i = 0; ends_word && i < ARRAY_SIZE(markers); i++) {
+            if (has_at(text, at, markers[i])) {
+                return yaml_wrong(f, line_at(text, at),
+                                  "%s is a Git conflict marker: resolve the merge conflict",
+                                  markers[i]);
+            }
+        }
+    }
+    return 0;
+}
+
 /* libyaml compares each %TAG directive with all earlier ones before it returns an event. */
 static int limit_directives(const struct yaml_file *f, struct blob text)
 {
@@ -285,6 +327,15 @@ static int limit_directives(const struct yaml_file *f, struct blob text)
     return 0;
 }
 
+static int check_source_text(const struct yaml_file *f, struct blob text)
+{
+    int rc;
+    if ((rc = check_line_breaks(f, text)) != 0 || (rc = check_conflict_markers(f, text)) != 0) {
+        return rc;
+    }
+    return limit_directives(f, text);
+}
+
 int yaml_prepare_text(const struct yaml_file *f, struct blob bytes, struct buf *ret)
 {
     struct buf text;
@@ -295,7 +346,7 @@ int yaml_prepare_text(const struct yaml_file *f, struct blob bytes, struct buf *
     AUTO_BUF(masked, ret->max);
     buf_add(&masked, text.data, text.len);
     mask(buf_blob(&text), masked.data);
-    int rc = limit_directives(f, buf_blob(&text));
+    int rc = check_source_text(f, buf_blob(&text));
     if (rc == 0 && blob_equal(buf_blob(&text), buf_blob(&masked))) {
         buf_add(ret, text.data, text.len);
     } else if (rc == 0) {

@@ -75,6 +75,12 @@ static void warn_of_variable(struct reading *r, const struct yaml_value *v)
     }
 }
 
+static bool names_user_or_path(const char *key)
+{
+    return strcmp(key, "user") == 0 || strcmp(key, "dir") == 0 || strcmp(key, "writes") == 0 ||
+           strcmp(key, "mounts") == 0;
+}
+
 /* Whether the arguments after this one are probably a script, with variables of its own. */
 static bool starts_script(const char *argument)
 {
@@ -112,7 +118,8 @@ static void put_item(struct reading *r, size_t index, const char *text)
 
 static int put_texts(struct reading *r, const char *key, const struct yaml_value *list)
 {
-    bool warns = shape_of(key) == SHAPE_COMMAND || strcmp(key, "env") == 0;
+    bool warns = shape_of(key) == SHAPE_COMMAND || strcmp(key, "env") == 0 ||
+                 names_user_or_path(key);
     char what[80];
     (void)snprintf(what, sizeof what, "an item of %.60s", key);
     for (size_t i = 0; i < list->count; i++) {
@@ -137,9 +144,15 @@ static int put_words(struct reading *r, const char *key, size_t line, const stru
     struct errmsg em = ERRMSG_INIT;
     struct buf words;
     buf_init(&words, strlen(v->text) + 1);
-    const int rc = shell_words_split(v->text, options, &words, &em);
+    int rc = shell_words_split(v->text, options, &words, &em);
     for (size_t at = 0; rc == 0 && at < words.len; at += strlen((char *)words.data + at) + 1) {
-        put_item(r, at, (char *)words.data + at);
+        const char *word = (const char *)words.data + at, *comma = strrchr(word, ',');
+        if (!options.command && shape_of(key) != SHAPE_PAIRS && comma != NULL &&
+            (comma[1] == '\0' || comma[1] == '/')) {
+            rc = errmsg_set(&em, -ERR_INVALID,
+                            "a comma separates items only in brackets, as in [a, b]");
+        }
+        put_item(r, at, word);
     }
     buf_fini(&words);
     return rc == 0 ? 0 : yaml_wrong(&r->in, line, "%s: %s", key, em.text);
@@ -198,6 +211,15 @@ static int take_member(struct reading *r, const char *key, size_t line, const st
     }
     if (is_unset(key, v)) {
         return 0;
+    }
+    if (strcmp(key, "user") == 0 && v->plain && yaml_looks_like_keyword(v->text)) {
+        return yaml_wrong(
+            &r->in, line,
+            "user would take %s as a name: remove the line, or quote the name if it is right",
+            v->text);
+    }
+    if (v->kind == YAML_TEXT && names_user_or_path(key)) {
+        warn_of_variable(r, v);
     }
     int rc = begin_member(r, key, line);
     if (rc != 0) {

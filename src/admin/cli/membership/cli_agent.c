@@ -523,6 +523,9 @@ static int run_agent(struct cli *c, struct first_start *first)
     struct buf authority;
     buf_init(&authority, AUTHORITY_LIST_MAX);
     int rc = read_options(c, &o, &authority);
+    if (rc == CLI_OK && a.file.warning.text[0] != '\0') {
+        cli_note(c, "warning: %s", a.file.warning.text);
+    }
     if (rc == CLI_OK && cli_get(c, "check") != NULL) {
         rc = cli_alert_check_options(c, &o);
         rc = rc != CLI_OK ? rc : check(c, &o);
