@@ -419,7 +419,8 @@ static void put_policy_tests(struct comparison *x, size_t subject, size_t resour
     char at[CLOCK_TEXT_MAX];
     clock_format(at_ms, at);
     load_policy_case(x, f, subject, resource, at_ms);
-    for (size_t i = 0; i < (x->c.facts.count > 0 ? count_accounts(x) : 1); i++) {
+    const bool tests_accounts = x->c.facts.count > 0 && !x->c.facts.resource.self_service;
+    for (size_t i = 0; i < (tests_accounts ? count_accounts(x) : 1); i++) {
         buf_addf(out, "- {%s: '%s', %s%s%s%s: ['%s%s%s']}\n",
                  subject_words[f->subjects[subject].kind], f->subjects[subject].name,
                  at_ms != 0 ? "at: '" : "", at_ms != 0 ? at : "", at_ms != 0 ? "', " : "",

@@ -71,6 +71,26 @@ static void test_policy_tests_judge_the_resulting_state(void **state)
     expect_verdict(w, "{user: ana, deny: [root@db]}", "invalid");
 }
 
+static void test_a_test_of_an_account_that_no_grant_can_open_is_invalid(void **state)
+{
+    struct fsm_world *w = platform(state);
+    apply(w,
+          SMALL_TEAM "grants: {a: {team: dev, resource: box}}\n---\n"
+                     "resources: {pg: {protocol: postgres, node: web1, target: '10.0.0.5:5432', "
+                     "credential: 'file:pg'}}\n",
+          PLAIN);
+    expect_verdict(w, "{team: dev, deny: [$USER@box]}", "allow");
+    expect_verdict(w, "{user: ana, deny: [$USER@box]}", "invalid");
+    expect_verdict(w, "{user: ana, deny: ['ssh://ana@box']}", "invalid");
+    expect_verdict(w, "{user: ana, deny: ['@ana@box']}", "invalid");
+    expect_verdict(w, "{user: ana, deny: ['role:app@pg']}", "invalid");
+    expect_verdict(w, "{user: ana, deny: [app$1@pg, 'CORP\\ana@box', ana@corp@box]}", "");
+    fsm_must(w, db_exec(fsm_db(w->fsm),
+                        "UPDATE organization_resources SET self_service = 1 WHERE name = 'box'",
+                        NULL));
+    expect_verdict(w, "{user: ana, deny: [root@box]}", "invalid");
+}
+
 static void test_policy_tests_fail_where_a_lease_is_refused(void **state)
 {
     struct fsm_world *w = platform(state);
@@ -113,6 +133,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         FSM_TEST_RAISED(test_policy_tests_judge_the_resulting_state),
+        FSM_TEST_RAISED(test_a_test_of_an_account_that_no_grant_can_open_is_invalid),
         FSM_TEST_RAISED(test_policy_tests_fail_where_a_lease_is_refused),
         FSM_TEST_RAISED(test_a_preview_shows_new_conditions_of_a_grant_that_adds_an_account),
     };

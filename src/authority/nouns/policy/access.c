@@ -167,6 +167,47 @@ static void explain_verdict(const struct access_state *s, const struct access_de
     }
 }
 
+static bool can_be_granted(const struct access_case *c, const char *account)
+{
+    const struct blob name = blob_str(account);
+    if (strchr(".@+", account[0]) != NULL) {
+        return false;
+    }
+    if (c->resource.kind == RESOURCE_SSH) {
+        return ssh_login_is_valid(name) || strcmp(account, c->subject.own_account) == 0;
+    }
+    return role_name_is_valid(name) &&
+           (c->resource.kind == RESOURCE_KUBERNETES || strchr(account, ':') == NULL);
+}
+
+/* `deny` would always pass for an account that no grant can open. */
+static int check_tested_account(const struct access_case *c, const char *resource,
+                                const char *account, struct errmsg *em)
+{
+    if (account[0] == '\0') {
+        return 0;
+    }
+    if (c->resource.kind != RESOURCE_SSH && !resource_has_roles(c->resource.kind)) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "%s is not an SSH resource, nor a database or Kubernetes cluster with a "
+                          "credential, so it has no accounts",
+                          resource);
+    }
+    if (c->resource.kind == RESOURCE_SSH && c->resource.self_service) {
+        return errmsg_set(
+            em, -ERR_INVALID,
+            "%s is a self-service resource, whose accounts no grant controls; omit the account",
+            resource);
+    }
+    if (!can_be_granted(c, account)) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "\"%s\" is not a valid account name for %s; to test access with any "
+                          "account, omit it, as in `deny: [%s]`",
+                          account, resource, resource);
+    }
+    return 0;
+}
+
 static int run_test(const struct access_state *s, const struct policy_test *t, struct verdict *ret)
 {
     char subject[POLICY_NAME_MAX_BYTES + 1], name[POLICY_NAME_MAX_BYTES + 1];
@@ -189,13 +230,7 @@ static int run_test(const struct access_state *s, const struct policy_test *t, s
     if (rc == -ERR_NOT_FOUND) {
         rc = errmsg_set(&ret->detail, 0, "there is no %s %s", policy_schema_of(kind)->noun,
                         subject);
-    } else if (rc == 0 && t->login.len > 0 && r.facts.resource.kind != RESOURCE_SSH &&
-               !resource_has_roles(r.facts.resource.kind)) {
-        rc = errmsg_set(&ret->detail, 0,
-                        "%s is not an SSH resource, nor a database or Kubernetes cluster with a "
-                        "credential, so it has no accounts",
-                        name);
-    } else if (rc == 0) {
+    } else if (rc == 0 && check_tested_account(&r.facts, name, account, &ret->detail) == 0) {
         explain_verdict(s, &r.decision, ret);
     }
     access_result_fini(&r);
