@@ -180,6 +180,12 @@ int grant_hours_joined(struct blob text, struct blob zone_rule, int64_t now_ms,
     return rc;
 }
 
+bool grant_hours_is_well_formed(struct blob text)
+{
+    struct schedule s;
+    return read_schedule(text, &s);
+}
+
 struct blob grant_hours_zone(struct blob text)
 {
     struct schedule s;

@@ -17,6 +17,8 @@ int grant_hours(struct blob text, struct blob zone_rule, int64_t now_ms, int64_t
 /* Spans without a gap between them are one: "mon-fri 00:00-24:00" ends on Saturday. */
 int grant_hours_joined(struct blob text, struct blob zone_rule, int64_t now_ms,
                        int64_t *ret_until_ms);
+/* Checks only the syntax, so the zone need not exist. */
+bool grant_hours_is_well_formed(struct blob text);
 /* The name of the zone, as a part of the text. Empty if the schedule has none or is invalid. */
 struct blob grant_hours_zone(struct blob text);
 /* Returns a valid schedule with the colon that release 0.2.0 needs in an offset such as +0100. The result may point to `out`. */

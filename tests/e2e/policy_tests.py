@@ -22,6 +22,28 @@ def write(path, text):
         f.write(text)
 
 
+def test_no_policy_file_in_a_directory_is_skipped_silently(env):
+    a1, folder = env.cluster(authorities=1, nodes=0).a1, os.path.join(env.folder, "policy")
+
+    def plan():
+        return a1.cli("apply", folder, "--dry-run")
+    write(f"{folder}/main.yaml", "version: 1\npolicy: prod\nusers: {bob: {}}\n")
+    write(f"{folder}/grants.JSON", '{"grants": {"web": {"user": "bob", "resource": "web-*"}}}')
+    write(f"{folder}/README.md", "# Policy\n\nAsk the team: it reviews changes.\n")
+    skipped = {"package.json": '{"version": "1.0.0"}', "teams.yaml.txt": "teams: [", "teams.ymal": "teams: {dev: {}}"}
+    for name, text in skipped.items():
+        write(f"{folder}/{name}", text)
+    done = plan()
+    expect(done.rc == OK and [c["name"] for c in done.json["changes"]] == ["bob", "web"], "JSON is read", done)
+    expect([w.split(" is skipped")[0] for w in done.json["warnings"]] == [f"{folder}/{name}" for name in skipped] and
+           all(w in done.err for w in done.json["warnings"]), "a warning names each file that may be a policy", done)
+    for text, message in (('{"grants": {', "expected"), ('{"grant": {}}', "grants.JSON:1: unknown key"),
+                          ('{"grants": [{"user": "bob", "resource": "*",\n"hours": "9:00-17:00 Mars/Base"}]}', "grants.JSON:2: grant"),
+                          ('{"grants": [{"user": "bob", "resource": "*",\n"max-session": "1s"}]}', "grants.JSON:2: grant")):
+        write(f"{folder}/grants.JSON", text)
+        expect((done := plan()).rc == INVALID and message in done.err + done.out, f"{text} is refused with {message}", done)
+
+
 def test_a_ci_job_reviews_and_applies_policy_files(env):
     """The workflow of docs/access/policy.md, with a session that stays open until a plan removes its grant."""
     api = f"127.0.0.1:{free_port()}"

@@ -16,6 +16,7 @@ struct policy_object {
     /* From a file: */
     const char *file;
     size_t line;
+    uint32_t key_lines[POLICY_KEYS_MAX]; /* 0: the file omits the key */
 
     /* From the cluster: */
     char *owner;        /* the policy; NULL: none */

@@ -192,7 +192,7 @@ const struct cli_cmd cli_access_commands[] = {
      "10.0.0.5:5432}`. The command then creates or updates those resources without a plan, and deletes nothing. Omitted "
      "keys keep their values, and the options below do not apply.",
      CLI_MUTATES, cli_run_apply,
-     {{"file", "DIR|F|-", "Directory of *.yaml files, or one file; short form: -f", false, false},
+     {{"file", "DIR|F|-", "Directory of YAML or JSON files, or one file; short form: -f", false, false},
       {"prune", NULL, "Delete the objects that the policy owns and the files no longer define", false, false},
       {"disown", NULL, "Keep those objects, and release them from the policy", false, false},
       {"adopt", NULL, "Take over existing objects that belong to no policy, and accept SSO users by name", false, false},

@@ -3,6 +3,7 @@
 #include "admin/cli/access/cli_resource.h"
 #include "admin/cli/cli_util.h"
 #include "admin/cli/policy/policy_calls.h"
+#include "admin/cli/policy/policy_mistakes.h"
 #include "admin/cli/policy/policy_report.h"
 #include "admin/cli/policy/policy_write.h"
 #include "pki/policy_digest.h"
@@ -187,9 +188,10 @@ static size_t find_refused_change(const struct apply *a, struct blob refusal)
 
 static int report_refusal(struct apply *a, struct blob refusal)
 {
-    char code[64], detail[512];
+    char code[64], reason[ERR_REASON_MAX + 1], detail[512];
     const size_t index = find_refused_change(a, refusal);
     mp_find_str(refusal, "code", code, sizeof code);
+    mp_find_str(refusal, "reason", reason, sizeof reason);
     mp_find_str(refusal, "detail", detail, sizeof detail);
     const int rc = err_from_slug(code);
     if (mp_find(refusal, "change").len == 0 || index >= a->diff.change_count) {
@@ -205,7 +207,8 @@ static int report_refusal(struct apply *a, struct blob refusal)
     /* A name that does not exist is a mistake in the files. */
     return cli_fail(a->c, rc == -ERR_NOT_FOUND ? -ERR_INVALID : rc,
                     "correct the file, and run the command again", "%s:%zu: %s %s: %s", o->file,
-                    o->line, policy_schema_of(o->kind)->noun, o->name, detail);
+                    policy_refused_line(o, reason, detail), policy_schema_of(o->kind)->noun,
+                    o->name, detail);
 }
 
 static int report_failed_tests(struct apply *a)
@@ -373,6 +376,16 @@ static int read_policy(struct policy_source *s, const char *path, const struct b
     return rc != 0 ? rc : policy_source_finish(s, path, em);
 }
 
+static void print_source_warnings(struct cli *c, const struct policy_source *s)
+{
+    for (size_t i = 0; i < s->warning_count; i++) {
+        cli_note(c, "warning: %s", s->warnings[i]);
+    }
+    if (s->omitted_warnings > 0) {
+        cli_note(c, "warnings that are not shown: %zu", s->omitted_warnings);
+    }
+}
+
 /* text: the contents of the file; NULL if `path` is a directory. */
 static int apply_policy(struct cli *c, const char *path, const struct buf *text)
 {
@@ -383,6 +396,7 @@ static int apply_policy(struct cli *c, const char *path, const struct buf *text)
     if (rc == CLI_OK && read_policy(&a.source, path, text, &em) != 0) {
         rc = cli_fail(c, -ERR_INVALID, SEE_HELP, "%s", em.text);
     }
+    print_source_warnings(c, &a.source);
     if (rc == CLI_OK) {
         rc = make_plan(&a);
     }

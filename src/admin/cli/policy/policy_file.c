@@ -2,21 +2,46 @@
 
 #include "admin/cli/cli_util.h"
 #include "admin/cli/policy/policy_grants.h"
+#include "admin/cli/policy/policy_hours.h"
+#include "admin/cli/policy/policy_mistakes.h"
 #include "admin/cli/policy/policy_value.h"
 #include "base/os/files.h"
 #include "base/text_file.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <sys/stat.h>
 #include <uv.h>
 
 #define DIRECTORY_DEPTH_MAX 16
+#define SKIPPED_FILE_MAX_BYTES (256u << 10) /* a larger one is judged by its name alone */
 
 struct reader {
     struct policy_source *source;
     struct yaml_file in;
     struct buf value;
 };
+
+void policy_source_warn(struct policy_source *s, const char *fmt, ...)
+{
+    char text[1024];
+    va_list ap;
+    if (s->warning_count == POLICY_WARNINGS_MAX) {
+        s->omitted_warnings++;
+        return;
+    }
+    va_start(ap, fmt);
+    (void)vsnprintf(text, sizeof text, fmt, ap);
+    va_end(ap);
+    if (!text_is_clean(text, strlen(text))) { /* a file name can have any bytes */
+        for (char *c = text; *c != '\0'; c++) {
+            if (*c < ' ' || *c > '~') {
+                *c = '?';
+            }
+        }
+    }
+    s->warnings[s->warning_count++] = xstrdup(text);
+}
 
 /* --- objects --- */
 
@@ -70,6 +95,20 @@ static int read_account(struct reader *r, struct policy_object *o, const struct 
     return 0;
 }
 
+static int read_setting_value(struct reader *r, enum policy_kind kind, enum policy_type type,
+                              const struct yaml_entry *e)
+{
+    const int rc = kind == POLICY_GRANT ? policy_check_grant_shape(&r->in, e, type) : 0;
+    if (rc != 0) {
+        return rc;
+    }
+    buf_clear(&r->value);
+    if (strcmp(e->key, "hours") == 0) {
+        return policy_hours_read(&r->in, e, &r->value);
+    }
+    return policy_value_read(&r->in, e, type, &r->value);
+}
+
 static int read_setting(struct reader *r, struct policy_object *o, const struct yaml_entry *e)
 {
     if (o->kind == POLICY_USER && strcmp(e->key, "sso") == 0) {
@@ -85,16 +124,16 @@ static int read_setting(struct reader *r, struct policy_object *o, const struct 
                    : yaml_wrong(&r->in, e->line, "%s is empty; specify a value, or remove the key",
                                 e->key);
     }
-    buf_clear(&r->value);
-    const int rc = policy_value_read(&r->in, e, policy_schema_of(o->kind)->keys[key].type,
-                                     &r->value);
-    if (rc == 0 && r->value.err != 0) {
+    const int rc = read_setting_value(r, o->kind, policy_schema_of(o->kind)->keys[key].type, e);
+    if (rc != 0) {
+        return rc;
+    }
+    if (r->value.err != 0) {
         return yaml_wrong(&r->in, e->line, "%s is too long", e->key);
     }
-    if (rc == 0) {
-        policy_value_set(o, (size_t)key, buf_cstr(&r->value));
-    }
-    return rc;
+    policy_value_set(o, (size_t)key, buf_cstr(&r->value));
+    o->key_lines[key] = (uint32_t)e->line;
+    return policy_check_names(r->source, &r->in, e, o);
 }
 
 static bool has(const struct policy_object *o, const char *key)
@@ -246,9 +285,8 @@ static int add_test(struct reader *r, struct policy_file_test test, struct blob 
     char *text = xasprintf("%.*s", (int)target.len, (const char *)target.data);
     const char *at = strrchr(text, '@');
     int rc = policy_name_read(&r->in, test.line, at == NULL ? text : at + 1, test.resource);
-    if (rc == 0 && at != NULL && (at == text || at - text > SSH_LOGIN_MAX_BYTES)) {
-        rc = yaml_wrong(&r->in, test.line, "the account before @ must have 1 to %d characters",
-                        SSH_LOGIN_MAX_BYTES);
+    if (rc == 0 && at != NULL) {
+        rc = policy_check_test_account(&r->in, &test, blob_of(text, (size_t)(at - text)));
     }
     if (rc == 0 && s->test_count == POLICY_TESTS_MAX) {
         rc = yaml_wrong(&r->in, test.line, "the limit of %d test assertions is reached",
@@ -315,7 +353,12 @@ static int read_test(struct reader *r, const struct yaml_entry *item)
         const struct yaml_entry *e = &item->value->entries[i];
         const size_t key = find_test_key(e->key);
         struct blob target;
-        if (key < TEST_FIRST_VERDICT || key >= TEST_AT || yaml_is_empty(e->value)) {
+        if (key < TEST_FIRST_VERDICT || key >= TEST_AT) {
+            continue;
+        }
+        if (yaml_is_empty(e->value)) {
+            policy_source_warn(r->source, "%s:%zu: %s is empty, so it tests nothing", r->in.name,
+                               e->line, e->key);
             continue;
         }
         test.expected = test_keys[key];
@@ -484,10 +527,75 @@ bool policy_is_directory(const char *path)
     return found;
 }
 
-static bool is_yaml(const char *name)
+static bool has_extension(const char *name, const char *extension)
 {
     const char *dot = strrchr(name, '.');
-    return dot != NULL && (strcasecmp(dot, ".yaml") == 0 || strcasecmp(dot, ".yml") == 0);
+    return dot != NULL && strcasecmp(dot, extension) == 0;
+}
+
+/* A section in the singular or with capitals counts too, so that it is refused later. */
+static bool has_policy_key(const struct yaml_value *root)
+{
+    const struct yaml_value *version = yaml_find(root, "version");
+    for (size_t i = 0; root->kind == YAML_MAP && i < root->count; i++) {
+        for (int kind = 0; kind < POLICY_KIND_COUNT; kind++) {
+            const char *noun = policy_schema_of((enum policy_kind)kind)->noun;
+            const char *key = root->entries[i].key;
+            if (strncasecmp(key, noun, strlen(noun)) == 0 && strlen(key) <= strlen(noun) + 1) {
+                return true;
+            }
+        }
+    }
+    return yaml_find(root, "policy") != NULL || yaml_find(root, "tests") != NULL ||
+           (version != NULL && version->kind == YAML_TEXT && strcmp(version->text, "1") == 0);
+}
+
+enum file_content { CONTENT_POLICY, CONTENT_OTHER, CONTENT_UNREADABLE };
+
+static enum file_content inspect_file(const char *path, size_t max_bytes)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct yaml_file in;
+    AUTO_BUF(text, max_bytes);
+    if (text_file_read(path, max_bytes, &text, &em) != 0) {
+        return CONTENT_UNREADABLE;
+    }
+    enum file_content content = yaml_file_parse(path, buf_blob(&text), &in, &em) == 0
+                                    ? CONTENT_OTHER
+                                    : CONTENT_UNREADABLE;
+    for (size_t i = 0; i < in.documents.count; i++) {
+        if (has_policy_key(in.documents.entries[i].value)) {
+            content = CONTENT_POLICY;
+        }
+    }
+    yaml_file_fini(&in);
+    return content;
+}
+
+/* Repositories also hold the JSON files of other tools. A skipped file that may be a policy gets a warning, because --prune would
+ * delete its objects. */
+static int read_or_skip_file(struct policy_source *s, const char *path, bool is_regular,
+                             struct errmsg *em)
+{
+    const char *name = os_path_name(path);
+    if (has_extension(name, ".yaml") || has_extension(name, ".yml")) {
+        return read_file(s, path, em);
+    }
+    if (!is_regular) {
+        return 0;
+    }
+    if (has_extension(name, ".json")) {
+        if (inspect_file(path, POLICY_FILE_MAX_BYTES) != CONTENT_OTHER) {
+            return read_file(s, path, em);
+        }
+        policy_source_warn(
+            s, "%s is skipped, because it has no section of a policy, such as grants", path);
+    } else if (strcasestr(name, ".yaml") != NULL || strcasestr(name, ".yml") != NULL ||
+               inspect_file(path, SKIPPED_FILE_MAX_BYTES) == CONTENT_POLICY) {
+        policy_source_warn(
+            s, "%s is skipped, because its name does not end with .yaml, .yml or .json", path);
+    }
+    return 0;
 }
 
 static int compare_names(const void *a, const void *b)
@@ -539,8 +647,8 @@ static int read_directory(struct policy_source *s, const char *path, unsigned de
             rc = errmsg_set(em, -ERR_IO, "cannot read %s: %s", child, strerror(errno));
         } else if (S_ISDIR(st.st_mode)) {
             rc = read_directory(s, child, depth + 1, em);
-        } else if (is_yaml(names[i])) {
-            rc = read_file(s, child, em);
+        } else {
+            rc = read_or_skip_file(s, child, S_ISREG(st.st_mode), em);
         }
         free(child);
     }
@@ -556,7 +664,8 @@ int policy_source_read(struct policy_source *s, const char *path, struct errmsg 
     const bool directory = strcmp(path, "-") != 0 && policy_is_directory(path);
     const int rc = directory ? read_directory(s, path, 0, em) : read_file(s, path, em);
     if (rc == 0 && s->file_count == 0) {
-        return errmsg_set(em, -ERR_INVALID, "%s contains no *.yaml or *.yml file", path);
+        return errmsg_set(em, -ERR_INVALID, "%s contains no policy file (*.yaml, *.yml or *.json)",
+                          path);
     }
     return rc != 0 ? rc : policy_source_finish(s, path, em);
 }
@@ -568,6 +677,9 @@ void policy_source_fini(struct policy_source *s)
         free(s->files[i]);
     }
     free((void *)s->files);
+    for (size_t i = 0; i < s->warning_count; i++) {
+        free(s->warnings[i]);
+    }
     free(s->tests);
     *s = (struct policy_source){.test_count = 0};
 }

@@ -430,6 +430,11 @@ void policy_report_json(struct cli *c, const struct policy_report *r)
     put_lines(&w, &d, "unowned", &diff->unowned);
     put_lines(&w, &d, "accepted_accounts", &diff->accounts);
     put_lines(&w, &d, "conflicts", &diff->conflicts);
+    mp_doc_key(&w, &d, "warnings");
+    mp_put_array(&w, (uint32_t)r->source->warning_count);
+    for (size_t i = 0; i < r->source->warning_count; i++) {
+        mp_put_str(&w, r->source->warnings[i]);
+    }
     put_preview(&w, &d, r);
     mp_doc_end(&w, &d);
     out_json(c, buf_blob(&doc));

@@ -162,6 +162,14 @@ static int add_item(const struct yaml_file *f, size_t line, enum policy_type typ
     return rc == 0 ? 0 : yaml_wrong(f, line, "cannot use \"%.64s\": %s", item, em.text);
 }
 
+static const char *trim_item(char *item)
+{
+    for (size_t len = strlen(item); len > 0 && item[len - 1] == ' '; len--) {
+        item[len - 1] = '\0';
+    }
+    return item + strspn(item, " ");
+}
+
 /* As on the command line, commas separate items, except within an access rule. */
 static int add_items(const struct yaml_file *f, const char *key, const struct yaml_value *v,
                      enum policy_type type, struct buf *out)
@@ -169,13 +177,22 @@ static int add_items(const struct yaml_file *f, const char *key, const struct ya
     char text[TEXT_MAX_BYTES + 1] = "";
     char *rest = NULL;
     const char *separators = type == POLICY_RULE_SET ? " " : ",";
+    if (v->kind == YAML_LIST) {
+        return yaml_wrong(f, v->line,
+                          "%s has a list within its list: write one flat list, and quote an item "
+                          "that begins with [",
+                          key);
+    }
     int rc = read_line(f, key, v, text);
-    char *item = rc == 0 ? strtok_r(text, separators, &rest) : NULL;
-    if (rc == 0 && item == NULL) {
+    if (rc != 0) {
+        return rc;
+    }
+    if (text[strspn(text, ", ")] == '\0') {
         return yaml_wrong(f, v->line, "%s has an empty item", key);
     }
-    for (; rc == 0 && item != NULL; item = strtok_r(NULL, separators, &rest)) {
-        rc = add_item(f, v->line, type, item + strspn(item, " "), out);
+    for (char *item = strtok_r(text, separators, &rest); rc == 0 && item != NULL;
+         item = strtok_r(NULL, separators, &rest)) {
+        rc = add_item(f, v->line, type, trim_item(item), out);
     }
     return rc;
 }
