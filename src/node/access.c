@@ -15,10 +15,11 @@ static const struct config *on_config(void *data)
     return n->agent == NULL || node_rights(n).revoked ? NULL : agent_in_force(n->agent);
 }
 
-static bool on_denies(void *data, const struct uuid *node_id, const char *service_class)
+static const struct mesh_intent *on_restriction(void *data, const struct uuid *node_id,
+                                                const char *service_class)
 {
     const struct node *n = data;
-    return n->mesh != NULL && mesh_driver_denies(n->mesh, node_id, service_class);
+    return n->mesh == NULL ? NULL : mesh_driver_restriction(n->mesh, node_id, service_class);
 }
 
 static bool on_cut_off(void *data)
@@ -170,7 +171,7 @@ static int part_open(struct node *n, struct errmsg *em)
                                    .config = on_config,
                                    .ask = node_ask_authority,
                                    .cut_off = on_cut_off,
-                                   .denies = on_denies,
+                                   .restriction = on_restriction,
                                    .resolve = on_resolve};
     n->kind->configure_access(n, &config);
     return access_open(&config, &n->access, em);

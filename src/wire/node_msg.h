@@ -300,7 +300,10 @@ MSG_DECLARE(config_own_mesh, CONFIG_OWN_MESH_FIELDS)
     X(T, 7, ID, via_node_id, 0, 0)                                            \
     X(T, 8, STR, via_region, NAME_MAX_BYTES, 0)                               \
     X(T, 9, U64, qos_class, 0, 0)          /* place in qos_class_names */     \
-    X(T, 10, STR, service_class, SERVICE_CLASS_MAX_BYTES, 0) /* only streams of it */
+    X(T, 10, STR, service_class, SERVICE_CLASS_MAX_BYTES, 0) /* only streams of it */ \
+    /* From LEVEL_INTENT_OWNERS on, one of these is set: */                   \
+    X(T, 11, STR, organization_id, ORGANIZATION_MAX_BYTES, 0)                 \
+    X(T, 12, FLAG, of_cluster, 0, 0)
 MSG_DECLARE(config_intent, CONFIG_INTENT_FIELDS)
 
 #define CONFIG_QOS_FIELDS(X, T)                                               \

@@ -120,13 +120,24 @@ void access_close(struct access *a, void (*cb)(void *data), void *data)
     access_release(a);
 }
 
-/* Streams of all leases have one name in the fabric, which so cannot tell what an intent is about. */
+static const struct mesh_intent *find_restriction(const struct access *a,
+                                                  const struct config_lease *l,
+                                                  const struct uuid *egress)
+{
+    const bool network = blob_equal(l->protocol, blob_str("network"));
+    if (a->cfg.restriction == NULL || uuid_equal(egress, &a->node_id)) {
+        return NULL;
+    }
+    return a->cfg.restriction(a->cfg.data, egress, network ? "vpn_packet" : "remote_workspace");
+}
+
+/* The fabric cannot enforce an intent for a service, because the streams of all leases have one name there. It also lets an
+ * authority or a relay use a session that a denied node has opened. */
 static bool is_denied(const struct access *a, const struct config_lease *l,
                       const struct uuid *egress)
 {
-    const bool network = blob_equal(l->protocol, blob_str("network"));
-    return a->cfg.denies != NULL && !uuid_equal(egress, &a->node_id) &&
-           a->cfg.denies(a->cfg.data, egress, network ? "vpn_packet" : "remote_workspace");
+    const struct mesh_intent *i = find_restriction(a, l, egress);
+    return i != NULL && i->kind == MESH_INTENT_DENY && i->via == MESH_VIA_ANY;
 }
 
 /* A database client cancels a statement through a second connection, and each node of a pool may have its own server. */
@@ -185,25 +196,51 @@ bool access_choose_egress(const struct access *a, const struct config_lease *l,
     return choose(a, l, wanted, nth, false, ret);
 }
 
-int access_no_egress(const struct access *a, const struct config_lease *l,
-                     const struct uuid *wanted, uint32_t nth, const char **ret_why)
+/* An intent blocks whole nodes, so it can belong to another tenant. The user learns its name only if it has the resource's owner. */
+static int blame_intent(const struct config_lease *l, const struct mesh_intent *i, int rc,
+                        const char *effect, struct errmsg *em)
 {
-    struct uuid denied;
-    if (nth == 0 && choose(a, l, wanted, 0, true, &denied)) {
-        *ret_why = "a routing intent blocks the path from this host to the serving node: run `rap "
-                   "route explain` to identify the intent";
-        return -ERR_DENIED;
+    const bool named = l->organization_id.len == 0
+                           ? i->of_cluster
+                           : blob_equal(l->organization_id, blob_str(i->organization));
+    return errmsg_set(em, rc, "%s%s %s: ask an administrator to check `rap intent list`",
+                      named ? "the routing intent " : "a routing intent", named ? i->name : "",
+                      effect);
+}
+
+int access_no_egress(const struct access *a, const struct config_lease *l,
+                     const struct uuid *wanted, uint32_t nth, bool forbidden, struct errmsg *em)
+{
+    struct uuid egress;
+    if (nth == 0 && choose(a, l, wanted, 0, true, &egress)) {
+        return blame_intent(l, find_restriction(a, l, &egress), -ERR_DENIED,
+                            "blocks the path from this host to the serving node", em);
     }
-    if (nth == 0 &&
-        wanted != NULL) { /* it is not among those who serve it: the connection is not kept */
-        *ret_why =
-            "the serving node was revoked or no longer serves this resource: run the command again";
-        return -ERR_LEASE_ENDED;
+    if (nth == 0 && wanted != NULL) {
+        return errmsg_set(em, -ERR_LEASE_ENDED,
+                          "the serving node was revoked or no longer serves this resource: run the "
+                          "command again");
     }
-    *ret_why = l->egress.count == 0
-                   ? "this resource has no serving node: ask an administrator to "
-                     "assign a node with `rap resource set`"
-                   : "the serving node is offline or unreachable from this host: ask an "
-                     "administrator to check the node, or run `rap doctor` to check connectivity";
-    return -ERR_UNREACHABLE;
+    if (l->egress.count == 0) {
+        return errmsg_set(em, -ERR_UNREACHABLE,
+                          "this resource has no serving node: ask an administrator to "
+                          "assign a node with `rap resource set`");
+    }
+    for (uint32_t n = 0; access_choose_egress(a, l, wanted, n, &egress); n++) {
+        const struct mesh_intent *i = find_restriction(a, l, &egress);
+        if (i != NULL) {
+            return blame_intent(l, i, -ERR_UNREACHABLE,
+                                "restricts the paths to the serving node, which is unreachable on "
+                                "the remaining ones",
+                                em);
+        }
+    }
+    if (forbidden) {
+        return errmsg_set(em, -ERR_UNREACHABLE,
+                          "a routing intent of the serving node refuses this host: ask an "
+                          "administrator to run `rap access explain`");
+    }
+    return errmsg_set(em, -ERR_UNREACHABLE,
+                      "the serving node is offline or unreachable from this host: ask an "
+                      "administrator to check the node, or run `rap doctor` to check connectivity");
 }

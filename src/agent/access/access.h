@@ -14,6 +14,7 @@
 #include "agent/secret/secret.h"
 #include "stream/duct.h"
 #include "fabric/fabric.h"
+#include "fabric/mesh/mesh_intents.h"
 
 struct access;
 struct adapters;
@@ -43,8 +44,9 @@ struct access_config {
     void (*local_api)(void *data, struct blob call, access_answered cb, void *cb_data);
     /* Services are to end: no authority was heard for longer than the owner allows. */
     bool (*cut_off)(void *data);
-    /* Whether an intent keeps this node from that class of services behind the node `node_id`. NULL: no intent does. */
-    bool (*denies)(void *data, const struct uuid *node_id, const char *service_class);
+    /* Returns the intent that denies that class of services, the node, or a path to it; or NULL. May be NULL. */
+    const struct mesh_intent *(*restriction)(void *data, const struct uuid *node_id,
+                                             const char *service_class);
     /* Looks up the host name of the node `node_id` again, if it advertises one. May be NULL. */
     void (*resolve)(void *data, const struct uuid *node_id);
     /* Whether desktops of this kind open in browsers behind this node: 0, or why not. */

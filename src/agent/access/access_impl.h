@@ -195,9 +195,9 @@ void access_release(struct access *a);
  * each once, and none that an intent denies. wanted: no other one; NULL: any. */
 bool access_choose_egress(const struct access *a, const struct config_lease *l,
                           const struct uuid *wanted, uint32_t nth, struct uuid *ret);
-/* Where that finds none: the error, and what people are told. */
+/* Where that finds none: returns the error for the user. forbidden: an intent closed the stream to a node that was tried. */
 int access_no_egress(const struct access *a, const struct config_lease *l,
-                     const struct uuid *wanted, uint32_t nth, const char **ret_why);
+                     const struct uuid *wanted, uint32_t nth, bool forbidden, struct errmsg *em);
 
 /* The lease with this id; or, id NULL, the one by which this key may use what it calls `resource` from this node.
  * 0; -ERR_NOT_FOUND; -ERR_EXPIRED. ret holds views into the configuration. */

@@ -160,6 +160,7 @@ static void on_stream_closed(struct fabric_stream *s, void *data, int rc)
         }
     }
     if (c->state == CL_OPENING && rc != 0) {
+        c->forbidden = c->forbidden || rc == -ERR_DENIED;
         c->tries++;
         open_next(c);
     } else if (c->state != CL_ENDED) {
@@ -265,11 +266,10 @@ static void open_with(struct client *c, const struct config_lease *l)
         refuse(c, -ERR_RECORDED, record);
         return;
     }
-    bool fixed = !uuid_is_nil(&rq.egress_node_id);
-    if (!access_choose_egress(c->a, l, fixed ? &rq.egress_node_id : NULL, c->tries, &egress)) {
-        const char *why;
-        const int rc = access_no_egress(c->a, l, fixed ? &rq.egress_node_id : NULL, c->tries, &why);
-        refuse(c, rc, why);
+    const struct uuid *fixed = uuid_is_nil(&rq.egress_node_id) ? NULL : &rq.egress_node_id;
+    if (!access_choose_egress(c->a, l, fixed, c->tries, &egress)) {
+        struct errmsg em = ERRMSG_INIT;
+        refuse(c, access_no_egress(c->a, l, fixed, c->tries, c->forbidden, &em), em.text);
         return;
     }
     c->lease_id = rq.lease_id = l->lease_id;
@@ -284,7 +284,7 @@ static void open_with(struct client *c, const struct config_lease *l)
     c->needs_recording = l->ssh_record == RECORD_MUST && uuid_is_nil(&rq.recording_id) && !rq.look;
     c->needs_features = l->features != 0 || c->needs_recording;
     struct uuid next;
-    const bool is_last = fixed || !access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
+    const bool is_last = fixed != NULL || !access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
     c->has_next = (c->network || c->self_service || c->needs_features) && !is_last;
     /* The client itself retries a subnet stream or a resumed connection. */
     c->may_redial = is_last && !c->network && !rq.resume;

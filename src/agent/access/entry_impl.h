@@ -32,6 +32,7 @@ struct client {
     struct way *way;                      /* this one */
     struct ssh_channel *channel;          /* the client is an SSH recorder */
     uint32_t tries;                       /* egress nodes that did not answer */
+    bool forbidden;                       /* an intent closed the stream to one of them */
     bool self_service; /* a serving node that cannot enforce the address ranges refuses the lease */
     bool needs_features;  /* a serving node without the lease's features refuses the lease */
     bool needs_recording; /* the serving node must confirm that it records the session */

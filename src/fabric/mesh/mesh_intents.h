@@ -23,6 +23,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "fabric/relay/overlay.h"
+#include "wire/limits.h"
 
 #define MESH_INTENT_COST_US 100000
 /* A relayed path that does not begin at a preferred entry node counts as this much longer. An intent outweighs that. */
@@ -41,6 +42,9 @@ enum mesh_intent_via { MESH_VIA_ANY, MESH_VIA_DIRECT, MESH_VIA_NODE, MESH_VIA_RE
 struct mesh_intent {
     struct uuid id;
     char name[MESH_INTENT_NAME_MAX];
+    /* The owner. An older cluster sets neither. */
+    char organization[ORGANIZATION_MAX_BYTES + 1];
+    bool of_cluster;
     enum mesh_intent_kind kind;
     bool any_source, any_destination;
     struct uuid *destination; /* rising */

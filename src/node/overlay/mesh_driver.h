@@ -10,6 +10,7 @@
 
 struct mesh;
 struct mesh_driver;
+struct mesh_intent;
 
 struct mesh_driver_config {
     uv_loop_t *loop;
@@ -47,6 +48,10 @@ int mesh_driver_cost(struct mesh_driver *md, const struct uuid *dst, uint64_t *r
 /* Whether an intent keeps this service, or all of its class, from passing between here and there. Whether
  * there is a way at all is not asked. */
 bool mesh_driver_denies(const struct mesh_driver *md, const struct uuid *peer, const char *service);
+/* The intent that denies the service, or else the peer, or else one of the paths to it. NULL: there is none. The result is valid
+ * until the next configuration. */
+const struct mesh_intent *mesh_driver_restriction(const struct mesh_driver *md,
+                                                  const struct uuid *peer, const char *service);
 
 /* The node whose id begins so, with 4 characters or more, among those that this one has heard of. -ERR_NOT_FOUND,
  * -ERR_AMBIGUOUS. */

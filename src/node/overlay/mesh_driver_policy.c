@@ -2,6 +2,7 @@
  * are left out, because a newer authority may have written them. */
 #include "node/overlay/mesh_driver_impl.h"
 
+#include "base/text.h"
 #include "wire/words.h"
 
 /* FNV-1a. */
@@ -30,6 +31,7 @@ static void read_intent(const struct config_intent *s, bool any_source, struct m
     struct mesh_intent i = {
         .id = s->intent_id,
         .kind = service ? MESH_INTENT_DENY : kinds[s->policy - 1],
+        .of_cluster = s->of_cluster,
         .any_source = any_source,
         .any_destination = s->any_destination,
         .via = vias[s->via - 1],
@@ -42,6 +44,7 @@ static void read_intent(const struct config_intent *s, bool any_source, struct m
                    s->name.len == 0 ? "" : (const char *)s->name.data);
     (void)snprintf(i.service, sizeof i.service, "%.*s", (int)s->service_class.len,
                    s->service_class.len == 0 ? "" : (const char *)s->service_class.data);
+    text_copy(i.organization, sizeof i.organization, s->organization_id);
     if (s->destinations.count > 0) {
         i.destination = xcalloc(s->destinations.count, sizeof *i.destination);
     }
@@ -164,6 +167,22 @@ static void take_selected(void *data, const struct route_path *p)
 bool mesh_driver_denies(const struct mesh_driver *md, const struct uuid *peer, const char *service)
 {
     return mesh_denies_service(md->mesh, peer, blob_str(service)) != NULL;
+}
+
+const struct mesh_intent *mesh_driver_restriction(const struct mesh_driver *md,
+                                                  const struct uuid *peer, const char *service)
+{
+    const struct mesh_intent *of_service = mesh_denies_service(md->mesh, peer, blob_str(service));
+    if (of_service != NULL) {
+        return of_service;
+    }
+    const struct mesh_verdict direct = mesh_judge_way(md->mesh, peer, peer);
+    if (direct.absolute) {
+        return direct.intent;
+    }
+    struct decision d = {.md = md, .choice.refusal = direct.refused ? direct.intent : NULL};
+    route_paths(mesh_routes(md->mesh), peer, weigh, &d);
+    return d.choice.refusal;
 }
 
 int mesh_driver_cost(struct mesh_driver *md, const struct uuid *dst, uint64_t *ret_us)

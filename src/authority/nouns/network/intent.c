@@ -120,6 +120,16 @@ int fsm_intents_node(struct fsm_ctx *x, const char *node_id)
     return config_of_sources(x, st);
 }
 
+int fsm_intents_send_owners(struct fsm_ctx *x)
+{
+    x->telling = true;
+    const int rc = config_of_sources(
+        x, db_prepare(x->db, "SELECT source_kind, source_ref FROM cluster_route_intents WHERE "
+                             "status = 'active' AND policy <> 'direct' ORDER BY id"));
+    x->telling = false;
+    return rc;
+}
+
 int fsm_intents_grant(struct fsm_ctx *x, const char *node_id)
 {
 #define INTENTS_GRANT                                                                          \

@@ -40,6 +40,14 @@ int fsm_intents_follow(struct fsm_ctx *x, const char *node_id);
 int intents_follow_name(struct db *db, struct blob name, bool *ret);
 /* Whether an active intent restricts the paths to the members of this pool. */
 int intents_restrict_pool(struct db *db, const char *pool_id, bool *ret);
+/* The active intents with the policy deny or require that a node obeys on the way to another node, the most restrictive first. The
+ * columns are name, service_class and forbids_all. An id "" stands for a node that only `any` selects. */
+struct db_stmt *intents_restricting(struct db *db, const char *from_node_id,
+                                    const char *to_node_id);
+/* Returns 1 if the node is an authority or relays for the whole cluster, so that no intent blocks connections to it. */
+int intents_spare_node(struct db *db, const char *node_id);
+/* Call at LEVEL_INTENT_OWNERS: every node that obeys an intent gets a new configuration. */
+int fsm_intents_send_owners(struct fsm_ctx *x);
 /* Every node that an intent tells this node's address gets a new configuration. */
 int fsm_intents_grant(struct fsm_ctx *x, const char *node_id);
 /* The nodes that a selector of sources means get a new configuration; "any": all of them. */

@@ -120,7 +120,8 @@ static int cut_destinations(struct db *state, const char *kind, const char *ref,
     return rc < 0 ? rc : 0;
 }
 
-static int cut_intent(struct db *state, struct db_stmt *row, struct buf *out, uint32_t *count)
+static int cut_intent(struct db *state, unsigned level, struct db_stmt *row, struct buf *out,
+                      uint32_t *count)
 {
     struct buf raw;
     char kind[17];
@@ -133,6 +134,10 @@ static int cut_intent(struct db *state, struct db_stmt *row, struct buf *out, ui
         .service_class = blob_str(db_col_text(row, "service_class")),
     };
     int rc = uuid_parse(db_col_text(row, "id"), &m.intent_id);
+    if (level >= LEVEL_INTENT_OWNERS) {
+        m.organization_id = blob_str(db_col_text(row, "organization_id"));
+        m.of_cluster = m.organization_id.len == 0;
+    }
     m.policy = m.service_class.len > 0 ? CONFIG_INTENT_DENY_SERVICE : m.policy;
     if (strcmp(db_col_text(row, "via_kind"), "node") == 0 && rc == 0) {
         rc = uuid_parse(db_col_text(row, "via_ref"), &m.via_node_id);
@@ -154,12 +159,13 @@ static int cut_intent(struct db *state, struct db_stmt *row, struct buf *out, ui
 }
 
 /* Takes over the statement. A grant of addresses is no matter of routes: it is in the list of peers. */
-static int cut_intents(struct db *state, struct db_stmt *st, struct buf *out, struct mp_list *ret)
+static int cut_intents(struct db *state, unsigned level, struct db_stmt *st, struct buf *out,
+                       struct mp_list *ret)
 {
     uint32_t count = 0;
     int rc;
     while ((rc = db_step(st)) == 1) {
-        rc = cut_intent(state, st, out, &count);
+        rc = cut_intent(state, level, st, out, &count);
         if (rc != 0) {
             break;
         }
@@ -273,7 +279,7 @@ int cut_node_mesh(struct db *state, unsigned level, const char *id, struct cut *
         state, INTENT_COLUMNS " FROM cluster_route_intents i WHERE i.status = 'active'"
                               " AND i.policy <> 'direct' AND " INTENT_CONCERNS " ORDER BY i.id");
     db_bind_text(st, id);
-    rc = cut_intents(state, st, &c->buf[CUT_INTENTS], &c->body.intents);
+    rc = cut_intents(state, level, st, &c->buf[CUT_INTENTS], &c->body.intents);
     if (rc == 0) {
 #define POOLS_ "SELECT p.id, p.name FROM egress_pools p WHERE p.organization_id"
         st = db_prepare(state, level >= LEVEL_29 ? POOLS_ SERVES_(NOT_CARRIES_) "p.id"
@@ -293,7 +299,7 @@ int cut_cluster_mesh(struct db *state, unsigned level, struct cut *c)
     struct db_stmt *st = db_prepare(state, INTENT_COLUMNS
                                     " FROM cluster_route_intents i WHERE i.status = 'active'"
                                     " AND i.source_kind = 'any' ORDER BY i.id");
-    rc = cut_intents(state, st, &c->buf[CUT_ALL_INTENTS], &c->body.all_intents);
+    rc = cut_intents(state, level, st, &c->buf[CUT_ALL_INTENTS], &c->body.all_intents);
     rc = rc != 0 ? rc : cut_qos(state, c);
     if (rc == 0) {
         st = db_prepare(state, "SELECT id, name FROM egress_pools WHERE organization_id IS NULL"

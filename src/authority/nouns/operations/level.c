@@ -6,6 +6,7 @@
 #include "authority/state/command.h"
 #include "authority/nouns/access/level_30/level_30.h"
 #include "authority/nouns/deployment/workload_consent.h"
+#include "authority/nouns/network/intent.h"
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/node_config/told.h"
 #include "authority/nouns/node_config/peers.h"
@@ -104,6 +105,9 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     if (rc == 0 && from < LEVEL_30 && b->level >= LEVEL_30) {
         rc = fsm_tell_tenant_isolation(x);
         rc = rc != 0 ? rc : fsm_recordings_upgrade(x);
+    }
+    if (rc == 0 && from < LEVEL_INTENT_OWNERS && b->level >= LEVEL_INTENT_OWNERS) {
+        rc = fsm_intents_send_owners(x);
     }
     if (rc == 0 && from < LEVEL_FACTORS && b->level >= LEVEL_FACTORS) {
         rc = fsm_codes_begin(x);
