@@ -7,7 +7,7 @@ import shutil
 from access_tests import offer
 from lib import DENIED, OK, expect, release_program, run_rap, wait_until
 from peering_tests import start_cluster
-from services import Person, make_key
+from services import Echo, Person, make_key
 from ssh_server_tests import Host
 
 
@@ -50,6 +50,37 @@ def test_explain_agrees_with_ssh_and_its_commands_give_access(env):
     expect(" at 2020-01-03T21:00:00" in earlier and "`rap audit list`" in earlier, "a past time gets a notice", earlier)
     expect(re.search(r"^  [0-9a-f]{8} \(user\) applies$", earlier, re.M), "a grant without a name has its short id", earlier)
     expect(bob.rap("access", "explain", "alice", "db1").rc == DENIED, "a user cannot ask about others")
+
+
+def test_explain_and_the_client_name_the_intent_that_blocks_a_connection(env):
+    c = env.cluster(authorities=1, nodes=2)
+    a1, target = c.a1, Echo(env).target
+    offer(a1, "db1", c.n2, target)
+    a1.ok("resource", "create", "shop", "--org", "acme", "--protocol", "tcp", "--node", "n2", "--target", target)
+    users = {"ana": Person(env, "ana", c.n1).log_in(a1, "db1", "acme/shop"), "bob": Person(env, "bob", a1).log_in(a1, "db1")}
+
+    def connect(user, resource="db1"):
+        return users[user].rap("connect", resource, "--stdio", stdin="hello")
+
+    def block(name, user, reason, error, *options):
+        a1.ok("intent", "create", name, "--policy", "deny", *options)
+        wait_until(lambda: error in connect(user).err, f"the error to say: {error}")
+        obstacles = a1.ok("access", "explain", user, "db1")["obstacles"]
+        expect([(o["reason"], name in o["detail"]) for o in obstacles] == [(reason, True)], f"explain reports {name}", obstacles)
+
+    wait_until(lambda: connect("ana").out == connect("bob").out == "hello", "both users to connect")
+    block("inbound", "ana", "intent_blocks", "a routing intent of the serving node", "--from", "node:n2")
+    expect(connect("bob").out == "hello" and not a1.ok("access", "explain", "bob", "db1")["obstacles"], "an authority is spared")
+    a1.ok("intent", "delete", "inbound", "--yes")
+
+    block("quarantine", "ana", "intent_blocks", "the routing intent quarantine blocks", "--to", "resource:db1")
+    wait_until(lambda: "quarantine" in connect("bob").err, "the intent to block a user on the authority")
+    other = connect("ana", "acme/shop")
+    expect(other.rc == DENIED and "a routing intent blocks" in other.err, "the user of a tenant's resource learns no name", other)
+    a1.ok("intent", "delete", "quarantine", "--yes")
+
+    a1.ok("intent", "create", "no-relay", "--policy", "deny", "--from", "node:n1", "--via", "node:a1")
+    block("no-direct", "ana", "intent_limits_paths", "the routing intent no-direct restricts", "--from", "node:n1", "--via", "direct")
 
 
 def test_a_client_offers_an_access_request_with_an_authority_of_87c776b1(env):

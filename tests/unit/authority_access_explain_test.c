@@ -149,7 +149,7 @@ static void test_grants_that_a_lease_cannot_use_say_why(void **state)
     grant(s, "team", "devs", "pc", "\"clipboard\":\"none\"");
     EXPECT("allow", "granted", .user = "ana", .resource = "pc");
     EXPECT_COLUMN("grants", "state", "chosen|shadowed");
-    EXPECT_COLUMN("obstacles", "reason", "browser_only");
+    EXPECT_COLUMN("obstacles", "reason", "desktops_closed|browser_only");
     EXPECT_COLUMN("devices", "name", "");
 
     for (int i = 0; i <= LEASE_GRANTS_MAX; i++) {
@@ -441,7 +441,7 @@ static void test_an_organization_administrator_stays_in_the_tenant_view(void **s
     MUST("node.disable", "gate7", "{\"reason\":\"repair\"}");
     EXPECT("allow", "granted", .caller = &s->olga, .user = "max", .resource = "shop");
     EXPECT_COLUMN("grants", "source", "team|team");
-    EXPECT_COLUMN("obstacles", "reason", "node_disabled");
+    EXPECT_COLUMN("obstacles", "reason", "node_disabled|entry_node_disabled");
     EXPECT_COLUMN("devices", "reason", "no_account");
     assert_false(mentions(s, "devs") || mentions(s, "secret") || mentions(s, "gate7") ||
                  mentions(s, "globex"));

@@ -21,6 +21,7 @@ const IN_CONSOLE = "The user can open the resource from My services in the web c
 const SSH_IN_CONSOLE = "The user can open an SSH host or a desktop from My services in the web console.";
 const NEEDS_CREDENTIAL = "A database or a Kubernetes cluster can be recorded only if the resource has a credential.";
 const SIGN_IN = "The user signs in again in the web console, or with `rap login`.";
+const LIFT_INTENT = "If the intent is no longer needed, a cluster administrator can run `rap intent disable NAME`.";
 const BY_GRANT: Cause = { check: "Grant", fixes: ["changeGrants"] };
 const OTHER_ORGANIZATION: Cause = { check: "Device", fixes: ["invite"], advice: "An invite link from a cluster administrator has no such limit." };
 
@@ -51,6 +52,15 @@ export const CAUSES: Record<string, Cause | null> = {
   node_offline: { check: "Serving node", fixes: ["showNode"], onNode: ["sudo systemctl start rap", "sudo rap doctor"] },
   node_outdated: { check: "Serving node", fixes: ["upgrade"] },
   cluster_outdated: { check: "Serving node", fixes: ["upgrade"] },
+  entry_node_disabled: { check: "Device", isHint: true, fixes: ["enableNode"] },
+  intent_blocks: { check: "Serving node", advice: LIFT_INTENT },
+  intent_blocks_device: { check: "Device", isHint: true, advice: LIFT_INTENT },
+  intent_limits_paths: { check: "Serving node", isHint: true, advice: "On the user's host, `rap route explain NODE` shows the remaining paths." },
+  router_role_missing: { check: "Serving node", advice: "A cluster administrator can assign or enable the role with `rap node role`." },
+  desktops_closed: { check: "Serving node", isHint: true, advice: "A cluster administrator can enable them with `rap workspace open`." },
+  ranges_refused: { check: "Target", isHint: true },
+  target_without_port: { check: "Target", fixes: ["editTarget"] },
+  target_outside_pool: { check: "Target", fixes: ["editTarget"] },
   subnet_disabled: { check: "Target", fixes: ["enableSubnet"] },
   local_target: { check: "Target", fixes: ["allowLocal", "editTarget"] },
   target_forbidden: { check: "Target", fixes: ["editTarget"] },
@@ -88,7 +98,7 @@ function finding<T extends { reason: string; detail: string }>({ reason, ...more
 
 /** A serving node reports only that it refused the target. The authority can often tell why. */
 const preciseCause = (e: Explanation): string | undefined => e.last_refusal?.reason !== "target_refused" ? undefined
-  : e.obstacles.find((o) => ["local_target", "target_forbidden"].includes(o.reason))?.detail;
+  : e.obstacles.find((o) => ["local_target", "target_forbidden", "target_without_port", "target_outside_pool"].includes(o.reason))?.detail;
 
 export const refusalCause = (e: Explanation): string => preciseCause(e) ?? e.last_refusal?.detail ?? "";
 

@@ -416,6 +416,13 @@ void fsm_clipboard_tell(const struct fsm_ctx *x, struct db_stmt *grant, struct f
 #define OPEN_HERE OPEN_HERE_("")
 #define OPEN_HERE_30 OPEN_HERE_(" AND EXISTS (" ROLE_OF_GATE " AND r.status = 'active')")
 
+int workspace_is_open(struct db *db, const char *node, const char *kind)
+{
+    struct db_stmt *st = fsm_select(db, "SELECT 1 FROM (" OPEN_HERE_30 ") WHERE kind = ?2", node);
+    db_bind_text(st, kind);
+    return fsm_exists(st);
+}
+
 static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
 {
     uint8_t digest[PKI_HASH_BYTES];

@@ -7,6 +7,8 @@
 
 /* The gate that comes next for a node and kind; "": all gates are passed, and the node's desktops open. */
 const char *workspace_next_gate(struct db *db, const char *node, const char *kind);
+/* Returns 1 if the node has passed all gates and has the enabled role. Needs level 30. */
+int workspace_is_open(struct db *db, const char *node, const char *kind);
 /* Writes all that is decided about the gates: each gate, what blocks it, and what to do next. fault: "GATE: why" when
  * the node does not use its worker, whatever is decided; else "". */
 int workspace_put_report(struct db *db, const char *node, const char *node_name, const char *kind,

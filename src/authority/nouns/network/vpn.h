@@ -39,6 +39,8 @@ int fsm_vpn_check_router(struct fsm_ctx *x, const char *node_id, const char *nam
 /* Finds a host by its name or id, and checks it in the same way. */
 int fsm_vpn_find_router(struct fsm_ctx *x, struct blob text, bool internet,
                         const char *organization, struct uuid *ret);
+/* Returns 1 if fsm_vpn_check_router would accept the node. Needs level 30. */
+int vpn_node_may_route(struct db *db, const char *node_id, bool internet, const char *organization);
 /* At the raise to level 30: a router whose role is restricted to an organization also gets that role without the restriction,
  * because the existing subnets belong to no organization. */
 int fsm_vpn_keep_routers(struct fsm_ctx *x);

@@ -26,6 +26,18 @@ static int check_role(struct fsm_ctx *x, const char *node_id, const char *name, 
                     : 0;
 }
 
+int vpn_node_may_route(struct db *db, const char *node_id, bool internet, const char *organization)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT 1 FROM node_role_assignments WHERE node_id = ?1 AND status = 'active' AND (role ="
+        " 'vpn-exit' OR (role = 'vpn-connector' AND ?2 = 0)) AND coalesce(organization_id = ?3, 1)",
+        node_id);
+    db_bind_int(st, internet);
+    db_bind_text(st, organization);
+    return fsm_exists(st);
+}
+
 int fsm_vpn_check_router(struct fsm_ctx *x, const char *node_id, const char *name, bool internet,
                          const char *organization)
 {
@@ -33,14 +45,7 @@ int fsm_vpn_check_router(struct fsm_ctx *x, const char *node_id, const char *nam
     if (rc != 0 || x->v->level < LEVEL_30) {
         return rc;
     }
-    struct db_stmt *st = fsm_select(
-        x->db,
-        "SELECT 1 FROM node_role_assignments WHERE node_id = ?1 AND status = 'active' AND (role ="
-        " 'vpn-exit' OR (role = 'vpn-connector' AND ?2 = 0)) AND coalesce(organization_id = ?3, 1)",
-        node_id);
-    db_bind_int(st, internet);
-    db_bind_text(st, organization);
-    rc = fsm_exists(st);
+    rc = vpn_node_may_route(x->db, node_id, internet, organization);
     if (rc != 0) {
         return rc < 0 ? rc : 0;
     }

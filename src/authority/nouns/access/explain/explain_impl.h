@@ -52,6 +52,22 @@ int explain_view_begin(const struct explanation *e, struct tenant_view *view);
 /* explain_obstacles.c. Writes the list of what can refuse a connection that the grants allow. */
 int explain_put_obstacles(const struct explanation *e, struct mp_writer *w);
 
+/* explain_intents.c. Finds the routing intent that most restricts the subject's connections to the resource. */
+enum intent_effect {
+    INTENT_NO_EFFECT,
+    INTENT_LIMITS_PATHS,
+    INTENT_BLOCKS_SOME_DEVICES,
+    INTENT_BLOCKS
+};
+struct intent_finding {
+    enum intent_effect effect;
+    char name[NAME_MAX_BYTES + 1]; /* "": the caller may not see it */
+};
+int explain_find_intent(const struct explanation *e, struct intent_finding *ret);
+/* The nodes at which the subject's connections enter the overlay, with the columns node_id, name and membership_status. The id is
+ * "" if a device's node is unknown, or if the user has no device. */
+struct db_stmt *explain_select_entry_nodes(const struct explanation *e);
+
 /* explain_refusal.c. Finds the last open refusal of the subject and the resource, as far as they are filled in. Returns 1 or 0. */
 int explain_last_refusal(const struct explanation *e, struct open_refusal *ret);
 /* Writes it as a document, or null. */

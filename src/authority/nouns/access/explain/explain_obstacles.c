@@ -3,10 +3,13 @@
 
 #include "authority/nouns/access/grants/summary.h"
 #include "authority/nouns/access/lease_terms.h"
+#include "authority/nouns/access/workspace.h"
 #include "authority/nouns/network/vpn.h"
 #include "base/net/place.h"
 #include "package/package_name.h"
 #include "wire/protocol.h"
+#include "wire/target_ranges.h"
+#include "wire/vpn_routes.h"
 
 struct obstacle_list {
     const struct explanation *e;
@@ -166,7 +169,131 @@ static int check_serving_nodes(struct obstacle_list *l)
     return rc < 0 ? rc : 0;
 }
 
+/* Returns 1 if the node has the role that a subnet or a desktop in the browser needs. */
+static int has_serving_role(const struct obstacle_list *l, const char *node_id)
+{
+    const struct access_resource *r = &l->e->result.facts.resource;
+    if (r->kind == RESOURCE_DESKTOP) {
+        return workspace_is_open(l->e->db, node_id, db_col_text(l->resource, "protocol"));
+    }
+    const bool internet = strcmp(db_col_text(l->resource, "target_ref"), VPN_INTERNET) == 0;
+    return vpn_node_may_route(l->e->db, node_id, internet, r->organization);
+}
+
+static int check_serving_role(struct obstacle_list *l)
+{
+    const enum resource_kind kind = l->e->result.facts.resource.kind;
+    if (kind != RESOURCE_SUBNET && kind != RESOURCE_DESKTOP) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(l->e->db,
+                                    "SELECT id FROM nodes WHERE id = ? UNION SELECT node_id FROM "
+                                    "egress_pool_members WHERE pool_id = ?",
+                                    db_col_text(l->resource, "node_id"));
+    db_bind_text(st, db_col_text(l->resource, "egress_pool_id"));
+    size_t lacking = 0;
+    int found;
+    while ((found = db_step(st)) == 1 &&
+           (found = has_serving_role(l, db_col_text(st, "id"))) == 0) {
+        lacking++;
+    }
+    db_done(st);
+    if (found != 0 || lacking == 0) {
+        return found < 0 ? found : 0;
+    }
+    if (kind == RESOURCE_SUBNET) {
+        put_obstacle(
+            l, "router_role_missing", NO_REMEDY,
+            "No router of the subnet has an enabled role for it (vpn-connector or vpn-exit).");
+    } else {
+        put_obstacle(l, "desktops_closed", NO_REMEDY,
+                     "The desktop does not open in the web console, because no serving node has "
+                     "browser desktops enabled.");
+    }
+    return 0;
+}
+
+/* --- the overlay --- */
+
+static const char *describe_intent(const struct intent_finding *i, const char *effect,
+                                   struct buf *out)
+{
+    buf_addf(out, "%s%s %s.", i->name[0] == '\0' ? "A routing intent" : "The routing intent ",
+             i->name, effect);
+    return buf_cstr(out);
+}
+
+static int check_intents(struct obstacle_list *l)
+{
+    struct intent_finding i;
+    const int rc = explain_find_intent(l->e, &i);
+    if (rc != 0) {
+        return rc;
+    }
+    const struct remedy disable = {"rap intent disable", i.name, NULL};
+    AUTO_BUF(text, EXPLAIN_COMMAND_MAX);
+    switch (i.effect) {
+        case INTENT_NO_EFFECT:
+            break;
+        case INTENT_LIMITS_PATHS:
+            put_obstacle(
+                l, "intent_limits_paths", NO_REMEDY,
+                describe_intent(
+                    &i, "forbids some paths to the serving node, so a connection needs another one",
+                    &text));
+            break;
+        case INTENT_BLOCKS_SOME_DEVICES:
+            put_obstacle(
+                l, "intent_blocks_device", disable,
+                describe_intent(&i, "blocks connections from some of the user's devices", &text));
+            break;
+        case INTENT_BLOCKS:
+            put_obstacle(l, "intent_blocks", disable,
+                         describe_intent(&i, "blocks connections to the serving node", &text));
+            break;
+    }
+    return 0;
+}
+
+static int check_entry_nodes(struct obstacle_list *l)
+{
+    struct db_stmt *st = explain_select_entry_nodes(l->e);
+    int rc;
+    while ((rc = db_step(st)) == 1) {
+        if (strcmp(db_col_text(st, "membership_status"), "disabled") == 0) {
+            l->node = db_col_text(st, "name");
+            put_obstacle(l, "entry_node_disabled",
+                         (struct remedy){"rap node enable", l->node, NULL},
+                         "A node from which the user connects is disabled.");
+        }
+    }
+    l->node = NULL;
+    db_done(st);
+    return rc;
+}
+
 /* --- the resource --- */
+
+static void check_destination(struct obstacle_list *l)
+{
+    const struct access_resource *r = &l->e->result.facts.resource;
+    const struct blob target = blob_str(db_col_text(l->resource, "target_ref"));
+    const struct blob ranges = blob_str(db_col_text(l->resource, "pool_targets"));
+    if (db_col_int(l->resource, "refuses_ranges") != 0) {
+        put_obstacle(l, "ranges_refused", NO_REMEDY,
+                     "A route policy refuses some addresses of the subnet.");
+    }
+    if (r->kind != RESOURCE_SUBNET &&
+        protocol_service_port(blob_str(db_col_text(l->resource, "protocol")), target) == 0) {
+        put_obstacle(l, "target_without_port", NO_REMEDY,
+                     "The target has no port, and its protocol has no default port.");
+    }
+    if (r->self_service &&
+        (ranges.len == 0 || target_ranges_classify(ranges, target) == TARGET_OUTSIDE)) {
+        put_obstacle(l, "target_outside_pool", NO_REMEDY,
+                     "The target is outside the address ranges that its pool allows.");
+    }
+}
 
 static void check_health(struct obstacle_list *l)
 {
@@ -227,6 +354,29 @@ static int check_devices(struct obstacle_list *l)
     return rc < 0 ? rc : 0;
 }
 
+static int check_layers(struct obstacle_list *l)
+{
+    int rc;
+    if (db_col_int(l->resource, "disabled") != 0) {
+        put_obstacle(l, "subnet_disabled",
+                     (struct remedy){"rap subnet set", l->e->resource, " --enabled on"},
+                     "The subnet is disabled.");
+    }
+    if ((rc = check_serving_nodes(l)) != 0 || (rc = check_serving_role(l)) != 0 ||
+        (rc = check_intents(l)) != 0 || (rc = check_entry_nodes(l)) != 0) {
+        return rc;
+    }
+    if (fsm_level(l->e->fsm) < LEVEL_ADDITIVE_GRANTS && account_needs_grant_list(l)) {
+        put_obstacle(
+            l, "cluster_outdated", NO_REMEDY,
+            "All authorities must be upgraded to open this account of an additional grant.");
+    }
+    check_destination(l);
+    check_health(l);
+    check_client(l);
+    return check_devices(l);
+}
+
 int explain_put_obstacles(const struct explanation *e, struct mp_writer *w)
 {
     const struct access_decision *d = &e->result.decision;
@@ -235,27 +385,17 @@ int explain_put_obstacles(const struct explanation *e, struct mp_writer *w)
     const size_t at = mp_list_begin(w);
     l.resource = fsm_select(
         e->db,
-        "SELECT r.node_id, r.egress_pool_id, r.target_ref, r.local_allowed, r.identity,"
+        "SELECT r.node_id, r.egress_pool_id, r.target_ref, r.local_allowed, r.identity, r.protocol,"
+        " (SELECT targets FROM egress_pools WHERE id = r.egress_pool_id) AS pool_targets,"
+        " EXISTS (SELECT 1 FROM vpn_connection_route_policies"
+        " WHERE vpn_connection_id = r.id AND action = 'refuse') AS refuses_ranges,"
         " v.desired_state IS 'disabled' AS disabled FROM organization_resources r LEFT JOIN"
         " vpn_connections v ON v.id = r.id WHERE r.id = ?",
         e->resource_id);
     int rc = fsm_vpn_network6(e->db, e->resource_id, l.network6);
     rc = rc != 0 ? rc : db_step(l.resource);
     if (rc == 1) {
-        if (db_col_int(l.resource, "disabled") != 0) {
-            put_obstacle(&l, "subnet_disabled",
-                         (struct remedy){"rap subnet set", e->resource, " --enabled on"},
-                         "The subnet is disabled.");
-        }
-        rc = check_serving_nodes(&l);
-        if (fsm_level(e->fsm) < LEVEL_ADDITIVE_GRANTS && account_needs_grant_list(&l)) {
-            put_obstacle(
-                &l, "cluster_outdated", NO_REMEDY,
-                "All authorities must be upgraded to open this account of an additional grant.");
-        }
-        check_health(&l);
-        check_client(&l);
-        rc = rc != 0 ? rc : check_devices(&l);
+        rc = check_layers(&l);
     }
     db_done(l.resource);
     mp_list_end(w, at, l.count);
