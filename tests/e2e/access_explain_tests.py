@@ -64,6 +64,8 @@ def test_explain_and_the_client_name_the_intent_that_blocks_a_connection(env):
 
     def block(name, user, reason, error, *options):
         a1.ok("intent", "create", name, "--policy", "deny", *options)
+        # A connection that the intent interrupts would try to resume, so a ping waits for the effect.
+        wait_until(lambda: error in users[user].rap("ping", "db1", "--count", "1").err, f"the ping to say: {error}")
         wait_until(lambda: error in connect(user).err, f"the error to say: {error}")
         obstacles = a1.ok("access", "explain", user, "db1")["obstacles"]
         expect([(o["reason"], name in o["detail"]) for o in obstacles] == [(reason, True)], f"explain reports {name}", obstacles)

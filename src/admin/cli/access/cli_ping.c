@@ -124,7 +124,7 @@ static bool authority_replies(const struct ping *p)
 
 static int report_failure(const struct ping *p, const struct probe *probe)
 {
-    if (!is_lost(probe)) {
+    if (!is_lost(probe) || strstr(probe->em.text, "routing intent") != NULL) {
         return use_failed(p->c, probe->rc, probe->em.text);
     }
     if (p->kind == TARGET_NODE) {
