@@ -53,6 +53,10 @@ int fsm_policy_note_command(struct fsm_ctx *x, const void *body)
     const struct method *m = command_of(x->cmd->kind)->asked[0].method;
     const struct msg_desc *d = cmd_body_desc(x->cmd->kind);
     enum policy_kind kind = POLICY_USER;
+    if (x->v->level >= LEVEL_STEP_DIGESTS && m == METHOD(organization, delete)) {
+        /* It removes roles and grants, which the next step of a plan would record as its own work. */
+        return fsm_policy_revision_advance(x);
+    }
     if (x->v->level < LEVEL_POLICY_AS_CODE || m == NULL ||
         (m != METHOD(user, remove) && policy_method_find(blob_str(m->name), &kind) == NULL)) {
         return 0;

@@ -42,6 +42,13 @@ bool policy_set_next_missing(const char **set, const char **without, struct blob
     return false;
 }
 
+bool policy_set_includes(const char *set, const char *subset)
+{
+    const char *rest = subset, *without = set;
+    struct blob missing;
+    return !policy_set_next_missing(&rest, &without, &missing);
+}
+
 static char *distinct_items(const char *text, bool keep_order)
 {
     struct blob item;

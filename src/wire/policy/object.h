@@ -78,6 +78,7 @@ int policy_set_compare_items(const void *a, const void *b);
 bool policy_set_next(const char **set, struct blob *ret_item);
 /* As policy_set_next, but skips the items of *without. Both advance, so a whole pass takes linear time. */
 bool policy_set_next_missing(const char **set, const char **without, struct blob *ret_item);
+bool policy_set_includes(const char *set, const char *subset);
 
 /* Splits ORGANIZATION/NAME, and returns the name. */
 const char *policy_name_split(const char *text, char ret_organization[ORGANIZATION_MAX_BYTES + 1]);

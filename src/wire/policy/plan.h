@@ -29,7 +29,7 @@
 MSG_DECLARE(policy_plan, POLICY_PLAN_FIELDS)
 
 /* After the requests, the policy owns this object. Without a digest, the policy no longer owns it. A digest of zeros means that
- * a later step completes the object. */
+ * a later step completes the object. From LEVEL_STEP_DIGESTS, the state then records the digest that this step leaves. */
 #define POLICY_CHANGE_FIELDS(X, T)                          \
     X(T, 1, STR, kind, 16, MSG_REQUIRED)                    \
     X(T, 2, STR, name, POLICY_NAME_MAX_BYTES, MSG_REQUIRED) \

@@ -230,7 +230,7 @@ static const struct policy_object *find_ending_parent(const struct planner *p,
     return NULL;
 }
 
-static bool has_role_in(const struct policy_object *user, const char *organization)
+bool policy_has_role_in(const struct policy_object *user, const char *organization)
 {
     const size_t len = strlen(organization);
     struct blob role;
@@ -252,12 +252,12 @@ static const struct policy_object *find_leaving_user(const struct planner *p,
     const struct policy_object *user = policy_objects_find(p->current, POLICY_USER,
                                                            policy_value(grant, "user"));
     (void)policy_name_split(policy_value(grant, "resource"), organization);
-    if (user == NULL || organization[0] == '\0' || !has_role_in(user, organization)) {
+    if (user == NULL || organization[0] == '\0' || !policy_has_role_in(user, organization)) {
         return NULL;
     }
     const struct fate *fate = fate_of(p, user);
     const bool changes = fate->deleted || fate->wanted != NULL;
-    return changes && !has_role_in(fate->wanted, organization) ? user : NULL;
+    return changes && !policy_has_role_in(fate->wanted, organization) ? user : NULL;
 }
 
 /* A team that is deleted or replaced is removed from the grants that it reviews. */
@@ -425,13 +425,21 @@ static bool is_unchanged(const struct planner *p, const struct policy_object *cu
 static void check_manual_change(struct planner *p, const struct policy_object *current,
                                 const struct policy_object *wanted)
 {
-    if (current != NULL && is_own(p, current) && !p->options->overwrite &&
-        policy_was_changed_manually(current)) {
+    if (current == NULL || !is_own(p, current) || p->options->overwrite) {
+        return;
+    }
+    if (policy_was_changed_manually(current)) {
         policy_diff_add_conflict(
             p->diff, wanted != NULL ? wanted : current,
             "was %s manually after the last apply; make the same change in the files, or "
             "add --overwrite",
             current->deleted ? "deleted" : "changed");
+    } else if (wanted != NULL && policy_digest_is_unfinished(current->applied) &&
+               !policy_only_loses_members_or_roles(current, wanted)) {
+        policy_diff_add_conflict(
+            p->diff, wanted,
+            "may have been changed manually after an interrupted plan, which authorities of "
+            "version 0.3.0 do not record; review the changes, and add --overwrite");
     }
 }
 

@@ -137,6 +137,22 @@ const char *policy_fixed_key(const struct policy_object *current,
     return site_to_site && is_retargeted(current, wanted) ? "resource" : NULL;
 }
 
+bool policy_only_loses_members_or_roles(const struct policy_object *current,
+                                        const struct policy_object *wanted)
+{
+    const struct policy_schema *s = policy_schema_of(current->kind);
+    for (size_t i = 0; i < s->key_count; i++) {
+        const enum policy_update by = s->keys[i].update;
+        const bool gives_rights = by == POLICY_BY_USER_ROLE || by == POLICY_BY_TEAM_MEMBER ||
+                                  by == POLICY_BY_NODE_ROLE || by == POLICY_BY_POOL_MEMBER;
+        if (gives_rights ? !policy_set_includes(current->values[i], wanted->values[i])
+                         : !policy_value_equal(current, wanted, i)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* The grants whose --record requires the credential must change first. */
 static void request_credential_removal(struct policy_requests *r, const char *id)
 {

@@ -28,6 +28,8 @@ void policy_requests_fini(struct policy_requests *r);
 /* The first key that no command can change from `current` to `wanted`, or NULL. */
 const char *policy_fixed_key(const struct policy_object *current,
                              const struct policy_object *wanted);
+bool policy_only_loses_members_or_roles(const struct policy_object *current,
+                                        const struct policy_object *wanted);
 
 void policy_request_create(struct policy_requests *r, const struct policy_object *wanted);
 /* Also names a grant that has no name. policy_fixed_key must be NULL. */

@@ -6,6 +6,7 @@
 #include "authority/nouns/identity/user_origin.h"
 #include "authority/state/command.h"
 #include "base/quantity.h"
+#include "pki/policy_digest.h"
 #include "wire/messages/vpn_msg.h"
 
 #define VALUE_MAX_BYTES (4u << 20)
@@ -136,11 +137,10 @@ static void put_value(sqlite3_stmt *raw, struct source from, enum policy_type ty
     }
 }
 
-static int read_kind(struct db *db, enum policy_kind kind, struct policy_objects *all)
+static int read_objects(struct db_stmt *st, enum policy_kind kind, struct policy_objects *all)
 {
     const struct policy_schema *s = policy_schema_of(kind);
     struct source sources[POLICY_KEYS_MAX];
-    struct db_stmt *st = db_prepare(db, statements[kind]);
     sqlite3_stmt *raw = db_stmt_handle(st);
     int rc;
     for (size_t key = 0; key < s->key_count; key++) {
@@ -168,6 +168,21 @@ static int read_kind(struct db *db, enum policy_kind kind, struct policy_objects
         return rc;
     }
     return value.err;
+}
+
+int policy_stored_digest(struct db *db, enum policy_kind kind, const char *id,
+                         uint8_t ret[PKI_HASH_BYTES])
+{
+    struct policy_objects found = {.count = 0};
+    char *sql = xasprintf("SELECT * FROM (%s) WHERE id = ?", statements[kind]);
+    const int rc = read_objects(fsm_select(db, sql, id), kind, &found);
+    if (rc == 0) {
+        const struct policy_object empty = {.kind = kind}; /* Client nodes are not exported. */
+        policy_object_digest(found.count > 0 ? found.items : &empty, ret);
+    }
+    policy_objects_fini(&found);
+    free(sql);
+    return rc;
 }
 
 static int read_origins(struct db *db, struct policy_objects *all)
@@ -261,7 +276,7 @@ int policy_export(struct db *db, unsigned level, struct policy_objects *ret)
                                    .has_steps = level >= LEVEL_POLICY_STEPS};
     int rc = policy_revision(db, &ret->revision);
     for (int kind = 0; rc == 0 && kind < POLICY_KIND_COUNT; kind++) {
-        rc = read_kind(db, (enum policy_kind)kind, ret);
+        rc = read_objects(db_prepare(db, statements[kind]), (enum policy_kind)kind, ret);
     }
     if (rc == 0 && level >= LEVEL_ROLE_OPTIONS) {
         rc = mark_superuser_roles(db, ret);

@@ -117,6 +117,22 @@ int policy_note_role_removal(struct fsm_ctx *x, const char *user_id)
     return rc <= 0 ? rc : forget_user(x, user_id);
 }
 
+/* An object that a later step completes is recorded as it is now, so that a manual change after an interruption is a conflict. */
+static int choose_digest(struct fsm_ctx *x, enum policy_kind kind, const char *id,
+                         struct blob planned, char ret[HEX32])
+{
+    uint8_t stored[PKI_HASH_BYTES];
+    if (x->v->level < LEVEL_STEP_DIGESTS || !policy_digest_is_unfinished(planned.data)) {
+        (void)fsm_hex(planned, ret);
+        return 0;
+    }
+    const int rc = policy_stored_digest(x->db, kind, id, stored);
+    if (rc == 0) {
+        (void)fsm_hex(blob_of(stored, POLICY_DIGEST_BYTES), ret);
+    }
+    return rc;
+}
+
 int policy_ownership_set(struct fsm_ctx *x, struct blob policy, const struct policy_change *change)
 {
     char name[POLICY_NAME_MAX_BYTES + 1], owner[NAME_MAX_BYTES + 1];
@@ -149,8 +165,8 @@ int policy_ownership_set(struct fsm_ctx *x, struct blob policy, const struct pol
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY_NEW(policy_object_not_found),
                                    "the object does not exist after the plan's changes");
     }
-    rc = tracks_user ? forget_user(x, id) : 0;
-    if (rc != 0) {
+    if ((tracks_user && (rc = forget_user(x, id)) != 0) ||
+        (rc = choose_digest(x, kind, id, change->digest, digest)) != 0) {
         return rc;
     }
     struct db_stmt *st = select_row(
@@ -161,6 +177,6 @@ int policy_ownership_set(struct fsm_ctx *x, struct blob policy, const struct pol
     db_bind_text(st, x->cluster_id);
     db_bind_opt(st, policy);
     db_bind_text(st, id);
-    db_bind_text(st, fsm_hex(change->digest, digest));
+    db_bind_text(st, digest);
     return db_run(st);
 }
