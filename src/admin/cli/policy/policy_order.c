@@ -1,17 +1,18 @@
 /* Orders the requests of a plan so that the states between its steps are safe.
  *
- * Access needs a membership, a grant and a resource that the grant covers. A state gives access that neither policy gives only if it
- * combines a part that only the old policy has with a part that only the new one has. Changes that could do so "interact", and form
- * the core of the plan. Other additions precede the core and other removals follow it, so that sessions move to their new grants.
- * The core is one step if it fits. Otherwise its removals precede its additions, which can close sessions. */
+ * The changes that interact (policy_effects.h) form the core of the plan. Other additions precede the core and other removals follow
+ * it, so that sessions move to their new grants. The core is one step if it fits. Otherwise its removals precede its additions, which
+ * can close sessions. A resource or subnet gets all its settings in one step, because a wildcard grant covers it at once. */
 #include "admin/cli/policy/policy_steps.h"
 
-#include "base/text.h"
+#include "admin/cli/policy/policy_effects.h"
 
-#define GROUP_GRANTS_MAX 64 /* that change in one step with their resource */
 #define CORE_GROUP UINT32_MAX
 
 enum stage {
+    STAGE_OWN, /* Only an owned object is protected against the loss of manual changes. */
+    STAGE_USERS,
+    STAGE_DEMOTE,
     STAGE_GRANTS_OF_REPLACED,
     STAGE_REPLACED,
     STAGE_ADD,
@@ -21,6 +22,7 @@ enum stage {
     STAGE_CREATE_GRANTS,
     STAGE_EDIT_GRANTS,
     STAGE_EDIT_RESOURCES,
+    STAGE_RETARGET_GRANTS,
     STAGE_DELETE_GRANTS,
     STAGE_WIDEN,
 
@@ -29,331 +31,81 @@ enum stage {
 
 enum core_form { CORE_WITH_EDITS, CORE_ALONE, CORE_DIVIDED };
 
-/* What the plan does to an object. An object without a change has `none`. */
-struct effect {
-    const struct policy_object *object;
-    uint32_t group;
-    uint32_t changed_grants; /* that name this resource */
-    bool created, deleted;
-    bool edited;                 /* a resource or subnet, in a setting that affects connections */
-    bool gains, loses;           /* members, or labels that the changes of grants depend on */
-    bool old_access, new_access; /* a team has access in only one of the policies */
-    bool cascades;               /* a grant ends with an object that is replaced */
-    bool recreated;              /* a grant is deleted and created instead of edited */
+/* The old version of a grant ends in an earlier stage than the one in which its new version begins. */
+struct gap {
+    bool exists;
+    bool precedes_replacement; /* of an object whose deletion would delete or change the grant */
+    bool begun;                /* by a request that is already placed, or by an interrupted plan */
 };
 
 struct order {
     struct policy_steps *steps;
     const struct policy_diff *diff;
-    const struct policy_objects *current;
-    struct effect *effects;  /* by the index of the change */
-    struct effect **by_name; /* the same, sorted */
-    struct effect none;
-    struct policy_object labels; /* its labels are those of the selectors that interact */
-    bool resources_appear, resources_vanish, resources_edited;
-    bool create_resources_late, delete_resources_early;
-    bool grants_full, members_full, resources_full; /* additions must wait for removals */
-    bool other_teams_change; /* users leave or rejoin teams outside the policy */
+    struct policy_effects effects;
+    struct gap *gaps; /* by the index of the change */
     bool divide_core;
 };
 
-static bool is_resource(const struct policy_object *o)
-{
-    return o->kind == POLICY_RESOURCE || o->kind == POLICY_NETWORK;
-}
-
-/* Whether the grant selects its resources by labels or by a pattern. */
-static bool covers_many(const struct policy_object *grant)
-{
-    return policy_value(grant, "labels")[0] != '\0' ||
-           strchr(policy_value(grant, "resource"), '*') != NULL;
-}
-
-static size_t count_missing(const char *set, const char *without)
-{
-    struct blob item;
-    size_t count = 0;
-    while (policy_set_next_missing(&set, &without, &item)) {
-        count++;
-    }
-    return count;
-}
-
-static const char *value_of(const struct policy_object *o, const char *key)
-{
-    return o == NULL ? "" : policy_value(o, key);
-}
-
-/* A change that only records ownership has neither. */
-static void find_versions(const struct policy_difference *c, const struct policy_object **ret_old,
-                          const struct policy_object **ret_wanted)
-{
-    const bool is_record = c->action == ACTION_ADOPT || c->action == ACTION_DISOWN ||
-                           c->action == ACTION_ACCEPT;
-    *ret_old = is_record ? NULL : c->current;
-    *ret_wanted = is_record ? NULL : c->wanted;
-}
-
-/* --- effects by name --- */
-
-static int compare_effects(const void *a, const void *b)
-{
-    const struct policy_object *x = (*(struct effect *const *)a)->object;
-    const struct policy_object *y = (*(struct effect *const *)b)->object;
-    return x->kind != y->kind ? (int)x->kind - (int)y->kind : strcmp(x->name, y->name);
-}
-
-static struct effect *find_effect(struct order *o, enum policy_kind kind, const char *name)
-{
-    const struct policy_object object = {.kind = kind, .name = (char *)(uintptr_t)name};
-    struct effect wanted = {.object = &object}, *key = &wanted;
-    struct effect **found = (struct effect **)bsearch((void *)&key, (void *)o->by_name,
-                                                      o->diff->change_count, sizeof *o->by_name,
-                                                      compare_effects);
-    o->none = (struct effect){.object = NULL};
-    return found != NULL ? *found : &o->none;
-}
-
-static struct effect *find_subject(struct order *o, const struct policy_object *grant)
-{
-    static const enum policy_kind kinds[] = {POLICY_USER, POLICY_TEAM, POLICY_NETWORK};
-    size_t i = 0;
-    while (i + 1 < ARRAY_SIZE(kinds) &&
-           policy_value(grant, policy_schema_of(kinds[i])->noun)[0] == '\0') {
-        i++;
-    }
-    return find_effect(o, kinds[i], policy_value(grant, policy_schema_of(kinds[i])->noun));
-}
-
-static struct effect *find_target(struct order *o, const struct policy_object *grant)
-{
-    char organization[ORGANIZATION_MAX_BYTES + 1];
-    const char *name = policy_value(grant, "resource");
-    struct effect *resource = find_effect(o, POLICY_RESOURCE, name);
-    return resource->object != NULL
-               ? resource
-               : find_effect(o, POLICY_NETWORK, policy_name_split(name, organization));
-}
-
-/* --- what interacts --- */
-
-static bool changes_connections(const struct policy_object *old, const struct policy_object *wanted)
-{
-    const struct policy_schema *s = policy_schema_of(old->kind);
-    for (size_t i = 0; i < s->key_count; i++) {
-        const enum policy_update by = s->keys[i].update;
-        if (by != POLICY_BY_LABEL && by != POLICY_BY_DESCRIBE && by != POLICY_BY_CHECK &&
-            !policy_value_equal(old, wanted, i)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void note_object(struct order *o, const struct policy_difference *c, struct effect *e)
-{
-    const struct policy_object *old, *wanted;
-    find_versions(c, &old, &wanted);
-    e->created = wanted != NULL && c->action != ACTION_UPDATE;
-    e->deleted = old != NULL && c->action != ACTION_UPDATE;
-    o->other_teams_change = o->other_teams_change || c->teams != NULL;
-    if (e->object->kind == POLICY_TEAM) {
-        e->gains = count_missing(value_of(wanted, "members"), value_of(old, "members")) > 0;
-        e->loses = wanted != NULL &&
-                   count_missing(value_of(old, "members"), value_of(wanted, "members")) > 0;
-    } else if (is_resource(e->object)) {
-        const bool relabelled = strcmp(value_of(old, "labels"), value_of(wanted, "labels")) != 0;
-        e->edited = old != NULL && wanted != NULL && c->action == ACTION_UPDATE &&
-                    changes_connections(old, wanted);
-        o->resources_edited = o->resources_edited || e->edited;
-        o->resources_appear = o->resources_appear || e->created || e->edited ||
-                              (relabelled && wanted != NULL);
-        o->resources_vanish = o->resources_vanish || e->deleted || e->edited ||
-                              (relabelled && old != NULL);
-    }
-}
-
-/* Whether the grant's subject gains members or nodes, or else whether it loses some. */
-static bool subject_changes(struct order *o, const struct policy_object *grant, bool gains)
-{
-    const struct effect *subject = find_subject(o, grant);
-    if (policy_value(grant, "team")[0] == '\0') {
-        return subject->edited;
-    }
-    return subject->object == NULL ? o->other_teams_change
-           : gains                 ? subject->gains
-                                   : subject->loses;
-}
-
-static void note_grant(struct order *o, const struct policy_object *grant, bool only_old,
-                       bool only_new, struct buf *labels)
-{
-    const bool many = covers_many(grant);
-    struct effect *target = find_target(o, grant);
-    const bool edited = target->edited;
-    target->changed_grants += only_old || only_new ? 1 : 0;
-    struct effect *subject = find_subject(o, grant);
-    subject->old_access = subject->old_access || only_old || (many ? o->resources_vanish : edited);
-    subject->new_access = subject->new_access || only_new || (many ? o->resources_appear : edited);
-    const bool ends = only_old || subject_changes(o, grant, false);
-    const bool begins = only_new || subject_changes(o, grant, true);
-    if (many && (ends || begins)) {
-        o->create_resources_late = o->create_resources_late || ends;
-        o->delete_resources_early = o->delete_resources_early || begins;
-        buf_addf(labels, "%s\n", policy_value(grant, "labels"));
-    }
-}
-
-static void note_grants(struct order *o)
-{
-    bool *changed = xcalloc(o->current->count + 1, sizeof *changed);
-    AUTO_BUF(labels, 2 * POLICY_OBJECTS_MAX_BYTES);
-    for (size_t i = 0; i < o->diff->change_count; i++) {
-        const struct policy_object *old, *wanted;
-        find_versions(&o->diff->changes[i], &old, &wanted);
-        if (old != NULL) {
-            changed[old - o->current->items] = true;
-        }
-        if (wanted != NULL && wanted->kind == POLICY_GRANT) {
-            note_grant(o, wanted, false, true, &labels);
-        }
-    }
-    for (size_t i = 0; i < o->current->count; i++) {
-        const struct policy_object *old = &o->current->items[i];
-        if (old->kind == POLICY_GRANT && !old->deleted) {
-            note_grant(o, old, changed[i], false, &labels);
-        }
-    }
-    policy_value_set(&o->labels, (size_t)policy_key_find(POLICY_GRANT, "labels"),
-                     buf_cstr(&labels));
-    free(changed);
-}
-
-static void note_limits(struct order *o)
-{
-    size_t counts[POLICY_KIND_COUNT] = {0}, members = 0;
-    for (size_t i = 0; i < o->current->count; i++) {
-        const struct policy_object *object = &o->current->items[i];
-        counts[object->kind] += object->deleted ? 0 : 1;
-        members += count_missing(policy_value(object, "members"), NULL);
-    }
-    for (size_t i = 0; i < o->diff->change_count; i++) {
-        const struct policy_difference *c = &o->diff->changes[i];
-        counts[o->effects[i].object->kind] += o->effects[i].created ? 1 : 0;
-        members += count_missing(value_of(c->wanted, "members"), value_of(c->current, "members"));
-    }
-    o->grants_full = counts[POLICY_GRANT] > GRANTS_MAX;
-    o->members_full = members > TEAM_MEMBERS_MAX;
-    o->resources_full = counts[POLICY_RESOURCE] > RESOURCES_MAX;
-    o->create_resources_late = o->create_resources_late || o->resources_full;
-    o->delete_resources_early = o->delete_resources_early || o->resources_full;
-    o->divide_core = o->divide_core || o->grants_full || o->members_full || o->resources_full;
-}
-
 /* --- requests that only steps need --- */
 
-/* Whether `set` has one of the sorted labels that `without` lacks. Appends the other labels of `set`. */
-static bool differs_in(const struct blob *sorted, size_t count, const char *set,
-                       const char *without, struct buf *others)
+/* Adds the request that gives the old version these labels, and then those that turn the result into `wanted`, unless that is NULL. */
+static void add_interim_labels(struct policy_requests *added, const struct policy_object *old,
+                               const char *labels, const struct policy_object *wanted)
 {
-    struct blob label, missing;
-    const char *rest = set;
-    bool found = false, more = policy_set_next_missing(&set, &without, &missing);
-    while (policy_set_next(&rest, &label)) {
-        const bool is_missing = more && missing.data == label.data;
-        if (is_missing &&
-            bsearch(&label, sorted, count, sizeof *sorted, policy_set_compare_items) != NULL) {
-            found = true;
-        } else {
-            buf_addf(others, "%.*s\n", (int)label.len, (const char *)label.data);
-        }
-        more = is_missing ? policy_set_next_missing(&set, &without, &missing) : more;
+    const size_t key = (size_t)policy_key_find(old->kind, "labels");
+    struct policy_object interim = *old; /* borrows the other values */
+    interim.values[key] = NULL;
+    policy_value_set(&interim, key, labels);
+    policy_request_update(added, old, &interim);
+    if (wanted != NULL) {
+        policy_request_update(added, &interim, wanted);
     }
-    return found;
+    free(interim.values[key]);
 }
 
-/* A resource that both loses and gains labels that interact first only loses them. */
-static void note_labels(struct order *o)
+static bool needs_gap(const struct order *o, const struct policy_effect *e)
 {
-    const char *rest = policy_value(&o->labels, "labels");
-    const size_t count = count_missing(rest, NULL);
-    struct blob *sorted = xcalloc(count + 1, sizeof *sorted);
-    for (size_t i = 0; i < count; i++) {
-        (void)policy_set_next(&rest, &sorted[i]);
+    return o->divide_core && e->object->kind == POLICY_GRANT && e->old != NULL &&
+           e->wanted != NULL &&
+           (e->early || e->late ||
+            (e->old_meets_edit && e->new_meets_edit && e->target_group == 0));
+}
+
+/* Where possible, the grant selects no resource instead of being deleted. It then keeps its id, and can still be revoked. */
+static void add_gap(struct policy_requests *added, const struct policy_effect *e, struct gap *gap)
+{
+    if (!e->deleted && !e->early && !e->reviewers_replaced && policy_covers_many(e->old) &&
+        e->old->name[0] != '\0' && policy_value(e->old, "network")[0] == '\0') {
+        char *selector = xasprintf("suspended-by-plan=%s", e->old->id);
+        gap->begun = strcmp(policy_value(e->old, "labels"), selector) == 0;
+        add_interim_labels(added, e->old, selector, e->wanted);
+        free(selector);
+        return;
     }
-    AUTO_BUF(kept, CMD_BODY_MAX);
-    for (size_t i = 0; i < o->diff->change_count; i++) {
-        const struct policy_difference *c = &o->diff->changes[i];
-        struct effect *e = &o->effects[i];
-        if (c->action != ACTION_UPDATE || !is_resource(e->object)) {
-            continue;
-        }
-        const char *old = policy_value(c->current, "labels"),
-                   *wanted = policy_value(c->wanted, "labels");
-        e->gains = differs_in(sorted, count, wanted, old, &kept);
-        buf_clear(&kept);
-        e->loses = differs_in(sorted, count, old, wanted, &kept);
-        if (o->divide_core && e->gains && e->loses) {
-            const size_t key = (size_t)policy_key_find(e->object->kind, "labels");
-            struct policy_object narrowed = *c->current; /* borrows the other values */
-            narrowed.values[key] = NULL;
-            policy_value_set(&narrowed, key, buf_cstr(&kept));
-            o->steps->added.change = (uint32_t)i;
-            policy_request_update(&o->steps->added, c->current, &narrowed);
-            free(narrowed.values[key]);
-        }
+    policy_request_delete(added, e->old);
+    if (e->wanted != NULL) {
+        policy_request_create(added, e->wanted);
     }
-    free(sorted);
 }
 
-static bool is_created_late(const struct order *o, const struct effect *e)
+/* No step may depend on a cascade, whose size is unknown and whose objects would seem to be changed manually. */
+static void add_requests(struct order *o, size_t index, bool has_deletion)
 {
-    return e->created && is_resource(e->object) && o->create_resources_late;
-}
-
-/* A pruned user leaves the teams outside the policy early, and with that the organizations. */
-static bool is_deleted_early(const struct order *o, const struct effect *e)
-{
-    if (e->deleted && e->object->kind == POLICY_USER) {
-        return o->diff->changes[e - o->effects].teams != NULL;
-    }
-    return e->deleted && !e->created && is_resource(e->object) && o->delete_resources_early;
-}
-
-static bool must_precede_edits(struct order *o, const struct policy_object *old_grant)
-{
-    return is_deleted_early(o, find_target(o, old_grant)) ||
-           is_deleted_early(o, find_subject(o, old_grant));
-}
-
-static bool must_follow_edits(struct order *o, const struct policy_object *new_grant)
-{
-    return is_created_late(o, find_target(o, new_grant)) ||
-           is_created_late(o, find_subject(o, new_grant));
-}
-
-/* No step may depend on a cascade, whose size is unknown and whose objects would seem to be deleted manually. */
-static void add_requests(struct order *o, size_t index)
-{
-    const struct policy_difference *c = &o->diff->changes[index];
-    struct effect *e = &o->effects[index];
+    const struct policy_effect *e = &o->effects.items[index];
+    const bool cascades = e->reviewers_replaced ||
+                          (e->object->kind == POLICY_GRANT && e->deleted && !has_deletion);
     struct policy_requests *added = &o->steps->added;
-    const struct policy_object *old, *wanted;
     struct blob login;
-    find_versions(c, &old, &wanted);
     added->change = (uint32_t)index;
-    if (e->object->kind == POLICY_TEAM && c->action == ACTION_DELETE) {
-        for (const char *rest = policy_value(old, "members"); policy_set_next(&rest, &login);) {
-            policy_request_membership(added, old, login, false);
+    if (e->object->kind == POLICY_TEAM && e->deleted && !e->created) {
+        for (const char *rest = policy_value(e->old, "members"); policy_set_next(&rest, &login);) {
+            policy_request_membership(added, e->old, login, false);
         }
-    } else if (e->cascades) {
-        policy_request_delete(added, old);
-    } else if (e->object->kind == POLICY_GRANT && old != NULL && wanted != NULL && o->divide_core &&
-               (must_precede_edits(o, old) || must_follow_edits(o, wanted) ||
-                (e->created && o->grants_full))) {
-        e->recreated = true;
-        policy_request_delete(added, old);
-        policy_request_create(added, wanted);
+    } else if (o->divide_core && e->kept_labels != NULL) {
+        add_interim_labels(added, e->old, e->kept_labels, NULL);
+    } else if (cascades || needs_gap(o, e)) {
+        o->gaps[index] = (struct gap){.exists = true, .precedes_replacement = cascades};
+        add_gap(added, e, &o->gaps[index]);
     }
 }
 
@@ -364,91 +116,106 @@ static bool calls(const struct policy_step_item *item, const struct method *m)
     return m != NULL && blob_equal(item->request.method, blob_str(m->name));
 }
 
-/* Whether one version of a grant could combine with a part of the other policy. */
-static bool interacts(struct order *o, const struct policy_object *grant, bool is_old)
+/* The requests end the old version of the grant, begin its new one, or both. */
+static enum stage stage_of_grant(const struct policy_effect *e, bool ends, bool begins)
 {
-    if (subject_changes(o, grant, is_old)) {
-        return true;
+    if (ends && begins) {
+        if (!e->interacts) {
+            return STAGE_EDIT;
+        }
+        return e->new_meets_edit ? STAGE_RETARGET_GRANTS : STAGE_EDIT_GRANTS;
     }
-    if (covers_many(grant)) {
-        return is_old ? o->resources_appear : o->resources_vanish;
+    if (!e->interacts) {
+        return begins ? STAGE_ADD : STAGE_REMOVE;
     }
-    return find_target(o, grant)->edited;
+    if (begins) {
+        return e->late || e->new_meets_edit ? STAGE_WIDEN : STAGE_CREATE_GRANTS;
+    }
+    return e->early || e->old_meets_edit ? STAGE_NARROW : STAGE_DELETE_GRANTS;
 }
 
-static void place_grant(struct order *o, const struct policy_object *old,
-                        const struct policy_object *wanted, struct policy_step_item *item)
+static void place_grant(const struct policy_effect *e, struct gap *gap,
+                        struct policy_step_item *item)
 {
-    const struct policy_object *grant = wanted != NULL ? wanted : old;
-    const bool is_edit = old != NULL && wanted != NULL;
-    const bool early = old != NULL && (must_precede_edits(o, old) || (o->grants_full && !is_edit));
-    const bool late = wanted != NULL &&
-                      (must_follow_edits(o, wanted) || (o->grants_full && !is_edit));
-    const bool in_core = early || late || (old != NULL && interacts(o, old, true)) ||
-                         (wanted != NULL && interacts(o, wanted, false));
-    const bool subject_edited = find_subject(o, grant)->edited;
-    const struct effect *target = find_target(o, grant);
-    const bool edited = covers_many(grant) ? o->resources_edited : target->edited;
-    if (!in_core) {
-        item->stage = is_edit ? STAGE_EDIT : wanted != NULL ? STAGE_ADD : STAGE_REMOVE;
-    } else if (!early && !late && !subject_edited && target->edited &&
-               target->changed_grants <= GROUP_GRANTS_MAX) {
+    if (gap->exists && !gap->begun && !calls(item, METHOD(grant, create))) {
+        gap->begun = true;
+        item->stage = gap->precedes_replacement ? STAGE_GRANTS_OF_REPLACED : STAGE_NARROW;
+    } else if (e->target_group != 0) {
         item->stage = STAGE_EDIT_RESOURCES;
-        item->group = target->group;
-    } else if (is_edit) {
-        item->stage = STAGE_EDIT_GRANTS;
-    } else if (wanted != NULL) {
-        item->stage = late || edited || subject_edited ? STAGE_WIDEN : STAGE_CREATE_GRANTS;
+        item->group = e->target_group;
     } else {
-        item->stage = early || edited || subject_edited ? STAGE_NARROW : STAGE_DELETE_GRANTS;
-    }
-    if (is_edit && item->group == 0) { /* The requests that replace a grant stay together. */
-        item->group = o->effects[item->request.change].group;
+        item->stage = stage_of_grant(e, e->old != NULL && !gap->exists, e->wanted != NULL);
+        item->group = e->wanted != NULL ? e->group : 0;
     }
 }
 
-static void place_resource(const struct order *o, const struct effect *e, enum policy_phase phase,
-                           bool added, struct policy_step_item *item)
+static void place_resource(const struct policy_effect *e, enum policy_phase phase, bool added,
+                           struct policy_step_item *item)
 {
     if (phase == PHASE_DELETE) {
-        item->stage = is_deleted_early(o, e) ? STAGE_NARROW : STAGE_REMOVE;
+        item->stage = e->early ? STAGE_NARROW : STAGE_REMOVE;
     } else if (e->created) {
-        item->stage = is_created_late(o, e) ? STAGE_WIDEN : STAGE_ADD;
-    } else if (phase == PHASE_RELABEL && (e->gains || e->loses)) {
-        item->stage = added || !e->gains ? STAGE_NARROW : STAGE_WIDEN;
+        item->stage = e->late ? STAGE_WIDEN : STAGE_ADD;
+        item->group = e->group;
+    } else if (phase == PHASE_RELABEL && (e->gains_labels || e->loses_labels)) {
+        item->stage = added || !e->gains_labels ? STAGE_NARROW : STAGE_WIDEN;
     } else {
         item->stage = e->edited ? STAGE_EDIT_RESOURCES : STAGE_EDIT;
         item->group = e->group;
     }
 }
 
+static void place_pool(const struct policy_effect *e, struct policy_step_item *item)
+{
+    if (e->wanted == NULL) {
+        item->stage = STAGE_REMOVE;
+    } else if (!e->interacts) {
+        item->stage = STAGE_ADD;
+        item->group = e->group;
+    } else if (calls(item, METHOD(pool, set))) {
+        item->stage = STAGE_CREATE_GRANTS;
+    } else {
+        item->stage = calls(item, METHOD(pool, add)) ? STAGE_WIDEN : STAGE_NARROW;
+    }
+}
+
+/* Roles are removed after all new ones are added, because the cluster always needs an owner. */
+static void place_user(const struct policy_effect *e, enum policy_phase phase,
+                       struct policy_step_item *item)
+{
+    if (phase == PHASE_ADD) {
+        item->stage = calls(item, METHOD(team, add)) ? STAGE_WIDEN : STAGE_USERS;
+    } else if (calls(item, METHOD(user, role_remove)) && !e->role_holds_grants) {
+        item->stage = STAGE_DEMOTE;
+    } else if (e->early) {
+        item->stage = STAGE_NARROW;
+        item->group = e->group;
+    } else {
+        item->stage = STAGE_REMOVE;
+    }
+}
+
 static void place_item(struct order *o, enum policy_phase phase, bool added,
                        struct policy_step_item *item)
 {
-    const struct policy_difference *c = &o->diff->changes[item->request.change];
-    const struct effect *e = &o->effects[item->request.change];
-    const struct policy_object *old, *wanted;
-    find_versions(c, &old, &wanted);
-    if (old == NULL && wanted == NULL) {
-        item->stage = STAGE_ADD;
-    } else if (e->object->kind == POLICY_GRANT && e->recreated) {
-        item->stage = phase == PHASE_DELETE_GRANTS ? STAGE_NARROW : STAGE_WIDEN;
-    } else if (e->object->kind == POLICY_GRANT && added) {
-        item->stage = STAGE_GRANTS_OF_REPLACED;
+    const struct policy_effect *e = &o->effects.items[item->request.change];
+    const bool members_full = o->effects.members_full;
+    if (e->old == NULL && e->wanted == NULL) {
+        item->stage = STAGE_OWN;
     } else if (e->object->kind == POLICY_GRANT) {
-        place_grant(o, e->cascades ? NULL : old, wanted, item);
+        place_grant(e, &o->gaps[item->request.change], item);
     } else if (phase == PHASE_MAKE_ROOM) {
         item->stage = STAGE_REPLACED;
-    } else if (is_resource(e->object)) {
-        place_resource(o, e, phase, added, item);
-    } else if (is_deleted_early(o, e)) {
-        item->stage = STAGE_NARROW;
-        item->group = e->group;
+    } else if (policy_is_target(e->object)) {
+        place_resource(e, phase, added, item);
+    } else if (e->object->kind == POLICY_POOL) {
+        place_pool(e, item);
+    } else if (e->object->kind == POLICY_USER) {
+        place_user(e, phase, item);
     } else if (calls(item, METHOD(team, add))) {
-        const bool late = e->old_access || o->members_full || e->object->kind == POLICY_USER;
-        item->stage = late ? STAGE_WIDEN : STAGE_ADD;
+        item->stage = e->old_access || members_full ? STAGE_WIDEN : STAGE_ADD;
     } else if (calls(item, METHOD(team, remove))) {
-        item->stage = (e->new_access && e->loses) || o->members_full ? STAGE_NARROW : STAGE_REMOVE;
+        item->stage = (e->new_access && e->loses) || members_full ? STAGE_NARROW : STAGE_REMOVE;
     } else {
         item->stage = phase == PHASE_ADD ? STAGE_ADD : STAGE_REMOVE;
     }
@@ -473,7 +240,7 @@ static void append_items(struct order *o, const struct policy_requests *from,
     mp_reader_init(&r, buf_blob(&from->phases[phase]));
     while (next_request(&r, &request)) {
         struct policy_step_item item = {.request = request, .position = (uint32_t)s->count};
-        if (added || !o->effects[request.change].recreated) {
+        if (added || !o->gaps[request.change].exists) {
             place_item(o, phase, added, &item);
             s->items[s->count++] = item;
         }
@@ -490,11 +257,15 @@ static void add_all_requests(struct order *o)
         has_deletion[request.change] = true;
     }
     for (size_t i = 0; i < o->diff->change_count; i++) {
-        struct effect *e = &o->effects[i];
-        e->cascades = e->object->kind == POLICY_GRANT && e->deleted && !has_deletion[i];
-        add_requests(o, i);
+        add_requests(o, i, has_deletion[i]);
     }
     free(has_deletion);
+}
+
+/* Ownership needs a name, and ends the record of the teams to which a user returns. */
+static bool is_adopted_first(const struct policy_difference *c)
+{
+    return c->adopted && c->current->name[0] != '\0' && c->teams == NULL;
 }
 
 static void list_items(struct order *o)
@@ -511,9 +282,12 @@ static void list_items(struct order *o)
         listed[s->items[i].request.change] = true;
     }
     for (size_t i = 0; i < o->diff->change_count; i++) {
-        if (!listed[i]) {
+        const struct policy_difference *c = &o->diff->changes[i];
+        if (!listed[i] || is_adopted_first(c)) {
             s->items[s->count] = (struct policy_step_item){
-                .request.change = i, .stage = STAGE_REMOVE, .position = (uint32_t)s->count};
+                .request.change = i,
+                .stage = c->wanted != NULL ? STAGE_OWN : STAGE_REMOVE,
+                .position = (uint32_t)s->count};
             s->count++;
         }
     }
@@ -594,32 +368,16 @@ static void order_plan(struct policy_steps *s, const struct policy_diff *diff,
                        const struct policy_objects *current, enum core_form form)
 {
     struct order o = {
-        .steps = s,
-        .diff = diff,
-        .current = current,
-        .effects = xcalloc(diff->change_count + 1, sizeof *o.effects),
-        .by_name = (struct effect **)xcalloc(diff->change_count + 1, sizeof *o.by_name),
-        .labels.kind = POLICY_GRANT,
-        .divide_core = form == CORE_DIVIDED};
+        .steps = s, .diff = diff, .gaps = xcalloc(diff->change_count + 1, sizeof *o.gaps)};
     *s = (struct policy_steps){.diff = diff};
     policy_requests_init(&s->added);
-    for (size_t i = 0; i < diff->change_count; i++) {
-        const struct policy_difference *c = &diff->changes[i];
-        CHECK(c->wanted != NULL || c->current != NULL);
-        o.effects[i] = (struct effect){.object = c->wanted != NULL ? c->wanted : c->current,
-                                       .group = (uint32_t)i + 1};
-        o.by_name[i] = &o.effects[i];
-        note_object(&o, c, &o.effects[i]);
-    }
-    qsort((void *)o.by_name, diff->change_count, sizeof *o.by_name, compare_effects);
-    note_grants(&o);
-    note_limits(&o);
-    note_labels(&o);
+    policy_effects_init(&o.effects, diff, current);
+    o.divide_core = form == CORE_DIVIDED || o.effects.grants_full || o.effects.members_full ||
+                    o.effects.resources_full;
     add_all_requests(&o);
     list_items(&o);
-    free(o.labels.values[policy_key_find(POLICY_GRANT, "labels")]);
-    free((void *)o.by_name);
-    free(o.effects);
+    policy_effects_fini(&o.effects);
+    free(o.gaps);
     if (o.divide_core || join_core(s, form)) {
         sort_items(s);
     } else {
