@@ -261,6 +261,7 @@ def test_a_large_plan_is_applied_in_steps_and_completed_after_an_interruption(en
     write(path, text)
     r = apply_with_hook(env, follower, path, lambda step: step < 2)
     expect(r.rc == DENIED and "partly applied: it stopped after step 1" in r.err, "a failure is reported", r.err)
+    expect("0 removals and 0 edits are outstanding" in r.err, "this plan only adds", r.err)
     r = apply_with_hook(env, follower, path, lambda step: signal.SIGTERM)
     expect(r.rc == CANCELED and "was interrupted" in r.err and "after step 1" in r.err, "a signal stops it after the step", r.rc, r.err)
     r = apply_with_hook(env, follower, path, lambda step: step != 2 or follower.ok("team", "create", "other"))

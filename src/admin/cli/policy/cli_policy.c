@@ -110,6 +110,7 @@ struct apply {
     struct policy_objects current;
     struct policy_diff diff;
     struct policy_stepper stepper; /* has a diff if the plan exceeds one command */
+    struct policy_outstanding outstanding;
     struct buf preview;
     char hash[(2 * PKI_HASH_BYTES) + 1];
     bool check, applied;
@@ -261,6 +262,14 @@ static int judge_plan(struct apply *a)
     return rc;
 }
 
+static void note_outstanding(struct cli *c, struct policy_outstanding left)
+{
+    cli_note(c, "%zu removal%s and %zu edit%s are outstanding%s", left.removals,
+             left.removals == 1 ? "" : "s", left.edits, left.edits == 1 ? "" : "s",
+             left.removals + left.edits > 0 ? ", so access that the files revoke may still work"
+                                            : "");
+}
+
 static int commit_steps(struct apply *a)
 {
     const int rc = policy_stepper_apply(&a->stepper);
@@ -269,6 +278,9 @@ static int commit_steps(struct apply *a)
                  "the plan is only partly applied: it stopped after step %zu; run the command "
                  "again%s to apply the rest",
                  a->stepper.applied, cli_get(a->c, "plan") != NULL ? " with a new --plan" : "");
+        a->outstanding = policy_steps_outstanding(&a->stepper.steps,
+                                                  a->stepper.ends[a->stepper.applied - 1]);
+        note_outstanding(a->c, a->outstanding);
     }
     return rc;
 }
@@ -333,6 +345,7 @@ static int run_plan(struct apply *a)
     }
     if (c->json) {
         report.applied = a->applied;
+        report.outstanding = a->outstanding;
         report.applied_steps = a->stepper.applied;
         report.steps = a->applied ? a->stepper.applied : report.steps;
         policy_report_json(c, &report);

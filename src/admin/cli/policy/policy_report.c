@@ -417,6 +417,10 @@ void policy_report_json(struct cli *c, const struct policy_report *r)
     mp_doc_int(&w, &d, "revision", (int64_t)r->revision + (int64_t)r->applied_steps);
     mp_doc_int(&w, &d, "steps", (int64_t)r->steps);
     mp_doc_int(&w, &d, "applied_steps", (int64_t)r->applied_steps);
+    if (r->applied_steps > 0 && !r->applied) {
+        mp_doc_int(&w, &d, "outstanding_removals", (int64_t)r->outstanding.removals);
+        mp_doc_int(&w, &d, "outstanding_edits", (int64_t)r->outstanding.edits);
+    }
     mp_doc_bool(&w, &d, "applied", r->applied);
     mp_doc_bool(&w, &d, "drift", policy_diff_has_drift(diff));
     mp_doc_str(&w, &d, "required_role", method_right_name(diff->required_role));

@@ -3,14 +3,15 @@
 #define RAP_ADMIN_CLI_POLICY_REPORT_H
 
 #include "admin/cli/cli_priv.h"
-#include "admin/cli/policy/policy_diff.h"
+#include "admin/cli/policy/policy_steps.h"
 
 struct policy_report {
     const struct policy_source *source;
     const struct policy_diff *diff;
-    struct blob preview;         /* the answer of policy.preview; empty: there is none */
-    uint64_t revision;           /* of the state that the plan was made for */
-    size_t steps, applied_steps; /* a plan that is one command has one step */
+    struct blob preview;                   /* the answer of policy.preview; empty: there is none */
+    uint64_t revision;                     /* of the state that the plan was made for */
+    size_t steps, applied_steps;           /* a plan that is one command has one step */
+    struct policy_outstanding outstanding; /* of a plan that is partly applied */
     bool applied;
 };
 

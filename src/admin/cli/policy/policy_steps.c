@@ -89,6 +89,29 @@ void policy_steps_encode(const struct policy_steps *s, size_t start, size_t end,
     free(last_items);
 }
 
+static bool is_removal(const struct policy_request *request)
+{
+    enum policy_kind kind;
+    const struct method *m = policy_method_find(request->method, &kind);
+    return m != NULL && (m == policy_schema_of(kind)->remove || m == METHOD(user, role_remove) ||
+                         m == METHOD(team, remove) || m == METHOD(role, unassign));
+}
+
+struct policy_outstanding policy_steps_outstanding(const struct policy_steps *s, size_t start)
+{
+    struct policy_outstanding left = {.removals = 0};
+    for (size_t i = start; i < s->count; i++) {
+        const struct policy_step_item *item = &s->items[i];
+        const struct policy_difference *c = &s->diff->changes[item->request.change];
+        if (c->action == ACTION_UPDATE && c->wanted->kind >= POLICY_POOL) {
+            left.edits += item->completes_change ? 1 : 0;
+        } else if (is_removal(&item->request)) {
+            left.removals++;
+        }
+    }
+    return left;
+}
+
 void policy_steps_fini(struct policy_steps *s)
 {
     free(s->items);

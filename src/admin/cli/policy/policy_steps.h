@@ -36,6 +36,12 @@ size_t policy_steps_find_end(const struct policy_steps *s, size_t start, size_t 
 /* Appends the plan for the items from start to end. An empty range gives the last step, which has the tests. */
 void policy_steps_encode(const struct policy_steps *s, size_t start, size_t end, uint64_t revision,
                          struct buf *out);
+/* The changes that can take access away, and that the items before `start` do not complete. */
+struct policy_outstanding {
+    size_t removals; /* of objects, members and roles */
+    size_t edits;    /* of grants, resources, subnets and pools */
+};
+struct policy_outstanding policy_steps_outstanding(const struct policy_steps *s, size_t start);
 /* An upper bound for the item's share of an encoded plan. */
 size_t policy_step_item_bytes(const struct policy_step_item *item);
 
