@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #define PRUNE ((struct policy_options){.prune = true, .replace = true, .in_steps = true})
+#define ADOPT ((struct policy_options){.prune = true, .adopt = true, .in_steps = true})
 
 enum { USERS = 3, TEAMS = 2, RESOURCES = 4, ACCOUNTS = 2, CASES = USERS * RESOURCES * ACCOUNTS };
 
@@ -297,6 +298,123 @@ static void test_removals_come_first_at_a_limit(void **state)
     free(text);
 }
 
+static bool count_down(struct fsm_world *w, void *data)
+{
+    (void)w;
+    return --*(int *)data > 0;
+}
+
+static void interrupt_after(struct fsm_world *w, const char *text, int steps)
+{
+    struct policy_attempt a;
+    fsm_must(w, policy_attempt_plan(w, text, ADOPT, &a));
+    fsm_must(w, policy_attempt_steps(w, &a, (struct policy_stepping){1, true, count_down, &steps}));
+    policy_attempt_fini(&a);
+    assert_int_equal(steps, 0);
+}
+
+static void expect_conflict(struct fsm_world *w, const char *text, const char *cause)
+{
+    assert_int_equal(policy_apply_text(w, NULL, text, ADOPT), -ERR_CONFLICT);
+    assert_non_null(strstr(fsm_doc_text(w, "detail"), cause));
+}
+
+static void revoke_after_interruption(void **state, const char *cause)
+{
+    static const char wanted[] = POLICY_HEAD "teams: {t: {members: [u0, u2]}}\n";
+    struct fsm_world *w = platform_with_users(state);
+    fsm_must(w, policy_apply_text(w, NULL, POLICY_HEAD "teams: {t: {members: [u0, u1]}}\n", PRUNE));
+    interrupt_after(w, wanted, 1);
+    assert_true(has_changes(w, wanted));
+    fsm_request_must(w, "team.remove", "t", "{\"user\":\"u2\"}");
+    expect_conflict(w, wanted, cause);
+    fsm_must(w, policy_apply_text(w, NULL, wanted, POLICY_FORCE));
+    expect_no_changes(w, wanted);
+}
+
+static void test_a_removal_from_an_unfinished_team_is_a_conflict(void **state)
+{
+    revoke_after_interruption(state, "team t was changed manually");
+}
+
+static void test_at_level_31_an_unfinished_team_can_only_lose_members(void **state)
+{
+    fsm_world_raise_to(*state, LEVEL_31);
+    revoke_after_interruption(state, "team t may have been changed manually");
+}
+
+static void test_a_plan_adopts_before_it_changes_anything(void **state)
+{
+    static const char wanted[] = POLICY_HEAD "teams: {a: {}, t: {members: [u0, u1]}}\n";
+    struct fsm_world *w = platform_with_users(state);
+    fsm_request_must(w, "team.create", "", "{\"name\":\"t\"}");
+    fsm_request_must(w, "team.add", "t", "{\"user\":\"u0\"}");
+    interrupt_after(w, wanted, 1);
+    fsm_request_must(w, "team.remove", "t", "{\"user\":\"u0\"}");
+    expect_conflict(w, wanted, "team t was changed manually");
+}
+
+static void test_a_grant_can_be_revoked_while_a_plan_suspends_it(void **state)
+{
+    static const char wanted[] = POLICY_HEAD
+        "resources: {a: {protocol: ssh, node: web2}}\n"
+        "grants: {g: {user: u0, resource: 'a*', login: [root]}}\n";
+    struct fsm_world *w = platform_with_users(state);
+    fsm_must(w,
+             policy_apply_text(w, NULL, BOXES "grants: {g: {user: u0, resource: 'a*'}}\n", PRUNE));
+    interrupt_after(w, wanted, 1);
+    assert_int_equal(
+        fsm_count(w,
+                  "SELECT count(*) FROM access_grants WHERE selector = 'suspended-by-plan=' || id"),
+        1);
+    fsm_request_must(w, "grant.delete", "g", "%s", "");
+    expect_conflict(w, wanted, "grant g was deleted manually");
+}
+
+static void test_a_plan_removes_roles_first_and_counts_the_other_removals(void **state)
+{
+    static const char old[] = BOXES
+        "users: {ana: {roles: [cluster_admin]}}\n"
+        "teams: {t: {members: [ana]}}\n"
+        "grants: {f: {team: t, resource: a}, g: {user: ana, resource: a}}\n";
+    static const char wanted[] = BOXES "users: {ana: {roles: [auditor]}}\nteams: {s: {}, t: {}}\n"
+                                       "grants: {f: {team: t, resource: a, approval: true}}\n";
+    struct fsm_world *w = platform_with_users(state);
+    struct policy_attempt a;
+    struct policy_steps steps;
+    fsm_must(w, policy_apply_text(w, NULL, old, PRUNE));
+    fsm_must(w, policy_attempt_plan(w, wanted, PRUNE, &a));
+    policy_steps_init(&steps, &a.diff, &a.current, true);
+    assert_int_equal(policy_steps_outstanding(&steps, 1).removals, 3);
+    assert_int_equal(policy_steps_outstanding(&steps, 2).removals, 2);
+    assert_int_equal(policy_steps_outstanding(&steps, 2).edits, 1);
+    policy_steps_fini(&steps);
+    policy_attempt_fini(&a);
+    interrupt_after(w, wanted, 2);
+    assert_int_equal(
+        fsm_count(w, "SELECT count(*) FROM admin_role_bindings WHERE role = 'cluster_admin'"), 0);
+}
+
+static bool delete_organization(struct fsm_world *w, void *data)
+{
+    fsm_request_must(w, "organization.delete", data, "%s", "");
+    return true;
+}
+
+static void test_the_deletion_of_an_organization_stops_a_plan(void **state)
+{
+    static const char wanted[] = POLICY_HEAD "users: {ana: {roles: [organization_admin@empty]}}\n";
+    struct fsm_world *w = platform_with_users(state);
+    struct policy_attempt a;
+    char name[] = "empty";
+    fsm_must(w, policy_attempt_plan(w, wanted, PRUNE, &a));
+    assert_int_equal(
+        policy_attempt_steps(w, &a, (struct policy_stepping){1, true, delete_organization, name}),
+        -ERR_CONFLICT);
+    assert_string_equal(fsm_doc_text(w, "reason"), "policy_revision_changed");
+    policy_attempt_fini(&a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -307,6 +425,12 @@ int main(void)
         FSM_TEST_RAISED(test_a_refused_core_loses_the_grant_edits_before_it_is_divided),
         FSM_TEST_RAISED(test_deletions_with_many_dependent_rows_need_steps),
         FSM_TEST_RAISED(test_removals_come_first_at_a_limit),
+        FSM_TEST_RAISED(test_a_removal_from_an_unfinished_team_is_a_conflict),
+        FSM_TEST(test_at_level_31_an_unfinished_team_can_only_lose_members),
+        FSM_TEST_RAISED(test_a_plan_adopts_before_it_changes_anything),
+        FSM_TEST_RAISED(test_a_grant_can_be_revoked_while_a_plan_suspends_it),
+        FSM_TEST_RAISED(test_a_plan_removes_roles_first_and_counts_the_other_removals),
+        FSM_TEST_RAISED(test_the_deletion_of_an_organization_stops_a_plan),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
