@@ -59,7 +59,8 @@ def test_audit_shows_the_account_outcome_address_and_approver_of_ssh_logins(env)
     expect(listed(c.a1, "--event-type", "lease_requested")[0]["source_address"] == "127.0.0.1", "the lease's address")
     c.n2.wait_for_log('user=bob account="root"')
     lying = bob.run("ssh", "-F", "none", "-i", key_of(bob), "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=no", "-o",
-                    "UserKnownHostsFile=/dev/null", "-o", f"ProxyCommand={env.rap} connect --stdio --as dev web1", "ops@web1", "true")
+                    "UserKnownHostsFile=/dev/null", "-c", "aes128-gcm@openssh.com",
+                    "-o", f"ProxyCommand={env.rap} connect --stdio --as dev web1", "ops@web1", "true")
     expect(lying.rc == 255, "a client that announces another account is refused", lying)
     wait_until(lambda: len(listed(c.a1, "--event-type", "access_closed")) == 3, "its session to close")
     expect(logins("ops") == [("ssh_login_denied", "ops", None, *client)], "the account that sshd asked about", logins("ops"))
