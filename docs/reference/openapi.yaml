@@ -1201,12 +1201,14 @@ components:
       the identity provider reported it at the last login or renewal"}, email: {type: [string, 'null'], description: "As
       the identity provider reported it at the last login or renewal"},
       linked_accounts: {type: [array, 'null'], items: {type: string}, description: "The identity provider accounts
-      that also log in as this user, as PROVIDER:SUBJECT"}, disabled_by: {type: [string, 'null'], description: "scim,
-      administrator, or both separated by a comma; null if active"}, scim_state: {type: [string, 'null'], description:
-      "deactivated, or reactivated until the user's next SSO login; otherwise null"},
-      policy_name: {type: [string, 'null'], description: "The policy that owns the user (see `rap help apply`); null
-      if there is none"}, warnings: {type: [array, 'null'], items: {type: string}, description: "After a change,
-      notices about the user's policy and SSO account"}}}
+      that also log in as this user, as PROVIDER:SUBJECT"},
+      former_accounts: {type: [array, 'null'], items: {type: string}, description: "The unlinked accounts, which
+      cannot log in as this user, but whose SCIM deactivation disables the user"},
+      disabled_by: {type: [string, 'null'], description: "scim, administrator, or both separated by a comma; null if
+      active"}, scim_state: {type: [string, 'null'], description: "deactivated, or reactivated until the user's next
+      SSO login; otherwise null"}, policy_name: {type: [string, 'null'], description: "The policy that owns the user
+      (see `rap help apply`); null if there is none"}, warnings: {type: [array, 'null'], items: {type: string},
+      description: "After a change, notices about the user's policy and SSO account"}}}
     team: {type: object, properties: {name: {type: [string, 'null']}, members_count: {type: [integer, 'null']},
       resources: {type: [array, 'null'], items: {type: string}, description: "The targets of the team's grants; at
       most 1,024"}, created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
@@ -1237,9 +1239,11 @@ components:
       active users whose account matches no externalId, so that SCIM cannot deactivate them; only in idp.show"},
       scim_unmatched_users: {type: [array, 'null'], items: {type: string}, description: "The first 100 of them"},
       scim_waiting_users: {type: [array, 'null'], items: {type: string}, description: "The first 100 of them whose
-      Entra object id is unknown until their next login or renewal"},
-      scim_unmatched_teams: {type: [array, 'null'], items: {type: string}, description: "The mapped teams whose group
-      is not in the directory"}}}
+      Entra object id is unknown until their next login or renewal"}, scim_outside_count: {type: [integer, 'null'],
+      description: "The active users without an account at any provider with SCIM, except service accounts and the
+      users of peers; only in idp.show"}, scim_outside_users: {type: [array, 'null'], items: {type: string},
+      description: "The first 100 of them"}, scim_unmatched_teams: {type: [array, 'null'], items: {type: string},
+      description: "The mapped teams whose group is not in the directory"}}}
     idp_secret: {type: object, properties: {node_name: {type: [string, 'null'], description: "The authority that
       stored or removed the secret"}, stored: {type: [boolean, 'null']}}}
     idp_trial: {type: object, properties: {id_token: {type: [string, 'null']}, error: {type: [string, 'null'],

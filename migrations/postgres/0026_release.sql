@@ -16,3 +16,26 @@ CREATE TABLE rap.revoked_subjects (
     PRIMARY KEY ("cluster_id", "subject")
 );
 SELECT rap.protect('revoked_subjects');
+
+CREATE TABLE rap.idp_former_links (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "user_id" text COLLATE "C" NOT NULL,
+    "issuer" text COLLATE "C" NOT NULL,
+    "subject" text COLLATE "C" NOT NULL,
+    "object_id" text,
+    PRIMARY KEY ("cluster_id", "user_id", "issuer", "subject")
+);
+SELECT rap.protect('idp_former_links');
+ALTER TABLE rap.idp_people ADD COLUMN "former_user_id" text;
+ALTER TABLE rap.scim_directories ADD COLUMN "used_token_hash" text;
+ALTER TABLE rap.scim_directories ADD COLUMN "refusal" text;
+CREATE TABLE rap.scim_exemptions (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "issuer" text COLLATE "C" NOT NULL,
+    "external_id" text COLLATE "C" NOT NULL,
+    "user_id" text COLLATE "C" NOT NULL,
+    "is_deferred" bigint,
+    PRIMARY KEY ("cluster_id", "issuer", "external_id", "user_id")
+);
+SELECT rap.protect('scim_exemptions');
+ALTER TABLE rap.scim_resources ADD COLUMN "refusal" text;

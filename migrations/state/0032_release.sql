@@ -26,3 +26,34 @@ ALTER TABLE admin_login_codes ADD COLUMN created_by TEXT;
 ALTER TABLE admin_login_codes ADD COLUMN creator_device_id TEXT;
 CREATE INDEX admin_login_codes_by_creator ON admin_login_codes (created_by, id) WHERE created_by IS NOT NULL;
 ALTER TABLE cluster_peers ADD COLUMN offered_by TEXT;
+
+-- The accounts that were once linked to a user (nouns/identity/oidc/former_link.h).
+CREATE TABLE idp_former_links (
+    user_id TEXT NOT NULL,
+    issuer TEXT NOT NULL,
+    subject TEXT NOT NULL,
+    cluster_id TEXT NOT NULL,
+    object_id TEXT,
+    PRIMARY KEY (user_id, issuer, subject)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX idp_former_links_by_subject ON idp_former_links (subject);
+CREATE INDEX idp_former_links_by_object_id ON idp_former_links (object_id) WHERE object_id IS NOT NULL;
+ALTER TABLE idp_people ADD COLUMN former_user_id TEXT; -- of a ban: the user who may link the account again
+
+-- The users whom a row of scim_blocks does not disable (nouns/identity/scim/exemptions.c).
+CREATE TABLE scim_exemptions (
+    issuer TEXT NOT NULL,
+    external_id TEXT NOT NULL,
+    user_id TEXT NOT NULL,
+    cluster_id TEXT NOT NULL,
+    is_deferred INTEGER NOT NULL, -- 1: while the user is the last owner; 0: an administrator has enabled the user
+    PRIMARY KEY (issuer, external_id, user_id)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX scim_exemptions_by_user ON scim_exemptions (user_id);
+CREATE INDEX scim_exemptions_deferred ON scim_exemptions (is_deferred, user_id);
+
+-- The SCIM requests of a provider that were refused (nouns/identity/scim/refusals.c).
+ALTER TABLE scim_directories ADD COLUMN used_token_hash TEXT; -- of the last accepted request
+ALTER TABLE scim_directories ADD COLUMN refusal TEXT;         -- why the last request was refused
+ALTER TABLE scim_resources ADD COLUMN refusal TEXT;           -- why the last change was refused
+CREATE INDEX scim_resources_refused ON scim_resources (idp_id) WHERE refusal IS NOT NULL;

@@ -104,6 +104,27 @@ static void put_approvals(struct authority *a, const struct observation *o, stru
     prom_labelled(p, "kind", "workload", workloads);
 }
 
+static void put_scim_failures(struct authority *a, struct prom *p)
+{
+    uint64_t refused = 0;
+    if (fsm_level(a->fsm) >= LEVEL_SCIM_REFUSALS) {
+        struct scim_open_refusal refusal;
+        struct db_stmt *st = scim_directories(a->fsm, authority_now_ms(a));
+        while (db_step(st) == 1) {
+            refused += scim_find_refusal(a->fsm, db_col_text(st, "id"), &refusal);
+        }
+        db_done(st);
+    }
+    prom_gauge(p, "rap_scim_providers_refused",
+               "Providers that have to repeat a refused SCIM request. Reported by the leader.",
+               refused);
+    prom_gauge(
+        p, "rap_scim_last_owner_spared",
+        "1 while the last owner keeps access after a SCIM deactivation. Reported by the leader.",
+        fsm_level(a->fsm) >= LEVEL_SCIM_EXEMPTIONS &&
+            fsm_exists(scim_spared_owner(state_db(a))) == 1);
+}
+
 static void put_scim(struct authority *a, struct prom *p)
 {
     static const struct {
@@ -120,7 +141,7 @@ static void put_scim(struct authority *a, struct prom *p)
             continue;
         }
         const int64_t now_ms = authority_now_ms(a);
-        struct db_stmt *st = scim_directories(state_db(a), now_ms);
+        struct db_stmt *st = scim_directories(a->fsm, now_ms);
         while (db_step(st) == 1) {
             const char *id = db_col_text(st, "id");
             const int64_t value = families[i].column != NULL ? db_col_int(st, families[i].column)
@@ -168,6 +189,7 @@ void authority_health_metrics(struct authority *a, struct prom *p)
     put_checks(o, p);
     put_approvals(a, o, p);
     put_scim(a, p);
+    put_scim_failures(a, p);
     put_capacity(a, p);
     prom_gauge(p, "rap_backlog_jobs",
                "Unfinished parts of large deletions and lease reviews. Reported by the leader.",

@@ -102,4 +102,48 @@ static inline int scim_log_in(struct company *c, const struct says *s)
     return rc;
 }
 
+/* Gets a code from user.create, user.code or user.reset, and logs in with it. `n` must differ between calls. On success,
+ * the caller frees the device's key. */
+static inline int scim_log_in_with_code(struct company *c, const char *method, const char *login,
+                                        uint32_t n, struct admin *ret)
+{
+    const bool creates = strcmp(method, "user.create") == 0;
+    const uint8_t hash[PKI_HASH_BYTES] = {0xc0, (uint8_t)(n >> 8), (uint8_t)n};
+    char hex[HEX32];
+    AUTO_BUF(json, 256);
+    hex_encode(hash, sizeof hash, hex);
+    buf_addf(&json, "{\"code_hash\":\"%s\"", hex);
+    if (creates) {
+        buf_addf(&json, ",\"name\":\"%s\"", login);
+    }
+    buf_add_str(&json, "}");
+    *ret = (struct admin){.login = login, .device = fsm_fake_id(61, n)};
+    int rc;
+    if ((rc = fsm_request(c->w, NULL, method, creates ? "" : login, buf_cstr(&json))) != 0 ||
+        (rc = admin_bind(c->w, ret, hash, 0)) != 0) {
+        pki_key_free(ret->key);
+    }
+    return rc;
+}
+
+static inline bool scim_is_user_active(struct company *c, const char *login)
+{
+    return fsm_exists(fsm_select(fsm_db(c->w->fsm),
+                                 "SELECT 1 FROM admin_users WHERE login = ? AND status = 'active'",
+                                 login)) == 1;
+}
+
+/* Deletes the provider, and creates it again with SCIM and a team for all its users. `n` must rise from 2. */
+static inline void scim_recreate_provider(struct company *c, uint32_t n)
+{
+    fsm_request_must(c->w, "idp.delete", "corp", "%s", "");
+    c->idp = fsm_fake_id(35, n);
+    fsm_must(c->w, fsm_do(c->w, CMD_IDP_CREATE,
+                          &(struct idp_create){c->idp, blob_str("corp"), blob_str(ISSUER),
+                                               .client_id = blob_str("rap")}));
+    fsm_request_must(c->w, "team.create", "", "{\"name\":\"all-%u\",\"idp\":\"corp\"}", n);
+    see_key(c);
+    fsm_must(c->w, scim_set_token(c, SCIM_TEST_TOKEN));
+}
+
 #endif

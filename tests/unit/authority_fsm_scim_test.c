@@ -1,31 +1,7 @@
 /* What SCIM changes do to users, teams and logins. The account "42" is the user ana.b. */
-#include "lib/scim_scene.h"
+#include "lib/scim_checks.h"
 
-#include "authority/maintenance/alerts.h"
-#include "authority/nouns/access/explain/explain.h"
-
-#define FRESH_TOKEN (&(struct says){.head = NULL})
-#define OLD_TOKEN (&(struct says){.age_ms = MINUTE})
-#define ENTRA_TOKEN (&(struct says){.more = ",\"oid\":\"object-1\",\"groups\":[\"/dev\"]"})
 #define MEMBERS(id) blob_of((id).b, sizeof(id).b)
-
-static int setup_company(void **state)
-{
-    struct company *c = xmalloc(sizeof *c);
-    assert_int_equal(fsm_setup(state), 0);
-    scim_scene_begin(c, *state);
-    *state = c;
-    return 0;
-}
-
-static int teardown_company(void **state)
-{
-    struct company *c = *state;
-    *state = c->w;
-    end(c);
-    free(c);
-    return fsm_teardown(state);
-}
 
 static int64_t count_active(struct company *c)
 {
@@ -40,54 +16,6 @@ static int64_t count_members(struct company *c)
 static void expect_blocked(struct company *c, const struct says *s)
 {
     fsm_check_refused(c->w, "a blocked account", scim_log_in(c, s), -ERR_SUSPENDED);
-}
-
-/* Leaves the document in w->doc. */
-static struct blob show(struct company *c, const char *kind, const char *name)
-{
-    struct errmsg em = ERRMSG_INIT;
-    struct mp_writer w;
-    buf_clear(&c->w->doc);
-    mp_writer_init(&w, &c->w->doc);
-    assert_int_equal(query_run(c->w->fsm, kind, &(struct query_args){.id = name}, &w, &em), 0);
-    return buf_blob(&c->w->doc);
-}
-
-static const char *explain_denial(struct company *c)
-{
-    struct errmsg em = ERRMSG_INIT;
-    struct mp_writer w;
-    struct mp_doc d;
-    struct buf args;
-    buf_init(&args, 256);
-    mp_writer_init(&w, &args);
-    mp_doc_begin(&w, &d);
-    mp_doc_str(&w, &d, "user", "ana.b");
-    mp_doc_str(&w, &d, "resource", "db");
-    mp_doc_end(&w, &d);
-    const struct explain_query query = {.args = buf_blob(&args), .now_ms = c->w->now_ms};
-    buf_clear(&c->w->doc);
-    mp_writer_init(&w, &c->w->doc);
-    assert_int_equal(access_explain(c->w->fsm, &query, &w, &em), 0);
-    buf_fini(&args);
-    return fsm_doc_text(c->w, "detail");
-}
-
-static void expect_list(struct blob doc, const char *key, const char *only)
-{
-    struct mp_reader r;
-    mp_reader_init(&r, mp_find(doc, key));
-    assert_int_equal(mp_get_array(&r, UINT32_MAX), only != NULL);
-    assert_true(only == NULL || blob_equal(mp_get_str(&r, SIZE_MAX), blob_str(only)));
-}
-
-static void expect_alert(struct company *c, const char *kind)
-{
-    struct findings *f = xcalloc(1, sizeof *f);
-    alert_find_scim(c->w->fsm, c->w->now_ms, f);
-    assert_int_equal(f->count, kind != NULL);
-    assert_string_equal(f->all[0].kind, kind == NULL ? "" : kind);
-    free(f);
 }
 
 static void test_deactivation_ends_all_access_and_names_its_cause(void **state)
@@ -128,7 +56,7 @@ static void test_deactivation_ends_all_access_and_names_its_cause(void **state)
     assert_string_equal(fsm_doc_text(c->w, "scim_state"), "deactivated");
     expect_blocked(c, FRESH_TOKEN);
     assert_int_equal(renew(c, &ana, FRESH_TOKEN), -ERR_NOT_LOGGED_IN);
-    assert_non_null(strstr(explain_denial(c), "SCIM"));
+    assert_non_null(strstr(explain_denial(c, "ana.b"), "SCIM"));
     pki_key_free(ana.key);
 }
 
@@ -368,7 +296,7 @@ static void test_the_last_owner_who_can_log_in_is_spared(void **state)
     assert_string_equal(fsm_doc_text(c->w, SCIM_RESULT_LAST_OWNER), "ana.b");
     scim_delete(c, SCIM_USER, row);
     assert_string_equal(fsm_doc_text(c->w, SCIM_RESULT_LAST_OWNER), "ana.b");
-    assert_int_equal(fsm_count(c->w, "SELECT count(*) FROM scim_resources WHERE active"), 1);
+    assert_int_equal(fsm_count(c->w, "SELECT count(*) FROM scim_resources WHERE NOT active"), 1);
     fsm_must(c->w, scim_log_in(c, FRESH_TOKEN));
     expect_alert(c, "scim_last_owner");
 
@@ -434,8 +362,7 @@ static int64_t read_first(struct company *c, const struct scim_query *q)
     struct buf query, page;
     struct mp_writer w;
     struct mp_reader r;
-    assert_int_equal(scim_directory_open(fsm_db(c->w->fsm), blob_str("corp"), blob_of(NULL, 0), &d),
-                     0);
+    assert_int_equal(scim_directory_open(c->w->fsm, blob_str("corp"), blob_of(NULL, 0), &d), 0);
     buf_init(&query, 1024);
     buf_init(&page, 65536);
     mp_writer_init(&w, &page);
@@ -495,8 +422,6 @@ static void test_the_directory_reads_back_what_was_written(void **state)
         fsm_check_refused(c->w, "a change", scim_send(c, &refusals[i].change), refusals[i].rc);
     }
 }
-
-#define SCIM_TEST(name) cmocka_unit_test_setup_teardown(name, setup_company, teardown_company)
 
 int main(void)
 {

@@ -131,7 +131,8 @@ static void test_no_sequence_of_changes_widens_access(void **state)
             fsm_count(
                 k.c.w,
                 "SELECT count(*) FROM admin_users u JOIN idp_people p ON p.user_id = u.id JOIN"
-                " scim_blocks b ON b.external_id = p.subject WHERE u.status = 'active'"),
+                " scim_blocks b ON b.external_id = p.subject WHERE u.status = 'active' AND"
+                " u.id NOT IN (SELECT user_id FROM scim_exemptions)"),
             0);
     }
     assert_true(k.narrowed > 10 && k.enabled > 0);

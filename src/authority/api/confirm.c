@@ -1,6 +1,7 @@
 /* Factors, as the authority that is asked looks at them before anything is proposed: whether a person has to confirm what they
  * ask for, and who signs in on a new device. Guesses end here. Apply decides it again (nouns/identity/factor.c, nouns/identity/sign_in.c). */
 #include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/scim/scim.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/api/call_impl.h"
 #include "authority/api/guesses.h"
@@ -185,7 +186,8 @@ static int check_active(struct authority *a, const char *user, struct errmsg *em
         return 0;
     }
     (void)snprintf(actor, sizeof actor, ACTOR_USER "%s", login);
-    int rc = errmsg_set(em, -ERR_SUSPENDED, "user %s is disabled", login);
+    int rc = errmsg_set(em, -ERR_SUSPENDED, "user %s is disabled%s", login,
+                        scim_login_advice(a->fsm, user));
     refused_call(a,
                  &(struct op_input){
                      .method = "device.sign_in", .actor_kind = ACTOR_ADMIN, .actor_id = actor},

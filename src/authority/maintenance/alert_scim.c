@@ -1,4 +1,4 @@
-/* The alerts about SCIM: mass deactivation, an attempt to block the last owner, and users whom SCIM cannot match. */
+/* The alerts about SCIM: refused requests, mass deactivation, a spared last owner, and users whom SCIM cannot match. */
 #include "authority/maintenance/alerts.h"
 #include "authority/nouns/identity/scim/scim.h"
 #include "authority/nouns/operations/alert.h"
@@ -39,21 +39,57 @@ static void find_mass_deactivation(struct db *db, struct db_stmt *directory, str
              (long long)count, one->subject_name);
 }
 
-static void find_spared_owner(struct db_stmt *directory, int64_t now_ms, struct findings *f)
+static void find_refused_request(struct fsm *fsm, struct db_stmt *directory, struct findings *f)
+{
+    struct scim_open_refusal r;
+    if (!scim_find_refusal(fsm, db_col_text(directory, "id"), &r)) {
+        return;
+    }
+    struct finding *one = add_scim_finding(f, directory, "scim_requests_refused", "bad");
+    SET_TEXT(one->title, "A SCIM request of identity provider %s%s%s was refused",
+             one->subject_name, r.resource[0] == '\0' ? "" : " for ", r.resource);
+    SET_TEXT(one->detail,
+             "A deactivated user may still have access. Correct the cause, and have the provider "
+             "repeat its failed requests. Cause: %s",
+             r.cause);
+}
+
+static struct finding *add_owner_finding(struct findings *f, struct db_stmt *provider,
+                                         const char *login)
+{
+    struct finding *ret = add_scim_finding(f, provider, "scim_last_owner", "bad");
+    SET_TEXT(ret->title, "Identity provider %s tried to deactivate the last owner, %s",
+             ret->subject_name, login);
+    SET_TEXT(ret->next, "rap user role add USER owner");
+    return ret;
+}
+
+static bool find_spared_owner(struct db *db, struct findings *f)
+{
+    struct db_stmt *st = scim_spared_owner(db);
+    const bool found = db_step(st) == 1;
+    if (found) {
+        struct finding *one = add_owner_finding(f, st, db_col_text(st, "login"));
+        SET_TEXT(one->detail,
+                 "The user keeps all access, and is disabled as soon as another owner can log in. "
+                 "If the deactivation is wrong, reactivate the user at the provider.");
+    }
+    db_done(st);
+    return found;
+}
+
+/* Below LEVEL_SCIM_EXEMPTIONS, the state records the attempt but no reactivation, so only time can end the alert. */
+static void find_spared_owner_31(struct db_stmt *directory, int64_t now_ms, struct findings *f)
 {
     const char *login = db_col_text(directory, "spared_login");
     if (login[0] == '\0' || now_ms - db_col_int(directory, "spared_at") > SCIM_DAY_MS) {
         return;
     }
-    struct finding *one = add_scim_finding(f, directory, "scim_last_owner", "bad");
-    SET_TEXT(one->title, "Identity provider %s tried to deactivate the last owner, %s",
-             one->subject_name, login);
+    struct finding *one = add_owner_finding(f, directory, login);
     SET_TEXT(one->detail,
              "The user keeps all access. If the deactivation is correct, make another user an "
-             "owner, and "
-             "run `rap user disable %s`.",
+             "owner, and run `rap user disable %s`.",
              login);
-    SET_TEXT(one->next, "rap user role add USER owner");
 }
 
 /* A new user can log in before the provider's next synchronization, and so counts only after a day. */
@@ -82,10 +118,15 @@ void alert_find_scim(struct fsm *fsm, int64_t now_ms, struct findings *f)
     if (fsm_level(fsm) < LEVEL_SCIM) {
         return;
     }
-    struct db_stmt *st = scim_directories(fsm_db(fsm), now_ms);
+    const bool spares_owner = fsm_level(fsm) >= LEVEL_SCIM_EXEMPTIONS &&
+                              find_spared_owner(fsm_db(fsm), f);
+    struct db_stmt *st = scim_directories(fsm, now_ms);
     while (db_step(st) == 1) {
         find_mass_deactivation(fsm_db(fsm), st, f);
-        find_spared_owner(st, now_ms, f);
+        find_refused_request(fsm, st, f);
+        if (!spares_owner) {
+            find_spared_owner_31(st, now_ms, f);
+        }
         find_unmatched_users(fsm_db(fsm), st, now_ms, f);
     }
     db_done(st);

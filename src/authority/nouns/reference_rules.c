@@ -254,6 +254,9 @@ const struct reference reference_rules[] = {
     RULE(USER, "admin_login_codes", "user_id", DELETE, DELETE, ),
     RULE(USER, "admin_factors", "user_id", DELETE, DELETE, ),
     RULE(USER, "idp_people", "user_id", CALL, CALL, .call = end_accounts),
+    RULE(USER, "idp_former_links", "user_id", DELETE, KEEP, .since = LEVEL_SCIM_FORMER_LINKS),
+    RULE(USER, "scim_exemptions", "user_id", DELETE, KEEP, .since = LEVEL_SCIM_EXEMPTIONS),
+    KEPT(USER, "idp_people", "former_user_id", .since = LEVEL_SCIM_FORMER_LINKS), /* the ban stays */
     RULE(USER, "access_grants", "subject_id", CALL, KEEP, STEPWISE(end_grants), .only = "subject_kind = 'user'"),
     RULE(USER, "team_members", "user_id", DELETE, KEEP, ),
     RULE(USER, "admin_role_bindings", "user_id", DELETE, KEEP, ),
@@ -429,6 +432,7 @@ const struct reference reference_rules[] = {
     KEPT(OTHER, "cluster_splits", "new_cluster_id", ),
     KEPT(OTHER, "idps", "client_id", ),
     KEPT(OTHER, "idp_people", "object_id", .since = LEVEL_31),
+    KEPT(OTHER, "idp_former_links", "object_id", .since = LEVEL_SCIM_FORMER_LINKS),
     KEPT(OTHER, NULL, "external_id", .since = LEVEL_31),
     KEPT(OTHER, "organization_resources", "credential_ref", ),
     KEPT(OTHER, "organization_resources", "target_ref", ),

@@ -88,6 +88,7 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
                                         "team_names",
                                         "omitted_names",
                                         "linked_accounts",
+                                        "former_accounts",
                                         "team_resources",
                                         "labels",
                                         "targets",
@@ -96,6 +97,7 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
                                         "exit_nodes",
                                         "scim_unmatched_users",
                                         "scim_waiting_users",
+                                        "scim_outside_users",
                                         "scim_unmatched_teams",
                                         NULL};
     static const char *const flags[] = {"authority",

@@ -124,7 +124,7 @@ struct rows {
     struct naming said;
     bool large_documents; /* `one` grows with the grants, so a name is resolved by `find` alone */
     const struct query_list *list; /* how the rows of `all` are sorted and filtered */
-    struct rows_query query[5];    /* the highest level comes first */
+    struct rows_query query[6];    /* the highest level comes first */
 };
 /* As query_run, of these rows. */
 int query_rows(struct fsm *f, const struct rows *r, const struct query_args *args,

@@ -29,6 +29,10 @@ ANSWER(idp, COL("NAME", "name", TEXT) COL("TYPE", "type", TEXT) COL("ISSUER", "i
        WIDE("UNMATCHED USERS", "scim_unmatched_users", LIST, "The first 100 of them")
        WIDE("WAITING FOR OID", "scim_waiting_users", LIST,
             "The first 100 of them whose Entra object id is unknown until their next login or renewal")
+       WIDE("OUTSIDE SCIM", "scim_outside_count", NUMBER,
+            "The active users without an account at any provider with SCIM, except service accounts and the users of "
+            "peers; only in idp.show")
+       WIDE("USERS OUTSIDE SCIM", "scim_outside_users", LIST, "The first 100 of them")
        WIDE("UNMATCHED TEAMS", "scim_unmatched_teams", LIST, "The mapped teams whose group is not in the directory"))
 ANSWER(idp_key, COL("KEY", "kid", TEXT) COL("SEEN BY", "node_names", LIST) COL("SEEN", "seen_at", TIME)
        COL("STATE", "state", STATE) KEYS(TEXT, "public_key", "The key, as DER in hex"))

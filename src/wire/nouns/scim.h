@@ -5,7 +5,8 @@
  *     SCIM_METHOD_READ    {"total": N, "items": [RESOURCE, ...]}, in the order of creation. With the type SCIM_NOTHING, the
  *                         call only checks the token, and the document is empty.
  *     SCIM_METHOD_WRITE   RESOURCE without "members", after the change. For a deletion, the document has only "id".
- *     SCIM_METHOD_REJECT  An empty document. It records a request that the HTTP server refused, for `rap sso show`.
+ *     SCIM_METHOD_REJECT  An empty document. It records a request that the HTTP server refused, for `rap sso show`. The
+ *                         body is a scim_query of the type SCIM_NOTHING, with the id of the resource that was to change.
  *
  * A RESOURCE is a document with "id", "created_at" and "modified_at" (RFC 3339), and these texts, each of which is absent or
  * nil without a value: "external_id" and "display_name"; for a user also "user_name", "given_name", "family_name" and
@@ -17,7 +18,7 @@
  *     -ERR_EXISTS       Another user has this userName, or another user or group has this externalId (409, uniqueness).
  *     -ERR_INVALID      A required attribute is missing, or a value is malformed (400, invalidValue).
  *     -ERR_TOO_LARGE    The directory is at one of its limits (400).
- *     -ERR_CONFLICT     The change would block the last owner who can log in (409).
+ *     -ERR_CONFLICT     The deactivation is deferred, because the user is the last owner who can log in (409).
  * Any other error means that the cluster cannot answer now (503). */
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
@@ -143,7 +144,9 @@ MSG_DECLARE(scim_apply, SCIM_APPLY_FIELDS)
 #define SCIM_NOTE_FIELDS(X, T)                                         \
     X(T, 1, ID, idp_id, 0, MSG_REQUIRED)                               \
     X(T, 2, FLAG, authenticated, 0, 0)                                 \
-    X(T, 3, STR, cause, REASON_MAX_BYTES, 0) /* absent: it succeeded */
+    X(T, 3, STR, cause, REASON_MAX_BYTES, 0) /* absent: it succeeded */ \
+    X(T, 4, FLAG, raises_alert, 0, MSG_SINCE(LEVEL_SCIM_REFUSALS))     \
+    X(T, 5, ID, resource_id, 0, MSG_SINCE(LEVEL_SCIM_REFUSALS)) /* the user or group whose change was refused */
 MSG_DECLARE(scim_note, SCIM_NOTE_FIELDS)
 
 #define SCIM_UNBLOCK_FIELDS(X, T)        \

@@ -13,6 +13,8 @@ ANSWER(user, COL("NAME", "login", TEXT) COL("STATUS", "status", STATE) COL("ROLE
        KEYS(TEXT, "display_name email", "As the identity provider reported it at the last login or renewal")
        KEYS(LIST, "linked_accounts",
             "The identity provider accounts that also log in as this user, as PROVIDER:SUBJECT")
+       KEYS(LIST, "former_accounts",
+            "The unlinked accounts, which cannot log in as this user, but whose SCIM deactivation disables the user")
        WIDE("DISABLED BY", "disabled_by", TEXT, "scim, administrator, or both separated by a comma; null if active")
        WIDE("SCIM", "scim_state", TEXT, "deactivated, or reactivated until the user's next SSO login; otherwise null")
        WIDE("POLICY", "policy_name", TEXT, "The policy that owns the user (see `rap help apply`); null if there is none")
@@ -76,7 +78,9 @@ CHANGE(user, disable, USER_SET, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/disa
     .done = "Disabled user {id}. The user's sessions close " REVOCATION_TIME ".")
 
 CHANGE(user, enable, USER_SET, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/enable", 200, "Enable a disabled user",
-    .fields = {ID("U"), REASON}, .done = "Enabled user {id}.")
+    .fields = {ID("U"), REASON},
+    .details = "This overrides a deactivation through SCIM, until the identity provider sends another one.",
+    .done = "Enabled user {id}.")
 
 CHANGE(user, remove, USER_REMOVE, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/remove", 200,
     "Delete a user with their devices and grants", .fields = {ID("U"), REASON},

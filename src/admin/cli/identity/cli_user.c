@@ -368,7 +368,9 @@ int cli_run_user_reset(struct cli *c)
 {
     struct util_body body;
     char question[NAME_MAX_BYTES + 32];
-    cli_note(c, "effect: all passwords, passkeys, recovery codes and devices of %s are revoked",
+    cli_note(c,
+             "effect: all passwords, passkeys, recovery codes, linked SSO accounts and devices of "
+             "%s are revoked",
              c->operands[0]);
     (void)snprintf(question, sizeof question, "Reset user %.63s?", c->operands[0]);
     int rc = cli_confirm(c, question);

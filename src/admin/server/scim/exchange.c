@@ -112,13 +112,19 @@ static void start_scim_call(struct scim_exchange *x, const struct scim_request *
 }
 
 /* Records why this server refused a provider's request, without waiting for the result. */
-static void report_fault(struct scim_exchange *x)
+static void report_fault(struct scim_exchange *x, bool is_change)
 {
     struct http *h = x->request->http;
-    if (!h->stopping && x->fault.status != 404) {
-        h->config.dispatch(h->config.data,
-                           scim_call_new(x, SCIM_METHOD_REJECT, blob_of(NULL, 0), x->fault.detail));
+    struct scim_query target = {.type = SCIM_NOTHING};
+    if (h->stopping || x->fault.status == 404) {
+        return;
     }
+    AUTO_BUF(body, SCIM_CHANGE_MAX);
+    if (is_change && scim_id_parse(blob_str(x->route.id), &target.id)) {
+        msg_encode(&scim_query_desc, &target, &body);
+    }
+    h->config.dispatch(h->config.data,
+                       scim_call_new(x, SCIM_METHOD_REJECT, buf_blob(&body), x->fault.detail));
 }
 
 /* --- authentication --- */
@@ -207,7 +213,7 @@ static void refuse_large_body(struct scim_exchange *x)
     const bool is_within_rate = pay(x, 0);
     (void)scim_fail(&x->fault, 413, NULL, "The request body exceeds 4 MiB.");
     if (is_within_rate) {
-        report_fault(x);
+        report_fault(x, true);
     }
 }
 
@@ -241,7 +247,7 @@ static void finish_body(struct scim_exchange *x, const char *method)
     const bool has_host = strlen(host) <= SCIM_HOST_MAX && text_is_clean(host, strlen(host));
     x->base = xasprintf("https://%s" SCIM_PATH "%s", has_host ? host : "", x->route.provider);
     if (scim_parse(method, &x->route, buf_blob(&r->body), &x->parsed, &x->fault) != 0) {
-        report_fault(x);
+        report_fault(x, strcmp(method, "GET") != 0);
     } else {
         x->stage = EXCHANGE_CALL;
     }

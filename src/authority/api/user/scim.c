@@ -18,7 +18,7 @@ static int authenticate(struct authority *a, struct blob args, struct scim_call 
         fsm_level(a->fsm) < LEVEL_SCIM) {
         return errmsg_set(em, -ERR_DENIED, "%s", SCIM_DENIED_TEXT);
     }
-    const int rc = scim_directory_open(state_db(a), ret_call->provider, ret_call->token_hash, ret);
+    const int rc = scim_directory_open(a->fsm, ret_call->provider, ret_call->token_hash, ret);
     return rc != 0 || ret->denial == NULL ? rc
                                           : errmsg_set(em, -ERR_DENIED, "%s", SCIM_DENIED_TEXT);
 }
@@ -90,11 +90,66 @@ static bool is_scim_rejection(int rc)
     return rc == -ERR_EXISTS || rc == -ERR_INVALID || rc == -ERR_TOO_LARGE || rc == -ERR_CONFLICT;
 }
 
-/* Requests without the token have a budget of their own, so they cannot hide the provider's errors. */
+/* The change that a request asked for. Only the id is known of a request that the HTTP server refused. */
+static struct scim_change requested_change(const struct scim_pending *e,
+                                           const struct scim_call *call)
+{
+    struct scim_change change;
+    struct scim_query query;
+    if (e->writes && msg_decode(&scim_change_desc, MSG_STRICT, call->body, &change) == 0) {
+        return change;
+    }
+    const bool has_id = call->cause.len > 0 &&
+                        msg_decode(&scim_query_desc, MSG_STRICT, call->body, &query) == 0;
+    return (struct scim_change){.id = has_id ? query.id : UUID_NIL};
+}
+
+static struct blob refusal_cause(const struct scim_change *change, int rc, struct blob doc,
+                                 char text[REASON_MAX_BYTES + 1])
+{
+    /* After a restore, or at a provider that was created again, the directory may lack a user who has access. */
+    const bool deactivates = (change->set & SCIM_ACTIVE) != 0 && !change->active;
+    text[0] = '\0';
+    if (is_scim_rejection(rc) || (rc == -ERR_NOT_FOUND && deactivates)) {
+        mp_find_str(doc, "detail", text, REASON_MAX_BYTES + 1);
+    }
+    for (size_t len = strlen(text); len > 0 && !text_is_clean(text, len);) {
+        text[--len] = '\0'; /* the copy ended inside a character */
+    }
+    return blob_str(text);
+}
+
+/* When the state last recorded a request with this outcome. A new cause yields 0, so it is recorded at once. */
+static int64_t last_recorded_ms(const struct scim_directory *d, struct blob cause)
+{
+    if (cause.len == 0) {
+        return d->request_at_ms;
+    }
+    return blob_equal(cause, blob_str(d->rejected_cause)) ? d->rejected_at_ms : 0;
+}
+
+/* Each kind of note has a budget of its own, so requests without the token cannot hide the provider's errors. */
+static bool is_note_due(struct authority *a, const struct scim_directory *d,
+                        const struct scim_note *note)
+{
+    static const struct budget_rate status_rate = {.burst = 10, .per_minute = 2};
+    static const struct budget_rate alert_rate = {.burst = 200, .per_minute = 600};
+    char source[UUID_TEXT_MAX + 16];
+    const bool changes_alert = fsm_level(a->fsm) >= LEVEL_SCIM_REFUSALS &&
+                               scim_note_changes_refusals(state_db(a), note);
+    if (!changes_alert &&
+        llabs(authority_now_ms(a) - last_recorded_ms(d, note->cause)) < SCIM_NOTE_INTERVAL_MS) {
+        return false;
+    }
+    (void)snprintf(source, sizeof source, "%s %d %d %d", d->idp_id, note->authenticated,
+                   note->cause.len > 0, changes_alert);
+    return authority_has_budget(a, CMD_SCIM_NOTE, blob_str(source),
+                                changes_alert ? &alert_rate : &status_rate);
+}
+
 static void note_request(struct scim_pending *e, int rc, struct blob doc)
 {
-    static const struct budget_rate rate = {.burst = 10, .per_minute = 2};
-    char detail[REASON_MAX_BYTES + 1] = "", source[UUID_TEXT_MAX + 16];
+    char detail[REASON_MAX_BYTES + 1];
     struct errmsg em = ERRMSG_INIT;
     struct scim_directory d;
     struct scim_call call;
@@ -103,23 +158,18 @@ static void note_request(struct scim_pending *e, int rc, struct blob doc)
     if (uuid_parse(d.idp_id, &note.idp_id) != 0 || note.authenticated == (rc == -ERR_DENIED)) {
         return;
     }
-    if (is_scim_rejection(rc)) {
-        mp_find_str(doc, "detail", detail, sizeof detail);
+    const bool has_alert = fsm_level(e->a->fsm) >= LEVEL_SCIM_REFUSALS;
+    if (d.denial != NULL) {
+        note.cause = blob_str(d.denial);
+        note.raises_alert = has_alert && d.has_replaced_token;
+    } else {
+        const struct scim_change change = requested_change(e, &call);
+        note.cause = call.cause.len > 0 ? call.cause : refusal_cause(&change, rc, doc, detail);
+        /* A conflict is a spared owner, who has another alert. */
+        note.raises_alert = has_alert && note.cause.len > 0 && rc != -ERR_CONFLICT;
+        note.resource_id = note.raises_alert ? change.id : UUID_NIL;
     }
-    for (size_t len = strlen(detail); len > 0 && !text_is_clean(detail, len);) {
-        detail[--len] = '\0'; /* the copy ended inside a character */
-    }
-    note.cause = d.denial != NULL     ? blob_str(d.denial)
-                 : call.cause.len > 0 ? call.cause
-                                      : blob_str(detail);
-    const int64_t recorded_ms = note.cause.len == 0 ? d.request_at_ms
-                                : blob_equal(note.cause, blob_str(d.rejected_cause))
-                                    ? d.rejected_at_ms
-                                    : 0;
-    (void)snprintf(source, sizeof source, "%s %d %d", d.idp_id, note.authenticated,
-                   note.cause.len > 0);
-    if (llabs(authority_now_ms(e->a) - recorded_ms) >= SCIM_NOTE_INTERVAL_MS &&
-        authority_has_budget(e->a, CMD_SCIM_NOTE, blob_str(source), &rate)) {
+    if (is_note_due(e->a, &d, &note)) {
         call_system(e->a, "scim.note", &scim_note_desc, &note, call_ignore, NULL);
     }
 }

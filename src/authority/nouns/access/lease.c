@@ -16,6 +16,7 @@
 #include "authority/nouns/access/session_context.h"
 #include "authority/nouns/identity/oidc/account.h"
 #include "authority/nouns/identity/scim/scim.h"
+#include "authority/nouns/identity/user.h"
 #include "authority/state/settled_time.h"
 #include "wire/messages/access_msg.h"
 #include "wire/protocol.h"
@@ -203,16 +204,20 @@ COMMAND_OF_NOBODY(lease_expire);
 
 int fsm_lease_expire(struct fsm_ctx *x, const struct lease_expire *b)
 {
+    int rc = fsm_scim_apply_due_deactivation(x);
+    if (rc != 0) {
+        return rc;
+    }
     if (backlog_is_pending(x->f)) {
         /* SCIM's removals revoke access too, so they cannot wait. */
-        const int rc = scim_has_pending_removals(x->db) ? fsm_scim_expire(x, b->before_ms) : 0;
+        rc = scim_has_pending_removals(x->db) ? fsm_scim_expire(x, b->before_ms) : 0;
         return rc != 0 ? rc : fsm_backlog_step(x);
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT id FROM service_channel_leases"
                                            " WHERE expires_at <= ? ORDER BY id LIMIT ?");
     db_bind_int(st, b->before_ms);
     db_bind_int(st, FSM_EXPIRE_STEP);
-    int rc = fsm_leases_end(x, st, "expired");
+    rc = fsm_leases_end(x, st, "expired");
     rc = rc != 0 ? rc : fsm_grants_expire(x, b->before_ms);
     if (rc == 0) {
         st = db_prepare(x->db, "SELECT id FROM admin_login_codes WHERE expires_at <= ?"
@@ -331,8 +336,7 @@ static int find_person(struct fsm_ctx *x, const struct fsm_node *entry, struct a
                                        "this device was revoked; unless user %s is disabled, log in "
                                         "again with SSO or a new invite code (`rap user code %s`)",
                                        a->login, a->login)
-               : disabled ? fsm_refuse(x, -ERR_SUSPENDED, WHY(user_disabled, a->login),
-                                       "user %s is disabled", a->login)
+               : disabled ? fsm_user_refuse_disabled(x, a->holder.user, a->login)
                           : 0;
     }
     /* The entry node's own key: whoever administers that host. */

@@ -271,7 +271,7 @@ bool leases_overdue(struct fsm *f, int64_t now_ms)
     }
     if (fsm_level(f) >= LEVEL_31 &&
         (backlog_is_pending(f) || leases_outlast_grants(f->db, now_ms) ||
-         scim_overdue(f->db, now_ms))) {
+         scim_overdue(f->db, now_ms) || scim_has_due_deactivation(f))) {
         return true;
     }
     if (fsm_level(f) >= LEVEL_30 &&

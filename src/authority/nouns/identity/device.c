@@ -111,8 +111,7 @@ static int take_code(struct fsm_ctx *x, struct blob hash, struct user_row *ret,
                           "create a new code with `rap user code NAME`");
     }
     if (ret->disabled) {
-        return fsm_refuse(x, -ERR_SUSPENDED, WHY(user_disabled, ret->login), "user %s is disabled",
-                          ret->login);
+        return fsm_user_refuse_disabled(x, ret->id, ret->login);
     }
     if (robot) {
         ret_code->robot_ends_ms = expires_at;

@@ -3,6 +3,8 @@
 #include "authority/state/command.h"
 #include "authority/state/touch.h"
 #include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/scim/scim.h"
+#include "authority/nouns/identity/user.h"
 #include "base/clock.h"
 #include "pki/factor.h"
 
@@ -78,6 +80,12 @@ static int find_user(struct fsm_ctx *x, const char *sql, struct blob value, stru
 }
 #define USER_BY "SELECT id, login, status FROM admin_users WHERE "
 
+int fsm_user_refuse_disabled(struct fsm_ctx *x, const char *id, const char *login)
+{
+    return fsm_refuse(x, -ERR_SUSPENDED, WHY(user_disabled, login), "user %s is disabled%s", login,
+                      scim_login_advice(x->f, id));
+}
+
 /* Whose factor confirmed it; a passkey alone says who it is. */
 static int check_factor(struct fsm_ctx *x, const struct sign_in *in,
                         const uint8_t said[PKI_HASH_BYTES], struct signing *ret,
@@ -96,9 +104,7 @@ static int check_factor(struct fsm_ctx *x, const struct sign_in *in,
                                    "login failed: the user name, passkey, password or recovery "
                                    "code is incorrect");
     }
-    return ret->disabled ? fsm_refuse(x, -ERR_SUSPENDED, WHY(user_disabled, ret->login),
-                                      "user %s is disabled", ret->login)
-                         : 0;
+    return ret->disabled ? fsm_user_refuse_disabled(x, ret->id, ret->login) : 0;
 }
 
 /* A password is half of it: the other half is a code of the app, each good once. The authority that was asked has seen it, and

@@ -497,6 +497,7 @@ int fsm_user_remove(struct fsm_ctx *x, const struct user_remove *b)
 static int end_credentials(struct fsm_ctx *x, const char *user_id)
 {
     if (x->v->level >= LEVEL_30) {
+        fsm_accounts_warn_of_reset(x, user_id);
         return fsm_references_end(x, OBJECT_USER, OBJECT_REVOKED, user_id, "user_reset");
     }
     int rc = drop_factors(x, user_id);
@@ -628,6 +629,8 @@ void user_by_login(struct fsm *f, const char *login, char ret[UUID_TEXT_MAX])
     IS_REVIEWER("w.id") " AS reviewer, " \
     TEAM_RESOURCES("w.id") " AS team_resources FROM ("                                   \
     USER_WITH_TARGETS(TARGETS_30) ") w"
+#define USER_WITH_FORMER_ACCOUNTS \
+    "SELECT a.*, " FORMER_ACCOUNTS("a.id") " AS former_accounts, " SCIM_USER_STATUS("a") " FROM (" USER_WITH_ACCOUNTS ") a"
 
 ROWS(users, .large_documents = true,
      .find = {.noun = "user",
@@ -639,8 +642,9 @@ ROWS(users, .large_documents = true,
      .said = {.by_name = "SELECT id FROM admin_users WHERE login = ?1",
               .by_part = PART_OF("admin_users", "id")},
      .list = &user_list,
-     .query = {{.level = LEVEL_31,
-                .all = "SELECT a.*, " SCIM_USER_STATUS("a") " FROM (" USER_WITH_ACCOUNTS ") a"},
+     .query = {{.level = LEVEL_SCIM_FORMER_LINKS, .all = USER_WITH_FORMER_ACCOUNTS},
+               {.level = LEVEL_SCIM,
+                .all = "SELECT a.*, " SCIM_USER_STATUS_31("a") " FROM (" USER_WITH_ACCOUNTS ") a"},
                {.level = LEVEL_30, .all = USER_WITH_ACCOUNTS},
                {.level = LEVEL_29, .all = USER_WITH_TEAMS},
                {.level = LEVEL_RIGHTS, .all = FSM_SQL_USER_NOW},

@@ -42,6 +42,8 @@ int fsm_user_create_bare(struct fsm_ctx *x, const struct uuid *id, struct blob l
 int fsm_access_end(struct fsm_ctx *x, const char *by, const char *id, const char *reason);
 /* The id of this login, or "nobody", which then fails as a wrong password does: it takes as long, and says as much. */
 void user_by_login(struct fsm *f, const char *login, char ret[UUID_TEXT_MAX]);
+/* sign_in.c. Refuses a login or a connection of a disabled user. */
+int fsm_user_refuse_disabled(struct fsm_ctx *x, const char *id, const char *login);
 bool user_is_disabled(struct db *db, const char *id, char ret_login[NAME_MAX_BYTES + 1]);
 /* The hash of the one-time code with this id, if the code still counts. */
 bool user_code_find(struct fsm *f, struct blob code_id, int64_t now_ms,

@@ -16,6 +16,8 @@
 #include "authority/nouns/peering/peer.h"
 #include "authority/nouns/references.h"
 #include "authority/nouns/identity/oidc/account.h"
+#include "authority/nouns/identity/oidc/former_link.h"
+#include "authority/nouns/identity/scim/scim.h"
 #include "authority/nouns/identity/oidc/idp.h"
 #include "authority/state/settled_time.h"
 
@@ -129,6 +131,12 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
         rc = rc != 0 ? rc : resource_credentials_upgrade(x);
         rc = rc != 0 ? rc : leases_upgrade(x);
         rc = rc != 0 ? rc : fsm_idp_confirmations_upgrade(x);
+    }
+    if (rc == 0 && from < LEVEL_SCIM_FORMER_LINKS && b->level >= LEVEL_SCIM_FORMER_LINKS) {
+        rc = fsm_former_links_upgrade(x);
+    }
+    if (rc == 0 && from < LEVEL_SCIM_EXEMPTIONS && b->level >= LEVEL_SCIM_EXEMPTIONS) {
+        rc = fsm_scim_exemptions_upgrade(x);
     }
     if (rc != 0) {
         return rc;

@@ -199,6 +199,24 @@ static const char *describe_missing_account(const struct access_resource *r,
                : "No grant lists this account for keyless SSH.";
 }
 
+static const char *describe_disabled_user(const struct explanation *e)
+{
+    switch (scim_user_standing(e->fsm, e->subject_id)) {
+        case SCIM_NOT_DISABLED:
+            break;
+        case SCIM_AWAITS_PROVIDER:
+            return "The user is disabled, because the identity provider deactivated the account "
+                   "through SCIM. To restore access, reactivate the account at the provider.";
+        case SCIM_AWAITS_LOGIN:
+            return "The account was reactivated after a SCIM deactivation. The user is disabled "
+                   "until their next SSO login.";
+        case SCIM_AWAITS_ADMINISTRATOR:
+            return "The account was reactivated after a SCIM deactivation. The user is still "
+                   "disabled, because an administrator disabled the user or unlinked the account.";
+    }
+    return "The user is disabled.";
+}
+
 /* Returns a new string. */
 static char *describe(const struct explanation *e, const struct access_device *device,
                       const struct access_decision *d)
@@ -213,11 +231,7 @@ static char *describe(const struct explanation *e, const struct access_device *d
         case ACCESS_NO_ACCOUNT:
             return xstrdup(describe_missing_account(&e->result.facts.resource, device));
         case ACCESS_USER_DISABLED:
-            return xstrdup(fsm_level(e->fsm) >= LEVEL_SCIM &&
-                                   scim_has_disabled(e->db, e->subject_id)
-                               ? "The user is disabled, because the identity provider deactivated "
-                                 "the account through SCIM."
-                               : "The user is disabled.");
+            return xstrdup(describe_disabled_user(e));
         case ACCESS_LOGIN_EXPIRED:
             return xstrdup("The login on the device has expired.");
         case ACCESS_OTHER_ORGANIZATION:

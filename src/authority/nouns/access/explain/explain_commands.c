@@ -3,6 +3,7 @@
 
 #include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_unique.h"
+#include "authority/nouns/identity/scim/scim.h"
 
 struct command_list {
     const struct explanation *e;
@@ -207,9 +208,15 @@ static int suggest(struct command_list *l)
 {
     const struct explanation *e = l->e;
     const struct grant_part *closest = e->result.decision.decisive;
-    if (e->result.facts.subject.disabled) {
+    const enum scim_standing standing = scim_user_standing(e->fsm, e->subject_id);
+    if (e->result.facts.subject.disabled &&
+        (standing == SCIM_NOT_DISABLED || standing == SCIM_AWAITS_ADMINISTRATOR)) {
         add(l, "rap user enable", e->subject);
         put_command(l, "administrator", "enable_user", NULL);
+    }
+    /* The next SSO login restores the user's teams. A personal grant would outlast a removal from their groups. */
+    if (standing != SCIM_NOT_DISABLED) {
+        return 0;
     }
     if (closest != NULL && (grant_applies(closest) || closest->state == GRANT_NO_ROOM)) {
         return 0;

@@ -1,6 +1,7 @@
 #include "authority/nouns/identity/oidc/account.h"
 
 #include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/oidc/former_link.h"
 #include "authority/nouns/identity/team.h"
 #include "authority/nouns/identity/user.h"
 #include "wire/messages/person_msg.h"
@@ -76,10 +77,17 @@ int fsm_account_identify(struct fsm_ctx *x, const char *idp_id, const char *subj
 #define COPY_ACCOUNTS(more) \
     COPY_ACCOUNTS_("subject, user_id, cluster_id, login, joined, issuer, display_name, email" more)
 
+static const char *copy_accounts_sql(unsigned level)
+{
+    if (level >= LEVEL_SCIM_FORMER_LINKS) {
+        return COPY_ACCOUNTS(", object_id, former_user_id");
+    }
+    return level >= LEVEL_SCIM ? COPY_ACCOUNTS(", object_id") : COPY_ACCOUNTS("");
+}
+
 static int move_accounts(struct fsm_ctx *x, const char *from, const char *to)
 {
-    struct db_stmt *st = fsm_select(
-        x->db, x->v->level >= LEVEL_31 ? COPY_ACCOUNTS(", object_id") : COPY_ACCOUNTS(""), from);
+    struct db_stmt *st = fsm_select(x->db, copy_accounts_sql(x->v->level), from);
     db_bind_text(st, to);
     const int rc = db_run(st);
     if (rc != 0) {
@@ -211,11 +219,11 @@ static int remove_link_row(struct fsm_ctx *x, const struct account_link *link)
 
 static int remove_link(struct fsm_ctx *x, const struct account_link *link, const char *reason)
 {
-    int rc = remove_link_row(x, link);
-    if (rc == 0) {
-        rc = fsm_teams_leave_idp(x, link->user_id, link->idp_id);
-    }
-    if (rc != 0) {
+    int rc = x->v->level < LEVEL_SCIM_FORMER_LINKS
+                 ? 0
+                 : fsm_former_link_record(x, link->idp_id, link->subject);
+    if (rc != 0 || (rc = remove_link_row(x, link)) != 0 ||
+        (rc = fsm_teams_leave_idp(x, link->user_id, link->idp_id)) != 0) {
         return rc;
     }
     struct db_stmt *st = fsm_select(x->db,
@@ -245,6 +253,17 @@ int fsm_accounts_unlink(struct fsm_ctx *x, const char *user_id, const char *idp_
         if (rc != 0) {
             return rc;
         }
+    }
+}
+
+/* The text names no provider, because the caller may administer only an organization. */
+void fsm_accounts_warn_of_reset(struct fsm_ctx *x, const char *user_id)
+{
+    if (x->v->level >= LEVEL_SCIM_FORMER_LINKS &&
+        fsm_exists(fsm_select(x->db, LINKS " AND p.user_id = ?", user_id)) == 1) {
+        fsm_warn(x, "the reset unlinks the user's SSO accounts, but SCIM can still deactivate the "
+                    "user; to use SSO again, the user logs in with the code and runs `rap login "
+                    "--provider NAME --join`");
     }
 }
 

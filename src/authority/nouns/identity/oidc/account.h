@@ -39,9 +39,11 @@ int fsm_accounts_adopt(struct fsm_ctx *x, const char *idp_id);
 /* Bans all accounts of a user who is being removed. */
 int fsm_accounts_ban(struct fsm_ctx *x, const char *user_id);
 /* Removes the user's linked accounts at the issuer of this provider ("": at all issuers), with the logins and team
- * memberships that came from there. The accounts of a disabled user are banned instead. */
+ * memberships that came from there. The accounts of a disabled user are banned instead. See also former_link.h. */
 int fsm_accounts_unlink(struct fsm_ctx *x, const char *user_id, const char *idp_id,
                         const char *reason);
+/* Warns the caller of a reset if the user has linked accounts. */
+void fsm_accounts_warn_of_reset(struct fsm_ctx *x, const char *user_id);
 /* Whether a user with a linked account is in a team of its provider although no login by that provider is valid. */
 bool accounts_teams_overdue(struct db *db, int64_t now_ms);
 /* Ends such memberships. The next login by the provider restores them. */

@@ -2,6 +2,7 @@
 #include "authority/nouns/identity/oidc/idp.h"
 
 #include "authority/nouns/identity/oidc/account.h"
+#include "authority/nouns/identity/oidc/former_link.h"
 #include "authority/nouns/identity/oidc/settings.h"
 #include "authority/nouns/identity/scim/scim.h"
 #include "authority/nouns/identity/team.h"
@@ -116,6 +117,12 @@ static int find_person(struct db *db, unsigned level, struct vouched *v, struct 
     (void)snprintf(removed, sizeof removed, "%s",
                    rc == 1 && v->user[0] == '\0' ? db_col_text(st, "login") : "");
     db_done(st);
+    if (removed[0] != '\0' && level >= LEVEL_SCIM_FORMER_LINKS) {
+        const int may_link = former_link_check_ban(db, v, em);
+        if (may_link != 0) {
+            return may_link < 0 ? may_link : 0;
+        }
+    }
     return rc < 0 ? errmsg_set_old(em, rc, OLD_TEXT(idp_find_person_1, old_err_text(rc)), "%s",
                                    err_text(rc))
            : removed[0] != '\0'

@@ -563,6 +563,8 @@ int fsm_user_readmit(struct fsm_ctx *x, const struct user_readmit *b)
 
 /* --- what is told of them --- */
 
+#define IDP_WITH_SCIM(columns) "SELECT i.*, " columns " FROM (" FSM_SQL_IDP ") i" SCIM_JOIN
+
 ROWS(idps,
      .find = {.noun = "identity provider",
               .reason = "idp_not_found",
@@ -572,12 +574,15 @@ ROWS(idps,
               .names = "SELECT name FROM idps"},
      .said = {.by_name = "SELECT id FROM idps WHERE name = ?1", .by_part = PART_OF("idps", "id")},
      .list = &query_named_list,
-     .query = {{.level = LEVEL_31,
-                .one = "SELECT i.*, " SCIM_STATUS ", " SCIM_UNMATCHED " FROM (" FSM_SQL_IDP
-                       ") i" SCIM_JOIN " WHERE i.id = ?",
-                .all = "SELECT i.*, " SCIM_STATUS " FROM (" FSM_SQL_IDP ") i" SCIM_JOIN},
-               {.level = LEVEL_30, .all = FSM_SQL_IDP},
-               {.level = LEVEL_29, .all = FSM_SQL_IDP_29}});
+     .query = {
+         {.level = LEVEL_SCIM_EXEMPTIONS,
+          .one = IDP_WITH_SCIM(SCIM_STATUS ", " SCIM_UNMATCHED ", " SCIM_OUTSIDE) " WHERE i.id = ?",
+          .all = IDP_WITH_SCIM(SCIM_STATUS)},
+         {.level = LEVEL_SCIM,
+          .one = IDP_WITH_SCIM(SCIM_STATUS_31 ", " SCIM_UNMATCHED) " WHERE i.id = ?",
+          .all = IDP_WITH_SCIM(SCIM_STATUS_31)},
+         {.level = LEVEL_30, .all = FSM_SQL_IDP},
+         {.level = LEVEL_29, .all = FSM_SQL_IDP_29}});
 
 #define KEYS_SEEN                                                                                \
     "SELECT s.kid, s.value AS public_key, json_group_array(coalesce(n.name,"  \

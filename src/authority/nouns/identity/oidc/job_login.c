@@ -74,8 +74,7 @@ static int check_enabled(struct fsm_ctx *x, const struct user_row *u)
     if (!u->disabled) {
         return 0;
     }
-    return fsm_refuse(x, -ERR_SUSPENDED, WHY(user_disabled, u->login), "user %s is disabled",
-                      u->login);
+    return fsm_user_refuse_disabled(x, u->id, u->login);
 }
 
 int job_login_check(struct fsm *f, int64_t now_ms, const struct person_call *c,

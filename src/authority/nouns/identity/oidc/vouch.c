@@ -3,6 +3,7 @@
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/peering/peer.h"
 #include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/oidc/former_link.h"
 #include "authority/nouns/identity/oidc/idp.h"
 #include "authority/nouns/identity/scim/scim.h"
 #include "authority/nouns/identity/team.h"
@@ -44,10 +45,13 @@ static int find_user(struct fsm_ctx *x, const char *id, struct user_row *ret)
         ret->disabled = strcmp(db_col_text(st, "status"), "disabled") == 0;
     }
     db_done(st);
-    return rc == 1 ? (ret->disabled ? fsm_refuse(x, -ERR_SUSPENDED, WHY(user_disabled, ret->login),
-                                                 "user %s is disabled", ret->login)
-                                    : 0)
-                   : (rc < 0 ? rc : -ERR_CORRUPT);
+    if (rc < 0) {
+        return rc;
+    }
+    if (rc == 0) {
+        return -ERR_CORRUPT;
+    }
+    return ret->disabled ? fsm_user_refuse_disabled(x, id, ret->login) : 0;
 }
 
 static int find_or_make(struct fsm_ctx *x, const struct vouched *v, struct user_row *ret)
@@ -186,6 +190,9 @@ static int join(struct fsm_ctx *x, const struct person_proof *p, const struct vo
     (void)snprintf(x->person.id, sizeof x->person.id, "%s", u.id);
     (void)snprintf(x->person.login, sizeof x->person.login, "%s", u.login);
     rc = confirm_link(x, p, said);
+    if (rc == 0 && x->v->level >= LEVEL_SCIM_FORMER_LINKS) {
+        rc = fsm_former_link_lift_bans(x, v);
+    }
     rc = rc != 0 ? rc : keep_person(x, v, u.id, true);
     /* From LEVEL_30 on, the provider's groups count only during a login by that provider. */
     if (rc == 0 && x->v->level < LEVEL_30) {

@@ -4,7 +4,9 @@
  *   none, reactivated ── active: false, or a deletion ──> blocked
  *   blocked ── an active user with the externalId, or `rap sso unblock` ──> reactivated
  *   reactivated ── an SSO login with a token from after the block ──> none
- *   blocked, reactivated ── `rap user enable` ──> none */
+ *   reactivated ── `rap user enable` ──> none
+ *
+ * `rap user enable` exempts its user from a block that is in force. Below LEVEL_SCIM_EXEMPTIONS, it deletes the block. */
 #include "authority/nouns/identity/scim/scim_impl.h"
 
 #include "authority/nouns/identity/device.h"
@@ -32,15 +34,10 @@ static int audit_status(struct fsm_ctx *x, const char *event, const char *user_i
 
 /* --- blocking --- */
 
-/* The owners who can log in: on a device without an end, with a factor, or with an account at a provider. An invite
- * code and a service account key do not count. */
-#define OWNERS_WITH_LOGIN                                                                          \
-    "SELECT u.id, u.login FROM admin_role_bindings r JOIN admin_users u ON u.id = r.user_id WHERE" \
-    " r.role = 'owner' AND u.status = 'active' AND (EXISTS (SELECT 1 FROM admin_devices WHERE"     \
-    " user_id = u.id AND trust_state <> 'revoked' AND expires_at IS NULL AND organization_id IS"   \
-    " NULL) OR EXISTS (SELECT 1 FROM admin_factors WHERE user_id = u.id AND organization_id IS"    \
-    " NULL) OR EXISTS (SELECT 1 FROM idp_people p JOIN idps i ON i.id = p.idp_id WHERE p.user_id"  \
-    " = u.id))"
+int fsm_scim_audit_spared(struct fsm_ctx *x, const char *user_id)
+{
+    return audit_status(x, "scim_owner_spared", user_id, "the last owner who can log in");
+}
 
 /* Returns 1 if the account's users include all owners who can log in, and records that for the alert. */
 static int spare_last_owner(struct fsm_ctx *x, const struct scim_directory *d,
@@ -48,7 +45,7 @@ static int spare_last_owner(struct fsm_ctx *x, const struct scim_directory *d,
 {
     char id[UUID_TEXT_MAX];
     int rc = fsm_one_text(scim_select(x->db,
-                                      "WITH owners AS (" OWNERS_WITH_LOGIN
+                                      "WITH owners AS (" SCIM_OWNERS_WITH_LOGIN
                                       ") SELECT id FROM owners WHERE NOT EXISTS (SELECT 1"
                                       " FROM owners WHERE id NOT IN (" SCIM_MATCHED_USERS
                                       ")) ORDER BY id",
@@ -62,12 +59,11 @@ static int spare_last_owner(struct fsm_ctx *x, const struct scim_directory *d,
         d->idp_id);
     db_bind_text(st, id);
     db_bind_int(st, x->now_ms);
-    rc = db_run(st);
-    rc = rc != 0 ? rc : audit_status(x, "scim_owner_spared", id, "the last owner who can log in");
-    return rc != 0
-               ? rc
-               : fsm_one_text(fsm_select(x->db, "SELECT login FROM admin_users WHERE id = ?", id),
-                              ret_login, NAME_MAX_BYTES + 1);
+    if ((rc = db_run(st)) != 0 || (rc = fsm_scim_audit_spared(x, id)) != 0) {
+        return rc;
+    }
+    return fsm_one_text(fsm_select(x->db, "SELECT login FROM admin_users WHERE id = ?", id),
+                        ret_login, NAME_MAX_BYTES + 1);
 }
 
 static int leave_teams_of_issuer(struct fsm_ctx *x, const char *user_id, const char *issuer)
@@ -85,8 +81,8 @@ static int leave_teams_of_issuer(struct fsm_ctx *x, const char *user_id, const c
 
 /* The factors stay, because a user without any would be exempt from step-up authentication. Without the mark
  * disabled_by_delegate, no organization administrator can enable the user. */
-static int disable_for_scim(struct fsm_ctx *x, const char *user_id, const char *issuer,
-                            bool *ret_disabled)
+int fsm_scim_disable_user(struct fsm_ctx *x, const char *user_id, const char *issuer,
+                          bool *ret_disabled)
 {
     struct db_stmt *st = fsm_select(
         x->db,
@@ -119,41 +115,57 @@ static int disable_for_scim(struct fsm_ctx *x, const char *user_id, const char *
                : audit_status(x, "user_disabled", user_id, "deactivated through SCIM");
 }
 
-int fsm_scim_block(struct fsm_ctx *x, const struct scim_directory *d, const char *external_id,
-                   char ret_spared[NAME_MAX_BYTES + 1])
+/* Below LEVEL_SCIM_EXEMPTIONS, an account that has the last owner disables none of its users. */
+static int disable_users_31(struct fsm_ctx *x, const struct scim_directory *d,
+                            const char *external_id, struct scim_block_result *result)
 {
     struct node_ids users = {0};
-    bool had_user = false;
-    ret_spared[0] = '\0';
-    if (external_id[0] == '\0') {
-        return 0;
+    const int spared = spare_last_owner(x, d, external_id, result->spared);
+    if (spared != 0) {
+        return spared < 0 ? spared : 0;
     }
-    int rc = spare_last_owner(x, d, external_id, ret_spared);
-    if (rc != 0) {
-        return rc < 0 ? rc : 0;
-    }
-    rc = node_ids_read(scim_select(x->db,
-                                   "SELECT id FROM admin_users WHERE id IN"
-                                   " (" SCIM_MATCHED_USERS ") ORDER BY id",
-                                   d->issuer, external_id),
-                       "id", &users);
+    int rc = node_ids_read(scim_select(x->db,
+                                       "SELECT id FROM admin_users WHERE id IN"
+                                       " (" SCIM_MATCHED_USERS ") ORDER BY id",
+                                       d->issuer, external_id),
+                           "id", &users);
     for (size_t i = 0; rc == 0 && i < users.count; i++) {
-        rc = disable_for_scim(x, users.id[i], d->issuer, &had_user);
-    }
-    if (rc == 0) {
-        struct db_stmt *st = scim_select(
-            x->db,
-            "INSERT INTO scim_blocks (issuer, external_id, cluster_id, blocked_at, had_user,"
-            " reactivated) VALUES (?1, ?2, ?3, ?4, ?5, 0) ON CONFLICT DO UPDATE SET"
-            " blocked_at = ?4, had_user = max(had_user, ?5), reactivated = 0 WHERE reactivated",
-            d->issuer, external_id);
-        db_bind_text(st, x->cluster_id);
-        db_bind_int(st, x->now_ms);
-        db_bind_int(st, had_user);
-        rc = db_run(st);
+        rc = fsm_scim_disable_user(x, users.id[i], d->issuer, &result->has_disabled);
     }
     node_ids_fini(&users);
     return rc;
+}
+
+int fsm_scim_block(struct fsm_ctx *x, const struct scim_directory *d, const char *external_id,
+                   char ret_spared[NAME_MAX_BYTES + 1])
+{
+    const bool has_exemptions = x->v->level >= LEVEL_SCIM_EXEMPTIONS;
+    struct scim_block_result result = {.spared = ""};
+    if (external_id[0] == '\0') {
+        return 0;
+    }
+    const int rc = has_exemptions ? fsm_scim_disable_users(x, d->issuer, external_id, &result)
+                                  : disable_users_31(x, d, external_id, &result);
+    if (rc != 0) {
+        return rc;
+    }
+    if (result.spared[0] != '\0') {
+        memcpy(ret_spared, result.spared, sizeof result.spared);
+        if (!has_exemptions) {
+            return 0;
+        }
+    }
+    struct db_stmt *st = scim_select(
+        x->db,
+        "INSERT INTO scim_blocks (issuer, external_id, cluster_id, blocked_at, had_user,"
+        " reactivated) VALUES (?1, ?2, ?3, ?4, ?5, 0) ON CONFLICT DO UPDATE SET"
+        " blocked_at = ?4, had_user = max(had_user, ?5), reactivated = 0 WHERE reactivated OR ?6",
+        d->issuer, external_id);
+    db_bind_text(st, x->cluster_id);
+    db_bind_int(st, x->now_ms);
+    db_bind_int(st, result.has_disabled);
+    db_bind_int(st, has_exemptions && result.has_disabled); /* an exemption has ended */
+    return db_run(st);
 }
 
 /* --- lifting --- */
@@ -189,14 +201,17 @@ static int change_each_block(struct db *db, const char *sql, const char *key, in
     return 0;
 }
 
+#define DELETE_FIRST_BLOCK(condition)                                                        \
+    "DELETE FROM scim_blocks WHERE (issuer, external_id) = (SELECT b.issuer, b.external_id" \
+    SCIM_BLOCKS_OF("?1") condition " ORDER BY 1, 2 LIMIT 1)"
+
 static int remove_blocks_of_user(struct fsm_ctx *x, const char *user_id)
 {
     int64_t count;
-    const int rc = change_each_block(
-        x->db,
-        "DELETE FROM scim_blocks WHERE (issuer, external_id) = (SELECT b.issuer,"
-        " b.external_id" SCIM_BLOCKS_OF("?1") " ORDER BY 1, 2 LIMIT 1)",
-        user_id, 0, &count);
+    const char *sql = x->v->level >= LEVEL_SCIM_EXEMPTIONS
+                          ? DELETE_FIRST_BLOCK(" AND b.reactivated")
+                          : DELETE_FIRST_BLOCK("");
+    const int rc = change_each_block(x->db, sql, user_id, 0, &count);
     return rc != 0
                ? rc
                : db_run(fsm_select(x->db,
@@ -204,11 +219,50 @@ static int remove_blocks_of_user(struct fsm_ctx *x, const char *user_id)
                                    user_id));
 }
 
-bool scim_has_disabled(struct db *db, const char *user_id)
+static bool scim_has_disabled(struct db *db, const char *user_id)
 {
     return fsm_exists(fsm_select(
                db, "SELECT 1 FROM admin_users WHERE id = ? AND disabled_by_scim IS NOT NULL",
                user_id)) == 1;
+}
+
+int scim_is_user_blocked(struct db *db, unsigned level, const char *user_id)
+{
+    const char *sql = level >= LEVEL_SCIM_EXEMPTIONS
+                          ? "SELECT 1" SCIM_BLOCKS_AGAINST("?1")
+                          : "SELECT 1" SCIM_BLOCKS_OF("?1") " AND NOT b.reactivated";
+    return fsm_exists(fsm_select(db, sql, user_id));
+}
+
+#define LOGIN_ENABLES_USER                                                                 \
+    "SELECT 1 FROM admin_users WHERE id = ?1 AND disabled_by_scim = 1 AND EXISTS (SELECT 1" \
+    SCIM_BLOCKS_OF("?1") " AND b.reactivated)"
+
+enum scim_standing scim_user_standing(struct fsm *f, const char *user_id)
+{
+    struct db *db = fsm_db(f);
+    if (fsm_level(f) < LEVEL_SCIM || !scim_has_disabled(db, user_id)) {
+        return SCIM_NOT_DISABLED;
+    }
+    if (scim_is_user_blocked(db, fsm_level(f), user_id) != 0) {
+        return SCIM_AWAITS_PROVIDER;
+    }
+    return fsm_exists(fsm_select(db, LOGIN_ENABLES_USER, user_id)) == 1 ? SCIM_AWAITS_LOGIN
+                                                                        : SCIM_AWAITS_ADMINISTRATOR;
+}
+
+const char *scim_login_advice(struct fsm *f, const char *user_id)
+{
+    switch (scim_user_standing(f, user_id)) {
+        case SCIM_AWAITS_PROVIDER:
+            return ", because " SCIM_BLOCKED_TEXT;
+        case SCIM_AWAITS_LOGIN:
+            return " until the next SSO login; run `rap login --provider NAME`";
+        case SCIM_NOT_DISABLED:
+        case SCIM_AWAITS_ADMINISTRATOR:
+            break;
+    }
+    return "";
 }
 
 int fsm_scim_user_set(struct fsm_ctx *x, const char *user_id, bool disabled, bool *ret_changed)
@@ -226,12 +280,12 @@ int fsm_scim_user_set(struct fsm_ctx *x, const char *user_id, bool disabled, boo
             "UPDATE admin_users SET disabled_by_scim = 2 WHERE id = ? AND disabled_by_scim = 1",
             user_id));
     }
-    rc = fsm_exists(
-        fsm_select(x->db, "SELECT 1" SCIM_BLOCKS_OF("?1") " AND NOT b.reactivated", user_id));
+    rc = scim_is_user_blocked(x->db, x->v->level, user_id);
     if (rc == 1) {
         fsm_warn(x,
                  "the identity provider deactivated this user through SCIM, and may do so again; "
                  "the user's devices stay revoked");
+        rc = x->v->level < LEVEL_SCIM_EXEMPTIONS ? 0 : fsm_scim_exempt_user(x, user_id);
     }
     return rc < 0 ? rc : remove_blocks_of_user(x, user_id);
 }
@@ -289,7 +343,15 @@ struct login_block {
     int64_t blocked_at_ms;
 };
 
-static int find_login_block(struct db *db, const struct vouched *v, int64_t now_ms,
+#define LOGIN_BLOCK(condition)                                                                    \
+    "SELECT external_id, reactivated, " SCIM_TIME("blocked_at", "?4") " AS at FROM scim_blocks b" \
+    " WHERE issuer = ?1 AND external_id IN (?2, ?3)" condition                                    \
+    " ORDER BY reactivated, at DESC, external_id LIMIT 1"
+#define UNLESS_EXEMPT                                                                             \
+    " AND (reactivated OR NOT EXISTS (SELECT 1 FROM scim_exemptions WHERE issuer = ?1 AND"        \
+    " external_id = b.external_id AND user_id = ?5))"
+
+static int find_login_block(struct db *db, unsigned level, const struct vouched *v, int64_t now_ms,
                             struct login_block *ret)
 {
     struct scim_directory *d = &ret->directory;
@@ -300,15 +362,14 @@ static int find_login_block(struct db *db, const struct vouched *v, int64_t now_
     if (rc < 0) {
         return rc;
     }
+    const bool has_exemptions = level >= LEVEL_SCIM_EXEMPTIONS;
     struct db_stmt *st = scim_select(
-        db,
-        "SELECT external_id, reactivated, " SCIM_TIME(
-            "blocked_at",
-            "?4") " AS at FROM scim_blocks WHERE issuer = ?1 AND"
-                  " external_id IN (?2, ?3) ORDER BY reactivated, at DESC, external_id LIMIT 1",
-        d->issuer, v->subject);
+        db, has_exemptions ? LOGIN_BLOCK(UNLESS_EXEMPT) : LOGIN_BLOCK(""), d->issuer, v->subject);
     db_bind_text(st, v->object_id);
     db_bind_int(st, now_ms);
+    if (has_exemptions) {
+        db_bind_text(st, v->user[0] != '\0' ? v->user : v->joins);
+    }
     rc = db_step(st);
     if (rc == 1) {
         text_copy(ret->external_id, sizeof ret->external_id,
@@ -341,10 +402,10 @@ int scim_check_token(struct db *db, const struct id_token *t, int64_t now_ms, st
                      struct errmsg *em)
 {
     struct login_block block;
-    int rc = read_object_id(db, t, v);
-    rc = rc != 0 ? rc : find_login_block(db, v, now_ms, &block);
-    rc = rc != 0 ? rc : scim_drop_removed_groups(db, block.directory.issuer, now_ms, v);
-    if (rc != 0) {
+    int rc;
+    if ((rc = read_object_id(db, t, v)) != 0 ||
+        (rc = find_login_block(db, t->level, v, now_ms, &block)) != 0 ||
+        (rc = scim_drop_removed_groups(db, block.directory.issuer, now_ms, v)) != 0) {
         return errmsg_set(em, rc, "cannot read the state: %s", err_text(rc));
     }
     if (block.external_id[0] == '\0') {
@@ -395,12 +456,14 @@ static int lift_at_login(struct fsm_ctx *x, const struct vouched *v,
     if (rc != 0) {
         return rc;
     }
-    struct db_stmt *st = fsm_select(
-        x->db,
-        "UPDATE admin_users SET status = 'active', updated_at = ?2 WHERE id = ?1 AND "
-        "disabled_by_scim"
-        " = 1 AND NOT EXISTS (SELECT 1" SCIM_BLOCKS_OF("?1") " AND NOT b.reactivated)",
-        v->user);
+    const int blocked = scim_is_user_blocked(x->db, x->v->level, v->user);
+    if (blocked != 0) {
+        return blocked < 0 ? blocked : 0;
+    }
+    struct db_stmt *st = fsm_select(x->db,
+                                    "UPDATE admin_users SET status = 'active', updated_at = ?2"
+                                    " WHERE id = ?1 AND disabled_by_scim = 1",
+                                    v->user);
     db_bind_int(st, x->now_ms);
     rc = db_run(st);
     if (rc != 0 || db_changes(x->db) == 0) {
@@ -414,7 +477,7 @@ static int lift_at_login(struct fsm_ctx *x, const struct vouched *v,
 int fsm_scim_login(struct fsm_ctx *x, const struct vouched *v, bool *ret_blocked)
 {
     struct login_block block;
-    const int rc = find_login_block(x->db, v, x->now_ms, &block);
+    const int rc = find_login_block(x->db, x->v->level, v, x->now_ms, &block);
     if (rc != 0 || block.external_id[0] == '\0') {
         return rc;
     }

@@ -352,7 +352,8 @@ static int follow_user_status(struct fsm_ctx *x, const struct scim_directory *d,
     const bool deactivates = p->change.action == SCIM_DELETE ||
                              ((p->change.set & SCIM_ACTIVE) != 0 && !p->after.active);
     int rc = deactivates ? fsm_scim_block(x, d, before, ret_spared) : 0;
-    if (rc == 0 && ret_spared[0] == '\0' && moves && !p->after.active) {
+    const bool is_refused = ret_spared[0] != '\0' && x->v->level < LEVEL_SCIM_EXEMPTIONS;
+    if (rc == 0 && !is_refused && moves && !p->after.active) {
         rc = fsm_scim_block(x, d, after, ret_spared);
     }
     if (rc == 0 && p->after.active && (moves || !p->before.active)) {
@@ -380,6 +381,20 @@ static int put_resource_result(struct fsm_ctx *x, const char *id)
     return rc;
 }
 
+/* The rest of the change is dropped. The entry becomes inactive, or the provider would never send a reactivation. */
+static int report_spared_owner(struct fsm_ctx *x, const struct scim_plan *p, const char *owner)
+{
+    put_text_result(x, SCIM_RESULT_LAST_OWNER, owner);
+    if (x->v->level < LEVEL_SCIM_EXEMPTIONS) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db, "UPDATE scim_resources SET active = 0, modified_at = ?2 WHERE id = ?1 AND active",
+        p->before.id);
+    db_bind_int(st, x->now_ms);
+    return db_run(st);
+}
+
 static int apply_plan(struct fsm_ctx *x, const struct scim_directory *d, struct scim_plan *p)
 {
     char spared[NAME_MAX_BYTES + 1] = "";
@@ -393,8 +408,7 @@ static int apply_plan(struct fsm_ctx *x, const struct scim_directory *d, struct 
         return rc;
     }
     if (spared[0] != '\0') {
-        put_text_result(x, SCIM_RESULT_LAST_OWNER, spared);
-        return 0;
+        return report_spared_owner(x, p, spared);
     }
     if (deletes) {
         size_t rows = 0;
@@ -413,7 +427,7 @@ int fsm_scim_apply(struct fsm_ctx *x, const struct scim_apply *b)
     struct errmsg em = ERRMSG_INIT;
     struct scim_directory d;
     struct scim_plan plan;
-    int rc = scim_directory_open(x->db, b->provider, b->token_hash, &d);
+    int rc = scim_directory_open(x->f, b->provider, b->token_hash, &d);
     if (rc != 0) {
         return rc;
     }
@@ -430,7 +444,9 @@ int fsm_scim_apply(struct fsm_ctx *x, const struct scim_apply *b)
     struct db_stmt *st = fsm_select(
         x->db, "UPDATE scim_directories SET request_at = ?2 WHERE idp_id = ?1", d.idp_id);
     db_bind_int(st, x->now_ms);
-    rc = db_run(st);
-    rc = rc != 0 ? rc : apply_plan(x, &d, &plan);
-    return rc != 0 || plan.change.type != SCIM_GROUP ? rc : fsm_scim_removals_apply(x);
+    if ((rc = db_run(st)) != 0 || (rc = fsm_scim_refusals_end(x, d.idp_id, plan.before.id)) != 0 ||
+        (rc = apply_plan(x, &d, &plan)) != 0) {
+        return rc;
+    }
+    return plan.change.type == SCIM_GROUP ? fsm_scim_removals_apply(x) : 0;
 }

@@ -10,7 +10,17 @@ static bool hash_equals(struct db_stmt *row, const char *column, struct blob has
            pki_equal(blob_of(stored, sizeof stored), hash);
 }
 
-static const char *explain_denial(struct db_stmt *row, struct blob token_hash)
+/* After two rotations, the provider may have either of the earlier tokens. */
+static bool is_replaced_token(struct db_stmt *row, unsigned level, struct blob hash)
+{
+    if (db_col_is_null(row, "token_hash") || hash_equals(row, "token_hash", hash)) {
+        return false;
+    }
+    return hash_equals(row, "previous_token_hash", hash) ||
+           (level >= LEVEL_SCIM_REFUSALS && hash_equals(row, "used_token_hash", hash));
+}
+
+static const char *explain_denial(struct db_stmt *row, struct blob token_hash, bool is_replaced)
 {
     uint8_t of_nothing[PKI_HASH_BYTES];
     pki_sha256(blob_str(""), of_nothing);
@@ -23,17 +33,17 @@ static const char *explain_denial(struct db_stmt *row, struct blob token_hash)
     if (hash_equals(row, "token_hash", token_hash)) {
         return NULL;
     }
-    return hash_equals(row, "previous_token_hash", token_hash)
+    return is_replaced
                ? "the bearer token was replaced by a rotation; enter the new token at the provider"
                : "the bearer token is wrong";
 }
 
-int scim_directory_open(struct db *db, struct blob provider, struct blob token_hash,
+int scim_directory_open(struct fsm *f, struct blob provider, struct blob token_hash,
                         struct scim_directory *ret)
 {
     *ret = (struct scim_directory){.denial = "SCIM is off"};
     text_copy(ret->name, sizeof ret->name, provider);
-    struct db_stmt *st = fsm_select(db,
+    struct db_stmt *st = fsm_select(fsm_db(f),
                                     "SELECT s.*, i.issuer FROM idps i JOIN scim_directories s ON "
                                     "s.idp_id = i.id WHERE i.name = ?",
                                     ret->name);
@@ -45,7 +55,8 @@ int scim_directory_open(struct db *db, struct blob provider, struct blob token_h
                   blob_str(db_col_text(st, "rejected_cause")));
         ret->request_at_ms = db_col_int(st, "request_at");
         ret->rejected_at_ms = db_col_int(st, "rejected_at");
-        ret->denial = explain_denial(st, token_hash);
+        ret->has_replaced_token = is_replaced_token(st, fsm_level(f), token_hash);
+        ret->denial = explain_denial(st, token_hash, ret->has_replaced_token);
     }
     db_done(st);
     return rc < 0 ? rc : 0;
@@ -112,22 +123,27 @@ int fsm_scim_note(struct fsm_ctx *x, const struct scim_note *b)
     db_bind_int(st, b->authenticated);
     db_bind_opt(st, b->cause);
     mp_put_map(&x->doc, 0);
-    return db_run(st);
+    const int rc = db_run(st);
+    if (rc != 0) {
+        return rc;
+    }
+    return fsm_scim_refusals_note(x, b);
 }
 
 /* --- for alerts and metrics --- */
 
-struct db_stmt *scim_directories(struct db *db, int64_t now_ms)
+#define DIRECTORIES(count_blocks)                                                                   \
+    "SELECT i.id, i.name, s.token_hash IS NOT NULL AS is_on, s.enabled_at, s.request_at / 1000 AS"  \
+    " request_seconds, (" count_blocks " AND blocked_at > ? AND had_user) AS recently_blocked,"     \
+    " s.spared_at, (SELECT u.login FROM admin_users u JOIN admin_role_bindings r ON r.user_id ="    \
+    " u.id WHERE u.id = s.spared_user_id AND u.status = 'active' AND r.role = 'owner') AS"          \
+    " spared_login FROM scim_directories s JOIN idps i ON i.id = s.idp_id ORDER BY i.name"
+
+struct db_stmt *scim_directories(struct fsm *f, int64_t now_ms)
 {
-    struct db_stmt *st = db_prepare(
-        db,
-        "SELECT i.id, i.name, s.token_hash IS NOT NULL AS is_on, s.enabled_at, s.request_at /"
-        " 1000 AS request_seconds, (SELECT count(*) FROM scim_blocks WHERE issuer = i.issuer AND"
-        " reactivated = 0 AND blocked_at > ? AND had_user) AS recently_blocked, s.spared_at, "
-        "(SELECT"
-        " u.login FROM admin_users u JOIN admin_role_bindings r ON r.user_id = u.id WHERE u.id ="
-        " s.spared_user_id AND u.status = 'active' AND r.role = 'owner') AS spared_login"
-        " FROM scim_directories s JOIN idps i ON i.id = s.idp_id ORDER BY i.name");
+    const char *sql = fsm_level(f) >= LEVEL_SCIM_EXEMPTIONS ? DIRECTORIES(SCIM_COUNT_BLOCKS)
+                                                            : DIRECTORIES(SCIM_COUNT_BLOCKS_31);
+    struct db_stmt *st = db_prepare(fsm_db(f), sql);
     db_bind_int(st, now_ms - SCIM_MASS_WINDOW_MS);
     return st;
 }
