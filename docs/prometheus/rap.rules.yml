@@ -212,6 +212,24 @@ groups:
         annotations:
           summary: "The health check of resource {{ $labels.resource_id }} is failing"
           action: "Run rap resource show with this id."
+      - alert: RapScimRequestsRefused
+        expr: |
+          rap_scim_providers_refused > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }}: a SCIM request was refused, so a deactivated user may still have access"
+          action: "Run rap alert list for the cause, and have the provider repeat its failed requests."
+      - alert: RapScimLastOwner
+        expr: |
+          rap_scim_last_owner_spared == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }}: the last owner keeps access after a SCIM deactivation"
+          action: "Make another user an owner, or reactivate the user at the provider."
       - alert: RapConfigCopiesMissing
         expr: |
           rap_config_copies_missing > 0
