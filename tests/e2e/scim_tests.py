@@ -30,15 +30,18 @@ BODY_MAX, IN_PROGRESS_MAX = 4 << 20, 16
 class Company(Directory):
     """Its users also log in with the CLI."""
 
-    def try_login(self, laptop, login, address):
+    def try_login(self, laptop, login, address, *more):
         self.provider.users = EveryUser(login)
         root = self.admin.ok("trust", "show")["roots"][0]["root_id"]
-        return run_through_provider(laptop, self.provider, "login", f"https://{address}", "--provider", self.name, "--root", root)
+        return run_through_provider(laptop, self.provider, "login", f"https://{address}", "--provider", self.name, "--root", root, *more)
+
+    def terminal(self, name):
+        return Terminal(self.env, name=name)
 
     def log_in(self, login, address):
         """Returns the user's computer."""
         computer = Computer(self.env, login)
-        computer.terminal = Terminal(self.env, name=f"terminal-{login}")
+        computer.terminal = self.terminal(f"terminal-{login}")
         computer.terminal.home = computer.home
         rc, said = self.try_login(computer.terminal, login, address)
         expect(rc == OK, f"{login} to log in", said)
