@@ -53,6 +53,9 @@ export function PersonPage() {
             {(user.linked_accounts ?? []).length > 0 && (
               <p class="foot">Linked accounts that also log in as this user: {user.linked_accounts?.join(", ")}. <Command text={`rap user unlink ${word(user.login)}`} /></p>
             )}
+            {(user.former_accounts ?? []).length > 0 && (
+              <p class="foot">Unlinked accounts whose SCIM deactivation still disables this user: {user.former_accounts?.join(", ")}.</p>
+            )}
             <p class="foot"><a href={href("audit", "", { user: user.login })}>Audit events of {user.login}</a></p>
           </>
         );
@@ -65,7 +68,8 @@ export function PersonPage() {
 const scimBlock = (u: User): string => `The identity provider deactivated this user through SCIM${u.scim_state === "reactivated" ? ", and the account was later reactivated" : ""}. ` +
   (u.disabled_by !== "scim" ? "An administrator also disabled the user, so only an administrator can enable the user."
     : u.scim_state === "reactivated" ? "The user's next SSO login lifts the block."
-    : "To lift the block, reactivate the user at the provider, and have the user sign in through SSO. You can also enable the user here.");
+    : u.scim_state == null && (u.former_accounts ?? []).length > 0 ? "The account was reactivated but is no longer linked, so only an administrator can enable the user."
+    : "To lift the block, reactivate the user at the provider, and have the user sign in through SSO. Enabling the user here overrides the provider.");
 
 const NotFound = ({ name }: { name: string }) => (
   <Empty alone title={`User ${name} not found`} command="rap user list">

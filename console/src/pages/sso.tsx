@@ -87,6 +87,8 @@ const ScimStatus = ({ of: p }: { of: IdentityProvider }) => (
     ["Unmatched users", links("people", p.scim_unmatched_users,
       "SCIM cannot deactivate these users. Assign them to the SCIM application, and check that externalId is the claim sub, or oid for Entra ID.", p.scim_unmatched_count) || "none"],
     ["Waiting for a login", links("people", p.scim_waiting_users, "RAP learns the Entra object ID of these users at their next login or renewal.")],
+    ["Users outside SCIM", links("people", p.scim_outside_users,
+      "These users have no account at a provider with SCIM. Have them link one, or disable them yourself when they leave.", p.scim_outside_count)],
     ["Unmatched teams", links("teams", p.scim_unmatched_teams, "The provider has not sent the group of these teams, so SCIM cannot remove their members.") || "none"],
   ]} />
 );
