@@ -38,4 +38,5 @@ CREATE TABLE rap.scim_exemptions (
     PRIMARY KEY ("cluster_id", "issuer", "external_id", "user_id")
 );
 SELECT rap.protect('scim_exemptions');
+ALTER TABLE rap.scim_resources ADD COLUMN "former_external_id" text;
 ALTER TABLE rap.scim_resources ADD COLUMN "refusal" text;

@@ -40,6 +40,10 @@ CREATE INDEX idp_former_links_by_subject ON idp_former_links (subject);
 CREATE INDEX idp_former_links_by_object_id ON idp_former_links (object_id) WHERE object_id IS NOT NULL;
 ALTER TABLE idp_people ADD COLUMN former_user_id TEXT; -- of a ban: the user who may link the account again
 
+-- The account that an active SCIM user had before its externalId changed (nouns/identity/scim/directory.c).
+ALTER TABLE scim_resources ADD COLUMN former_external_id TEXT;
+CREATE INDEX scim_resources_by_former_id ON scim_resources (idp_id, former_external_id) WHERE former_external_id IS NOT NULL;
+
 -- The users whom a row of scim_blocks does not disable (nouns/identity/scim/exemptions.c).
 CREATE TABLE scim_exemptions (
     issuer TEXT NOT NULL,

@@ -80,6 +80,32 @@ static void test_a_former_link_keeps_its_object_id_and_the_advice_follows_the_pr
     expect_advice(c, "next SSO login", 0);
 }
 
+static void test_an_entry_reaches_its_user_after_its_external_id_changes(void **state)
+{
+    static const char *const wrong_ids[] = {"nickname", ""};
+    struct company *c = *state;
+    const struct uuid entry = scim_create_user(c, "42");
+    const struct blob members = blob_of(&entry, sizeof entry);
+    const struct uuid group = scim_create_group(c, "/dev", members);
+    fsm_must(c->w, scim_log_in(c, FRESH_TOKEN));
+    for (size_t i = 0; i < ARRAY_SIZE(wrong_ids); i++) {
+        (void)scim_must(c, &(struct scim_change){SCIM_USER, SCIM_UPDATE, entry,
+                                                 SCIM_EXTERNAL_ID | SCIM_USER_NAME,
+                                                 .external_id = blob_str(wrong_ids[i]),
+                                                 .user_name = blob_str("renamed")});
+        (void)scim_must(c,
+                        &(struct scim_change){SCIM_GROUP, SCIM_UPDATE, group, .remove = members});
+        assert_int_equal(fsm_count(c->w, "SELECT count(*) FROM team_members"), 0);
+        scim_set_active(c, entry, false);
+        assert_false(scim_is_user_active(c, "ana.b"));
+        scim_set_active(c, entry, true);
+        fsm_must(c->w, scim_log_in(c, FRESH_TOKEN));
+    }
+    (void)scim_create_user(c, "42");
+    scim_delete(c, SCIM_USER, entry);
+    assert_true(scim_is_user_active(c, "ana.b"));
+}
+
 static void test_an_override_covers_one_user_and_one_deactivation(void **state)
 {
     struct company *c = *state;
@@ -157,6 +183,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         SCIM_TEST(test_only_the_former_user_can_link_a_banned_account_again),
         SCIM_TEST(test_a_former_link_keeps_its_object_id_and_the_advice_follows_the_provider),
+        SCIM_TEST(test_an_entry_reaches_its_user_after_its_external_id_changes),
         SCIM_TEST(test_an_override_covers_one_user_and_one_deactivation),
         SCIM_TEST(test_the_last_owner_is_disabled_when_another_can_log_in),
         FSM_TEST(test_the_upgrade_applies_the_deactivations_that_missed_a_reset_user),

@@ -433,6 +433,7 @@ const struct reference reference_rules[] = {
     KEPT(OTHER, "idps", "client_id", ),
     KEPT(OTHER, "idp_people", "object_id", .since = LEVEL_31),
     KEPT(OTHER, "idp_former_links", "object_id", .since = LEVEL_SCIM_FORMER_LINKS),
+    KEPT(OTHER, "scim_resources", "former_external_id", .since = LEVEL_SCIM_FORMER_LINKS),
     KEPT(OTHER, NULL, "external_id", .since = LEVEL_31),
     KEPT(OTHER, "organization_resources", "credential_ref", ),
     KEPT(OTHER, "organization_resources", "target_ref", ),

@@ -341,6 +341,58 @@ static int store_resource(struct fsm_ctx *x, const struct scim_directory *d, str
     return rc < 0 ? rc : 0;
 }
 
+int fsm_scim_former_id(struct fsm_ctx *x, int64_t seq, char ret[SCIM_TEXT_MAX + 1])
+{
+    if (x->v->level < LEVEL_SCIM_FORMER_LINKS) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db, "SELECT former_external_id FROM scim_resources WHERE "
+                                           "seq = ? AND former_external_id IS NOT NULL");
+    db_bind_int(st, seq);
+    return fsm_one_text(st, ret, SCIM_TEXT_MAX + 1);
+}
+
+/* A wrong mapping at the provider must not take users out of SCIM. An entry therefore keeps the last externalId that
+ * matched a user, until an entry takes that id. So at most one entry has a given former id. */
+static int keep_former_id(struct fsm_ctx *x, const struct scim_directory *d,
+                          const struct scim_plan *p)
+{
+    if (x->v->level < LEVEL_SCIM_FORMER_LINKS ||
+        strcmp(p->before.external_id, p->after.external_id) == 0) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(x->db,
+                                    "UPDATE scim_resources SET former_external_id = NULL WHERE "
+                                    "idp_id = ? AND former_external_id = ?",
+                                    d->idp_id);
+    db_bind_text(st, p->after.external_id);
+    const int rc = db_run(st);
+    if (rc != 0 || !p->before.active || !p->after.active) {
+        return rc;
+    }
+    st = scim_select(x->db,
+                     "UPDATE scim_resources SET former_external_id = ?2 WHERE seq = ?3 AND EXISTS "
+                     "(" SCIM_USERS_OF_ACCOUNT ")",
+                     d->issuer, p->before.external_id);
+    db_bind_int(st, p->before.seq);
+    return db_run(st);
+}
+
+static int follow_former_id(struct fsm_ctx *x, const struct scim_directory *d,
+                            const struct scim_plan *p, bool deactivates,
+                            char ret_spared[NAME_MAX_BYTES + 1])
+{
+    char former[SCIM_TEXT_MAX + 1];
+    const int found = fsm_scim_former_id(x, p->before.seq, former);
+    if (found != 1) {
+        return found;
+    }
+    if (deactivates) {
+        return fsm_scim_block(x, d, former, ret_spared);
+    }
+    return p->after.active && !p->before.active ? fsm_scim_reactivate(x, d, former) : 0;
+}
+
 /* A request that deactivates a user and changes the externalId blocks both accounts. A request that leaves `active` alone
  * blocks only a new externalId, so that it does not undo an administrator's `rap user enable`. A user who is created again
  * after a deletion is reactivated. */
@@ -359,7 +411,10 @@ static int follow_user_status(struct fsm_ctx *x, const struct scim_directory *d,
     if (rc == 0 && p->after.active && (moves || !p->before.active)) {
         rc = fsm_scim_reactivate(x, d, after);
     }
-    return rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return follow_former_id(x, d, p, deactivates, ret_spared);
 }
 
 static void put_text_result(struct fsm_ctx *x, const char *key, const char *text)
@@ -416,7 +471,10 @@ static int apply_plan(struct fsm_ctx *x, const struct scim_directory *d, struct 
         return fsm_scim_resource_delete(x, p->before.seq, &rows);
     }
     rc = store_resource(x, d, p);
-    rc = rc != 0 || is_user ? rc : fsm_scim_members_change(x, d, &p->after, &p->change);
+    if (rc == 0) {
+        rc = is_user ? keep_former_id(x, d, p)
+                     : fsm_scim_members_change(x, d, &p->after, &p->change);
+    }
     return rc != 0 ? rc : put_resource_result(x, p->after.id);
 }
 

@@ -10,9 +10,6 @@
 #define INSERT_EXEMPTION \
     "INSERT INTO scim_exemptions (issuer, external_id, user_id, cluster_id, is_deferred) "
 #define LAST_OWNER "(SELECT iif(count(*) = 1, min(id), '') FROM (" SCIM_OWNERS_WITH_LOGIN "))"
-#define USERS_OF_ACCOUNT                                                                          \
-    "SELECT id FROM admin_users WHERE id IN (" SCIM_MATCHED_USERS " UNION SELECT user_id FROM"    \
-    " idp_former_links WHERE (subject = ?2 OR object_id = ?2) AND issuer = ?1) ORDER BY id"
 
 /* The provider may have been deleted. */
 #define DEFERRALS(condition)                                                                      \
@@ -72,7 +69,8 @@ int fsm_scim_disable_users(struct fsm_ctx *x, const char *issuer, const char *ex
                            struct scim_block_result *result)
 {
     struct node_ids users = {0};
-    int rc = node_ids_read(scim_select(x->db, USERS_OF_ACCOUNT, issuer, external_id), "id", &users);
+    int rc = node_ids_read(scim_select(x->db, SCIM_USERS_OF_ACCOUNT, issuer, external_id), "id",
+                           &users);
     for (size_t i = 0; rc == 0 && i < users.count; i++) {
         rc = disable_or_defer(x, issuer, external_id, users.id[i], result);
     }

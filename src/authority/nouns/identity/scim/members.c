@@ -148,6 +148,9 @@ static int record_removals(struct fsm_ctx *x, const struct scim_directory *d, co
         db_bind_int(st, users->all[i]);
         rc = fsm_one_text(st, external_id, sizeof external_id);
         rc = rc != 1 ? rc : record_removal(x, d->issuer, external_id, idp_group);
+        if (rc == 0 && (rc = fsm_scim_former_id(x, users->all[i], external_id)) == 1) {
+            rc = record_removal(x, d->issuer, external_id, idp_group);
+        }
     }
     return rc;
 }

@@ -11,6 +11,10 @@
 #define SCIM_MATCHED_USERS                                                                     \
     "SELECT user_id FROM idp_people WHERE subject = ?2 AND issuer = ?1 UNION SELECT user_id FROM" \
     " idp_people WHERE object_id = ?2 AND issuer = ?1"
+/* The same with its former users, from LEVEL_SCIM_FORMER_LINKS on. */
+#define SCIM_USERS_OF_ACCOUNT                                                                     \
+    "SELECT id FROM admin_users WHERE id IN (" SCIM_MATCHED_USERS " UNION SELECT user_id FROM"    \
+    " idp_former_links WHERE (subject = ?2 OR object_id = ?2) AND issuer = ?1) ORDER BY id"
 
 /* SQL: a time of the log that can be compared with a token. A time after `now` is from before the clock was set back. */
 #define SCIM_TIME(at, now) "iif(" at " > " now ", (SELECT coalesce(max(set_at), " at ") FROM cluster_clock), " at ")"
@@ -40,6 +44,10 @@ static inline struct db_stmt *scim_select(struct db *db, const char *sql, const 
     db_bind_text(st, external_id);
     return st;
 }
+
+/* --- directory.c --- */
+/* Reads the earlier externalId that the user's deactivations and removals still reach. Returns 1, 0 or an error. */
+int fsm_scim_former_id(struct fsm_ctx *x, int64_t seq, char ret[SCIM_TEXT_MAX + 1]);
 
 /* --- blocks.c --- */
 /* Blocks the account and disables its users. It spares the last owner, and only then writes a name to `ret_spared`. */
