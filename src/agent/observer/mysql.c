@@ -6,12 +6,6 @@
 
 #include "agent/observer/mysql_impl.h"
 
-/* The packet that `bytes` continue. */
-struct packet_piece {
-    struct blob payload;
-    bool in_order, ends_message;
-};
-
 void mysql_lose_framing(struct mysql_observer *o)
 {
     if (!o->stopped) {
@@ -26,7 +20,7 @@ void mysql_refuse(struct mysql_observer *o, const char *why)
     o->base.refusal = why;
 }
 
-static struct packet_piece take_piece(struct mysql_packets *p, struct cursor *in)
+struct packet_piece mysql_take_piece(struct mysql_packets *p, struct cursor *in)
 {
     struct packet_piece piece = {.in_order = true};
     while (p->header_len < MYSQL_HEADER_BYTES) {
@@ -92,7 +86,7 @@ static size_t on_mysql_client(struct observer *base, struct blob bytes)
 {
     struct mysql_observer *o = container_of(base, struct mysql_observer, base);
     for (struct cursor in = {.rest = bytes}; in.rest.len > 0 && !o->stopped;) {
-        const struct packet_piece piece = take_piece(&o->client, &in);
+        const struct packet_piece piece = mysql_take_piece(&o->client, &in);
         if (!piece.in_order) {
             mysql_lose_framing(o);
         } else if (o->upload != UPLOAD_NONE) {
@@ -108,7 +102,7 @@ static void on_mysql_server(struct observer *base, struct blob bytes)
 {
     struct mysql_observer *o = container_of(base, struct mysql_observer, base);
     for (struct cursor in = {.rest = bytes}; in.rest.len > 0 && !o->stopped;) {
-        const struct packet_piece piece = take_piece(&o->server, &in);
+        const struct packet_piece piece = mysql_take_piece(&o->server, &in);
         mysql_answer_add(o, piece.payload);
         if (piece.ends_message) {
             mysql_answer_end(o);

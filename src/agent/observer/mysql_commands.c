@@ -69,7 +69,9 @@ static void add_sql(struct mysql_observer *o, struct blob bytes)
 {
     mysql_value_add(&o->command.head, bytes);
     mysql_uploads_add_sql(&o->uploads, bytes);
-    sql_text_add(&o->text, bytes);
+    if (o->transcript->record != RECORD_OFF) {
+        sql_text_add(&o->text, bytes);
+    }
 }
 
 static void begin_query(struct mysql_observer *o)

@@ -10,6 +10,7 @@
 #include "agent/observer/sql_text.h"
 
 #define MYSQL_QUEUE_MAX_BYTES ((size_t)1 << 20)
+#define MYSQL_SAVED_MAX_BYTES (MYSQL_QUEUE_MAX_BYTES + 4096)
 #define MYSQL_STATEMENTS_MAX_BYTES ((size_t)2 << 20)
 #define MYSQL_ANSWER_HEAD_BYTES 2048
 #define MYSQL_DATABASE_MAX 255
@@ -81,6 +82,7 @@ void mysql_parameters_put_bytes(struct mysql_observer *o, const struct mysql_val
 
 /* --- commands --- */
 
+/* mysql_save.c passes these values, and those of mysql_stage, to other versions. */
 enum mysql_answer {
     ANSWER_NONE,
     ANSWER_IGNORED, /* one message, for a command that is not recorded */
@@ -127,6 +129,8 @@ struct mysql_uploads {
     bool is_possible;  /* in the answer to the last command */
     bool was_possible; /* for any text so far, which may have been prepared */
 };
+/* Whether an unanswered command could make the server request a file. */
+bool mysql_uploads_may_follow(const struct mysql_observer *o);
 void mysql_uploads_begin_command(struct mysql_observer *o);
 void mysql_uploads_add_sql(struct mysql_uploads *u, struct blob bytes);
 /* `executes`: the command runs a prepared statement. */
@@ -142,6 +146,13 @@ struct mysql_packets {
     bool continues;   /* the message does not end with this packet */
     uint8_t sequence; /* of the next packet */
 };
+
+/* The next bytes of one packet. */
+struct packet_piece {
+    struct blob payload;
+    bool in_order, ends_message;
+};
+struct packet_piece mysql_take_piece(struct mysql_packets *p, struct cursor *in);
 
 enum mysql_upload { UPLOAD_NONE, UPLOAD_REQUESTED, UPLOAD_RUNNING };
 
@@ -164,5 +175,9 @@ struct mysql_observer {
 void mysql_lose_framing(struct mysql_observer *o);
 /* Closes the connection with this message for the user. */
 void mysql_refuse(struct mysql_observer *o, const char *why);
+
+/* Only between two commands of the client. Restoring needs a new observer, and returns 0 or -ERR_MALFORMED. */
+void mysql_observer_save(const struct mysql_observer *o, struct buf *out);
+int mysql_observer_restore(struct mysql_observer *o, struct blob saved);
 
 #endif

@@ -5,6 +5,7 @@
 #ifndef RAP_AGENT_OBSERVER_MYSQL_PROTOCOL_H
 #define RAP_AGENT_OBSERVER_MYSQL_PROTOCOL_H
 
+#include "base/buf.h"
 #include "base/cursor.h"
 
 #define MYSQL_HEADER_BYTES 4
@@ -15,6 +16,17 @@
 #define MYSQL_FILE_REQUEST 0xfb
 #define MYSQL_EOF 0xfe
 #define MYSQL_ERR 0xff
+#define MYSQL_ACCESS_DENIED "\xff\x15\x04#28000" /* error 1045, before its text */
+
+/* The first byte of a client's command. */
+#define COM_QUIT 0x01
+#define COM_INIT_DB 0x02
+#define COM_QUERY 0x03
+#define COM_PING 0x0e
+#define COM_CHANGE_USER 0x11
+#define COM_STMT_EXECUTE 0x17
+#define COM_RESET_CONNECTION 0x1f
+#define COM_STMT_BULK_EXECUTE 0xfa
 
 #define CLIENT_MYSQL (UINT64_C(1) << 0) /* without it, a peer also sends bits 32 to 63 */
 #define CLIENT_CONNECT_WITH_DB (UINT64_C(1) << 3)
@@ -55,5 +67,9 @@ uint64_t mysql_take_length(struct cursor *c);
 struct blob mysql_take_string(struct cursor *c);
 /* How many bytes follow the first byte of a length-encoded integer. -1: no integer begins with this byte. */
 int mysql_length_bytes(uint8_t first);
+
+/* Each appends a message that fits into one packet. */
+void mysql_put_message(struct buf *out, uint8_t sequence, struct blob head, struct blob rest);
+void mysql_put_command(struct buf *out, uint8_t code, const char *argument);
 
 #endif

@@ -42,11 +42,16 @@ void mysql_uploads_end_command(struct mysql_uploads *u, enum mysql_answer answer
     u->is_possible = executes ? u->was_possible : u->may_request && answer != ANSWER_PREPARED;
 }
 
+bool mysql_uploads_may_follow(const struct mysql_observer *o)
+{
+    return o->uploads.is_possible && o->answers.queue.len > 0 &&
+           (o->capabilities & CLIENT_LOCAL_FILES) != 0;
+}
+
 void mysql_uploads_begin_command(struct mysql_observer *o)
 {
     struct mysql_uploads *u = &o->uploads;
-    if (u->is_possible && o->answers.queue.len > 0 && o->transcript->record == RECORD_MUST &&
-        (o->capabilities & CLIENT_LOCAL_FILES) != 0) {
+    if (mysql_uploads_may_follow(o) && o->transcript->record == RECORD_MUST) {
         mysql_refuse(o, "the client did not wait for the answer to a statement that could request "
                         "a file, so the connection cannot be recorded: disable LOAD DATA LOCAL or "
                         "pipelining in the client");
