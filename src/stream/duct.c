@@ -173,8 +173,9 @@ static bool wants_input(const struct duct *d)
 static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
 {
     struct duct *d = s->data;
-    if (n > 0 && d->inspect != NULL && !d->over) {
-        d->inspect(d->cfg.data, blob_of(buf->base, (size_t)n));
+    if (n > 0 && d->inspect != NULL && !d->over &&
+        !d->inspect(d->cfg.data, blob_of(buf->base, (size_t)n))) {
+        return;
     }
     if (d->over || n == 0) {
         return;
@@ -284,7 +285,7 @@ static void end_output(struct duct *d)
         d->in_ended = true;
         unplug(d);
     }
-    if (!d->peer_ended || d->writing > 0 || d->out_ended || d->deaf ||
+    if (!d->peer_ended || d->writing > 0 || d->out_ended || d->deaf || d->holds ||
         (d->out == NULL && !d->in_ended)) {
         return;
     }
@@ -428,7 +429,7 @@ static int take_data(struct duct *d, struct blob b)
     if (d->deaf || d->broken) {
         return 0;
     }
-    if (d->out != NULL) {
+    if (d->out != NULL && !d->holds) {
         const size_t admitted = d->admit == NULL ? b.len : d->admit(d->cfg.data, b);
         if (admitted > 0) {
             write_out(d, blob_of(b.data, admitted));
@@ -533,22 +534,9 @@ void duct_init(struct duct *d, const struct duct_config *cfg)
     d->confirm.data = d;
 }
 
-static void keep(struct duct *d, struct blob b, size_t max)
-{
-    while (b.len > 0) {
-        uint8_t *at = NULL;
-        size_t n = duct_ring_room(&d->kept, max, &at);
-        CHECK(n > 0 && d->in == NULL);
-        n = n < b.len ? n : b.len;
-        memcpy(at, b.data, n);
-        d->kept.len += n;
-        b = blob_of(b.data + n, b.len - n);
-    }
-}
-
 void duct_put(struct duct *d, struct blob first)
 {
-    keep(d, first, DUCT_WINDOW);
+    duct_ring_add(&d->kept, first, DUCT_WINDOW);
 }
 
 void duct_hear(struct duct *d, struct buf *heard)
@@ -565,6 +553,20 @@ void duct_heard(struct duct *d, size_t bytes)
     }
 }
 
+void duct_release(struct duct *d, struct blob bytes)
+{
+    d->hearing -= bytes.len;
+    write_out(d, bytes);
+}
+
+void duct_stop_holding(struct duct *d)
+{
+    duct_heard(d, d->hearing);
+    d->heard = NULL;
+    d->holds = false;
+    end_output(d);
+}
+
 void duct_say_no_more(struct duct *d)
 {
     CHECK(d->in == NULL);
@@ -575,10 +577,12 @@ void duct_say_no_more(struct duct *d)
 
 void duct_attach(struct duct *d, uv_stream_t *in, uv_stream_t *out)
 {
-    duct_heard(d, d->hearing);
+    if (!d->holds) {
+        duct_heard(d, d->hearing);
+        d->heard = NULL;
+    }
     d->in = in;
     d->out = out;
-    d->heard = NULL;
     in->data = out->data = d;
     duct_reset_on_close(in, true);
     d->handles += in == out ? 1 : 2;
@@ -637,7 +641,7 @@ bool duct_say(struct duct_plug *p, struct blob bytes, size_t beyond)
     if (d == NULL || d->broken || d->last || d->kept.len + bytes.len > max) {
         return false;
     }
-    keep(d, bytes, max);
+    duct_ring_add(&d->kept, bytes, max);
     return true;
 }
 

@@ -66,8 +66,8 @@ struct duct {
     size_t hearing;        /* bytes added to `heard` that do not count as written yet */
     /* Returns how many of these bytes are written to `out`. The rest is discarded. NULL: all are written. */
     size_t (*admit)(void *data, struct blob bytes);
-    /* Sees the bytes from `in` before they are sent, and may call duct_end to withhold them. May be NULL. */
-    void (*inspect)(void *data, struct blob bytes);
+    /* Sees the bytes from `in` before they are sent, and returns false to drop them. May call duct_end, and may be NULL. */
+    bool (*inspect)(void *data, struct blob bytes);
     uv_timer_t confirm;
     struct duct_ring kept;    /* from `confirmed` on */
     uint64_t confirmed, sent; /* positions of what was read here; sent >= confirmed */
@@ -81,6 +81,7 @@ struct duct {
     bool datagrams; /* both ends and the link carry datagrams */
     bool retell;    /* the last confirmation may be lost with its way */
     bool linked, reading, over;
+    bool holds;   /* duct_hold */
     bool stalled; /* cfg.offer has refused data */
     bool deaf;    /* the local side takes nothing any more */
     bool broken; /* the local side is gone, for `rc`: the duct ends once all that it said is sent */
@@ -111,7 +112,7 @@ bool duct_has_room(struct duct_plug *p);
  * either for a proper end. duct_attach switches it on. Whoever makes the socket does so at once (a listener: for all
  * that connect), for a kill may come in between. */
 void duct_reset_on_close(uv_stream_t *s, bool on);
-/* Before duct_attach: sends `first`, which is less than DUCT_WINDOW, ahead of all that is read from the local side.
+/* Sends `first` ahead of all that is still to be read from the local side. It must fit into DUCT_WINDOW. Not within `inspect`.
  * If there is a way already, duct_writable has to follow. */
 void duct_put(struct duct *d, struct blob first);
 /* Until duct_attach the caller may answer in the local side's place: what comes is added to `heard`, and counts as
@@ -119,6 +120,16 @@ void duct_put(struct duct *d, struct blob first);
  * -ERR_MALFORMED. */
 void duct_hear(struct duct *d, struct buf *heard);
 void duct_heard(struct duct *d, size_t bytes);
+/* As duct_hear, but it lasts after duct_attach, and also delays the end of the stream. The caller writes the held bytes to the local
+ * side with duct_release, or discards them with duct_heard. */
+static inline void duct_hold(struct duct *d, struct buf *held)
+{
+    d->heard = held;
+    d->holds = true;
+}
+void duct_release(struct duct *d, struct blob bytes);
+/* Discards the bytes that are still held. */
+void duct_stop_holding(struct duct *d);
 /* There will be no local side: only what duct_put was given is sent. What comes is heard until the other end has
  * ended, too. */
 void duct_say_no_more(struct duct *d);

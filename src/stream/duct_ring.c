@@ -24,6 +24,19 @@ size_t duct_ring_room(struct duct_ring *r, size_t max, uint8_t **ret)
     return end < r->at ? r->at - end : r->cap - end;
 }
 
+void duct_ring_add(struct duct_ring *r, struct blob b, size_t max)
+{
+    while (b.len > 0) {
+        uint8_t *at = NULL;
+        size_t n = duct_ring_room(r, max, &at);
+        CHECK(n > 0);
+        n = n < b.len ? n : b.len;
+        memcpy(at, b.data, n);
+        r->len += n;
+        b = blob_of(b.data + n, b.len - n);
+    }
+}
+
 void duct_ring_drop(struct duct_ring *r, size_t n)
 {
     CHECK(n <= r->len);

@@ -12,6 +12,8 @@ struct duct_ring {
 /* Finds room at the end, as far as it is contiguous, and returns its size: at least one byte, or 0 if the ring holds
  * `max`. */
 size_t duct_ring_room(struct duct_ring *r, size_t max, uint8_t **ret);
+/* Appends bytes that fit within `max`. */
+void duct_ring_add(struct duct_ring *r, struct blob b, size_t max);
 /* Removes the first n bytes. */
 void duct_ring_drop(struct duct_ring *r, size_t n);
 /* Gives its memory back if it is empty: an idle stream holds nothing. */

@@ -274,3 +274,20 @@ void egress_dial_tick(struct stream *st, uint64_t now_ms)
         uv_close((uv_handle_t *)d->tcp, on_failed);
     }
 }
+
+struct addr egress_peer_address(const uv_tcp_t *tcp)
+{
+    struct addr peer = {.len = 0};
+    int len = sizeof peer.ss;
+    if (uv_tcp_getpeername(tcp, (struct sockaddr *)&peer.ss, &len) == 0) {
+        peer.len = (socklen_t)len;
+    }
+    return peer;
+}
+
+uint16_t egress_local_port(const uv_tcp_t *tcp)
+{
+    struct addr own = {.len = sizeof own.ss};
+    int len = sizeof own.ss;
+    return uv_tcp_getsockname(tcp, (struct sockaddr *)&own.ss, &len) == 0 ? addr_port(&own) : 0;
+}

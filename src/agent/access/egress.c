@@ -10,6 +10,7 @@
  * A session ends with its last stream, unless it is held; a stream without a way ends after ACCESS_WAIT_MS; all end when the
  * lease does. */
 #include "agent/access/egress_impl.h"
+#include "agent/access/database_connection.h"
 #include "agent/access/session_recording.h"
 #include "agent/access/ssh_audit.h"
 
@@ -56,42 +57,6 @@ static void refuse(struct way *w, int rc, const char *detail)
 }
 
 /* --- sessions --- */
-
-static void count_bytes(const struct stream *st, uint64_t *in, uint64_t *out)
-{
-    *in += st->duct.received - st->duct.peer_ended + st->duct.datagram_bytes_received;
-    *out += duct_bytes_read(&st->duct) + st->duct.datagram_bytes_sent;
-}
-
-void egress_session_report(const struct session *s, enum session_event event,
-                           struct session_report *ret)
-{
-    const struct stream *st;
-    *ret = (struct session_report){.session_id = s->id,
-                                   .event = event,
-                                   .egress_node_id = s->a->node_id,
-                                   .entry_node_id = s->entry,
-                                   .lease_id = s->lease_id,
-                                   .resource_id = s->resource_id,
-                                   .resource_name = blob_str(s->resource_name),
-                                   .login = blob_str(s->person->login),
-                                   .device_key = blob_of(s->device_key, sizeof s->device_key),
-                                   .opened_at_ms = s->opened_at_ms,
-                                   .bytes_in = s->bytes_in,
-                                   .bytes_out = s->bytes_out,
-                                   .streams = s->streams_total,
-                                   .reason = blob_str(s->reason),
-                                   .organization_id = blob_str(s->organization),
-                                   .account = blob_str(s->claimed_account),
-                                   .peer_address = blob_str(s->peer_address),
-                                   .browser_address = blob_str(s->browser_address),
-                                   .recording_id = s->recording};
-    database_summary_put(s->summary, ret);
-    LIST_FOREACH(st, &s->streams, entry_)
-    {
-        count_bytes(st, &ret->bytes_in, &ret->bytes_out);
-    }
-}
 
 struct session *egress_session_new(struct access *a, const struct session_is *is)
 {
@@ -143,7 +108,7 @@ static void set_reason(struct session *s, const char *reason)
 void egress_session_look(struct session *s)
 {
     struct session_report r;
-    if (ssh_audit_lingers(s) || !LIST_EMPTY(&s->streams) || s->held ||
+    if (ssh_audit_lingers(s) || !LIST_EMPTY(&s->streams) || s->held || s->cancellations > 0 ||
         session_recording_lingers(s)) {
         return;
     }
@@ -249,7 +214,7 @@ static void on_ended(void *data, int rc, const char *why)
     struct stream *st = data;
     struct session *s = st->session;
     struct access *a = s->a;
-    count_bytes(st, &s->bytes_in, &s->bytes_out);
+    egress_count_bytes(st, &s->bytes_in, &s->bytes_out);
     if (rc != 0 && why[0] != '\0') {
         set_reason(s, rc == -ERR_LEASE_ENDED ? "lease_ended" : "broken");
     }
@@ -260,6 +225,7 @@ static void on_ended(void *data, int rc, const char *why)
     }
     LIST_REMOVE(st, entry_);
     ssh_audit_end(st);
+    database_connection_end(st, rc);
     stream_transcript_close(st);
     free(st->rights.accounts);
     free(st->tcp);
@@ -555,6 +521,7 @@ void way_frame(struct way *w, struct blob frame)
         duct_end(&st->duct, -ERR_MALFORMED, "malformed frame");
     } else if (st != NULL) {
         egress_sign_in_heard(st);
+        database_connection_resume(st);
     }
 }
 
@@ -666,6 +633,7 @@ void egress_tick(struct access *a, uint64_t now_ms)
             after = LIST_NEXT(st, entry_);
             egress_dial_tick(st, now_ms);
             egress_sign_in_tick(st, now_ms);
+            database_connection_tick(st, now_ms);
             if (st->way == NULL && st->lost_ms != 0 &&
                 !egress_still_waits(s, now_ms - st->lost_ms)) {
                 set_reason(s, "network_lost");

@@ -114,6 +114,9 @@ const char *egress_stream_refusal(const struct stream *st, const struct lease_li
     if ((l->clipboard_shut & ~st->clipboard_shut) != 0) {
         return "the grant now restricts the clipboard: open the desktop again in the web console";
     }
+    if (l->family == FAMILY_MYSQL && st->is_inherited && st->database == NULL) {
+        return "the serving node cannot check this connection after its restart: connect again";
+    }
     const enum lease_cover cover = l->family == FAMILY_OTHER ? ssh_server_cover(st, l, now_ms)
                                                              : stream_rights_cover(st, l, now_ms);
     if (cover == COVER_NO_GRANT) {

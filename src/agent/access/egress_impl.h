@@ -22,6 +22,7 @@ struct way {
     LIST_ENTRY(way) entry_;
 };
 
+struct database_connection;
 struct dial;
 struct observer;
 struct signing;
@@ -56,8 +57,10 @@ struct stream {
     } rights;
     struct transcript *transcript; /* may be NULL, as the next */
     struct observer *observer;
-    bool outcome_follows; /* the stream opens before its login is known to work */
-    bool left;            /* the next process goes on with it */
+    struct database_connection *database; /* NULL unless this node has logged in to a database */
+    bool is_inherited;                    /* from the previous process */
+    bool outcome_follows;                 /* the stream opens before its login is known to work */
+    bool left;                            /* the next process goes on with it */
     bool
         by_tls; /* this process speaks it with the service, or filters the stream: nobody can go on */
     char desk[PROTOCOL_MAX_BYTES +
@@ -119,6 +122,7 @@ struct session {
     uint64_t bytes_in, bytes_out, streams_total, streams_now;
     struct stream_list streams;
     LIST_HEAD(, ssh_attempt) ssh_attempts; /* of ended streams, until sshd has answered */
+    unsigned cancellations;                /* database connections whose streams have ended */
     bool reported;                         /* as opened */
     /* SESSION_REFUSED or SESSION_RECOVERED, whichever was reported last while the session was open; 0: neither */
     enum session_event last_outcome;
@@ -138,6 +142,8 @@ struct session_is {
     int64_t opened_at_ms;
 };
 struct session *egress_session_new(struct access *a, const struct session_is *is);
+/* Adds the bytes that the stream has carried. */
+void egress_count_bytes(const struct stream *st, uint64_t *in, uint64_t *out);
 /* Fills in a report of the session as it is now. */
 void egress_session_report(const struct session *s, enum session_event event,
                            struct session_report *ret);
@@ -173,6 +179,9 @@ int stream_transcript_flush(struct stream *st, struct errmsg *em);
 /* Takes the observer, and shows it the bytes that have arrived already. Shortens `from_client` to what may pass. May end the duct. */
 void stream_observe(struct stream *st, struct observer *observer, struct buf *from_client,
                     struct blob from_server);
+/* Stores what was observed. Ends the stream and returns false if that is required and fails, or if `refusal` is not NULL. */
+bool stream_may_pass(struct stream *st, const char *refusal);
+bool stream_is_unreadable(const struct stream *st);
 void stream_transcript_close(struct stream *st);
 
 /* database_summary.c */
@@ -225,6 +234,9 @@ void egress_dial(struct stream *st, const struct config_lease *l);
 void egress_dial_cancel(struct stream *st);
 void egress_dial_tick(struct stream *st, uint64_t now_ms);
 void egress_dialled(struct stream *st, int rc, const char *detail);
+/* Both return zeros if the connection has failed. */
+struct addr egress_peer_address(const uv_tcp_t *tcp);
+uint16_t egress_local_port(const uv_tcp_t *tcp);
 
 /* desk.c: st->tcp leads to a worker from here on, and on an error nowhere. secret: of the service; or empty */
 int egress_desk(struct stream *st, struct blob secret, struct errmsg *em);

@@ -1,5 +1,6 @@
 /* What is open at targets, from the process that stops to the next one. */
 #include "agent/access/egress_impl.h"
+#include "agent/access/database_connection.h"
 #include "agent/access/session_recording.h"
 #include "agent/access/keep.h"
 
@@ -43,7 +44,8 @@ MSG_DEFINE(kept_session, KEPT_SESSION_FIELDS)
     X(T, 6, FLAG, end_confirmed, 0, 0)          \
     X(T, 7, FLAG, out_ended, 0, 0)              \
     X(T, 8, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, 0) \
-    X(T, 9, STR, restricted_login, SSH_LOGIN_MAX_BYTES, 0)
+    X(T, 9, STR, restricted_login, SSH_LOGIN_MAX_BYTES, 0) \
+    X(T, 20, BIN, database, DATABASE_SAVED_MAX_BYTES, 0)
 MSG_DECLARE(kept_stream, KEPT_STREAM_FIELDS)
 MSG_DEFINE(kept_stream, KEPT_STREAM_FIELDS)
 
@@ -67,9 +69,11 @@ static void leave_stream(struct leaving *l, struct stream *st, struct buf *raw, 
     struct buf kept;
     struct duct_saved s;
     uv_os_fd_t fd;
+    AUTO_BUF(database, DATABASE_SAVED_MAX_BYTES);
     buf_init(&kept, DUCT_WINDOW);
     if (st->tcp != NULL && !st->duct.over && l->count < KEEP_FDS_MAX && !st->by_tls &&
-        uv_fileno((uv_handle_t *)st->tcp, &fd) == 0 && duct_save(&st->duct, &kept, &s) == 0) {
+        uv_fileno((uv_handle_t *)st->tcp, &fd) == 0 && duct_save(&st->duct, &kept, &s) == 0 &&
+        (st->database == NULL || database_connection_save(st, &database) == 0)) {
         const struct kept_stream m = {.number = st->number,
                                       .kept = s.kept,
                                       .confirmed = s.confirmed,
@@ -77,6 +81,7 @@ static void leave_stream(struct leaving *l, struct stream *st, struct buf *raw, 
                                       .in_ended = s.in_ended,
                                       .end_confirmed = s.end_confirmed,
                                       .out_ended = s.out_ended,
+                                      .database = buf_blob(&database),
                                       .ssh_logins = blob_str(st->ssh_logins),
                                       .restricted_login = blob_str(st->restricted_login)};
         msg_list_add(&kept_stream_desc, &m, raw, count);
@@ -188,6 +193,7 @@ static void take_stream(struct session *s, struct blob bytes, int fd)
     }
     struct stream *st = egress_stream_new(s, m.number);
     st->tcp = tcp;
+    st->is_inherited = true;
     st->lost_ms = clock_mono_ms();
     text_copy(st->ssh_logins, sizeof st->ssh_logins, m.ssh_logins);
     text_copy(st->restricted_login, sizeof st->restricted_login, m.restricted_login);
@@ -197,7 +203,11 @@ static void take_stream(struct session *s, struct blob bytes, int fd)
                                                  .in_ended = m.in_ended,
                                                  .end_confirmed = m.end_confirmed,
                                                  .out_ended = m.out_ended});
+    const int rc = m.database.len == 0 ? 0 : database_connection_restore(st, m.database);
     duct_attach(&st->duct, (uv_stream_t *)tcp, (uv_stream_t *)tcp);
+    if (rc != 0) {
+        duct_end(&st->duct, rc, "");
+    }
 }
 
 static void take_session(struct access *a, struct blob bytes, const int *fds, size_t *at,

@@ -103,6 +103,42 @@ static void sync_what_was_written(struct access *a)
 
 /* --- reports --- */
 
+void egress_count_bytes(const struct stream *st, uint64_t *in, uint64_t *out)
+{
+    *in += st->duct.received - st->duct.peer_ended + st->duct.datagram_bytes_received;
+    *out += duct_bytes_read(&st->duct) + st->duct.datagram_bytes_sent;
+}
+
+void egress_session_report(const struct session *s, enum session_event event,
+                           struct session_report *ret)
+{
+    const struct stream *st;
+    *ret = (struct session_report){.session_id = s->id,
+                                   .event = event,
+                                   .egress_node_id = s->a->node_id,
+                                   .entry_node_id = s->entry,
+                                   .lease_id = s->lease_id,
+                                   .resource_id = s->resource_id,
+                                   .resource_name = blob_str(s->resource_name),
+                                   .login = blob_str(s->person->login),
+                                   .device_key = blob_of(s->device_key, sizeof s->device_key),
+                                   .opened_at_ms = s->opened_at_ms,
+                                   .bytes_in = s->bytes_in,
+                                   .bytes_out = s->bytes_out,
+                                   .streams = s->streams_total,
+                                   .reason = blob_str(s->reason),
+                                   .organization_id = blob_str(s->organization),
+                                   .account = blob_str(s->claimed_account),
+                                   .peer_address = blob_str(s->peer_address),
+                                   .browser_address = blob_str(s->browser_address),
+                                   .recording_id = s->recording};
+    database_summary_put(s->summary, ret);
+    LIST_FOREACH(st, &s->streams, entry_)
+    {
+        egress_count_bytes(st, &ret->bytes_in, &ret->bytes_out);
+    }
+}
+
 static int unmark(struct access *a, const struct session_report *r)
 {
     struct db_stmt *st = db_prepare(store(a),

@@ -6,6 +6,7 @@
  * details. */
 #include "agent/access/signing_impl.h"
 
+#include "agent/access/database_connection.h"
 #include "agent/access/login_failures.h"
 #include "agent/access/mysql_abandon.h"
 #include "base/clock.h"
@@ -261,7 +262,9 @@ static void hand_over(struct signing *g)
 {
     struct stream *st = g->stream;
     (void)uv_read_stop((uv_stream_t *)g->tcp);
-    if (g->talk.observer != NULL) {
+    if (g->family != FAMILY_KUBERNETES && st->rights.accounts != NULL) {
+        database_connection_open(g);
+    } else if (g->talk.observer != NULL) {
         stream_observe(st, g->talk.observer, &g->talk.from_client, buf_blob(&g->talk.from_service));
         g->talk.observer = NULL;
     }
@@ -280,6 +283,7 @@ static void hand_over(struct signing *g)
     signing_free(g); /* the duct has what was heard */
     duct_attach(&st->duct, (uv_stream_t *)st->tcp, (uv_stream_t *)st->tcp);
     duct_writable(&st->duct);
+    database_connection_resume(st);
 }
 
 /* The person's program is told why, and hears no more. */
@@ -604,6 +608,8 @@ void egress_sign_in(struct stream *st, int rc, const char *detail)
     }
     g->tcp = st->tcp;
     st->tcp = NULL;
+    g->server_address = egress_peer_address(g->tcp);
+    g->local_port = egress_local_port(g->tcp);
     duct_reset_on_close((uv_stream_t *)g->tcp, false); /* a refusal may be on its way there */
     if (g->has_secret) {
         signing_ask_secret(g);

@@ -38,6 +38,8 @@ struct signing {
     uint64_t until_ms;       /* the deadline of the current step; 0: none */
     bool open;               /* the client has received the answer to its open request */
     bool asked;              /* something was sent to the service for the client */
+    struct addr server_address;
+    uint16_t local_port;
     char read[4096];
 };
 
@@ -55,6 +57,9 @@ bool signing_provide_rights(struct signing *g);
 
 /* signing_secret.c. signing_take_secret follows, unless the stream ends. */
 void signing_ask_secret(struct signing *g);
+/* As secret_ask. It adds the session's user and resource to the question, and whether the secret is pinned to another target. */
+struct secret_ask *session_ask_secret(const struct session *s, struct secret_question question,
+                                      secret_cb cb, void *data);
 /* Call before the secret is sent. */
 int signing_pin_target(const struct signing *g, struct errmsg *em);
 /* Returns true if the question has yet to end, and `g` will be freed then. */

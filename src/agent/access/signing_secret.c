@@ -22,16 +22,29 @@ static void report(struct signing *g, enum session_event event, int rc)
 }
 
 /* Whether the secret is pinned to another target. */
-static bool is_pinned_elsewhere(const struct signing *g)
+static bool is_pinned_elsewhere(const struct access *a, const struct secret_question *q)
 {
-    struct db_stmt *st = db_prepare(g->a->cfg.member->db,
+    struct db_stmt *st = db_prepare(a->cfg.member->db,
                                     "SELECT 1 FROM secret_targets WHERE credential = ? AND target"
                                     " <> ?");
-    db_bind_text(st, g->credential);
-    db_bind_text(st, g->target);
+    db_bind_textn(st, (const char *)q->credential.data, q->credential.len);
+    db_bind_textn(st, (const char *)q->target.data, q->target.len);
     bool found = db_step(st) == 1;
     db_done(st);
     return found;
+}
+
+struct secret_ask *session_ask_secret(const struct session *s, struct secret_question question,
+                                      secret_cb cb, void *data)
+{
+    char resource_id[UUID_TEXT_MAX];
+    uuid_format(&s->resource_id, resource_id);
+    question.resource = blob_str(s->resource_name);
+    question.resource_id = blob_str(resource_id);
+    question.organization = blob_str(s->organization);
+    question.login = blob_str(s->person->login);
+    question.elsewhere = is_pinned_elsewhere(s->a, &question);
+    return secret_ask(s->a->cfg.loop, &s->a->cfg.secrets, &question, cb, data);
 }
 
 int signing_pin_target(const struct signing *g, struct errmsg *em)
@@ -125,7 +138,6 @@ void signing_ask_secret(struct signing *g)
 {
     const struct session *s = g->stream->session;
     const char *role = g->stream->rights.accounts;
-    char resource_id[UUID_TEXT_MAX];
     g->ask_resource_id = s->resource_id;
     if (!may_ask_for_secret(g)) {
         g->queued_ms = clock_mono_ms();
@@ -133,19 +145,13 @@ void signing_ask_secret(struct signing *g)
         return;
     }
     LIST_INSERT_HEAD(&g->a->asks, g, ask_link);
-    uuid_format(&s->resource_id, resource_id);
     const struct secret_question question = {.credential = blob_str(g->credential),
-                                             .resource = blob_str(s->resource_name),
-                                             .organization = blob_str(s->organization),
                                              .protocol = blob_str(g->protocol),
-                                             .login = blob_str(s->person->login),
-                                             .resource_id = blob_str(resource_id),
                                              .target = blob_str(g->target),
-                                             .elsewhere = is_pinned_elsewhere(g),
                                              .role = blob_str(role == NULL ? "" : role),
                                              .with_ca = role == NULL,
                                              .only_ca = g->role_follows && role == NULL};
-    g->ask = secret_ask(g->a->cfg.loop, &g->a->cfg.secrets, &question, on_secret, g);
+    g->ask = session_ask_secret(s, question, on_secret, g);
 }
 
 bool signing_cancel_ask(struct signing *g)

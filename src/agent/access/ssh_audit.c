@@ -109,13 +109,13 @@ static size_t on_ssh_client_bytes(void *data, struct blob bytes)
     return bytes.len;
 }
 
-static void on_sshd_bytes(void *data, struct blob bytes)
+static bool on_sshd_bytes(void *data, struct blob bytes)
 {
     struct stream *st = data;
     struct ssh_attempt *t = st->ssh_attempt;
     ssh_auth_from_server(t->auth, bytes);
     if (!has_final_state(t)) {
-        return;
+        return true;
     }
     st->duct.admit = NULL;
     st->duct.inspect = NULL;
@@ -123,6 +123,7 @@ static void on_sshd_bytes(void *data, struct blob bytes)
     if (st->restricted_login[0] == '\0') { /* Otherwise, only the recorder knows the key. */
         report_authorized(t);
     }
+    return true;
 }
 
 void ssh_audit_begin(struct stream *st, bool granted)

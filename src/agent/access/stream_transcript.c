@@ -127,13 +127,17 @@ int stream_transcript_open(struct stream *st, enum protocol_family family, struc
     return stream_transcript_flush(st, em);
 }
 
-/* Returns false after it has ended the stream. */
-static bool may_pass(struct stream *st)
+bool stream_is_unreadable(const struct stream *st)
+{
+    return st->transcript != NULL && from_base(st->transcript)->unreadable;
+}
+
+bool stream_may_pass(struct stream *st, const char *refusal)
 {
     struct errmsg em = ERRMSG_INIT;
     int rc = stream_transcript_flush(st, &em);
-    if (rc == 0 && st->observer->refusal != NULL) {
-        rc = errmsg_set(&em, -ERR_DENIED, "%s", st->observer->refusal);
+    if (rc == 0 && refusal != NULL) {
+        rc = errmsg_set(&em, -ERR_DENIED, "%s", refusal);
     }
     if (rc != 0) {
         duct_end(&st->duct, rc, em.text);
@@ -145,18 +149,14 @@ static size_t on_client_bytes(void *data, struct blob bytes)
 {
     struct stream *st = data;
     const size_t admitted = st->observer->from_client(st->observer, bytes);
-    return may_pass(st) ? admitted : 0;
+    return stream_may_pass(st, st->observer->refusal) ? admitted : 0;
 }
 
-static void on_server_bytes(void *data, struct blob bytes)
+static bool on_server_bytes(void *data, struct blob bytes)
 {
     struct stream *st = data;
     st->observer->from_server(st->observer, bytes);
-    /* The results of a database wait for the next request or tick, which halves the number of writes. */
-    if (st->session->summary == NULL || st->transcript == NULL || st->observer->refusal != NULL ||
-        from_base(st->transcript)->unreadable) {
-        (void)may_pass(st);
-    }
+    return stream_may_pass(st, st->observer->refusal);
 }
 
 void stream_observe(struct stream *st, struct observer *observer, struct buf *from_client,
@@ -167,7 +167,7 @@ void stream_observe(struct stream *st, struct observer *observer, struct buf *fr
     st->duct.admit = on_client_bytes;
     st->duct.inspect = on_server_bytes;
     if (from_server.len > 0) {
-        on_server_bytes(st, from_server);
+        (void)on_server_bytes(st, from_server);
     }
     if (from_client->len > 0 && !st->duct.over) {
         from_client->len = on_client_bytes(st, buf_blob(from_client));

@@ -107,7 +107,7 @@ static void drop_packet(struct buf *in)
 static void put_mysql_refusal(struct sign_in *s, const char *why)
 {
     struct mysql_login *m = s->own;
-    const struct blob parts[] = {blob_str("\xff\x15\x04#28000"), blob_str(why)}; /* error 1045 */
+    const struct blob parts[] = {blob_str(MYSQL_ACCESS_DENIED), blob_str(why)};
     put_packet(&s->to_client, &m->client_sequence, parts, ARRAY_SIZE(parts));
 }
 
@@ -235,6 +235,7 @@ static int admit_client(struct sign_in *s, struct blob ok, struct errmsg *em)
         transcript_add(s->transcript, EVENT_OPEN, sign_in_user(s), m->database);
         s->observer = mysql_observer_new(s->transcript, m->capabilities);
     }
+    s->mysql_capabilities = m->capabilities;
     s->state = SIGN_IN_OVER;
     return sign_in_next(s, NULL);
 }
@@ -448,7 +449,7 @@ static int read_greeting(struct sign_in *s, struct errmsg *em)
         return pass_error(s, greeting);
     }
     cursor_take_text(&c); /* the server's version */
-    cursor_take(&c, 4);   /* the connection id */
+    s->mysql_id = (uint32_t)cursor_take_le(&c, 4);
     const struct blob nonce_start = cursor_take(&c, 8);
     cursor_take(&c, 1);
     const struct blob low = cursor_take(&c, 2);

@@ -467,6 +467,7 @@ static int send_startup(struct sign_in *s, struct errmsg *em)
         }
     }
     put_startup(s);
+    text_copy(s->postgres_database, sizeof s->postgres_database, blob_str(startup_database(s)));
     sign_in_drop(&s->from_client, read_u32(s->from_client.data));
     return sign_in_next(s, service_asks);
 }

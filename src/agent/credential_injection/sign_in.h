@@ -53,6 +53,10 @@ struct sign_in {
     struct transcript
         *transcript; /* the caller's; NULL for a database connection that is not recorded */
     struct observer *observer; /* a step may set it; the caller takes it once the login is over */
+    /* The results of a database login. */
+    char postgres_database[64]; /* "": the user's default */
+    uint32_t mysql_id;
+    uint64_t mysql_capabilities;
     /* Appends an error in the client's protocol to to_client. May be NULL. */
     void (*put_refusal)(struct sign_in *s, const char *why);
     const char *advice; /* for the user, if the client disconnects at this step; may be NULL */
