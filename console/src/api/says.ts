@@ -80,6 +80,7 @@ const on = (verb: string, noun: string): Says => (_, d) => `${verb} ${named(noun
 const onRequest = (verb: string): Says => (_, d) => `${verb} ${request(d)}`;
 
 export const SAYS: Record<string, Says> = {
+  access_cancel_failed: (_, d) => `could not cancel a statement${part(" of ", d("login"))} on ${access(d)}`,
   access_closed: (_, d) => `closed a session on ${access(d)}${summary(d)}${part(" (", words(d("reason")), ")")}`,
   access_opened: (_, d) => `opened a session on ${access(d)}`,
   access_recovered: (_, d) => `connected to ${d("resource")} after a refusal`,

@@ -101,6 +101,12 @@ static void report_cancel_failure(const struct database_connection *c, const cha
                  "user=%s resource=%s session=%s server=%s connection_id=%" PRIu32 " why=\"%s\"",
                  s->person->login, s->resource_name, id, address, database_connection_id(c), why);
     }
+    if (!s->has_cancel_failure) {
+        struct session_report report;
+        s->has_cancel_failure = true;
+        egress_session_report(s, SESSION_CANCEL_FAILED, &report);
+        report_session(s->a, &report);
+    }
 }
 
 static void on_ended_closed(uv_handle_t *h)

@@ -123,7 +123,8 @@ struct session {
     struct stream_list streams;
     LIST_HEAD(, ssh_attempt) ssh_attempts; /* of ended streams, until sshd has answered */
     unsigned cancellations;                /* database connections whose streams have ended */
-    bool reported;                         /* as opened */
+    bool has_cancel_failure;
+    bool reported; /* as opened */
     /* SESSION_REFUSED or SESSION_RECOVERED, whichever was reported last while the session was open; 0: neither */
     enum session_event last_outcome;
     unsigned secret_told; /* events of its secret that were reported: 1 << event */

@@ -89,7 +89,7 @@ CALL(session, statement_text, LEADER, READ, RECORDING_VIEWER, "GET", "/v1/sessio
 
 EVENTS("access_closed", "access_opened", "access_refused", "recording_watched", "secret_refused", "secret_resolved")
 EVENTS("recording_finished", "recording_gap", "recording_settings_changed", "ssh_commands")
-EVENTS("kubernetes_requests", "recording_deleted", "recording_moved")
+EVENTS("kubernetes_requests", "recording_deleted", "recording_moved", "access_cancel_failed")
 EVENTS("ssh_login_allowed", "ssh_login_denied", "access_recovered")
 /* clang-format on */
 
@@ -114,6 +114,8 @@ enum session_event {
     SESSION_RECOVERED = 8,
     /* From LEVEL_31 on: a connection has the granted database role `account`. The event of the session's end lists it. */
     SESSION_ROLE_USED = 9,
+    /* From LEVEL_CANCEL_FAILURES on: a database statement may have continued after its connection closed. */
+    SESSION_CANCEL_FAILED = 10,
     SESSION_RECORDING =
         16, /* from level 30: the start of the serving node's recording, gaps, and commands */
 };

@@ -17,10 +17,15 @@
     " e.id = s.entry_node_id LEFT JOIN nodes g ON g.id = s.egress_node_id"
 
 static const char *const events[] = {
-    [SESSION_OPENED] = "access_opened",          [SESSION_CLOSED] = "access_closed",
-    [SESSION_REFUSED] = "access_refused",        [SESSION_SECRET_RESOLVED] = "secret_resolved",
-    [SESSION_SECRET_REFUSED] = "secret_refused", [SESSION_SSH_ALLOWED] = "ssh_login_allowed",
-    [SESSION_SSH_DENIED] = "ssh_login_denied",   [SESSION_RECOVERED] = "access_recovered",
+    [SESSION_OPENED] = "access_opened",
+    [SESSION_CLOSED] = "access_closed",
+    [SESSION_REFUSED] = "access_refused",
+    [SESSION_SECRET_RESOLVED] = "secret_resolved",
+    [SESSION_SECRET_REFUSED] = "secret_refused",
+    [SESSION_SSH_ALLOWED] = "ssh_login_allowed",
+    [SESSION_SSH_DENIED] = "ssh_login_denied",
+    [SESSION_RECOVERED] = "access_recovered",
+    [SESSION_CANCEL_FAILED] = "access_cancel_failed",
 };
 
 /* Whose device it is. */
@@ -310,7 +315,8 @@ int fsm_session_report(struct fsm_ctx *x, const struct session_report *given)
     }
     /* Below level 30, a report cannot have an account. */
     const bool ssh_login = session_event_is_ssh_login(b->event);
-    if (b->event < SESSION_OPENED || b->event >= ARRAY_SIZE(events) ||
+    if (b->event < SESSION_OPENED || b->event >= ARRAY_SIZE(events) || events[b->event] == NULL ||
+        (b->event == SESSION_CANCEL_FAILED && x->v->level < LEVEL_CANCEL_FAILURES) ||
         (b->event == SESSION_RECOVERED && x->v->level < LEVEL_31) ||
         (ssh_login && b->account.len == 0) ||
         b->closed_at_ms < (b->event == SESSION_CLOSED ? b->opened_at_ms : 0)) {
