@@ -6,11 +6,13 @@ import pathlib
 import shlex
 
 from access_tests import offer
-from lib import OK, expect, items, wait_until
+from lib import OK, expect, free_port, items, wait_until
 from pg import Postgres, binary
 from secret_tests import keep_secret
-from services import Person
+from services import Person, spawn
 
+PASSWORD = "Pa55:write"
+PGBOUNCER = "/usr/sbin/pgbouncer"
 # As an editor on Windows saves it.
 SECRET = "\ufeffreader:Pa55 read \r\n\r\n# for approved changes\r\napp:Pa55:write\r\n".encode()
 SCHEMA = """
@@ -41,6 +43,9 @@ class DatabaseLab:
         self.pg.psql(SCHEMA, db="shop")
         self.user = Person(env, "ana", self.c.n1).log_in(self.admin)
         self.user.environ["PGDATABASE"] = "shop"
+
+    def store_secret(self, name, text):
+        keep_secret(self.secrets, name, text)
 
     def publish(self, name, *options, credential="file:db", roles="reader,app", target=None):
         offer(self.admin, name, self.c.n2, target or f"127.0.0.1:{self.pg.port}", "postgres", "--credential", credential, *options)
@@ -103,6 +108,18 @@ class Session:
             latest = [s for s in self.recorded_sessions() if s["id"] not in self.earlier_ids][:1]
             return latest and latest[0]["closed_at"] and latest[0]["recording_sha256"] and latest[0]
         return wait_until(stored, "the recording to be stored", limit=120)
+
+
+def start_pgbouncer(lab, mode="session"):
+    """The default is session pooling, because RAP also gives each client its own connection to the server."""
+    port, folder = free_port(), pathlib.Path(lab.pg.dir)
+    (folder / "users").write_text(f'"app" "{PASSWORD}"\n')
+    (folder / "pgbouncer.ini").write_text(
+        f"[databases]\nshop = host=127.0.0.1 port={lab.pg.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\n"
+        f"unix_socket_dir =\nauth_type = scram-sha-256\nauth_file = {folder}/users\npool_mode = {mode}\n")
+    spawn(lab.env, [PGBOUNCER, "--quiet", *(["--user", "postgres"] if lab.pg.user else []), folder / "pgbouncer.ini"])
+    wait_until(lambda: lab.user.run(binary("pg_isready"), "-h", "127.0.0.1", "-p", port).rc == OK, "pgbouncer")
+    return port
 
 
 def stored_recording(admin, session):

@@ -10,7 +10,8 @@ import subprocess
 import time
 
 from access_request_tests import create_teams, pending, read_until
-from database_lab import SECRET, DatabaseLab, recorded_events, stored_recording
+from database_cancellation import QUICK, PoolerEngine, PostgresEngine, Scene, check_every_ending, check_restart, check_revocation
+from database_lab import SECRET, DatabaseLab, recorded_events, start_pgbouncer, stored_recording
 from door_tests import make_certificate
 from lib import LIMIT, OK, expect, items, wait_until
 from secret_tests import keep_secret
@@ -252,21 +253,68 @@ def test_postgres_receives_no_credential_unless_its_certificate_is_verified(env)
         lab.publish(name, credential=f"file:{name}", target=f"{host}:{lab.pg.port}")
         return lab.open(name).psql("SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()")
 
+    def logins_of_app():
+        return pathlib.Path(lab.pg.log_path).read_text().count("user=app")
+    logins = 1
+
     def expect_refusal(result, cause):
         expect(result.rc != OK, f"no login: {cause}", result)
         wait_until(lambda: cause in lab.c.n2.log(), f"the node's log to have the cause: {cause}")
         expect(cause in lab.c.n2.status()["login_failures"][0]["cause"], "the status has it for rap doctor")
-        expect(pathlib.Path(lab.pg.log_path).read_text().count("user=app") == 1, "the server has seen no further login")
+        expect(logins_of_app() == logins, "the server has seen no further login")
 
     expect(try_login("verified", other + ca).out == "t\n", "a bundle with the right CA works")
     expect_refusal(try_login("wrong-ca", other), "not issued by a CA in the CA file")
     expect_refusal(try_login("wrong-name", ca, "localhost"), "not for the host")
+    Scene(lab, PostgresEngine(lab.pg)).start(PostgresEngine.slow, QUICK).revoke().expect_cancelled()
+    logins = logins_of_app()
     lab.pg.stop()
     lab.pg.start(ssl="off")
     expect_refusal(try_login("plain", ca), "does not offer TLS")
     pathlib.Path(lab.secrets, "plain.ca").unlink()
     expect(lab.open("plain").psql("SELECT 1").rc == OK, "without the CA file, TLS is optional")
     expect([f["resource_name"] for f in lab.c.n2.status()["login_failures"]] == ["wrong-name", "wrong-ca"], "a login clears its failure")
+
+
+def test_postgres_statements_stop_when_their_session_ends(env):
+    lab = DatabaseLab(env)
+    engine = PostgresEngine(lab.pg)
+    check_revocation(lab, engine, "--record", "must")
+    check_restart(lab, engine)
+    pooled = Scene(lab, PoolerEngine(lab.pg), port=start_pgbouncer(lab)).start(engine.slow, QUICK).start(count=2)
+    client, sync = pooled.connect(), message(b"S")
+    client.socket.sendall(extended(b"COPY orders FROM STDIN") + sync + message(b"c") + sync + (extended(b"SELECT 1") + sync) * 2)
+    for _ in range(3):
+        client.wait()  # a pipeline works, although the server ignores the first Sync
+    client.close()
+    pooled.clients[1].close()
+    pooled.revoke().expect_cancelled()
+
+
+def test_postgres_statements_stop_for_every_reason_or_the_failure_is_audited(env):
+    lab = DatabaseLab(env)
+    lab.pg.stop()
+    lab.pg.start(fsync="off", max_connections=100)
+    engine = PostgresEngine(lab.pg)
+    check_every_ending(lab, engine, lambda name: Person(env, name, lab.c.n1).log_in(lab.admin))
+    stubborn = "DO $$BEGIN LOOP BEGIN PERFORM pg_sleep(3600); EXCEPTION WHEN query_canceled THEN END; END LOOP; END$$"
+    Scene(lab, engine).start(stubborn).revoke().expect_cancelled()
+
+    script = """#!/bin/sh\nmkdir "$0.used" && echo '{"secret": "app:Pa55:write"}'\n"""
+    keep_secret(env.folder, "secrets-program", script.encode(), 0o700)
+    Scene(lab, engine, credential="exec:once").start(stubborn).revoke().expect_cancelled()
+
+    full = Scene(lab, PoolerEngine(lab.pg), port=start_pgbouncer(lab, "transaction")).start(count=20)  # the default size of a pool
+    full.connect().send(QUICK)
+    full.revoke().expect_cancelled()
+
+    unstoppable = Scene(lab, engine).start(stubborn)
+    pipelined = Scene(lab, engine).start(engine.slow, "SELECT 1")
+    ordinary = Scene(lab, engine).start(engine.slow, engine.slow)
+    engine.sql("ALTER ROLE app PASSWORD 'changed'")
+    ordinary.revoke().expect_cancelled()
+    pipelined.revoke().expect_failure("a pipelined statement ran")
+    unstoppable.revoke().expect_failure("has not stopped it")
 
 
 def test_postgres_copies_a_gigabyte_in_constant_memory(env):

@@ -1,14 +1,17 @@
 """Credential injection, roles and statement recording for MySQL and MariaDB, with both vendors' servers and clients."""
 
+import contextlib
 import json
 import os
 import pathlib
 import signal
 import socket
 import subprocess
+import time
 
 from access_request_tests import read_until
 from access_tests import offer
+from database_cancellation import Balancer, MysqlEngine, Scene, check_every_ending, check_restart, check_revocation
 from database_lab import Session, recorded_events, stored_recording
 from door_tests import make_certificate
 from lib import LIMIT, OK, expect, wait_until
@@ -47,6 +50,9 @@ class Lab:
         self.c = env.cluster(authorities=1, nodes=2, run_args=["--secrets-dir", self.secrets])
         self.admin = self.c.a1
         self.user = Person(env, "ana", self.c.n1).log_in(self.admin)
+
+    def store_secret(self, name, text):
+        keep_secret(self.secrets, name, text)
 
     def publish(self, name, *options, ca=None, roles="reader,app,guest,stale"):
         keep_secret(self.secrets, name, SECRET)
@@ -249,15 +255,78 @@ def check_role_leaves_lease(lab):
     s.fails("the roles that you can use now are: reader")
 
 
+def check_change_user(client):
+    """The account guest has no password, so only the node can refuse it."""
+    client.send("SET @old = 'please call me'", "DO 1")
+    client.wait()
+    client.wait()
+    expect(client.change_user("app", "archive")[:1] == b"\0", "the same user is accepted")
+    state = client.value("concat_ws(' ', current_user(), database(), @@character_set_client, @old)")
+    expect(state == "app@127.0.0.1 archive latin1", "the connection is reset", state)
+    answer = client.change_user("guest")
+    expect(b"#28000RAP does not let COM_CHANGE_USER" in answer and client.read() == b"", "another user is refused", answer)
+
+
+def check_endings(lab):
+    engine = MysqlEngine(lab.server)
+    check_revocation(lab, engine, "--record", "must")
+    s = Scene(lab, engine).start()
+    check_change_user(s.connect())
+    lab.server.sql("ALTER USER app@'127.0.0.1' IDENTIFIED BY 'changed'")
+    s.revoke().expect_failure("error 1045")
+
+
+def check_other_server(lab, engine):
+    """The address leads to another server, where the same account runs a statement under the same connection id."""
+    other = MariaDB(lab.env).start()
+    other.sql(SCHEMA)
+    with contextlib.closing(Balancer(lab.server.port)) as balancer:
+        s = Scene(lab, engine, port=balancer.port).start()
+        began = time.monotonic()
+        bystander = Scene(lab, MysqlEngine(other))
+        while (client := bystander.connect()).id < s.clients[0].id:
+            client.close()
+        expect(client.id == s.clients[0].id, "both connections have the same id")
+        wait_until(lambda: time.monotonic() - began > 10, "the statements to differ in their age")
+        client.send(engine.slow)
+        bystander.wait_for_statements(1)
+        balancer.backend = other.port
+        s.revoke().expect_failure("has not stopped it")
+    expect(bystander.engine.sql(engine.waiting) == "1", "the other statement continues")
+
+
+def test_mysql_statements_stop_for_every_reason_and_only_on_their_own_server(env):
+    lab = Lab(env, MySQL)
+    engine = MysqlEngine(lab.server)
+    check_every_ending(lab, engine, lambda name: Person(env, name, lab.c.n1).log_in(lab.admin))
+    check_other_server(lab, engine)
+
+
+def test_mariadb_statements_stop_and_users_cannot_change_after_a_restart_of_the_node(env):
+    lab = Lab(env, MariaDB)
+    lab.server.stop()
+    lab.server.start(tls=False)
+    engine = MysqlEngine(lab.server)
+    client = Scene(lab, engine).connect()
+    check_restart(lab, engine)
+    check_change_user(client)
+    check_every_ending(lab, engine, lambda name: Person(env, name, lab.c.n1).log_in(lab.admin))
+
+    lab.server.sql("ALTER USER app@'127.0.0.1' WITH MAX_USER_CONNECTIONS 2")
+    full = Scene(lab, engine).start()
+    full.connect()
+    full.revoke().expect_cancelled()
+
+
 def test_mysql_logins_are_injected_and_statements_recorded(env):
     lab = Lab(env, MySQL)
-    for check in (check_logins, check_unused_connections, check_wrong_ca, check_recording, check_driver):
+    for check in (check_logins, check_unused_connections, check_wrong_ca, check_recording, check_driver, check_endings):
         check(lab)
 
 
 def test_mariadb_logins_are_injected_and_statements_recorded(env):
     lab = Lab(env, MariaDB)
-    for check in (check_logins, check_unused_connections, check_recording, check_driver, check_role_leaves_lease):
+    for check in (check_logins, check_unused_connections, check_recording, check_driver, check_role_leaves_lease, check_endings):
         check(lab)
 
 

@@ -81,6 +81,8 @@ def main(port, user, bulk=None):
     db = c_void_p(lib.mysql_init(None))
     if not lib.mysql_real_connect(db, b"127.0.0.1", user.encode(), None, b"shop", int(port), None, c_ulong(0)):
         sys.exit(lib.mysql_error(db).decode())
+    if lib.mysql_change_user(db, user.encode(), b"ignored", b"shop") & 0xff:
+        sys.exit(lib.mysql_error(db).decode())
     insert_long_data(db)
     fetch_from_cursor(db)
     call_procedure(db)

@@ -12,6 +12,7 @@ async function main(port, user) {
   const [rows] = await db.execute("SELECT note FROM orders WHERE id > ? ORDER BY id", [10]);
   await db.execute("CALL report(?)", [3]);
   await db.query("SELECT 1 UNION SELECT 2; DELETE FROM orders WHERE id > 10");
+  await db.changeUser({ user });
   const changed = await db.changeUser({ user: "root" }).then(() => true, () => false);
   db.destroy();
   console.log(JSON.stringify({ notes: rows.map((row) => row.note), changed }));
