@@ -61,7 +61,8 @@ struct attempt {
     const struct pki_key *key;
     const char *resource;
     struct config_lease lease;
-    size_t changed; /* byte of what the device signed, from 1 */
+    struct blob new_key; /* which the request has, and the lease gets in the next configuration */
+    size_t changed;      /* byte of what the device signed, from 1 */
 };
 
 static void nothing(struct world *w, struct attempt *a)
@@ -82,6 +83,13 @@ static void by_another_node_with_a_new_signature(struct world *w, struct attempt
 static void by_another_user(struct world *w, struct attempt *a)
 {
     a->key = w->stranger;
+}
+static void after_a_new_login(struct world *w, struct attempt *a)
+{
+    static uint8_t key[PKI_KEY_BYTES];
+    a->key = w->stranger;
+    pki_key_public(a->key, key);
+    a->new_key = blob_of(key, sizeof key);
 }
 static void of_another_cluster(struct world *w, struct attempt *a)
 {
@@ -138,6 +146,7 @@ static int ask(struct world *w, struct attempt *a)
                &(struct access_request){.verb = ACCESS_OPEN,
                                         .ask = buf_blob(&said),
                                         .signature = blob_of(signature, sizeof signature),
+                                        .device_key = a->new_key,
                                         .stream = 1,
                                         .resume = true,
                                         .lease_id = w->lease_id},
@@ -146,6 +155,11 @@ static int ask(struct world *w, struct attempt *a)
     w->closed = false;
     struct way *way = way_open(&w->a, &a->from, buf_blob(&request), &link);
     way_begin(way);
+    if (a->new_key.len > 0) {
+        a->lease.device_key = a->new_key;
+        set_lease(w, &a->lease);
+        egress_recheck(&w->a);
+    }
     if (!w->closed) { /* it waits for a configuration that has the lease: none comes */
         way->wait_until_ms = 1;
         egress_recheck(&w->a);
@@ -208,6 +222,7 @@ static void test_a_lease_opens_nothing_for_anybody_else(void **state)
         {"another node, signed there", by_another_node_with_a_new_signature, -ERR_WRONG_NODE,
          "`rap ls`"},
         {"another user of the host", by_another_user, -ERR_BAD_SIGNATURE, "`rap ls`"},
+        {"the handover to a new login arrives late", after_a_new_login, -ERR_CLOSED, ""},
         {"another cluster", of_another_cluster, -ERR_WRONG_CLUSTER, "`rap status`"},
         {"another resource", for_another_resource, -ERR_NO_GRANT, "`rap ls`"},
         {"after its end", after_its_end, -ERR_LEASE_ENDED, "run the command again"},

@@ -201,6 +201,7 @@ int access_no_egress(const struct access *a, const struct config_lease *l,
                      const struct uuid *wanted, uint32_t nth, bool forbidden, struct errmsg *em);
 
 /* The lease with this id; or, id NULL, the one by which this key may use what it calls `resource` from this node.
+ * A key that is given with the id must match too, because a lease can pass to a new login.
  * 0; -ERR_NOT_FOUND; -ERR_EXPIRED. ret holds views into the configuration. */
 struct lease_wanted {
     const struct uuid *id;

@@ -424,8 +424,8 @@ static int decide(struct way *w)
                "access: run `rap doctor` on that node to find the cause");
         return 0;
     }
-    rc = lease_find(a->cfg.config(a->cfg.data), &(struct lease_wanted){.id = &rq.lease_id},
-                    clock_wall_ms(), &l);
+    const struct lease_wanted lease = {.id = &rq.lease_id, .device_key = rq.device_key};
+    rc = lease_find(a->cfg.config(a->cfg.data), &lease, clock_wall_ms(), &l);
     if (rc != 0) {
         return rc;
     }

@@ -119,7 +119,8 @@ int lease_find(const struct config *c, const struct lease_wanted *w, int64_t now
     config_iter_init(&it, c->body.leases);
     while (rc != 0 && config_next(&it, &config_lease_desc, &l) == 1) {
         bool it_is = w->id != NULL
-                         ? uuid_equal(&l.lease_id, w->id)
+                         ? uuid_equal(&l.lease_id, w->id) &&
+                               (w->device_key.len == 0 || blob_equal(l.device_key, w->device_key))
                          : blob_equal(l.device_key, w->device_key) &&
                                uuid_equal(&l.entry_node_id, &c->body.node_id) &&
                                !(l.whole_name && blob_equal(w->resource, l.resource_name)) &&
