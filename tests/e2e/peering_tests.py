@@ -126,6 +126,9 @@ def test_guests_use_granted_resources_of_a_peer_with_one_login(env):
     expect_closed(session, 10, "the device's revocation")
     ana.ok("login", hq.url, "--code", hq.a1.ok("user", "code", "ana")["code"])
     wait_until(lambda: ana.rap("whoami", "--context", "site-b").rc == OK, "the guest context to use the key of the new login")
+    guest = next(d for d in site.a1.ok("device", "list", "--status", "active")["items"] if ":" in d["login"])
+    warning, = site.a1.ok("device", "revoke", guest["id"], "--yes", "--dry-run")["warnings"]
+    expect(f"`rap user disable {guest['login']}`" in warning, "the host learns how to keep a guest out", warning)
 
     session = open_session(ana)
     hq.a1.stop()
