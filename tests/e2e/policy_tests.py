@@ -273,6 +273,25 @@ def test_a_large_plan_is_applied_in_steps_and_completed_after_an_interruption(en
     c.one_digest()
 
 
+def test_a_leader_that_returns_during_a_large_plan_prepares_its_steps_again(env):
+    """The other leader gives the users of its step other IDs than the first leader has prepared."""
+    c, path = env.cluster(authorities=3, nodes=0), os.path.join(env.folder, "p.yaml")
+    first = c.wait_leader()
+    other, follower = c.others(first)
+    users = [f"u{i}" for i in range(510)]
+    write(path, large_policy.HEAD + "users:\n" + "".join(f"  {u}: {{}}\n" for u in users) +
+          f"teams: {{t: {{members: [{', '.join(users)}]}}}}\n")
+
+    def move_leader(request):
+        # The third request repeats the second, which the new leader had not prepared.
+        if (leader := {2: other, 4: first}.get(request)) and c.wait_leader() is not leader:
+            follower.ok("authority", "transfer", leader.name, "--yes")
+            c.wait_leader()
+
+    r = apply_with_hook(env, follower, path, move_leader)
+    expect(r.rc == OK and " steps. " in r.out, "one command completes the plan", r.err)
+
+
 def test_the_steps_of_a_large_plan_need_the_signers_roles_before_any_is_applied(env):
     api, path = f"127.0.0.1:{free_port()}", os.path.join(env.folder, "p.yaml")
     a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", api)).a1

@@ -12,6 +12,7 @@ struct policy_series {
     struct prepared_step *prepared;
     size_t prepared_count, prepared_bytes;
     uint64_t revision; /* that the next step must have */
+    uint64_t term;     /* of the last trial */
     uint64_t used_ms;  /* monotonic; 0: the slot is free */
     char actor[AUTHORITY_ACTOR_MAX];
     uint8_t whole_plan[PKI_HASH_BYTES];
