@@ -124,6 +124,7 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
                                         "recorded",
                                         "identity",
                                         "legacy_rdp_allowed",
+                                        "superuser_role",
                                         "self_service",
                                         "published",
                                         "publish_ssh",
