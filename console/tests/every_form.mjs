@@ -29,7 +29,9 @@ await run(async (given, browser) => {
 
     await visit("grants", "Grants");
     shown["label-grant"] = await submit(page, "Grant access", { "Grant to": ["team"], "Team": "dev", "Labels": "env=staging", "Expires after": "1w", ...more,
-      "Schedule": "mon-fri 08:00-18:00 +01:00", "Clipboard of browser desktops": ["in"], "Name of the grant": "staging" }, "Grant");
+      "Database roles": "app", "Kubernetes groups": "team:dev",
+      "Schedule": "mon-fri 08:00-18:00 +01:00", "Clipboard of browser desktops": ["in"], "Name of the grant": "staging" }, "Grant",
+    (stage) => stage === "form" && look("label-grant"));
 
     await visit("resources", "Resources");
     await button(page, "Create a resource").click();
@@ -66,7 +68,8 @@ await run(async (given, browser) => {
       "Expires after": "30d", ...more, "Maximum session length": "1h30m", "Schedule": "mon-fri 08:00-18:00" }, "Grant");
     given.pictures && await look("team");
     await visit("grants", "Grants");
-    await use("grant-edit", "Edit access to env=staging for dev", { "Labels": "env=prod", "Access": ["*"], "Session recording": ["try"], "Remove the expiry": true, ...more, "Schedule": "" }, "Save");
+    await use("grant-edit", "Edit access to env=staging with database role app and Kubernetes group team:dev for dev",
+      { "Labels": "env=prod", "Database roles": "reader", "Access": ["*"], "Session recording": ["try"], "Remove the expiry": true, ...more, "Schedule": "" }, "Save");
     await page.getByText("recorded if possible").first().waitFor({ state: "attached" });
     const texts = { grants: await page.innerText("main") };
     given.pictures && await look("grants");

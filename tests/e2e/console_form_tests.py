@@ -133,7 +133,7 @@ COMPARED = {
     "resources": ("name", "protocol", "node_name", "target_ref", "local_allowed", "purpose", "check_interval_ms", "labels", "record",
                   "identity", "tls_verify", "sso_callbacks"),
     "grants": ("name", "subject_name", "resource_name", "ssh_logins", "approval", "record", "hours", "max_session_ms", "clipboard", "access_rules",
-               "reviewers", "db_roles", "kube_groups"),
+               "db_roles", "kube_groups", "reviewers"),
     "vpn-connections": ("name", "network", "real_network", "node_names", "dns_servers", "dns_domains", "dns_search", "route_count", "desired_state",
                         "network6"),
     "idps": ("name", "issuer", "client_id", "local_allowed", "type", "scopes", "groups_claim", "auth_params"),
@@ -194,9 +194,9 @@ def test_the_forms_for_access_do_the_same_as_the_commands_that_they_show(env):
     a1, state, seen = use_forms_and_commands(env, "access")
     expect(["db1", "ssh", "a1", "127.0.0.1:5433", True, "-1 is $HOME's `id`", None, ["env=prod"], "must"] in [r[:9] for r in state["resources"]], "the edited resource", state)
     expect(["ben", ["cluster_admin", "organization_user@acme"], ["ops"], ["db*"]] in state["users"], "the edited user", state["users"])
-    expect([None, "ops", "db*", "deploy,root", True, "must", "mon-fri 08:00-18:00 Europe/Berlin", 5400000, None, None, None] in state["grants"], "the grant", state["grants"])
+    expect([None, "ops", "db*", "deploy,root", True, "must", "mon-fri 08:00-18:00 Europe/Berlin", 5400000, None, None, "none", None, None] in state["grants"], "the grant", state["grants"])
     expect(a1.get("/v1/grants/staging")["expires_at"] is None and
-           ["staging", "dev", "env=prod", None, True, "try", None, 0, "in"] in [g[:9] for g in state["grants"]],
+           ["staging", "dev", "env=prod", None, True, "try", None, 0, "in", None, "reader", "team:dev", None] in state["grants"],
            "the edited grant", state["grants"])
 
     expect([True, None, "/saml/acs"] in [r[9:] for r in state["resources"]], "the web application", state["resources"])
