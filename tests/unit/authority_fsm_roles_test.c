@@ -374,6 +374,16 @@ static void test_no_edit_opens_a_superuser_role_through_a_new_wildcard(void **st
     assert_string_equal(listed(s), "[dev]");
 }
 
+static void test_an_edit_of_login_says_that_it_leaves_the_roles(void **state)
+{
+    struct scene *s = *state;
+    publish_each_kind(s);
+    grant(s, "g", "'db_role':'app'");
+    run(s, "grant.set", "g", "{'login':'read'}");
+    expect_detail(s, 0, 0, "--login names only Unix accounts");
+    assert_string_equal(opened(s), "-|app|-");
+}
+
 static void test_wrong_and_duplicate_roles_are_refused(void **state)
 {
     static const struct {
@@ -581,6 +591,7 @@ int main(void)
         TEST(test_one_policy_removes_a_credential_and_the_recording_that_needs_it),
         TEST(test_each_option_of_a_wildcard_grant_names_one_kind),
         TEST(test_no_edit_opens_a_superuser_role_through_a_new_wildcard),
+        TEST(test_an_edit_of_login_says_that_it_leaves_the_roles),
         TEST(test_wrong_and_duplicate_roles_are_refused),
         TEST(test_an_organization_administrator_cannot_set_or_remove_roles),
         TEST(test_an_approved_unix_account_never_becomes_a_role),

@@ -60,6 +60,10 @@ void grant_roles_warn(struct fsm_ctx *x, const struct grant_create *b, bool sets
                       unsigned terms_before, unsigned terms_after)
 {
     char before[SSH_LOGINS_MAX_BYTES + 1], after[sizeof before], if_new[sizeof before];
+    if (sets_login && b->pattern.len == 0 && grant_has_role_options(b)) {
+        fsm_warn(x, "--login names only Unix accounts in this grant; use --db-role or --kube-group "
+                    "to change its roles or groups");
+    }
     if (x->v->level < LEVEL_ROLE_OPTIONS || b->pattern.len == 0) {
         return;
     }
