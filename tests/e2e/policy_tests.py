@@ -30,7 +30,10 @@ def test_no_policy_file_in_a_directory_is_skipped_silently(env):
     write(f"{folder}/main.yaml", "version: 1\npolicy: prod\nusers: {bob: {}}\n")
     write(f"{folder}/grants.JSON", '{"grants": {"web": {"user": "bob", "resource": "web-*"}}}')
     write(f"{folder}/README.md", "# Policy\n\nAsk the team: it reviews changes.\n")
-    skipped = {"package.json": '{"version": "1.0.0"}', "teams.yaml.txt": "teams: [", "teams.ymal": "teams: {dev: {}}"}
+    skipped = {"lock.json": '{"version": 1, "pins": []}', "package.json": '{"version": "1.0.0"}', "plan.json": "",
+               "report.json": '{"tests": 3, "user": "ci"}', "state.json": '{"version": 4, "serial": 1, "resources": []}',
+               "teams.yaml.txt": "teams: [", "teams.ymal": "teams: {dev: {}}",
+               "tsconfig.json": '{\n  // Checks: all\n  "strict": true\n}'}
     for name, text in skipped.items():
         write(f"{folder}/{name}", text)
     done = plan()
@@ -38,6 +41,7 @@ def test_no_policy_file_in_a_directory_is_skipped_silently(env):
     expect([w.split(" is skipped")[0] for w in done.json["warnings"]] == [f"{folder}/{name}" for name in skipped] and
            all(w in done.err for w in done.json["warnings"]), "a warning names each file that may be a policy", done)
     for text, message in (('{"grants": {', "expected"), ('{"grant": {}}', "grants.JSON:1: unknown key"),
+                          ('{"teams": {}, "note": ""}', "unknown key"), ('{"grants": {}, "a": 1, "b": 2}', "unknown key"),
                           ('{"grants": [{"user": "bob", "resource": "*",\n"hours": "9:00-17:00 Mars/Base"}]}', "grants.JSON:2: grant"),
                           ('{"grants": [{"user": "bob", "resource": "*",\n"max-session": "1s"}]}', "grants.JSON:2: grant")):
         write(f"{folder}/grants.JSON", text)

@@ -3,6 +3,7 @@
 #include "admin/cli/cli_util.h"
 #include "admin/cli/policy/policy_grants.h"
 #include "admin/cli/policy/policy_hours.h"
+#include "admin/cli/policy/policy_inspect.h"
 #include "admin/cli/policy/policy_mistakes.h"
 #include "admin/cli/policy/policy_value.h"
 #include "base/os/files.h"
@@ -533,45 +534,6 @@ static bool has_extension(const char *name, const char *extension)
     return dot != NULL && strcasecmp(dot, extension) == 0;
 }
 
-/* A section in the singular or with capitals counts too, so that it is refused later. */
-static bool has_policy_key(const struct yaml_value *root)
-{
-    const struct yaml_value *version = yaml_find(root, "version");
-    for (size_t i = 0; root->kind == YAML_MAP && i < root->count; i++) {
-        for (int kind = 0; kind < POLICY_KIND_COUNT; kind++) {
-            const char *noun = policy_schema_of((enum policy_kind)kind)->noun;
-            const char *key = root->entries[i].key;
-            if (strncasecmp(key, noun, strlen(noun)) == 0 && strlen(key) <= strlen(noun) + 1) {
-                return true;
-            }
-        }
-    }
-    return yaml_find(root, "policy") != NULL || yaml_find(root, "tests") != NULL ||
-           (version != NULL && version->kind == YAML_TEXT && strcmp(version->text, "1") == 0);
-}
-
-enum file_content { CONTENT_POLICY, CONTENT_OTHER, CONTENT_UNREADABLE };
-
-static enum file_content inspect_file(const char *path, size_t max_bytes)
-{
-    struct errmsg em = ERRMSG_INIT;
-    struct yaml_file in;
-    AUTO_BUF(text, max_bytes);
-    if (text_file_read(path, max_bytes, &text, &em) != 0) {
-        return CONTENT_UNREADABLE;
-    }
-    enum file_content content = yaml_file_parse(path, buf_blob(&text), &in, &em) == 0
-                                    ? CONTENT_OTHER
-                                    : CONTENT_UNREADABLE;
-    for (size_t i = 0; i < in.documents.count; i++) {
-        if (has_policy_key(in.documents.entries[i].value)) {
-            content = CONTENT_POLICY;
-        }
-    }
-    yaml_file_fini(&in);
-    return content;
-}
-
 /* Repositories also hold the JSON files of other tools. A skipped file that may be a policy gets a warning, because --prune would
  * delete its objects. */
 static int read_or_skip_file(struct policy_source *s, const char *path, bool is_regular,
@@ -585,13 +547,12 @@ static int read_or_skip_file(struct policy_source *s, const char *path, bool is_
         return 0;
     }
     if (has_extension(name, ".json")) {
-        if (inspect_file(path, POLICY_FILE_MAX_BYTES) != CONTENT_OTHER) {
+        if (policy_inspect_file(path, POLICY_FILE_MAX_BYTES) != CONTENT_OTHER) {
             return read_file(s, path, em);
         }
-        policy_source_warn(
-            s, "%s is skipped, because it has no section of a policy, such as grants", path);
+        policy_source_warn(s, "%s is skipped, because it does not look like a policy file", path);
     } else if (strcasestr(name, ".yaml") != NULL || strcasestr(name, ".yml") != NULL ||
-               inspect_file(path, SKIPPED_FILE_MAX_BYTES) == CONTENT_POLICY) {
+               policy_inspect_file(path, SKIPPED_FILE_MAX_BYTES) == CONTENT_POLICY) {
         policy_source_warn(
             s, "%s is skipped, because its name does not end with .yaml, .yml or .json", path);
     }
