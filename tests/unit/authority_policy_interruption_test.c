@@ -28,6 +28,7 @@ struct version {
     uint32_t numbers[128];
     size_t used;
     bool in_acme[USERS], has_team[TEAMS], has_subnet[SUBNETS], has_host[HOSTS];
+    bool has_database, has_credential;
 };
 
 static unsigned choose(struct version *v, size_t count)
@@ -98,16 +99,28 @@ static void write_targets(struct version *v, struct buf *out)
     }
 }
 
+static void write_database(struct version *v, struct buf *out)
+{
+    const size_t start = out->len;
+    v->has_credential = choose(v, 3) != 0;
+    buf_addf(out, "  rd1: {protocol: postgres, node: web%u, target: 'd:5432'%s", 1 + choose(v, 2),
+             v->has_credential ? ", credential: 'file:d'" : "");
+    ADD_ONE_OF(v, out, LABELS);
+    v->has_database = end_entry(v, out, start, true);
+}
+
 static void write_grant(struct version *v, int index, struct buf *out)
 {
     const size_t start = out->len;
     const unsigned subject = choose(v, TEAMS + 2), reviewers = choose(v, (size_t)3 * TEAMS);
-    const unsigned target = choose(v, HOSTS + SUBNETS + 4), subnet = target - HOSTS;
+    const unsigned target = choose(v, HOSTS + SUBNETS + 5), subnet = target - HOSTS;
     const unsigned range = choose(v, 2);
     const char *many = ONE_OF(v, "resource: 'r*'", "resource: 'r*1'", "labels: {env: a}",
                               "labels: {env: b}", "labels: {tier: x}", "labels: {env: a, tier: x}");
-    const char *terms = ONE_OF(v, "login: [root]", "login: [deploy]",
-                               "login: [root], record: must");
+    const char *terms = ONE_OF(v, "login: [root]", "login: [deploy]", "login: [root], record: must",
+                               "login: [root], db-role: [none]");
+    const char *roles = ONE_OF(v, "login: [root]", "db-role: [app]",
+                               "db-role: [app], record: must");
     buf_addf(out, "  g%d: {", index);
     if (subject < TEAMS && v->has_team[subject]) {
         buf_addf(out, "team: t%u, ", subject);
@@ -118,6 +131,8 @@ static void write_grant(struct version *v, int index, struct buf *out)
         buf_addf(out, "resource: r%u, %s", target, terms);
     } else if (subnet < SUBNETS && v->has_subnet[subnet]) {
         buf_addf(out, "resource: rn%u, to: [10.3%u.%u.0/24]", subnet, subnet, range);
+    } else if (subnet == SUBNETS && v->has_database) {
+        buf_addf(out, "resource: rd1, %s", v->has_credential ? roles : "login: [none]");
     } else {
         buf_addf(out, "%s, %s", many, terms);
     }
@@ -140,6 +155,7 @@ static void write_version(struct version *v, struct prng *rng, uint64_t rarity, 
     buf_add_str(out, POLICY_HEAD);
     write_subjects(v, out);
     write_targets(v, out);
+    write_database(v, out);
     buf_add_str(out, "grants:\n");
     for (int i = 0; i < GRANTS; i++) {
         write_grant(v, i, out);
@@ -225,9 +241,12 @@ static void put_facts(struct fsm_world *w, struct buf *out)
         put_pairs(o->name, "role", policy_value(o, "roles"), out);
         put_pairs(o->name, policy_value(o, "targets"), policy_value(o, "nodes"), out);
         if (o->kind == POLICY_GRANT && policy_value(o, "network")[0] != '\0') {
+            struct policy_object source = *policy_objects_find(&all, POLICY_NETWORK, "rn0");
+            /* Route policies restrict only destinations. */
+            source.values[policy_key_find(POLICY_NETWORK, "routes")] = NULL;
             buf_add_str(out, "<");
             put_settings(o, out);
-            put_settings(policy_objects_find(&all, POLICY_NETWORK, "rn0"), out);
+            put_settings(&source, out);
             put_settings(policy_objects_find(&all, POLICY_NETWORK, "rn1"), out);
             buf_add_str(out, ">\n");
         }
@@ -499,14 +518,14 @@ static void test_no_step_combines_parts_of_both_versions(void **state)
     /* clang-format off */
 #define HOST(keys) "resources: {r: {protocol: ssh, " keys "}}\n"
 #define GRANT(keys) "grants: {g: {user: u0, " keys "}}\n"
-#define SITES(action) "networks:\n" \
-    "  rn0: {network: 10.30.0.0/16, nodes: [gateway], routes: {10.30.1.0/24: " action "}}\n" \
+#define SITES(action, keys) "networks:\n" \
+    "  rn0: {network: 10.30.0.0/16, nodes: [gateway], routes: {10.30.1.0/24: " action "}" keys "}\n" \
     "  rn1: {network: 10.31.0.0/16, nodes: [web2], routes: {10.31.1.0/24: " action "}}\n"
     static const char *const pairs[][2] = {
         {GRANT("resource: 'r*'"),
          GRANT("resource: 'r*'") HOST("node: web1, record: must")},
         {GRANT("resource: 'r*'"),
-         GRANT("resource: 'r*'") SITES("refuse")},
+         GRANT("resource: 'r*'") SITES("refuse", "")},
         {GRANT("resource: 'r*', login: [deploy]") HOST("node: web1"),
          GRANT("resource: 'r*', login: [root]") HOST("node: web1, record: must")},
         {GRANT("resource: shell") HOST("node: web1"),
@@ -517,8 +536,8 @@ static void test_no_step_combines_parts_of_both_versions(void **state)
          GRANT("resource: r, login: [root], reviewers: t") HOST("node: web1") "teams: {t: {members: [u2]}}\n"},
         {GRANT("resource: r, reviewers: s") HOST("node: web1") "teams: {s: {}, t: {}}\n",
          GRANT("resource: r, reviewers: t") HOST("node: web1") "teams: {s: {from: corp}, t: {}}\n"},
-        {SITES("reach") "grants: {g: {network: rn0, resource: rn1}}\n",
-         SITES("refuse") "grants: {g: {network: rn0, resource: rn1}}\n"},
+        {SITES("reach", "") "grants: {g: {network: rn0, resource: rn1}}\n",
+         SITES("refuse", ", network6: 'fd00:30::/64'") "grants: {g: {network: rn0, resource: rn1}}\n"},
     };
     /* clang-format on */
     struct trial t;

@@ -298,6 +298,38 @@ static void test_removals_come_first_at_a_limit(void **state)
     free(text);
 }
 
+/* Each site has a grant for the first one. */
+static void write_sites(int routes, struct buf *out)
+{
+    enum { SITES = 17 };
+    buf_clear(out);
+    buf_add_str(out, POLICY_HEAD "networks:\n");
+    for (int i = 0; i < SITES; i++) {
+        buf_addf(out, "  s%d: {network: 10.%d.0.0/16, nodes: [%s], routes: {", i, 100 + i,
+                 i == 0 ? "web2" : "gateway");
+        for (int k = 0; k < routes; k++) {
+            buf_addf(out, "10.%d.%d.0/24: refuse, ", 100 + i, k);
+        }
+        buf_add_str(out, "}}\n");
+    }
+    buf_add_str(out, "grants:\n");
+    for (int i = 1; i < SITES; i++) {
+        buf_addf(out, "  g%d: {network: s%d, resource: s0}\n", i, i);
+    }
+}
+
+static void test_the_routes_of_connected_sites_need_not_fit_into_one_step(void **state)
+{
+    struct fsm_world *w = platform_with_users(state);
+    AUTO_BUF(text, POLICY_PLAN_MAX_BYTES);
+    write_sites(0, &text);
+    fsm_must(w, policy_apply_text(w, NULL, buf_cstr(&text), PRUNE));
+    write_sites(60, &text);
+    apply_in_steps(w, buf_cstr(&text),
+                   (struct policy_stepping){.requests_max = POLICY_STEP_REQUESTS});
+    expect_no_changes(w, buf_cstr(&text));
+}
+
 static bool count_down(struct fsm_world *w, void *data)
 {
     (void)w;
@@ -425,6 +457,7 @@ int main(void)
         FSM_TEST_RAISED(test_a_refused_core_loses_the_grant_edits_before_it_is_divided),
         FSM_TEST_RAISED(test_deletions_with_many_dependent_rows_need_steps),
         FSM_TEST_RAISED(test_removals_come_first_at_a_limit),
+        FSM_TEST_RAISED(test_the_routes_of_connected_sites_need_not_fit_into_one_step),
         FSM_TEST_RAISED(test_a_removal_from_an_unfinished_team_is_a_conflict),
         FSM_TEST(test_at_level_31_an_unfinished_team_can_only_lose_members),
         FSM_TEST_RAISED(test_a_plan_adopts_before_it_changes_anything),

@@ -199,6 +199,13 @@ static int call_step(struct policy_stepper *s, const struct method *m, size_t st
                      struct buf *doc)
 {
     const bool tries = m == METHOD(policy, preview);
+    if (end - start_of(s, step) > POLICY_CHANGES_MAX) {
+        buf_clear(doc);
+        return cli_fail(s->c, -ERR_TOO_LARGE, "apply the changes in several parts",
+                        "more than %d changes must be applied together, such as those of subnets "
+                        "with site-to-site grants",
+                        POLICY_CHANGES_MAX);
+    }
     AUTO_BUF(plan, POLICY_PLAN_MAX_BYTES);
     policy_steps_encode(&s->steps, start_of(s, step), end, s->current->revision + step, &plan);
     const struct plan_call call = {.method = m,

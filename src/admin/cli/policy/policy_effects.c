@@ -207,6 +207,15 @@ static bool selects_edited(struct analysis *a, const struct policy_object *grant
     return false;
 }
 
+/* Route policies restrict only destinations, and those of many subnets do not fit into one step. */
+static bool changes_as_source(const struct policy_effect *site)
+{
+    const int routes = policy_key_find(POLICY_NETWORK, "routes");
+    struct policy_object wanted = *site->wanted; /* borrows the values */
+    wanted.values[routes] = site->old->values[routes];
+    return changes_connections(site->old, &wanted);
+}
+
 /* An unchanged site-to-site grant combines the settings of two subnets, so both must change in one step. */
 static void join_sites(struct analysis *a, const struct policy_object *grant,
                        struct policy_effect *site)
@@ -282,7 +291,8 @@ static void note_grants(struct analysis *a)
             continue;
         }
         struct policy_effect *subject = find_subject(a, grant);
-        if (combine_parts(a, grant, false, false, &selectors) && subject->edited) {
+        if (combine_parts(a, grant, false, false, &selectors) && subject->edited &&
+            changes_as_source(subject)) {
             join_sites(a, grant, subject);
         }
     }
