@@ -246,6 +246,27 @@ static void test_a_logout_ends_invite_codes_only_if_the_key_was_copied(void **st
     }
 }
 
+static void test_revoking_a_device_names_what_an_earlier_login_created(void **state)
+{
+    struct fsm_world *w = *state;
+    struct admin old;
+    struct uuid token;
+    char current[UUID_TEXT_MAX];
+    admin_make(w, 1, "ana", "owner", "", &old);
+    send_secret(w, &old, "user.create", "", "code_hash", 2, ",\"name\":\"ben\"");
+    send_secret(w, &old, "token.create", "", "secret_hash", 3, "");
+    assert_int_equal(uuid_parse(fsm_doc_text(w, "id"), &token), 0);
+    w->now_ms += 1000;
+    send_secret(w, NULL, "user.code", "ana", "code_hash", 4, "");
+    assert_true(code_works(w, 4));
+    (void)snprintf(current, sizeof current, "%s", fsm_doc_text(w, "id"));
+    log_out(w, &old);
+    fsm_request_must(w, "device.revoke", current, REASON);
+    assert_true(fsm_warned(w, "`rap user reset ben`"));
+    assert_true(fsm_advised(w, "rap token revoke", token));
+    pki_key_free(old.key);
+}
+
 static void test_a_new_login_takes_over_only_the_leases_of_its_own_node(void **state)
 {
     struct fsm_world *w = *state;
@@ -341,6 +362,7 @@ int main(void)
         cmocka_unit_test(test_an_administrators_credentials_end_or_are_named),
         FSM_TEST_RAISED(test_an_organization_administrator_learns_of_no_other_credentials),
         FSM_TEST_RAISED(test_a_logout_ends_invite_codes_only_if_the_key_was_copied),
+        FSM_TEST_RAISED(test_revoking_a_device_names_what_an_earlier_login_created),
         FSM_TEST_RAISED(test_a_new_login_takes_over_only_the_leases_of_its_own_node),
         FSM_TEST_RAISED(test_only_a_second_computer_raises_the_alert),
         FSM_TEST_RAISED(test_the_alert_lasts_until_the_device_expires_or_is_revoked),

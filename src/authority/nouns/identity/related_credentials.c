@@ -23,16 +23,16 @@ struct credential_kind {
 #define JOIN_CREATED_CODES \
     " JOIN admin_login_codes c ON c.created_by = " USER_AS_ACTOR " AND c.expires_at > ?2 JOIN admin_users o ON o.id = c.user_id"
 
-/* What the user u created. The conditions select among the user's codes c and join tokens t. */
-#define CREATED_CREDENTIALS(from, codes, tokens)                                                                          \
+/* What the user u created. Each login is a new device, so a lost computer may hold what any of the user's devices created. */
+#define CREATED_CREDENTIALS(from)                                                                                         \
     {.sql = WARNING("a join token that %s created is still valid; to end it, run `rap token revoke %s`", "u.login, t.id") \
-     from " JOIN node_join_tokens t ON t.created_by_user_id = " USER_AS_ACTOR " WHERE " TOKEN_IS_USABLE " AND " tokens},  \
+     from " JOIN node_join_tokens t ON t.created_by_user_id = " USER_AS_ACTOR " WHERE " TOKEN_IS_USABLE},                 \
     {.sql = WARNING("%s that %s created for %s is still valid; to end all credentials of that user, run "                 \
                     "`rap user reset %s`", "iif(c.robot, 'a key', 'an invite code'), u.login, o.login, o.login")          \
-     from JOIN_CREATED_CODES " WHERE o.id <> u.id AND c.idp_id IS NULL AND " codes},                                      \
+     from JOIN_CREATED_CODES " WHERE o.id <> u.id AND c.idp_id IS NULL"},                                                 \
     {.sql = WARNING("a rule that %s created for %s still admits jobs; to end it, run `rap robot revoke %s`",              \
                     "u.login, o.login, c.id")                                                                             \
-     from JOIN_CREATED_CODES " WHERE o.id <> u.id AND c.idp_id IS NOT NULL AND " codes},                                  \
+     from JOIN_CREATED_CODES " WHERE o.id <> u.id AND c.idp_id IS NOT NULL"},                                             \
     {.sql = WARNING("a peering offer that %s created is still valid; to end it, run `rap peer remove %s`",                \
                     "u.login, p.name")                                                                                    \
      from " JOIN cluster_peers p ON coalesce(p.offered_by, p.created_by_user_id) = " USER_AS_ACTOR                        \
@@ -71,12 +71,12 @@ static const struct credential_kind device_credentials[] = {
                     "u.login, w.name, w.id")
      FROM_DEVICE " JOIN admin_devices w ON w.user_id = u.id WHERE d.wireguard_host IS NULL AND w.wireguard_host IS NOT NULL"
      " AND w.trust_state <> 'revoked' AND w.expires_at > ?2 AND w.created_at >= d.created_at", .for_tenants = true},
-    CREATED_CREDENTIALS(FROM_DEVICE " AND d.wireguard_host IS NULL", "c.creator_device_id = d.id", "t.created_at >= d.created_at"),
+    CREATED_CREDENTIALS(FROM_DEVICE " AND d.wireguard_host IS NULL"),
     {0},
 };
 
 static const struct credential_kind user_credentials[] = {
-    CREATED_CREDENTIALS(FROM_USER, "1", "1"),
+    CREATED_CREDENTIALS(FROM_USER),
     {0},
 };
 /* clang-format on */
