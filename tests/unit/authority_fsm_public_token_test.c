@@ -286,6 +286,10 @@ static void test_the_subject_of_a_revoked_host_needs_manual_approval(void **stat
     assert_int_equal(approve(s, 51, true), -ERR_DENIED);
     assert_string_equal(join(s, 54, "next"), "");
     fsm_must(s->w, approve(s, 54, true));
+
+    fsm_request_must(s->w, "node.revoke", "next", "{\"reason\":\"compromised\"}");
+    fsm_must(s->w, approve(s, 51, false));
+    assert_true(fsm_warned(s->w, "revoked node next"));
 }
 
 static void test_a_revoked_subject_outlasts_its_node_and_its_token(void **state)

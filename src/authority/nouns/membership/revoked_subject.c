@@ -22,9 +22,11 @@ int fsm_subject_revoke(struct fsm_ctx *x, const struct fsm_node *n)
     if (rc != 0) {
         return rc;
     }
+    /* The approval of a request that is already held would lift this revocation too, so it must name this node. */
     st = db_prepare(x->db, "SELECT id FROM node_join_requests r WHERE status = 'pending' AND"
-                           " revoked_node_name IS NULL AND EXISTS (SELECT 1 FROM revoked_subjects s"
-                           " WHERE " SUBJECT_MATCHES ") ORDER BY id");
+                           " EXISTS (SELECT 1 FROM revoked_subjects s"
+                           " WHERE " SUBJECT_MATCHES " AND s.node_name = ?) ORDER BY id");
+    db_bind_text(st, n->name);
     return fsm_each(x, st, HOLD_REQUEST);
 }
 
