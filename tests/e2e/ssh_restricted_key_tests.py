@@ -100,9 +100,11 @@ def list_the_accounts(forge):
 
 
 def compare_with_sshd(forge):
-    """The key command authorizes the expired key too, so the event must not name the first key."""
+    """The key command authorizes the expired key too, so the event must not name the first key. The device's key adds no refusal."""
+    device_key, = pathlib.Path(forge.client.person.home).glob(".config/rap/*.ssh")
     for cipher in ("aes128-gcm@openssh.com", "chacha20-poly1305@openssh.com"):
-        expect(forge.ssh("expired", "-i", forge.keys["bob"], "-c", cipher, "db1", "x").rc == 3, "the second key logs in")
+        expect(forge.ssh("expired", "-i", device_key, "-i", forge.keys["bob"], "-c", cipher, "db1", "x").rc == 3,
+               "the last key logs in")
     for accepted, events in LoginJournal(forge.host, forge.admin).compare():
         expect([(e.get("method"), "key_fingerprint" in e) for e in events] == [("restricted_key", True) if accepted else (None, False)],
                "each login has one event", accepted, events)

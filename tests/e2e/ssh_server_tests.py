@@ -403,7 +403,7 @@ def host_with_obstacles(env, node):
     host = Host(env, node, first="LogLevel VERBOSE\nPasswordAuthentication yes\nPermitRootLogin no\nDenyUsers listed\nPermitOpen none\n"
                                  "AllowUsers root dev ops listed locked expired missing factor\n",
                 more="Match User factor\n  AuthenticationMethods publickey,password\n"
-                     f"Match User dev\n  Banner {env.folder}/host/banner\n")
+                     f"Match User dev,ops\n  Banner {env.folder}/host/banner\n")
     host.write("banner", "Authorized use only.\n" * 20)
     for uid, name in enumerate(("listed", "unlisted", "locked", "expired", "factor"), 4010):
         host.add_account(name, uid)
@@ -433,8 +433,10 @@ def test_the_audit_log_agrees_with_sshd_about_each_login(env):
     by_rap, plain = (env.rap, "ssh"), ("ssh", "-F", f"{host.dir}/ssh_config")
     by_hand = ("ssh", "-F", "none", "-o", f"ProxyCommand={env.rap} connect --stdio web1", "-o", "StrictHostKeyChecking=no",
                "-o", "UserKnownHostsFile=/dev/null")
-    allowed, unconfirmed, unseen = (True, [None]), (True, ["unconfirmed"]), (True, [])
-    not_granted, refused = (False, [None]), (False, ["sshd_refused"])
+    allowed, unconfirmed = (True, "ssh_login_allowed", None), (True, "ssh_login_allowed", "unconfirmed")
+    not_granted, refused = (False, "ssh_login_denied", None), (False, "ssh_login_denied", "sshd_refused")
+    not_keyless = (True, "ssh_keyless_refused", "other_credential")
+    hidden_success, hidden_failure = ((accepted, "ssh_keyless_refused", "unconfirmed") for accepted in (True, False))
     chacha, cases = ("-c", "chacha20-poly1305@openssh.com"), []
 
     def log_in(outcome, client, account, *options, password=None):
@@ -447,23 +449,50 @@ def test_the_audit_log_agrees_with_sshd_about_each_login(env):
     log_in(allowed, plain, "dev", "-W", f"127.0.0.1:{host.port}")  # This login starts no command.
     log_in(allowed, plain, "factor", password="secret")
     log_in(unconfirmed, plain, "dev", *chacha)
-    log_in(unseen, by_rap, "ops", "-i", own)
-    log_in(unseen, plain, "ops", "-i", key_of(ana), "-i", other, "-i", own)
-    log_in(unseen, plain, "ops", "-i", own, *chacha)
-    log_in(unseen, plain, "ops", password="secret")
+    log_in(not_keyless, by_rap, "ops", "-i", own)
+    log_in(not_keyless, plain, "ops", "-i", key_of(ana), "-i", other, "-i", own)
+    log_in(hidden_success, plain, "ops", "-i", own, *chacha)
+    log_in(hidden_failure, by_hand, "ops", "-i", key_of(ana), *chacha)
+    log_in(hidden_failure, by_rap, "ops", "-c", "aes128-ctr", "-m", "hmac-sha2-256")
+    log_in(not_keyless, plain, "ops", password="secret")
     log_in(not_granted, by_rap, "ops", password="wrong")
     log_in(refused, by_hand, "dev", "-i", f"{host.dir}/unproved.pub", "-c", "aes256-gcm@openssh.com")
     for account in ("root", "listed", "unlisted", "locked", "expired", "missing", "factor"):
         log_in(refused, plain, account)
     a1.ok("resource", "set", "web1", "--record", "try")
-    log_in(unseen, plain, "ops", password="secret")
+    log_in(not_keyless, plain, "ops", password="secret")
     log_in(refused, by_rap, "root")
     if not env.openssh:  # The newest OpenSSH is built without PAM.
         host.write("sshd_config.d/pam.conf", "UsePAM yes\n")
         host.turn("on")
         log_in(refused, plain, "dev")
     for (outcome, account, options), (accepted, events) in zip(cases, LoginJournal(host, a1).compare(), strict=True):
-        expect((accepted, [e.get("reason") for e in events]) == outcome and all(e["account"] == account for e in events),
+        expect([(accepted, e["event"], e.get("reason"), e["account"]) for e in events] == [(*outcome, account)],
                "the outcome and its reason", account, options, outcome, accepted, events)
     explained = a1.cli("access", "explain", "ana", "web1").out
     expect("sshd_refused" in explained, "explain blames sshd, and not the grant", explained)
+
+
+def test_a_restart_during_a_login_keeps_the_nodes_answer_in_the_audit_log(env):
+    c = env.cluster(authorities=1, nodes=1)
+    a1 = c.a1
+    host = host_with_obstacles(env, a1)
+    offer(a1, "web1", a1, f"localhost:{host.port}", "ssh")
+    ana = Person(env, "ana", c.n1).log_in(a1)
+    a1.ok("grant", "create", "--user", "ana", "--resource", "web1", "--login", "factor")
+    host.write("askpass", "#!/bin/sh\necho asked >&2\nexec head -n 1\n")
+    ana.environ.update(SSH_ASKPASS=f"{host.dir}/askpass", SSH_ASKPASS_REQUIRE="force")
+    clients = [ana.start("ssh", f"{account}@web1", "true") for account in ("factor", "ops")]
+    expect(all(b"asked\n" in client.stderr for client in clients), "both clients wait for a password")
+    a1.stop()
+    a1.start()
+
+    def logins():
+        return {(e["event_type"], e["account"], e["details"].get("reason")) for e in items(a1.cli("audit", "list", "--resource", "web1"))
+                if e["event_type"].startswith("ssh_")}
+
+    wait_until(lambda: len(logins()) == 2, "both events")
+    expect(logins() == {("ssh_login_allowed", "factor", "unconfirmed"), ("ssh_keyless_refused", "ops", "unconfirmed")}, "the events", logins())
+    for client in clients:
+        client.communicate(b"secret\n", timeout=30)
+        expect(client.returncode == OK, "the login succeeds after the restart", client.args)

@@ -21,7 +21,7 @@ class LoginJournal:
         """The login events of each session that has closed, oldest first."""
         events = sorted(items(self.admin.cli("audit", "list", "--resource", "*", "--limit", "500")), key=lambda e: e["seq"])
         return [[{"event": e["event_type"], **(parse_json(e["details"]) if isinstance(e["details"], str) else e["details"])} for e in events
-                 if e["subject_id"] == session and e["event_type"].startswith("ssh_login_")]
+                 if e["subject_id"] == session and e["event_type"].startswith(("ssh_login_", "ssh_keyless_"))]
                 for session in sorted(e["subject_id"] for e in events if e["event_type"] == "access_closed")]
 
     def compare(self):
@@ -32,7 +32,8 @@ class LoginJournal:
         for log, events in zip(connections, self.sessions()):
             accepted = re.search(r"Accepted \S+ for (\S+) from .*", log)
             for e in events:
-                expect((e["event"] == "ssh_login_allowed") == bool(accepted), "the audit log agrees with sshd", e, log)
+                succeeded = e["event"] == "ssh_login_allowed" or e.get("reason") == "other_credential"
+                expect(succeeded == bool(accepted) or e.get("reason") == "unconfirmed", "the audit log agrees with sshd", e, log)
                 expect(not accepted or (e["account"] == accepted[1] and e.get("key_fingerprint", "") in accepted[0]),
                        "the account and the key are those that sshd accepted", e, log)
             results.append((bool(accepted), events))

@@ -23,7 +23,7 @@ static void report_session(struct scene *s, enum session_event event, const stru
                            const char *resource, const char *reason)
 {
     static uint32_t sessions;
-    const bool ssh = event == SESSION_SSH_DENIED;
+    const bool ssh = event == SESSION_SSH_DENIED || event == SESSION_SSH_KEYLESS_REFUSED;
     struct session_report r = {.session_id = fsm_fake_id(77, ++sessions),
                                .event = event,
                                .egress_node_id = s->host,
@@ -111,6 +111,8 @@ static void test_a_refused_user_is_reported_until_that_user_connects(void **stat
              note_refusal(s, "ana", "web1", refused_ms + 1)); /* a repetition, audited late */
     EXPECT_REFUSAL("", .resource = "web1");
 
+    report_session(s, SESSION_SSH_KEYLESS_REFUSED, &s->max, "web1", "root");
+    EXPECT_REFUSAL("max web1 ssh_login_denied", .resource = "web1");
     report_session(s, SESSION_SSH_DENIED, &s->ana, "web1", "root");
     EXPECT_REFUSAL("ana web1 ssh_login_denied", .user = "ana");
     assert_string_equal(field(s, "reason"), "no_account");

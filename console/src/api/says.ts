@@ -269,6 +269,7 @@ export const SAYS: Record<string, Says> = {
   split_cancelled: phrase("cancelled a cluster split"),
   split_finished: phrase("completed a cluster split"),
   ssh_commands: (_, d) => `reported SSH commands${part(" of ", d("login"))} on ${access(d)}`,
+  ssh_keyless_refused: (_, d) => `could not use keyless SSH${part(" as ", d("account"))} on ${d("resource")}`,
   ssh_login_allowed: (_, d) => `was allowed to log in${part(" as ", d("account"))} on ${d("resource")}`,
   ssh_login_denied: (_, d) => `was denied a login${part(" as ", d("account"))} on ${d("resource")}`,
   team_changed: on("changed", "team"),

@@ -169,10 +169,11 @@ const Why = ({ of: e }: { of: AuditEvent }) => e.cause != null ? <div class="not
 /** An event has no link if the user is hidden, or if the resource did not exist. */
 function WhyLink({ of: e }: { of: AuditEvent }) {
   const user = e.user ?? e.target_user;
-  if (!["access_refused", "secret_refused", "ssh_login_denied"].includes(e.event_type) || user == null || e.resource == null || e.subject_id == null) {
+  const ssh = ["ssh_keyless_refused", "ssh_login_denied"].includes(e.event_type);
+  if (!(ssh || ["access_refused", "secret_refused"].includes(e.event_type)) || user == null || e.resource == null || e.subject_id == null) {
     return null;
   }
   const resource = fullName({ ...e, name: e.resource });
-  const account = e.event_type === "ssh_login_denied" ? e.account ?? "" : "";
+  const account = ssh ? e.account ?? "" : "";
   return <> <a href={href("why", "", { user, resource, account })}>See why<span class="unseen"> {user} cannot reach {resource}</span></a></>;
 }

@@ -115,6 +115,7 @@ struct session {
     char claimed_account[SSH_LOGIN_MAX_BYTES + 1];
     char denied_accounts[SSH_LOGINS_MAX_BYTES + 1];  /* that were reported, separated by commas */
     char allowed_accounts[SSH_LOGINS_MAX_BYTES + 1]; /* likewise */
+    char refused_accounts[SSH_LOGINS_MAX_BYTES + 1]; /* likewise */
     char used_roles[SSH_LOGINS_MAX_BYTES + 1];       /* likewise */
     struct database_summary *summary;                /* may be NULL */
     char reason[32]; /* why it ends; the first that is known counts */

@@ -128,7 +128,13 @@ void ssh_server_connected(struct stream *st)
     if (is_logging_in(st) && ssh_server_asks(a) &&
         lease_find(a->cfg.config(a->cfg.data), &(struct lease_wanted){.id = &st->session->lease_id},
                    clock_wall_ms(), &l) == 0) {
-        ssh_audit_begin(st, account_list_has(lease_ssh_logins(&l, account, memory), account));
+        const struct blob logins = lease_ssh_logins(&l, account, memory);
+        const bool granted = account_list_has(logins, account);
+        ssh_audit_begin(st, granted);
+        /* Such a client may offer no key of RAP's, so that sshd does not ask. */
+        if (!granted && account.len > 0 && logins.len > 0) {
+            ssh_audit_key_refused(st, account);
+        }
     }
 }
 

@@ -1,9 +1,9 @@
-/*   observed                              the node authorized a key         it did not
- *   sshd accepted, or a recorder started  allowed                           no event: the account is unknown
+/*   observed                              the node authorized a key         it refused the account
+ *   sshd accepted, or a recorder started  allowed                           keyless refused, with "other_credential"
  *   sshd closed without accepting         denied                            denied
- *   neither                               allowed, with "unconfirmed"       no event
+ *   neither                               allowed, with "unconfirmed"       keyless refused, with "unconfirmed"
  *
- * A session that must be recorded can do nothing without a recorder, so it needs no unconfirmed event. */
+ * A session that must be recorded can do nothing without a recorder, so it needs no unconfirmed success. */
 #include "agent/access/ssh_audit.h"
 
 #include "agent/access/session_recording.h"
@@ -29,6 +29,7 @@ struct ssh_attempt {
     uint64_t ended_ms;
     char account[SSH_LOGIN_MAX_BYTES + 1];     /* as sshd asked, or else as the client announced */
     char authorized[SSH_LOGINS_MAX_BYTES + 1]; /* for the device's key */
+    char refused[SSH_LOGINS_MAX_BYTES + 1];    /* likewise */
     bool granted;                              /* the lease allows `account` */
     bool accepted;
     LIST_ENTRY(ssh_attempt) entry_;
@@ -38,7 +39,7 @@ struct ssh_attempt {
 
 struct login_event {
     struct blob account, key_hash, reason;
-    bool allowed;
+    enum session_event event;
 };
 
 /* Reports each account and outcome once for each session. If the list is full, the authority discards a repeated success. */
@@ -46,12 +47,15 @@ static void report_login(struct session *s, const struct sockaddr_in *from, stru
 {
     struct session_report report;
     char id[UUID_TEXT_MAX], address[INET_ADDRSTRLEN] = "";
-    char *reported = e.allowed ? s->allowed_accounts : s->denied_accounts;
+    const bool allowed = e.event == SESSION_SSH_ALLOWED, denied = e.event == SESSION_SSH_DENIED;
+    char *reported = allowed  ? s->allowed_accounts
+                     : denied ? s->denied_accounts
+                              : s->refused_accounts;
     if (e.account.len == 0 || account_list_has(blob_str(reported), e.account) ||
-        (!account_list_add(reported, SSH_LOGINS_MAX_BYTES, e.account) && !e.allowed)) {
+        (!account_list_add(reported, SSH_LOGINS_MAX_BYTES, e.account) && !allowed)) {
         return;
     }
-    egress_session_report(s, e.allowed ? SESSION_SSH_ALLOWED : SESSION_SSH_DENIED, &report);
+    egress_session_report(s, e.event, &report);
     report.account = e.account;
     report.restricted_key_hash = e.key_hash;
     report.reason = e.reason;
@@ -59,7 +63,10 @@ static void report_login(struct session *s, const struct sockaddr_in *from, stru
     uuid_format(&s->id, id);
     (void)uv_ip4_name(from, address, sizeof address);
     /* sshd logs the same loopback address and port, which joins the two logs. */
-    log_info(LOG_AGENT, e.allowed ? "ssh login allowed" : "ssh login denied",
+    log_info(LOG_AGENT,
+             allowed  ? "ssh login allowed"
+             : denied ? "ssh login denied"
+                      : "keyless ssh refused",
              "user=%s account=\"%.*s\" resource=%s session=%s sshd_client=%s:%u", s->person->login,
              (int)e.account.len, (const char *)e.account.data, s->resource_name, id, address,
              ntohs(from->sin_port));
@@ -68,7 +75,7 @@ static void report_login(struct session *s, const struct sockaddr_in *from, stru
 static void report_unconfirmed(struct session *s, const struct sockaddr_in *from,
                                struct blob accounts)
 {
-    struct login_event e = {.allowed = true, .reason = blob_str("unconfirmed")};
+    struct login_event e = {.event = SESSION_SSH_ALLOWED, .reason = blob_str("unconfirmed")};
     while (!session_recording_is_required(s) && account_list_next(&accounts, &e.account)) {
         report_login(s, from, e);
     }
@@ -80,10 +87,46 @@ static void report_authorized(const struct ssh_attempt *t)
     const struct blob accounts = blob_str(t->authorized);
     if (t->accepted && strchr(t->authorized, ',') == NULL) {
         report_login(t->session, &t->from,
-                     (struct login_event){.allowed = true, .account = accounts});
+                     (struct login_event){.event = SESSION_SSH_ALLOWED, .account = accounts});
     } else {
         report_unconfirmed(t->session, &t->from, accounts);
     }
+}
+
+static void report_refusal(struct session *s, const struct sockaddr_in *from, struct blob account,
+                           const char *reason)
+{
+    report_login(s, from,
+                 (struct login_event){.event = SESSION_SSH_KEYLESS_REFUSED,
+                                      .account = account,
+                                      .reason = blob_str(reason)});
+}
+
+/* The client chooses the cipher, so the evidence of a refusal must not depend on the observation. */
+static void report_refused(const struct ssh_attempt *t, const char *denied)
+{
+    const bool other_credential = t->accepted && t->authorized[0] == '\0';
+    struct blob accounts = blob_str(t->refused);
+    for (struct blob account; account_list_next(&accounts, &account);) {
+        if (!blob_equal(account, blob_str(denied)) &&
+            !account_list_has(blob_str(t->authorized), account)) {
+            report_refusal(t->session, &t->from, account,
+                           other_credential ? "other_credential" : "unconfirmed");
+        }
+    }
+}
+
+static void report_answers(const struct ssh_attempt *t)
+{
+    report_refused(t, "");
+    report_authorized(t);
+}
+
+/* A forge's user offers the device's key before the restricted key. That refusal counts only if no key is authorized in the end. */
+static bool may_offer_restricted_key(const struct stream *st)
+{
+    return session_recording_is_required(st->session) &&
+           ssh_recording_allows_restricted_keys(st->session->a, blob_str(st->ssh_login));
 }
 
 /* --- while the stream is open --- */
@@ -120,6 +163,9 @@ static bool on_sshd_bytes(void *data, struct blob bytes)
     st->duct.admit = NULL;
     st->duct.inspect = NULL;
     stop_observing(t);
+    if (t->refused[0] != '\0' && !may_offer_restricted_key(st)) {
+        report_refused(t, "");
+    }
     if (st->restricted_login[0] == '\0') { /* Otherwise, only the recorder knows the key. */
         report_authorized(t);
     }
@@ -164,6 +210,10 @@ void ssh_audit_key_refused(struct stream *st, struct blob account)
         text_copy(t->account, sizeof t->account, account);
         t->granted = false;
     }
+    const bool waits = t != NULL && (t->auth != NULL || may_offer_restricted_key(st));
+    if (!waits || !account_list_add(t->refused, SSH_LOGINS_MAX_BYTES, account)) {
+        report_refusal(st->session, &st->from, account, "unconfirmed");
+    }
 }
 
 void ssh_audit_recorder_started(struct session *s, struct blob account, struct blob key_hash)
@@ -175,7 +225,7 @@ void ssh_audit_recorder_started(struct session *s, struct blob account, struct b
         if (restricted || account_list_has(blob_str(st->ssh_logins), account)) {
             report_login(
                 s, &st->from,
-                (struct login_event){.allowed = true,
+                (struct login_event){.event = SESSION_SSH_ALLOWED,
                                      .account = account,
                                      .key_hash = restricted ? key_hash : blob_of(NULL, 0)});
             return;
@@ -197,6 +247,7 @@ void ssh_audit_end(struct stream *st)
     }
     if (t->auth != NULL && ssh_auth_state(t->auth) == SSH_AUTH_NOT_STARTED && !st->left) {
         stop_observing(t);
+        report_refused(t, "");
         free(t);
         return;
     }
@@ -205,7 +256,7 @@ void ssh_audit_end(struct stream *st)
         stop_observing(t);
     }
     if (t->auth == NULL) {
-        report_authorized(t);
+        report_answers(t);
         free(t);
         return;
     }
@@ -229,11 +280,13 @@ static bool conclude_attempt(struct ssh_attempt *t)
     const bool denied = n == 0 && ssh_auth_state(t->auth) == SSH_AUTH_PENDING;
     stop_observing(t);
     if (denied) {
+        report_refused(t, t->account);
         report_login(t->session, &t->from,
-                     (struct login_event){.account = blob_str(t->account),
+                     (struct login_event){.event = SESSION_SSH_DENIED,
+                                          .account = blob_str(t->account),
                                           .reason = blob_str(t->granted ? "sshd_refused" : "")});
     } else {
-        report_authorized(t);
+        report_answers(t);
     }
     return true;
 }

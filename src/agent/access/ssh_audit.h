@@ -1,4 +1,4 @@
-/* The audit events ssh_login_allowed and ssh_login_denied. The node's answer to the key command is not the outcome of a login: sshd can
+/* The audit events of SSH logins. The node's answer to the key command is not the outcome of a login: sshd can
  * still refuse an authorized key, or accept another credential. The events therefore follow what the node observes. */
 #ifndef RAP_AGENT_ACCESS_SSH_AUDIT_H
 #define RAP_AGENT_ACCESS_SSH_AUDIT_H

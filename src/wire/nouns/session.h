@@ -90,7 +90,7 @@ CALL(session, statement_text, LEADER, READ, RECORDING_VIEWER, "GET", "/v1/sessio
 EVENTS("access_closed", "access_opened", "access_refused", "recording_watched", "secret_refused", "secret_resolved")
 EVENTS("recording_finished", "recording_gap", "recording_settings_changed", "ssh_commands")
 EVENTS("kubernetes_requests", "recording_deleted", "recording_moved", "access_cancel_failed")
-EVENTS("ssh_login_allowed", "ssh_login_denied", "access_recovered")
+EVENTS("ssh_login_allowed", "ssh_login_denied", "ssh_keyless_refused", "access_recovered")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_SESSION_H)
@@ -116,6 +116,8 @@ enum session_event {
     SESSION_ROLE_USED = 9,
     /* From LEVEL_CANCEL_FAILURES on: a database statement may have continued after its connection closed. */
     SESSION_CANCEL_FAILED = 10,
+    /* From LEVEL_AUDITED_SSH_KEYS on: the node refused a keyless login as `account`, but sshd may have accepted another credential. */
+    SESSION_SSH_KEYLESS_REFUSED = 11,
     SESSION_RECORDING =
         16, /* from level 30: the start of the serving node's recording, gaps, and commands */
 };

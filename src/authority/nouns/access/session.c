@@ -26,6 +26,7 @@ static const char *const events[] = {
     [SESSION_SSH_DENIED] = "ssh_login_denied",
     [SESSION_RECOVERED] = "access_recovered",
     [SESSION_CANCEL_FAILED] = "access_cancel_failed",
+    [SESSION_SSH_KEYLESS_REFUSED] = "ssh_keyless_refused",
 };
 
 /* Whose device it is. */
@@ -317,6 +318,7 @@ int fsm_session_report(struct fsm_ctx *x, const struct session_report *given)
     const bool ssh_login = session_event_is_ssh_login(b->event);
     if (b->event < SESSION_OPENED || b->event >= ARRAY_SIZE(events) || events[b->event] == NULL ||
         (b->event == SESSION_CANCEL_FAILED && x->v->level < LEVEL_CANCEL_FAILURES) ||
+        (b->event == SESSION_SSH_KEYLESS_REFUSED && x->v->level < LEVEL_AUDITED_SSH_KEYS) ||
         (b->event == SESSION_RECOVERED && x->v->level < LEVEL_31) ||
         (ssh_login && b->account.len == 0) ||
         b->closed_at_ms < (b->event == SESSION_CLOSED ? b->opened_at_ms : 0)) {

@@ -17,7 +17,8 @@ struct session_context {
 
 bool session_event_is_ssh_login(uint64_t event)
 {
-    return event == SESSION_SSH_ALLOWED || event == SESSION_SSH_DENIED;
+    return event == SESSION_SSH_ALLOWED || event == SESSION_SSH_DENIED ||
+           event == SESSION_SSH_KEYLESS_REFUSED;
 }
 
 /* A node can report any text. Copies the address, without an IPv6 zone, only if it is one. */
