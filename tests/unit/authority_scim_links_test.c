@@ -106,6 +106,40 @@ static void test_an_entry_reaches_its_user_after_its_external_id_changes(void **
     assert_true(scim_is_user_active(c, "ana.b"));
 }
 
+static void activate_with_id(struct company *c, struct uuid entry, const char *external_id)
+{
+    (void)scim_must(c, &(struct scim_change){SCIM_USER, SCIM_UPDATE, entry,
+                                             SCIM_EXTERNAL_ID | SCIM_ACTIVE, .active = true,
+                                             .external_id = blob_str(external_id)});
+}
+
+static void test_an_entry_that_passes_to_another_account_reactivates_no_earlier_one(void **state)
+{
+    struct company *c = *state;
+    const struct uuid entry = scim_create_user(c, "42");
+    fsm_must(c->w, scim_log_in(c, FRESH_TOKEN));
+    activate_with_id(c, entry, "nickname");
+    for (int round = 0; round < 2; round++) {
+        scim_set_active(c, entry, false);
+        activate_with_id(c, entry, "successor");
+        assert_int_equal(scim_log_in(c, FRESH_TOKEN), -ERR_SUSPENDED);
+    }
+}
+
+static void test_a_spared_owner_shields_no_other_user_of_the_account(void **state)
+{
+    struct company *c = *state;
+    fsm_request_must(c->w, "idp.set", "corp", "{\"type\":\"entra\"}");
+    fsm_must(c->w, link_after(c, "user.create", "ben", ENTRA_TOKEN));
+    fsm_request_must(c->w, "user.role_add", "ben", "{\"role\":\"owner\"}");
+    fsm_request_must(c->w, "user.unlink", "ben", "{}");
+    fsm_must(c->w, link_after(c, "user.create", "eve", FRESH_TOKEN));
+    scim_set_active(c, scim_create_user(c, "object-1"), false);
+    (void)scim_log_in(c, ENTRA_TOKEN); /* it reveals the object id of eve's account */
+    assert_false(scim_is_user_active(c, "eve"));
+    assert_true(scim_is_user_active(c, "ben"));
+}
+
 static void test_an_override_covers_one_user_and_one_deactivation(void **state)
 {
     struct company *c = *state;
@@ -184,6 +218,8 @@ int main(void)
         SCIM_TEST(test_only_the_former_user_can_link_a_banned_account_again),
         SCIM_TEST(test_a_former_link_keeps_its_object_id_and_the_advice_follows_the_provider),
         SCIM_TEST(test_an_entry_reaches_its_user_after_its_external_id_changes),
+        SCIM_TEST(test_an_entry_that_passes_to_another_account_reactivates_no_earlier_one),
+        SCIM_TEST(test_a_spared_owner_shields_no_other_user_of_the_account),
         SCIM_TEST(test_an_override_covers_one_user_and_one_deactivation),
         SCIM_TEST(test_the_last_owner_is_disabled_when_another_can_log_in),
         FSM_TEST(test_the_upgrade_applies_the_deactivations_that_missed_a_reset_user),

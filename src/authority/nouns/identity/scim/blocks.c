@@ -436,7 +436,8 @@ static int block_at_login(struct fsm_ctx *x, const struct vouched *v,
     rc = rc != 0 ? rc : fsm_scim_block(x, &block->directory, block->external_id, spared);
     x->actor_kind = kind;
     x->actor_id = id;
-    *ret_blocked = spared[0] == '\0';
+    /* The spared owner may be a former user of the account. */
+    *ret_blocked = spared[0] == '\0' || scim_has_disabled(x->db, v->user);
     if (*ret_blocked) {
         mp_doc_begin(&x->doc, &d);
         mp_doc_bool(&x->doc, &d, SCIM_RESULT_BLOCKED, true);

@@ -353,7 +353,8 @@ int fsm_scim_former_id(struct fsm_ctx *x, int64_t seq, char ret[SCIM_TEXT_MAX + 
 }
 
 /* A wrong mapping at the provider must not take users out of SCIM. An entry therefore keeps the last externalId that
- * matched a user, until an entry takes that id. So at most one entry has a given former id. */
+ * matched a user, until an entry takes that id. So at most one entry has a given former id. An inactive entry with a
+ * new id may stand for another person, so it keeps none. */
 static int keep_former_id(struct fsm_ctx *x, const struct scim_directory *d,
                           const struct scim_plan *p)
 {
@@ -367,8 +368,14 @@ static int keep_former_id(struct fsm_ctx *x, const struct scim_directory *d,
                                     d->idp_id);
     db_bind_text(st, p->after.external_id);
     const int rc = db_run(st);
-    if (rc != 0 || !p->before.active || !p->after.active) {
+    if (rc != 0) {
         return rc;
+    }
+    if (!p->before.active || !p->after.active) {
+        return db_run(fsm_select(x->db,
+                                 "UPDATE scim_resources SET former_external_id = NULL WHERE id = ?"
+                                 " AND former_external_id IS NOT NULL",
+                                 p->before.id));
     }
     st = scim_select(x->db,
                      "UPDATE scim_resources SET former_external_id = ?2 WHERE seq = ?3 AND EXISTS "
@@ -390,7 +397,9 @@ static int follow_former_id(struct fsm_ctx *x, const struct scim_directory *d,
     if (deactivates) {
         return fsm_scim_block(x, d, former, ret_spared);
     }
-    return p->after.active && !p->before.active ? fsm_scim_reactivate(x, d, former) : 0;
+    const bool reactivates = p->after.active && !p->before.active &&
+                             strcmp(p->before.external_id, p->after.external_id) == 0;
+    return reactivates ? fsm_scim_reactivate(x, d, former) : 0;
 }
 
 /* A request that deactivates a user and changes the externalId blocks both accounts. A request that leaves `active` alone
