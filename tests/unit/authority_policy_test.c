@@ -224,6 +224,10 @@ static void test_a_manual_revocation_is_not_undone_without_overwrite(void **stat
     apply(w, HEAD "teams: {dev: {}}\n", PLAIN); /* the files agree */
     apply(w, SMALL_TEAM SMALL_GRANT, PRUNE);
     expect_in_export(w, "members: [ana]", true);
+
+    apply(w, HEAD "users: {cleo: {roles: [auditor]}}\n", PLAIN);
+    fsm_request_must(w, "user.role_remove", "cleo", "{\"role\":\"auditor\"}");
+    apply(w, SMALL_TEAM SMALL_GRANT, PRUNE); /* files without the user agree too */
 }
 
 static void test_prune_deletes_only_what_the_policy_owns(void **state)

@@ -1,5 +1,6 @@
 #include "admin/cli/policy/policy_accounts.h"
 
+#include "admin/cli/policy/policy_value.h"
 #include "base/text.h"
 
 struct account_check {

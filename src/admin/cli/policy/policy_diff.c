@@ -2,6 +2,7 @@
 
 #include "admin/cli/policy/policy_accounts.h"
 #include "admin/cli/policy/policy_grants.h"
+#include "admin/cli/policy/policy_value.h"
 #include "pki/policy_digest.h"
 #include "base/text.h"
 #include "wire/node_msg.h"
@@ -57,12 +58,6 @@ bool policy_was_changed_manually(const struct policy_object *owned)
 {
     return owned->deleted || owned->name_reused ||
            (!policy_digest_is_unfinished(owned->applied) && !policy_object_is_as_applied(owned));
-}
-
-bool policy_has_expired(const struct policy_object *wanted, int64_t now_ms)
-{
-    int64_t until_ms = 0;
-    return clock_parse(policy_value(wanted, "until"), &until_ms) == 0 && until_ms <= now_ms;
 }
 
 static void put_name(struct buf *out, const struct policy_object *o)
@@ -528,7 +523,9 @@ static void plan_unwanted(struct planner *p, const struct policy_object *o)
             list_object(&p->diff->unowned, o);
         }
     } else if (fate->deleted) {
-        check_manual_change(p, o, NULL);
+        if (!policy_is_cleared(o)) {
+            check_manual_change(p, o, NULL);
+        }
         fate->change = (uint32_t)p->diff->change_count;
         add_change(p, ACTION_DELETE, o, NULL);
         if (o->kind != POLICY_GRANT || find_ending_parent(p, o, true) == NULL) {

@@ -59,7 +59,6 @@ void policy_diff_fini(struct policy_diff *d);
 void policy_diff_add_conflict(struct policy_diff *d, const struct policy_object *o, const char *fmt,
                               ...) PRINTF_LIKE(3, 4);
 bool policy_was_changed_manually(const struct policy_object *owned);
-bool policy_has_expired(const struct policy_object *wanted, int64_t now_ms);
 /* `user` may be NULL. */
 bool policy_has_role_in(const struct policy_object *user, const char *organization);
 

@@ -408,6 +408,12 @@ void policy_request_delete(struct policy_requests *r, const struct policy_object
     }
 }
 
+bool policy_is_cleared(const struct policy_object *current)
+{
+    return policy_schema_of(current->kind)->remove == NULL &&
+           policy_object_equal(current, &(struct policy_object){.kind = current->kind});
+}
+
 void policy_request_membership(struct policy_requests *r, const struct policy_object *team,
                                struct blob login, bool added)
 {

@@ -39,6 +39,8 @@ void policy_request_replace(struct policy_requests *r, const struct policy_objec
                             const struct policy_object *wanted);
 /* A user or node stays, and loses its roles. */
 void policy_request_delete(struct policy_requests *r, const struct policy_object *current);
+/* Whether this is a user or node that has nothing left to lose. */
+bool policy_is_cleared(const struct policy_object *current);
 void policy_request_membership(struct policy_requests *r, const struct policy_object *team,
                                struct blob login, bool added);
 

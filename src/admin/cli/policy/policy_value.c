@@ -1,5 +1,6 @@
 #include "admin/cli/policy/policy_value.h"
 
+#include "base/clock.h"
 #include "base/labels.h"
 #include "base/quantity.h"
 #include "base/text.h"
@@ -356,4 +357,10 @@ int policy_value_read(const struct yaml_file *f, const struct yaml_entry *e, enu
     }
     buf_add_str(out, text);
     return rc;
+}
+
+bool policy_has_expired(const struct policy_object *wanted, int64_t now_ms)
+{
+    int64_t until_ms = 0;
+    return clock_parse(policy_value(wanted, "until"), &until_ms) == 0 && until_ms <= now_ms;
 }

@@ -15,5 +15,6 @@ int policy_name_read(const struct yaml_file *f, size_t line, const char *text,
 /* Refuses a key, and suggests the nearest of `known`, which ends with NULL. */
 int policy_unknown_key(const struct yaml_file *f, const struct yaml_entry *e, const char *where,
                        const char *const *known);
+bool policy_has_expired(const struct policy_object *wanted, int64_t now_ms);
 
 #endif
