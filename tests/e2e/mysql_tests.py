@@ -295,11 +295,20 @@ def check_other_server(lab, engine):
     expect(bystander.engine.sql(engine.waiting) == "1", "the other statement continues")
 
 
+def check_procedure_of_another_account(lab, engine, privilege):
+    """The server counts the connection as the definer's, so the node needs privileges to end it."""
+    engine.sql(f"CREATE PROCEDURE purge_order() {engine.slow}")
+    Scene(lab, engine).start("CALL purge_order()").revoke().expect_failure("has not stopped it")
+    engine.sql(f"GRANT PROCESS, {privilege} ON *.* TO app@'127.0.0.1'")
+    Scene(lab, engine).start("CALL purge_order()").revoke().expect_cancelled()
+
+
 def test_mysql_statements_stop_for_every_reason_and_only_on_their_own_server(env):
     lab = Lab(env, MySQL)
     engine = MysqlEngine(lab.server)
     check_every_ending(lab, engine, lambda name: Person(env, name, lab.c.n1).log_in(lab.admin))
     check_other_server(lab, engine)
+    check_procedure_of_another_account(lab, engine, "CONNECTION_ADMIN")
 
 
 def test_mariadb_statements_stop_and_users_cannot_change_after_a_restart_of_the_node(env):
@@ -316,6 +325,8 @@ def test_mariadb_statements_stop_and_users_cannot_change_after_a_restart_of_the_
     full = Scene(lab, engine).start()
     full.connect()
     full.revoke().expect_cancelled()
+    lab.server.sql("ALTER USER app@'127.0.0.1' WITH MAX_USER_CONNECTIONS 0")
+    check_procedure_of_another_account(lab, engine, "CONNECTION ADMIN")
 
 
 def test_mysql_logins_are_injected_and_statements_recorded(env):

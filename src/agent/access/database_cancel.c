@@ -139,25 +139,26 @@ static void close_ended(struct ended_connection *e)
 
 /* --- requests --- */
 
-/* The address may lead to another server by now, where the id belongs to another user. The account and the client's port must therefore
- * match too. If the request's own port shows that a proxy replaces ports, the start of the statement must match instead. */
+/* The address may lead to another server by now, where the id belongs to another user. The client's port must therefore match too.
+ * If the request's own port shows that a proxy replaces ports, the account and the start of the statement must match instead.
+ * Inside a routine, MySQL shows the definer as the account. */
 static void put_kill(const struct database_connection *c, uint16_t request_port, struct buf *out)
 {
     const uint64_t running_s = (clock_mono_ms() - c->busy_since_ms) / 1000;
     AUTO_BUF(sql, KILL_SQL_MAX);
     buf_addf(&sql,
-             c->mysql != NULL ? "SET @id = (SELECT c.id FROM information_schema.processlist c,"
-                                " information_schema.processlist me WHERE me.id = connection_id()"
-                                " AND c.id = %" PRIu32 " AND c.user = me.user"
-                                " AND (c.host LIKE '%%:%u' OR (me.host NOT LIKE '%%:%u'"
-                                " AND c.command <> 'Sleep' AND abs(c.time - %" PRIu64 ") <= %d)))"
-                              : "SET LOCAL ROLE NONE; SET LOCAL search_path = pg_catalog;"
-                                " SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
-                                " WHERE pid = %" PRIu32 " AND usename = session_user"
-                                " AND (client_port = %u OR (inet_client_port() IS DISTINCT FROM %u"
-                                " AND state = 'active'"
-                                " AND abs(extract(epoch FROM now() - query_start) - %" PRIu64
-                                ") <= %d))",
+             c->mysql != NULL
+                 ? "SET @id = (SELECT c.id FROM information_schema.processlist c,"
+                   " information_schema.processlist me WHERE me.id = connection_id()"
+                   " AND c.id = %" PRIu32 " AND (c.host LIKE '%%:%u' OR (me.host NOT LIKE '%%:%u'"
+                   " AND c.user = me.user AND c.command <> 'Sleep'"
+                   " AND abs(c.time - %" PRIu64 ") <= %d)))"
+                 : "SET LOCAL ROLE NONE; SET LOCAL search_path = pg_catalog;"
+                   " SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                   " WHERE pid = %" PRIu32 " AND usename = session_user"
+                   " AND (client_port = %u OR (inet_client_port() IS DISTINCT FROM %u"
+                   " AND state = 'active'"
+                   " AND abs(extract(epoch FROM now() - query_start) - %" PRIu64 ") <= %d))",
              database_connection_id(c), c->local_port, request_port, running_s, START_TOLERANCE_S);
     database_request_put_sql(c->login.family, buf_cstr(&sql), out);
     if (c->mysql != NULL) {
