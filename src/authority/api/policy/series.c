@@ -41,13 +41,6 @@ void policy_series_tick(struct authority *a, uint64_t now_ms)
     }
 }
 
-static uint64_t leader_term(const struct pending_call *pc)
-{
-    struct core_status status;
-    core_status(pc->a->core, &status);
-    return status.term;
-}
-
 static bool is_of_caller(const struct policy_series *s, const struct pending_call *pc)
 {
     return s->used_ms != 0 && strcmp(s->actor, pc->actor_id) == 0;
@@ -131,7 +124,7 @@ int policy_series_enter(struct pending_call *pc, const struct policy_plan *step,
         return policy_not_uploaded(em);
     }
     s->used_ms = authority_mono_ms() + 1;
-    s->term = leader_term(pc);
+    s->leader_since_ms = pc->a->leader_since_ms;
     s->running = true;
     *ret = s;
     return 0;
@@ -187,7 +180,7 @@ bool policy_series_take(struct pending_call *pc)
     for (struct policy_series *s = all; s < all + SERIES_MAX; s++) {
         const bool is_complete = !s->running && s->trial.scratch == NULL;
         /* Another leader may have applied steps since, and has then chosen other ids. */
-        if (is_of_caller(s, pc) && is_complete && s->term == leader_term(pc) &&
+        if (is_of_caller(s, pc) && is_complete && s->leader_since_ms == pc->a->leader_since_ms &&
             take_step(s, sha256, &pc->attachment)) {
             return true;
         }

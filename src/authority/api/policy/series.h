@@ -11,9 +11,9 @@ struct policy_series {
     struct policy_steps_trial trial;
     struct prepared_step *prepared;
     size_t prepared_count, prepared_bytes;
-    uint64_t revision; /* that the next step must have */
-    uint64_t term;     /* of the last trial */
-    uint64_t used_ms;  /* monotonic; 0: the slot is free */
+    uint64_t revision;        /* that the next step must have */
+    uint64_t leader_since_ms; /* at the last trial */
+    uint64_t used_ms;         /* monotonic; 0: the slot is free */
     char actor[AUTHORITY_ACTOR_MAX];
     uint8_t whole_plan[PKI_HASH_BYTES];
     bool prepares;
