@@ -33,8 +33,8 @@ void fsm_witness_reset(struct fsm *f)
 
 /* --- items --- */
 
-/* rc: what cutting it came to. A part that is too large to be told has a hash like any other, that of no
- * configuration: there is a tree of all rows, whatever they hold, and only whom it is about is told nothing new.
+/* rc is the result of building the part. A part that is too large gets a hash that matches no configuration. The tree
+ * therefore stays complete, and only the nodes that need this part receive no new configuration.
  * Returns the encoded size, which is at least CONFIG_MAX_BYTES for such a part. */
 static size_t part_hash(int rc, const struct config_body *body, enum witness_part part,
                         uint8_t ret[PKI_HASH_BYTES])

@@ -10,7 +10,7 @@
 
 #define TOKEN_LIFE_MAX_MS (3600LL * 1000)
 
-/* Somebody logs in anew on the same computer: the node passes to the new device. 1: done. */
+/* Transfers the client node to the device of a new login on the same computer. Returns 1 if it has done so. */
 static int keep(struct fsm_ctx *x, const struct uuid *node_id)
 {
     char id[UUID_TEXT_MAX];
