@@ -133,7 +133,7 @@ if(RAP_TESTS)
   target_link_libraries(pki_gnutls_test PRIVATE PkgConfig::NGTCP2)
   target_link_libraries(fabric_https_test PRIVATE PkgConfig::NGTCP2)
   # End-to-end tests preload these into real processes, also into those without a sanitizer, such as sshd and rap-net.
-  foreach(preloaded diskfault nftfault netprobe clockskew heard shadow)
+  foreach(preloaded diskfault nftfault netprobe clockskew heard shadow stocklimits)
     add_library(${preloaded} MODULE e2e/${preloaded}.c)
     target_link_libraries(${preloaded} PRIVATE ${CMAKE_DL_LIBS})
     target_compile_options(${preloaded} PRIVATE -fno-sanitize=all)
@@ -147,7 +147,8 @@ if(RAP_TESTS)
 
   # Everything that the end-to-end tests run.
   add_custom_target(e2e_programs)
-  add_dependencies(e2e_programs installed diskfault nftfault netprobe clockskew heard shadow attacker badrelease idleleader)
+  add_dependencies(e2e_programs installed diskfault nftfault netprobe clockskew heard shadow stocklimits attacker badrelease idleleader
+                   link_emulator)
 
   # Everything that ctest runs.
   add_custom_target(test_programs)

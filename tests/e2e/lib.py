@@ -545,6 +545,7 @@ class Env:
     """What one test has: a directory, the binary, and the processes to end with it."""
 
     templates = {}  # (authorities, nodes) -> Cluster that was stopped
+    stock_tcp = False  # whether the hosts of a Net get Debian's TCP settings
 
     def __init__(self, rap, folder, keep=False, long=False, shared=None, client=None):
         self.rap, self.folder, self.keep = rap, folder, keep

@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 from lib import Cluster, Failure, Node, need_root
+from stock_limits import use_stock_tcp
 
 COUNTER = itertools.count()
 
@@ -26,6 +27,7 @@ class Net:
         self.router, self.spaces, self.lines = f"{self.tag}-r", [], []
         self.addresses, self.wires, self.nics = {}, {}, {}  # of hosts
         self.plugs = itertools.count(1)
+        self.stock_tcp = env.stock_tcp
         env.at_end.append(self.remove)
         self.space(self.router)
         self.inside(self.router, "sysctl", "-q", "-w", "net.ipv4.ip_forward=1")
@@ -34,6 +36,8 @@ class Net:
         ip("netns", "add", name)
         self.spaces.append(name)
         ip("-n", name, "link", "set", "lo", "up")
+        if self.stock_tcp:
+            use_stock_tcp("ip", "netns", "exec", name)
 
     @staticmethod
     def inside(space, *command):

@@ -42,6 +42,7 @@ class Fleet:
 
     def __init__(self, folder, root):
         self.folder, self.root, self.at_end, self.hosts = folder, root, [], []
+        self.stock_tcp = False
         self.net = Net(self)  # adds what ends it to at_end
         self.crashes = Watch()
 
