@@ -52,4 +52,4 @@ target_include_directories(bench_peering PRIVATE ..)
 # Every program of this directory, and the programs that the scripts start.
 get_property(bench_programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)
 add_custom_target(benchmarks)
-add_dependencies(benchmarks ${bench_programs} installed attacker)
+add_dependencies(benchmarks ${bench_programs} installed attacker link_emulator stocklimits)

@@ -23,6 +23,7 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 sys.dont_write_bytecode = True
 
 import lib  # noqa: E402 pylint: disable=wrong-import-position
+import shipped  # noqa: E402 pylint: disable=wrong-import-position
 
 RAP = os.path.join(ROOT, "build", "rap")
 TOOLS = os.path.join(ROOT, "build", "tests", "bench")
@@ -34,9 +35,11 @@ lib.PORTS = range(20000, 32000)  # above those of the end-to-end tests
 
 def parse_args(parser, **tiny):
     """Parses the command line. With --tiny, the keyword arguments replace the defaults of the options."""
-    global TINY  # pylint: disable=global-statement
+    global RAP, TINY  # pylint: disable=global-statement
     parser.add_argument("--tiny", action="store_true", help="only check that the benchmark completes")
-    TINY = parser.parse_args().tiny
+    parser.add_argument("--rap", default=RAP, type=os.path.abspath, metavar="PATH", help="the program to measure, with rap-net beside it")
+    given = parser.parse_args()
+    RAP, TINY = given.rap, given.tiny
     if TINY:
         parser.set_defaults(**tiny)
         print("tiny size: the figures are not measurements", flush=True)
@@ -96,13 +99,19 @@ def run(main):
 
 
 @contextlib.contextmanager
-def environment(rap=None):
-    """An Env whose directory lies beside the build tree: the disk the build is on, not a tmpfs. At the tiny size the
-    disk does not matter."""
-    folder = tempfile.mkdtemp(prefix="bench-", dir=sized(os.path.join(ROOT, "build"), None))
-    env = lib.Env(rap or RAP, os.path.join(folder, "run"))
+def environment(rap=None, as_shipped=True):
+    """An Env that runs RAP as shipped, and verifies that at the end unless the benchmark has. Its directory is in /var/tmp, which is
+    on a disk and open to every user. At the tiny size the disk does not matter."""
+    if as_shipped:
+        need_programs("ip", "ss", "sysctl")
+        shipped.enter_private_network()
+    folder = tempfile.mkdtemp(prefix="bench-", dir=sized("/var/tmp", None))
+    os.chmod(folder, 0o711)
+    env = (shipped.ShippedEnv if as_shipped else lib.Env)(os.path.abspath(rap or RAP), os.path.join(folder, "run"))
     try:
         yield env
+        if as_shipped and not env.verified:
+            env.verify()
     finally:
         try:
             env.cleanup()

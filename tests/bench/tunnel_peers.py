@@ -11,6 +11,7 @@ import peer_versions
 
 TUNNEL = {"n1": "192.168.77.1", "b1": "192.168.77.2"}
 BEHIND = "10.20.0.0/16"  # the tunnels lead there, too, by b1
+CUBIC = ("--congestion", "cubic")  # for iperf3: Debian's default, which this machine may not share
 
 peer_versions.prefer_unpacked()
 
@@ -65,7 +66,7 @@ def iperf(s, address, seconds, where="b1", more=()):
     listening(s, 5201, where)
     # A UDP receiver that counts bytes would wait forever for the lost ones.
     size = ("--time", str(seconds)) if "--udp" in more else iperf_size(seconds)
-    out = s.run("n1", "iperf3", "--client", address, *size, "--json", *more)
+    out = s.run("n1", "iperf3", "--client", address, *size, *(() if "--udp" in more else CUBIC), "--json", *more)
     return b.json.loads(out.stdout)["end"]["sum_received"]["bits_per_second"] / 8
 
 
@@ -110,7 +111,8 @@ firewall:
     return processes
 
 
-def wireguard(s, folder):
+def wireguard(s, folder, kernel=True):
+    """kernel: prefer the kernel's WireGuard to wireguard-go."""
     keys, processes = {}, []
     for name in TUNNEL:
         secret = subprocess.run(["wg", "genkey"], check=True, capture_output=True, text=True).stdout
@@ -121,8 +123,8 @@ def wireguard(s, folder):
             f.write(secret)
     for i, (name, other) in enumerate((("n1", "b1"), ("b1", "n1"))):
         device = f"wg{os.getpid() % 10000}x{i}"  # wireguard-go's sockets are shared by all namespaces
-        if subprocess.run([*s.prefix(name), "ip", "link", "add", device, "type", "wireguard"],
-                          capture_output=True, check=False).returncode != 0:
+        if not kernel or subprocess.run([*s.prefix(name), "ip", "link", "add", device, "type", "wireguard"],
+                                        capture_output=True, check=False).returncode != 0:
             processes.append(s.start(name, "wireguard-go", "--foreground", device))
             lib.wait_until(lambda d=device: os.path.exists(f"/var/run/wireguard/{d}.sock"),
                            "wireguard-go to start")
