@@ -1,63 +1,20 @@
 #include "stream/duct_data.h"
 #include "stream/duct_datagram.h"
+#include "stream/duct_flow.h"
 #include "stream/duct_socket.h"
 
-#define CONFIRM_AFTER_MS 100
-#define CONFIRM_PAUSE_MS 10
 #define LAST_WORDS_MS 1000 /* for a local side that does not read to take what came before an error */
 #define LOOK_MS 5
 
-/* How many bytes may wait in a direction in which `passed` bytes have gone through. */
-static size_t window(const struct duct *d, uint64_t passed)
-{
-    size_t most = d->cfg.room != NULL && *d->cfg.room < DUCT_WINDOW ? *d->cfg.room : DUCT_WINDOW;
-    size_t earned = DUCT_FIRST;
-    while (earned < DUCT_WINDOW && (passed >= earned || !d->exact)) {
-        earned *= 4;
-    }
-    most = most < DUCT_FIRST ? DUCT_FIRST : most;
-    return earned < most ? earned : most;
-}
-
 /* --- sending --- */
-
-/* Sends one or two numbers, big endian. */
-static int send_numbers(struct duct *d, char kind, uint64_t a, uint64_t b, size_t count)
-{
-    uint8_t frame[1 + 2 * sizeof a] = {(uint8_t)kind};
-    a = htobe64(a);
-    b = htobe64(b);
-    memcpy(frame + 1, &a, sizeof a);
-    memcpy(frame + 1 + sizeof a, &b, sizeof b);
-    return d->cfg.send(d->cfg.data, blob_of(frame, 1 + count * sizeof a));
-}
-
-static int send_confirmation(struct duct *d)
-{
-    if (!d->linked || (d->told == d->written && !d->retell)) {
-        return 0;
-    }
-    uint64_t granted = d->written + window(d, d->written);
-    granted = granted > d->granted ? granted : d->granted;
-    int rc = d->exact ? send_numbers(d, 'A', d->written, granted, 2)
-                      : send_numbers(d, 'a', d->written, 0, 1);
-    if (rc == 0) {
-        d->told = d->written;
-        d->told_ms = uv_now(d->cfg.loop);
-        d->granted = granted;
-        d->retell = false;
-    }
-    return rc;
-}
 
 static int send_data(struct duct *d)
 {
-    int rc = duct_send_data(d);
-    if (rc == 0 && d->in_ended && !d->end_confirmed && d->sent == d->confirmed + d->kept.len) {
-        rc = send_numbers(d, d->exact ? 'E' : 'e', d->sent, 0, d->exact);
-        d->sent += rc == 0;
+    const int rc = duct_send_data(d);
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    return duct_send_end(d);
 }
 
 static void start_reading(struct duct *d);
@@ -67,7 +24,7 @@ static void unplug(struct duct *d);
 static void pump(struct duct *d)
 {
     if (d->linked && !d->over) {
-        int rc = send_confirmation(d);
+        int rc = duct_send_confirmation(d);
         rc = rc != 0 ? rc : send_data(d);
         if (rc != 0 && rc != -ERR_BUSY) {
             d->linked = false;
@@ -107,6 +64,7 @@ static void finish(struct duct *d, int rc, const char *why)
         return;
     }
     d->over = true;
+    duct_charge_buffers(d);
     set_why(d, rc, why);
     if (rc == 0) {
         duct_reset_on_close(d->in, false);
@@ -161,13 +119,18 @@ static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
     struct duct *d = h->data;
     uint8_t *at = NULL;
     (void)suggested;
-    size_t n = duct_ring_room(&d->kept, window(d, d->confirmed), &at);
-    *buf = uv_buf_init((char *)at, (unsigned)(n < DUCT_READ_MAX ? n : DUCT_READ_MAX));
+    const size_t window = duct_send_window(d);
+    size_t n = duct_min(window - duct_min(window, d->kept.len), DUCT_READ_MAX);
+    if (n > 0) {
+        n = duct_min(n, duct_ring_room(&d->kept, duct_charge_limit(&d->kept_charge), &at));
+        duct_charge_buffers(d);
+    }
+    *buf = uv_buf_init((char *)at, (unsigned)n);
 }
 
 static bool wants_input(const struct duct *d)
 {
-    return d->kept.len < window(d, d->confirmed) && !(d->stalled && d->linked);
+    return d->kept.len < duct_send_window(d) && !(d->stalled && d->linked);
 }
 
 static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
@@ -208,7 +171,7 @@ static void start_reading(struct duct *d)
         wants_input(d)) {
         d->reading = uv_read_start(d->in, on_alloc, on_read) == 0;
     }
-    if (d->crowded && d->plug != NULL && d->kept.len < window(d, d->confirmed)) {
+    if (d->crowded && d->plug != NULL && d->kept.len < duct_send_window(d)) {
         d->crowded = false;
         d->plug->room(d->plug);
     }
@@ -226,27 +189,33 @@ static void on_confirm(uv_timer_t *t)
 {
     struct duct *d = t->data;
     duct_ring_trim(&d->kept);
+    duct_charge_buffers(d);
     pump(d);
+    if (d->has_gap && d->linked && !d->over && d->unwritten_charge.bytes == 0) {
+        d->relink(d->cfg.data);
+    }
 }
 
-static void confirm_later(struct duct *d)
+static void confirm_within(struct duct *d, uint64_t delay_ms)
 {
-    if (!uv_is_active((uv_handle_t *)&d->confirm)) {
-        (void)uv_timer_start(&d->confirm, on_confirm, CONFIRM_AFTER_MS, 0);
+    if (!uv_is_active((uv_handle_t *)&d->confirm) || uv_timer_get_due_in(&d->confirm) > delay_ms) {
+        (void)uv_timer_start(&d->confirm, on_confirm, delay_ms, 0);
     }
 }
 
 static void note_written(struct duct *d, size_t n)
 {
-    const size_t quarter = window(d, d->told) / 4;
-    /* A confirmation wakes each program on the way back, so a plug's fast stream has few. */
-    const bool lately = d->plugged && uv_now(d->cfg.loop) - d->told_ms < CONFIRM_PAUSE_MS;
     d->written += n;
     d->written_ms = uv_now(d->cfg.loop);
-    if (d->written - d->told >= (quarter < DUCT_FIRST || lately ? quarter : DUCT_FIRST)) {
+    if (!d->plugged) {
+        duct_window_advance(&d->window, d->received, d->written, d->written_ms);
+        duct_charge_buffers(d);
+    }
+    const uint64_t delay_ms = duct_confirmation_delay_ms(d);
+    if (delay_ms == 0 && !d->has_gap) {
         pump(d);
-    } else {
-        confirm_later(d);
+    } else if (!d->last) {
+        confirm_within(d, delay_ms);
     }
 }
 
@@ -315,6 +284,8 @@ static void on_written(uv_write_t *rq, int status)
         return;
     }
     d->writing -= len;
+    d->writes--;
+    duct_charge_buffers(d);
     d->written_ms = uv_now(d->cfg.loop);
     if (d->last && status != 0) {
         finish(d, d->rc, d->why);
@@ -346,13 +317,16 @@ static void write_out(struct duct *d, struct blob b)
     w->rq.data = d;
     memcpy(w->data, b.data + done, w->len);
     buf = uv_buf_init((char *)w->data, (unsigned)w->len);
-    d->writing += w->len;
     int rc = uv_write(&w->rq, d->out, &buf, 1, on_written);
     if (rc != 0) {
-        d->writing -= w->len;
         free(w);
         write_failed(d, rc);
+        return;
     }
+    d->writing += w->len;
+    d->writes++;
+    duct_window_advance(&d->window, d->received, d->written, uv_now(d->cfg.loop));
+    duct_charge_buffers(d);
 }
 
 /* --- what comes --- */
@@ -370,13 +344,11 @@ static int on_confirmed(struct duct *d, uint64_t n)
         bytes = d->kept.len;
         d->end_confirmed = true;
     }
-    duct_ring_drop(&d->kept, (size_t)bytes);
-    if (!d->plugged && d->kept.cap <= DUCT_FIRST) {
-        duct_ring_trim(&d->kept);
-    } else if (d->kept.len == 0) { /* it is empty again and again, and growing it anew costs */
-        confirm_later(d);
-    }
     d->confirmed = n;
+    duct_drop_confirmed(d, (size_t)bytes);
+    if (d->kept.len == 0 && (d->plugged || d->kept.cap > DUCT_FIRST)) {
+        confirm_within(d, DUCT_CONFIRM_AFTER_MS); /* frees the ring if it is still empty */
+    }
     start_reading(d);
     look_for_end(d);
     return 0;
@@ -422,7 +394,7 @@ static int take_data(struct duct *d, struct blob b)
 {
     uint64_t end = d->received + b.len;
     if (d->peer_ended || !has_local(d) || b.len == 0 ||
-        (d->exact ? end > d->granted : end - d->told > 2 * (uint64_t)DUCT_WINDOW)) {
+        (d->exact ? end > d->granted : end - d->told > 2 * (uint64_t)DUCT_LAN_WINDOW)) {
         return -ERR_MALFORMED;
     }
     d->received = end;
@@ -448,6 +420,7 @@ static int take_data(struct duct *d, struct blob b)
     }
     buf_add(d->heard, b.data, b.len);
     d->hearing += b.len;
+    duct_charge_buffers(d);
     return d->heard->err == 0 ? 0 : -ERR_MALFORMED;
 }
 
@@ -476,6 +449,12 @@ static int take_exact(struct duct *d, char kind, struct blob body)
     }
     uint64_t n = number_at(body, 0);
     struct blob rest = blob_of(body.data + sizeof n, body.len - sizeof n);
+    if (kind == 'D' && d->relink != NULL && duct_charge_is_full(&d->unwritten_charge)) {
+        d->has_gap = true;
+    }
+    if (d->has_gap && (kind == 'D' || kind == 'E')) {
+        return 0;
+    }
     switch (kind) {
         case 'D':
             return n == d->received ? take_data(d, rest) : -ERR_MALFORMED;
@@ -530,6 +509,7 @@ int duct_frame(struct duct *d, struct blob frame)
 void duct_init(struct duct *d, const struct duct_config *cfg)
 {
     *d = (struct duct){.cfg = *cfg, .handles = 1};
+    d->kept_charge.account = d->unwritten_charge.account = cfg->account;
     CHECK(uv_timer_init(cfg->loop, &d->confirm) == 0);
     d->confirm.data = d;
 }
@@ -537,6 +517,7 @@ void duct_init(struct duct *d, const struct duct_config *cfg)
 void duct_put(struct duct *d, struct blob first)
 {
     duct_ring_add(&d->kept, first, DUCT_WINDOW);
+    duct_charge_buffers(d);
 }
 
 void duct_hear(struct duct *d, struct buf *heard)
@@ -625,7 +606,7 @@ void duct_pull(struct duct_plug *p)
 bool duct_has_room(struct duct_plug *p)
 {
     struct duct *d = p->duct;
-    if (d != NULL && d->kept.len < window(d, d->confirmed)) {
+    if (d != NULL && d->kept.len < duct_send_window(d)) {
         return true;
     }
     if (d != NULL) {
@@ -637,11 +618,12 @@ bool duct_has_room(struct duct_plug *p)
 bool duct_say(struct duct_plug *p, struct blob bytes, size_t beyond)
 {
     struct duct *d = p->duct;
-    const size_t max = d == NULL ? 0 : window(d, d->confirmed) + beyond;
+    const size_t max = d == NULL ? 0 : duct_send_window(d) + beyond;
     if (d == NULL || d->broken || d->last || d->kept.len + bytes.len > max) {
         return false;
     }
-    duct_ring_add(&d->kept, bytes, max);
+    duct_ring_add(&d->kept, bytes, duct_charge_limit(&d->kept_charge) + beyond);
+    duct_charge_buffers(d);
     return true;
 }
 
@@ -665,11 +647,10 @@ int duct_link(struct duct *d, uint64_t peer_received, uint64_t peer_speaks)
     d->exact = peer_speaks >= DUCT_EXACT;
     d->datagrams = peer_speaks >= DUCT_DATAGRAMS;
     d->retell = true;
+    d->has_gap = false;
     if (d->exact) {
         /* We keep what the other end has received until it has written it: its process may be replaced before. */
-        d->allowed = d->confirmed + DUCT_FIRST > d->allowed || d->allowed == UINT64_MAX
-                         ? d->confirmed + DUCT_FIRST
-                         : d->allowed;
+        d->allowed = d->confirmed + DUCT_FIRST; /* a new process does not know the earlier grants */
         d->granted = d->written + DUCT_FIRST > d->granted ? d->written + DUCT_FIRST : d->granted;
     } else {
         d->allowed = UINT64_MAX;

@@ -22,15 +22,18 @@
 #ifndef RAP_BASE_DUCT_H
 #define RAP_BASE_DUCT_H
 
+#include "stream/duct_budget.h"
 #include "stream/duct_ring.h"
 #include "base/err.h"
 
 #include <uv.h>
 
-#define DUCT_WINDOW (4u << 20) /* bytes on their way: 40 MB/s at a round trip of 100 ms */
 #define DUCT_FRAME_MAX (64u << 10)
 #define DUCT_WHY_MAX 128
-#define DUCT_FIRST (64u << 10) /* the first window, which grows as bytes pass: idle streams hold little */
+
+/* A client sends this byte to ask its node for a new link, if the document of the node's answer has the key. */
+#define DUCT_RELINK 'G'
+#define DUCT_RELINK_KEY "relinks"
 
 struct duct_config {
     uv_loop_t *loop;
@@ -43,8 +46,7 @@ struct duct_config {
     /* Runs once, when all handles are closed. rc 0: both sides sent all they had to send; else why the stream ended.
      * The duct is the caller's again. */
     void (*ended)(void *data, int rc, const char *why);
-    /* How many bytes may wait here in each direction, DUCT_FIRST at least; the value may change. NULL: DUCT_WINDOW. */
-    const size_t *room;
+    struct duct_account *account; /* must last until `ended`; NULL: there is no budget */
 };
 
 /* A local side in this process, in place of handles: there is no socket in between, and what comes is taken at once. */
@@ -68,7 +70,12 @@ struct duct {
     size_t (*admit)(void *data, struct blob bytes);
     /* Sees the bytes from `in` before they are sent, and returns false to drop them. May call duct_end, and may be NULL. */
     bool (*inspect)(void *data, struct blob bytes);
+    /* Asks for a new link, on which the peer repeats the data that a full account made this end discard. It runs from
+     * the loop, once the local side has caught up. NULL: no data is discarded. */
+    void (*relink)(void *data);
     uv_timer_t confirm;
+    struct duct_window window; /* of the incoming data; for a plug, of the outgoing data */
+    struct duct_charge kept_charge, unwritten_charge;
     struct duct_ring kept;    /* from `confirmed` on */
     uint64_t confirmed, sent; /* positions of what was read here; sent >= confirmed */
     uint64_t received, told;  /* positions of what came: accepted; confirmed to the other end */
@@ -76,11 +83,13 @@ struct duct {
     uint64_t promised;        /* ... that an end without positions was told of, and keeps no more */
     uint64_t allowed, granted; /* up to which position we may send; the other end may */
     size_t writing;            /* bytes on their way to the local side */
+    size_t writes;             /* the requests that hold them */
     uint64_t datagram_bytes_sent, datagram_bytes_received;
     bool exact;     /* the other end knows positions */
     bool datagrams; /* both ends and the link carry datagrams */
     bool retell;    /* the last confirmation may be lost with its way */
     bool linked, reading, over;
+    bool has_gap; /* data of this link was discarded */
     bool holds;   /* duct_hold */
     bool stalled; /* cfg.offer has refused data */
     bool deaf;    /* the local side takes nothing any more */

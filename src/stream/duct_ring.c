@@ -1,6 +1,20 @@
 #include "stream/duct_ring.h"
 
 #define RING_MIN 4096u
+#define RING_LARGE (256u << 10)
+
+void duct_ring_resize(struct duct_ring *r, size_t cap)
+{
+    CHECK(cap >= r->len);
+    uint8_t *data = xmalloc(cap);
+    size_t first = r->len < r->cap - r->at ? r->len : r->cap - r->at;
+    if (r->len > 0) {
+        memcpy(data, r->data + r->at, first);
+        memcpy(data + first, r->data, r->len - first);
+    }
+    free(r->data);
+    *r = (struct duct_ring){.data = data, .cap = cap, .len = r->len};
+}
 
 size_t duct_ring_room(struct duct_ring *r, size_t max, uint8_t **ret)
 {
@@ -8,16 +22,9 @@ size_t duct_ring_room(struct duct_ring *r, size_t max, uint8_t **ret)
         if (r->cap >= max) {
             return 0;
         }
-        size_t cap = r->cap == 0 ? RING_MIN : r->cap * 4;
-        cap = cap > max ? max : cap;
-        uint8_t *data = xmalloc(cap);
-        size_t first = r->len < r->cap - r->at ? r->len : r->cap - r->at;
-        if (r->len > 0) {
-            memcpy(data, r->data + r->at, first);
-            memcpy(data + first, r->data, r->len - first);
-        }
-        free(r->data);
-        *r = (struct duct_ring){.data = data, .cap = cap, .len = r->len};
+        const size_t factor = r->cap < RING_LARGE ? 4 : 2;
+        const size_t cap = r->cap == 0 ? RING_MIN : r->cap * factor;
+        duct_ring_resize(r, cap < max ? cap : max);
     }
     size_t end = (r->at + r->len) % r->cap;
     *ret = r->data + end;

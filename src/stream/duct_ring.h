@@ -12,6 +12,8 @@ struct duct_ring {
 /* Finds room at the end, as far as it is contiguous, and returns its size: at least one byte, or 0 if the ring holds
  * `max`. */
 size_t duct_ring_room(struct duct_ring *r, size_t max, uint8_t **ret);
+/* Moves the bytes into a buffer of `cap` bytes, in which they must fit. */
+void duct_ring_resize(struct duct_ring *r, size_t cap);
 /* Appends bytes that fit within `max`. */
 void duct_ring_add(struct duct_ring *r, struct blob b, size_t max);
 /* Removes the first n bytes. */

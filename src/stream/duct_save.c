@@ -33,8 +33,8 @@ void duct_restore(struct duct *d, const struct duct_saved *s)
     d->sent = s->confirmed + s->kept.len +
               (s->in_ended && !s->end_confirmed); /* as far as we know */
     d->received = d->written = d->told = s->received;
-    d->granted = s->received +
-                 DUCT_WINDOW; /* what the process before us had granted is not known */
+    /* A peer up to release 0.3.0 still uses the grants of the previous process. */
+    d->granted = s->received + DUCT_LAN_WINDOW;
     d->in_ended = s->in_ended;
     d->end_confirmed = s->end_confirmed;
     d->peer_ended = d->out_ended = s->out_ended;

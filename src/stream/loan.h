@@ -15,7 +15,7 @@
 #include "stream/duct.h"
 
 /* Identifies the frames and the layout of the memory. The node announces it under LOAN_KEY in its answer's document. */
-#define LOAN_VERSION 1
+#define LOAN_VERSION 2
 #define LOAN_KEY "loan_version"
 
 enum loan_frame {
@@ -33,14 +33,21 @@ static inline bool loan_frame_is(struct blob frame, enum loan_frame kind)
 
 enum loan_call { LOAN_CALL_NONE, LOAN_CALL_READ, LOAN_CALL_WRITE };
 
-/* Stream positions, as in struct duct. The ring holds position p at (p - base) % DUCT_WINDOW. */
+/* Stream positions, as in struct duct. The ring holds position p at (p - base) % ring_bytes. */
 struct loan_state {
     uint64_t base, confirmed, sent, read, allowed; /* from the socket */
     uint64_t written, granted;                     /* to the socket */
+    uint32_t ring_bytes; /* the part of the ring that is in use; it doubles when it is full */
     uint32_t
         call; /* enum loan_call: loan_memory.result is still to be added to `read` or `written` */
     uint8_t in_ended, failed;
 };
+
+static inline bool loan_ring_is_valid(const struct loan_state *s)
+{
+    return s->ring_bytes > 0 && s->ring_bytes <= DUCT_WINDOW &&
+           s->read - s->confirmed <= s->ring_bytes;
+}
 
 struct loan_memory {
     uint32_t
@@ -48,12 +55,13 @@ struct loan_memory {
     uint32_t
         current; /* the valid element of `states`; the node writes the other one, and then switches */
     struct loan_state states[2];
+    struct duct_window window; /* as of the last handover */
     uint8_t ring[DUCT_WINDOW];
 };
 
 /* --- the client (loan_lend.c) --- */
 
-/* Whether the duct has a TCP socket, no pending write, and no end or error in progress. */
+/* Whether the duct has a TCP socket, memory to spare, no pending write, and no end or error in progress. */
 bool loan_is_possible(const struct duct *d);
 /* Copies the duct's state into new shared memory, and stops reading the socket. The caller closes *ret_fd. Until
  * loan_take_back, the duct must get no frame, and its send callback must return -ERR_BUSY. NULL: nothing changed. */
@@ -75,6 +83,7 @@ struct loan_config {
     void (*to_client)(void *data, struct blob frame);
     /* The loan cannot continue, and the callback must call loan_return. It runs only from the loop. */
     void (*stopped)(void *data);
+    struct duct_account *account; /* must last until loan_return; may be NULL */
 };
 
 /* Takes both descriptors. Returns NULL if they are not a TCP socket and sealed memory with a plausible state. */

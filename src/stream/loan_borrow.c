@@ -28,13 +28,10 @@ struct loan {
     uint32_t current;
     struct loan_state state;
     struct duct_ring unwritten; /* follows state.written */
+    struct duct_window window;
+    struct duct_charge ring_charge, unwritten_charge;
     uint64_t told, active_ms;
 };
-
-static size_t smaller(uint64_t a, uint64_t b)
-{
-    return (size_t)(a < b ? a : b);
-}
 
 static void put_position(uint8_t *to, uint64_t position)
 {
@@ -73,7 +70,7 @@ static ssize_t transfer(struct loan *l, enum loan_call call, struct blob bytes)
     const int count = call == LOAN_CALL_READ
                           ? recvmmsg(l->fd, header, 1, MSG_DONTWAIT, NULL)
                           : sendmmsg(l->fd, header, 1, MSG_DONTWAIT | MSG_NOSIGNAL);
-    const size_t done = count == 1 ? smaller(*(volatile uint32_t *)&l->memory->result, bytes.len)
+    const size_t done = count == 1 ? duct_min(*(volatile uint32_t *)&l->memory->result, bytes.len)
                                    : 0;
     header->msg_hdr.msg_iov = NULL;
     *(call == LOAN_CALL_READ ? &l->state.read : &l->state.written) += done;
@@ -86,18 +83,45 @@ static ssize_t transfer(struct loan *l, enum loan_call call, struct blob bytes)
 
 static size_t ring_offset(const struct loan *l, uint64_t position)
 {
-    return (size_t)((position - l->state.base) % DUCT_WINDOW);
+    return (size_t)((position - l->state.base) % l->state.ring_bytes);
 }
 
 static void send_confirmation(struct loan *l)
 {
     uint8_t frame[DUCT_HEAD_BYTES + sizeof(uint64_t)] = {'A'};
-    put_position(frame + 1, l->state.written);
-    put_position(frame + DUCT_HEAD_BYTES, l->state.written + DUCT_WINDOW);
-    if (l->cfg.to_peer(l->cfg.data, blob_of(frame, sizeof frame)) == 0) {
-        l->told = l->state.written;
-        l->state.granted = l->told + DUCT_WINDOW;
+    struct loan_state *s = &l->state;
+    const uint64_t granted = s->written + duct_min(duct_window_size(&l->window),
+                                                   duct_charge_limit(&l->unwritten_charge));
+    put_position(frame + 1, s->written);
+    put_position(frame + DUCT_HEAD_BYTES, granted);
+    if (l->cfg.to_peer(l->cfg.data, blob_of(frame, sizeof frame)) != 0) {
+        return;
     }
+    l->told = s->written;
+    if (granted > s->granted) {
+        duct_window_begin_round(&l->window, s->written, s->granted, uv_now(l->cfg.loop));
+        s->granted = granted;
+    }
+}
+
+/* How many more bytes the peer's window and the budget allow the node to read. */
+static size_t read_allowance(const struct loan *l)
+{
+    const struct loan_state *s = &l->state;
+    const uint64_t end = duct_min(duct_max(s->allowed, s->confirmed + DUCT_FIRST),
+                                  s->confirmed + duct_charge_limit(&l->ring_charge));
+    return end - duct_min(end, s->read);
+}
+
+/* Doubles the full ring. The published state stays valid, because no byte of the old ring changes. */
+static void grow_ring(struct loan *l)
+{
+    struct loan_state *s = &l->state;
+    const size_t wrapped = ring_offset(l, s->confirmed);
+    memcpy(l->memory->ring + s->ring_bytes, l->memory->ring, wrapped);
+    s->base = s->confirmed - wrapped;
+    s->ring_bytes *= 2;
+    duct_charge_set(&l->ring_charge, s->ring_bytes);
 }
 
 /* Returns false if the stream cannot accept more data yet. */
@@ -107,8 +131,8 @@ static bool send_data(struct loan *l)
     struct loan_state *s = &l->state;
     while (s->sent < s->read && s->sent < s->allowed) {
         const size_t at = ring_offset(l, s->sent);
-        const size_t len = smaller(smaller(s->read - s->sent, s->allowed - s->sent),
-                                   smaller(DUCT_WINDOW - at, DUCT_DATA_MAX));
+        const size_t len = duct_min(duct_min(s->read - s->sent, s->allowed - s->sent),
+                                    duct_min(s->ring_bytes - at, DUCT_DATA_MAX));
         put_position(head + 1, s->sent);
         if (l->cfg.offer_to_peer(l->cfg.data, blob_of(head, sizeof head),
                                  blob_of(l->memory->ring + at, len)) != 0) {
@@ -124,6 +148,8 @@ static void on_socket(uv_poll_t *poll, int status, int events);
 static void on_confirm(uv_timer_t *timer)
 {
     struct loan *l = timer->data;
+    duct_ring_trim(&l->unwritten);
+    duct_charge_set(&l->unwritten_charge, l->unwritten.cap);
     if (l->state.failed != 0) {
         l->cfg.stopped(l->cfg.data);
     } else if (l->told != l->state.written) {
@@ -142,7 +168,7 @@ void loan_writable(struct loan *l)
     } else if (l->told != s->written && !uv_is_active((uv_handle_t *)&l->confirm)) {
         CHECK(uv_timer_start(&l->confirm, on_confirm, CONFIRM_AFTER_MS, 0) == 0);
     }
-    const bool reads = send_data(l) && s->in_ended == 0 && s->read - s->confirmed < DUCT_WINDOW;
+    const bool reads = send_data(l) && s->in_ended == 0 && read_allowance(l) > 0;
     const int events = (reads ? UV_READABLE : 0) | (l->unwritten.len > 0 ? UV_WRITABLE : 0);
     if (events != l->events) {
         l->events = events;
@@ -154,13 +180,19 @@ void loan_writable(struct loan *l)
 static bool read_socket(struct loan *l)
 {
     struct loan_state *s = &l->state;
-    if (s->read == s->confirmed) { /* a stream that keeps up touches few pages */
+    const size_t allowance = duct_min(read_allowance(l), DUCT_READ_MAX);
+    if (allowance == 0) { /* other streams have used the budget since the poll began */
+        return true;
+    }
+    if (s->read - s->confirmed == s->ring_bytes) {
+        grow_ring(l);
+    } else if (s->read == s->confirmed) { /* a stream that keeps up touches few pages */
         s->base = s->read;
     }
     const size_t at = ring_offset(l, s->read);
-    const size_t room = smaller(DUCT_WINDOW - (s->read - s->confirmed), DUCT_WINDOW - at);
-    return transfer(l, LOAN_CALL_READ,
-                    blob_of(l->memory->ring + at, smaller(room, DUCT_READ_MAX))) != 0;
+    const size_t room = duct_min(s->ring_bytes - (s->read - s->confirmed), s->ring_bytes - at);
+    return transfer(l, LOAN_CALL_READ, blob_of(l->memory->ring + at, duct_min(room, allowance))) !=
+           0;
 }
 
 static void on_socket(uv_poll_t *poll, int status, int events)
@@ -181,15 +213,9 @@ static void on_socket(uv_poll_t *poll, int status, int events)
 static void write_socket(struct loan *l, struct blob bytes)
 {
     const ssize_t n = l->unwritten.len == 0 ? transfer(l, LOAN_CALL_WRITE, bytes) : 0;
-    for (size_t done = n > 0 ? (size_t)n : 0; done < bytes.len;) {
-        uint8_t *to = NULL;
-        const size_t len = smaller(duct_ring_room(&l->unwritten, DUCT_WINDOW, &to),
-                                   bytes.len - done);
-        CHECK(len > 0);
-        memcpy(to, bytes.data + done, len);
-        l->unwritten.len += len;
-        done += len;
-    }
+    const size_t done = n > 0 ? (size_t)n : 0;
+    duct_ring_add(&l->unwritten, blob_of(bytes.data + done, bytes.len - done), DUCT_WINDOW);
+    duct_charge_set(&l->unwritten_charge, l->unwritten.cap);
 }
 
 bool loan_handle_frame(struct loan *l, struct blob frame)
@@ -201,8 +227,10 @@ bool loan_handle_frame(struct loan *l, struct blob frame)
     const uint64_t position = get_position(frame.data + 1);
     const struct blob rest = blob_of(frame.data + DUCT_HEAD_BYTES, frame.len - DUCT_HEAD_BYTES);
     if (frame.data[0] == 'D' && position == s->written + l->unwritten.len &&
-        position + rest.len <= s->granted && l->unwritten.len + rest.len <= DUCT_WINDOW) {
+        position + rest.len <= s->granted && l->unwritten.len + rest.len <= DUCT_WINDOW &&
+        !duct_charge_is_full(&l->unwritten_charge)) {
         write_socket(l, rest);
+        duct_window_advance(&l->window, position + rest.len, s->written, uv_now(l->cfg.loop));
     } else if (frame.data[0] == 'A' && rest.len == sizeof(uint64_t) && position <= s->sent) {
         const uint64_t allowed = get_position(rest.data);
         s->allowed = allowed > s->allowed ? allowed : s->allowed;
@@ -250,10 +278,12 @@ static bool map_memory(struct loan *l, int fd)
 static bool read_state(struct loan *l)
 {
     l->state = l->memory->states[0];
+    l->window = l->memory->window;
     atomic_signal_fence(memory_order_seq_cst);
     const struct loan_state *s = &l->state;
-    return s->confirmed <= s->sent && s->sent <= s->read && s->read - s->confirmed <= DUCT_WINDOW &&
-           s->read <= INT64_MAX && s->written <= INT64_MAX && s->call == LOAN_CALL_NONE;
+    return s->confirmed <= s->sent && s->sent <= s->read && loan_ring_is_valid(s) &&
+           DUCT_WINDOW % s->ring_bytes == 0 && s->read <= INT64_MAX && s->written <= INT64_MAX &&
+           s->call == LOAN_CALL_NONE;
 }
 
 /* A linger time would block the last close. A duct's socket already has this setting (duct_reset_on_close). */
@@ -285,6 +315,8 @@ struct loan *loan_borrow(const struct loan_config *cfg, int socket_fd, int memor
     }
     CHECK(uv_timer_init(cfg->loop, &l->confirm) == 0);
     l->poll.data = l->confirm.data = l;
+    l->ring_charge.account = l->unwritten_charge.account = cfg->account;
+    duct_charge_set(&l->ring_charge, l->state.ring_bytes);
     send_confirmation(l); /* the client may have owed one */
     loan_writable(l);
     return l;
@@ -303,6 +335,9 @@ void loan_return(struct loan *l)
 {
     uint8_t frame[DUCT_FRAME_MAX] __attribute__((uninitialized));
     publish(l);
+    l->memory->window = l->window;
+    duct_charge_set(&l->ring_charge, 0);
+    duct_charge_set(&l->unwritten_charge, 0);
     uv_close((uv_handle_t *)&l->poll, on_closed);
     uv_close((uv_handle_t *)&l->confirm, on_closed);
     release_resources(l);

@@ -1,18 +1,24 @@
 /* The client's side of a loan. */
 #include "stream/loan.h"
 
+#include "stream/duct_flow.h"
+
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+/* A stalled loan returns with its buffers, so a client that is short of memory lends nothing. */
+#define SPARE_MIN_BYTES (512u << 10)
+
 bool loan_is_possible(const struct duct *d)
 {
     return d->in != NULL && d->in == d->out && d->in->type == UV_TCP && d->exact && d->linked &&
            d->admit == NULL && d->written == d->received && !d->over && !d->last && !d->broken &&
-           !d->deaf && !d->peer_ended && d->in_ended == d->end_confirmed &&
-           d->kept.len <= DUCT_WINDOW && uv_stream_get_write_queue_size(d->out) == 0;
+           !d->deaf && !d->peer_ended && d->in_ended == d->end_confirmed && !d->has_gap &&
+           duct_charge_limit(&d->kept_charge) >= SPARE_MIN_BYTES && d->kept.len <= DUCT_WINDOW &&
+           uv_stream_get_write_queue_size(d->out) == 0;
 }
 
 struct loan_memory *loan_lend(struct duct *d, int *ret_fd)
@@ -29,6 +35,11 @@ struct loan_memory *loan_lend(struct duct *d, int *ret_fd)
         close(fd);
         return NULL;
     }
+    uint32_t ring_bytes = DUCT_FIRST;
+    while (ring_bytes < d->kept.len) {
+        ring_bytes *= 2;
+    }
+    m->window = d->window;
     m->states[0] = (struct loan_state){.base = d->confirmed,
                                        .confirmed = d->confirmed,
                                        .sent = d->sent,
@@ -36,6 +47,7 @@ struct loan_memory *loan_lend(struct duct *d, int *ret_fd)
                                        .allowed = d->allowed,
                                        .written = d->written,
                                        .granted = d->granted,
+                                       .ring_bytes = ring_bytes,
                                        .in_ended = d->in_ended};
     for (size_t at = 0; at < d->kept.len;) {
         const struct blob part = duct_ring_view(&d->kept, at, SIZE_MAX);
@@ -64,7 +76,7 @@ static void load_state(struct duct *d, const struct loan_memory *m, bool returne
     struct loan_state s = m->states[m->current % 2];
     s.read += s.call == LOAN_CALL_READ ? m->result : 0;
     s.written += s.call == LOAN_CALL_WRITE ? m->result : 0;
-    if (s.read - s.confirmed > DUCT_WINDOW) {
+    if (!loan_ring_is_valid(&s)) {
         duct_end(d, -ERR_MALFORMED, "the local node returned an invalid stream position");
         return;
     }
@@ -72,18 +84,20 @@ static void load_state(struct duct *d, const struct loan_memory *m, bool returne
     d->kept = (struct duct_ring){0};
     const size_t len = (size_t)(s.read - s.confirmed);
     if (len > 0) {
-        const size_t at = (size_t)((s.confirmed - s.base) % DUCT_WINDOW);
-        const size_t first = len < DUCT_WINDOW - at ? len : DUCT_WINDOW - at;
+        const size_t at = (size_t)((s.confirmed - s.base) % s.ring_bytes);
+        const size_t first = duct_min(len, s.ring_bytes - at);
         d->kept = (struct duct_ring){.data = xmalloc(len), .cap = len, .len = len};
         memcpy(d->kept.data, m->ring + at, first);
         memcpy(d->kept.data + first, m->ring, len - first);
     }
+    duct_charge_buffers(d);
+    d->window = m->window;
     d->confirmed = s.confirmed;
     d->allowed = s.allowed;
     d->received = d->written = d->told = s.written;
-    /* A node that was killed may have sent and granted more than it recorded. */
+    /* A node that was killed may have sent and granted more than it recorded. See duct_restore. */
     d->sent = returned ? s.sent : s.read;
-    d->granted = returned ? s.granted : s.written + DUCT_WINDOW;
+    d->granted = returned ? s.granted : s.written + DUCT_LAN_WINDOW;
     d->retell = true;
     d->reading = false;
     d->deaf = !d->in_ended && (s.failed != 0 || was_reset(d));

@@ -115,10 +115,51 @@ static void test_a_reader_that_rests_survives_any_number_of_breaks(void **state)
         drop(&p->a);
         drop(&p->b);
         link_up(p);
-        assert_true(p->b.duct.received - p->b.duct.written <= DUCT_WINDOW);
+        assert_true(p->b.duct.received - p->b.duct.written <= DUCT_LAN_WINDOW);
     }
     assert_false(p->a.duct.over || p->b.duct.over);
     pair_end(p);
+}
+
+static void lose_link(void *data)
+{
+    drop(data);
+}
+
+static void test_data_beyond_a_full_account_is_discarded_and_sent_again(void **state)
+{
+    struct duct_budget budget = {0};
+    struct duct_account account = {.budget = &budget};
+    struct duct_pair *p = pair_new(true);
+    struct duct *d = &p->b.duct;
+    (void)state;
+    d->unwritten_charge.account = &account;
+    d->relink = lose_link;
+    d->window = (struct duct_window){.bytes = DUCT_WINDOW, .mark = UINT64_MAX};
+    d->retell = true;
+    duct_writable(d);
+    budget.bytes += DUCT_BUDGET_BYTES; /* other users take the memory after the grant */
+    p->a.to_write = DUCT_LAN_WINDOW + DUCT_FIRST;
+    p->b.to_write = 0;
+    for (int turn = 0; !p->a.duct.in_ended; turn++) {
+        assert_true(turn < 2000000);
+        work(p, &p->a, &p->b);
+        settle(p, 1);
+    }
+    assert_in_range(d->received - d->written, 1, DUCT_FIRST + DUCT_FRAME_MAX);
+    budget.bytes -= DUCT_BUDGET_BYTES;
+    for (int turn = 0; !p->b.eof; turn++) {
+        assert_true(turn < 2000000);
+        work(p, &p->b, &p->a);
+        settle(p, 1);
+        if (!p->b.up) {
+            drop(&p->a);
+            link_up(p);
+        }
+    }
+    assert_int_equal(p->b.read_back, p->a.to_write);
+    pair_end(p);
+    assert_int_equal(budget.bytes, 0);
 }
 
 static void test_a_frame_that_is_missing_or_comes_twice_is_an_error(void **state)
@@ -236,12 +277,12 @@ static void test_who_does_not_read_holds_up_who_writes(void **state)
         ssize_t n = write(p->a.fd, buf, sizeof buf);
         idle = n > 0 ? 0 : idle;
         taken += n > 0 ? (uint64_t)n : 0;
-        assert_true(taken < 4 * (uint64_t)DUCT_WINDOW);
+        assert_true(taken < 4 * (uint64_t)DUCT_LAN_WINDOW);
         (void)uv_run(&p->loop, UV_RUN_NOWAIT);
         deliver(&p->a, &p->b, FRAMES_MAX);
         deliver(&p->b, &p->a, FRAMES_MAX);
     }
-    assert_true(taken >= DUCT_WINDOW);
+    assert_true(taken >= DUCT_LAN_WINDOW);
     duct_end(&p->a.duct, -ERR_REVOKED, "enough");
     deliver(&p->a, &p->b, FRAMES_MAX);
     while (!p->b.ended || !p->a.ended) {
@@ -264,7 +305,7 @@ static void test_socket_is_not_read_while_the_link_refuses_data(void **state)
     open_end(p, &p->b, UINT64_MAX);
     link_up(p);
     const struct duct *d = &p->a.duct;
-    while (d->confirmed < DUCT_WINDOW) { /* the window reaches its full size */
+    while (d->confirmed < DUCT_LAN_WINDOW) { /* the window reaches its full size */
         assert_true(write(p->a.fd, bytes, sizeof bytes) > 0 || errno == EAGAIN);
         assert_true(read(p->b.fd, bytes, sizeof bytes) > 0 || errno == EAGAIN);
         settle(p, 1);
@@ -383,6 +424,7 @@ int main(void)
         cmocka_unit_test(test_who_does_not_read_holds_up_who_writes),
         cmocka_unit_test(test_socket_is_not_read_while_the_link_refuses_data),
         cmocka_unit_test(test_a_reader_that_rests_survives_any_number_of_breaks),
+        cmocka_unit_test(test_data_beyond_a_full_account_is_discarded_and_sent_again),
         cmocka_unit_test(test_a_frame_that_is_missing_or_comes_twice_is_an_error),
         cmocka_unit_test(test_what_was_said_before_a_reset_arrives_and_then_the_reset),
         cmocka_unit_test(test_a_reset_right_behind_the_last_bytes_is_no_end),

@@ -184,7 +184,7 @@ static void send_over(uint64_t way_ms, uint64_t later_ms, uint64_t *ret_wait_ms,
         }
         const double calm_s = calm_ms == 0 || now < calm_ms ? 0 : (double)(now - calm_ms) / 1000;
         window += (5 + 1.2 * calm_s * calm_s) / 1000; /* as CUBIC: ever faster */
-        while ((double)(sent - confirmed) < window && (sent - confirmed) * SIZE < DUCT_WINDOW) {
+        while ((double)(sent - confirmed) < window && (sent - confirmed) * SIZE < DUCT_LAN_WINDOW) {
             if (!packets_delay_drops(&d, confirmed * SIZE, (sent - confirmed) * SIZE, SIZE, now)) {
                 sent++;
             } else if (now >= calm_ms) {

@@ -35,9 +35,11 @@ static int memory_with(struct loan_state state, size_t size, int seals)
 static void test_unusable_descriptors_are_refused_and_closed(void **unused)
 {
     const size_t size = sizeof(struct loan_memory);
-    const struct loan_state good = {0};
-    const struct loan_state too_long = {.read = DUCT_WINDOW + 1};
-    const struct loan_state unread = {.sent = 1};
+    const struct loan_state good = {.ring_bytes = DUCT_FIRST};
+    const struct loan_state too_long = {.read = DUCT_FIRST + 1, .ring_bytes = DUCT_FIRST};
+    const struct loan_state unread = {.sent = 1, .ring_bytes = DUCT_FIRST};
+    const struct loan_state no_ring = {0};
+    const struct loan_state odd_ring = {.ring_bytes = DUCT_WINDOW - 1};
     const int cases[][2] = {
         {open("/dev/null", O_RDWR), memory_with(good, size, F_SEAL_SHRINK)},
         {socket(AF_INET, SOCK_DGRAM, 0), memory_with(good, size, F_SEAL_SHRINK)},
@@ -47,6 +49,8 @@ static void test_unusable_descriptors_are_refused_and_closed(void **unused)
         {socket(AF_INET, SOCK_STREAM, 0), memory_with(good, size, F_SEAL_SHRINK | F_SEAL_WRITE)},
         {socket(AF_INET, SOCK_STREAM, 0), memory_with(too_long, size, F_SEAL_SHRINK)},
         {socket(AF_INET, SOCK_STREAM, 0), memory_with(unread, size, F_SEAL_SHRINK)},
+        {socket(AF_INET, SOCK_STREAM, 0), memory_with(no_ring, size, F_SEAL_SHRINK)},
+        {socket(AF_INET, SOCK_STREAM, 0), memory_with(odd_ring, size, F_SEAL_SHRINK)},
     };
     const struct loan_config cfg = {.loop = uv_default_loop(), .to_peer = accept_frame};
     (void)unused;
@@ -73,7 +77,8 @@ static void test_blocking_socket_and_corrupt_memory_do_not_affect_the_node(void 
     assert_int_equal(getsockname(listener, (struct sockaddr *)&at, &len), 0);
     assert_int_equal(setsockopt(lent, SOL_SOCKET, SO_SNDBUF, &small, sizeof small), 0);
     assert_int_equal(connect(lent, (struct sockaddr *)&at, len), 0);
-    const int fd = memory_with((struct loan_state){0}, sizeof(struct loan_memory), F_SEAL_SHRINK);
+    const struct loan_state state = {.ring_bytes = DUCT_FIRST, .granted = frames * data_bytes};
+    const int fd = memory_with(state, sizeof(struct loan_memory), F_SEAL_SHRINK);
     struct loan_memory *m = mmap(NULL, sizeof *m, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     const struct loan_config cfg = {.loop = uv_default_loop(),
                                     .data = &returned,

@@ -20,7 +20,6 @@
 #define HOST_CONNECTIONS_MAX 4096 /* that begin on this host */
 #define CLIENTS_MAX (2 * HOST_CONNECTIONS_MAX) /* on the local socket: connections and control streams */
 #define TO_ONE_NODE_MAX 2000      /* connections, and as many control streams: both fit in fabric_limits.streams_per_session */
-#define MEMORY_MAX ((size_t)256 << 20) /* for what slow readers did not take yet, of all who use services behind this node */
 #define LEASE_WAIT_MS 5000        /* for the configuration that has a lease */
 #define DIAL_MS 10000
 
@@ -166,6 +165,8 @@ struct access {
     struct session_list sessions;
     struct person_list people; /* of these sessions */
     struct client_list clients;
+    LIST_HEAD(, entry_user) entry_users; /* of these clients */
+    struct duct_budget serving_budget, entry_budget;
     struct budget users; /* of this host: what each may ask the authorities for */
     struct reports reports;
     struct access_counts counts;

@@ -119,7 +119,6 @@ static void on_ended_closed(uv_handle_t *h)
     s->cancellations--;
     s->person->streams--;
     a->counts.streams--;
-    people_divide_memory(a);
     egress_session_look(s);
     access_release(a);
 }

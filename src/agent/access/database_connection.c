@@ -66,7 +66,7 @@ static bool pass_to_mysql(struct stream *st)
     const struct mysql_guard_step step = mysql_guard_next(c->mysql, bytes);
     const char *refusal = mysql_guard_refusal(c->mysql);
     if (step.to_client.len > 0 && !c->is_inspecting && !st->duct.in_ended &&
-        st->duct.kept.len < DUCT_WINDOW / 2) {
+        st->duct.kept.len < DUCT_LAN_WINDOW / 2) {
         duct_put(&st->duct, step.to_client);
         duct_writable(&st->duct);
     }

@@ -121,7 +121,7 @@ void egress_session_look(struct session *s)
         report_session(s->a, &r);
     }
     LIST_REMOVE(s, entry_);
-    person_leave(s->a, s->person);
+    person_leave(s->person);
     s->a->counts.sessions--;
     free(s->summary);
     free(s);
@@ -209,6 +209,19 @@ static int on_offer(void *data, struct blob head, struct blob body)
                : link->offer(link->data, head, body, !st->duct.plugged);
 }
 
+/* The stream then waits for its client to resume it. */
+static void drop_way(void *data)
+{
+    struct stream *st = data;
+    struct way *w = st->way;
+    if (w != NULL) {
+        st->way = NULL;
+        st->lost_ms = clock_mono_ms();
+        duct_unlink(&st->duct);
+        way_close(w);
+    }
+}
+
 static void on_ended(void *data, int rc, const char *why)
 {
     struct stream *st = data;
@@ -232,7 +245,6 @@ static void on_ended(void *data, int rc, const char *why)
     free(st);
     s->streams_now--;
     s->person->streams--;
-    people_divide_memory(a);
     a->counts.streams--;
     egress_session_look(s);
     access_release(a);
@@ -324,11 +336,11 @@ struct stream *egress_stream_new(struct session *s, uint64_t number)
                                                .send = on_send,
                                                .offer = on_offer,
                                                .ended = on_ended,
-                                               .room = &s->person->room});
+                                               .account = &s->person->account});
+    st->duct.relink = drop_way;
     LIST_INSERT_HEAD(&s->streams, st, entry_);
     s->streams_now++;
     s->person->streams++;
-    people_divide_memory(a);
     a->counts.streams++;
     access_hold(a);
     return st;
@@ -357,12 +369,7 @@ static void resume_stream(struct way *w, struct session *s, const struct access_
         refuse(w, -ERR_CLOSED, "cannot resume the connection: it is already closed; connect again");
         return;
     }
-    if (st->way != NULL) { /* its client has given the old one up before we did */
-        struct way *old = st->way;
-        st->way = NULL;
-        duct_unlink(&st->duct);
-        way_close(old);
-    }
+    drop_way(st); /* its client may have given the old one up before we did */
     st->way = w;
     w->stream = st;
     st->lost_ms = 0;

@@ -74,16 +74,14 @@ struct session;
 struct person {
     char login[NAME_MAX_BYTES + 9];
     uint64_t sessions, streams;
-    size_t room; /* for each direction of each stream */
+    struct duct_account account;
     LIST_ENTRY(person) entry_;
 };
 
 /* people.c */
-/* Each has a share of the memory, and divides it among their streams: after each change of how many there are. */
-void people_divide_memory(struct access *a);
 /* For a session, until person_leave. */
 struct person *person_join(struct access *a, struct blob login);
-void person_leave(struct access *a, struct person *p);
+void person_leave(struct person *p);
 /* Whether a person may open another stream, by their share of all and by what one session may have. s NULL: the
  * session is new. */
 int person_check_share(struct access *a, const struct session *s, struct blob login,

@@ -29,7 +29,7 @@ static void client_free(struct client *c)
     LIST_REMOVE(c, entry_);
     buf_fini(&c->request);
     buf_fini(&c->held);
-    buf_fini(&c->back);
+    entry_queue_close(c);
     free(c->leased_dns);
     free(c);
     a->counts.clients--;
@@ -59,6 +59,21 @@ static void end(struct client *c)
     c->state = CL_ENDED;
     drop_egress(c);
     frame_pipe_close(&c->pipe);
+}
+
+/* Unlike after `end` alone, the serving node keeps the connection, and the client resumes it. */
+static void interrupt(struct client *c)
+{
+    struct way *w = c->way;
+    if (c->stream != NULL) {
+        fabric_stream_reset(c->stream, -ERR_CANCELED);
+    }
+    c->stream = NULL;
+    c->way = NULL;
+    if (w != NULL) {
+        c->a->cfg.serving->way_gone(w, -ERR_CANCELED);
+    }
+    end(c);
 }
 
 static void answer(struct client *c, const struct access_answer *m)
@@ -97,21 +112,11 @@ static int take_answer(struct client *c, struct blob frame)
     return rc;
 }
 
-/* Passes a frame of the serving node on to the client. -ERR_BUSY: a copy is in `keep`, unless that is NULL. */
-static int send_to_client(struct client *c, struct blob frame, bool first, struct buf *keep)
+static int send_first_answer(struct client *c, struct blob frame)
 {
-    struct buf named;
-    buf_init(&named, 2 * (size_t)RPC_FRAME_MAX);
-    if (first) {
-        entry_put_first_answer(c, frame, &named);
-        frame = buf_blob(&named);
-    }
-    int rc = frame_pipe_send(&c->pipe, frame);
-    if (rc == -ERR_BUSY && keep != NULL) {
-        buf_add(keep, frame.data, frame.len);
-    }
-    buf_fini(&named);
-    return rc;
+    AUTO_BUF(named, 2 * (size_t)RPC_FRAME_MAX);
+    entry_put_first_answer(c, frame, &named);
+    return frame_pipe_send(&c->pipe, buf_blob(&named));
 }
 
 /* Else it is a stream that began by a lease that was over, and keeps the way there warm until there is another lease. */
@@ -123,6 +128,7 @@ static bool is_at_egress(const struct client *c)
 static void on_stream_frame(struct fabric_stream *s, void *data, struct blob frame)
 {
     struct client *c = data;
+    (void)s;
     if (!is_at_egress(c) || (OS_HAS_LOANS && entry_loan_peer_frame(c, frame))) {
         return;
     }
@@ -136,10 +142,8 @@ static void on_stream_frame(struct fabric_stream *s, void *data, struct blob fra
         open_next(c);
         return;
     }
-    int rc = send_to_client(c, frame, first, &c->back);
-    if (rc == -ERR_BUSY) {
-        fabric_stream_pause(s, true);
-    } else if (rc != 0 || refused != 0) {
+    const int rc = first ? send_first_answer(c, frame) : entry_queue_add(c, frame);
+    if (rc != 0 || refused != 0) {
         end(c);
     }
 }
@@ -182,11 +186,11 @@ static void on_stream_drained(struct fabric_stream *s, void *data)
 static int link_send(void *data, struct blob frame)
 {
     struct client *c = data;
-    const bool first = c->state == CL_OPENING;
-    if (first) {
-        (void)take_answer(c, frame); /* link_close follows a refusal */
+    if (c->state != CL_OPENING) {
+        return frame_pipe_send(&c->pipe, frame);
     }
-    return send_to_client(c, frame, first, NULL);
+    (void)take_answer(c, frame); /* link_close follows a refusal */
+    return send_first_answer(c, frame);
 }
 
 static void link_close(void *data)
@@ -274,6 +278,7 @@ static void open_with(struct client *c, const struct config_lease *l)
     }
     c->lease_id = rq.lease_id = l->lease_id;
     text_copy(c->login, sizeof c->login, l->login);
+    entry_queue_open(c);
     rq.egress_count = l->egress.count;
     buf_init(&out, ACCESS_FRAME_MAX);
     msg_encode(&access_request_desc, &rq, &out);
@@ -549,6 +554,8 @@ static void on_frame(void *data, struct blob frame)
         on_request(c, frame);
     } else if (c->channel != NULL) {
         c->a->cfg.serving->ssh_channel_frame(c->channel, frame);
+    } else if (c->state == CL_RELAYING && frame.len == 1 && frame.data[0] == DUCT_RELINK) {
+        interrupt(c);
     } else if (c->state == CL_RELAYING && c->way != NULL) {
         c->a->cfg.serving->way_frame(c->way, frame);
     } else if (c->state == CL_RELAYING && c->stream != NULL && datagram_is_batch(frame)) {
@@ -570,10 +577,6 @@ static void on_drained(void *data)
     struct client *c = data;
     if (c->way != NULL) {
         c->a->cfg.serving->way_drained(c->way);
-    } else if (c->stream != NULL && c->back.len > 0 &&
-               frame_pipe_send(&c->pipe, buf_blob(&c->back)) == 0) {
-        buf_clear(&c->back);
-        fabric_stream_pause(c->stream, false);
     }
 }
 
@@ -605,7 +608,6 @@ void entry_accept(uv_stream_t *listener, int status)
     struct client *c = xcalloc(1, sizeof *c);
     *c = (struct client){.a = a, .until_ms = clock_mono_ms() + NEW_MS};
     buf_init(&c->held, ACCESS_FRAME_MAX);
-    buf_init(&c->back, ACCESS_FRAME_MAX);
     LIST_INSERT_HEAD(&a->clients, c, entry_);
     access_hold(a);
     a->counts.clients++;
@@ -662,12 +664,9 @@ void entry_tick(struct access *a, uint64_t now_ms)
         if (OS_HAS_LOANS) {
             entry_loan_tick(c);
         }
-        if (entry_network_must_reopen(c)) {
-            if (c->stream != NULL) {
-                fabric_stream_reset(c->stream, -ERR_CANCELED);
-            }
-            c->stream = NULL;
-            end(c);
+        entry_queue_charge(c);
+        if (entry_network_must_reopen(c) || entry_queue_must_reopen(c)) {
+            interrupt(c);
         }
         entry_notify_path(c);
         if (entry_serving_node_is_silent(c, now_ms)) {

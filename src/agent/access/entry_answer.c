@@ -31,14 +31,15 @@ void entry_put_first_answer(const struct client *c, struct blob frame, struct bu
     lease_correct_answer(&m, c->network, blob_str(c->leased_network), blob_str(c->leased_network6),
                          &dns);
     AUTO_BUF(offer, OFFER_MAX);
+    struct mp_writer w;
+    struct mp_doc d;
+    mp_writer_init(&w, &offer);
+    mp_doc_begin(&w, &d);
+    mp_doc_bool(&w, &d, DUCT_RELINK_KEY, true);
     if (OS_HAS_LOANS && entry_loan_is_offered(c)) {
-        struct mp_writer w;
-        struct mp_doc d;
-        mp_writer_init(&w, &offer);
-        mp_doc_begin(&w, &d);
         mp_doc_int(&w, &d, LOAN_KEY, LOAN_VERSION);
-        mp_doc_end(&w, &d);
     }
+    mp_doc_end(&w, &d);
     m.doc = c->connection ? buf_blob(&offer) : m.doc;
     entry_encode_answer(c, &m, out);
 }

@@ -14,11 +14,13 @@ struct client {
     uid_t uid;                      /* who it is on this host; -1: nobody knows */
     char login[NAME_MAX_BYTES + 9]; /* and to the cluster, once there is a lease */
     enum client_state state;
-    uint64_t until_ms;   /* monotonic: of states that have an end */
-    uint64_t opening_ms; /* monotonic: when CL_OPENING began */
-    struct buf request;  /* as it goes to the egress node */
-    struct buf held;     /* a frame that the stream had no room for */
-    struct buf back;     /* a frame that the client had no room for */
+    uint64_t until_ms;        /* monotonic: of states that have an end */
+    uint64_t opening_ms;      /* monotonic: when CL_OPENING began */
+    struct buf request;       /* as it goes to the egress node */
+    struct buf held;          /* a frame that the stream had no room for */
+    struct duct_charge queue; /* the frames that wait in the pipe */
+    bool has_gap;             /* stream data for the client was discarded */
+    unsigned control_frames;  /* that were queued after the gap */
     struct uuid lease_id;
     char leased_network[VPN_NETWORK_MAX_BYTES + 1]; /* "": the lease names none */
     char leased_network6[IP6_PREFIX_TEXT_MAX];      /* "": the lease names none */
@@ -88,6 +90,16 @@ int entry_check_ask(const struct client *c, struct access_request *rq, uint8_t k
  * another organization, so it has no say in that name. */
 void entry_put_first_answer(const struct client *c, struct blob frame, struct buf *out);
 
+/* entry_queue.c. Charges the client's queue to the user c->login, until entry_queue_close. */
+void entry_queue_open(struct client *c);
+void entry_queue_close(struct client *c);
+/* Reports the current length of the queue to the user's account. */
+void entry_queue_charge(struct client *c);
+/* Queues a frame of the serving node, or discards it. An error means that the pipe is closed. */
+int entry_queue_add(struct client *c, struct blob frame);
+/* Whether the client has read up to a gap, and must now resume its stream. */
+bool entry_queue_must_reopen(const struct client *c);
+
 /* entry_loan.c. Whether the node accepts descriptors from this client, and whether it would borrow this socket. */
 bool entry_loan_trusts(const struct client *c);
 bool entry_loan_is_offered(const struct client *c);
@@ -96,7 +108,7 @@ bool entry_loan_client_frame(struct client *c, struct blob frame);
 bool entry_loan_peer_frame(struct client *c, struct blob frame);
 /* Ends the loan, if there is one. It must precede any other frame to the client, and the closing of the pipe. */
 void entry_loan_return(struct client *c);
-/* Ends an idle loan, which frees its memory. */
+/* Ends an idle loan, which frees its memory, and the pause for a client that does not answer LOAN_READY. */
 void entry_loan_tick(struct client *c);
 
 /* entry_network.c. Remembers what the client's answer has to say about the lease's subnet. */

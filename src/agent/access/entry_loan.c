@@ -1,6 +1,7 @@
 /* The entry node borrows the sockets of busy connections from its clients (stream/loan.h). */
 #include "agent/access/entry_impl.h"
 
+#include "base/clock.h"
 #include "fabric/stream_offer.h"
 #include "stream/loan.h"
 
@@ -8,6 +9,7 @@
 
 #define LOANS_MAX 64
 #define IDLE_MS 5000
+#define ANSWER_MS 1000
 
 /* A process that shares a socket can block its other users in the kernel, for example with a page fault under the
  * socket's lock. The node therefore accepts descriptors only from users who could stop it anyway. */
@@ -37,6 +39,7 @@ static void send_to_client(void *data, struct blob frame)
 {
     struct client *c = data;
     (void)frame_pipe_send_always(&c->pipe, frame); /* a failure closes the pipe */
+    entry_queue_charge(c);
 }
 
 static void reply(struct client *c, enum loan_frame kind)
@@ -79,7 +82,8 @@ static void borrow(struct client *c)
                                     .to_peer = send_to_peer,
                                     .offer_to_peer = offer_to_peer,
                                     .to_client = send_to_client,
-                                    .stopped = on_stopped};
+                                    .stopped = on_stopped,
+                                    .account = c->queue.account};
     if (socket_fd >= 0 && memory_fd >= 0) {
         c->loan = loan_borrow(&cfg, socket_fd, memory_fd);
     } else if (socket_fd >= 0 || memory_fd >= 0) {
@@ -105,8 +109,9 @@ bool entry_loan_client_frame(struct client *c, struct blob frame)
     if (!loan_frame_is(frame, LOAN_ASK)) {
         return false;
     }
-    c->awaits_loan = entry_loan_is_offered(c) && c->back.len == 0 && has_room(c->a);
+    c->awaits_loan = entry_loan_is_offered(c) && !c->has_gap && has_room(c->a);
     if (c->awaits_loan) {
+        c->until_ms = clock_mono_ms() + ANSWER_MS;
         fabric_stream_pause(c->stream, true);
     }
     reply(c, c->awaits_loan ? LOAN_READY : LOAN_REFUSED);
@@ -124,6 +129,10 @@ bool entry_loan_peer_frame(struct client *c, struct blob frame)
 
 void entry_loan_tick(struct client *c)
 {
+    if (c->awaits_loan && c->stream != NULL && clock_mono_ms() >= c->until_ms) {
+        c->has_gap = true;
+        fabric_stream_pause(c->stream, false);
+    }
     if (c->loan != NULL && loan_idle_ms(c->loan) >= IDLE_MS) {
         entry_loan_return(c);
     }

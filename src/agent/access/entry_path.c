@@ -152,7 +152,7 @@ void entry_notify_path(struct client *c)
 {
     struct access_request request;
     /* `back` may hold the answer, which must be the client's first frame. */
-    if (c->state != CL_RELAYING || c->stream == NULL || c->back.len > 0) {
+    if (c->state != CL_RELAYING || c->stream == NULL || c->has_gap) {
         return;
     }
     const bool lost = fabric_stream_away_ms(c->stream) > LOST_AFTER_MS;

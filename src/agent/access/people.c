@@ -4,20 +4,6 @@
 #include "agent/access/quota.h"
 #include "base/text.h"
 
-void people_divide_memory(struct access *a)
-{
-    struct person *p;
-    size_t people = 1; /* there is always room for somebody who comes later */
-    LIST_FOREACH(p, &a->people, entry_)
-    {
-        people++;
-    }
-    LIST_FOREACH(p, &a->people, entry_)
-    {
-        p->room = MEMORY_MAX / people / (2 * (size_t)p->streams + 2);
-    }
-}
-
 static struct person *find_person(struct access *a, struct blob login)
 {
     struct person *p;
@@ -35,20 +21,19 @@ struct person *person_join(struct access *a, struct blob login)
     struct person *p = find_person(a, login);
     if (p == NULL) {
         p = xcalloc(1, sizeof *p);
+        p->account.budget = &a->serving_budget;
         text_copy(p->login, sizeof p->login, login);
         LIST_INSERT_HEAD(&a->people, p, entry_);
-        people_divide_memory(a);
     }
     p->sessions++;
     return p;
 }
 
-void person_leave(struct access *a, struct person *p)
+void person_leave(struct person *p)
 {
     if (--p->sessions == 0) {
         LIST_REMOVE(p, entry_);
         free(p);
-        people_divide_memory(a);
     }
 }
 

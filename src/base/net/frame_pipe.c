@@ -147,7 +147,7 @@ static void on_written(uv_write_t *rq, int status)
 {
     struct writing *w = container_of(rq, struct writing, rq);
     struct frame_pipe *p = rq->data;
-    p->queued -= w->len;
+    p->queued -= sizeof *w + w->len;
     free(w);
     if (status != 0 && status != UV_ECANCELED) {
         shut(p, -ERR_CLOSED);
@@ -193,9 +193,9 @@ static int send_frame(struct frame_pipe *p, struct blob head, struct blob body)
         done -= written;
     }
     uv_buf_t buf = uv_buf_init((char *)w->data, (unsigned)w->len);
-    p->queued += w->len;
+    p->queued += sizeof *w + w->len;
     if (uv_write(&w->rq, (uv_stream_t *)&p->pipe, &buf, 1, on_written) != 0) {
-        p->queued -= w->len;
+        p->queued -= sizeof *w + w->len;
         free(w);
         return -ERR_CLOSED;
     }

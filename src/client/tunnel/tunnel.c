@@ -8,18 +8,15 @@
  * The hold is a conversation like a stream, without a duct. So is that about the lease: again and again, once half of the
  * time that it had left is over, the device asks for a later end, which it gets as long as the grant stands. An authority can
  * also extend the lease on its own, so from the last known end on, the device reads the end from the local node. */
-#include "client/tunnel/tunnel.h"
+#include "client/tunnel/tunnel_impl.h"
 
 #include "client/login/computer.h"
-#include "client/tunnel/lending.h"
 
 #include "base/clock.h"
 #include "base/net/frame_pipe.h"
 #include "base/os/local.h"
 #include "base/text.h"
 #include "wire/messages/ssh_login.h"
-
-#include <sys/queue.h>
 
 #define FRAME_MAX (RPC_FRAME_MAX)
 #define AGAIN_MIN_MS 100
@@ -31,60 +28,6 @@
 #define LOOK_AT_LEASE_MS 30000 /* the wall clock decides, and a host may sleep */
 #define RENEW_MIN_MS 5000
 #define NEARLY_OVER_MS (2 * LOOK_AT_LEASE_MS) /* such a lease could end between two looks */
-
-struct talk;
-struct line { /* one connection to the node */
-    struct frame_pipe pipe;
-    struct talk *talk;
-};
-
-struct talk {
-    struct tunnel *t;
-    uint64_t number;   /* of the stream */
-    struct line *line; /* NULL: none now */
-    bool answered;     /* on this pipe */
-    bool was_open;     /* an answer said so, once */
-    bool woke;         /* the node of this computer, and has no answer since */
-    bool at_once;      /* the next try */
-    bool reads_end;    /* this try of the renewal only reads the lease's end */
-    struct uuid egress;
-    uv_timer_t again;
-    uint64_t lost_ms, pause_ms;
-    struct duct duct;
-    struct lending lending;
-    struct tunnel_stream s;
-    bool over;
-    int rc;
-    char detail[384];
-    unsigned handles; /* that still close: the timer, the duct, lines */
-    LIST_ENTRY(talk) link;
-};
-LIST_HEAD(talk_list, talk);
-
-struct tunnel {
-    struct tunnel_config cfg;
-    char resource[RESOURCE_TEXT_MAX + 1];
-    char data_dir[4096];
-    struct uuid session_id, lease_id;
-    char organization[ORGANIZATION_MAX_BYTES + 1];
-    struct uuid recording;
-    bool record_tried;
-    char protocol[PROTOCOL_MAX_BYTES + 1];
-    bool injects_credential;
-    char roles[SSH_LOGINS_MAX_BYTES + 1];
-    char web_host[WEB_PUBLIC_HOST_MAX + 1];
-    struct buf web_settings;
-    char leased_network[VPN_NETWORK_MAX_BYTES + 1];
-    char leased_network6[IP6_PREFIX_TEXT_MAX];
-    struct split_dns_parts leased_dns;
-    int64_t expires_at_ms, renew_at_ms; /* wall clock, of the lease; 0: there is none yet */
-    uint64_t next;
-    uint64_t received; /* by streams that are over */
-    struct talk_list talks;
-    bool closing, told;
-    bool reported_lost; /* the last call of cfg.way said that the path is down */
-    unsigned calling;   /* a callback of the caller's, who may close us there */
-};
 
 static void maybe_free(struct tunnel *t)
 {
@@ -210,6 +153,12 @@ static int on_subnet_data(void *data, struct blob head, struct blob body)
     struct talk *k = data;
     return k->line == NULL || !k->answered ? -ERR_CLOSED
                                            : frame_pipe_send_parts(&k->line->pipe, head, body);
+}
+
+static void on_relink(void *data)
+{
+    struct talk *k = data;
+    (void)frame_pipe_send_always(&k->line->pipe, blob_of(&(uint8_t){DUCT_RELINK}, 1));
 }
 
 /* --- the way to the node --- */
@@ -445,6 +394,7 @@ static void on_answer(struct talk *k, struct blob frame)
     if (OS_HAS_LOANS) {
         lending_begin(&k->lending, &k->duct, &k->line->pipe, m.doc);
     }
+    k->duct.relink = m.doc.len > 0 && mp_find_bool(m.doc, DUCT_RELINK_KEY) ? on_relink : NULL;
     if (is_stream(k) && duct_link(&k->duct, m.received, m.speaks) != 0) {
         talk_end(k, -ERR_MALFORMED,
                  "protocol error: the peer acknowledged data that was never sent");
@@ -586,8 +536,9 @@ static struct talk *talk_new(struct tunnel *t, uint64_t number)
 
 struct tunnel *tunnel_open(const struct tunnel_config *cfg)
 {
+    static _Thread_local struct duct_budget budget; /* of all tunnels on this loop */
     struct tunnel *t = xcalloc(1, sizeof *t);
-    *t = (struct tunnel){.cfg = *cfg, .session_id = uuid_new()};
+    *t = (struct tunnel){.cfg = *cfg, .session_id = uuid_new(), .account.budget = &budget};
     (void)snprintf(t->resource, sizeof t->resource, "%s", cfg->resource);
     for (char *p = t->resource; *p != '\0'; p++) { /* every name is in lower case */
         *p = text_lower(*p);
@@ -612,59 +563,14 @@ void tunnel_add(struct tunnel *t, const struct tunnel_stream *s)
                                               .data = k,
                                               .send = on_duct_send,
                                               .offer = t->cfg.network ? on_subnet_data : NULL,
-                                              .ended = on_duct_ended});
+                                              .ended = on_duct_ended,
+                                              .account = &t->account});
     if (s->plug != NULL) {
         duct_plug_in(&k->duct, s->plug);
     } else if (s->in != NULL) {
         duct_attach(&k->duct, s->in, s->out);
     }
     dial(k);
-}
-
-const char *tunnel_protocol(const struct tunnel *t)
-{
-    return t->protocol;
-}
-
-bool tunnel_injects_credential(const struct tunnel *t)
-{
-    return t->injects_credential;
-}
-
-const char *tunnel_roles(const struct tunnel *t)
-{
-    return t->roles;
-}
-
-struct blob tunnel_web_settings(const struct tunnel *t)
-{
-    return buf_blob(&t->web_settings);
-}
-
-const struct split_dns_parts *tunnel_leased_dns(const struct tunnel *t)
-{
-    return &t->leased_dns;
-}
-
-const char *tunnel_leased_network6(const struct tunnel *t)
-{
-    return t->leased_network6;
-}
-
-const char *tunnel_leased_network(const struct tunnel *t)
-{
-    return t->leased_network;
-}
-
-uint64_t tunnel_received(const struct tunnel *t)
-{
-    const struct talk *k;
-    uint64_t all = t->received;
-    LIST_FOREACH(k, &t->talks, link)
-    {
-        all += k->duct.received + (OS_HAS_LOANS ? lending_received(&k->lending) : 0);
-    }
-    return all;
 }
 
 void tunnel_renew_lease(struct tunnel *t)
@@ -691,9 +597,4 @@ void tunnel_close(struct tunnel *t)
         talk_end(k, -ERR_CANCELED, "");
     }
     maybe_free(t);
-}
-
-const char *tunnel_organization(const struct tunnel *t)
-{
-    return t->organization;
 }

@@ -1,0 +1,53 @@
+/* The properties of an open tunnel. */
+#include "client/tunnel/tunnel_impl.h"
+
+const char *tunnel_protocol(const struct tunnel *t)
+{
+    return t->protocol;
+}
+
+bool tunnel_injects_credential(const struct tunnel *t)
+{
+    return t->injects_credential;
+}
+
+const char *tunnel_roles(const struct tunnel *t)
+{
+    return t->roles;
+}
+
+struct blob tunnel_web_settings(const struct tunnel *t)
+{
+    return buf_blob(&t->web_settings);
+}
+
+const struct split_dns_parts *tunnel_leased_dns(const struct tunnel *t)
+{
+    return &t->leased_dns;
+}
+
+const char *tunnel_leased_network6(const struct tunnel *t)
+{
+    return t->leased_network6;
+}
+
+const char *tunnel_leased_network(const struct tunnel *t)
+{
+    return t->leased_network;
+}
+
+uint64_t tunnel_received(const struct tunnel *t)
+{
+    const struct talk *k;
+    uint64_t all = t->received;
+    LIST_FOREACH(k, &t->talks, link)
+    {
+        all += k->duct.received + (OS_HAS_LOANS ? lending_received(&k->lending) : 0);
+    }
+    return all;
+}
+
+const char *tunnel_organization(const struct tunnel *t)
+{
+    return t->organization;
+}
