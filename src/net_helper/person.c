@@ -10,6 +10,7 @@
 #include "net_helper/parts.h"
 #include "net_helper/person6.h"
 #include "net_helper/reverse_path.h"
+#include "wire/own_traffic.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -108,6 +109,9 @@ static int divert_dns_and_ipv6(unsigned mark)
                nft_not(nft_device(FIELD_OIFNAME, tun)), nft_accept());
     NFT_APPEND(CHAIN("names"), leaves, ipv4, tcp, dns, nft_address(TUNNEL_DNS), nft_dnat());
     NFT_APPEND(CHAIN("names"), leaves, ipv4, udp, dns, nft_address(TUNNEL_DNS), nft_dnat());
+    /* RAP asks the local network for its NAT64 prefix. */
+    NFT_APPEND(CHAIN("names"), nft_equals(FIELD_PRIORITY, mark),
+               nft_equals(FIELD_IP6_HOP_LIMIT, OWN_TRAFFIC_HOP_LIMIT), nft_accept());
     dns_client_add_exit_rules(CHAIN("names"));
 
     NFT_APPEND(CHAIN("six"), nft_equals(FIELD_PRIORITY, mark), nft_accept());

@@ -7,14 +7,14 @@
 #include <limits.h>
 
 /* Connecting a UDP socket looks up the route and sends nothing. */
-static int own_towards(const struct addr *to, struct addr *ret)
+static int own_towards(const struct addr *to, bool around, struct addr *ret)
 {
     struct addr own = {.len = sizeof own.ss};
     int fd = os_socket(to->ss.ss_family, SOCK_DGRAM, 0);
     if (fd < 0) {
         return -ERR_UNREACHABLE;
     }
-    if (OS_HAS_TUN) {
+    if (OS_HAS_TUN && around) {
         around_tunnels(fd, to); /* peers cannot reach an address inside a tunnel */
     }
     bool known = os_connect(fd, &to->ss, to->len) == 0 &&
@@ -78,10 +78,15 @@ static int own_for_most(struct addr *ret)
     return best > 0 ? 0 : -ERR_UNREACHABLE;
 }
 
+int addr_source(const struct addr *to, struct addr *ret)
+{
+    return own_towards(to, false, ret);
+}
+
 int addr_own(const struct addr *to, uint16_t port, struct addr *ret)
 {
     struct addr own;
-    int rc = to != NULL ? own_towards(to, &own) : own_for_most(&own);
+    int rc = to != NULL ? own_towards(to, true, &own) : own_for_most(&own);
     if (rc == 0) {
         addr_set_port(&own, port);
         *ret = own;

@@ -26,6 +26,11 @@ bool around_is_tunnel(const char *device)
     return is;
 }
 
+bool around_is_inner(uint32_t ipv4)
+{
+    return (ipv4 & INNER_MASK) == INNER;
+}
+
 static bool has_tunnel(void)
 {
     char name[AROUND_DEVICE_MAX];
@@ -42,7 +47,7 @@ bool around_covers(const char *routes)
 {
     struct route_line r;
     while (routes_next(&routes, &r)) {
-        if (around_is_tunnel(r.device) && (r.base & INNER_MASK) != INNER) {
+        if (around_is_tunnel(r.device) && !around_is_inner(r.base)) {
             return true;
         }
     }

@@ -9,6 +9,8 @@
 #define AROUND_DEVICE_MAX 16
 
 bool around_is_tunnel(const char *device);
+/* Whether an address, in host byte order, is in the range of the tunnels' own addresses. */
+bool around_is_inner(uint32_t ipv4);
 /* Whether this host has such a tunnel. The device of a node that itself leads to a network does not count. */
 bool around_is_needed(void);
 /* As around_is_needed, for the text of /proc/net/route. Pure. */

@@ -8,6 +8,7 @@
 #include "client/vpn/kept.h"
 #include "vpn/around.h"
 #include "vpn/net_helper.h"
+#include "wire/nat64_prefix.h"
 
 #include <sys/socket.h>
 #include <unistd.h>
@@ -113,7 +114,7 @@ static void add_node_hosts(char hosts[HOSTS_BYTES], const struct uuid *cluster_i
 int kill_switch_engage(const char *resource, const struct uuid *cluster_id, const char *data_dir,
                        struct errmsg *em)
 {
-    char hosts[HOSTS_BYTES] = " "; /* each name is followed by a space */
+    char hosts[HOSTS_BYTES] = " " NAT64_DISCOVERY_NAME " "; /* each name is followed by a space */
     if (!kept_is_name(resource)) {
         return errmsg_set(em, -ERR_BAD_NAME, "the name of the exit node is invalid");
     }

@@ -24,7 +24,6 @@
 /* Before other destination NAT, including that of an exit node. Tunnels come in the order of their numbers. */
 #define STEER_PRIORITY (-199)
 #define FIELD_IP_TTL FIELD_NETWORK(NFPROTO_IPV4, 8, 1)
-#define FIELD_IP6_HOP_LIMIT FIELD_NETWORK(NFPROTO_IPV6, 7, 1)
 #define CHAIN(name) ((struct nft_name){NFPROTO_INET, table, name})
 
 static const uint8_t protocols[] = {IPPROTO_UDP, IPPROTO_TCP};

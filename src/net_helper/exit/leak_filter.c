@@ -24,7 +24,6 @@
 #define LINK_PREFIX_BITS 64
 #define OWN_PREFIX_TIMEOUT_MS 60000
 #define FIELD_IP_TOS FIELD_NETWORK(NFPROTO_IPV4, 1, 1)
-#define FIELD_IP6_HOP_LIMIT FIELD_NETWORK(NFPROTO_IPV6, 7, 1)
 #define IP_DSCP_MASK 0xfc
 
 /* A base chain, and the chain that disposes of what it blocks. */
