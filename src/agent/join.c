@@ -27,6 +27,7 @@
 #include "base/text.h"
 #include "fabric/carried.h"
 #include "fabric/fabric.h"
+#include "package/join_state.h"
 
 #define RETRY_MIN_MS 200
 #define RETRY_MAX_MS 5000
@@ -206,6 +207,7 @@ static void on_pending(struct attempt *t, const struct enroll_status *st)
         j->acked = true;
         (void)join_mark_acked(j->member);
     }
+    join_state_write(j->member->data_dir, JOIN_STATE_SUBMITTED);
     j->rounds = 0;
     uuid_format(&st->join_id, j->join_id);
     if (st->expires_at_ms != 0) {
@@ -266,6 +268,7 @@ static void on_refused(struct attempt *t, const struct enroll_status *st)
         end(j, rc);
     } else {
         (void)join_mark_lost(j->member);
+        join_state_write(j->member->data_dir, JOIN_STATE_LOST);
         struct errmsg why = *j->em;
         end(j, errmsg_set(j->em, rc,
                           "%s; this authority does not know the pending join request. The node key "
@@ -336,6 +339,9 @@ static void on_opened(struct fabric_stream *s, void *data)
     if (rc != 0) {
         end(j, rc);
         return;
+    }
+    if (!j->acked) {
+        join_state_write(j->member->data_dir, JOIN_STATE_UNCONFIRMED);
     }
     rc = fabric_stream_send(s, buf_blob(&j->request));
     if (rc != 0) {
@@ -487,12 +493,14 @@ static void on_timer(uv_timer_t *timer)
 static void on_deadline(uv_timer_t *timer)
 {
     struct join *j = container_of(timer, struct join, deadline);
+    const bool is_pending = j->won != NULL && j->join_id[0] != '\0';
     if (!j->over) {
-        end(j, errmsg_set(j->em, -ERR_TIMEOUT,
-                          j->acked ? "the join request is not approved yet and stays pending: run "
-                                     "rap join again to keep waiting"
-                          : j->fetch.running ? "timed out waiting for the platform's OIDC token"
-                                             : "timed out waiting for an authority to respond"));
+        end(j,
+            errmsg_set(j->em, -ERR_TIMEOUT,
+                       is_pending ? "the join request is not approved yet and stays pending: run "
+                                    "rap join again to keep waiting"
+                       : j->fetch.running ? "timed out waiting for the platform's OIDC token"
+                                          : "timed out waiting for an authority to respond"));
     }
 }
 

@@ -5,6 +5,7 @@
 #include "package/build.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "package/join_state.h"
 #include "wire/cmd.h"
 
 #include <unistd.h>
@@ -75,6 +76,7 @@ static int create(const struct join_options *o, const struct join_token *token, 
     };
     int rc = member_create(o->data_dir, &s, ret, em);
     if (rc == 0) {
+        join_state_write(o->data_dir, JOIN_STATE_UNREACHED);
         rc = save_token(*ret, token, em);
         if (rc != 0) {
             member_free(*ret);

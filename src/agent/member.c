@@ -9,6 +9,7 @@
 #include "base/file.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "package/join_state.h"
 #include "wire/node_msg.h"
 
 #include <errno.h>
@@ -374,7 +375,10 @@ out:
 /* The last step of an approval may have been cut off: the token has done its work. */
 static void drop_stale_token(struct member *m)
 {
-    char *path = member_path(m, "join.token");
+    char *path = member_path(m, JOIN_STATE_FILE);
+    (void)unlink(path);
+    free(path);
+    path = member_path(m, "join.token");
     if (unlink(path) == 0) {
         (void)file_sync_dir(m->dir, NULL);
     }
@@ -450,8 +454,8 @@ static int drop_file(const struct member *m, const char *name, struct errmsg *em
 
 int member_discard(struct member *m, struct errmsg *em)
 {
-    static const char *const files[] = {"node.db", "node.db-wal", "node.db-journal", "join.token",
-                                        "node.key"};
+    static const char *const files[] = {"node.db",    "node.db-wal",   "node.db-journal",
+                                        "join.token", JOIN_STATE_FILE, "node.key"};
     int rc = 0;
     if (!member_is_pending(m)) {
         rc = errmsg_set(

@@ -10,6 +10,7 @@
  *       node.db                         settings, signed configuration
  *       issuer.key issuer.crt raft.db   authorities only
  *       join.token                      0600; while a join is pending, removed after
+ *       join.state                      likewise (package/join_state.h)
  *
  * A data directory is in one of three states, whatever moment the process was killed at:
  *

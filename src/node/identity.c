@@ -6,6 +6,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/os/local.h"
+#include "package/join_state.h"
 
 #include <unistd.h>
 
@@ -95,11 +96,11 @@ int node_open_identity(struct node *n, struct errmsg *em)
         return rc;
     }
     if (member_is_pending(n->member)) {
-        return errmsg_set(em, -ERR_CONFLICT,
-                          "the join request of this host is not approved yet: run `rap join` with "
-                          "the same token to wait for approval; after an interrupted `rap init`, "
-                          "move %s aside and run `rap init` again",
-                          n->options->data_dir);
+        return errmsg_set(
+            em, -ERR_CONFLICT,
+            "%s: run `rap join` with the same token to continue; after an interrupted `rap init`, "
+            "move %s aside and run `rap init` again",
+            join_state_report(n->options->data_dir)->text, n->options->data_dir);
     }
     log_set_node(n->member->node_name);
     rc = set_addresses(n, em);

@@ -5,6 +5,7 @@
 #include "authority/recovery/recover.h"
 #include "authority/recovery/skip.h"
 #include "base/clock.h"
+#include "package/join_state.h"
 
 static int recover(const struct cli_recover *o, const struct member *m, struct errmsg *em)
 {
@@ -73,7 +74,7 @@ int node_recover(const struct cli_recover *o, struct errmsg *em)
     }
     int rc = member_open(o->data_dir, &m, em);
     if (rc == 0 && member_is_pending(m)) {
-        rc = errmsg_set(em, -ERR_CONFLICT, "the join request of this host is not approved yet");
+        rc = errmsg_set(em, -ERR_CONFLICT, "%s", join_state_report(m->data_dir)->text);
     }
     if (rc == 0) {
         rc = (o->skip_entry != 0 ? skip : recover)(o, m, em);

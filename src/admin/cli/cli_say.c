@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/os/terminal.h"
 #include "client/login/computer.h"
+#include "package/join_state.h"
 #include "package/service.h"
 #include "wire/limits.h"
 
@@ -435,10 +436,6 @@ static int no_node_here(struct cli *c)
     if (is_member) {
         (void)snprintf(next, sizeof next,
                        "start the daemon with `%s`, or specify the correct --data-dir", start);
-    } else if (waits) {
-        (void)snprintf(next, sizeof next,
-                       "run the same `rap join` command again, and ask an administrator to approve "
-                       "the request in `rap node pending`");
     } else if (c->own_dir) {
         (void)snprintf(next, sizeof next,
                        "run `rap join TOKEN` to join a cluster (an administrator gets the token "
@@ -454,8 +451,8 @@ static int no_node_here(struct cli *c)
     free(asked);
     free(member);
     if (waits) {
-        return cli_fail(c, -ERR_UNREACHABLE, next,
-                        "this host's join request has not been approved yet");
+        const struct join_report *join = join_state_report(c->data_dir);
+        return cli_fail(c, -ERR_UNREACHABLE, join->next, "%s", join->text);
     }
     return is_member || !c->own_dir
                ? cli_fail(c, -ERR_UNREACHABLE, next, "no daemon is listening on %s/rap.sock",

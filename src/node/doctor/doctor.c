@@ -12,6 +12,7 @@
 #include "node/doctor/doctor_path.h"
 #include "node/overlay/fallback.h"
 #include "admin/cli/monitoring/doctor_fallback.h"
+#include "package/join_state.h"
 
 #include <dirent.h>
 #include <sys/stat.h>
@@ -316,12 +317,10 @@ static void check_certificates(struct doctor *d)
             doctor_check_set(&c, "membership", CLI_CHECK_FAIL, "not_permitted", "%s", em.text);
             advise(&c, "sudo rap doctor --data-dir ", d->o->data_dir);
         } else if (none && asked_to_join(d)) {
-            doctor_check_set(&c, "membership", CLI_CHECK_WARN, "join_pending",
-                             "the join request of this host awaits approval");
-            advise(&c,
-                   "ask an administrator to approve the request (`rap node pending`), then run the "
-                   "same `rap join` command again",
-                   "");
+            const struct join_report *join = join_state_report(d->o->data_dir);
+            doctor_check_set(&c, "membership", join->failed ? CLI_CHECK_FAIL : CLI_CHECK_WARN,
+                             join->code, "%s", join->text);
+            advise(&c, join->next, "");
         } else {
             doctor_check_set(&c, "membership", CLI_CHECK_FAIL, none ? "no_membership" : "damaged",
                              none ? "this host has no membership in %s" : "%s: node.crt: %s",

@@ -95,7 +95,7 @@ static const char *after_failure(int err)
             return "ask an administrator why the request was rejected; another attempt requires a "
                    "new join request";
         case ERR_TIMEOUT:
-            return "run the same command again to keep waiting; the join request is still pending";
+            return "run the same command again to keep waiting";
         case ERR_UNREACHABLE:
             return "check that UDP traffic to the addresses in the token is allowed, then run the "
                    "command again";
