@@ -1,5 +1,6 @@
 #include "agent/address.h"
 #include "vpn/addr_own.h"
+#include "vpn/nat64.h"
 
 static bool on_this_host(const struct addr *to)
 {
@@ -13,6 +14,15 @@ static uint16_t port_of(const char *address)
     return colon == NULL ? 0 : (uint16_t)strtol(colon + 1, NULL, 10);
 }
 
+/* Behind NAT64, an IPv4 address of this host belongs to a local network, such as a container bridge. */
+static int own_address_toward(const struct addr *toward, uint16_t port, struct addr *ret)
+{
+    struct addr remote;
+    CHECK(addr_parse("192.0.0.170:9", &remote, NULL) == 0);
+    remote = nat64_destination(toward != NULL ? toward : &remote, NAT64_OWN);
+    return addr_own(remote.ss.ss_family == AF_INET6 ? &remote : toward, port, ret);
+}
+
 /* With the very option to give, when this host has an address for it. */
 static int refuse(const char *address, const struct addr *toward, const char *why,
                   const char *option, struct errmsg *em)
@@ -20,7 +30,7 @@ static int refuse(const char *address, const struct addr *toward, const char *wh
     struct addr own;
     char text[ADDR_TEXT_MAX] = "HOST:PORT";
     uint16_t port = port_of(address);
-    if (port != 0 && addr_own(toward, port, &own) == 0 && !addr_is_loopback(&own)) {
+    if (port != 0 && own_address_toward(toward, port, &own) == 0 && !addr_is_loopback(&own)) {
         addr_format(&own, text);
     }
     return errmsg_set(em, -ERR_INVALID,
@@ -62,7 +72,7 @@ int address_of(const char *advertise, const struct addr *toward, char ret[ADDRES
         (void)snprintf(ret, ADDRESS_MAX_BYTES + 1, "%s", advertise);
         return 0;
     }
-    if (addr_own(toward, port_of(advertise), &own) != 0) {
+    if (own_address_toward(toward, port_of(advertise), &own) != 0) {
         (void)refuse(advertise, toward, "this host has no address that other nodes can connect to",
                      "--advertise", em);
         return -ERR_UNREACHABLE;
@@ -96,6 +106,7 @@ int address_find_for(struct member *m, const char *authorities, struct errmsg *e
         known = n > 0 && addr_resolve(one, &to, NULL) == 0;
         p += n;
     }
+    nat64_await();
     int rc = address_find(m, known ? &to : NULL, em);
     if (rc == -ERR_UNREACHABLE &&
         known) { /* Behind a proxy, a host needs no route to the authority. */

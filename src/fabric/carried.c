@@ -288,6 +288,7 @@ static void send_question(struct fabric *f, const struct addr *address, bool spa
     p += CARRIED_PROBE_ID;
     *p++ = CARRIED_PROBE_ID;
     memcpy(p, c->probe_id, CARRIED_PROBE_ID);
+    to = *clat_outgoing(f->ep.clat, &to);
     /* An answer that came through a tunnel of this host would prove nothing about UDP. */
     const struct udp_local local = {.ifindex = OS_HAS_TUN ? around_way(&f->ep, &to) : 0};
     const struct udp_outgoing m = {.to = &to.ss,

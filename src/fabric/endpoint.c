@@ -234,6 +234,8 @@ void endpoint_fini(struct fabric *f)
     free(ep->tx);
     free(ep->around);
     ep->around = NULL;
+    free(ep->clat);
+    ep->clat = NULL;
     ep->rx = ep->tx = NULL;
 }
 
@@ -242,6 +244,7 @@ int endpoint_map(struct fabric *f, const struct addr *to, struct addr *ret)
     int family = f->ep.local.ss.ss_family;
     if (to->ss.ss_family == family || path_is_virtual(&to->ss)) {
         *ret = *to;
+        clat_incoming(f->ep.clat, ret); /* DNS64 may have synthesized it */
         return 0;
     }
     if (family != AF_INET6 || to->ss.ss_family != AF_INET) {
@@ -349,13 +352,14 @@ static size_t message_len(const struct endpoint *ep, const struct tx_group *g, s
 static size_t add_messages(struct endpoint *ep, const struct tx_group *g,
                            struct udp_outgoing batch[UDP_BATCH_MAX], size_t count)
 {
-    const unsigned around = OS_HAS_TUN ? around_way(ep, &g->to) : 0;
+    const struct addr *to = clat_outgoing(ep->clat, &g->to);
+    const unsigned around = OS_HAS_TUN ? around_way(ep, to) : 0;
     struct udp_local local = {.family = g->src.family,
                               .ifindex = around != 0 ? around : g->src.ifindex};
     memcpy(local.ip, g->src.ip, sizeof local.ip);
     for (size_t at = 0; at < g->len && count < UDP_BATCH_MAX; at += batch[count++].len) {
-        batch[count] = (struct udp_outgoing){.to = &g->to.ss,
-                                             .to_len = g->to.len,
+        batch[count] = (struct udp_outgoing){.to = &to->ss,
+                                             .to_len = to->len,
                                              .local = local,
                                              .ttl = g->src.ttl,
                                              .data = ep->tx + g->off + at,
@@ -506,7 +510,8 @@ static size_t read_batch(struct fabric *f, int fd, unsigned slots)
     size_t bytes = 0;
     for (int i = 0; i < n && !f->closing; i++) {
         const struct udp_incoming *m = &batch[i];
-        const struct addr from = {.ss = m->from, .len = m->from_len};
+        struct addr from = {.ss = m->from, .len = m->from_len};
+        clat_incoming(ep->clat, &from);
         struct source src = source_of(ep, spare, &m->local);
         const uint8_t *p = ep->rx + (size_t)i * RX_SLOT_BYTES;
         bytes += m->len;

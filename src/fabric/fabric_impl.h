@@ -21,7 +21,7 @@
  *     datagram/   unreliable datagrams that belong to a stream
  *     rpc.c       one request, one answer, a deadline
  *     where.c     other addresses of relays
- *     nat/        NAT traversal: a direct path for a relayed session
+ *     nat/        NAT traversal: a direct path for a relayed session; NAT64
  *     follow.c    the host gets another address: so does the socket
  *     peer.c      who is where (dial.c: getting a session, back-off)
  *     path.c      direct or relayed: virtual addresses, moving a live session between the two
@@ -50,6 +50,7 @@
 #include "fabric/dormancy.h"
 #include "fabric/fabric.h"
 #include "fabric/follow.h"
+#include "fabric/nat/clat.h"
 #include "fabric/handshake.h"
 #include "fabric/nat/driver.h"
 #include "fabric/pace.h"
@@ -464,6 +465,7 @@ struct endpoint {
     size_t stream_window;
     struct around_known *around; /* NULL: this host has no tunnel */
     uint64_t around_ns;          /* when that was checked */
+    struct clat *clat;           /* NULL: this host is not behind NAT64 */
 };
 
 int endpoint_open(struct fabric *f, struct errmsg *em);

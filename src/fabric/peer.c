@@ -522,20 +522,24 @@ bool peer_sweep(struct fabric *f, bool full)
 
 void fabric_peer_set(struct fabric *f, const struct uuid *id, const struct addr *addrs, size_t n)
 {
+    struct addr plain[PEER_ADDRS_MAX];
     if (f->closing || (f->has_identity && uuid_equal(id, &f->node_id))) {
         return;
     }
     struct peer *p = peer_get(f, id);
     n = n > PEER_ADDRS_MAX ? PEER_ADDRS_MAX : n;
     bool same = n == p->addr_count;
-    for (size_t i = 0; same && i < n; i++) {
-        same = addr_equal(&p->addrs[i], &addrs[i]);
+    for (size_t i = 0; i < n; i++) {
+        plain[i] = addrs[i];
+        clat_incoming(f->ep.clat, &plain[i]); /* an address from DNS64 works only on this network */
+        endpoint_unmap(&plain[i]);
+        same = same && addr_equal(&p->addrs[i], &plain[i]);
     }
     if (same) {
         peer_release(p);
         return;
     }
-    memcpy(p->addrs, addrs, n * sizeof *addrs);
+    memcpy(p->addrs, plain, n * sizeof *plain);
     p->addr_count = n;
     p->addr_first = 0;
     for (int k = 0; k < 2; k++) {

@@ -53,6 +53,7 @@ static bool read_error_queue(struct fabric *f, int fd)
         found = found || error.icmp_errno != 0;
         if (error.icmp_errno == ECONNREFUSED) {
             struct addr to = {.ss = error.to, .len = error.to_len};
+            clat_incoming(f->ep.clat, &to);
             endpoint_unmap(&to);
             report_closed_port(f, &to, blob_of(error.quoted, error.quoted_len));
         }

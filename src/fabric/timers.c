@@ -134,6 +134,7 @@ static void on_sweep(struct timer *t)
     if (OS_HAS_TUN) {
         around_sweep(f);
     }
+    clat_sweep(f);
     follow_sweep(f);
     const bool all_rest = any_rests && peers_rest && !s->needed && f->nat.entries == NULL;
     timer_set(f, t, all_rest ? s->next_full_ns : f->now_ns + SWEEP_NS);
@@ -144,6 +145,7 @@ void sweep_start(struct fabric *f)
     if (OS_HAS_TUN) {
         around_sweep(f); /* the first packets must also bypass the tunnels */
     }
+    clat_sweep(f);
     f->sweep.run = on_sweep;
     f->sweeping.last_ns = f->now_ns;
     timer_set(f, &f->sweep, f->now_ns + SWEEP_NS);

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/os/local.h"
 #include "package/join_state.h"
+#include "vpn/nat64.h"
 
 #include <unistd.h>
 
@@ -91,6 +92,7 @@ static int open_member_when_free(struct node *n, struct errmsg *em)
 
 int node_open_identity(struct node *n, struct errmsg *em)
 {
+    nat64_await(); /* for the member's address and the first packets; the loop does not run yet */
     int rc = open_member_when_free(n, em);
     if (rc != 0) {
         return rc;

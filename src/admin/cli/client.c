@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "client/https/curl_nat64.h"
 #include "vpn/around.h"
 #include "wire/limits.h"
 
@@ -188,6 +189,7 @@ static void go_there(struct exchange *x, const struct remote *r)
     SETOPT(x, CURLOPT_CONNECT_TO, x->to);
     SETOPT(x, CURLOPT_PREREQFUNCTION, on_before_request);
     SETOPT(x, CURLOPT_PREREQDATA, x);
+    curl_nat64_enable(x->curl, NAT64_OWN);
     SETOPT(x, CURLOPT_SOCKOPTFUNCTION, mark_socket);
     SETOPT(x, CURLOPT_SSL_VERIFYPEER, 0L);
     SETOPT(x, CURLOPT_SSL_VERIFYHOST, 0L);

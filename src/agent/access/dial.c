@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/net/place.h"
+#include "vpn/nat64.h"
 #include "wire/messages/recording_msg.h"
 
 #define ATTEMPT_MS 4000
@@ -163,6 +164,7 @@ static void try_next(struct dial *d)
         if (!admits(d, ai, &to) || is_put_off(d, &to) != d->second) {
             continue;
         }
+        to = nat64_destination(&to, NAT64_ORDINARY);
         d->tcp = xcalloc(1, sizeof *d->tcp);
         CHECK(uv_tcp_init_ex(d->a->cfg.loop, d->tcp, to.ss.ss_family) == 0);
         duct_reset_on_close((uv_stream_t *)d->tcp, true);

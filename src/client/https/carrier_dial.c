@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/os/network.h"
 #include "base/text.h"
+#include "client/https/curl_nat64.h"
 #include "client/https/curl_trust.h"
 #include "client/https/retry_after.h"
 #include "vpn/around.h"
@@ -189,9 +190,9 @@ static void note_curl_failure(struct dial_race *r, const struct lane *l, CURLcod
 static curl_socket_t open_lane_socket(void *data, curlsocktype purpose, struct curl_sockaddr *to)
 {
     const struct lane *l = data;
-    struct addr a = {.len = (socklen_t)to->addrlen};
     (void)purpose;
-    int fd = os_socket(to->family, to->socktype, to->protocol);
+    int fd = curl_nat64_socket(to, NAT64_OWN);
+    struct addr a = {.len = (socklen_t)to->addrlen};
     if (fd >= 0) {
         os_tcp_limit_segments(fd, l->plan.small ? SMALLEST_SEGMENT_BYTES : TCP_SAFE_SEGMENT_BYTES);
     }

@@ -1,6 +1,7 @@
 #include "client/https/webhook.h"
 
 #include "base/net/place.h"
+#include "client/https/curl_nat64.h"
 #include "client/https/curl_trust.h"
 #include "client/https/https_proxy.h"
 #include "client/https/retry_after.h"
@@ -28,7 +29,7 @@ static curl_socket_t open_socket(void *data, curlsocktype purpose, struct curl_s
     memcpy(&a.ss, &to->addr, to->addrlen < sizeof a.ss ? to->addrlen : sizeof a.ss);
     return place_check_receiver(&a, check->local_allowed, &check->refusal) != 0
                ? CURL_SOCKET_BAD
-               : (curl_socket_t)os_socket(to->family, to->socktype, to->protocol);
+               : (curl_socket_t)curl_nat64_socket(to, NAT64_ORDINARY);
 }
 
 size_t webhook_response_add(char *bytes, size_t size, size_t count, void *response)
@@ -75,6 +76,8 @@ static int choose_route(CURL *curl, const struct webhook *hook, struct address_c
     if (proxy[0] == '\0') {
         SETOPT(curl, CURLOPT_OPENSOCKETFUNCTION, open_socket);
         SETOPT(curl, CURLOPT_OPENSOCKETDATA, check);
+    } else {
+        curl_nat64_enable(curl, NAT64_ORDINARY);
     }
     free(proxy);
     return is_numeric ? place_check_receiver(&numeric, hook->local_allowed, em) : 0;

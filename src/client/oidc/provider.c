@@ -6,6 +6,7 @@
 #include "client/https/retry_after.h"
 #include "base/net/place.h"
 #include "base/text.h"
+#include "client/https/curl_nat64.h"
 #include "pki/id_token.h"
 #include "wire/mp.h"
 
@@ -49,7 +50,7 @@ static curl_socket_t on_open(void *data, curlsocktype purpose, struct curl_socka
         addr_format(&a, x->refused);
         return CURL_SOCKET_BAD;
     }
-    return (curl_socket_t)os_socket(to->family, to->socktype, to->protocol);
+    return (curl_socket_t)curl_nat64_socket(to, NAT64_ORDINARY);
 }
 
 /* The host and port of a URL, for whoever asks which proxy leads there. */
@@ -150,6 +151,8 @@ int provider_fetch(const struct provider *p, const char *url, struct provider_re
         x.own_count = place_own_addresses(x.own);
         SETOPT(curl, CURLOPT_OPENSOCKETFUNCTION, on_open);
         SETOPT(curl, CURLOPT_OPENSOCKETDATA, &x);
+    } else {
+        curl_nat64_enable(curl, NAT64_ORDINARY);
     }
     if (options.body != NULL) {
         SETOPT(curl, CURLOPT_POSTFIELDS, options.body);

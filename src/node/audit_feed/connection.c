@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/net/place.h"
 #include "fabric/https/tls_client.h"
+#include "vpn/nat64.h"
 
 #include <errno.h>
 #include <linux/sockios.h>
@@ -48,10 +49,10 @@ static int connect_socket(struct feed_connection *c, struct errmsg *em)
     const int on = 1;
     int error = 0;
     socklen_t size = sizeof error;
-    c->fd = socket(c->peer.ss.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    const struct addr to = nat64_destination(&c->peer, NAT64_ORDINARY);
+    c->fd = socket(to.ss.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (c->fd < 0 || setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) != 0 ||
-        (connect(c->fd, (const struct sockaddr *)&c->peer.ss, c->peer.len) != 0 &&
-         errno != EINPROGRESS)) {
+        (connect(c->fd, (const struct sockaddr *)&to.ss, to.len) != 0 && errno != EINPROGRESS)) {
         return errmsg_set(em, -ERR_UNREACHABLE, "cannot connect: %s", strerror(errno));
     }
     const int rc = await_socket(c, POLLOUT, clock_mono_ms() + FEED_TIMEOUT_MS, "cannot connect",

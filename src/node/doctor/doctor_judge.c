@@ -54,6 +54,15 @@ static void judge_silence(const struct doctor_path *p, const char *at, struct cl
                               "`iptables -S OUTPUT`"
                             : "allow outgoing UDP for rap in the firewall",
              "");
+    } else if (p->no_route && p->lacks_nat64) {
+        doctor_check_set(c, "path", CLI_CHECK_FAIL, "unreachable_authority",
+                         "this host has no route to %s: the network is IPv6-only, and DNS reports "
+                         "no NAT64 prefix",
+                         at);
+        next(c,
+             "use the network's DNS64 server, or let the authority advertise a name with an IPv6 "
+             "address",
+             "");
     } else if (p->no_route) {
         doctor_check_set(c, "path", CLI_CHECK_FAIL, "unreachable_authority",
                          "this host has no route to %s", at);
@@ -235,7 +244,8 @@ size_t doctor_judge(const struct doctor_target *t, const struct doctor_path *p,
         judge_silence(p, at, &ret[0]);
         return 1;
     }
-    doctor_check_set(&ret[n++], "path", CLI_CHECK_PASS, "ok", "UDP to and from %s works", at);
+    doctor_check_set(&ret[n++], "path", CLI_CHECK_PASS, "ok", "UDP to and from %s works%s", at,
+                     p->translated ? " through NAT64" : "");
     n += judge_mtu(p, at, &ret[n]);
     n += judge_identity(t, p, at, &ret[n]);
     n += judge_clock(p, &ret[n]);

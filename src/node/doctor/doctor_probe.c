@@ -14,6 +14,7 @@
 #include "base/rng.h"
 #include "fabric/fabric.h"
 #include "vpn/around.h"
+#include "vpn/nat64.h"
 #include "wire/node_msg.h"
 
 #include <errno.h>
@@ -274,10 +275,14 @@ void doctor_probe(const struct doctor_target *t, struct doctor_path *ret)
     struct errmsg em = ERRMSG_INIT;
     int rc = addr_resolve_all(t->authority.address, all, &n, &em);
     *ret = (struct doctor_path){.resolve_rc = rc, .handshake_rc = -ERR_TIMEOUT};
+    nat64_await();
     /* Nodes try all addresses of a name, so the first address that works tells whether there is a way. */
     for (size_t i = 0; i < n && ret->handshake_rc != 0; i++) {
         struct doctor_path one;
-        probe_address(t, &all[i], &one);
+        const struct addr to = nat64_destination(&all[i], NAT64_OWN);
+        probe_address(t, &to, &one);
+        one.translated = !addr_equal(&to, &all[i]);
+        one.lacks_nat64 = to.ss.ss_family == AF_INET && nat64_is_missing();
         if (i == 0 || one.passed[0] || one.handshake_rc != -ERR_TIMEOUT) {
             *ret = one;
         }

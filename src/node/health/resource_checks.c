@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/net/place.h"
 #include "node/node_impl.h"
+#include "vpn/nat64.h"
 #include "wire/protocol.h"
 
 #include <netdb.h>
@@ -161,6 +162,7 @@ static void connect_next(struct attempt *a)
         attempt_finish(a);
         return;
     }
+    to = nat64_destination(&to, NAT64_ORDINARY);
     CHECK(uv_tcp_init(&a->all->node->loop, &a->tcp) == 0);
     a->tcp.data = a->connect.data = a;
     a->connecting = true;

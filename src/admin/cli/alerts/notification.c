@@ -1,6 +1,7 @@
 #include "admin/cli/alerts/notification.h"
 
 #include "base/text.h"
+#include "client/https/curl_nat64.h"
 #include "client/https/curl_trust.h"
 #include "json/json.h"
 #include "wire/mp.h"
@@ -62,6 +63,7 @@ CURL *notification_curl(const char *url, const char *protocols, char error[CURL_
     CHECK(curl != NULL);
     error[0] = '\0';
     curl_trust_host(curl);
+    curl_nat64_enable(curl, NAT64_ORDINARY);
     SETOPT(curl, CURLOPT_URL, url);
     SETOPT(curl, CURLOPT_PROTOCOLS_STR, protocols);
     SETOPT(curl, CURLOPT_ERRORBUFFER, error);
