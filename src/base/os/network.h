@@ -18,6 +18,8 @@ int os_unix_bind_private(uv_pipe_t *pipe, const char *path);
 /* Makes the socket unwritable while this many bytes are not sent yet. Does nothing on Windows, which sizes the send buffer by its
  * own estimate of the path. */
 void os_tcp_limit_unsent(int fd, int bytes);
+/* How many segments the connection has resent or received out of order. Only Linux reports them: elsewhere, it is 0. */
+uint32_t os_tcp_repairs(int fd);
 /* TCP stalls on a path that drops large packets without ICMP. Segments of this size pass an MTU of 1,084 bytes. */
 #define TCP_SAFE_SEGMENT_BYTES 1024
 /* Limits the segments of both directions, if it is called before the socket connects. Windows and macOS refuse the limit, and

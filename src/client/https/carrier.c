@@ -22,6 +22,7 @@
 #include <errno.h>
 
 #define STALLED_MS 3000
+#define COUNT_REPAIRS_MS 100
 #define ANSWER_MS 10000
 #define ANSWER_MAX 16384
 #define READS_AT_ONCE 32
@@ -36,7 +37,7 @@ struct way {
     uint8_t out[WEBSOCKET_HEAD_MAX + CARRIER_BURST_MAX];
     const uint8_t *out_at;
     size_t out_left;
-    uint64_t sent_ms, received_ms;
+    uint64_t sent_ms, received_ms, counted_ms;
     struct buf answer; /* to the upgrade request, and the bytes behind it */
     struct http1_head head;
 };
@@ -274,6 +275,14 @@ static bool read_packets(struct way *w, bool *more)
     return true;
 }
 
+static void count_repairs(struct way *w)
+{
+    if (w->received_ms - w->counted_ms >= COUNT_REPAIRS_MS) {
+        w->counted_ms = w->received_ms;
+        atomic_store(&w->c->tcp_repairs, os_tcp_repairs(w->tcp));
+    }
+}
+
 static void carry(void *data)
 {
     struct way *w = data;
@@ -288,6 +297,7 @@ static void carry(void *data)
         int n = poll_both(w, (short)(POLLIN | out), more ? 0 : CARRIER_PING_MS);
         goes_on = (n >= 0 || errno == EINTR) && !is_unwanted(w->c) && flush(w) &&
                   read_tcp(w, &more) && read_packets(w, &more);
+        count_repairs(w);
         if (w->out_left == 0 && clock_mono_ms() - w->sent_ms >= CARRIER_PING_MS) {
             frame(w, WEBSOCKET_PING, 0);
         }
@@ -361,6 +371,7 @@ struct record_pipe *carrier_open(struct carrier *c, const struct carrier_plan *p
     c->plan = *plan;
     c->started = true;
     atomic_store(&c->ended, false);
+    atomic_store(&c->tcp_repairs, 0);
     c->thread = thread_start(run, c);
     return c->pipe;
 }

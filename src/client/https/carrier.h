@@ -56,6 +56,7 @@ struct carrier {
     pthread_t thread;
     bool started;
     atomic_bool ended;
+    _Atomic uint32_t tcp_repairs; /* os_tcp_repairs of the current connection */
     bool stalled; /* the previous connection ended in silence, which a small MTU can cause */
     struct record_pipe *pipe;
     struct carrier_plan plan;
