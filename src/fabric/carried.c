@@ -11,7 +11,9 @@
  * does not pad it.
  *
  * A session that looks up proves nothing, because its keep-alives are small, and those of a dormant one are rare. So when a
- * dial is silent or a session with an authority is lost, the remaining authorities get that question. */
+ * dial is silent or a session with an authority is lost, the remaining authorities get that question.
+ *
+ * UDP that answers may still be throttled. throttle/judge.h decides that, and keeps the pipe open for as long as it needs it. */
 #include "fabric/fabric_impl.h"
 #include "fabric/around_known.h"
 
@@ -38,7 +40,7 @@
 #define PROBE_MAX_NS (60000 * NS_PER_MS)
 #define RECORDS_AT_ONCE 32
 #define DUMMY_IPV4 0xc0000008u /* 192.0.0.8, which no host has (RFC 7600) */
-#define PROBE_VERSION 0x1a2a3a4au /* reserved for this (RFC 9000 section 15) */
+#define QUESTIONS_AT_ONCE 12
 
 struct carried_line {
     struct fabric *f;
@@ -75,12 +77,16 @@ static void end_line(struct fabric *f, const char *why)
     if (c->line == NULL) {
         return;
     }
-    if (c->up && tells(f)) {
+    if (c->up && tells(f) && c->forced) {
+        log_info(LOG_FABRIC, "reconnecting the HTTPS fallback", "why=\"%s\"", why);
+    } else if (c->up && tells(f)) {
         log_info(LOG_FABRIC, "switched from HTTPS fallback to UDP", "why=\"%s\"", why);
     }
     record_pipe_close(c->line->pipe, RECORD_END_LOOP);
     wake_close(&c->line->wake, on_line_closed);
     c->line = NULL;
+    c->ready = c->for_trial = false;
+    throttle_line_ended(f);
     if (c->up) {
         c->up = c->probing = false;
         report_change(f);
@@ -141,14 +147,23 @@ static void dial_again(struct fabric *f)
     }
 }
 
-static void on_up(struct fabric *f, struct blob id)
+static void log_use_of_line(const struct fabric *f)
+{
+    static const char *const phrases[] = {
+        [CARRY_BLOCKED] = "no response over UDP, using HTTPS fallback",
+        [CARRY_THROTTLED] = "UDP is throttled, using HTTPS fallback",
+        [CARRY_FORCED] = "using HTTPS fallback, as configured"};
+    char text[UUID_TEXT_MAX];
+    uuid_format(&f->carried.node, text);
+    if (tells(f)) {
+        log_info(LOG_FABRIC, phrases[fabric_carry_reason(f)], "authority=%s", text);
+    }
+}
+
+static void use_line(struct fabric *f)
 {
     struct carried *c = &f->carried;
-    char text[UUID_TEXT_MAX];
-    if (id.len != sizeof c->node.b || c->up) {
-        return;
-    }
-    memcpy(c->node.b, id.data, id.len);
+    c->heard_ns = f->now_ns;
     c->up = true;
     sweep_include_all(f); /* no session stays dormant in the tunnel */
     c->failures = 0;
@@ -159,13 +174,23 @@ static void on_up(struct fabric *f, struct blob id)
                         : soon                                       ? PROBE_MAX_NS
                                                                      : PROBE_MIN_NS;
     c->probe_ns = f->now_ns + (soon ? c->probe_pause_ns : 0);
-    uuid_format(&c->node, text);
-    if (tells(f)) {
-        log_info(LOG_FABRIC, "no response over UDP, using HTTPS fallback", "authority=%s", text);
-    }
+    log_use_of_line(f);
     dial_again(f);
     give_dummy_address(f, &c->node);
     report_change(f);
+}
+
+static void on_greeting(struct fabric *f, struct blob id)
+{
+    struct carried *c = &f->carried;
+    if (id.len != sizeof c->node.b || c->ready) {
+        return;
+    }
+    memcpy(c->node.b, id.data, id.len);
+    c->ready = true;
+    if (!c->for_trial) {
+        use_line(f);
+    }
 }
 
 static void on_burst(struct fabric *f, struct blob burst)
@@ -173,7 +198,10 @@ static void on_burst(struct fabric *f, struct blob burst)
     size_t each = carrier_size(burst);
     for (size_t at = CARRIER_HEAD; each > 0 && at < burst.len && !f->closing; at += each) {
         size_t left = burst.len - at;
-        endpoint_receive_carried(f, blob_of(burst.data + at, left < each ? left : each));
+        const struct blob packet = blob_of(burst.data + at, left < each ? left : each);
+        if (!throttle_take_echo(f, packet)) {
+            endpoint_receive_carried(f, packet);
+        }
     }
 }
 
@@ -198,7 +226,7 @@ static void on_records(struct wake *w)
         }
         f->carried.heard_ns = f->now_ns;
         if (n > CARRIER_HEAD && memcmp(f->ep.rx, none, sizeof none) == 0) {
-            on_up(f, blob_of(f->ep.rx + CARRIER_HEAD, (size_t)n - CARRIER_HEAD));
+            on_greeting(f, blob_of(f->ep.rx + CARRIER_HEAD, (size_t)n - CARRIER_HEAD));
         } else {
             on_burst(f, blob_of(f->ep.rx, (size_t)n));
         }
@@ -231,6 +259,26 @@ static void open_line(struct fabric *f)
     c->open_ns = c->heard_ns = f->now_ns;
 }
 
+void carried_open_for_trial(struct fabric *f)
+{
+    struct carried *c = &f->carried;
+    c->probe_ns = 0;
+    if (c->line == NULL) {
+        const unsigned failures = c->failures;
+        open_line(f);
+        c->failures = failures; /* Trials have their own back-off. */
+        c->for_trial = c->line != NULL;
+    }
+}
+
+void carried_follow_verdict(struct fabric *f)
+{
+    f->carried.probe_ns = 0; /* If UDP is not throttled, its next answer ends the line. */
+    if (f->throttle.judge.throttled && !f->carried.up) {
+        use_line(f);
+    }
+}
+
 /* --- sending --- */
 
 static bool is_on_line(struct fabric *f, const struct addr *to)
@@ -255,13 +303,16 @@ static bool is_on_line(struct fabric *f, const struct addr *to)
 
 bool carried_has(struct fabric *f, const struct addr *to)
 {
+    if (f->carried.forced) {
+        return !path_is_virtual(&to->ss);
+    }
     return f->carried.timer.run != NULL && (is_dummy_address(to) || is_on_line(f, to));
 }
 
 void carried_send(struct fabric *f, const struct addr *to, struct blob datagrams, size_t each)
 {
     uint8_t head[CARRIER_HEAD];
-    if (is_dummy_address(to) && !is_on_line(f, to)) {
+    if ((f->carried.forced || is_dummy_address(to)) && !is_on_line(f, to)) {
         return;
     }
     carrier_put_size(head, each);
@@ -271,23 +322,29 @@ void carried_send(struct fabric *f, const struct addr *to, struct blob datagrams
 
 /* --- whether UDP works --- */
 
-static void send_question(struct fabric *f, const struct addr *address, bool spare)
+void carried_ask_by_line(struct fabric *f, const uint8_t id[CARRIED_PROBE_ID], size_t count)
 {
-    struct carried *c = &f->carried;
+    uint8_t head[CARRIER_HEAD], burst[QUESTIONS_AT_ONCE * CARRIED_QUESTION_BYTES];
+    carrier_put_size(head, CARRIED_QUESTION_BYTES);
+    while (count > 0) {
+        size_t len = 0;
+        for (; count > 0 && len < sizeof burst; count--, len += CARRIED_QUESTION_BYTES) {
+            carried_write_question(id, burst + len);
+        }
+        record_pipe_send(f->carried.line->pipe, RECORD_END_LOOP, blob_of(head, sizeof head),
+                         blob_of(burst, len));
+    }
+}
+
+void carried_ask_by_udp(struct fabric *f, const uint8_t id[CARRIED_PROBE_ID],
+                        const struct addr *address, bool spare)
+{
     struct addr to;
     if (is_dummy_address(address) || endpoint_map(f, address, &to) != 0) {
         return;
     }
-    uint8_t packet[CARRIED_PROBE_BYTES + 1] = {0xc0}; /* larger than its answer */
-    uint8_t *p = packet + 1;
-    for (int i = 3; i >= 0; i--) {
-        *p++ = (uint8_t)(PROBE_VERSION >> 8 * i);
-    }
-    *p++ = CARRIED_PROBE_ID;
-    rng_bytes(p, CARRIED_PROBE_ID);
-    p += CARRIED_PROBE_ID;
-    *p++ = CARRIED_PROBE_ID;
-    memcpy(p, c->probe_id, CARRIED_PROBE_ID);
+    uint8_t packet[CARRIED_QUESTION_BYTES];
+    carried_write_question(id, packet);
     to = *clat_outgoing(f->ep.clat, &to);
     /* An answer that came through a tunnel of this host would prove nothing about UDP. */
     const struct udp_local local = {.ifindex = OS_HAS_TUN ? around_way(&f->ep, &to) : 0};
@@ -299,15 +356,6 @@ static void send_question(struct fabric *f, const struct addr *address, bool spa
                                    .segment = sizeof packet};
     /* The next probe repeats a lost one. */
     (void)os_udp_send(spare ? f->ep.spare_fd : f->ep.fd, &m, 1);
-}
-
-size_t carried_pad_answer(uint32_t version, uint8_t answer[CARRIED_PROBE_BYTES], size_t len)
-{
-    if (version != PROBE_VERSION) {
-        return len;
-    }
-    memset(answer + len, 0x0a, CARRIED_PROBE_BYTES - len); /* a reserved version, repeated */
-    return CARRIED_PROBE_BYTES;
 }
 
 /* The id stays the same until an answer arrives, because the round trip may be longer than the pause. */
@@ -327,10 +375,10 @@ static void probe_beside_line(struct fabric *f)
     const struct peer *p = f->has_identity ? peer_find(f, &c->node) : NULL;
     begin_probe(f, c->probe_pause_ns);
     for (size_t i = 0; p != NULL && i < peer_addresses(p); i++) {
-        send_question(f, peer_address(p, i), false);
+        carried_ask_by_udp(f, c->probe_id, peer_address(p, i), false);
     }
     if (!f->has_identity && c->last.len > 0) {
-        send_question(f, &c->last, false);
+        carried_ask_by_udp(f, c->probe_id, &c->last, false);
     }
 }
 
@@ -349,7 +397,7 @@ static void probe_sessions(struct fabric *f)
         struct addr to;
         if (is_direct_to_authority(ss)) {
             path_address(ss, &to);
-            send_question(f, &to, ss->src.spare);
+            carried_ask_by_udp(f, f->carried.probe_id, &to, ss->src.spare);
             if (is_first) {
                 return; /* One answer is enough. */
             }
@@ -360,17 +408,19 @@ static void probe_sessions(struct fabric *f)
 bool carried_is_answer(struct fabric *f, struct blob packet)
 {
     struct carried *c = &f->carried;
-    static const uint8_t negotiation[4] = {0};
-    if (!c->probing || packet.len < 6 + sizeof c->probe_id || (packet.data[0] & 0x80) == 0 ||
-        memcmp(packet.data + 1, negotiation, sizeof negotiation) != 0 ||
-        packet.data[5] != sizeof c->probe_id ||
-        memcmp(packet.data + 6, c->probe_id, sizeof c->probe_id) != 0) {
+    if (throttle_take_echo(f, packet)) {
+        return true;
+    }
+    if (!c->probing || !carried_answers(packet, c->probe_id)) {
         return false;
     }
     c->probing = false;
     c->proved_ns = f->now_ns;
     c->doubt_ns = 0;
-    if (!c->up) {
+    if (c->up && c->probe_pause_ns > PROBE_MIN_NS) {
+        throttle_suspect(f); /* The last return to UDP did not last. */
+    }
+    if (!c->up || throttle_needs_line(f)) {
         return true;
     }
     c->left_ns = f->now_ns;
@@ -449,12 +499,27 @@ static void judge_udp(struct fabric *f, const struct seen *s)
     }
 }
 
+static void demand_line(struct fabric *f)
+{
+    struct carried *c = &f->carried;
+    c->for_trial = false;
+    if (c->ready) {
+        use_line(f);
+    } else if (c->line != NULL && f->now_ns - c->open_ns > OPENING_NS) {
+        end_line(f, "");
+    } else if (c->line == NULL && f->now_ns >= c->next_ns) {
+        open_line(f);
+    }
+}
+
 static void look_without_line(struct fabric *f, const struct seen *s)
 {
     struct carried *c = &f->carried;
     judge_udp(f, s);
-    if (c->doubt_ns == 0 || (c->line != NULL && f->now_ns - c->open_ns > OPENING_NS)) {
-        end_line(f, "");
+    if (c->doubt_ns == 0) {
+        if (!throttle_needs_line(f)) {
+            end_line(f, "");
+        }
         return;
     }
     uint64_t wait_ns = c->patience_ns;
@@ -465,8 +530,8 @@ static void look_without_line(struct fabric *f, const struct seen *s)
         }
     }
     const uint64_t waited_ns = f->now_ns - c->doubt_ns - fabric_slept_since(f, c->doubt_ns);
-    if (c->line == NULL && (c->soon || waited_ns >= wait_ns) && f->now_ns >= c->next_ns) {
-        open_line(f);
+    if (c->soon || waited_ns >= wait_ns) {
+        demand_line(f);
     }
 }
 
@@ -475,11 +540,14 @@ static void look(struct timer *t)
     struct fabric *f = container_of(t, struct fabric, carried.timer);
     struct carried *c = &f->carried;
     const struct seen s = look_around(f);
-    if (!c->up) {
+    throttle_look(f);
+    if (!c->up && c->forced) {
+        demand_line(f);
+    } else if (!c->up) {
         look_without_line(f, &s);
     } else if (f->now_ns - c->heard_ns - fabric_slept_since(f, c->heard_ns) > SILENT_NS) {
         lose_line(f, "the HTTPS connection timed out");
-    } else if (f->now_ns >= c->probe_ns) {
+    } else if (f->now_ns >= c->probe_ns && !c->forced) {
         probe_beside_line(f);
     }
     c->sessions = s.sessions;
@@ -526,7 +594,15 @@ bool fabric_carrier_is_pinned(void *gnutls_session, const struct trust_pins *pin
 
 bool fabric_doubts_udp(const struct fabric *f)
 {
-    return f->carried.doubt_ns != 0;
+    return f->carried.doubt_ns != 0 || (f->carried.forced && !f->carried.up);
+}
+
+enum carry_reason fabric_carry_reason(const struct fabric *f)
+{
+    if (f->carried.forced) {
+        return CARRY_FORCED;
+    }
+    return f->throttle.judge.throttled ? CARRY_THROTTLED : CARRY_BLOCKED;
 }
 
 bool fabric_carried_to(const struct fabric *f, struct uuid *ret)
@@ -543,6 +619,7 @@ void fabric_set_carry(struct fabric *f, struct record_pipe *(*carry)(void *data)
     c->carry = carry;
     c->data = data;
     c->timer.run = look;
+    c->forced = false;
     c->patience_ns = SOON_NS;
     c->doubt_ns = 0;
     fabric_tick(f);
@@ -559,6 +636,17 @@ void fabric_carry_watch(struct fabric *f, uint32_t patience_ms, void (*changed)(
 {
     f->carried.patience_ns = patience_ms == 0 ? SOON_NS : patience_ms * NS_PER_MS;
     f->carried.changed = changed;
+}
+
+void fabric_carry_measure(struct fabric *f, uint32_t (*tcp_repairs)(void *data))
+{
+    f->carried.tcp_repairs = tcp_repairs;
+}
+
+void fabric_carry_always(struct fabric *f)
+{
+    f->carried.forced = true;
+    fabric_carry_soon(f);
 }
 
 void fabric_carry_soon(struct fabric *f)

@@ -22,6 +22,7 @@
  *     rpc.c       one request, one answer, a deadline
  *     where.c     other addresses of relays
  *     nat/        NAT traversal: a direct path for a relayed session; NAT64
+ *     throttle/   packet loss, and whether HTTPS would be faster than UDP
  *     follow.c    the host gets another address: so does the socket
  *     peer.c      who is where (dial.c: getting a session, back-off)
  *     path.c      direct or relayed: virtual addresses, moving a live session between the two
@@ -67,6 +68,7 @@
 #include "fabric/source_limit.h"
 #include "fabric/mtu/stall.h"
 #include "fabric/stream_offer.h"
+#include "fabric/throttle/driver.h"
 #include "fabric/timers.h"
 #include "fabric/tls.h"
 #include "wire/msg.h"
@@ -368,6 +370,7 @@ struct session {
     struct packet_size size;
     struct jumbo jumbo;
     struct stall stall;
+    struct session_loss loss;
     struct session_dormancy dormancy;
     struct hop hop;
     bool relay_turn; /* a relayed packet is next, or a piece of a stream */
@@ -622,6 +625,7 @@ struct fabric {
     struct follow follow;
     size_t where_forwarded; /* questions (where.c) */
     struct carried carried;
+    struct throttle throttle;
     struct nat_driver nat;
 };
 

@@ -598,6 +598,7 @@ void session_read(struct session *ss, const struct addr *from, const struct sour
     ss->path.genuine = false;
     bool stood = relayed && goes_to(ss, from);
     int rv = ngtcp2_conn_read_pkt(ss->conn, &ps.path, &pi, packet.data, packet.len, f->now_ns);
+    throttle_note_read(ss, relayed, packet.len);
     if (rv != 0) {
         session_failed(ss, rv);
         return;

@@ -238,6 +238,7 @@ static int datagram_lost_cb(ngtcp2_conn *conn, uint64_t id, void *user)
 {
     (void)conn;
     packet_size_fate(user, id, false);
+    throttle_note_lost_datagram(user);
     return 0;
 }
 
@@ -270,7 +271,7 @@ const ngtcp2_callbacks session_callbacks = {
     .recv_client_initial = ngtcp2_crypto_recv_client_initial_cb,
     .recv_crypto_data = crypto_data_cb,
     .encrypt = ngtcp2_crypto_encrypt_cb,
-    .decrypt = ngtcp2_crypto_decrypt_cb,
+    .decrypt = throttle_decrypt,
     .hp_mask = ngtcp2_crypto_hp_mask_cb,
     .recv_retry = ngtcp2_crypto_recv_retry_cb,
     .rand = rand_cb,

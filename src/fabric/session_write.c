@@ -236,7 +236,9 @@ static void commit_packet(struct writer *w, size_t len)
         relay_send(ss->f, ss, to, blob_of(w->out, len));
         return;
     }
-    jumbo_commit(ss, to, blob_of(w->out, len));
+    if (throttle_admits(ss, to, len)) {
+        jumbo_commit(ss, to, blob_of(w->out, len));
+    }
 }
 
 /* Relayed packets and the connection's own streams take turns. */
