@@ -715,7 +715,9 @@ components:
       next_expiry_of: {type: [string, 'null']}, listen: {type: [string, 'null']}, version: {type: [string, 'null']},
       transport: {type: [string, 'null'], description: "How this node reaches the authorities: udp or https; null
       while neither works"}, https_fallback: {type: [object, 'null'], description: "null while UDP works; else state
-      (active, failing, inactive or off), and if they apply, authority, address, proxy, error and detail"},
+      (active, failing, inactive or off), and if they apply, authority, address, reason (blocked, throttled or
+      forced), proxy, error and detail"}, udp_loss_percent: {type: [integer, 'null'], description: "The share of UDP
+      packets that is lost; absent unless the loss is heavy or UDP is throttled"},
       release_name: {type: [string, 'null'], description: "The version name of the release that the daemon runs;
       absent for the package's program"}, programs_version: {type: [string, 'null'], description: "The version of the
       host's other programs, such as the rap command and rap-net"}, programs_release: {type: [string, 'null'],

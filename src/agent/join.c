@@ -524,6 +524,9 @@ static int open_fabric(struct join *j)
     }
     if (rc == 0 && j->o->carry != NULL) {
         fabric_set_carry(j->fabric, carry_for_join, j);
+        if (j->o->always_carry) {
+            fabric_carry_always(j->fabric);
+        }
     }
     explicit_bzero(fc.reset_secret, sizeof fc.reset_secret);
     return rc;

@@ -27,6 +27,7 @@ struct join_options {
     /* As agent_config.capabilities. */
     void (*capabilities)(const char *data_dir, struct buf *raw, uint32_t *count);
     void *data;
+    bool always_carry; /* UDP is not used */
     /* For fabric_set_carry; NULL: only UDP. */
     struct record_pipe *(*carry)(void *data, struct member *m, const struct join_token *token);
     /* An authority was reached, and gets the request next. An error ends the join. May be NULL. */

@@ -10,6 +10,7 @@
 #include "base/os/files.h"
 #include "node/local_api.h"
 #include "package/build.h"
+#include "wire/http/fallback_addresses.h"
 
 #include <signal.h>
 #include <unistd.h>
@@ -144,7 +145,8 @@ int node_run_computer(const char *data_dir)
     heap_keep();
     file_allow_many();
     log_start_writer();
-    const struct cli_run options = {.data_dir = data_dir};
+    const struct cli_run options = {.data_dir = data_dir,
+                                    .https_fallback = getenv(FALLBACK_VARIABLE)};
     struct node n = {.options = &options, .kind = &computer_kind};
     int rc = node_serve(&n, &em);
     if (rc != 0) {

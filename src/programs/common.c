@@ -75,6 +75,7 @@ int program_join(const struct cli_join *o, program_capabilities capabilities, bo
         .data = &j,
         .progress = progress,
         .carry = carry,
+        .always_carry = fallback_is_forced(o->https_fallback),
         .get_id_token = platform_token_get,
         .reached = o->carry == NULL ? save_fallback : NULL,
     };

@@ -21,6 +21,13 @@ static void test_the_setting_accepts_urls_addresses_and_two_words(void **state)
     assert_int_equal(mode, FALLBACK_OFF);
     assert_int_equal(fallback_parse("auto", &mode, list, NULL), 0);
     assert_int_equal(mode, FALLBACK_AUTO);
+    assert_int_equal(fallback_parse("always", &mode, list, NULL), 0);
+    assert_int_equal(mode, FALLBACK_ALWAYS);
+    assert_string_equal(list, "");
+    assert_int_equal(fallback_parse("always,https://a.example", &mode, list, NULL), 0);
+    assert_int_equal(mode, FALLBACK_ALWAYS);
+    assert_string_equal(list, "a.example:443");
+    assert_false(fallback_is_forced("always.example:443"));
 }
 
 static void test_a_bad_setting_is_refused_without_repeating_it(void **state)
@@ -28,6 +35,7 @@ static void test_a_bad_setting_is_refused_without_repeating_it(void **state)
     static const char *const bad[] = {"",
                                       ",",
                                       "on",
+                                      "always,off",
                                       "http://a.example",
                                       "https:///",
                                       "https://a.example/rap",

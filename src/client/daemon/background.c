@@ -9,6 +9,7 @@
 #include "base/os/files.h"
 #include "base/os/local.h"
 #include "base/os/process.h"
+#include "wire/http/fallback_addresses.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -66,8 +67,8 @@ uint64_t background_idle_ms(void)
 /* A node goes out by the proxy that its environment names, and that is its caller's. */
 static uint32_t proxies_of_this(void)
 {
-    static const char *const names[] = {"https_proxy", "HTTPS_PROXY", "all_proxy",
-                                        "ALL_PROXY",   "no_proxy",    "NO_PROXY"};
+    static const char *const names[] = {"https_proxy", "HTTPS_PROXY", "all_proxy",      "ALL_PROXY",
+                                        "no_proxy",    "NO_PROXY",    FALLBACK_VARIABLE};
     uint32_t crc = 0;
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         const char *value = getenv(names[i]);

@@ -2,6 +2,7 @@
 
 #include "base/file.h"
 #include "wire/service_names.h"
+#include "wire/http/fallback_addresses.h"
 
 #include <errno.h>
 #include <glob.h>
@@ -20,8 +21,8 @@
 static const struct {
     const char *name, *below_home;
 } directories[] = {{"XDG_CONFIG_HOME", ".config"}, {"XDG_DATA_HOME", ".local/share"}};
-static const char *const proxies[] = {"https_proxy", "HTTPS_PROXY", "all_proxy",
-                                      "ALL_PROXY",   "no_proxy",    "NO_PROXY"};
+static const char *const proxies[] = {"https_proxy", "HTTPS_PROXY", "all_proxy",      "ALL_PROXY",
+                                      "no_proxy",    "NO_PROXY",    FALLBACK_VARIABLE};
 
 static bool inside;
 

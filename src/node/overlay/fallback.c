@@ -45,7 +45,7 @@ static bool make_plan(const struct node *n, struct carrier_plan *ret)
         return false;
     }
     carrier_plan_of_context(&at, ret);
-    return true;
+    return fallback_plan_override(&n->fallback->settings, ret);
 }
 
 /* An unreachable authority is no news: the agent logs it. */
@@ -152,10 +152,20 @@ static void look_for_members(uv_timer_t *timer)
     }
 }
 
+static uint32_t carrier_tcp_repairs(void *data)
+{
+    const struct node *n = data;
+    return atomic_load(&n->fallback->carrier.tcp_repairs);
+}
+
 static void start_watching(struct node *n)
 {
     fabric_set_carry(n->fabric, open_carrier, n);
     fabric_carry_watch(n->fabric, n->kind->is_client ? 0 : HOST_PATIENCE_MS, on_carrier_changed);
+    fabric_carry_measure(n->fabric, carrier_tcp_repairs);
+    if (n->fallback->settings.mode == FALLBACK_ALWAYS && n->authority == NULL) {
+        fabric_carry_always(n->fabric);
+    }
 }
 
 static int fallback_open(struct node *n, struct errmsg *em)
@@ -187,7 +197,7 @@ static void fallback_configure(struct node *n, const struct config *cfg,
     if (is_authority && !fb->off_as_authority) {
         fabric_set_carry(n->fabric, NULL, NULL);
         CHECK(uv_timer_start(&fb->timer, look_for_members, SERVING_LOOK_MS, SERVING_LOOK_MS) == 0);
-        if (fb->settings.mode == FALLBACK_LISTED) {
+        if (fb->settings.mode == FALLBACK_LISTED || fb->settings.mode == FALLBACK_ALWAYS) {
             log_warn(LOG_BASE, "https-fallback is ignored on an authority", "why=\"%s\"",
                      "authorities need UDP among themselves");
         }
@@ -223,6 +233,9 @@ static const char *null_if_empty(const char *text)
     return text[0] == '\0' ? NULL : text;
 }
 
+static const char *const carry_reasons[] = {
+    [CARRY_BLOCKED] = "blocked", [CARRY_THROTTLED] = "throttled", [CARRY_FORCED] = "forced"};
+
 static void fallback_document(struct node *n, struct mp_writer *w, struct mp_doc *doc)
 {
     const struct fallback *fb = n->fallback;
@@ -236,6 +249,10 @@ static void fallback_document(struct node *n, struct mp_writer *w, struct mp_doc
     const bool udp = n->authority != NULL || (status.connected && !fabric_doubts_udp(n->fabric));
     carrier_get_report(&fb->carrier, &report);
     mp_doc_str(w, doc, "transport", up ? "https" : udp ? "udp" : NULL);
+    const unsigned loss_percent = fabric_heavy_loss_percent(n->fabric);
+    if (loss_percent > 0) {
+        mp_doc_int(w, doc, "udp_loss_percent", loss_percent);
+    }
     mp_doc_key(w, doc, "https_fallback");
     if (!up && udp) {
         mp_put_nil(w);
@@ -249,6 +266,7 @@ static void fallback_document(struct node *n, struct mp_writer *w, struct mp_doc
         mp_doc_str(w, &d, "address", report.address);
     }
     if (up || failing) {
+        mp_doc_str(w, &d, "reason", carry_reasons[fabric_carry_reason(n->fabric)]);
         mp_doc_str(w, &d, "proxy", null_if_empty(report.proxy));
     }
     if (failing) {
@@ -268,7 +286,8 @@ static void fallback_metrics(struct node *n, struct prom *p)
 static void fallback_close(struct node *n)
 {
     struct uuid authority;
-    if (fabric_carried_to(n->fabric, &authority)) {
+    if (fabric_carried_to(n->fabric, &authority) &&
+        fabric_carry_reason(n->fabric) == CARRY_BLOCKED) {
         fallback_mark_needed(n->member->data_dir);
     }
     /* The connection stays open until the fabric has told its peers that it closes. */

@@ -21,7 +21,8 @@ void fallback_settings_load(struct member *m, const char *option, struct fallbac
 int fallback_settings_save(struct member *m, const char *option, bool used_proxy,
                            struct errmsg *em);
 
-/* Both return false if there is no address to try. */
+/* These return false if there is no address to try. The first applies `off` or listed addresses to a finished plan. */
+bool fallback_plan_override(const struct fallback_settings *s, struct carrier_plan *plan);
 bool fallback_plan_of_token(const struct fallback_settings *s, const struct join_token *token,
                             struct carrier_plan *ret);
 bool fallback_plan_of_config(const struct fallback_settings *s, const struct config *cfg,

@@ -66,25 +66,24 @@ static size_t count_addresses(const char *list)
     return count;
 }
 
+bool fallback_plan_override(const struct fallback_settings *s, struct carrier_plan *plan)
+{
+    if (s->mode == FALLBACK_OFF || s->listed[0] != '\0') {
+        memcpy(plan->addresses, s->listed, sizeof plan->addresses);
+        plan->guess_count = plan->root_only_count = 0;
+    }
+    return plan->addresses[0] != '\0';
+}
+
 static bool finish_plan(const struct fallback_settings *s, const char *authorities,
                         struct carrier_plan *plan)
 {
     const size_t known = count_addresses(plan->addresses);
     plan->proxy = s->proxy;
     plan->is_pinned = fabric_carrier_is_pinned;
-    switch (s->mode) {
-        case FALLBACK_AUTO:
-            fallback_add_defaults(plan->addresses, authorities);
-            plan->guess_count = count_addresses(plan->addresses) - known;
-            break;
-        case FALLBACK_OFF:
-            plan->addresses[0] = '\0';
-            break;
-        case FALLBACK_LISTED:
-            memcpy(plan->addresses, s->listed, sizeof plan->addresses);
-            break;
-    }
-    return plan->addresses[0] != '\0';
+    fallback_add_defaults(plan->addresses, authorities);
+    plan->guess_count = count_addresses(plan->addresses) - known;
+    return fallback_plan_override(s, plan);
 }
 
 bool fallback_plan_of_token(const struct fallback_settings *s, const struct join_token *token,

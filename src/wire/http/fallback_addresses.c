@@ -112,23 +112,43 @@ static bool parse_listed_address(struct blob item, char ret[HOSTPORT_MAX + 8])
     return is_plain_address(ret, &use);
 }
 
+/* Leaves the addresses in *text. */
+static enum fallback_mode take_fallback_mode(const char **text)
+{
+    const char *rest = *text;
+    struct blob first;
+    const bool is_off = strcmp(rest, "off") == 0;
+    if (is_off || strcmp(rest, "auto") == 0) {
+        *text = "";
+        return is_off ? FALLBACK_OFF : FALLBACK_AUTO;
+    }
+    if (fallback_next(&rest, &first) && blob_equal(first, blob_str("always"))) {
+        *text = rest;
+        return FALLBACK_ALWAYS;
+    }
+    return FALLBACK_LISTED;
+}
+
+bool fallback_is_forced(const char *text)
+{
+    return text != NULL && take_fallback_mode(&text) == FALLBACK_ALWAYS;
+}
+
 int fallback_parse(const char *text, enum fallback_mode *ret_mode, char ret[FALLBACK_LIST_BYTES],
                    struct errmsg *em)
 {
     char list[FALLBACK_LIST_BYTES] = "";
-    const enum fallback_mode mode = strcmp(text, "auto") == 0  ? FALLBACK_AUTO
-                                    : strcmp(text, "off") == 0 ? FALLBACK_OFF
-                                                               : FALLBACK_LISTED;
     bool valid = strlen(text) < FALLBACK_LIST_BYTES;
-    for (struct blob one; valid && mode == FALLBACK_LISTED && fallback_next(&text, &one);) {
+    const enum fallback_mode mode = take_fallback_mode(&text);
+    for (struct blob one; valid && fallback_next(&text, &one);) {
         char address[HOSTPORT_MAX + 8];
         valid = parse_listed_address(one, address) && append_address(list, address);
     }
     if (!valid || (mode == FALLBACK_LISTED && list[0] == '\0')) {
         /* The text is not repeated, because a mistaken proxy URL may contain a password. */
         return errmsg_set(em, -ERR_INVALID,
-                          "expected auto, off, or a list of https://HOST[:PORT] without a user or "
-                          "path");
+                          "expected auto, always, off, or a list of https://HOST[:PORT] without a "
+                          "user or path");
     }
     *ret_mode = mode;
     memcpy(ret, list, sizeof list);

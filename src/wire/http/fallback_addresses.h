@@ -7,12 +7,16 @@
 #include "base/err.h"
 
 #define FALLBACK_LIST_BYTES 2048
+#define FALLBACK_VARIABLE "RAP_HTTPS_FALLBACK" /* the setting https-fallback of a client */
 
-enum fallback_mode { FALLBACK_AUTO, FALLBACK_OFF, FALLBACK_LISTED };
+enum fallback_mode { FALLBACK_AUTO, FALLBACK_OFF, FALLBACK_LISTED, FALLBACK_ALWAYS };
 
-/* Parses the setting https-fallback: "auto", "off", or a list of https://HOST[:PORT][/] or HOST:PORT. -ERR_INVALID. */
+/* Parses the setting https-fallback: "auto", "off", or a list of https://HOST[:PORT][/] or HOST:PORT. "always" may stand
+ * alone or begin the list. -ERR_INVALID. */
 int fallback_parse(const char *text, enum fallback_mode *ret_mode, char ret[FALLBACK_LIST_BYTES],
                    struct errmsg *em);
+/* Whether the setting, which may be NULL, says "always". */
+bool fallback_is_forced(const char *text);
 
 /* Appends an address, unless the list has it or is full. Invalid, wildcard and loopback addresses are left out. */
 void fallback_add(char list[FALLBACK_LIST_BYTES], struct blob address);

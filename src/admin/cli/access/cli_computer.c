@@ -107,6 +107,7 @@ static int join(struct cli *c, const char *dir, struct errmsg *em)
                                              .wait = true,
                                              .timeout_ms = JOIN_MS,
                                              .carry = carry,
+                                             .https_fallback = getenv(FALLBACK_VARIABLE),
                                              .data = &way},
                           &pending, &node_id, em);
         struct carrier_report report;
@@ -204,6 +205,24 @@ static bool is_due(const char *context)
     return due;
 }
 
+static int start_client_node(struct cli *c)
+{
+    const char *fallback = getenv(FALLBACK_VARIABLE);
+    char listed[FALLBACK_LIST_BYTES];
+    enum fallback_mode mode;
+    struct errmsg em = ERRMSG_INIT;
+    if (fallback != NULL && fallback[0] != '\0' &&
+        fallback_parse(fallback, &mode, listed, &em) != 0) {
+        return cli_usage(c, "for example " FALLBACK_VARIABLE "=always", FALLBACK_VARIABLE ": %s",
+                         em.text);
+    }
+    const int rc = computer_start(c->data_dir, &em);
+    if (rc != 0) {
+        return cli_fail(c, rc, NULL, "%s", em.text);
+    }
+    return CLI_OK;
+}
+
 int computer_begin(struct cli *c)
 {
     static char dir[DEVICE_PATH_MAX];
@@ -240,8 +259,7 @@ int computer_begin(struct cli *c)
     } else if (!computer_is(c->data_dir)) {
         return CLI_OK; /* the node of this host */
     }
-    rc = computer_start(c->data_dir, &em);
-    return rc == 0 ? CLI_OK : cli_fail(c, rc, NULL, "%s", em.text);
+    return start_client_node(c);
 }
 
 int computer_look(struct cli *c)

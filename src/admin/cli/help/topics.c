@@ -88,6 +88,7 @@ static const struct help_term variables[] = {
     {"RAP_ID_TOKEN", "The OIDC token with which a CI job logs in or a host joins"},
     {"RAP_ID_TOKEN_COMMAND", "A command that prints that token; the audience is appended as its last argument"},
     {"RAP_KEY", "The service account key, or the address of a rule, for `rap robot run`"},
+    {"RAP_HTTPS_FALLBACK", "When a client tunnels over HTTPS: auto, always or off"},
     {"HTTPS_PROXY, ALL_PROXY", "The proxy for logins, API requests and the HTTPS fallback of clients and nodes"},
     {"NO_PROXY", "The hosts to reach without that proxy"},
     {"NO_COLOR", "Disables coloured output"},

@@ -66,7 +66,10 @@ static void on_progress(void *data, int event, const char *fingerprint, const ch
             cli_note(c, "approved");
             break;
         case CLI_JOIN_OVER_HTTPS:
-            cli_note(c, "no response over UDP, using the HTTPS fallback at %s", detail);
+            cli_note(c, "%susing the HTTPS fallback at %s",
+                     fallback_is_forced(cli_get(c, "https-fallback")) ? ""
+                                                                      : "no response over UDP, ",
+                     detail);
             break;
         case CLI_JOIN_WAITING:
             cli_note(c, "too many join attempts from this address; retrying in %s", detail);
