@@ -108,7 +108,7 @@ const WhatHelps = ({ alerts }: { alerts: Alert[] }) => (
 const Facts = ({ node }: { node: Node }) => (
   <dl class="facts">
     <div><dt>Address</dt><dd><code>{node.address}</code></dd></div>
-    {node.transport === "https" && <div><dt>Transport</dt><dd>HTTPS fallback, because UDP fails</dd></div>}
+    {node.transport === "https" && <div><dt>Transport</dt><dd>HTTPS fallback</dd></div>}
     <div><dt>System</dt><dd>{[node.facts?.os, `rap ${node.agent_version}`, node.release && `release ${node.release}`].filter(Boolean).join(", ")}</dd></div>
     <div><dt>Capabilities</dt><dd>{node.capabilities.map((c) => c.replace("can_", "").replaceAll("_", " ")).join(", ")}</dd></div>
     {node.joined_at != null && <div><dt>Joined</dt><dd>{exact(node.joined_at)}</dd></div>}

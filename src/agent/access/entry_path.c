@@ -1,6 +1,8 @@
 /* The path of a request to the serving node: whether there is one, and its kind for `rap ping` and `rap status`. */
 #include "agent/access/entry_impl.h"
 
+#include "fabric/carried.h"
+
 #include <unistd.h>
 
 #define PATH_DOC_MAX 96
@@ -36,6 +38,14 @@ static const char *relay_reason(const struct client *c, const char *path)
 {
     if (path == NULL || strcmp(path, "relayed") != 0) {
         return NULL;
+    }
+    switch (fabric_carry_reason(c->a->cfg.fabric)) {
+        case CARRY_THROTTLED:
+            return "udp_throttled";
+        case CARRY_FORCED:
+            return "https_forced";
+        case CARRY_BLOCKED:
+            break;
     }
     return nat_outcome_slugs[fabric_nat_outcome(c->a->cfg.fabric, &c->egress)];
 }

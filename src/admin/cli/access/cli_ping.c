@@ -6,6 +6,7 @@
 
 #include "admin/cli/access/cli_contexts.h"
 #include "admin/cli/access/path_report.h"
+#include "admin/cli/monitoring/doctor_fallback.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "client/login/computer.h"
@@ -295,6 +296,7 @@ static int measure(const struct ping *p, size_t count, int64_t lease_expires_ms)
         if (reason[0] != '\0') {
             cli_note(p->c, "the path is relayed, because %s", path_reason_find(reason)->cause);
         }
+        doctor_note_transport(p->c);
     }
     int rc = refused || summary.received == 0 ? report_failure(p, &probes[summary.sent - 1])
                                               : CLI_OK;

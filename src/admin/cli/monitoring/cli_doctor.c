@@ -37,6 +37,9 @@ static void take(void *data, const struct cli_check *check)
 {
     struct doctor_run *r = data;
     struct mp_doc d;
+    if (doctor_loss_explains(r->c, buf_blob(&r->status), check)) {
+        return;
+    }
     mp_doc_begin(&r->w, &d);
     mp_doc_str(&r->w, &d, "check", check->check);
     mp_doc_str(&r->w, &d, "result", result_names[check->result]);
@@ -119,9 +122,8 @@ static void read_trust(struct blob doc, struct doctor_run *r, struct cli_doctor 
 
 static void ask_daemon(struct doctor_run *r, struct cli_doctor *o)
 {
-    struct buf config;
+    AUTO_BUF(config, CLIENT_DOC_MAX);
     buf_init(&r->status, CLIENT_DOC_MAX);
-    buf_init(&config, CLIENT_DOC_MAX);
     o->running = client_once(r->c, "GET", "/v1/status?stale=true", blob_of(NULL, 0), NULL, ASK_MS,
                              &r->status) == 0;
     if (!o->running) {
@@ -140,7 +142,6 @@ static void ask_daemon(struct doctor_run *r, struct cli_doctor *o)
             read_trust(buf_blob(&config), r, o);
         }
     }
-    buf_fini(&config);
 }
 
 static void check_authority(struct doctor_run *r, struct blob doc)
@@ -647,13 +648,7 @@ int doctor_run_with(struct cli *c, doctor_checks more)
     struct doctor_run r = {.c = c};
     struct join_token token;
     bool has_token = cli_get(c, "token-file") != NULL;
-    if (has_token) {
-        int rc = cli_read_token(c, &token);
-        if (rc != CLI_OK) {
-            return rc;
-        }
-    }
-    int found = has_token ? CLI_OK : computer_look(c);
+    int found = has_token ? cli_read_token(c, &token) : computer_look(c);
     if (found != CLI_OK) {
         return found;
     }

@@ -81,6 +81,8 @@ static void say_head(struct cli *c, const struct host *h, bool ready)
     } else if (!ready || is_set(h->doc, "degraded")) {
         fprintf(c->out, "%s is degraded: a member of cluster %s, %s\n\n", h->name, h->cluster,
                 ready ? "with a problem that `rap doctor` can identify" : "but not ready");
+    } else if (doctor_has_heavy_loss(h->doc)) {
+        fprintf(c->out, "%s has heavy packet loss: a node of cluster %s\n\n", h->name, h->cluster);
     } else {
         fprintf(c->out, "%s is healthy: %s of cluster %s%s\n\n", h->name,
                 h->authority ? "an authority" : "a node", h->cluster, h->leads ? " (leader)" : "");
@@ -164,7 +166,7 @@ static void show_doc(struct cli *c, struct blob doc)
 /* The command that `rap status` suggests. Only an authority can answer `rap cluster show`. */
 static const char *next_command(const struct cli *c, const struct host *h, bool ready)
 {
-    if (!ready || is_set(h->doc, "degraded") || !h->connected) {
+    if (!ready || is_set(h->doc, "degraded") || !h->connected || doctor_has_heavy_loss(h->doc)) {
         return "rap doctor";
     }
     if (h->authority) {
@@ -196,6 +198,10 @@ static void show_host(struct cli *c, struct blob doc)
     char fallback[FALLBACK_TEXT_MAX];
     if (doctor_fallback_describe(doc, fallback)) {
         row(c, "transport", "%s", fallback);
+    }
+    struct cli_check transport;
+    if (doctor_transport_check(doc, &transport)) {
+        row(c, "network", "%s", transport.text);
     }
     say_faults(c, doc);
     paths_visit(c, say_path, c);

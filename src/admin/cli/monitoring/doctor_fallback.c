@@ -56,6 +56,84 @@ bool doctor_fallback_describe(struct blob status, char ret[FALLBACK_TEXT_MAX])
     return strcmp(state, "active") == 0;
 }
 
+static bool has_fallback_reason(struct blob status, const char *wanted)
+{
+    char reason[16];
+    mp_find_str(mp_find(status, "https_fallback"), "reason", reason, sizeof reason);
+    return strcmp(reason, wanted) == 0;
+}
+
+bool doctor_has_heavy_loss(struct blob status)
+{
+    return mp_find_int(status, "udp_loss_percent") > 0 && !has_fallback_reason(status, "throttled");
+}
+
+bool doctor_transport_check(struct blob status, struct cli_check *ret)
+{
+    const long long percent = mp_find_int(status, "udp_loss_percent");
+    if (has_fallback_reason(status, "forced")) {
+        *ret = (struct cli_check){
+            .check = "fallback",
+            .code = "https_forced",
+            .result = CLI_CHECK_WARN,
+            .text = "the HTTPS fallback is forced, so UDP is not used",
+            .next = "to use UDP, change `always` to `auto` in `https-fallback`, "
+                    "or in RAP_HTTPS_FALLBACK on a client"};
+    } else if (has_fallback_reason(status, "throttled")) {
+        *ret = (struct cli_check){.check = "fallback",
+                                  .code = "udp_throttled",
+                                  .result = CLI_CHECK_WARN,
+                                  .next = "ask this network's operator to lift the limit on UDP; "
+                                          "the node returns to UDP automatically"};
+        (void)snprintf(
+            ret->text, sizeof ret->text,
+            "UDP is throttled: it lost %lld%% of the test packets at a rate that HTTPS carries",
+            percent);
+    } else if (percent > 0) {
+        *ret = (struct cli_check){
+            .check = "path",
+            .code = "heavy_loss",
+            .result = CLI_CHECK_WARN,
+            .next = "check the network links of this host and its peers; if only "
+                    "UDP is affected, set `https-fallback: always`, or "
+                    "RAP_HTTPS_FALLBACK=always on a client"};
+        (void)snprintf(ret->text, sizeof ret->text, "UDP has heavy packet loss (%lld%%)", percent);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+static bool fetch_node_status(struct cli *c, struct buf *ret)
+{
+    return client_once(c, "GET", "/v1/status?stale=true", blob_of(NULL, 0), NULL, FALLBACK_ASK_MS,
+                       ret) == 0;
+}
+
+void doctor_note_transport(struct cli *c)
+{
+    struct cli_check check;
+    AUTO_BUF(status, CLIENT_DOC_MAX);
+    if (c->remote == NULL && fetch_node_status(c, &status) &&
+        doctor_transport_check(buf_blob(&status), &check)) {
+        cli_note(c, "%s", check.text);
+    }
+}
+
+bool doctor_loss_explains(struct cli *c, struct blob earlier_status, const struct cli_check *check)
+{
+    if (strcmp(check->code, "udp_blocked") == 0 || strcmp(check->code, "mtu_black_hole") == 0) {
+        return has_fallback_reason(earlier_status, "throttled");
+    }
+    if (strcmp(check->code, "dns_servers_silent") != 0 ||
+        has_fallback_reason(earlier_status, "throttled")) {
+        return false;
+    }
+    /* The node may have noticed the loss only while the query waited. */
+    AUTO_BUF(status, CLIENT_DOC_MAX);
+    return fetch_node_status(c, &status) && mp_find_int(buf_blob(&status), "udp_loss_percent") > 0;
+}
+
 static bool judge_fallback(struct blob status, enum fallback_user user, struct cli_check *ret)
 {
     char state[16], error[32], detail[400], text[FALLBACK_TEXT_MAX];
@@ -66,10 +144,14 @@ static bool judge_fallback(struct blob status, enum fallback_user user, struct c
     mp_find_str(fallback, "detail", detail, sizeof detail);
     *ret = (struct cli_check){.check = "fallback", .result = CLI_CHECK_WARN};
     if (doctor_fallback_describe(status, text)) {
+        const bool udp_fails = !has_fallback_reason(status, "throttled") &&
+                               !has_fallback_reason(status, "forced");
         ret->code = "https_fallback";
-        (void)snprintf(ret->text, sizeof ret->text, "UDP fails, so this node uses the %.470s",
-                       text);
-        next = "for lower latency and direct connections, fix what the path checks report";
+        (void)snprintf(ret->text, sizeof ret->text, "%sthis node uses the %.470s",
+                       udp_fails ? "UDP fails, so " : "", text);
+        next = udp_fails
+                   ? "for lower latency and direct connections, fix what the path checks report"
+                   : "";
     } else if (strcmp(state, "failing") == 0) {
         ret->code = find_advice(error)->code;
         ret->result = CLI_CHECK_FAIL;
@@ -78,8 +160,9 @@ static bool judge_fallback(struct blob status, enum fallback_user user, struct c
     } else if (strcmp(state, "off") == 0) {
         ret->code = "https_fallback_off";
         (void)snprintf(ret->text, sizeof ret->text, "the HTTPS fallback is turned off");
-        next =
-            "if UDP stays blocked, set `https-fallback: auto` in rap.yaml and restart the service";
+        next = user == FALLBACK_OF_CLIENT ? "if UDP stays blocked, unset RAP_HTTPS_FALLBACK"
+                                          : "if UDP stays blocked, set `https-fallback: auto` in "
+                                            "rap.yaml and restart the service";
     } else {
         return false;
     }
@@ -149,9 +232,14 @@ void doctor_fallback_check(struct cli *c, struct blob earlier,
     const bool udp_works = udp_handshake_passed(earlier);
     AUTO_BUF(status, CLIENT_DOC_MAX);
     /* The path checks took seconds, in which the node has made further attempts. */
-    if (client_once(c, "GET", "/v1/status?stale=true", blob_of(NULL, 0), NULL, FALLBACK_ASK_MS,
-                    &status) == 0 &&
-        (!udp_works || doctor_fallback_describe(buf_blob(&status), text)) &&
+    if (!fetch_node_status(c, &status)) {
+        return;
+    }
+    if (doctor_transport_check(buf_blob(&status), &check)) {
+        found(data, &check);
+    }
+    if ((!udp_works || has_fallback_reason(buf_blob(&status), "forced") ||
+         doctor_fallback_describe(buf_blob(&status), text)) &&
         judge_fallback(buf_blob(&status),
                        computer_is(c->data_dir) ? FALLBACK_OF_CLIENT : FALLBACK_OF_HOST, &check)) {
         found(data, &check);

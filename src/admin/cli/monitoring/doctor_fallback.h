@@ -19,4 +19,13 @@ bool doctor_fallback_describe(struct blob status, char ret[FALLBACK_TEXT_MAX]);
 void doctor_fallback_check(struct cli *c, struct blob earlier,
                            void (*found)(void *data, const struct cli_check *check), void *data);
 
+/* Whether a node's status reports heavy loss on the transport that is in use. */
+bool doctor_has_heavy_loss(struct blob status);
+/* Describes heavy loss, throttled UDP or a forced fallback. Returns false if the status reports none of them. */
+bool doctor_transport_check(struct blob status, struct cli_check *ret);
+/* Prints that description as a note, if the user may read the local node's status. */
+void doctor_note_transport(struct cli *c);
+/* Whether a check blames something else for packets that UDP has lost. `earlier_status` is from before the check. */
+bool doctor_loss_explains(struct cli *c, struct blob earlier_status, const struct cli_check *check);
+
 #endif
