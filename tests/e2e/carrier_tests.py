@@ -1,19 +1,22 @@
 """A person's own computer where nothing but HTTPS goes out, or only a proxy's: it works all the same, and what is open goes on
 when it comes into a better network."""
 
+import contextlib
+import itertools
 import json
 import os
 import shutil
 import signal
 import subprocess
 import sys
+import threading
 import time
 
 from access_tests import offer
 from computer_tests import Computer
 from enduring import Shell
-from lib import OK, expect, wait_until
-from netns import NetCluster
+from lib import OK, USAGE, expect, run_rap, wait_until
+from netns import NetCluster, ip
 from network_tests import PEER, Site
 from node_fallback_tests import PROXY_PORT as PROXY, Squid
 from services import Sshd, spawn, talk
@@ -199,3 +202,145 @@ def test_a_shell_on_a_laptop_outlives_upgrades_sleep_and_other_networks(env):
     c.net.renumber(laptop)
     shell.answers("in another network")
     shell.end()
+
+
+# --- throttled UDP ---
+
+BLOCK_BYTES = 16384
+POLICED = "meta l4proto udp limit rate over 32 kbytes/second"
+
+# Sends numbered blocks at 320 kB/s.
+SOURCE = f"""
+import contextlib, itertools, socket, threading, time
+def serve(s):
+    with contextlib.suppress(OSError):
+        for n in itertools.count():
+            s.sendall(bytes([n % 251]) * {BLOCK_BYTES})
+            time.sleep(0.05)
+listener = socket.create_server(("127.0.0.1", 19))
+print("ready", flush=True)
+while True:
+    threading.Thread(target=serve, args=(listener.accept()[0],), daemon=True).start()
+"""
+
+
+class Download(NetCluster):
+    """A laptop downloads from the node n1, over one connection."""
+
+    def __init__(self, env, **variables):
+        super().__init__(env, "--api", f"0.0.0.0:{HTTPS}")
+        self.bootstrap(1, nodes=0)
+        self.run_args = []
+        self.enroll("n1")
+        source = spawn(env, [*self.n1.prefix, sys.executable, "-c", SOURCE], stdout=subprocess.PIPE, text=True)
+        expect(source.stdout.readline() == "ready\n", "the service listens")
+        self.a1.ok("resource", "create", "source", "--node", "n1", "--protocol", "tcp", "--target", "127.0.0.1:19")
+        self.laptop = Computer(env, prefix=["ip", "netns", "exec", self.net.host("laptop")])
+        self.laptop.environ |= variables
+        self.blocks = 0
+        for name in self.net.addresses:  # The router must see single packets.
+            ip("-n", self.net.space_of(name), "link", "set", "eth0", "gso_max_segs", "1")
+
+    def begin(self):
+        self.laptop.log_in(self.a1, HTTPS, "ana", "source", host=self.net.addresses["a1"])
+        threading.Thread(target=self.read, args=(self.laptop.start("connect", "source", "--stdio"),), daemon=True).start()
+        self.continues()
+
+    def read(self, process):
+        with contextlib.suppress(ValueError):  # The end of the test closes the pipe.
+            for self.blocks in itertools.count():
+                if process.stdout.read(BLOCK_BYTES) != bytes([self.blocks % 251]) * BLOCK_BYTES:
+                    return
+
+    def continues(self, blocks=5):
+        goal = self.blocks + blocks
+        wait_until(lambda: self.blocks >= goal, "the download to continue intact")
+
+    def rules(self, *rules):
+        self.net.inside(self.net.router, "nft", "table ip t {}\ndelete table ip t\ntable ip t {\nchain c {\n"
+                        "type filter hook forward priority 0;\n" + "\n".join(rules) + "\n}\n}")
+
+    def drop(self, host, match, directions=("saddr", "daddr")):
+        self.rules(*(f"ip {direction} {self.net.addresses[host]} {match} drop" for direction in directions))
+
+    def laptop_status(self):
+        return self.laptop.rap("status", "-o", "json").json
+
+    def takes(self, path):
+        wait_slowly(lambda: [p["path"] for p in self.laptop_status().get("paths", [])] == [path], f"a {path} path")
+
+    def diagnoses(self):
+        return {k["code"] for k in self.laptop.rap("doctor", "-o", "json").json["items"] if k["result"] != "pass"}
+
+
+def wait_slowly(condition, what):
+    """A trial that a busy machine disturbs is repeated after a pause."""
+    wait_until(condition, what, limit=120, every=0.5)
+
+
+def reason(status):
+    return status["https_fallback"]["reason"] if status["transport"] == "https" else None
+
+
+def test_a_client_leaves_throttled_udp_and_returns_within_one_download(env):
+    c = Download(env)
+    c.begin()
+    c.takes("direct")
+    c.drop("laptop", POLICED, ["daddr"])
+    wait_slowly(lambda: reason(c.laptop_status()) == "throttled", "the client to use HTTPS")
+    c.takes("relayed")
+    c.continues(100)
+    expect("UDP is throttled" in c.laptop.ok("status").out, "the status names the cause")
+    expect("throttles UDP" in c.laptop.ok("ping", "source", "--count", "1").err, "ping names the cause")
+    expect("udp_throttled" in c.diagnoses(), "doctor names the cause")
+    expect(c.n1.status()["transport"] == "udp", "the serving node, whose only client is throttled, stays on UDP")
+    c.rules()
+    wait_slowly(lambda: c.laptop_status()["transport"] == "udp", "the client to return to UDP")
+    c.takes("direct")
+    c.continues()
+
+
+def test_a_serving_node_leaves_udp_that_is_policed_or_very_lossy(env):
+    c = Download(env)
+    c.begin()
+    for match, directions in ((POLICED, ["saddr"]), ("meta l4proto udp numgen random mod 100 < 50", ["saddr", "daddr"])):
+        c.drop("n1", match, directions)
+        wait_slowly(lambda: reason(c.n1.status()) == "throttled", "the node to use HTTPS")
+        c.takes("relayed")
+        c.continues(100)
+        expect(c.laptop_status()["transport"] == "udp", "its client stays on UDP")
+        c.rules()
+        wait_slowly(lambda: c.n1.status()["transport"] == "udp", "the node to return to UDP")
+        c.takes("direct")
+
+
+def test_loss_that_tcp_shares_is_reported_and_keeps_udp(env):
+    c = Download(env)
+    c.begin()
+    c.drop("laptop", "numgen random mod 100 < 20", ["daddr"])
+    wait_slowly(lambda: "heavy packet loss" in c.laptop.ok("status").out.splitlines()[0], "the status to report the loss")
+    expect("heavy_loss" in c.diagnoses(), "doctor reports the loss")
+    for _ in range(20):  # longer than a trial
+        c.continues(10)
+        expect(reason(c.laptop_status()) != "throttled", "the client stays on UDP")
+
+
+def test_a_forced_fallback_sends_no_udp_from_a_client_or_a_node(env):
+    c = Download(env, RAP_HTTPS_FALLBACK="always")
+    n2 = c.add("n2")
+    c.rules(f"ip saddr {{ {c.net.addresses['laptop']}, {c.net.addresses['n2']} }} meta l4proto udp counter")
+    joined = run_rap(*n2.prefix, n2.rap, "join", "--token-file", c.token("--auto-approve")[0], "--name", "n2",
+                     "--https-fallback", "always", "--data-dir", n2.dir)
+    expect(joined.rc == OK and "no response" not in joined.err, "n2 joins", joined)
+    n2.start()
+    c.begin()
+    expect(reason(n2.status()) == reason(c.laptop_status()) == "forced", "both report the setting")
+    counted = ip("netns", "exec", c.net.router, "nft", "list table ip t")
+    expect("packets 0 " in counted, "neither has sent UDP", counted)
+    expect("https_forced" in c.diagnoses(), "doctor names the setting")
+    c.laptop.environ["RAP_HTTPS_FALLBACK"] = "yes"
+    refused = c.laptop.rap("status")
+    expect(refused.rc == USAGE and "RAP_HTTPS_FALLBACK: expected" in refused.err, "a wrong value is refused", refused)
+    del c.laptop.environ["RAP_HTTPS_FALLBACK"]
+    c.takes("direct")
+    c.continues()
