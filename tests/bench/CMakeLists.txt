@@ -8,19 +8,21 @@ target_link_libraries(load_nodes PRIVATE rap_node)
 add_executable(load_heartbeats load_heartbeats.c load.c load_identity.c)
 target_link_libraries(load_heartbeats PRIVATE rap_agent)
 
+set(fabric_load fabric_load.c size.c unprivileged.c ../e2e/stocklimits.c)
+
 # The fabric beside TLS over TCP.
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl libcrypto)
-add_executable(bench_fabric bench_fabric.c fabric_load.c size.c)
+add_executable(bench_fabric bench_fabric.c ${fabric_load})
 target_link_libraries(bench_fabric PRIVATE rap_testlib rap_fabric PkgConfig::SSL)
 target_include_directories(bench_fabric PRIVATE ..)
 
 # Over relays, beside the direct path.
-add_executable(bench_relay bench_relay.c fabric_load.c size.c)
+add_executable(bench_relay bench_relay.c ${fabric_load})
 target_link_libraries(bench_relay PRIVATE rap_testlib rap_fabric)
 target_include_directories(bench_relay PRIVATE ..)
 
 # Over lines with delay and loss, beside TCP with BBR.
-add_executable(bench_line bench_line.c line.c fabric_load.c size.c)
+add_executable(bench_line bench_line.c line.c ${fabric_load})
 target_link_libraries(bench_line PRIVATE rap_testlib rap_fabric)
 target_include_directories(bench_line PRIVATE ..)
 

@@ -8,6 +8,7 @@
  * docs/reference/performance.md has the targets. */
 #include "bench/fabric_load.h"
 #include "bench/size.h"
+#include "bench/unprivileged.h"
 
 #include "base/clock.h"
 
@@ -331,7 +332,7 @@ int main(int argc, char **argv)
                                                  .manual = true,
                                                  .limits = {.queue_bytes_max = QUEUE_BYTES,
                                                             .udp_payload_max = PACKET_BYTES}});
-    fabric_node_open(bench_client);
+    bench_open_unprivileged(bench_client);
     bool all = only[0] == '\0';
     if (all || strcmp(only, "bulk") == 0) {
         bench_bulk();

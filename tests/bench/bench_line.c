@@ -3,6 +3,7 @@
 #include "bench/fabric_load.h"
 #include "bench/line.h"
 #include "bench/size.h"
+#include "bench/unprivileged.h"
 
 #include "base/clock.h"
 
@@ -69,6 +70,7 @@ static double fabric_transfer(void)
 {
     struct addr addr;
     struct child c = bench_start(far_server, &addr);
+    bench_drop_privileges();
     fabric_peer_set(bench_client->f, &bench_server->id, &addr, 1);
     bench_call("echo");
     struct feeder src;
@@ -78,6 +80,7 @@ static double fabric_transfer(void)
     struct result r = bench_disconnect(&c);
     fabric_stream_reset(src.s, -ERR_CANCELED);
     bench_turn_until(bench_forever, NULL, 5);
+    bench_regain_privileges();
     return mb_s(&r);
 }
 
@@ -171,7 +174,8 @@ int main(int argc, char **argv)
                                                  .listen = LINE_NEAR ":0",
                                                  .limits = {.queue_bytes_max = QUEUE_BYTES,
                                                             .udp_payload_max = PACKET_BYTES}});
-    fabric_node_open(bench_client);
+    bench_open_unprivileged(bench_client);
+    bench_regain_privileges(); /* to enter the far namespace, and to select BBR */
     fabric_set_overlay(bench_client->f, &overlay);
     bench_server_ready = server_ready;
     for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {

@@ -10,6 +10,7 @@
  * docs/reference/performance.md has the targets. */
 #include "bench/fabric_load.h"
 #include "bench/size.h"
+#include "bench/unprivileged.h"
 
 #include "base/clock.h"
 
@@ -107,7 +108,7 @@ static void relay_process(int out)
     struct fabric_node *n = relay[starting];
     bench_must(uv_loop_init(&own) == 0, "loop");
     bench_loop = n->config.loop = &own;
-    fabric_node_open(n);
+    bench_open_unprivileged(n);
     fabric_serve(n->f, &(struct fabric_service){.name = "quit", .request = on_quit});
     join_line(n, starting + 1);
     bench_must(write(out, &n->addr, sizeof n->addr) == sizeof n->addr, "pipe");
@@ -131,7 +132,7 @@ static void run_start(struct run *r, size_t relays)
         r->relay[starting] = bench_start(relay_process, &relay[starting]->addr);
     }
     bench_client->closed = false;
-    fabric_node_open(bench_client);
+    bench_open_unprivileged(bench_client);
     set_overlay(bench_client);
     if (hops > 0) {
         struct addr unused;

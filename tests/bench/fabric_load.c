@@ -1,6 +1,7 @@
 #include "bench/fabric_load.h"
 
 #include "base/clock.h"
+#include "bench/unprivileged.h"
 
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -106,7 +107,7 @@ void bench_serve(int out)
     static uv_loop_t own; /* the world's belongs to the client */
     bench_must(uv_loop_init(&own) == 0, "loop");
     bench_loop = bench_server->config.loop = &own;
-    fabric_node_open(bench_server);
+    bench_open_unprivileged(bench_server);
     fabric_serve(bench_server->f,
                  &(struct fabric_service){.name = "sink", .data = &k, .stream = sink_open});
     fabric_serve(bench_server->f, &(struct fabric_service){.name = "echo", .request = serve_echo});
