@@ -2,7 +2,6 @@
 
 import contextlib
 import functools
-import glob
 import os
 import pathlib
 import pwd
@@ -17,12 +16,14 @@ from namespace_sockets import CLONE_NEWNET
 from netns import ip
 from stock_limits import SOCKET_BUFFER_BYTES, built_for_tests, use_stock_tcp
 
-# The fixtures create directories, tokens and keys as root. The commands that set up a node or a client take them over.
-# Wine refuses a prefix that another user owns.
-AS_USER = """case $1 in init | join | agent | login)
-    find {folder} -name 'wine*' -prune -o -user 0 -exec chown -h {uid}:{gid} {{}} + 2>/dev/null ;;
+# The fixtures create directories and keys as root, so the commands that set up a node or a client first take them over. The search
+# skips RAP's own directories, and those of Wine, which refuses another owner.
+AS_USER = """case $1 in init | agent | login)
+    find {folder} '(' -user {uid} -perm 700 -o -name 'wine*' ')' -prune -o -user 0 -exec chown -h {uid}:{gid} {{}} + 2>/dev/null ;;
 esac
 exec setpriv --reuid={uid} --regid={gid} --clear-groups --pdeathsig=keep"""
+USER = "nobody"
+COMPANIONS = ("rap-net", "rap-workload", "vnc-worker", "rdp-worker")
 
 
 @functools.cache
@@ -56,19 +57,31 @@ class ShippedEnv(lib.Env):
 
     def install(self, rap):
         """Returns the script that runs this program as shipped."""
-        folder = pathlib.Path(tempfile.mkdtemp(dir=self.programs))
+        tree, folder = pathlib.Path(rap).parent, pathlib.Path(tempfile.mkdtemp(dir=self.programs))
         (folder / "bin").mkdir()
         program, script = shutil.copy(rap, folder / "bin/rap"), folder / "rap"
-        for companion in filter(os.path.isfile, glob.glob(f"{glob.escape(os.path.dirname(rap))}/rap-*")):
-            (folder / os.path.basename(companion)).symlink_to(shutil.copy(companion, folder / "bin"))
+        for name in COMPANIONS:
+            if (tree / name).exists():
+                (folder / name).symlink_to(shutil.copy(tree / name, folder / "bin"))
         run = "exec"
         if os.geteuid() == 0:
-            user = pwd.getpwnam("nobody")
+            user = pwd.getpwnam(USER)
             run = AS_USER.format(uid=user.pw_uid, gid=user.pw_gid, folder=shlex.quote(os.path.dirname(self.folder)))
         script.write_text(f'#!/bin/sh\nexport LD_PRELOAD={self.library}\n{run} {program} "$@"\n')
-        for path in pathlib.Path(self.programs).rglob("*"):
+        for path in (pathlib.Path(self.library), folder, *folder.rglob("*")):
             path.chmod(0o755)
+        (folder / "tests").symlink_to(tree / "tests")
         return str(script)
+
+    @staticmethod
+    def hand_over(path):
+        """Gives RAP's user a file or a tree that the benchmark has created. Returns the path."""
+        if os.geteuid() == 0:
+            subprocess.run(["chown", "-hR", f"{USER}:", path], check=True)
+        return path
+
+    def token_file(self, text):
+        return self.hand_over(super().token_file(text))
 
     def pids(self):
         """The running nodes and clients, with their background processes."""
