@@ -119,6 +119,9 @@ static enum MHD_Result send_response(struct request *r)
     if (r->carries) {
         return http_carry_send(r) ? MHD_YES : MHD_NO;
     }
+    if (r->tunnels) {
+        return http_tunnel_send(r) ? MHD_YES : MHD_NO;
+    }
     if (r->download != NULL) {
         return download_send(r) ? MHD_YES : MHD_NO;
     }
@@ -346,6 +349,18 @@ static int take_person(struct request *r, const char *method)
     return rc;
 }
 
+static void serve_tunnel(struct request *r)
+{
+    struct errmsg em = ERRMSG_INIT;
+    const int rc = http_tunnel_prepare(r, &em);
+    if (rc != 0) {
+        set_error(r, rc, em.text);
+        return;
+    }
+    r->tunnels = true;
+    set_state(r, REQUEST_ANSWERED);
+}
+
 static void finish_request(struct request *r, const char *method)
 {
     struct api_fault fault;
@@ -367,6 +382,10 @@ static void finish_request(struct request *r, const char *method)
         }
         r->carries = true;
         set_state(r, REQUEST_ANSWERED);
+        return;
+    }
+    if (http_tunnel_is_asked(r, method)) {
+        serve_tunnel(r);
         return;
     }
     const char *health = health_check_path(blob_str(method), blob_str(r->target));

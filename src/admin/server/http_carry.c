@@ -20,6 +20,10 @@ int http_carry_refuse(const struct request *r, const char **ret_why)
 {
     struct addr from;
     asker(r, &from);
+    if (r->conn->door->tunnel) {
+        *ret_why = "the HTTPS fallback cannot be nested in an API tunnel";
+        return -ERR_INVALID;
+    }
     if (!http_asks_websocket(r->mhd)) {
         *ret_why = "the HTTPS fallback endpoint requires a WebSocket (version 13)";
         return -ERR_INVALID;

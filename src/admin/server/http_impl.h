@@ -23,10 +23,12 @@ struct door {
     uv_poll_t poll;
     bool metrics, remote;
     bool ingress; /* remote, by another node, which says in headers of its own who asks */
+    bool tunnel;  /* remote, inside a WebSocket of another door */
     struct crowd crowd;
     bool left; /* somebody left since MHD_run began */
 };
-#define DOORS 4
+#define DOOR_TUNNEL 4
+#define DOORS 5
 #define PEER_POLLS_MAX (4 * PEERINGS_MAX) /* per listener; node/peering.c allows 3 per peer */
 
 /* As admin_offer gave it. */
@@ -62,6 +64,9 @@ struct http {
     bool soon; /* http_pump_soon was called since http_pump began */
     struct request *requests;
     struct terminal *terminals; /* terminal.c */
+
+    struct http_tunnel *tunnels;
+    struct https *tunnel_tls; /* NULL until the first tunnel */
 };
 
 /* A connection, and its deadline: for a whole request to arrive and a whole answer to be taken; and
@@ -87,6 +92,7 @@ struct request {
     bool page;                                  /* a browser asks for it, who has not signed */
     bool health_check;                          /* needs no signature */
     bool carries;                               /* a WebSocket for packets */
+    bool tunnels;                               /* a WebSocket for the API */
     struct MHD_UpgradeResponseHandle *upgraded; /* that it has become */
     bool socket;                                /* a WebSocket for a shell follows */
     struct download *download;                  /* of a package; it may outlive the request */
@@ -125,6 +131,13 @@ bool http_carry_is_asked(const struct request *r, const char *method);
 int http_carry_refuse(const struct request *r, const char **ret_why);
 bool http_carry_send(struct request *r);
 
+/* --- http_tunnel.c --- */
+bool http_tunnel_is_asked(const struct request *r, const char *method);
+/* Checks the request, and opens the tunnel's door. */
+int http_tunnel_prepare(const struct request *r, struct errmsg *em);
+bool http_tunnel_send(struct request *r);
+void http_tunnels_close(struct http *h);
+
 /* --- http_download.c: the methods of kind METHOD_FILE --- */
 bool download_is_asked(const struct request *r, const char *method);
 /* Puts the script into r->out, or opens a package as r->download. On an error, ret_why says why not. */
@@ -145,6 +158,8 @@ void ingress_close(struct http *h);
 const struct proxies *ingress_or_proxies(const struct request *r);
 /* For a new connection from this address: conn.console_url, which the caller frees. */
 char *ingress_claim_console_url(struct http *h, const struct addr *from);
+/* The next connection from this address inherits the request's conn.console_url. */
+void ingress_pass_console_url(const struct request *r, const struct addr *from);
 /* admin_call.pages */
 void ingress_pages(const struct request *r, char *ret, size_t size);
 

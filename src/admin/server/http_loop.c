@@ -50,6 +50,7 @@ static void finish_stop(struct http *h)
     if (h->carry != NULL) {
         carry_close(h->carry); /* one that was on its way when http_stop ended the others */
     }
+    http_tunnels_close(h);
     for (size_t i = 0; i < DOORS; i++) {
         if (h->doors[i].daemon != NULL) {
             CHECK(uv_poll_stop(&h->doors[i].poll) == 0);
@@ -194,6 +195,7 @@ static int open_door(struct http *h, struct door *d, int fd, struct errmsg *em)
     static const size_t most[DOORS][2] = {{SERVER_CONNECTIONS_MAX, SERVER_CALLS_MAX},
                                           {METRICS_CONNECTIONS_MAX, METRICS_CALLS_MAX},
                                           {REMOTE_CONNECTIONS_MAX, REMOTE_CALLS_MAX},
+                                          {REMOTE_CONNECTIONS_MAX, REMOTE_CALLS_MAX},
                                           {REMOTE_CONNECTIONS_MAX, REMOTE_CALLS_MAX}};
     d->crowd.guests_max = most[d - h->doors][0];
     d->crowd.calls_max = most[d - h->doors][1];
@@ -328,6 +330,7 @@ int http_open(const struct http_config *config, struct http **ret, struct errmsg
     CHECK(uv_timer_init(&h->loop, &h->again) == 0);
     h->doors[1].metrics = true;
     h->doors[2].remote = h->doors[3].remote = h->doors[3].ingress = true;
+    h->doors[DOOR_TUNNEL].remote = h->doors[DOOR_TUNNEL].tunnel = true;
     rc = open_door(h, &h->doors[0], fd, em);
     if (rc != 0) {
         finish_stop(h);

@@ -11,6 +11,7 @@
 #include "base/buf.h"
 
 #define CARRIER_TARGET "/v1/carrier"
+#define CARRIER_API_TARGET "/v1/carrier/api" /* carries a TLS session with the API instead (websocket_bridge.h) */
 #define CARRIER_HEAD 2
 #define CARRIER_BURST_MAX 65000 /* with its head: what one call of the kernel takes */
 #define CARRIER_UNSENT_MAX 65536 /* bytes in TCP that are not on their way yet: more would be a queue */

@@ -47,6 +47,15 @@ static void note_arriving(struct http *h, const struct admin_guest *g)
     h->arriving_count++;
 }
 
+void ingress_pass_console_url(const struct request *r, const struct addr *from)
+{
+    struct admin_guest g = {.from = *from};
+    if (r->conn->console_url != NULL) {
+        (void)snprintf(g.console, sizeof g.console, "%s", r->conn->console_url);
+        note_arriving(r->http, &g);
+    }
+}
+
 char *ingress_claim_console_url(struct http *h, const struct addr *from)
 {
     for (struct guest_at_door *at = h->arriving; at != NULL; at = at->next) {
@@ -137,6 +146,9 @@ void ingress_close(struct http *h)
 const struct proxies *ingress_or_proxies(const struct request *r)
 {
     static const struct proxies everybody = {.count = 1}; /* ::/0 */
+    if (r->conn->door->tunnel) {
+        return NULL; /* No proxy can have written a header inside the tunnel. */
+    }
     return r->conn->door->ingress ? &everybody : r->http->config.proxies;
 }
 
