@@ -1,11 +1,10 @@
-/* The thread connects (carrier_dial.c), upgrades the connection, and carries packets until the WebSocket or the record pipe
+/* The thread connects (carrier_dial.c), and carries packets until the WebSocket or the record pipe
  * ends. If no address works, it closes the record pipe, and the fabric retries later.
  *
  * What TCP does not take soon is not queued here but lost, as on any link, so that QUIC's congestion control sees it. */
 #include "client/https/carrier.h"
 
 #include "client/https/carrier_dial.h"
-#include "client/https/retry_after.h"
 #include "client/login/api_addresses.h"
 #include "base/clock.h"
 #include "base/os/network.h"
@@ -13,9 +12,7 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "base/thread.h"
-#include "pki/derived/websocket_accept.h"
 #include "wire/http/carrier.h"
-#include "wire/http/http1.h"
 #include "wire/http/websocket.h"
 
 #include <curl/curl.h>
@@ -23,14 +20,11 @@
 
 #define STALLED_MS 3000
 #define COUNT_REPAIRS_MS 100
-#define ANSWER_MS 10000
-#define ANSWER_MAX 16384
 #define READS_AT_ONCE 32
 
 struct way {
     struct carrier *c;
     CURL *curl;
-    int tcp;
     struct websocket_reader in;
     struct websocket_reply reply;
     uint8_t raw[16384];
@@ -38,118 +32,12 @@ struct way {
     const uint8_t *out_at;
     size_t out_left;
     uint64_t sent_ms, received_ms, counted_ms;
-    struct buf answer; /* to the upgrade request, and the bytes behind it */
-    struct http1_head head;
 };
 
 /* The fabric has closed its end. */
 static bool is_unwanted(const struct carrier *c)
 {
     return record_pipe_peer_closed(c->pipe, RECORD_END_THREAD);
-}
-
-/* --- the upgrade --- */
-
-/* Waits for these events of the connection, or for a notification of the pipe. Returns the result of os_poll. */
-static int poll_both(struct way *w, short events, int timeout_ms)
-{
-    struct pollfd p[] = {{.fd = (curl_socket_t)w->tcp, .events = events},
-                         {.fd = (curl_socket_t)record_pipe_socket(w->c->pipe), .events = POLLIN}};
-    const int n = os_poll(p, ARRAY_SIZE(p), timeout_ms);
-    if (n > 0 && p[1].revents != 0) {
-        record_pipe_clear_socket(w->c->pipe);
-    }
-    return n;
-}
-
-/* False: not in time, or nobody wants it any more. */
-static bool wait_for(struct way *w, short events, int timeout_ms)
-{
-    return poll_both(w, events, timeout_ms) > 0 && !is_unwanted(w->c);
-}
-
-static int say(struct way *w, struct blob text)
-{
-    for (size_t at = 0, n = 0; at < text.len; at += n) {
-        CURLcode code = curl_easy_send(w->curl, text.data + at, text.len - at, &n);
-        n = code == CURLE_OK ? n : 0;
-        if ((code != CURLE_OK && code != CURLE_AGAIN) ||
-            (code == CURLE_AGAIN && !wait_for(w, POLLOUT, ANSWER_MS))) {
-            return -ERR_CLOSED;
-        }
-    }
-    return 0;
-}
-
-/* What came behind the head stays in `in`, from head->len on. */
-static int hear(struct way *w, struct buf *in, struct http1_head *head)
-{
-    int rc = 0;
-    while (rc == 0) {
-        size_t n = 0;
-        CURLcode code = curl_easy_recv(w->curl, w->raw, 1024, &n);
-        if (code == CURLE_AGAIN && wait_for(w, POLLIN, ANSWER_MS)) {
-            continue;
-        }
-        if (code != CURLE_OK || n == 0) {
-            return -ERR_CLOSED;
-        }
-        buf_add(in, w->raw, n);
-        rc = in->err != 0 ? in->err : http1_read_answer(buf_blob(in), blob_str("GET"), head);
-    }
-    return rc < 0 ? rc : 0;
-}
-
-static uint32_t upgrade_delay_ms(const struct http1_head *head)
-{
-    char value[64], date[64];
-    text_copy(value, sizeof value, http1_value(head, "Retry-After"));
-    text_copy(date, sizeof date, http1_value(head, "Date"));
-    return head->status == 429 || head->status == 503
-               ? retry_after_parse(value, date, clock_wall_ms())
-               : 0;
-}
-
-static int upgrade(void *data, CURL *curl, const char *host, const char *address,
-                   uint32_t *ret_retry_after_ms, struct errmsg *em)
-{
-    struct way *w = data;
-    struct http1_head *head = &w->head;
-    curl_socket_t tcp = CURL_SOCKET_BAD;
-    if (curl_easy_getinfo(curl, CURLINFO_ACTIVESOCKET, &tcp) != CURLE_OK ||
-        tcp == CURL_SOCKET_BAD) {
-        return errmsg_set(em, -ERR_CLOSED, "https://%s closed the connection", address);
-    }
-    w->curl = curl;
-    w->tcp = (int)tcp;
-    buf_clear(&w->answer);
-    uint8_t nonce[16];
-    struct buf key, want, text;
-    buf_init(&key, 64);
-    buf_init(&want, 64);
-    buf_init(&text, 1024);
-    rng_bytes(nonce, sizeof nonce);
-    b64_encode(blob_of(nonce, sizeof nonce), &key);
-    pki_websocket_accept(buf_blob(&key), &want);
-    buf_addf(&text,
-             "GET " CARRIER_TARGET " HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\n"
-             "Connection: Upgrade\r\nSec-WebSocket-Key: %s\r\nSec-WebSocket-Version: 13\r\n\r\n",
-             host, buf_cstr(&key));
-    int rc = say(w, buf_blob(&text));
-    rc = rc != 0 ? rc : hear(w, &w->answer, head);
-    if (rc != 0) {
-        rc = errmsg_set(em, rc, "no response from https://%s", address);
-    } else if (head->status != 101 ||
-               !blob_equal(http1_value(head, "Sec-WebSocket-Accept"), buf_blob(&want))) {
-        rc = errmsg_set(em, -ERR_UNSUPPORTED,
-                        "https://%s did not accept the HTTPS fallback connection: HTTP %u", address,
-                        head->status);
-        *ret_retry_after_ms = upgrade_delay_ms(head);
-    }
-    buf_fini(&key);
-    buf_fini(&want);
-    buf_fini(&text);
-    return rc;
 }
 
 /* --- packets --- */
@@ -275,29 +163,30 @@ static bool read_packets(struct way *w, bool *more)
     return true;
 }
 
-static void count_repairs(struct way *w)
+static void count_repairs(struct way *w, int tcp)
 {
     if (w->received_ms - w->counted_ms >= COUNT_REPAIRS_MS) {
         w->counted_ms = w->received_ms;
-        atomic_store(&w->c->tcp_repairs, os_tcp_repairs(w->tcp));
+        atomic_store(&w->c->tcp_repairs, os_tcp_repairs(tcp));
     }
 }
 
-static void carry(void *data)
+static void carry(void *data, const struct carrier_link *link)
 {
     struct way *w = data;
     const int on = 1;
     bool more = true;
-    bool goes_on = take(w, blob_of(w->answer.data + w->head.len, w->answer.len - w->head.len));
-    (void)os_setsockopt(w->tcp, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    os_tcp_limit_unsent(w->tcp, CARRIER_UNSENT_MAX);
+    w->curl = link->curl;
+    bool goes_on = take(w, carrier_link_rest(link));
+    (void)os_setsockopt(link->tcp, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    os_tcp_limit_unsent(link->tcp, CARRIER_UNSENT_MAX);
     w->sent_ms = w->received_ms = clock_mono_ms();
     while (goes_on) {
         short out = w->out_left > 0 ? POLLOUT : 0;
-        int n = poll_both(w, (short)(POLLIN | out), more ? 0 : CARRIER_PING_MS);
+        int n = carrier_link_poll(link, (short)(POLLIN | out), more ? 0 : CARRIER_PING_MS);
         goes_on = (n >= 0 || errno == EINTR) && !is_unwanted(w->c) && flush(w) &&
                   read_tcp(w, &more) && read_packets(w, &more);
-        count_repairs(w);
+        count_repairs(w, link->tcp);
         if (w->out_left == 0 && clock_mono_ms() - w->sent_ms >= CARRIER_PING_MS) {
             frame(w, WEBSOCKET_PING, 0);
         }
@@ -307,14 +196,13 @@ static void carry(void *data)
 
 /* --- the thread --- */
 
-static void connect_and_use(struct carrier *c, void (*use)(void *data))
+static void connect_and_use(struct carrier *c,
+                            void (*use)(void *data, const struct carrier_link *link))
 {
     struct way *w = xcalloc(1, sizeof *w);
     w->c = c;
-    buf_init(&w->answer, ANSWER_MAX);
     websocket_reader_init(&w->in, false);
-    carrier_dial(c, &(struct carrier_user){.data = w, .upgrade = upgrade, .carry = use});
-    buf_fini(&w->answer);
+    carrier_dial(c, &(struct carrier_user){.target = CARRIER_TARGET, .data = w, .carry = use});
     free(w);
 }
 

@@ -15,7 +15,14 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+enum carrier_trust {
+    CARRIER_TRUST_CLUSTER, /* its certificate for CONTEXT_HOST, or else as CARRIER_TRUST_SYSTEM */
+    CARRIER_TRUST_SYSTEM,  /* a certificate for the address that this system trusts */
+    CARRIER_TRUST_ANY,     /* any certificate that the server presents for the address */
+};
+
 struct carrier_plan {
+    enum carrier_trust trust;
     char addresses[FALLBACK_LIST_BYTES];
     size_t
         root_only_count; /* so many addresses at the end must present the cluster's certificate */
@@ -33,15 +40,20 @@ enum carrier_failure {
     CARRIER_NO_FAILURE,
     CARRIER_UNREACHABLE,
     CARRIER_PROXY_UNREACHABLE,
-    CARRIER_REJECTED, /* a server responded, but not as an authority */
+    CARRIER_REJECTED,    /* a server responded, but not as an authority */
+    CARRIER_INTERCEPTED, /* a foreign certificate or a redirect, as from a captive portal */
     CARRIER_PROXY_REFUSED,
     CARRIER_PROXY_LOGIN,
 };
+
+#define CARRIER_INTERCEPTED_CODE "https_intercepted"
 
 /* Contains no password. */
 struct carrier_report {
     enum carrier_failure failure; /* of the last attempt */
     struct errmsg why;
+    unsigned status;                /* of the response that refused the WebSocket; 0: none */
+    bool unknown_target;            /* that response came from an authority of an older release */
     char address[HOSTPORT_MAX + 1]; /* of the last connection; "": none */
     char proxy[HOSTPORT_MAX + 1];   /* of the last connection or failure; "": none */
 };

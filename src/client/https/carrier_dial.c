@@ -1,7 +1,8 @@
 /* The addresses are dialled in order, without waiting for a silent one (RFC 8305 section 5). Each attempt is a lane:
  *
  *   the server lacks the cluster's certificate -> another lane accepts a certificate that the system trusts
- *   TCP is connected, but TLS stalls           -> another lane uses smaller segments
+ *   TCP is connected, but TLS stalls           -> another lane uses smaller segments, and a third the public name
+ *   TLS fails for both names                   -> another lane looks for a captive portal in plain HTTP
  *   verified and upgraded                      -> all other lanes are cancelled */
 #include "client/https/carrier_dial.h"
 
@@ -11,6 +12,7 @@
 #include "base/text.h"
 #include "client/https/curl_nat64.h"
 #include "client/https/curl_trust.h"
+#include "client/https/portal.h"
 #include "client/https/retry_after.h"
 #include "vpn/around.h"
 
@@ -30,6 +32,8 @@ struct lane_plan {
     bool system_trust; /* this lane expects such a certificate */
     bool direct;       /* it ignores the saved proxy, which may be gone */
     bool small;        /* it uses the smallest segments */
+    bool foreign;      /* the server has presented another certificate than the cluster's */
+    bool probe;        /* it sends a plain HTTP request, and cannot win */
 };
 
 struct lane {
@@ -51,8 +55,9 @@ struct dial_race {
     size_t count, running;
     size_t next, planned; /* of the lanes that start in turn */
     uint64_t next_ms;
-    enum carrier_failure worst;
+    struct carrier_report worst;
     const struct lane *worst_lane;
+    struct carrier_link link;
 };
 
 #define LANE_SETOPT(l, option, value) CHECK(curl_easy_setopt((l)->curl, option, value) == CURLE_OK)
@@ -99,31 +104,57 @@ void carrier_get_report(const struct carrier *c, struct carrier_report *ret)
     CHECK(pthread_mutex_unlock(&report_lock) == 0);
 }
 
-static void publish(struct carrier *c, const struct lane *l, enum carrier_failure failure,
-                    const char *why)
+static struct carrier_report report_of(const struct carrier *c, const struct lane *l,
+                                       enum carrier_failure failure, const char *why)
+{
+    struct carrier_report report = {.failure = failure};
+    text_copy(report.why.text, sizeof report.why.text, blob_str(why));
+    text_copy(report.proxy, sizeof report.proxy, blob_str(https_proxy_name(l->proxy.url)));
+    text_copy(report.address, sizeof report.address,
+              blob_str(failure == CARRIER_NO_FAILURE ? l->plan.address : c->report.address));
+    return report;
+}
+
+static void publish(struct carrier *c, const struct carrier_report *report)
 {
     CHECK(pthread_mutex_lock(&report_lock) == 0);
-    c->report.failure = failure;
-    text_copy(c->report.why.text, sizeof c->report.why.text, blob_str(why));
-    text_copy(c->report.proxy, sizeof c->report.proxy, blob_str(https_proxy_name(l->proxy.url)));
-    if (failure == CARRIER_NO_FAILURE) {
-        text_copy(c->report.address, sizeof c->report.address, blob_str(l->plan.address));
-    }
+    c->report = *report;
     CHECK(pthread_mutex_unlock(&report_lock) == 0);
+}
+
+static void note_report(struct dial_race *r, const struct lane *l,
+                        const struct carrier_report *report)
+{
+    const struct lane *worst = r->worst_lane;
+    const enum carrier_failure failure = report->failure;
+    const bool says_more = worst == NULL || (worst->plan.guess && !l->plan.guess) ||
+                           (worst->plan.guess == l->plan.guess &&
+                            (failure > r->worst.failure ||
+                             (failure == r->worst.failure && l <= worst)));
+    if (!says_more) {
+        return;
+    }
+    r->worst = *report;
+    r->worst_lane = l;
+    /* It takes several lanes to find an interception again, so that report lasts until the race ends. */
+    if (r->c->report.failure != CARRIER_INTERCEPTED) {
+        publish(r->c, report);
+    }
 }
 
 static void note_failure(struct dial_race *r, const struct lane *l, enum carrier_failure failure,
                          const char *why)
 {
-    const struct lane *worst = r->worst_lane;
-    const bool says_more = worst == NULL || (worst->plan.guess && !l->plan.guess) ||
-                           (worst->plan.guess == l->plan.guess &&
-                            (failure > r->worst || (failure == r->worst && l <= worst)));
-    if (says_more) {
-        r->worst = failure;
-        r->worst_lane = l;
-        publish(r->c, l, failure, why);
-    }
+    const struct carrier_report report = report_of(r->c, l, failure, why);
+    note_report(r, l, &report);
+}
+
+/* If port 443 is only a guess, the authority's host may run an unrelated web server there. */
+static enum carrier_failure interception_at(const struct lane *l)
+{
+    const char *port = strrchr(l->plan.address, ':');
+    return l->plan.guess && port != NULL && strcmp(port, ":443") == 0 ? CARRIER_REJECTED
+                                                                      : CARRIER_INTERCEPTED;
 }
 
 const char *carrier_failure_code(enum carrier_failure failure)
@@ -137,6 +168,8 @@ const char *carrier_failure_code(enum carrier_failure failure)
             return "proxy_unreachable";
         case CARRIER_REJECTED:
             return "https_rejected";
+        case CARRIER_INTERCEPTED:
+            return CARRIER_INTERCEPTED_CODE;
         case CARRIER_PROXY_REFUSED:
             return "proxy_refused";
         case CARRIER_PROXY_LOGIN:
@@ -182,6 +215,65 @@ static void note_curl_failure(struct dial_race *r, const struct lane *l, CURLcod
                  : is_tls_failure(code)              ? CARRIER_REJECTED
                                                      : CARRIER_UNREACHABLE,
                  why.text);
+}
+
+static void note_foreign_certificate(struct dial_race *r, const struct lane *l)
+{
+    struct errmsg why = ERRMSG_INIT;
+    long status = 0;
+    (void)curl_easy_getinfo(l->curl, CURLINFO_HTTP_CONNECTCODE, &status);
+    if (status == 0 && strncmp(l->proxy.url, "https:", strlen("https:")) == 0) {
+        return; /* The certificate is the proxy's own. */
+    }
+    (void)errmsg_set(&why, 0,
+                     "https://%s presented a foreign certificate, which this host does not trust",
+                     l->plan.address);
+    note_failure(r, l, interception_at(l), why.text);
+}
+
+/* An HTTPS listener itself redirects plain HTTP to its own address. */
+static void note_probe(struct dial_race *r, const struct lane *l)
+{
+    struct errmsg why = ERRMSG_INIT;
+    const char *to = NULL;
+    (void)curl_easy_getinfo(l->curl, CURLINFO_REDIRECT_URL, &to);
+    char *own = xasprintf("https://%s", l->plan.address);
+    (void)text_cut_suffix(own, ":443");
+    if ((to == NULL || strncmp(to, own, strlen(own)) != 0) &&
+        portal_describe_transfer(l->plan.address, l->curl, &why)) {
+        note_failure(r, l, interception_at(l), why.text);
+    }
+    free(own);
+}
+
+static uint32_t upgrade_delay_ms(const struct http1_head *head)
+{
+    char value[64], date[64];
+    text_copy(value, sizeof value, http1_value(head, "Retry-After"));
+    text_copy(date, sizeof date, http1_value(head, "Date"));
+    return head->status == 429 || head->status == 503
+               ? retry_after_parse(value, date, clock_wall_ms())
+               : 0;
+}
+
+static void note_refusal(struct dial_race *r, const struct lane *l, const struct http1_head *head)
+{
+    char location[512];
+    struct carrier_report report = report_of(r->c, l, CARRIER_REJECTED, "");
+    report.status = head->status;
+    /* An authority demands a signature for every path that it does not know. */
+    report.unknown_target = head->status == 403 &&
+                            http1_is(http1_value(head, "Content-Type"), "application/problem+json");
+    text_copy(location, sizeof location, http1_value(head, "Location"));
+    if (portal_describe(l->plan.address, (long)head->status, location, &report.why)) {
+        report.failure = interception_at(l);
+    } else {
+        (void)errmsg_set(&report.why, 0,
+                         "https://%s did not accept the HTTPS fallback connection: HTTP %u",
+                         l->plan.address, head->status);
+    }
+    hold_lane(r->c, l, upgrade_delay_ms(head), &report.why);
+    note_report(r, l, &report);
 }
 
 /* --- one lane --- */
@@ -255,10 +347,17 @@ static void stop_lane(struct dial_race *r, struct lane *l)
     r->running--;
 }
 
+/* A result other than the length ends the transfer. */
+static size_t refuse_body(char *bytes, size_t size, size_t count, void *data)
+{
+    (void)bytes, (void)size, (void)count, (void)data;
+    return 0;
+}
+
 static void start_lane(struct dial_race *r, struct lane *l)
 {
     struct errmsg why = ERRMSG_INIT;
-    char *url = xasprintf("https://%s/", lane_host(l));
+    char *url = xasprintf("%s://%s/", l->plan.probe ? "http" : "https", lane_host(l));
     char *to = xasprintf("::%s", l->plan.address);
     https_proxy_find(l->plan.address, &l->proxy);
     if (!l->plan.direct) {
@@ -271,7 +370,18 @@ static void start_lane(struct dial_race *r, struct lane *l)
     r->running++;
     curl_trust_host(l->curl);
     LANE_SETOPT(l, CURLOPT_URL, url);
-    LANE_SETOPT(l, CURLOPT_CONNECT_ONLY, 1L);
+    if (l->plan.probe) {
+        LANE_SETOPT(l, CURLOPT_WRITEFUNCTION, refuse_body);
+        LANE_SETOPT(l, CURLOPT_TIMEOUT_MS, (long)LANE_SLOW_MS);
+    } else {
+        LANE_SETOPT(l, CURLOPT_CONNECT_ONLY, 1L);
+    }
+    if (r->c->plan.trust == CARRIER_TRUST_ANY) {
+        LANE_SETOPT(l, CURLOPT_SSL_VERIFYPEER, 0L);
+        LANE_SETOPT(l, CURLOPT_SSL_VERIFYHOST, 0L);
+        LANE_SETOPT(l, CURLOPT_CAINFO, NULL);
+        LANE_SETOPT(l, CURLOPT_CAPATH, NULL);
+    }
     LANE_SETOPT(l, CURLOPT_PROXY, l->proxy.url);
     LANE_SETOPT(l, CURLOPT_NOPROXY, ""); /* libcurl would look for the name in the URL */
     LANE_SETOPT(l, CURLOPT_CONNECT_TO, l->connect_to);
@@ -315,34 +425,68 @@ static void start_extra_lane(struct dial_race *r, const struct lane_plan *plan)
     }
 }
 
+static bool upgrade_lane(struct dial_race *r, const struct lane *l)
+{
+    struct errmsg why = ERRMSG_INIT;
+    r->link.curl = l->curl;
+    const int rc = carrier_upgrade(&r->link, lane_host(l), r->user->target);
+    if (rc == 0) {
+        return true;
+    }
+    if (l->plan.system_trust && r->worst.failure == CARRIER_REJECTED) {
+        r->worst_lane = NULL; /* The certificate was not the cause. */
+    }
+    if (rc == -ERR_UNSUPPORTED) {
+        note_refusal(r, l, &r->link.head);
+    } else {
+        (void)errmsg_set(&why, 0, "no response from https://%s", l->plan.address);
+        note_failure(r, l, CARRIER_REJECTED, why.text);
+    }
+    return false;
+}
+
+static void try_public_name(struct dial_race *r, const struct lane *l, bool foreign)
+{
+    if (!l->plan.system_trust && !l->plan.root_only) {
+        struct lane_plan again = l->plan;
+        again.system_trust = true;
+        again.foreign = foreign;
+        start_extra_lane(r, &again);
+    }
+}
+
+static void fail_lane(struct dial_race *r, const struct lane *l, CURLcode code)
+{
+    const bool unverified = code == CURLE_PEER_FAILED_VERIFICATION;
+    const bool is_first = !l->plan.system_trust || r->c->plan.trust != CARRIER_TRUST_CLUSTER;
+    if (is_first && !l->plan.direct) {
+        note_curl_failure(r, l, code);
+    }
+    if (unverified && l->plan.foreign && !l->plan.direct) {
+        note_foreign_certificate(r, l);
+    }
+    if (code == CURLE_SSL_CONNECT_ERROR && l->plan.system_trust && l->proxy.url[0] == '\0') {
+        struct lane_plan again = l->plan;
+        again.probe = true;
+        start_extra_lane(r, &again);
+    } else if (is_tls_failure(code)) {
+        try_public_name(r, l, unverified);
+    }
+}
+
 /* Returns whether the lane has won. */
 static bool finish_lane(struct dial_race *r, struct lane *l, CURLcode code)
 {
-    struct errmsg why = ERRMSG_INIT;
-    const struct carrier_plan *plan = &r->c->plan;
-    if (code == CURLE_OK && !l->plan.system_trust && plan->root_len == 0 && !l->pinned) {
-        code = CURLE_PEER_FAILED_VERIFICATION;
-    }
-    if (code == CURLE_OK) {
-        uint32_t delay_ms = 0;
-        if (r->user->upgrade(r->user->data, l->curl, lane_host(l), l->plan.address, &delay_ms,
-                             &why) == 0) {
-            return true;
-        }
-        hold_lane(r->c, l, delay_ms, &why);
-        if (l->plan.system_trust && r->worst == CARRIER_REJECTED) {
-            r->worst_lane = NULL; /* The certificate was not the cause. */
-        }
-        note_failure(r, l, CARRIER_REJECTED, why.text);
-    } else if (!l->plan.system_trust && !l->plan.direct) {
-        note_curl_failure(r, l, code);
+    if (l->plan.probe) {
+        note_probe(r, l);
+    } else if (code != CURLE_OK) {
+        fail_lane(r, l, code);
+    } else if (!l->plan.system_trust && r->c->plan.root_len == 0 && !l->pinned) {
+        fail_lane(r, l, CURLE_PEER_FAILED_VERIFICATION);
+    } else if (upgrade_lane(r, l)) {
+        return true;
     }
     stop_lane(r, l);
-    if (is_tls_failure(code) && !l->plan.system_trust && !l->plan.root_only) {
-        struct lane_plan again = l->plan;
-        again.system_trust = true;
-        start_extra_lane(r, &again);
-    }
     return false;
 }
 
@@ -361,6 +505,8 @@ static void plan_lanes(struct dial_race *r)
          count < ARRAY_SIZE(all) && fallback_next(&rest, &address); count++) {
         all[count] = (struct lane_plan){.root_only = count + plan->root_only_count >= total,
                                         .guess = count + plan->guess_count >= total,
+                                        .system_trust = plan->trust != CARRIER_TRUST_CLUSTER,
+                                        .foreign = plan->trust == CARRIER_TRUST_SYSTEM,
                                         .small = r->c->stalled};
         text_copy(all[count].address, sizeof all[count].address, address);
         if (strcmp(all[count].address, r->c->report.address) == 0) {
@@ -379,17 +525,30 @@ static void plan_lanes(struct dial_race *r)
     r->planned = r->count;
 }
 
+/* During a TLS handshake without a proxy, libcurl 7.88 has no connect time yet. */
+static bool has_connection(const struct lane *l)
+{
+    long count = 0;
+    (void)curl_easy_getinfo(l->curl, CURLINFO_NUM_CONNECTS, &count);
+    return count > 0 || has_tcp(l);
+}
+
 static void check_slow_lanes(struct dial_race *r)
 {
     for (struct lane *l = r->lanes; l < r->lanes + r->count; l++) {
-        if (l->curl == NULL || l->slow || clock_mono_ms() - l->started_ms < LANE_SLOW_MS) {
+        if (l->curl == NULL || l->slow || l->plan.probe ||
+            clock_mono_ms() - l->started_ms < LANE_SLOW_MS) {
             continue;
         }
         l->slow = true;
         if (!l->plan.system_trust && !l->plan.direct) {
             note_curl_failure(r, l, CURLE_OPERATION_TIMEDOUT); /* for `rap doctor`, until it ends */
         }
-        if (!l->plan.small && has_tcp(l)) {
+        if (has_connection(l)) {
+            try_public_name(r, l,
+                            false); /* A filter may drop the cluster's server name silently. */
+        }
+        if (!l->plan.small && has_connection(l)) {
             struct lane_plan again = l->plan;
             again.small = true;
             start_extra_lane(r, &again);
@@ -453,17 +612,22 @@ void carrier_dial(struct carrier *c, const struct carrier_user *user)
     struct dial_race *r = xcalloc(1, sizeof *r);
     r->c = c;
     r->user = user;
+    r->link.pipe = c->pipe;
     r->multi = curl_multi_init();
     CHECK(r->multi != NULL);
     plan_lanes(r);
     const struct lane *winner = run_race(r);
     stop_other_lanes(r, winner);
     if (winner == NULL) {
+        if (r->worst_lane != NULL && !record_pipe_peer_closed(c->pipe, RECORD_END_THREAD)) {
+            publish(c, &r->worst);
+        }
         log_debug(LOG_ADMIN, "HTTPS fallback unavailable", "why=\"%s\"", c->report.why.text);
     } else {
-        publish(c, winner, CARRIER_NO_FAILURE, "");
+        const struct carrier_report report = report_of(c, winner, CARRIER_NO_FAILURE, "");
+        publish(c, &report);
         if (user->carry != NULL) {
-            user->carry(user->data);
+            user->carry(user->data, &r->link);
         }
     }
     stop_other_lanes(r, NULL);
