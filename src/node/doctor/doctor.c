@@ -29,7 +29,7 @@ struct doctor {
     bool has_chain;
     struct cli_doctor_authority authority[AUTHORITIES_MAX];
     size_t authorities;
-    bool tried_fallback;
+    bool tried_fallback, intercepted;
     bool over_https; /* the HTTPS fallback works */
 };
 
@@ -558,6 +558,7 @@ static void weigh_udp_failure(struct doctor *d, struct cli_check *c)
         d->tried_fallback = true;
         if (try_token_fallback(d, &report)) {
             d->over_https = report.failure == CARRIER_NO_FAILURE;
+            d->intercepted = report.failure == CARRIER_INTERCEPTED;
             report_token_fallback(d, &report);
         }
     }
@@ -566,6 +567,8 @@ static void weigh_udp_failure(struct doctor *d, struct cli_check *c)
         if (strcmp(c->code, "unreachable_authority") == 0) {
             advise(c, "if that authority is running, allow UDP to it in the firewall", "");
         }
+    } else if (d->intercepted && strcmp(c->check, "path") == 0) {
+        doctor_fallback_blame_portal(c);
     } else if (is_authority_here(d)) {
         const size_t len = strlen(c->text);
         (void)snprintf(c->text + len, sizeof c->text - len,

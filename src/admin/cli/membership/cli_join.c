@@ -4,6 +4,7 @@
 #include "admin/cli/membership/cli_instance.h"
 #include "admin/cli/monitoring/host_firewall.h"
 #include "admin/cli/monitoring/doctor_fallback.h"
+#include "client/https/carrier.h"
 #include "admin/cli/ssh/ssh_server.h"
 #include "base/clock.h"
 #include "package/service.h"
@@ -225,6 +226,10 @@ static int failed(struct cli *c, const struct join_say *s, const struct join_tok
     const bool is_path = why.weight == 1 || strcmp(why.cause.check, "mtu") == 0;
     if (!is_path || s->fallback.code == NULL) {
         return cli_fail(c, err, why.cause.next, "join: %s", why.cause.text);
+    }
+    if (why.weight == 1 && strcmp(s->fallback.code, CARRIER_INTERCEPTED_CODE) == 0) {
+        return cli_fail(c, err, doctor_fallback_advice(s->fallback.code, FALLBACK_OF_JOIN),
+                        "join: no authority responds to UDP, and %s", s->fallback.why.text);
     }
     char *next = xasprintf("%s. For the HTTPS fallback, %s", why.cause.next,
                            doctor_fallback_advice(s->fallback.code, FALLBACK_OF_JOIN));

@@ -664,7 +664,7 @@ int doctor_run_with(struct cli *c, doctor_checks more)
         add_result(&r, "membership", CLI_CHECK_FAIL, "no_membership",
                    "this device has not joined a cluster", USE_LOGIN_ADVICE);
     } else {
-        c->ops->doctor(&o);
+        doctor_fallback_probe(c, &o);
     }
     if (o.running) {
         doctor_fallback_check(c, buf_blob(&r.rows), take, &r);

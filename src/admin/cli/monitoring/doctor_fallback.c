@@ -1,6 +1,8 @@
 #include "admin/cli/monitoring/doctor_fallback.h"
 
 #include "admin/cli/cli_util.h"
+#include "client/https/carrier.h"
+#include "client/https/portal.h"
 #include "client/login/computer.h"
 
 #define FALLBACK_ASK_MS 3000
@@ -19,8 +21,10 @@ static const struct fallback_advice {
                    "this network requires a proxy, ")},
     {"proxy_unreachable", FOR_EACH_USER("start the proxy; to use another proxy, ")},
     {"https_rejected",
-     FOR_EACH_USER("the address must lead to an authority's `api` listener, and a proxy must pass "
+     FOR_EACH_USER("if this network has a captive portal, sign in to it with a browser. Otherwise, "
+                   "the address must lead to an authority's `api` listener, and a proxy must pass "
                    "TLS and WebSockets; to use another proxy, ")},
+    {CARRIER_INTERCEPTED_CODE, {PORTAL_ADVICE, PORTAL_ADVICE, PORTAL_ADVICE}},
     {"proxy_refused",
      FOR_EACH_USER("allow CONNECT to that address in the proxy, or serve the API on port 443; to "
                    "use another proxy, ")},
@@ -132,6 +136,52 @@ bool doctor_loss_explains(struct cli *c, struct blob earlier_status, const struc
     /* The node may have noticed the loss only while the query waited. */
     AUTO_BUF(status, CLIENT_DOC_MAX);
     return fetch_node_status(c, &status) && mp_find_int(buf_blob(&status), "udp_loss_percent") > 0;
+}
+
+static bool is_intercepted(struct cli *c)
+{
+    char error[32];
+    AUTO_BUF(status, CLIENT_DOC_MAX);
+    if (!fetch_node_status(c, &status)) {
+        return false;
+    }
+    mp_find_str(mp_find(buf_blob(&status), "https_fallback"), "error", error, sizeof error);
+    return strcmp(error, CARRIER_INTERCEPTED_CODE) == 0;
+}
+
+void doctor_fallback_blame_portal(struct cli_check *path)
+{
+    path->code = "unreachable_authority";
+    (void)snprintf(path->text, sizeof path->text,
+                   "authority %.300s does not respond to UDP, and another server answers HTTPS",
+                   path->subject);
+    (void)snprintf(path->next, sizeof path->next, "see the fallback check for the cause");
+}
+
+struct probe_filter {
+    struct cli *c;
+    const struct cli_doctor *options;
+};
+
+/* A path check takes seconds to fail, so the status from before it may be outdated. */
+static void filter_probed(void *data, const struct cli_check *check)
+{
+    const struct probe_filter *f = data;
+    struct cli_check judged = *check;
+    if (f->options->running && check->result == CLI_CHECK_FAIL &&
+        strcmp(check->check, "path") == 0 && is_intercepted(f->c)) {
+        doctor_fallback_blame_portal(&judged);
+    }
+    f->options->found(f->options->data, &judged);
+}
+
+void doctor_fallback_probe(struct cli *c, const struct cli_doctor *options)
+{
+    struct probe_filter filter = {.c = c, .options = options};
+    struct cli_doctor filtered = *options;
+    filtered.data = &filter;
+    filtered.found = filter_probed;
+    c->ops->doctor(&filtered);
 }
 
 static bool judge_fallback(struct blob status, enum fallback_user user, struct cli_check *ret)

@@ -15,6 +15,12 @@ const char *doctor_fallback_advice(const char *code, enum fallback_user user);
 /* Returns whether the status document shows an active fallback, and then describes its address and proxy. */
 bool doctor_fallback_describe(struct blob status, char ret[FALLBACK_TEXT_MAX]);
 
+/* Rewrites a failed path check after the fallback has met a foreign certificate or a redirect. A TCP response then says nothing about
+ * the authority or its firewall. */
+void doctor_fallback_blame_portal(struct cli_check *path);
+/* Calls c->ops->doctor, and rewrites its path checks if the running node reports that case. */
+void doctor_fallback_probe(struct cli *c, const struct cli_doctor *options);
+
 /* Asks the running node. Reports nothing while UDP works. `earlier` holds the documents of the checks so far. */
 void doctor_fallback_check(struct cli *c, struct blob earlier,
                            void (*found)(void *data, const struct cli_check *check), void *data);
