@@ -496,6 +496,10 @@ static int no_daemon(struct cli *c, int rc)
 static int print_problem(struct cli *c, int rc, struct blob doc)
 {
     char detail[512];
+    const struct diagnosis *found = c->remote == NULL ? NULL : &c->remote->detour.diagnosis;
+    if (found != NULL && found->rc != 0 && found->rc == rc) {
+        return cli_fail(c, rc, found->next, "%s", found->text);
+    }
     mp_find_str(doc, "detail", detail, sizeof detail);
     if (doc.len == 0 || detail[0] == '\0') {
         return no_daemon(c, rc);

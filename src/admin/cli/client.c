@@ -106,6 +106,7 @@ struct exchange {
     struct https_proxy proxy; /* without a URL for the local socket */
     bool request_sent;        /* at least in part */
     enum remote_delivery delivery;
+    CURLcode code;
     CURL *curl;
     struct curl_slist *headers, *to;
     struct buf text;
@@ -176,12 +177,17 @@ static int mark_socket(void *data, curl_socket_t fd, curlsocktype purpose)
 
 /* Where to connect, whatever the URL says. Who answers is judged by the cluster's root alone: by a chain that it tells
  * (greet), whose key it has to show in each handshake from then on. */
-static void go_there(struct exchange *x, const struct remote *r)
+static void go_there(struct exchange *x, struct remote *r)
 {
-    char *to = xasprintf("::%s", r->via);
-    https_proxy_find(r->via, &x->proxy);
+    const bool tunnels = detour_attach(r);
+    char *to = xasprintf("::%s", tunnels ? DETOUR_PLACEHOLDER : r->via);
+    if (!tunnels) {
+        https_proxy_find(r->via, &x->proxy);
+        curl_nat64_enable(x->curl, NAT64_OWN);
+        SETOPT(x, CURLOPT_SOCKOPTFUNCTION, mark_socket);
+    }
     curl_trust_host(x->curl); /* for an HTTPS proxy */
-    SETOPT(x, CURLOPT_PROXY, x->proxy.url);
+    SETOPT(x, CURLOPT_PROXY, tunnels ? "" : x->proxy.url);
     SETOPT(x, CURLOPT_NOPROXY, ""); /* it would look for the name in the URL */
     x->to = curl_slist_append(NULL, to);
     CHECK(x->to != NULL);
@@ -189,8 +195,6 @@ static void go_there(struct exchange *x, const struct remote *r)
     SETOPT(x, CURLOPT_CONNECT_TO, x->to);
     SETOPT(x, CURLOPT_PREREQFUNCTION, on_before_request);
     SETOPT(x, CURLOPT_PREREQDATA, x);
-    curl_nat64_enable(x->curl, NAT64_OWN);
-    SETOPT(x, CURLOPT_SOCKOPTFUNCTION, mark_socket);
     SETOPT(x, CURLOPT_SSL_VERIFYPEER, 0L);
     SETOPT(x, CURLOPT_SSL_VERIFYHOST, 0L);
     SETOPT(x, CURLOPT_CAINFO, NULL); /* the host's, which take a while to read */
@@ -244,7 +248,7 @@ static CURL *curl_of(struct cli *c)
 void remote_close(struct cli *c)
 {
     if (c->remote != NULL) {
-        curl_easy_cleanup(c->remote->curl);
+        detour_end(c->remote);
         pki_key_free(c->remote->key);
         pki_key_free(c->remote->factor);
         pki_key_free(c->remote->step_up_key);
@@ -321,6 +325,7 @@ static int perform(struct exchange *x, uint32_t timeout_ms, struct buf *doc)
     for (;;) {
         long status = 0, os_errno = 0, said = 0;
         CURLcode code = curl_easy_perform(x->curl);
+        x->code = code;
         (void)curl_easy_getinfo(x->curl, CURLINFO_RESPONSE_CODE, &status);
         (void)curl_easy_getinfo(x->curl, CURLINFO_OS_ERRNO, &os_errno);
         (void)curl_easy_getinfo(x->curl, CURLINFO_REQUEST_SIZE, &said);
@@ -400,6 +405,7 @@ static int exchange_once(struct cli *c, const char *method, const char *path, st
     note_retry_after(&x, buf_blob(doc));
     if (c->remote != NULL) {
         c->remote->delivery = x.delivery;
+        detour_observe(c->remote, (int)x.code, buf_blob(doc));
     }
     exchange_fini(&x);
     buf_wipe(&json);
@@ -440,16 +446,17 @@ static int put_detail(struct buf *doc, int rc, const struct errmsg *em)
 }
 
 /* Until an authority is met that was not known: behind one address several may take turns. */
-static int meet(struct cli *c, uint32_t timeout_ms, struct errmsg *em)
+static int meet(struct cli *c, uint32_t timeout_ms, int greetings, struct errmsg *em)
 {
     struct remote *r = c->remote;
-    for (int i = 0; i < AUTHORITIES_MAX; i++) {
+    for (int i = 0; i < greetings; i++) {
         r->learned = false;
         int rc = greet(c, timeout_ms, em);
         if (rc != 0 || r->learned) {
             return rc;
         }
     }
+    r->detour.obstacle = OBSTACLE_FOREIGN_KEY;
     return errmsg_set(
         em, -ERR_WRONG_NODE,
         "the server at https://%s presented an authority's certificates but does not have its "
@@ -472,7 +479,7 @@ static int exchange_request(struct cli *c, const struct api_request *rq, struct 
     return exchange_once(c, rq->method, rq->path, rq->body, rq->key, rq->timeout_ms, doc);
 }
 
-static int ask_there(struct cli *c, const struct api_request *rq, struct buf *doc)
+static int ask_verified(struct cli *c, const struct api_request *rq, int greetings, struct buf *doc)
 {
     struct errmsg em = ERRMSG_INIT;
     struct remote *r = c->remote;
@@ -484,7 +491,7 @@ static int ask_there(struct cli *c, const struct api_request *rq, struct buf *do
         if (r->delivery == DELIVERY_UNKNOWN && rq->key == NULL && strcmp(rq->method, "GET") != 0) {
             return -ERR_CLOSED; /* the previous server may have executed the request */
         }
-        rc = meet(c, rq->timeout_ms, &em);
+        rc = meet(c, rq->timeout_ms, greetings, &em);
         if (rc != 0) {
             r->delivery = r->delivery == DELIVERY_ANSWERED ? DELIVERY_UNVERIFIED
                                                            : DELIVERY_NOT_SENT;
@@ -493,6 +500,11 @@ static int ask_there(struct cli *c, const struct api_request *rq, struct buf *do
         rc = exchange_request(c, rq, doc);
     }
     return rc;
+}
+
+static int ask_there(struct cli *c, const struct api_request *rq, struct buf *doc)
+{
+    return detour_request(c, rq, ask_verified, doc);
 }
 
 /* -ERR_UNSUPPORTED without a document: this node serves its API only on rap.sock. */

@@ -18,7 +18,8 @@ struct candidates {
     struct candidate {
         char address[HOSTPORT_MAX + 1];
         bool is_first_of_login;
-    } of[CANDIDATES_MAX];
+        bool tunnels; /* the second attempt at an address whose handshake stalled */
+    } of[CANDIDATES_MAX + 1];
     size_t count;
 };
 
@@ -116,9 +117,37 @@ static void note_failure(struct failure *best, const struct candidate *candidate
     }
 }
 
+/* A filter may have dropped the handshake. The tunnel comes last, so that a hung authority does not delay the failover. */
+static void add_tunnel_candidate(struct candidates *list, const struct remote *r)
+{
+    if (r->detour.obstacle == OBSTACLE_STALLED && !list->of[list->count - 1].tunnels) {
+        struct candidate *added = &list->of[list->count++];
+        *added = (struct candidate){.tunnels = true};
+        memcpy(added->address, r->via, sizeof added->address);
+    }
+}
+
+static int try_candidate(struct cli *c, const struct api_request *request, failover_send send,
+                         const struct candidate *candidate, struct buf *doc)
+{
+    struct remote *r = c->remote;
+    memcpy(r->via, candidate->address, sizeof r->via);
+    if (candidate->tunnels) {
+        detour_begin(r, r->via, OBSTACLE_STALLED);
+        r->connect_timeout_ms = QUICK_CONNECT_MS;
+    }
+    r->detour.skip_direct = candidate->tunnels;
+    const int rc = send(c, request, doc);
+    r->detour.skip_direct = false;
+    if (r->delivery == DELIVERY_ANSWERED && r->detour.obstacle == OBSTACLE_NONE) {
+        r->detour.diagnosis.rc = 0;
+    }
+    return rc;
+}
+
 /* Returns false if no address worked. */
 static bool try_candidates(struct cli *c, const struct api_request *request, failover_send send,
-                           const struct candidates *list, struct buf *doc, int *ret_rc)
+                           struct candidates *list, struct buf *doc, int *ret_rc)
 {
     struct remote *r = c->remote;
     struct api_request attempt = *request;
@@ -128,19 +157,21 @@ static bool try_candidates(struct cli *c, const struct api_request *request, fai
     buf_init(&best.doc, CLIENT_DOC_MAX);
     for (size_t i = 0; i < list->count && !done; i++) {
         const uint64_t spent_ms = i == 0 ? 0 : clock_mono_ms() - began_ms;
-        if (i > 0 && spent_ms >= request->timeout_ms) {
-            break;
+        const bool late = i > 0 && spent_ms >= request->timeout_ms;
+        if (late && (c->hurry || !list->of[i].tunnels)) {
+            continue;
         }
-        attempt.timeout_ms = request->timeout_ms - (uint32_t)spent_ms;
+        attempt.timeout_ms = late ? client_attempt_ms(spent_ms, request->timeout_ms)
+                                  : request->timeout_ms - (uint32_t)spent_ms;
         const uint32_t half_ms = attempt.timeout_ms / 2 + 1;
         r->connect_timeout_ms = list->count == 1 || r->all_failed ? 0
                                 : half_ms < QUICK_CONNECT_MS      ? half_ms
                                                                   : QUICK_CONNECT_MS;
-        memcpy(r->via, list->of[i].address, sizeof r->via);
-        *ret_rc = send(c, &attempt, doc);
+        *ret_rc = try_candidate(c, &attempt, send, &list->of[i], doc);
         done = *ret_rc == 0 || !failover_is_safe(request, r->delivery, *ret_rc, buf_blob(doc));
         if (!done) {
             note_failure(&best, &list->of[i], c, *ret_rc, doc);
+            add_tunnel_candidate(list, r);
             unverified = unverified ||
                          (r->delivery == DELIVERY_UNVERIFIED && list->of[i].is_first_of_login);
         }
@@ -195,6 +226,18 @@ static bool refresh(struct cli *c, const struct api_request *request, failover_s
     return answered;
 }
 
+/* A stall takes seconds to detect, so later commands begin with the tunnel. Returns whether `learned` has changed. */
+static bool remember_stall(const struct detour *detour, struct api_addresses *learned)
+{
+    const char *stalled = detour->reason == OBSTACLE_STALLED ? detour->address : "";
+    if (strcmp(stalled, learned->stalled) == 0) {
+        return false;
+    }
+    text_copy(learned->stalled, sizeof learned->stalled, blob_str(stalled));
+    learned->stalled_until_ms = clock_wall_ms() + PREFERRED_MS;
+    return true;
+}
+
 int failover_request(struct cli *c, const struct api_request *request, failover_send send,
                      struct buf *doc)
 {
@@ -206,6 +249,10 @@ int failover_request(struct cli *c, const struct api_request *request, failover_
     if (has_context) {
         api_addresses_read(&r->at, &learned);
     }
+    if (r->via[0] == '\0' && learned.stalled[0] != '\0') {
+        detour_begin(r, learned.stalled, OBSTACLE_STALLED);
+    }
+    r->detour.diagnosis.rc = 0;
     find_candidates(r, &learned, list);
     if (try_candidates(c, request, send, list, doc, &rc) && has_context &&
         r->delivery == DELIVERY_ANSWERED) {
@@ -215,7 +262,7 @@ int failover_request(struct cli *c, const struct api_request *request, failover_
             learned.preferred_until_ms = clock_wall_ms() + PREFERRED_MS;
         }
         const bool refreshed = rc == 0 && refresh(c, request, send, buf_blob(doc), &learned);
-        if (moved || refreshed) {
+        if (remember_stall(&r->detour, &learned) || moved || refreshed) {
             api_addresses_write(&r->at, &learned);
         }
     }

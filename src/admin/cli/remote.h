@@ -3,6 +3,7 @@
 #define RAP_ADMIN_CLI_REMOTE_H
 
 #include "admin/cli/cli_priv.h"
+#include "admin/cli/detour.h"
 #include "client/login/context.h"
 #include "pki/factor.h"
 #include "wire/messages/person_msg.h"
@@ -30,6 +31,7 @@ struct remote {
     bool kept;    /* at is one of the person's contexts */
     bool relayed; /* relay.h: requests go through the local node, and `at` has no address */
     void *curl;   /* client.c: its connection lives from one request to the next */
+    struct detour detour;
     /* touch.h: confirms every change that is asked for from then on; NULL: nobody was asked to confirm one */
     struct pki_key *factor;
     enum factor_kind factor_kind;

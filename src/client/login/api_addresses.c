@@ -50,6 +50,10 @@ void api_addresses_read(const struct context *context, struct api_addresses *ret
             ret->learned_ms = mp_find_int(doc, "learned_ms");
             mp_find_str(doc, "preferred", ret->preferred, sizeof ret->preferred);
             ret->preferred_until_ms = mp_find_int(doc, "preferred_until_ms");
+            ret->stalled_until_ms = mp_find_int(doc, "stalled_until_ms");
+            if (ret->stalled_until_ms > clock_wall_ms()) {
+                mp_find_str(doc, "stalled", ret->stalled, sizeof ret->stalled);
+            }
         }
     }
     free(path);
@@ -67,6 +71,8 @@ void api_addresses_write(const struct context *context, const struct api_address
     mp_doc_int(&w, &d, "learned_ms", addresses->learned_ms);
     mp_doc_str(&w, &d, "preferred", addresses->preferred);
     mp_doc_int(&w, &d, "preferred_until_ms", addresses->preferred_until_ms);
+    mp_doc_str(&w, &d, "stalled", addresses->stalled);
+    mp_doc_int(&w, &d, "stalled_until_ms", addresses->stalled_until_ms);
     mp_doc_key(&w, &d, "api_addresses");
     mp_put_array(&w, (uint32_t)addresses->count);
     for (size_t i = 0; i < addresses->count; i++) {

@@ -13,6 +13,8 @@ struct api_addresses {
     int64_t learned_ms;               /* 0: never */
     char preferred[HOSTPORT_MAX + 1]; /* answered when another address failed; "": none */
     int64_t preferred_until_ms;
+    char stalled[HOSTPORT_MAX + 1]; /* answered only through the API tunnel; "": none, or expired */
+    int64_t stalled_until_ms;
 };
 
 /* A missing or damaged file, or that of another cluster, has no addresses. */

@@ -382,6 +382,7 @@ static void provider_touch_once(struct cli *c, const uint8_t hash[PKI_HASH_BYTES
     *r = *outer;
     (void)snprintf(name, sizeof name, "%s", r->provider);
     r->curl = NULL;
+    r->detour.tunnel = NULL;
     r->factor = NULL;
     r->step_up_key = NULL;
     r->provider[0] = '\0';
