@@ -23,16 +23,6 @@
 #define READ_HANDSHAKES 4 /* messages a turn */
 #define ETHERNET_PAYLOAD_MAX 1452 /* of UDP over IPv6 */
 
-static void set_stream_window(struct endpoint *ep, size_t window_max)
-{
-    /* Without loss nothing else bounds a burst, and a window larger than the socket's buffer means drops. */
-    const size_t capacity = os_udp_receive_capacity(ep->fd);
-    ep->stream_window = STREAM_WINDOW_START;
-    if (capacity > STREAM_WINDOW_START) {
-        ep->stream_window = capacity < window_max ? capacity : window_max;
-    }
-}
-
 /* A fragmented probe arrives whatever its size is, and then all large packets would be fragmented. */
 static void limit_probes(struct fabric *f)
 {
@@ -123,7 +113,6 @@ static int open_socket(struct fabric *f, struct errmsg *em)
     if (ep->fd < 0) {
         return errmsg_set(em, -ERR_IO, "socket: %s", strerror(errno));
     }
-    set_stream_window(ep, f->cfg.limits.stream_window_max);
     limit_probes(f);
     ep->gso = os_udp_can_segment(ep->fd);
     if (os_bind(ep->fd, &want->ss, want->len) != 0 &&

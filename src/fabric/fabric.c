@@ -410,7 +410,7 @@ static void fill_defaults(struct fabric_config *c)
     if (l->queue_bytes_max == 0) {
         l->queue_bytes_max = 8u << 20;
     }
-    l->stream_window_max = or_default(l->stream_window_max, 2u << 20);
+    l->window_budget = or_default(l->window_budget, 512u << 20);
     if (l->udp_payload_max == 0 || l->udp_payload_max > TX_PACKET_MAX) {
         l->udp_payload_max = 8952;
     } else if (l->udp_payload_max < NGTCP2_MAX_UDP_PAYLOAD_SIZE) {

@@ -61,9 +61,7 @@ struct fabric_limits {            /* 0 = default */
                                      (source_limit.h); 64 */
     size_t queue_bytes_max;       /* unsent bytes of one stream before -ERR_BUSY; 8 MiB, or one
                                       frame of the service's maximum when that is more */
-    uint32_t stream_window_max;   /* flow-control window of a stream grows up to this; larger:
-                                      more speed on long paths, more delay beside a bulk stream;
-                                      2 MiB */
+    uint32_t window_budget;       /* by which the windows of all sessions may grow; 512 MiB */
     uint16_t udp_payload_max;     /* largest datagram the path is probed for; 8952 */
 };
 

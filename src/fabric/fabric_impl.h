@@ -9,6 +9,7 @@
  *     session.c   one QUIC connection: dial, accept, timers, closing (session_glue.c: what the
  *                 library calls; session_write.c: packets out; session_timer.c, pace.c: when)
  *     mtu/        how large packets may be, and sessions whose path is too narrow
+ *     flow/       receive windows, and congestion control that no longer fits the path
  *     dormancy.c  fewer keep-alives on the idle sessions of a node that has many
  *     told.c      when to come again
  *     tls.c       credentials, verification, ALPN
@@ -50,6 +51,7 @@
 #include "fabric/datagram/channel.h"
 #include "fabric/dormancy.h"
 #include "fabric/fabric.h"
+#include "fabric/flow/credit.h"
 #include "fabric/follow.h"
 #include "fabric/nat/clat.h"
 #include "fabric/handshake.h"
@@ -83,7 +85,6 @@
 #define TX_BYTES (512 * 1024)
 #define TX_GROUPS 64
 #define TX_PACKET_MAX 9000
-#define STREAM_WINDOW_START (512u << 10)
 #define HEADER_FRAME_MAX 128
 #define ENROLL_FRAME_MAX (64u << 10) /* what a host without a certificate may send at once */
 #define ENROLL_STREAMS_MAX 2
@@ -183,6 +184,7 @@ struct fabric_stream {
     struct fabric_stream_vtab vtab;
     void *data;
     struct frame_reader rx;
+    struct receive_window window;
     size_t rx_uncredited;
     size_t held_bytes;                         /* of a frame that is not complete: holding.c */
     uint64_t rx_at_ns;                         /* the last byte came */
@@ -345,6 +347,7 @@ struct session {
     uint32_t retry_ms; /* verify_rc or end_rc -ERR_RATE_LIMITED */
     int end_rc;
     struct source src;
+    struct session_credit credit;
     struct pace pace;
     struct write_timing timing;
     struct recent_senders senders;
@@ -465,7 +468,6 @@ struct endpoint {
     uint32_t resets_in_window;
     uint32_t accepted_this_turn;
     struct backlog backlog;
-    size_t stream_window;
     struct around_known *around; /* NULL: this host has no tunnel */
     uint64_t around_ns;          /* when that was checked */
     struct clat *clat;           /* NULL: this host is not behind NAT64 */
@@ -618,6 +620,7 @@ struct fabric {
     uint64_t used_ns, relayed_ns; /* the last use of any session; the last relayed packet */
     struct event wake_event;
     size_t held_bytes[2], held_max[2]; /* of members, of guests: holding.c */
+    size_t window_growth;              /* of all sessions: flow/credit.c */
     struct fabric_counters counters;
     struct peer_exit_watch peer_exit;
     struct parted parted;

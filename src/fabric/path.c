@@ -279,6 +279,14 @@ void path_settle(struct session *ss)
     remeasure(ss, &ci);
 }
 
+/* The library's value follows a migration at once. The session's own follows a path that has become slower. */
+uint64_t path_shortest_round_trip_ns(const struct session *ss)
+{
+    ngtcp2_conn_info info;
+    ngtcp2_conn_get_conn_info(ss->conn, &info);
+    return info.min_rtt > ss->path.least_ns ? info.min_rtt : ss->path.least_ns;
+}
+
 /* Returns the round-trip time of a slow link, and 0 for a link that is fast enough for the fixed intervals. */
 static uint64_t slow_rtt_ns(const struct session *ss)
 {
@@ -398,7 +406,7 @@ static uint64_t redial_at(const struct session *ss)
 }
 
 /* A stream that is `prompt` would end with it, and somebody's page with that. */
-static bool all_streams_last(const struct session *ss)
+bool path_streams_can_resume(const struct session *ss)
 {
     const struct link *l = ss->streams.next;
     while (l != &ss->streams && container_of(l, struct fabric_stream, link)->lasting != NULL) {
@@ -413,7 +421,8 @@ static void redial(struct session *ss)
     const struct session *ours = ss->peer->up[1][1];
     const bool is_there = control != NULL && ss->f->now_ns < too_long(control, control->last_rx_ns);
     ss->path.redial_at_ns = ss->f->now_ns + REDIAL_NS + slow_rtt_ns(ss);
-    if ((ours == NULL || ours == ss) && (ss->peer->eager || (is_there && all_streams_last(ss)))) {
+    if ((ours == NULL || ours == ss) &&
+        (ss->peer->eager || (is_there && path_streams_can_resume(ss)))) {
         dial_beside(ss->peer, ss->peer->eager && ss->path.relayed);
     }
 }

@@ -80,6 +80,10 @@ void path_log(const struct session *ss, const char *phrase);
 void path_address(const struct session *ss, struct addr *ret);
 /* After the library read a packet, wrote some, or moved. */
 void path_settle(struct session *ss);
+/* UINT64_MAX if the current path has not been measured. */
+uint64_t path_shortest_round_trip_ns(const struct session *ss);
+/* Whether every stream would continue in a new session. */
+bool path_streams_can_resume(const struct session *ss);
 /* Silence, or nothing acknowledged, for longer than a live path could be. */
 bool path_is_suspect(const struct session *ss);
 /* Nothing of ours is acknowledged; what comes from the other end may be as lively as ever. */

@@ -453,6 +453,7 @@ static void take_place(struct fabric_stream *t, struct fabric_stream *s)
     t->id = s->id;
     t->qs_gone = false;
     t->tx_fin_sent = false;
+    t->window = s->window;
     t->rx_uncredited = s->rx_uncredited;
     t->rx_total += rest.len;
     t->rx_fin = t->rx_fin || s->rx_fin;

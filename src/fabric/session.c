@@ -11,8 +11,6 @@
 #include "base/clock.h"
 
 #define MALFORMED_REASON_MAX 32
-#define CONN_WINDOW_START (1u << 20)
-#define CONN_WINDOW_MAX (16u << 20)
 #define ACCEPT_TIMEOUT_MS 5000
 #define DIAL_TIMEOUT_MS 15000 /* with a peer that answers all the while */
 #define INITIAL_RTT_NS (50 * NS_PER_MS)
@@ -46,8 +44,6 @@ static void fill_settings(struct session *ss, ngtcp2_settings *st, uint32_t time
     st->pmtud_probes = packet_sizes;
     st->pmtud_probeslen = PACKET_SIZES;
     st->ack_thresh = 1; /* every write acknowledges; session_timer.c decides when to write */
-    st->max_window = CONN_WINDOW_MAX;
-    st->max_stream_window = ss->f->ep.stream_window;
 }
 
 static void fill_params(struct session *ss, ngtcp2_transport_params *tp)
@@ -57,7 +53,7 @@ static void fill_params(struct session *ss, ngtcp2_transport_params *tp)
     bool enrol = ss->dialled && ss->kind == KIND_ENROLL;
     tp->initial_max_stream_data_bidi_local = STREAM_WINDOW_START;
     tp->initial_max_stream_data_bidi_remote = enrol ? 0 : STREAM_WINDOW_START;
-    tp->initial_max_data = CONN_WINDOW_START;
+    tp->initial_max_data = SESSION_WINDOW_START;
     if (ss->dialled && ss->kind != KIND_BULK) {
         tp->max_udp_payload_size = CONTROL_PAYLOAD_MAX;
     }
@@ -297,6 +293,7 @@ static void session_end(struct session *ss, enum session_state state, int rc)
         free(d);
     }
     ss->datagram_count = 0;
+    credit_session_gone(ss);
     relay_session_gone(ss);
     proof_gone(ss);
     peer_session_end(ss, rc);
@@ -644,7 +641,7 @@ void session_sweep(struct session *ss, int64_t wall_ms)
     }
     packet_size_sweep(ss);
     jumbo_sweep(ss);
-    if (hop_needs_new_connection(ss) || stall_sweep(ss)) {
+    if (hop_needs_new_connection(ss) || stall_sweep(ss) || credit_sweep(ss)) {
         session_close(ss, FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
     } else if (ss->who.authenticated && ss->who.identity.not_after_ms <= wall_ms &&
                !ss->f->cfg.any_time) {

@@ -44,22 +44,6 @@ static void set_frame_max(struct fabric_stream *s, size_t in_max, size_t out_max
     }
 }
 
-/* Gives the flow control window for n consumed bytes back to the library. */
-static void credit(struct fabric_stream *s, size_t n)
-{
-    struct session *ss = s->ss;
-    s->rx_uncredited -= n;
-    if (n == 0 || ss == NULL || ss->state != SESSION_UP) {
-        return;
-    }
-    if (!s->qs_gone) {
-        (void)ngtcp2_conn_extend_max_stream_offset(ss->conn, s->id, n);
-    }
-    /* Also when the stream is gone, or the connection would stall in the end. */
-    ngtcp2_conn_extend_max_offset(ss->conn, n);
-    session_dirty_lazily(ss);
-}
-
 static void stream_maybe_free(struct fabric_stream *s)
 {
     if (s->in_user || !s->silent || s->state == STREAM_WAITING || (!s->qs_gone && s->ss != NULL) ||
@@ -68,7 +52,7 @@ static void stream_maybe_free(struct fabric_stream *s)
     }
     struct session *ss = s->ss;
     holding_leave(s);
-    credit(s, s->rx_uncredited);
+    credit_return(s, s->rx_uncredited);
     event_cancel(&s->event);
     list_del(&s->link);
     list_del(&s->send_link);
@@ -118,11 +102,11 @@ struct fabric_stream *stream_incoming(struct session *ss, int64_t id)
 void stream_on_data(struct fabric_stream *s, struct blob in, bool fin)
 {
     s->rx_fin = s->rx_fin || fin;
-    s->rx_uncredited += in.len;
+    credit_note_arrival(s, in.len);
     s->rx_total += in.len;
     s->rx_at_ns = s->f->now_ns;
     if (s->silent || s->state == STREAM_ENDED) {
-        credit(s, in.len);
+        credit_return(s, in.len);
     } else {
         frame_reader_add(&s->rx, in);
     }
@@ -452,13 +436,13 @@ static void stream_run(struct event *e)
     if (s->silent) {
         frame_reader_fini(&s->rx);
         holding_leave(s);
-        credit(s, s->rx_uncredited);
+        credit_return(s, s->rx_uncredited);
     } else if (!more && !s->paused) {
         /* An incomplete frame can only complete if all of it may come. */
-        credit(s, s->rx_uncredited);
+        credit_return(s, s->rx_uncredited);
         holding_note(s);
     } else {
-        credit(s, s->rx_uncredited > left ? s->rx_uncredited - left : 0);
+        credit_return(s, s->rx_uncredited > left ? s->rx_uncredited - left : 0);
         if (more) {
             event_post(s->f, &s->event);
         }

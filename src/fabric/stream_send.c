@@ -41,21 +41,13 @@ bool stream_sends_alone(const struct fabric_stream *s)
     return !is_other_sender(s, &r->last) && !is_other_sender(s, &r->previous);
 }
 
-/* The library's value follows a migration at once. The session's own follows a path that has become slower. */
-static uint64_t shortest_round_trip_ns(const struct session *ss)
-{
-    ngtcp2_conn_info info;
-    ngtcp2_conn_get_conn_info(ss->conn, &info);
-    return info.min_rtt > ss->path.least_ns ? info.min_rtt : ss->path.least_ns;
-}
-
 static bool needs_data(const struct fabric_stream *s, size_t unsent_max)
 {
     const uint64_t flight = s->tx_offset - s->tx_unsent - s->tx_acked;
     return s->tx_unsent < unsent_max &&
            (s->ss == NULL || flight < OFFER_FLIGHT_MIN_BYTES ||
             (flight < ALONE_FLIGHT_MIN_BYTES && stream_sends_alone(s)) ||
-            flight / OFFER_FLIGHT_BYTES_PER_NS < shortest_round_trip_ns(s->ss));
+            flight / OFFER_FLIGHT_BYTES_PER_NS < path_shortest_round_trip_ns(s->ss));
 }
 
 bool stream_is_drained(const struct fabric_stream *s)
