@@ -1,6 +1,6 @@
 /* The UDP socket.
  *
- * In: uv_poll -> endpoint_read: a batch (base/os/udp.h) -> endpoint_receive (demux.c) for each datagram.
+ * In: uv_poll -> receiver.c: a batch (base/os/udp.h) -> endpoint_receive (demux.c) for each datagram.
  *     On Linux, packets of handshakes come by a second socket with the same address, of which a turn reads a little.
  *     A flood of them fills only that socket's queue, and live sessions' packets do not wait behind it.
  * Out: sessions reserve and commit packets; equal-sized ones to one place become one GSO message;
@@ -17,10 +17,6 @@
 #define GSO_BYTES_MAX 64000
 #define GSO_GIVE_UP 3 /* destinations */
 #define GSO_AGAIN_NS (60000 * NS_PER_MS)
-#define READ_BYTES (240u << 10) /* enough for one turn: timers and writes wait meanwhile */
-#define READ_SLOTS_COALESCED 4 /* GRO messages, which together hold about READ_BYTES */
-#define READ_ROUNDS 64
-#define READ_HANDSHAKES 4 /* messages a turn */
 #define ETHERNET_PAYLOAD_MAX 1452 /* of UDP over IPv6 */
 
 /* A fragmented probe arrives whatever its size is, and then all large packets would be fragmented. */
@@ -74,7 +70,7 @@ static int new_socket(int family, bool wildcard)
  * first. */
 static int new_handshake_socket(const struct endpoint *ep)
 {
-    return marked_as_own(os_udp_open_twin(ep->fd, &ep->bound.ss, ep->bound.len, ep->wildcard));
+    return marked_as_own(os_udp_open_twin(ep->fd, ep->wildcard));
 }
 
 /* Binds to the loopback address where there is no network yet, or another than last time. follow.c moves the socket
@@ -155,6 +151,7 @@ static void renew_spare(struct fabric *f)
 {
     int fd = f->ep.spare_fd >= 0 ? new_spare(&f->ep) : -1;
     if (fd >= 0) {
+        receiver_end_group(&f->ep.receivers[true]);
         replace_socket(&f->ep.spare_fd, &f->ep.spare_poll, fd);
     }
     peer_exit_watch_sockets(f);
@@ -172,6 +169,7 @@ int endpoint_rebind(struct fabric *f, const struct addr *to, struct errmsg *em)
         os_socket_close(fd);
         return rc;
     }
+    receiver_end_group(&ep->receivers[false]);
     replace_socket(&ep->fd, &ep->poll, fd);
     ep->bound = *to;
     ep->blocked = false;
@@ -469,74 +467,4 @@ void endpoint_send_copy(struct fabric *f, const struct addr *to, const struct so
         memcpy(p, data, len);
         endpoint_commit(f, to, src, len, false);
     }
-}
-
-/* --- receiving --- */
-
-static struct source source_of(const struct endpoint *ep, bool spare, const struct udp_local *local)
-{
-    struct source src = {.spare = spare};
-    if (ep->wildcard) {
-        src.family = local->family;
-        src.ifindex = local->ifindex;
-        memcpy(src.ip, local->ip, sizeof src.ip);
-    }
-    return src;
-}
-
-/* Reads at most `slots` messages. Returns the bytes read, or 0 when nothing more is there. */
-static size_t read_batch(struct fabric *f, int fd, unsigned slots)
-{
-    struct endpoint *ep = &f->ep;
-    const bool spare = fd == ep->spare_fd;
-    struct udp_incoming batch[RX_SLOTS];
-    int n = os_udp_receive(fd, ep->rx, RX_SLOT_BYTES, batch, slots);
-    if (n <= 0) {
-        /* An error belongs to an earlier packet (ICMP), so the next read goes on. */
-        return n < 0 && errno != EAGAIN && errno != EWOULDBLOCK ? 1 : 0;
-    }
-    fabric_tick(f);
-    size_t bytes = 0;
-    for (int i = 0; i < n && !f->closing; i++) {
-        const struct udp_incoming *m = &batch[i];
-        struct addr from = {.ss = m->from, .len = m->from_len};
-        clat_incoming(ep->clat, &from);
-        struct source src = source_of(ep, spare, &m->local);
-        const uint8_t *p = ep->rx + (size_t)i * RX_SLOT_BYTES;
-        bytes += m->len;
-        for (size_t left = m->len; left > 0;) {
-            size_t len = left < m->segment ? left : m->segment;
-            if (f->seam == NULL || f->seam->receives(f->seam->data, &from, &src, blob_of(p, len))) {
-                endpoint_receive(f, &from, &src, blob_of(p, len));
-            }
-            p += len;
-            left -= len;
-        }
-    }
-    relay_deliver(f);
-    return n == (int)slots ? bytes + 1 : 0;
-}
-
-void endpoint_read(struct fabric *f)
-{
-    size_t total = 0;
-    for (int i = 0; i < READ_ROUNDS && total < READ_BYTES && !f->closing; i++) {
-        const unsigned slots = f->ep.coalesced ? READ_SLOTS_COALESCED : RX_SLOTS;
-        size_t n = read_batch(f, f->ep.fd, slots);
-        if (n == 0) {
-            break;
-        }
-        f->ep.coalesced = n / slots > RX_SLOT_BYTES / 4;
-        total += n;
-    }
-}
-
-void endpoint_read_spare(struct fabric *f)
-{
-    (void)read_batch(f, f->ep.spare_fd, RX_SLOTS);
-}
-
-void endpoint_read_handshakes(struct fabric *f)
-{
-    (void)read_batch(f, f->ep.handshake_fd, READ_HANDSHAKES);
 }

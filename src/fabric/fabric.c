@@ -285,7 +285,7 @@ static void on_poll(uv_poll_t *h, int status, int events)
         endpoint_flush(f);
     }
     if (status < 0 || (events & UV_READABLE) != 0) {
-        endpoint_read(f);
+        receiver_read(f, false);
     }
 }
 
@@ -297,7 +297,7 @@ static void on_handshake_poll(uv_poll_t *h, int status, int events)
         if (status < 0) {
             peer_exit_poll_failed(f, f->ep.handshake_fd);
         }
-        endpoint_read_handshakes(f);
+        receiver_read_handshakes(f);
     }
 }
 
@@ -309,7 +309,7 @@ static void on_spare_poll(uv_poll_t *h, int status, int events)
         if (status < 0) {
             peer_exit_poll_failed(f, f->ep.spare_fd);
         }
-        endpoint_read_spare(f);
+        receiver_read(f, true);
     }
 }
 
@@ -559,6 +559,8 @@ void fabric_close(struct fabric *f, void (*cb)(void *data), void *data)
     endpoint_flush(f);
     carried_close(f);
     handshake_thread_stop(f->handshakes, fabric_let_go);
+    receiver_end_group(&f->ep.receivers[false]);
+    receiver_end_group(&f->ep.receivers[true]);
     fabric_unwatch_socket(&f->ep.poll);
     fabric_unwatch_socket(&f->ep.handshake_poll);
     fabric_unwatch_socket(&f->ep.spare_poll);

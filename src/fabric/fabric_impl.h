@@ -2,7 +2,7 @@
  *
  *     fabric.c    open, close, one turn of work, timers, services, counters
  *     timers.c    what is due when, and the periodic sweep
- *     endpoint.c  the UDP socket: batches in and out; seam.h what may stand behind it
+ *     endpoint.c  the UDP socket: batches out (receiver.c: in); seam.h what may stand behind it
  *     fault.c     packet faults that people inject
  *     backlog.c   packets of handshakes wait (pure)
  *     demux.c     connection ids, reset tokens; packets of strangers: accept, Retry, resets
@@ -62,6 +62,7 @@
 #include "fabric/path.h"
 #include "fabric/peer.h"
 #include "fabric/peer_exit.h"
+#include "fabric/receiver.h"
 #include "fabric/relay/hop.h"
 #include "fabric/relay/relay_guard.h"
 #include "fabric/relay/relay_queue.h"
@@ -452,7 +453,7 @@ struct endpoint {
     bool wildcard;
     bool gso, blocked;
     bool gso_works;
-    bool coalesced;                              /* the last full batch had large messages */
+    struct receiver receivers[2];                /* of fd and of spare_fd */
     struct gso_refused gso_refused[GSO_REFUSED]; /* a ring */
     size_t gso_refusals;
     int polled; /* the events the handle waits for */
@@ -480,9 +481,6 @@ int endpoint_rebind(struct fabric *f, const struct addr *to, struct errmsg *em);
 void endpoint_fini(struct fabric *f);
 int endpoint_map(struct fabric *f, const struct addr *to, struct addr *ret);
 void endpoint_unmap(struct addr *a);
-void endpoint_read(struct fabric *f);
-void endpoint_read_handshakes(struct fabric *f);
-void endpoint_read_spare(struct fabric *f);
 /* This session, which is being dialled, leaves by another port than all others. */
 void endpoint_other_port(struct session *ss);
 /* One UDP datagram, from anyone. */

@@ -237,7 +237,7 @@ static void run(struct node *n)
     const uint64_t *packets = &n->fabric->counters.packets_in;
     uint64_t answered;
     int wait_ms;
-    endpoint_read(n->fabric);
+    receiver_read(n->fabric, false);
     do {
         answered = *packets;
         (void)uv_run(&n->loop, UV_RUN_NOWAIT);

@@ -29,12 +29,13 @@ struct udp_incoming {
     socklen_t from_len;
     struct udp_local local; /* with an interface only for a link-local address */
     size_t len, segment;
+    uint64_t arrived_ns; /* by the wall clock; set only within a group (udp_group.h) */
 };
 
 /* Opens a non-blocking socket with large buffers. An IPv6 socket also carries IPv4. `wildcard`: it will listen on all addresses. */
 int os_udp_open(int family, bool wildcard);
 /* Opens a second socket at the address of `fd`, which from now on receives all datagrams whose first bit is set. Only Linux can. */
-int os_udp_open_twin(int fd, const struct sockaddr_storage *bound, socklen_t len, bool wildcard);
+int os_udp_open_twin(int fd, bool wildcard);
 
 /* Whether a message may hold more than one datagram. */
 bool os_udp_can_segment(int fd);

@@ -119,9 +119,9 @@ int os_udp_open(int family, bool wildcard)
     return fd;
 }
 
-int os_udp_open_twin(int fd, const struct sockaddr_storage *bound, socklen_t len, bool wildcard)
+int os_udp_open_twin(int fd, bool wildcard)
 {
-    (void)fd, (void)bound, (void)len, (void)wildcard;
+    (void)fd, (void)wildcard;
     errno = EOPNOTSUPP;
     return -1;
 }

@@ -2,9 +2,8 @@
 
 #include <errno.h>
 #include <linux/errqueue.h>
-#include <linux/filter.h>
 #include <netinet/udp.h>
-#include <unistd.h>
+#include <time.h>
 
 #define SOCKET_BUFFER_BYTES (8 << 20)
 #define CONTROL_BYTES 128
@@ -46,27 +45,6 @@ int os_udp_open(int family, bool wildcard)
     set_buffers(fd);
     (void)set_option(fd, SOL_UDP, UDP_GRO, 1);
     return fd;
-}
-
-/* The first socket was bound alone, so no other process has the address, and SO_REUSEPORT concerns only these two. */
-int os_udp_open_twin(int fd, const struct sockaddr_storage *bound, socklen_t len, bool wildcard)
-{
-    struct sock_filter which[] = {
-        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 0),
-        BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, 0x80, 0, 1),
-        BPF_STMT(BPF_RET | BPF_K, 1),
-        BPF_STMT(BPF_RET | BPF_K, 0),
-    };
-    const struct sock_fprog program = {.len = ARRAY_SIZE(which), .filter = which};
-    int twin = os_udp_open(bound->ss_family, wildcard);
-    if (twin >= 0 &&
-        (set_option(fd, SOL_SOCKET, SO_REUSEPORT, 1) != 0 ||
-         set_option(twin, SOL_SOCKET, SO_REUSEPORT, 1) != 0 || os_bind(twin, bound, len) != 0 ||
-         setsockopt(twin, SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program, sizeof program) != 0)) {
-        (void)close(twin);
-        return -1;
-    }
-    return twin;
 }
 
 bool os_udp_can_segment(int fd)
@@ -173,6 +151,10 @@ static void read_control(struct msghdr *h, struct udp_incoming *m)
             if (size > 0) {
                 m->segment = (size_t)size;
             }
+        } else if (c->cmsg_level == SOL_SOCKET && c->cmsg_type == SCM_TIMESTAMPNS) {
+            struct timespec at;
+            memcpy(&at, CMSG_DATA(c), sizeof at);
+            m->arrived_ns = (uint64_t)at.tv_sec * 1000000000 + (uint64_t)at.tv_nsec;
         } else if (c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_PKTINFO) {
             struct in_pktinfo info;
             memcpy(&info, CMSG_DATA(c), sizeof info);
