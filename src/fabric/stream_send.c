@@ -75,6 +75,7 @@ void stream_free_chunks(struct fabric_stream *s)
 
 void stream_on_acked(struct fabric_stream *s, uint64_t end)
 {
+    s->ss->jumbo.acked_bytes += end - s->tx_acked;
     s->tx_acked = end;
     s->tx_waits_ns = s->f->now_ns;
     while (s->tx_first != NULL && s->tx_first->end <= end) {

@@ -5,8 +5,7 @@
  *     whole probes --two are lost--> the third waits --the connection is fast--> segmented probes, up to 8,952 bytes
  *
  * The library's congestion control counts in packets of the probed size, as it does with real jumbo frames. That is too
- * coarse for a slow or distant path, and the loss of one segment loses the packet. Only connections with a short round
- * trip therefore take part, and they send jumbo packets only while they are fast.
+ * coarse for a slow or lossy path, so jumbo_gate.h decides when the third try is sent, and when jumbo packets are.
  *
  * The size of the segments then holds for the life of the session. The library can return to an earlier path together
  * with its probed size, which must not be taken for that path's MTU. */
@@ -18,7 +17,7 @@
 #define ROUND_TRIP_MAX_NS (5 * NS_PER_MS)
 #define BLACK_HOLE_PAUSE_NS (60000 * NS_PER_MS)
 #define INTERVAL_NS (40 * NS_PER_MS)
-#define FAST_NS_PER_BYTE 40 /* 200 Mbit/s */
+#define COARSE_WINDOW_BYTES (64ULL * SEGMENTED_PACKET_MAX)
 
 _Static_assert(SEGMENT_ID_BYTES == OWN_CID_BYTES && SEGMENTED_PACKET_MAX >= TX_PACKET_MAX,
                "segments carry any packet");
@@ -47,6 +46,27 @@ size_t jumbo_path_bytes(const struct session *ss)
     return ss->jumbo.segmenting && ss->jumbo.path_bytes < probed ? ss->jumbo.path_bytes : probed;
 }
 
+/* An interval covers a round trip, because acknowledgements may arrive together. */
+static void judge_interval(struct session *ss)
+{
+    struct jumbo *j = &ss->jumbo;
+    const uint64_t length_ns = ss->f->now_ns - j->counted_ns;
+    if (length_ns < INTERVAL_NS || length_ns < ss->path.least_ns) {
+        return;
+    }
+    const uint64_t lost = session_lost(ss);
+    jumbo_gate_judge(&j->gate,
+                     &(struct jumbo_interval){
+                         .length_ns = length_ns,
+                         .acked_bytes = j->acked_bytes,
+                         .lost_packets = lost > j->counted_lost ? lost - j->counted_lost : 0,
+                     });
+    j->gate.open = j->gate.open && !had_black_hole(ss);
+    j->counted_ns = ss->f->now_ns;
+    j->counted_lost = lost;
+    j->acked_bytes = 0;
+}
+
 void jumbo_update(struct session *ss)
 {
     struct jumbo *j = &ss->jumbo;
@@ -57,14 +77,19 @@ void jumbo_update(struct session *ss)
         j->probes = 0; /* the path has changed, or a whole probe has arrived */
         return;
     }
-    const uint64_t elapsed_ns = ss->f->now_ns - j->counted_ns;
-    if (elapsed_ns >= INTERVAL_NS) {
-        j->fast = (ss->bytes_out - j->counted_bytes) * FAST_NS_PER_BYTE >= elapsed_ns &&
-                  is_short(ss) && !had_black_hole(ss);
-        j->counted_ns = ss->f->now_ns;
-        j->counted_bytes = ss->bytes_out;
-        j->segmenting = j->segmenting || (j->fast && j->probes == WHOLE_PROBES);
+    judge_interval(ss);
+    j->segmenting = j->segmenting || (j->gate.open && j->probes == WHOLE_PROBES);
+}
+
+bool jumbo_is_too_coarse(const struct session *ss)
+{
+    const struct jumbo *j = &ss->jumbo;
+    if (!j->segmenting || !jumbo_gate_stays_lossy(&j->gate)) {
+        return false;
     }
+    ngtcp2_conn_info info;
+    ngtcp2_conn_get_conn_info(ss->conn, &info);
+    return probed_bytes(ss) > j->path_bytes && info.cwnd < COARSE_WINDOW_BYTES;
 }
 
 size_t jumbo_packet_max(struct session *ss, bool first)
@@ -74,7 +99,7 @@ size_t jumbo_packet_max(struct session *ss, bool first)
         return TX_PACKET_MAX;
     }
     /* Datagrams rarely fill a jumbo packet, and its short last segment would end the kernel's batch. */
-    if (!j->segmenting || !j->fast || ss->path.relayed || list_empty(&ss->sendq) ||
+    if (!j->segmenting || !j->gate.open || ss->path.relayed || list_empty(&ss->sendq) ||
         session_has_datagrams(ss)) {
         return j->path_bytes;
     }
