@@ -349,6 +349,7 @@ struct session {
     int end_rc;
     struct source src;
     struct session_credit credit;
+    struct rtt_jump rtt_jump;
     struct pace pace;
     struct write_timing timing;
     struct recent_senders senders;

@@ -274,6 +274,7 @@ void path_settle(struct session *ss)
     p->waiting = ci.bytes_in_flight > 0;
     if (ci.latest_rtt != 0 && ci.latest_rtt != p->sample_ns) {
         note_round_trip(p, ci.latest_rtt, ss->f->now_ns);
+        refit_note_sample(ss);
         shortcut_note_acknowledgement(ss);
     }
     remeasure(ss, &ci);
@@ -657,7 +658,7 @@ bool path_is_far(const struct peer *p)
         ngtcp2_conn_info info;
         if (ss != NULL) {
             ngtcp2_conn_get_conn_info(ss->conn, &info);
-            return info.min_rtt >= NEAR_RTT_NS;
+            return info.min_rtt >= NEAR_RTT_NS || p->refit.is_distant;
         }
     }
     return true;

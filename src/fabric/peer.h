@@ -5,6 +5,7 @@
 #include "base/list.h"
 #include "base/table.h"
 #include "fabric/fabric.h"
+#include "fabric/flow/refit.h"
 #include "fabric/timers.h"
 
 #define PEER_ADDRS_MAX 8
@@ -51,9 +52,10 @@ struct peer {
     struct relay_queue *relay; /* what waits to go over it as a neighbour; NULL until needed */
     uint64_t anew_ns;          /* until then no session is opened anew for the size of packets */
     uint64_t anew_pause_ns;    /* ... and after the next time for so long */
-    bool carries;              /* it brings us relayed packets: keep a data connection to it */
-    bool eager;                /* a stream to it is, or was until lately: fabric_stream_to */
-    bool resolving;            /* fabric_peer_resolving */
+    struct peer_refit refit;
+    bool carries;   /* it brings us relayed packets: keep a data connection to it */
+    bool eager;     /* a stream to it is, or was until lately: fabric_stream_to */
+    bool resolving; /* fabric_peer_resolving */
 };
 
 enum peer_keep { KEEP_USER = 1, KEEP_OVERLAY = 2 };

@@ -312,7 +312,7 @@ static void note_sent(struct session *ss, uint64_t bytes)
         const struct pace_way way = {.quantum_bytes = ngtcp2_conn_get_send_quantum(ss->conn),
                                      .window_bytes = ci.cwnd,
                                      .smoothed_rtt_ns = ci.smoothed_rtt,
-                                     .min_rtt_ns = ci.min_rtt};
+                                     .min_rtt_ns = path_shortest_round_trip_ns(ss)};
         pace_sent(&ss->pace, &way, bytes, ss->f->now_ns);
     }
     if (!ss->pace.own) {
@@ -384,6 +384,10 @@ bool session_write(struct session *ss)
         session_dirty(ss);
     }
     path_settle(ss);
+    if ((!list_empty(&ss->sendq) || relay_is_queued(ss)) && refit_is_due(ss)) {
+        session_close(ss, FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
+        return true;
+    }
     session_arm(ss);
     return true;
 }

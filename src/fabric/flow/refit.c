@@ -1,0 +1,54 @@
+#include "fabric/fabric_impl.h"
+
+#define DISTANT_RTT_NS (10 * NS_PER_MS)
+#define BBR_MEMORY_NS (10000 * NS_PER_MS)
+#define REFIT_INTERVAL_NS (10000 * NS_PER_MS) /* doubles while replacements follow each other */
+#define REFIT_BACKOFF_MAX 6
+
+void refit_note_sample(struct session *ss)
+{
+    if (ss->kind != KIND_BULK || ss->state != SESSION_UP || ss->peer == NULL) {
+        return;
+    }
+    ngtcp2_conn_info info;
+    ngtcp2_conn_get_conn_info(ss->conn, &info);
+    rtt_jump_sample(&ss->rtt_jump, info.latest_rtt, ss->is_far ? info.min_rtt : NEAR_RTT_NS,
+                    ss->f->now_ns);
+    ss->peer->refit.is_distant = info.latest_rtt > DISTANT_RTT_NS;
+}
+
+static bool has_adapted(const struct session *ss)
+{
+    return ss->is_far && ss->f->now_ns - ss->rtt_jump.since_ns > BBR_MEMORY_NS;
+}
+
+static bool has_longer_path(struct session *ss)
+{
+    const uint64_t now_ns = ss->f->now_ns;
+    if (has_adapted(ss)) {
+        return false;
+    }
+    const uint64_t pause_ns = rtt_jump_pause_ns(&ss->rtt_jump, now_ns);
+    if (pause_ns != 0) {
+        ss->pace.next_ns = now_ns + pause_ns;
+        ss->pace_waits = true;
+    }
+    return rtt_jump_is_proven(&ss->rtt_jump, now_ns);
+}
+
+bool refit_is_due(struct session *ss)
+{
+    if (ss->kind != KIND_BULK || ss->state != SESSION_UP || ss->peer == NULL) {
+        return false;
+    }
+    struct peer_refit *r = &ss->peer->refit;
+    const uint64_t since_ns = r->last_ns == 0 ? UINT64_MAX : ss->f->now_ns - r->last_ns;
+    const uint64_t interval_ns = REFIT_INTERVAL_NS << r->backoff;
+    if (since_ns < interval_ns || !(has_longer_path(ss) || jumbo_is_too_coarse(ss))) {
+        return false;
+    }
+    r->backoff = since_ns > 4 * interval_ns ? 0 : r->backoff + (r->backoff < REFIT_BACKOFF_MAX);
+    r->last_ns = ss->f->now_ns;
+    path_log(ss, "congestion control does not fit the path");
+    return path_streams_can_resume(ss);
+}
