@@ -510,6 +510,7 @@ static void finish_close(struct fabric *f)
         struct fabric_stream *s = container_of(l, struct fabric_stream, all_link);
         s->ss = NULL;
         s->qs_gone = true;
+        s->paused = false;
         stream_end(s, -ERR_CANCELED);
         event_post(f, &s->event);
     }

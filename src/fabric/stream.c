@@ -582,7 +582,7 @@ void fabric_stream_close(struct fabric_stream *s)
 
 void fabric_stream_pause(struct fabric_stream *s, bool paused)
 {
-    s->paused = paused;
+    s->paused = paused && !s->f->closing;
     if (!paused) {
         event_post(s->f, &s->event);
     }
