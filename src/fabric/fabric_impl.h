@@ -349,7 +349,7 @@ struct session {
     int end_rc;
     struct source src;
     struct session_credit credit;
-    struct rtt_jump rtt_jump;
+    struct session_refit refit;
     struct pace pace;
     struct write_timing timing;
     struct recent_senders senders;
@@ -454,7 +454,7 @@ struct endpoint {
     bool wildcard;
     bool gso, blocked;
     bool gso_works;
-    struct receiver receivers[2];                /* of fd and of spare_fd */
+    struct socket_receiver receivers[2];         /* of fd and of spare_fd */
     struct gso_refused gso_refused[GSO_REFUSED]; /* a ring */
     size_t gso_refusals;
     int polled; /* the events the handle waits for */

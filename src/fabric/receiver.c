@@ -108,7 +108,7 @@ static void on_group_closed(uv_handle_t *handle)
     fabric_let_go(f);
 }
 
-void receiver_end_group(struct receiver *r)
+void receiver_end_group(struct socket_receiver *r)
 {
     struct receiver_group *g = r->group;
     if (g == NULL) {
@@ -151,7 +151,7 @@ static struct udp_group *open_sockets(const struct fabric *f, int fd)
 
 static void begin_group(struct fabric *f, bool spare, int fd)
 {
-    struct receiver *r = &f->ep.receivers[spare];
+    struct socket_receiver *r = &f->ep.receivers[spare];
     struct udp_group *sockets = open_sockets(f, fd);
     if (sockets == NULL) {
         r->retry_ns = f->now_ns + GROUP_QUIET_NS;
@@ -190,7 +190,7 @@ static bool read_batch(struct fabric *f, int fd, unsigned slots, struct tally *t
 
 void receiver_read(struct fabric *f, bool spare)
 {
-    struct receiver *r = &f->ep.receivers[spare];
+    struct socket_receiver *r = &f->ep.receivers[spare];
     const int *fd = spare ? &f->ep.spare_fd : &f->ep.fd; /* a packet can cause its replacement */
     struct tally t = {0};
     while (r->group == NULL && turn_has_room(f, &t) &&

@@ -8,7 +8,7 @@
 struct fabric;
 
 /* One for the node's port and one for its spare port. Starts zeroed. */
-struct receiver {
+struct socket_receiver {
     struct receiver_group *group; /* NULL: the socket receives alone */
     uint64_t retry_ns;            /* no group is opened before this time */
     bool coalesced;               /* the last full batch had large messages */
@@ -17,6 +17,6 @@ struct receiver {
 void receiver_read(struct fabric *f, bool spare);
 void receiver_read_handshakes(struct fabric *f);
 /* Call it before the socket is closed. */
-void receiver_end_group(struct receiver *r);
+void receiver_end_group(struct socket_receiver *r);
 
 #endif

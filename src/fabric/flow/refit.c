@@ -1,6 +1,8 @@
 #include "fabric/fabric_impl.h"
 
 #define DISTANT_RTT_NS (10 * NS_PER_MS)
+#define ADAPTED_WINDOW_BYTES (512u << 10)
+#define TRANSFER_MIN_BYTES (64u << 10)
 #define BBR_MEMORY_NS (10000 * NS_PER_MS)
 #define REFIT_INTERVAL_NS (10000 * NS_PER_MS) /* doubles while replacements follow each other */
 #define REFIT_BACKOFF_MAX 6
@@ -12,28 +14,42 @@ void refit_note_sample(struct session *ss)
     }
     ngtcp2_conn_info info;
     ngtcp2_conn_get_conn_info(ss->conn, &info);
-    rtt_jump_sample(&ss->rtt_jump, info.latest_rtt, ss->is_far ? info.min_rtt : NEAR_RTT_NS,
+    if (ss->refit.jump.state == RTT_STEADY) {
+        ss->refit.bytes_in = ss->bytes_in;
+        ss->refit.bytes_out = ss->bytes_out;
+    }
+    rtt_jump_sample(&ss->refit.jump, info.latest_rtt, ss->is_far ? info.min_rtt : NEAR_RTT_NS,
                     ss->f->now_ns);
     ss->peer->refit.is_distant = info.latest_rtt > DISTANT_RTT_NS;
 }
 
 static bool has_adapted(const struct session *ss)
 {
-    return ss->is_far && ss->f->now_ns - ss->rtt_jump.since_ns > BBR_MEMORY_NS;
+    ngtcp2_conn_info info;
+    ngtcp2_conn_get_conn_info(ss->conn, &info);
+    return info.cwnd >= ADAPTED_WINDOW_BYTES ||
+           (ss->is_far && ss->f->now_ns - ss->refit.jump.since_ns > BBR_MEMORY_NS);
+}
+
+/* A pause would not empty a queue that the peer has built. */
+static bool is_main_sender(const struct session *ss)
+{
+    return ss->bytes_out - ss->refit.bytes_out >
+           4 * (ss->bytes_in - ss->refit.bytes_in) + TRANSFER_MIN_BYTES;
 }
 
 static bool has_longer_path(struct session *ss)
 {
     const uint64_t now_ns = ss->f->now_ns;
-    if (has_adapted(ss)) {
+    if (ss->refit.jump.state == RTT_STEADY || !is_main_sender(ss) || has_adapted(ss)) {
         return false;
     }
-    const uint64_t pause_ns = rtt_jump_pause_ns(&ss->rtt_jump, now_ns);
+    const uint64_t pause_ns = rtt_jump_pause_ns(&ss->refit.jump, now_ns);
     if (pause_ns != 0) {
         ss->pace.next_ns = now_ns + pause_ns;
         ss->pace_waits = true;
     }
-    return rtt_jump_is_proven(&ss->rtt_jump, now_ns);
+    return rtt_jump_is_proven(&ss->refit.jump, now_ns);
 }
 
 bool refit_is_due(struct session *ss)

@@ -11,6 +11,12 @@
 
 struct session;
 
+/* Starts zeroed. */
+struct session_refit {
+    struct rtt_jump jump;
+    uint64_t bytes_in, bytes_out; /* the session's totals when its round trip became long */
+};
+
 /* What outlasts the sessions with a peer. Starts zeroed. */
 struct peer_refit {
     uint64_t last_ns; /* of a replacement; 0: never */
