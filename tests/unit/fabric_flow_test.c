@@ -1,0 +1,286 @@
+/* Receive windows and jumps of the round trip. The sessions use real sockets and a virtual clock. */
+#include "lib/fabric_pair.h"
+#include "lib/quick_time.h"
+
+#include "fabric/fabric_impl.h"
+#include "wire/messages/fault_msg.h"
+
+#include <setjmp.h>
+#include <cmocka.h>
+
+#define MIB ((size_t)1 << 20)
+#define UPLOADS_MAX 8
+
+/* --- the pure parts --- */
+
+/* Returns the window's growth after 100 round trips, in which the path carries at most `bdp` bytes each. */
+static size_t growth_on_path(struct receive_window *w, size_t bdp, uint64_t *now_ns)
+{
+    size_t window = STREAM_WINDOW_START + w->growth;
+    for (int round = 0; round < 100; round++) {
+        const size_t sent = window < bdp ? window : bdp;
+        *now_ns += 100 * NS_PER_MS;
+        receive_window_measure(w, sent, 100 * NS_PER_MS, *now_ns);
+        window += receive_window_credit(w, sent, w->needed) - sent;
+        assert_int_equal(window, STREAM_WINDOW_START + w->growth);
+    }
+    return w->growth;
+}
+
+static void test_window_grows_and_shrinks_with_the_path(void **state)
+{
+    struct receive_window w = {0};
+    uint64_t now_ns = 0;
+    (void)state;
+    assert_int_equal(growth_on_path(&w, 5 * MIB, &now_ns), 20 * MIB);
+    assert_int_equal(growth_on_path(&w, MIB / 4, &now_ns), MIB);
+}
+
+/* A sender keeps a queue of `queue_ms` on a path of `path_ms`. Its congestion control assumes 2 ms. */
+static bool proves_jump(uint64_t path_ms, uint64_t queue_ms)
+{
+    struct rtt_jump j = {0};
+    uint64_t drained_ms = 0;
+    for (uint64_t now_ns = NS_PER_MS; now_ns < 30000 * NS_PER_MS; now_ns += 10 * NS_PER_MS) {
+        const uint64_t left_ms = drained_ms < queue_ms ? queue_ms - drained_ms : 0;
+        rtt_jump_sample(&j, (path_ms + left_ms) * NS_PER_MS, 2 * NS_PER_MS, now_ns);
+        drained_ms = rtt_jump_pause_ns(&j, now_ns) / NS_PER_MS;
+        if (rtt_jump_is_proven(&j, now_ns)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void test_longer_path_differs_from_the_senders_own_queue(void **state)
+{
+    (void)state;
+    assert_true(proves_jump(40, 0));
+    assert_true(proves_jump(40, 30));
+    assert_true(proves_jump(600, 0));
+    assert_false(proves_jump(10, 0));
+    assert_false(proves_jump(2, 40));
+    assert_false(proves_jump(2, 1000));
+}
+
+/* --- sessions --- */
+
+/* Numbered frames from a client to the server, for as long as the stream takes them. */
+struct upload {
+    struct fabric_stream *sender, *reader;
+    uint32_t sent, read;
+    bool stopped;
+};
+
+static struct {
+    struct fabric_world w;
+    struct fabric_node *server;
+    struct upload uploads[UPLOADS_MAX];
+    size_t count;
+} scene;
+
+/* Turns the loop until the condition holds. */
+#define RUN_UNTIL(condition)                                                                     \
+    for (uint64_t end_ns = scene.server->f->now_ns + 120000 * NS_PER_MS; !(condition); turn()) { \
+        assert_true(scene.server->f->now_ns < end_ns);                                           \
+    }
+
+static void turn(void)
+{
+    (void)fabric_world_turn(&scene.w);
+    assert_true(scene.server->f->window_growth <= scene.server->f->cfg.limits.window_budget);
+}
+
+static void fill(struct fabric_stream *s, void *data)
+{
+    static const uint8_t body[32 << 10];
+    struct upload *u = data;
+    while (!u->stopped && fabric_stream_offer(s, blob_of(&u->sent, sizeof u->sent),
+                                              blob_of(body, sizeof body)) == 0) {
+        u->sent++;
+    }
+}
+
+static void on_frame(struct fabric_stream *s, void *data, struct blob frame)
+{
+    struct upload *u = data;
+    (void)s;
+    assert_memory_equal(frame.data, &u->read, sizeof u->read);
+    u->read++;
+}
+
+static void on_closed(struct fabric_stream *s, void *data, int rc)
+{
+    (void)s, (void)data, (void)rc;
+    assert_int_equal(scene.count, 0); /* only the teardown closes a stream */
+}
+
+static const struct fabric_stream_vtab vtab = {
+    .frame = on_frame, .closed = on_closed, .drained = fill};
+
+static void on_stream(void *data, struct fabric_stream *s)
+{
+    struct upload *u = &scene.uploads[scene.count - 1];
+    (void)data;
+    u->reader = s;
+    fabric_stream_accept(s, &vtab, u);
+}
+
+static struct fabric_node *add_node(struct fabric_node *issuer)
+{
+    return fabric_world_node(&scene.w, &(struct fabric_node_opts){.authority = issuer == NULL,
+                                                                  .issuer = issuer,
+                                                                  .keepalive_ms = 1000,
+                                                                  .dead_ms = 20000});
+}
+
+/* Delays the packets that a client receives. */
+static void add_delay(struct fabric_node *client, int64_t ms)
+{
+    struct buf ids;
+    struct mp_writer w;
+    buf_init(&ids, 64);
+    mp_writer_init(&w, &ids);
+    mp_put_uuid(&w, &client->id);
+    fabric_fault_begin(client->f, &(struct fault){.fault_id = uuid_new(),
+                                                  .kind = blob_str("delay"),
+                                                  .amount = ms,
+                                                  .nodes = {.raw = buf_blob(&ids), .count = 1},
+                                                  .for_ms = 600000});
+    buf_fini(&ids);
+}
+
+static struct fabric_node *add_client(int64_t delay_ms)
+{
+    struct fabric_node *client = add_node(scene.server);
+    fabric_world_introduce(client, scene.server);
+    if (delay_ms != 0) {
+        add_delay(client, delay_ms);
+    }
+    return client;
+}
+
+static struct upload *start_upload(struct fabric_node *client, bool prompt)
+{
+    const struct fabric_stream_to to = {
+        .node_id = scene.server->id, .service = "sink", .bulk = true, .prompt = prompt};
+    struct upload *u = &scene.uploads[scene.count++];
+    assert_int_equal(fabric_stream_open(client->f, &to, &vtab, u, &u->sender), 0);
+    fill(u->sender, u);
+    RUN_UNTIL(u->read > 0);
+    return u;
+}
+
+static void assert_continues(struct upload *u)
+{
+    const uint32_t target = u->sent + 10;
+    u->stopped = false;
+    fill(u->sender, u);
+    RUN_UNTIL(u->read >= target);
+}
+
+static uint64_t in_flight(const struct upload *u)
+{
+    return u->sender->tx_offset - u->sender->tx_unsent - u->sender->tx_acked;
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    memset(&scene, 0, sizeof scene);
+    fabric_world_init(&scene.w);
+    scene.server = add_node(NULL);
+    fabric_serve(scene.server->f, &(struct fabric_service){.name = "sink", .stream = on_stream});
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    scene.count = 0;
+    fabric_world_fini(&scene.w);
+    return 0;
+}
+
+static void test_distant_path_is_filled_with_a_stock_socket_buffer(void **state)
+{
+    const int stock = 212992;
+    (void)state;
+    assert_int_equal(
+        setsockopt(scene.server->f->ep.fd, SOL_SOCKET, SO_RCVBUF, &stock, sizeof stock), 0);
+    struct upload *u = start_upload(add_client(600), false);
+    RUN_UNTIL(in_flight(u) > 3 * MIB);
+}
+
+static void test_paused_streams_do_not_block_their_session(void **state)
+{
+    struct fabric_node *client = add_client(0);
+    (void)state;
+    for (int i = 0; i < UPLOADS_MAX - 1; i++) {
+        struct upload *u = start_upload(client, false);
+        fabric_stream_pause(u->reader, true);
+        RUN_UNTIL(frame_reader_left(&u->reader->rx) > STREAM_WINDOW_START / 2);
+    }
+    assert_continues(start_upload(client, false));
+}
+
+static void test_idle_sessions_release_their_windows_when_the_budget_is_short(void **state)
+{
+    struct fabric *f = scene.server->f;
+    (void)state;
+    f->cfg.limits.window_budget = 4 * MIB;
+    for (size_t total = 2 * MIB; total <= 3 * MIB; total += MIB) { /* each gets half of the rest */
+        struct upload *u = start_upload(add_client(600), false);
+        RUN_UNTIL(f->window_growth == total && u->reader->ss->credit.window.needed > 5 * MIB);
+        u->stopped = true;
+    }
+    RUN_UNTIL(f->window_growth <= MIB);
+    assert_continues(&scene.uploads[0]);
+    assert_continues(&scene.uploads[1]);
+}
+
+static void move_far_away(struct fabric_node *client)
+{
+    add_delay(client, 300);
+    prng_seed(&fabric_node_net(scene.server)->rng, 1);
+    fabric_node_net(scene.server)->drop_permille = 10;
+}
+
+static void test_transfer_gets_a_new_session_when_the_round_trip_jumps(void **state)
+{
+    struct fabric_node *client = add_client(0);
+    struct upload *u = start_upload(client, false);
+    (void)state;
+    move_far_away(client);
+    RUN_UNTIL(client->f->counters.streams_resumed == 1);
+    assert_true(u->sender->ss->is_far);
+    assert_true(path_shortest_round_trip_ns(u->sender->ss) >= 250 * NS_PER_MS);
+    assert_continues(u);
+}
+
+static void test_stream_that_cannot_resume_keeps_its_session_after_a_jump(void **state)
+{
+    struct fabric_node *client = add_client(0);
+    struct upload *u = start_upload(client, true);
+    (void)state;
+    move_far_away(client);
+    RUN_UNTIL(peer_find(client->f, &scene.server->id)->refit.last_ns != 0);
+    assert_continues(u);
+}
+
+#define T(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_window_grows_and_shrinks_with_the_path),
+        cmocka_unit_test(test_longer_path_differs_from_the_senders_own_queue),
+        T(test_distant_path_is_filled_with_a_stock_socket_buffer),
+        T(test_paused_streams_do_not_block_their_session),
+        T(test_idle_sessions_release_their_windows_when_the_budget_is_short),
+        T(test_transfer_gets_a_new_session_when_the_round_trip_jumps),
+        T(test_stream_that_cannot_resume_keeps_its_session_after_a_jump),
+    };
+    quick_time();
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
