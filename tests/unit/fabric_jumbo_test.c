@@ -56,6 +56,43 @@ static void test_segments_join_in_any_order_and_only_with_their_own_packet(void 
     }
 }
 
+/* --- when to send them --- */
+
+/* Feeds intervals of 40 ms to the gate. Returns after how many of them it was open. */
+static unsigned judge(struct jumbo_gate *g, unsigned intervals, uint64_t mbit,
+                      uint64_t lost_if_open, uint64_t lost_if_closed)
+{
+    unsigned open = 0;
+    for (unsigned i = 0; i < intervals; i++) {
+        jumbo_gate_judge(
+            g, &(struct jumbo_interval){.length_ns = 40 * NS_PER_MS,
+                                        .acked_bytes = mbit * 5000,
+                                        .lost_packets = g->open ? lost_if_open : lost_if_closed});
+        open += g->open;
+    }
+    return open;
+}
+
+static void test_only_a_fast_and_clean_path_gets_jumbo_packets(void **state)
+{
+    struct jumbo_gate g = {0};
+    (void)state;
+    assert_int_equal(judge(&g, 100, 150, 0, 0), 0);
+    assert_int_equal(judge(&g, 100, 1000, 1, 1), 99);
+    assert_int_equal(judge(&g, 1, 1000, 20, 20), 0);
+    assert_false(jumbo_gate_stays_lossy(&g));
+    assert_int_equal(judge(&g, 100, 1000, 20, 20), 0);
+    assert_true(jumbo_gate_stays_lossy(&g));
+    assert_in_range(judge(&g, 100, 1000, 0, 0), 90, 99);
+    assert_false(jumbo_gate_stays_lossy(&g));
+}
+
+static void test_path_that_loses_only_jumbo_packets_is_tried_ever_less_often(void **state)
+{
+    (void)state;
+    assert_in_range(judge(&(struct jumbo_gate){0}, 2000, 1000, 20, 0), 2, 20);
+}
+
 /* --- sessions --- */
 
 /* The transfer is static, because it goes on while a failed test is torn down. */
@@ -81,7 +118,7 @@ static void set_mtu(struct relay_line *l, size_t bytes)
 /* A sanitizer build on a busy machine may never be fast, so the session counts bytes that it has not sent. */
 static void pretend_to_be_fast(struct session *ss)
 {
-    ss->jumbo.counted_bytes = ss->bytes_out - (1u << 30);
+    ss->jumbo.acked_bytes = 1ULL << 40;
 }
 
 static bool has_probed_or_given_up(void *data)
@@ -147,9 +184,25 @@ static void test_fast_transfer_sends_jumbo_packets_that_survive_loss(void **stat
     fabric_stream_reset(transfer.s, -ERR_CANCELED);
 }
 
+static bool has_replaced_its_session(void *data)
+{
+    return ((struct peer *)data)->refit.last_ns != 0;
+}
+
+static void test_lasting_loss_ends_the_session_that_counts_in_jumbo_packets(void **state)
+{
+    struct relay_line *l = *state;
+    struct peer *p = start_jumbo_transfer(l, ETHERNET_BYTES)->peer;
+    prng_seed(&fabric_node_net(l->b->n)->rng, 1);
+    fabric_node_net(l->b->n)->drop_permille = 100;
+    fabric_world_run(&l->w->e.w, has_replaced_its_session, p);
+    assert_null(p->up[1][1]);
+    fabric_stream_reset(transfer.s, -ERR_CANCELED);
+}
+
 static bool is_slow(void *data)
 {
-    return !((struct session *)data)->jumbo.fast;
+    return !((struct session *)data)->jumbo.gate.open;
 }
 
 static bool holds_no_buffer(void *data)
@@ -197,7 +250,7 @@ static void test_transfer_stays_with_whole_packets_when_segments_vanish(void **s
     struct session *ss = start_jumbo_transfer(l, ETHERNET_BYTES);
     fabric_node_net(l->a->n)->seam.sends = passes_whole_packets;
     fabric_world_run(&l->w->e.w, has_full_size_again, ss);
-    assert_false(ss->jumbo.fast);
+    assert_false(ss->jumbo.gate.open);
     run_fast(l, ss);
     fabric_stream_reset(transfer.s, -ERR_CANCELED);
 }
@@ -226,6 +279,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_segments_join_in_any_order_and_only_with_their_own_packet),
+        cmocka_unit_test(test_only_a_fast_and_clean_path_gets_jumbo_packets),
+        cmocka_unit_test(test_path_that_loses_only_jumbo_packets_is_tried_ever_less_often),
+        T(test_lasting_loss_ends_the_session_that_counts_in_jumbo_packets),
         T(test_fast_transfer_sends_jumbo_packets_that_survive_loss),
         T(test_quiet_session_sends_whole_packets_and_holds_no_buffer),
         T(test_jumbo_transfer_survives_a_path_that_shrinks),
