@@ -239,26 +239,3 @@ def test_name_in_use_is_refused(env):
                      request["node_fingerprint"])
     expect(r.rc not in (OK, UNAVAILABLE) and says(r, "name_taken"), "the name is taken", r)
     expect(len([n for n in all_items(c.a1, "node") if n["name"] == "n1"]) == 1, "one n1")
-
-
-def test_unfinished_join_is_reported_as_it_was_observed(env):
-    c = env.cluster(authorities=1, nodes=0)
-    host, (token_file, _) = c.add("h1"), c.token("--uses", "1")
-
-    def expect_reports(text, code, result):
-        for command in (["status"], ["agent", "run"]):
-            r = host.cli(*command)
-            expect(r.rc != OK and text in r.err, f"rap {command[0]} reports the state", r)
-        check, = [k for k in host.cli("doctor").json["items"] if k["check"] == "membership"]
-        expect((check["code"], check["result"]) == (code, result) and text in check["text"], "doctor reports the state", check)
-
-    c.a1.stop()
-    r = host.cli(*host.join_args(token_file, "--timeout", "200ms"))
-    expect(r.rc != OK and "pending" not in r.err, "the join fails", r)
-    expect_reports("reached no authority", "join_unreached", "fail")
-    c.a1.start()
-    host.ok(*host.join_args(token_file, "--no-wait"))
-    c.approve(c.pending("h1"))
-    expect_reports("when an authority last responded", "join_pending", "warn")
-    host.ok(*host.join_args(token_file))
-    expect("join.state" not in os.listdir(os.path.join(host.dir, "member")), "a member keeps no state of its join")

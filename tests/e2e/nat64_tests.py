@@ -56,6 +56,8 @@ class Nat64Lab(NatLab):
         self.sh(self.net.router, f"""ip link add w{n} type veth peer name eth0 netns {space}
             ip address add 2001:db8:{n}::1/64 dev w{n} nodad; ip link set w{n} up""")
         self.sh(space, f"ip address add 2001:db8:{n}::2/64 dev eth0 nodad; ip link set eth0 up; ip route add default via 2001:db8:{n}::1")
+        wait_until(lambda: all(self.sh(end, f"ip -6 address show dev {device} scope link -tentative")
+                               for end, device in ((space, "eth0"), (self.net.router, f"w{n}"))), "IPv6 to start on the link")
         return f"2001:db8:{n}::2"
 
     def add_server(self):

@@ -137,10 +137,15 @@ int computer_join(struct cli *c)
     if (lock >= 0) {
         close(lock);
     }
-    return rc == 0 ? CLI_OK
-           : rc == -ERR_CANCELED
-               ? CLI_FAILED
-               : cli_fail(c, rc, NULL, "this device cannot access resources yet: %s", em.text);
+    if (rc == 0) {
+        return CLI_OK;
+    }
+    if (rc == -ERR_CANCELED) {
+        return CLI_FAILED;
+    }
+    const bool is_silence = rc == -ERR_TIMEOUT || rc == -ERR_UNREACHABLE;
+    return cli_fail(c, rc, is_silence ? COMPUTER_JOIN_ADVICE : NULL,
+                    "this device cannot access resources yet: %s", em.text);
 }
 
 static bool has_expired(const char *dir)
@@ -260,6 +265,18 @@ int computer_begin(struct cli *c)
         return CLI_OK; /* the node of this host */
     }
     return start_client_node(c);
+}
+
+const struct join_report *computer_unfinished_join(struct cli *c)
+{
+    char dir[DEVICE_PATH_MAX];
+    struct context at;
+    if (!c->own_dir || computer_host_is_node(c) || context_find(remote_chosen(c), &at, NULL) != 0 ||
+        computer_dir(at.name, dir, NULL) != 0 || computer_has_joined(dir) ||
+        join_state_read(dir) == JOIN_STATE_UNKNOWN) {
+        return NULL;
+    }
+    return join_state_report(dir);
 }
 
 int computer_look(struct cli *c)

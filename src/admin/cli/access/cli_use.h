@@ -5,6 +5,7 @@
 #include "admin/cli/cli_util.h"
 #include "client/daemon/ask.h"
 #include "client/login/device.h"
+#include "package/join_state.h"
 
 #define USE_TIMEOUT_MS 20000
 
@@ -87,6 +88,9 @@ int computer_begin(struct cli *c);
 /* As computer_begin, for a command that only looks at this computer: nothing happens unless the person's node has
  * joined. Waits a moment until that node has met somebody. Exit code. */
 int computer_look(struct cli *c);
+/* Returns NULL unless the user has logged in, and the join of this device began but did not finish. */
+const struct join_report *computer_unfinished_join(struct cli *c);
+#define COMPUTER_JOIN_ADVICE "check that UDP or the HTTPS fallback can reach an authority; the next `rap connect` or `rap ssh` tries again"
 /* Whether the packaged node, or that of the data directory, has a socket for people's programs. */
 bool computer_host_is_node(const struct cli *c);
 /* c->remote is a cluster that somebody logged in to: its computer is a node of it from now on. Exit code. */

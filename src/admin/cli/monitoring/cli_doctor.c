@@ -660,7 +660,10 @@ int doctor_run_with(struct cli *c, doctor_checks more)
     ask_daemon(&r, &o);
     check_daemon_status(&r);
     const bool lacks_node = cli_lacks_node(c);
-    if (lacks_node && !has_token) {
+    const struct join_report *join = has_token ? NULL : computer_unfinished_join(c);
+    if (join != NULL) {
+        add_result(&r, "membership", CLI_CHECK_FAIL, join->code, join->text, COMPUTER_JOIN_ADVICE);
+    } else if (lacks_node && !has_token) {
         add_result(&r, "membership", CLI_CHECK_FAIL, "no_membership",
                    "this device has not joined a cluster", USE_LOGIN_ADVICE);
     } else {

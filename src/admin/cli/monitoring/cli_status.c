@@ -248,10 +248,15 @@ static int find_host(struct cli *c)
                                &doc) == -ERR_DENIED;
         buf_fini(&doc);
     }
-    if (computer) {
-        remote_close(c);
+    if (!computer) {
+        return CLI_OK;
     }
-    return computer ? computer_look(c) : CLI_OK;
+    remote_close(c);
+    const struct join_report *join = computer_unfinished_join(c);
+    if (join != NULL) {
+        return cli_fail(c, -ERR_UNREACHABLE, COMPUTER_JOIN_ADVICE, "%s", join->text);
+    }
+    return computer_look(c);
 }
 
 int cli_run_status(struct cli *c)
