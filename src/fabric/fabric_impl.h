@@ -341,6 +341,7 @@ struct session {
     bool reported;       /* counted in its peer's up count */
     bool mute_close;     /* nobody listens: send no close */
     bool parts;          /* it ends, and its peer may come again: lasting streams wait for that */
+    bool replaced;       /* it ends although its peer is reachable, and another session follows */
     struct proof *proof; /* the question that is under way */
     struct peer *peer;   /* dialled: whom; accepted: who it turned out to be, once UP */
     struct fabric_peer who;
@@ -400,6 +401,8 @@ bool session_write(struct session *ss);
 bool session_answers(const struct session *ss);
 /* Tells the peer, ends the streams with rc. */
 void session_close(struct session *ss, enum fabric_close_code code, int rc);
+/* Closes a working session. Its streams continue in the next one, including those that have just been opened. */
+void session_replace(struct session *ss);
 /* Closes the session of a malformed stream. The reason phrase has the stream's id: "malformed 4". */
 void session_close_malformed(struct fabric_stream *s);
 /* Without telling the peer. */

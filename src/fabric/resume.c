@@ -63,7 +63,7 @@ static bool is_known(const struct fabric_stream *s)
 /* Of a stream that is not known there. Its user must not hear twice that it is open. */
 static bool may_begin_anew(const struct fabric_stream *s)
 {
-    bool replaced = false;
+    bool replaced = s->ss->replaced;
     for (int i = 0; i < 2; i++) {
         const struct session *other = s->ss->peer->up[1][i];
         replaced = replaced || (other != NULL && other->up_ns > s->ss->up_ns);

@@ -370,6 +370,12 @@ void session_close(struct session *ss, enum fabric_close_code code, int rc)
     session_finish(ss, &e, rc);
 }
 
+void session_replace(struct session *ss)
+{
+    ss->replaced = true;
+    session_close(ss, FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
+}
+
 static struct blob malformed_reason(const struct fabric_stream *s, char out[MALFORMED_REASON_MAX])
 {
     (void)snprintf(out, MALFORMED_REASON_MAX, "malformed %lld", (long long)s->id);
@@ -442,6 +448,8 @@ void session_failed(struct session *ss, int rv)
                                    theirs->error_code == FABRIC_CLOSE_SHUTDOWN)) {
                 peer_exit_report(ss);
             }
+            ss->replaced = theirs->type == NGTCP2_CCERR_TYPE_APPLICATION &&
+                           theirs->error_code == FABRIC_CLOSE_REPLACED;
             ss->parts = ss->mute_close || (theirs->type == NGTCP2_CCERR_TYPE_APPLICATION &&
                                            is_passing(theirs->error_code));
             if (!ss->mute_close) {
@@ -641,8 +649,10 @@ void session_sweep(struct session *ss, int64_t wall_ms)
     }
     packet_size_sweep(ss);
     jumbo_sweep(ss);
-    if (hop_needs_new_connection(ss) || stall_sweep(ss) || credit_sweep(ss)) {
+    if (hop_needs_new_connection(ss) || stall_sweep(ss)) {
         session_close(ss, FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
+    } else if (credit_sweep(ss)) {
+        session_replace(ss);
     } else if (ss->who.authenticated && ss->who.identity.not_after_ms <= wall_ms &&
                !ss->f->cfg.any_time) {
         session_close(ss, FABRIC_CLOSE_EXPIRED, -ERR_CERT_EXPIRED);

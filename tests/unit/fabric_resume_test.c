@@ -209,6 +209,24 @@ static void test_stream_goes_on_whoever_notices_first_and_whoever_dials(void **s
     }
 }
 
+static void test_unacknowledged_stream_survives_a_replacement_by_either_end(void **state)
+{
+    struct world *w = *state;
+    for (int round = 0; round < 2; round++) {
+        begin(w, w->e->b, w->e->a, true);
+        struct session *ss = round == 0 ? w->to.s->ss : w->from.s->ss;
+        fabric_stream_reset(w->from.s, -ERR_CANCELED);
+        fabric_stream_reset(w->to.s, -ERR_CANCELED);
+        start(w, w->e->b, w->e->a, true);
+        w->from.target = 3;
+        fill(w->from.s, &w->from);
+        session_replace(ss);
+        fabric_world_run(&w->e->w, all_came, w);
+        fabric_stream_reset(w->from.s, -ERR_CANCELED);
+        fabric_stream_reset(w->to.s, -ERR_CANCELED);
+    }
+}
+
 static void test_what_was_queued_before_a_close_arrives_after_the_silence(void **state)
 {
     struct world *w = *state;
@@ -407,6 +425,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(test_stream_goes_on_where_it_was_after_a_silence),
         T(test_stream_goes_on_whoever_notices_first_and_whoever_dials),
+        T(test_unacknowledged_stream_survives_a_replacement_by_either_end),
         T(test_what_was_queued_before_a_close_arrives_after_the_silence),
         T(test_peer_that_was_started_again_ends_the_stream),
         T(test_accepted_stream_ends_when_the_peer_is_back_and_does_not_ask),

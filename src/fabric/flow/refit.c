@@ -66,5 +66,6 @@ bool refit_is_due(struct session *ss)
     r->backoff = since_ns > 4 * interval_ns ? 0 : r->backoff + (r->backoff < REFIT_BACKOFF_MAX);
     r->last_ns = ss->f->now_ns;
     path_log(ss, "congestion control does not fit the path");
-    return path_streams_can_resume(ss);
+    ss->replaced = path_streams_can_resume(ss);
+    return ss->replaced;
 }
