@@ -30,6 +30,15 @@ static void test_full_queue_drops_data_and_reopens_after_the_client_has_read(voi
     assert_int_equal(uv_pipe_open(&c.pipe.pipe, fds[0]), 0);
     frame_pipe_start(&c.pipe, &vtab, &c, ACCESS_FRAME_MAX);
     entry_queue_open(&c);
+    while (!duct_charge_is_full(&c.queue)) {
+        assert_int_equal(entry_queue_add(&c, blob_of(frame, sizeof frame)), 0);
+        entry_queue_charge(&c);
+    }
+    for (const char *kind = "AE"; *kind != '\0'; kind++) { /* no data is missing before them */
+        const size_t before = c.pipe.queued;
+        assert_int_equal(entry_queue_add(&c, blob_of(kind, 1)), 0);
+        assert_true(c.pipe.queued > before);
+    }
     for (size_t sent = 0; sent < DUCT_WINDOW; sent += sizeof frame) {
         assert_int_equal(entry_queue_add(&c, blob_of(frame, sizeof frame)), 0);
     }

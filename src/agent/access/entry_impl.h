@@ -20,7 +20,7 @@ struct client {
     struct buf held;          /* a frame that the stream had no room for */
     struct duct_charge queue; /* the frames that wait in the pipe */
     bool has_gap;             /* stream data for the client was discarded */
-    unsigned control_frames;  /* that were queued after the gap */
+    unsigned control_frames;  /* that were added to a full queue */
     struct uuid lease_id;
     char leased_network[VPN_NETWORK_MAX_BYTES + 1]; /* "": the lease names none */
     char leased_network6[IP6_PREFIX_TEXT_MAX];      /* "": the lease names none */

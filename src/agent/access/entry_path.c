@@ -161,7 +161,6 @@ bool entry_serving_node_is_silent(const struct client *c, uint64_t now_ms)
 void entry_notify_path(struct client *c)
 {
     struct access_request request;
-    /* `back` may hold the answer, which must be the client's first frame. */
     if (c->state != CL_RELAYING || c->stream == NULL || c->has_gap) {
         return;
     }

@@ -58,22 +58,25 @@ void entry_queue_charge(struct client *c)
     duct_charge_set(&c->queue, c->pipe.queued);
 }
 
-static bool passes_a_gap(const struct client *c, struct blob frame)
+/* A serving node that has sent its end, and has no unconfirmed data, may not wait for the stream to resume. */
+static bool passes_a_full_queue(const struct client *c, struct blob frame)
 {
     if (frame.len == 0 || frame.len > DUCT_BYE_MAX || c->control_frames >= CONTROL_FRAMES_MAX) {
         return false;
     }
-    return frame.data[0] == 'x' || (frame.data[0] == 'A' && !c->awaits_loan);
+    return frame.data[0] == 'x' || (frame.data[0] == 'A' && !c->awaits_loan) ||
+           (frame.data[0] == 'E' && !c->has_gap);
 }
 
 int entry_queue_add(struct client *c, struct blob frame)
 {
     entry_queue_charge(c);
-    c->has_gap = c->has_gap || duct_charge_is_full(&c->queue);
-    if (c->has_gap && !passes_a_gap(c, frame)) {
+    const bool is_full = c->has_gap || duct_charge_is_full(&c->queue);
+    if (is_full && !passes_a_full_queue(c, frame)) {
+        c->has_gap = true;
         return 0;
     }
-    c->control_frames += c->has_gap;
+    c->control_frames = is_full ? c->control_frames + 1 : 0;
     return frame_pipe_send_always(&c->pipe, frame);
 }
 
