@@ -66,6 +66,7 @@ struct http {
     struct terminal *terminals; /* terminal.c */
 
     struct http_tunnel *tunnels;
+    struct crowd tunnel_crowd;
     struct https *tunnel_tls; /* NULL until the first tunnel */
 };
 

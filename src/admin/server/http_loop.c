@@ -200,7 +200,8 @@ static int open_door(struct http *h, struct door *d, int fd, struct errmsg *em)
     d->crowd.guests_max = most[d - h->doors][0];
     d->crowd.calls_max = most[d - h->doors][1];
     unsigned limit = (unsigned)(d->crowd.guests_max + 2 * d->crowd.calls_max) + PEER_POLLS_MAX +
-                     ACCEPTED_AT_ONCE_MAX + (d->remote ? CARRY_MAX + SCIM_CONNECTIONS_MAX : 0);
+                     ACCEPTED_AT_ONCE_MAX +
+                     (d->remote ? CARRY_MAX + API_TUNNELS_MAX + SCIM_CONNECTIONS_MAX : 0);
     const struct MHD_OptionItem where[] = {
         {fd < 0 ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, fd, NULL}, {MHD_OPTION_END, 0, NULL}};
     d->daemon = MHD_start_daemon(
@@ -331,6 +332,7 @@ int http_open(const struct http_config *config, struct http **ret, struct errmsg
     h->doors[1].metrics = true;
     h->doors[2].remote = h->doors[3].remote = h->doors[3].ingress = true;
     h->doors[DOOR_TUNNEL].remote = h->doors[DOOR_TUNNEL].tunnel = true;
+    h->tunnel_crowd.guests_max = API_TUNNELS_MAX;
     rc = open_door(h, &h->doors[0], fd, em);
     if (rc != 0) {
         finish_stop(h);

@@ -2,8 +2,8 @@
  *
  *     WebSocket ── bridge ── socket pair ── TLS (https_take) ── the tunnel's door
  *
- * The request specifies no destination, and the inner connection has the source address of the outer one. Both count against the
- * connection limits of their doors, and the inner connection's deadlines end an idle tunnel. */
+ * The request specifies no destination, and the inner connection has the source address of the outer one. Tunnels have a
+ * connection limit of their own, and the inner connection's deadlines end an idle one. */
 #include "admin/server/http_guard.h"
 #include "admin/server/http_impl.h"
 #include "admin/server/http_reply.h"
@@ -17,6 +17,7 @@
 struct http_tunnel {
     struct request *request;
     int outer, inner; /* libmicrohttpd owns the outer socket */
+    struct guest guest;
     uv_poll_t outer_poll, inner_poll;
     uv_idle_t busy;
     unsigned handles;
@@ -45,6 +46,7 @@ static void close_upgraded(struct request *r)
 static void end_tunnel(struct http *h, struct http_tunnel *t)
 {
     DL_DELETE(h->tunnels, t);
+    crowd_leave(&h->tunnel_crowd, &t->guest);
     uv_close((uv_handle_t *)&t->outer_poll, on_tunnel_handle_closed);
     uv_close((uv_handle_t *)&t->inner_poll, on_tunnel_handle_closed);
     uv_close((uv_handle_t *)&t->busy, on_tunnel_handle_closed);
@@ -98,7 +100,8 @@ static void move_tunnel(struct http_tunnel *t)
     }
 }
 
-static void start_tunnel(struct request *r, int outer, int inner, struct blob first)
+static void start_tunnel(struct request *r, const struct addr *from, int outer, int inner,
+                         struct blob first)
 {
     struct http *h = r->http;
     struct http_tunnel *t = xcalloc(1, sizeof *t);
@@ -116,6 +119,9 @@ static void start_tunnel(struct request *r, int outer, int inner, struct blob fi
     t->handles = 3;
     CHECK(uv_idle_start(&t->busy, on_tunnel_busy) == 0);
     DL_APPEND(h->tunnels, t);
+    /* The door would take an idle tunnel for a response in progress, and close new connections instead of it. */
+    crowd_let_go(&r->conn->door->crowd, &r->conn->guest);
+    crowd_enter(&h->tunnel_crowd, &t->guest, outer, addr_crowd(from));
 }
 
 static void on_tunnel_upgraded(void *data, struct MHD_Connection *mhd, void *ctx, const char *first,
@@ -133,7 +139,7 @@ static void on_tunnel_upgraded(void *data, struct MHD_Connection *mhd, void *ctx
     }
     http_asker(mhd, ingress_or_proxies(r), &from);
     ingress_pass_console_url(r, &from);
-    start_tunnel(r, fd, pair[0], blob_of(first, first_len));
+    start_tunnel(r, &from, fd, pair[0], blob_of(first, first_len));
     https_take(r->http->tunnel_tls, pair[1], &from);
 }
 
