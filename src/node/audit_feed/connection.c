@@ -49,6 +49,9 @@ static int connect_socket(struct feed_connection *c, struct errmsg *em)
     const int on = 1;
     int error = 0;
     socklen_t size = sizeof error;
+    if (nat64_is_needed(&c->peer, NAT64_ORDINARY)) {
+        nat64_await(); /* The sender is a process of its own, and does not have the daemon's prefix. */
+    }
     const struct addr to = nat64_destination(&c->peer, NAT64_ORDINARY);
     c->fd = socket(to.ss.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (c->fd < 0 || setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) != 0 ||
