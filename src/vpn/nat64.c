@@ -1,6 +1,7 @@
 #include "vpn/nat64.h"
 
 #include "base/clock.h"
+#include "base/net/place.h"
 #include "base/thread.h"
 #include "vpn/addr_own.h"
 #include "vpn/around.h"
@@ -194,5 +195,12 @@ struct addr nat64_synthesize(const struct ip6_prefix *prefix, const struct addr 
 struct addr nat64_destination(const struct addr *to, enum nat64_traffic traffic)
 {
     const struct ip6_prefix prefix = nat64_prefix();
-    return prefix.length != 0 && nat64_is_needed(to, traffic) ? nat64_synthesize(&prefix, to) : *to;
+    if (prefix.length == 0 || !nat64_is_needed(to, traffic)) {
+        return *to;
+    }
+    /* Callers have checked only `to`, and a forged prefix could turn it into an address of this host. */
+    struct addr own[OWN_ADDRESSES_MAX];
+    const size_t own_count = place_own_addresses(own);
+    const struct addr synthesized = nat64_synthesize(&prefix, to);
+    return place_of(&synthesized, own, own_count) == PLACE_ELSEWHERE ? synthesized : *to;
 }
