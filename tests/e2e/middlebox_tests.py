@@ -4,15 +4,18 @@ import contextlib
 import os
 import socket
 import ssl
+import subprocess
 
 from lib import CONFLICT, OK, UNAVAILABLE, expect, free_port, in_parallel, items, run_rap, wait_until
 from middlebox import PUBLIC_NAME, Middlebox, read_head, response, unverified_tls
 from namespace_sockets import call_in
 from netns import NetCluster
+from services import spawn
 from upgrading import old_cluster
 from web_apps import Site
 
 URL, TUNNEL = f"https://{PUBLIC_NAME}", b"/v1/carrier/api"
+TUNNELS_MAX = 256
 REDIRECT = response(302, "Location: http://portal.example.test/login?device=private")
 
 
@@ -23,8 +26,11 @@ class User:
         os.makedirs(self.variables["HOME"])
         self.code = a1.ok("user", "create", name, "--role", "cluster_admin")["code"]
 
+    def command(self, *args):
+        return ["env", *(f"{k}={v}" for k, v in self.variables.items()), *self.prefix, self.env.client, *args]
+
     def rap(self, *args):
-        return run_rap("env", *(f"{k}={v}" for k, v in self.variables.items()), *self.prefix, self.env.client, *args)
+        return run_rap(*self.command(*args))
 
     def login(self, url=URL):
         return self.rap("login", url, "--code", self.code)
@@ -77,6 +83,25 @@ def test_commands_work_behind_a_filter_on_server_names(env):
         done = ana.rap("team", "list", "--timeout", "2s")
         expect(done.rc == OK and "private-ana" in done.out, "a filter may drop the handshake", done)
     expect(sum(b"node.rap" in h for h in silent.hellos) == 1, "only the first command waits for it")
+
+
+def test_the_api_tunnel_carries_long_responses_and_reopens_after_a_restart(env):
+    a1, box = authority_behind_middlebox(env)
+    box.mode = box.inspect
+    ana = User(env, a1, "ana", HTTPS_PROXY=box.url, SSL_CERT_FILE=box.ca).works(box.source)
+    teams = [f"team-{n}" for n in range(200)]
+    for team in teams:
+        a1.api("POST", "/v1/teams", {"name": team})
+    export = ("audit", "export", "--event-type", "team_created")
+    direct = run_rap(env.rap, *export, "--data-dir", a1.dir).out
+    expect(len(direct) > 65536 and ana.rap(*export).out == direct, "a response of many messages is complete", len(direct))
+
+    follower = spawn(env, ana.command(*export, "--follow"), stdout=subprocess.PIPE, text=True)
+    expect(all(follower.stdout.readline() == line for line in direct.splitlines(True)), "--follow prints the same events")
+    a1.stop()
+    a1.start()
+    a1.ok("team", "create", "after-restart")
+    expect("after-restart" in follower.stdout.readline(), "--follow continues in a new tunnel")
 
 
 def test_the_api_tunnel_passes_an_ingress_node(env):
@@ -132,7 +157,9 @@ class InnerTls:
         self.tls = unverified_tls().wrap_bio(self.incoming, self.outgoing, server_hostname="node.rap")
 
     def read(self, count):
-        data = b"".join(self.outer.recv(1) for _ in range(count))
+        data = b""
+        while len(data) < count and (more := self.outer.recv(count - len(data))):
+            data += more
         expect(len(data) == count, "the tunnel stays open")
         return data
 
@@ -171,6 +198,18 @@ def test_the_api_tunnel_keeps_the_source_address_and_cannot_be_nested(env):
     with connect() as outer:
         upgrade(InnerTls(outer), b"/livez")
         a1.stop()  # with an open tunnel
+
+
+def test_idle_api_tunnels_do_not_lock_out_new_connections(env):
+    _, box = authority_behind_middlebox(env)
+    tls = unverified_tls()
+    with contextlib.ExitStack() as sockets:
+        def connect():
+            return sockets.enter_context(tls.wrap_socket(box.dial()))
+
+        for _ in range(TUNNELS_MAX + 2):
+            expect(upgrade(InnerTls(connect()), b"/livez") == 200, "a new tunnel works")
+        expect(upgrade(connect(), b"/livez") == 200, "a direct connection from the same address works")
 
 
 def cluster_and_host(env):

@@ -32,10 +32,10 @@ class Nat64Lab(NatLab):
         spawn(env, [*self.on_router, "tayga", "-c", config, "--nodetach"])
         wait_until(lambda: "LOWER_UP" in self.sh(self.net.router, "ip link show nat64"), "the translator")
 
-    def start_dns64(self):
+    def start_dns64(self, synthesize=synthesized):
         names = {"ipv4only.arpa": "192.0.0.170", AUTHORITY_NAME: self.api_ip}
         spawn(self.env, [*self.on_router, "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--no-resolv", "--no-hosts",
-                         "--pid-file=", *(f"--host-record={name},{ip},{synthesized(ip)}" for name, ip in names.items())])
+                         "--pid-file=", *(f"--host-record={name},{ip},{synthesize(ip)}" for name, ip in names.items())])
         wait_until(lambda: self.sh(self.net.router, "ss -Hlu6 sport = 53"), "the DNS server")
 
     def use_dns64(self, space):
@@ -133,6 +133,29 @@ def test_authority_with_a_name_is_known_by_its_ipv4_address_behind_nat64(env):
     node.wait_for_log(f"advertise=[{address}]:7400")
     addresses = wait_until(lambda: {s["address"] for s in node.get("/v1/fabric/sessions")["items"]}, "a session")
     expect(addresses == {lab.a1.address}, "no session has a synthesized address that the node could pass on", addresses)
+
+
+def test_syslog_uses_a_nat64_prefix_unless_it_leads_to_the_host_itself(env):
+    lab = Nat64Lab(env)
+    lab.start_dns64(lambda ipv4: f"2001:db8:bad::{ipv4}")
+    node, _ = lab.add_server()
+    space, listeners = lab.net.space_of("server"), {}
+    for owner, ipv4 in ((space, "198.51.100.8"), (lab.net.router, "198.51.100.9")):
+        lab.sh(owner, f"ip address add 2001:db8:bad::{ipv4} dev lo nodad preferred_lft 0")
+        listeners[owner] = listen(owner, f"2001:db8:bad::{ipv4}", 514)
+        env.at_end.append(listeners[owner].close)
+
+    def was_reached(owner):
+        return select.select([listeners[owner]], [], [], 0)[0]
+
+    r = run_rap(*node.prefix, node.rap, "init", "--cluster", "other", "--name", "server", "--listen", "[::1]:7400", "--data-dir", node.dir)
+    expect(r.rc == OK, "the host becomes an authority", r)
+    node.start()
+    node.ok("feed", "create", "elsewhere", "--url", "syslog+tcp://198.51.100.9:514")
+    wait_until(lambda: was_reached(lab.net.router), "the syslog sender to use the prefix")
+    node.ok("feed", "create", "here", "--url", "syslog+tcp://198.51.100.8:514")
+    wait_until(lambda: was_reached(space) or 'feed=here why="cannot connect' in node.log(), "a connection attempt")
+    expect(not was_reached(space), "a local service needs --allow-local")
 
 
 def test_client_with_a_kill_switch_roams_into_and_out_of_nat64(env):
