@@ -1,5 +1,6 @@
 #include "base/err.h"
 #include "base/net/record_pipe.h"
+#include "base/net/record_queue.h"
 #include "base/os/socket.h"
 #include "base/wake.h"
 
@@ -36,7 +37,7 @@ static void test_records_arrive_in_order_before_the_end(void **state)
 static void test_a_full_queue_drops_records_until_it_is_read(void **state)
 {
     struct record_pipe *p = record_pipe_new();
-    uint8_t record[1020] = {0};
+    uint8_t record[1024 - RECORD_OVERHEAD_BYTES] = {0};
     (void)state;
     for (int round = 0; round < 2; round++) {
         size_t bytes = 0;
@@ -44,7 +45,7 @@ static void test_a_full_queue_drops_records_until_it_is_read(void **state)
             record_pipe_send(p, RECORD_END_THREAD, blob_str(""), blob_of(record, sizeof record));
         }
         while (record_pipe_receive(p, RECORD_END_LOOP, record, sizeof record) > 0) {
-            bytes += sizeof(uint32_t) + sizeof record;
+            bytes += RECORD_OVERHEAD_BYTES + sizeof record;
         }
         assert_int_equal(bytes, RECORD_PIPE_BYTES);
     }
@@ -52,7 +53,28 @@ static void test_a_full_queue_drops_records_until_it_is_read(void **state)
     record_pipe_close(p, RECORD_END_LOOP);
 }
 
-/* Records of an odd size reach the end of the ring at many offsets. */
+/* Passes one record each millisecond, for a second. */
+static size_t allowance_after(struct record_queue *q, uint64_t *now_ms, size_t len)
+{
+    static uint8_t record[50000];
+    for (int i = 0; i < 1000; i++) {
+        record_queue_put(q, blob_str(""), blob_of(record, len));
+        assert_int_equal(record_queue_take(q, ++*now_ms, record, sizeof record), len);
+    }
+    return record_queue_allowance(q, *now_ms);
+}
+
+static void test_the_allowance_follows_the_readers_rate(void **state)
+{
+    struct record_queue q = {.bytes = 0};
+    uint64_t now_ms = 123456;
+    (void)state;
+    assert_int_equal(allowance_after(&q, &now_ms, 20000), 20000 * RECORD_QUEUE_DELAY_MS);
+    assert_int_equal(allowance_after(&q, &now_ms, 50000), RECORD_QUEUE_MAX_BYTES);
+    assert_in_range(record_queue_allowance(&q, now_ms + 1000), 0, RECORD_PIPE_BYTES);
+    assert_int_equal(allowance_after(&q, &now_ms, 500), 500 * RECORD_QUEUE_DELAY_MS);
+}
+
 static void test_a_queue_that_never_empties_keeps_its_records_intact(void **state)
 {
     struct record_pipe *p = record_pipe_new();
@@ -97,6 +119,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_records_arrive_in_order_before_the_end),
         cmocka_unit_test(test_a_full_queue_drops_records_until_it_is_read),
+        cmocka_unit_test(test_the_allowance_follows_the_readers_rate),
         cmocka_unit_test(test_a_queue_that_never_empties_keeps_its_records_intact),
         cmocka_unit_test(test_the_loop_learns_of_a_close_before_its_wake_was_set),
     };

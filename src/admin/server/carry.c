@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/net/forwarded.h"
+#include "base/net/record_queue.h"
 #include "wire/http/carrier.h"
 #include "wire/http/websocket.h"
 
@@ -16,6 +17,8 @@
 #define LOOK_MS 5000
 #define SILENT_MS 30000 /* a node that has a session there speaks more often */
 #define SOCKET_BYTES 65536
+#define UDP_SOCKET_BYTES 212992 /* Linux's default; asking for it yields twice as much */
+#define QUEUED_MAX_BYTES (64U << 20) /* of all connections */
 
 struct carried {
     struct carry *c;
@@ -30,7 +33,9 @@ struct carried {
     void *data;
     void (*ended)(void *data);
     LIST_ENTRY(carried) link;
-    struct buf first; /* came with the request */
+    struct buf first;          /* came with the request */
+    struct record_queue queue; /* bursts for the other end */
+    bool was_fast;
     struct websocket_reader in;
     struct websocket_reply reply;
     uint8_t out[WEBSOCKET_HEAD_MAX + CARRIER_BURST_MAX];
@@ -42,7 +47,8 @@ struct carry {
     uv_loop_t *loop;
     struct addr node;
     char node_id[UUID_TEXT_MAX];
-    size_t count;
+    size_t count, queued_bytes;
+    uint8_t burst[CARRIER_BURST_MAX];
     LIST_HEAD(, carried) all;
 };
 
@@ -84,6 +90,8 @@ static void on_handle_closed(uv_handle_t *h)
             (void)close(k->udp);
         }
         buf_fini(&k->first);
+        k->c->queued_bytes -= k->queue.bytes;
+        record_queue_fini(&k->queue);
         k->c->count--;
         free(k);
     }
@@ -117,7 +125,7 @@ void carry_close(struct carry *c)
 static void on_fd(uv_poll_t *p, int status, int events);
 static void on_udp(uv_poll_t *p, int status, int events);
 
-/* Frames the reply to a Ping or Close, once no other frame is being sent. Returns whether a frame waits. */
+/* Frames the reply to a Ping or Close, or the next burst, once no other frame is being sent. Returns whether a frame waits. */
 static bool has_output(struct carried *k)
 {
     uint8_t *payload = k->out + WEBSOCKET_HEAD_MAX;
@@ -126,11 +134,28 @@ static bool has_output(struct carried *k)
         memcpy(payload, k->reply.payload, k->reply.len);
         k->out_at = websocket_frame(k->reply.kind, NULL, payload, k->reply.len);
         k->out_left = (size_t)(payload + k->reply.len - k->out_at);
+    } else if (k->out_left == 0 && k->queue.bytes > 0 && k->reply.kind != WEBSOCKET_CLOSE) {
+        k->sent_ms = clock_mono_ms();
+        const size_t len = record_queue_take(&k->queue, k->sent_ms, payload, CARRIER_BURST_MAX);
+        k->c->queued_bytes -= RECORD_OVERHEAD_BYTES + len;
+        k->out_at = websocket_frame(WEBSOCKET_BINARY, NULL, payload, len);
+        k->out_left = (size_t)(payload + len - k->out_at);
     }
     return k->out_left > 0;
 }
 
-/* As long as something waits, packets wait in their socket, which loses what is too much. */
+/* Whether the connection is so fast that the UDP socket and the queue together hold too little for its bursts. */
+static bool needs_longer_queue(const struct carried *k)
+{
+    return UDP_SOCKET_BYTES + k->queue.bytes < record_queue_allowance(&k->queue, clock_mono_ms());
+}
+
+static bool takes_bursts(const struct carried *k)
+{
+    return k->out_left == 0 || (k->c->queued_bytes < QUEUED_MAX_BYTES && needs_longer_queue(k));
+}
+
+/* While the queue is full, packets wait in their socket, which loses what is too much. */
 static void flush(struct carried *k)
 {
     while (has_output(k)) {
@@ -151,8 +176,8 @@ static void flush(struct carried *k)
         return;
     }
     CHECK(uv_poll_start(&k->fd_poll, UV_READABLE | (waits ? UV_WRITABLE : 0), on_fd) == 0);
-    CHECK((waits ? uv_poll_stop(&k->udp_poll) : uv_poll_start(&k->udp_poll, UV_READABLE, on_udp)) ==
-          0);
+    CHECK((takes_bursts(k) ? uv_poll_start(&k->udp_poll, UV_READABLE, on_udp)
+                           : uv_poll_stop(&k->udp_poll)) == 0);
 }
 
 /* The payload stands behind WEBSOCKET_HEAD_MAX. */
@@ -169,7 +194,7 @@ static void say(struct carried *k, enum websocket_kind kind, size_t len)
 static ssize_t read_burst(struct carried *k)
 {
     _Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(int))];
-    uint8_t *head = k->out + WEBSOCKET_HEAD_MAX;
+    uint8_t *head = k->c->burst;
     struct iovec v = {.iov_base = head + CARRIER_HEAD, .iov_len = CARRIER_BURST_MAX - CARRIER_HEAD};
     struct msghdr m = {
         .msg_iov = &v, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof control};
@@ -192,15 +217,25 @@ static void on_udp(uv_poll_t *p, int status, int events)
     struct carried *k = p->data;
     (void)status; /* an error is one packet's: the node is not there just now */
     (void)events;
-    for (int i = 0; i < AT_ONCE && !k->closing && k->out_left == 0; i++) {
+    for (int i = 0; i < AT_ONCE && !k->closing && takes_bursts(k); i++) {
         ssize_t n = read_burst(k);
         if (n < 0) {
             break;
         }
         if (n > 0) {
             k->heard_ms = clock_mono_ms();
-            say(k, WEBSOCKET_BINARY, (size_t)n);
+            record_queue_put(&k->queue, blob_str(""), blob_of(k->c->burst, (size_t)n));
+            k->c->queued_bytes += RECORD_OVERHEAD_BYTES + (size_t)n;
+            flush(k);
         }
+    }
+    if (!k->was_fast && needs_longer_queue(k)) {
+        const int bytes = UDP_SOCKET_BYTES;
+        k->was_fast = true;
+        (void)setsockopt(k->udp, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
+    }
+    if (!k->closing && !takes_bursts(k)) {
+        CHECK(uv_poll_stop(p) == 0); /* The room may have gone since the last flush. */
     }
 }
 

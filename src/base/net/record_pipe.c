@@ -1,16 +1,16 @@
 #include "base/net/record_pipe.h"
 
+#include "base/clock.h"
 #include "base/err.h"
+#include "base/net/record_queue.h"
 #include "base/os/socket.h"
 #include "base/wake.h"
 
 #include <pthread.h>
 
-/* A ring of records, each behind its length. */
 struct record_inbox {
-    size_t start, used;
+    struct record_queue queue;
     bool closed;
-    uint8_t ring[RECORD_PIPE_BYTES];
 };
 
 struct record_pipe {
@@ -20,24 +20,11 @@ struct record_pipe {
     int sockets[2]; /* by end; they carry only the thread's notifications */
 };
 
-static void inbox_append(struct record_inbox *in, const void *data, size_t len)
+static bool inbox_has_room(const struct record_inbox *in, size_t len)
 {
-    const size_t at = (in->start + in->used) % RECORD_PIPE_BYTES;
-    const size_t first = len < RECORD_PIPE_BYTES - at ? len : RECORD_PIPE_BYTES - at;
-    memcpy(in->ring + at, data, first);
-    memcpy(in->ring, (const uint8_t *)data + first, len - first);
-    in->used += len;
-}
-
-/* Copies `copied` bytes, and removes `len`. */
-static void inbox_take(struct record_inbox *in, size_t len, void *out, size_t copied)
-{
-    const size_t until_end = RECORD_PIPE_BYTES - in->start;
-    const size_t first = copied < until_end ? copied : until_end;
-    memcpy(out, in->ring + in->start, first);
-    memcpy((uint8_t *)out + first, in->ring, copied - first);
-    in->used -= len;
-    in->start = in->used == 0 ? 0 : (in->start + len) % RECORD_PIPE_BYTES;
+    const size_t bytes = in->queue.bytes + RECORD_OVERHEAD_BYTES + len;
+    return bytes <= RECORD_PIPE_BYTES ||
+           bytes <= record_queue_allowance(&in->queue, clock_mono_ms());
 }
 
 static enum record_end other_end(enum record_end end)
@@ -59,6 +46,7 @@ static void free_record_pipe(struct record_pipe *p)
 {
     for (size_t i = 0; i < ARRAY_SIZE(p->ends); i++) {
         os_socket_close(p->sockets[i]);
+        record_queue_fini(&p->ends[i].queue);
     }
     CHECK(pthread_mutex_destroy(&p->lock) == 0);
     free(p);
@@ -123,14 +111,12 @@ void record_pipe_send(struct record_pipe *p, enum record_end end, struct blob he
                       struct blob body)
 {
     struct record_inbox *to = &p->ends[other_end(end)];
-    const uint32_t len = (uint32_t)(head.len + body.len);
+    const size_t len = head.len + body.len;
     CHECK(len > 0);
     CHECK(pthread_mutex_lock(&p->lock) == 0);
-    if (!to->closed && to->used + sizeof len + len <= RECORD_PIPE_BYTES) {
-        const bool was_empty = to->used == 0;
-        inbox_append(to, &len, sizeof len);
-        inbox_append(to, head.data, head.len);
-        inbox_append(to, body.data, body.len);
+    if (!to->closed && inbox_has_room(to, len)) {
+        const bool was_empty = to->queue.bytes == 0;
+        record_queue_put(&to->queue, head, body);
         if (was_empty) {
             notify_end(p, other_end(end));
         }
@@ -143,12 +129,8 @@ ssize_t record_pipe_receive(struct record_pipe *p, enum record_end end, uint8_t 
     struct record_inbox *own = &p->ends[end];
     CHECK(pthread_mutex_lock(&p->lock) == 0);
     ssize_t result = p->ends[other_end(end)].closed ? -ERR_CLOSED : 0;
-    if (own->used > 0) {
-        uint32_t len;
-        inbox_take(own, sizeof len, &len, sizeof len);
-        const size_t copied = len < max ? len : max;
-        inbox_take(own, len, out, copied);
-        result = (ssize_t)copied;
+    if (own->queue.bytes > 0) {
+        result = (ssize_t)record_queue_take(&own->queue, clock_mono_ms(), out, max);
     }
     CHECK(pthread_mutex_unlock(&p->lock) == 0);
     return result;

@@ -5,7 +5,7 @@
 
 #include "base/buf.h"
 
-#define RECORD_PIPE_BYTES (256u << 10) /* per direction, with 4 bytes per record; more would only add delay */
+#define RECORD_PIPE_BYTES (256u << 10) /* per direction; a fast reader gets more (record_queue.h) */
 
 enum record_end { RECORD_END_LOOP, RECORD_END_THREAD };
 
