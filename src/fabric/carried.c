@@ -417,8 +417,8 @@ bool carried_is_answer(struct fabric *f, struct blob packet)
     c->probing = false;
     c->proved_ns = f->now_ns;
     c->doubt_ns = 0;
-    if (c->up && c->probe_pause_ns > PROBE_MIN_NS) {
-        throttle_suspect(f); /* The last return to UDP did not last. */
+    if (c->up && (c->probe_pause_ns > PROBE_MIN_NS || f->throttle.judge.udp_silent)) {
+        throttle_suspect(f); /* One answer has been misleading before. */
     }
     if (!c->up || throttle_needs_line(f)) {
         return true;

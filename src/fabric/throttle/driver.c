@@ -212,12 +212,31 @@ static uint64_t test_packets_in(const struct throttle *t, uint64_t time_ns)
     return t->judge.rate * time_ns / (1000 * NS_PER_MS) / CARRIED_PROBE_BYTES;
 }
 
+/* In the busier direction. */
+static uint64_t traffic_bytes_of(const struct train *train, size_t first, size_t end)
+{
+    uint64_t in = 0, out = 0;
+    for (size_t i = first; i < end; i++) {
+        in += train->slices[i].traffic_bytes[LOSS_IN];
+        out += train->slices[i].traffic_bytes[LOSS_OUT];
+    }
+    return in > out ? in : out;
+}
+
 /* A long backlog on a slow link would compete with the next step. At high rates, the pipe's own size limits it. */
 static bool line_has_room(const struct throttle *t)
 {
     const uint64_t backlog_max = test_packets_in(t, TRAIN_SLICE_NS);
     return backlog_max * CARRIED_PROBE_BYTES > RECORD_PIPE_BYTES ||
            t->train.sent < t->train.echoed + backlog_max;
+}
+
+/* Sessions in the tunnel count towards the rate, so that test packets do not displace them. */
+static bool line_is_at_rate(const struct fabric *f)
+{
+    const struct train *train = &f->throttle.train;
+    const uint64_t packets = traffic_bytes_of(train, 0, TRAIN_SLICES) / CARRIED_PROBE_BYTES;
+    return f->carried.up && train->sent + packets >= train->due;
 }
 
 static void send_test_packets(struct fabric *f, struct train_slice *slice)
@@ -233,7 +252,7 @@ static void send_test_packets(struct fabric *f, struct train_slice *slice)
         for (size_t i = 0; i < count; i++) {
             carried_ask_by_udp(f, train->id, &train->to, train->spare);
         }
-    } else if (line_has_room(t)) {
+    } else if (line_has_room(t) && !line_is_at_rate(f)) {
         carried_ask_by_line(f, train->id, count);
         train->sent += count;
     }
@@ -255,23 +274,20 @@ static struct trial_result result_of_slices(const struct fabric *f, size_t first
     const struct throttle *t = &f->throttle;
     const uint64_t measured_ms = (end - first) * TRAIN_SLICE_MS;
     const uint64_t repairs = tcp_repairs_so_far(f) - t->train.tcp_repairs;
+    const uint64_t tcp_packets = f->carried.up ? t->train.due : t->train.sent;
     const bool shares_transport = f->carried.up == (t->judge.step == TRIAL_HTTPS);
-    uint64_t offered = 0, echoed = 0, in = 0, out = 0;
+    uint64_t offered = 0, echoed = 0;
     for (size_t i = first; i < end; i++) {
         const struct train_slice *slice = &t->train.slices[i];
         offered += slice->offered;
         echoed += slice->echoed;
-        in += slice->traffic_bytes[LOSS_IN];
-        out += slice->traffic_bytes[LOSS_OUT];
     }
-    const uint64_t traffic_bytes = in > out ? in : out;
+    const uint64_t traffic_bytes = traffic_bytes_of(&t->train, first, end);
     return (struct trial_result){
         /* A limit that both directions share can drop every echo, but passes a single question. */
-        .answered = t->train.echoed > 0 || f->carried.proved_ns > t->trial_begun_ns,
-        .disturbed = 2 *
-                     offered<test_packets_in(t, measured_ms * NS_PER_MS),
-                             .tcp_lossy = 100 * repairs> TCP_LOSSY_PERCENT *
-                     t->train.sent,
+        .answered = t->train.echoed > 0 || f->carried.proved_ns >= t->trial_begun_ns,
+        .disturbed = 2 * offered < test_packets_in(t, measured_ms * NS_PER_MS),
+        .tcp_lossy = (100 * repairs > TCP_LOSSY_PERCENT * tcp_packets),
         .echoed_percent = echoed < offered ? (unsigned)(100 * echoed / offered) : 100,
         .traffic_rate = shares_transport ? traffic_bytes * 1000 / measured_ms : 0};
 }

@@ -141,7 +141,9 @@ void judge_step_done(struct throttle_judge *j, const struct trial_result *r, uin
     if (r->disturbed) {
         end_trial(j, now_ms + doubled_pause_ms(j->disturbances++));
     } else if (j->throttled && j->step == TRIAL_UDP && !r->answered) {
-        lift_verdict(j, now_ms); /* Blocked UDP needs no trials. */
+        lift_verdict(j, now_ms); /* Blocked UDP needs no trial until it answers again. */
+        j->udp_silent = true;
+        j->next_ms = now_ms;
     } else if (!take_result(j, r)) {
         acquit(j, now_ms);
     } else if (j->step == (j->throttled ? TRIAL_UDP : TRIAL_WITNESS)) {

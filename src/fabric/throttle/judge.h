@@ -29,9 +29,10 @@ struct throttle_judge {
     enum trial_step step;
     uint64_t rate;         /* of this step's test packets */
     unsigned lost_percent; /* of the UDP test packets, when they last failed */
+    bool udp_silent;       /* none of them was echoed */
 
     uint64_t wanted_rate, needed_rate; /* what HTTPS is offered, and the least that it must carry */
-    bool tcp_lossy, udp_silent;
+    bool tcp_lossy;
     unsigned acquittals;   /* consecutive trials in favour of UDP */
     unsigned disturbances; /* consecutive trials without a result */
     unsigned relapses;
