@@ -124,18 +124,23 @@ void doctor_note_transport(struct cli *c)
     }
 }
 
+static bool is_connected_with_loss(struct cli *c)
+{
+    AUTO_BUF(status, CLIENT_DOC_MAX);
+    return fetch_node_status(c, &status) && mp_find_bool(buf_blob(&status), "connected") &&
+           mp_find_int(buf_blob(&status), "udp_loss_percent") > 0;
+}
+
 bool doctor_loss_explains(struct cli *c, struct blob earlier_status, const struct cli_check *check)
 {
+    const bool throttled = has_fallback_reason(earlier_status, "throttled");
     if (strcmp(check->code, "udp_blocked") == 0 || strcmp(check->code, "mtu_black_hole") == 0) {
-        return has_fallback_reason(earlier_status, "throttled");
-    }
-    if (strcmp(check->code, "dns_servers_silent") != 0 ||
-        has_fallback_reason(earlier_status, "throttled")) {
-        return false;
+        /* These faults also look like loss, but only for the seconds until the sessions close. */
+        return throttled || (doctor_has_heavy_loss(earlier_status) && is_connected_with_loss(c));
     }
     /* The node may have noticed the loss only while the query waited. */
-    AUTO_BUF(status, CLIENT_DOC_MAX);
-    return fetch_node_status(c, &status) && mp_find_int(buf_blob(&status), "udp_loss_percent") > 0;
+    return strcmp(check->code, "dns_servers_silent") == 0 && !throttled &&
+           (doctor_has_heavy_loss(earlier_status) || is_connected_with_loss(c));
 }
 
 static bool is_intercepted(struct cli *c)
