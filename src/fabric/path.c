@@ -274,6 +274,8 @@ void path_settle(struct session *ss)
     p->waiting = ci.bytes_in_flight > 0;
     if (ci.latest_rtt != 0 && ci.latest_rtt != p->sample_ns) {
         note_round_trip(p, ci.latest_rtt, ss->f->now_ns);
+        bulk_limit_sample(&ss->senders.bulk_limit, ci.latest_rtt, path_shortest_round_trip_ns(ss),
+                          ci.bytes_in_flight, ss->f->now_ns);
         refit_note_sample(ss);
         shortcut_note_acknowledgement(ss);
     }

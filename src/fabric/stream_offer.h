@@ -3,13 +3,16 @@
 #define RAP_FABRIC_STREAM_OFFER_H
 
 #include "fabric/fabric.h"
+#include "fabric/flow/bulk_limit.h"
 
-/* The two streams of a session that have sent last. Starts zeroed. */
+/* The streams of a session that have sent last. Starts zeroed. */
 struct recent_senders {
     struct recent_sender {
         int64_t id;
         uint64_t sent_ns; /* 0: the stream is gone */
     } last, previous;
+    struct recent_sender interactive; /* the last one that had only a few bytes to send */
+    struct bulk_limit bulk_limit;
 };
 
 struct session;

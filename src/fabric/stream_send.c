@@ -14,12 +14,17 @@
 /* A stream may have more in flight if no other open stream has sent for this long, because no keystroke waits for it. */
 #define ALONE_AFTER_NS (5000 * NS_PER_MS)
 #define ALONE_FLIGHT_MIN_BYTES (512u << 10)
+#define INTERACTIVE_MAX_BYTES 1024 /* unacknowledged */
+#define INTERACTIVE_FOR_NS (2000 * NS_PER_MS)
 
 static void note_sender(const struct fabric_stream *s)
 {
     struct recent_senders *r = &s->ss->senders;
     r->previous = r->last.id != s->id && r->last.sent_ns != 0 ? r->last : r->previous;
     r->last = (struct recent_sender){.id = s->id, .sent_ns = s->f->now_ns};
+    if (s->tx_offset - s->tx_acked <= INTERACTIVE_MAX_BYTES) {
+        r->interactive = r->last;
+    }
 }
 
 void stream_forget_sender(struct session *ss, int64_t id)
@@ -27,6 +32,7 @@ void stream_forget_sender(struct session *ss, int64_t id)
     struct recent_senders *r = &ss->senders;
     r->last.sent_ns = r->last.id == id ? 0 : r->last.sent_ns;
     r->previous.sent_ns = r->previous.id == id ? 0 : r->previous.sent_ns;
+    r->interactive.sent_ns = r->interactive.id == id ? 0 : r->interactive.sent_ns;
 }
 
 static bool is_other_sender(const struct fabric_stream *s, const struct recent_sender *sender)
@@ -41,13 +47,28 @@ bool stream_sends_alone(const struct fabric_stream *s)
     return !is_other_sender(s, &r->last) && !is_other_sender(s, &r->previous);
 }
 
+static bool yields_to_interactive(const struct fabric_stream *s)
+{
+    const struct session *ss = s->ss;
+    const struct recent_sender *other = &ss->senders.interactive;
+    if (!ss->is_far || !is_other_sender(s, other) ||
+        s->f->now_ns - other->sent_ns > INTERACTIVE_FOR_NS) {
+        return false;
+    }
+    ngtcp2_conn_info info;
+    ngtcp2_conn_get_conn_info(ss->conn, &info);
+    return info.bytes_in_flight + s->tx_unsent >=
+           bulk_limit_bytes(&ss->senders.bulk_limit, path_shortest_round_trip_ns(ss));
+}
+
 static bool needs_data(const struct fabric_stream *s, size_t unsent_max)
 {
     const uint64_t flight = s->tx_offset - s->tx_unsent - s->tx_acked;
     return s->tx_unsent < unsent_max &&
            (s->ss == NULL || flight < OFFER_FLIGHT_MIN_BYTES ||
             (flight < ALONE_FLIGHT_MIN_BYTES && stream_sends_alone(s)) ||
-            flight / OFFER_FLIGHT_BYTES_PER_NS < path_shortest_round_trip_ns(s->ss));
+            (flight / OFFER_FLIGHT_BYTES_PER_NS < path_shortest_round_trip_ns(s->ss) &&
+             !yields_to_interactive(s)));
 }
 
 bool stream_is_drained(const struct fabric_stream *s)

@@ -63,6 +63,26 @@ static void test_longer_path_differs_from_the_senders_own_queue(void **state)
     assert_false(proves_jump(2, 1000));
 }
 
+/* The limit after ten seconds on a path of 20 ms that queues whatever exceeds `bdp`. */
+static uint64_t bulk_limit_on_path(uint64_t bdp)
+{
+    const uint64_t min_ns = 20 * NS_PER_MS;
+    struct bulk_limit l = {0};
+    for (uint64_t round = 1; round <= 500; round++) {
+        const uint64_t flight = bulk_limit_bytes(&l, min_ns);
+        bulk_limit_sample(&l, flight > bdp ? min_ns * flight / bdp : min_ns, min_ns, flight,
+                          round * min_ns);
+    }
+    return bulk_limit_bytes(&l, min_ns);
+}
+
+static void test_copy_beside_keystrokes_builds_no_queue_and_is_not_starved(void **state)
+{
+    (void)state;
+    assert_in_range(bulk_limit_on_path(10 * MIB), 8 * MIB, 11 * MIB);
+    assert_int_equal(bulk_limit_on_path(MIB / 10), 1250000);
+}
+
 /* --- sessions --- */
 
 /* Numbered frames from a client to the server, for as long as the stream takes them. */
@@ -275,6 +295,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_window_grows_and_shrinks_with_the_path),
         cmocka_unit_test(test_longer_path_differs_from_the_senders_own_queue),
+        cmocka_unit_test(test_copy_beside_keystrokes_builds_no_queue_and_is_not_starved),
         T(test_distant_path_is_filled_with_a_stock_socket_buffer),
         T(test_paused_streams_do_not_block_their_session),
         T(test_idle_sessions_release_their_windows_when_the_budget_is_short),
