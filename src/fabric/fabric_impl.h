@@ -372,6 +372,7 @@ struct session {
     bool had_full_packet; /* its handshake has received one (carried.c) */
     uint64_t bytes_in, bytes_out;
     uint64_t lost; /* packets with data of streams that are gone */
+    uint64_t datagrams_lost;
     struct path_state path;
     struct packet_size size;
     struct jumbo jumbo;

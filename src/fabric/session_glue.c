@@ -238,6 +238,7 @@ static int datagram_lost_cb(ngtcp2_conn *conn, uint64_t id, void *user)
 {
     (void)conn;
     packet_size_fate(user, id, false);
+    ((struct session *)user)->datagrams_lost++;
     throttle_note_lost_datagram(user);
     return 0;
 }

@@ -2,6 +2,7 @@
 #include "fabric/fabric_impl.h"
 
 #define BURST_BYTES 125000 /* with the packet that exceeds it, two GSO messages */
+#define DOWNLOAD_MIN_BYTES (1u << 20)
 #define VEC_MAX 16
 #define LATE_HANDSHAKE_NS (100 * NS_PER_MS)
 #define CHANNEL_LEAD_BYTES 1200 /* so that a flood of datagrams does not starve the streams */
@@ -288,7 +289,8 @@ static size_t burst_bytes(struct session *ss)
         ngtcp2_conn_get_path_max_tx_udp_payload_size(ss->conn) > CONTROL_PAYLOAD_MAX) {
         return 2 * BURST_BYTES;
     }
-    return ss->pace.own ? ngtcp2_conn_get_send_quantum(ss->conn) : BURST_BYTES;
+    return ss->pace.own ? pace_burst_bytes(&ss->pace, ngtcp2_conn_get_send_quantum(ss->conn))
+                        : BURST_BYTES;
 }
 
 /* A stalled peer answers a handshake late, and the library takes that delay for the round-trip time. Its pacing would
@@ -301,9 +303,16 @@ static bool had_late_handshake(const struct session *ss)
     return is_new && ci.smoothed_rtt > 2 * ci.latest_rtt + LATE_HANDSHAKE_NS;
 }
 
+/* The library would spread the acknowledgements of a tunnelled download at their own low rate, which delays them. */
+static bool mostly_receives(const struct session *ss)
+{
+    return ss->is_far && ss->bytes_in > 4 * ss->bytes_out + DOWNLOAD_MIN_BYTES;
+}
+
 static void note_sent(struct session *ss, uint64_t bytes)
 {
-    if (ss->kind == KIND_CONTROL && ss->state == SESSION_UP && had_late_handshake(ss)) {
+    if ((ss->kind == KIND_CONTROL && ss->state == SESSION_UP && had_late_handshake(ss)) ||
+        mostly_receives(ss)) {
         ss->pace.own = true;
     }
     if ((ss->is_far || ss->pace.own) && ss->state == SESSION_UP) {
@@ -312,8 +321,12 @@ static void note_sent(struct session *ss, uint64_t bytes)
         const struct pace_way way = {.quantum_bytes = ngtcp2_conn_get_send_quantum(ss->conn),
                                      .window_bytes = ci.cwnd,
                                      .smoothed_rtt_ns = ci.smoothed_rtt,
-                                     .min_rtt_ns = path_shortest_round_trip_ns(ss)};
+                                     .min_rtt_ns = path_shortest_round_trip_ns(ss),
+                                     .drained = !session_has_queue(ss)};
         pace_sent(&ss->pace, &way, bytes, ss->f->now_ns);
+        if (pace_wants_losses(&ss->pace, &way, ss->f->now_ns)) {
+            pace_note_losses(&ss->pace, session_lost(ss) + ss->datagrams_lost, ss->f->now_ns);
+        }
     }
     if (!ss->pace.own) {
         ngtcp2_conn_update_pkt_tx_time(ss->conn, ss->f->now_ns);
@@ -385,7 +398,7 @@ bool session_write(struct session *ss)
     }
     path_settle(ss);
     if ((!list_empty(&ss->sendq) || relay_is_queued(ss)) && refit_is_due(ss)) {
-        session_close(ss, FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
+        session_replace(ss);
         return true;
     }
     session_arm(ss);
