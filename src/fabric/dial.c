@@ -103,6 +103,13 @@ void dial_pause(struct peer *p, bool bulk, bool stable)
     }
 }
 
+void dial_same_path(struct peer *p, bool dialled)
+{
+    struct race *r = &p->race[true];
+    r->next_ns = p->f->now_ns + (dialled ? 0 : HEAD_START_NS);
+    r->next_relayed_ns = r->next_ns + HEAD_START_NS;
+}
+
 static bool runs_direct(const struct race *r)
 {
     for (size_t i = 0; i < RACE_MAX; i++) {

@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 
+#define WORKED_BYTES (1u << 20) /* replacing a session that carried this much is no failure */
 #define STABLE_NS (3000 * NS_PER_MS)
 #define RACE_NS (2000 * NS_PER_MS)
 #define CARRIED_FOR_NS (10000 * NS_PER_MS)
@@ -411,7 +412,11 @@ void peer_session_end(struct session *ss, int rc)
     }
     if (was_up) {
         log_session(ss, "session down", err_slug(rc));
-        dial_pause(p, bulk, f->now_ns - ss->up_ns > STABLE_NS);
+        const bool worked = ss->replaced && ss->bytes_in + ss->bytes_out > WORKED_BYTES;
+        dial_pause(p, bulk, worked || f->now_ns - ss->up_ns > STABLE_NS);
+        if (worked && bulk && !ss->path.relayed) {
+            dial_same_path(p, ss->dialled);
+        }
     }
     if (ss->reported) {
         ss->reported = false;

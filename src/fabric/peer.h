@@ -117,6 +117,8 @@ bool dial_is_busy(const struct peer *p, bool bulk);
 void dial_anew(struct peer *p, bool bulk);
 /* A session has ended: the next try waits a while, a short one if the session was stable. */
 void dial_pause(struct peer *p, bool bulk, bool stable);
+/* A direct data session was replaced. Its dialler dials again at once, ahead of the other end and of the relays. */
+void dial_same_path(struct peer *p, bool dialled);
 /* An eager stream was opened: a data connection that is missing or late is dialled now, whatever failed before. */
 void dial_hurry(struct peer *p);
 /* Dials the next address, though there is a data connection. The new one replaces it, if it comes up. */

@@ -4,8 +4,9 @@
 #define ADAPTED_WINDOW_BYTES (512u << 10)
 #define TRANSFER_MIN_BYTES (64u << 10)
 #define BBR_MEMORY_NS (10000 * NS_PER_MS)
-#define REFIT_INTERVAL_NS (10000 * NS_PER_MS) /* doubles while replacements follow each other */
-#define REFIT_BACKOFF_MAX 6
+#define REFIT_INTERVAL_NS (2000 * NS_PER_MS) /* doubles while replacements follow each other */
+#define REFIT_BACKOFF_MAX 8
+#define REFIT_FORGET_NS (60000 * NS_PER_MS)
 
 void refit_note_sample(struct session *ss)
 {
@@ -63,9 +64,10 @@ bool refit_is_due(struct session *ss)
     if (since_ns < interval_ns || !(has_longer_path(ss) || jumbo_is_too_coarse(ss))) {
         return false;
     }
-    r->backoff = since_ns > 4 * interval_ns ? 0 : r->backoff + (r->backoff < REFIT_BACKOFF_MAX);
+    r->backoff = since_ns > 2 * interval_ns + REFIT_FORGET_NS
+                     ? 0
+                     : r->backoff + (r->backoff < REFIT_BACKOFF_MAX);
     r->last_ns = ss->f->now_ns;
     path_log(ss, "congestion control does not fit the path");
-    ss->replaced = path_streams_can_resume(ss);
-    return ss->replaced;
+    return path_streams_can_resume(ss);
 }

@@ -26,7 +26,7 @@ struct peer_refit {
 
 /* The library has a new sample of the round trip. */
 void refit_note_sample(struct session *ss);
-/* Call it after a write that has left data waiting. True: close the session with FABRIC_CLOSE_REPLACED. */
+/* Call it after a write that has left data waiting. True: call session_replace. */
 bool refit_is_due(struct session *ss);
 
 #endif
