@@ -11,7 +11,7 @@
 #define LOSS_INTERVAL_MIN_BYTES (256u << 10)
 #define STRAY_LOSSES 2 /* in an interval; a burst that overflows a queue loses more */
 #define HEAVY_BYTES_PER_LOSS 40000 /* about 3.5 % */
-#define BURST_SHIFT_MAX 4
+#define BURST_SHIFT_MAX 5
 #define QUEUE_MEMORY_NS (200 * NS_PER_MS)
 #define BURST_REGROWTH_NS (1000 * NS_PER_MS)
 

@@ -119,6 +119,7 @@ static void set_mtu(struct relay_line *l, size_t bytes)
 static void pretend_to_be_fast(struct session *ss)
 {
     ss->jumbo.acked_bytes = 1ULL << 40;
+    ss->pace.burst_shift = 0;
 }
 
 static bool has_probed_or_given_up(void *data)

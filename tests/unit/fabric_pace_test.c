@@ -116,8 +116,8 @@ static void test_bursts_shrink_only_under_heavy_loss_at_a_short_queue(void **sta
     for (uint64_t ms = 2000; ms < 3000; ms += 100) {
         lose(&p, &fast, 100, ms * MS);
     }
-    assert_int_equal(pace_burst_bytes(&p, 65536), 4096);
-    for (uint64_t ms = 3000; ms < 7000; ms += 100) {
+    assert_int_equal(pace_burst_bytes(&p, 65536), 2048);
+    for (uint64_t ms = 3000; ms < 8000; ms += 100) {
         lose(&p, &fast, 0, ms * MS);
     }
     assert_int_equal(pace_burst_bytes(&p, 65536), 65536);

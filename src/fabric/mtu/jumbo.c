@@ -17,7 +17,9 @@
 #define ROUND_TRIP_MAX_NS (5 * NS_PER_MS)
 #define BLACK_HOLE_PAUSE_NS (60000 * NS_PER_MS)
 #define INTERVAL_NS (40 * NS_PER_MS)
-#define COARSE_WINDOW_BYTES (64ULL * SEGMENTED_PACKET_MAX)
+#define EARLY_LOST_PACKETS 16
+#define EARLY_STREAMS_MAX 16 /* counting the losses visits every stream */
+#define COARSE_WINDOW_BYTES (12ULL * SEGMENTED_PACKET_MAX)
 
 _Static_assert(SEGMENT_ID_BYTES == OWN_CID_BYTES && SEGMENTED_PACKET_MAX >= TX_PACKET_MAX,
                "segments carry any packet");
@@ -46,22 +48,26 @@ size_t jumbo_path_bytes(const struct session *ss)
     return ss->jumbo.segmenting && ss->jumbo.path_bytes < probed ? ss->jumbo.path_bytes : probed;
 }
 
-/* An interval covers a round trip, because acknowledgements may arrive together. */
+/* An interval covers a round trip, because acknowledgements may arrive together. Many lost jumbo packets end it early. */
 static void judge_interval(struct session *ss)
 {
     struct jumbo *j = &ss->jumbo;
     const uint64_t length_ns = ss->f->now_ns - j->counted_ns;
-    if (length_ns < INTERVAL_NS || length_ns < ss->path.least_ns) {
+    const bool is_over = length_ns >= INTERVAL_NS && length_ns >= ss->path.least_ns;
+    if (!is_over && (!j->gate.open || ss->stream_count > EARLY_STREAMS_MAX)) {
         return;
     }
     const uint64_t lost = session_lost(ss);
+    if (!is_over && lost < j->counted_lost + EARLY_LOST_PACKETS) {
+        return;
+    }
     jumbo_gate_judge(&j->gate,
                      &(struct jumbo_interval){
                          .length_ns = length_ns,
                          .acked_bytes = j->acked_bytes,
                          .lost_packets = lost > j->counted_lost ? lost - j->counted_lost : 0,
                      });
-    j->gate.open = j->gate.open && !had_black_hole(ss);
+    j->gate.open = j->gate.open && !had_black_hole(ss) && ss->pace.burst_shift == 0;
     j->counted_ns = ss->f->now_ns;
     j->counted_lost = lost;
     j->acked_bytes = 0;
