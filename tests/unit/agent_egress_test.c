@@ -437,7 +437,7 @@ static void test_reports_outlive_the_process_and_the_loop_waits_for_no_disk(void
 
     /* The next process finds that it did not live to report the end. */
     LIST_REMOVE(s, entry_);
-    person_leave(&w.a, s->person);
+    person_leave(s->person);
     free(s);
     reports_open(&w.a);
     assert_int_equal(w.a.reports.count, 22);
