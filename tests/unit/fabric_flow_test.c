@@ -63,17 +63,19 @@ static void test_longer_path_differs_from_the_senders_own_queue(void **state)
     assert_false(proves_jump(2, 1000));
 }
 
-/* The limit after ten seconds on a path of 20 ms that queues whatever exceeds `bdp`. */
+/* The mean limit over 100 seconds on a path of 20 ms that queues whatever exceeds `bdp`. */
 static uint64_t bulk_limit_on_path(uint64_t bdp)
 {
     const uint64_t min_ns = 20 * NS_PER_MS;
     struct bulk_limit l = {0};
-    for (uint64_t round = 1; round <= 500; round++) {
+    uint64_t sum = 0;
+    for (uint64_t round = 1; round <= 5000; round++) {
         const uint64_t flight = bulk_limit_bytes(&l, min_ns);
         bulk_limit_sample(&l, flight > bdp ? min_ns * flight / bdp : min_ns, min_ns, flight,
                           round * min_ns);
+        sum += flight;
     }
-    return bulk_limit_bytes(&l, min_ns);
+    return sum / 5000;
 }
 
 static void test_copy_beside_keystrokes_builds_no_queue_and_is_not_starved(void **state)
