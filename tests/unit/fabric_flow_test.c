@@ -290,6 +290,31 @@ static void test_stream_that_cannot_resume_keeps_its_session_after_a_jump(void *
     assert_continues(u);
 }
 
+/* Passes four packets every 100 ms. */
+static bool policer_drops(void *data, const struct addr *from)
+{
+    static uint64_t interval, packets;
+    const uint64_t now = scene.server->f->now_ns / (100 * NS_PER_MS);
+    (void)data, (void)from;
+    packets = now == interval ? packets + 1 : 1;
+    interval = now;
+    return packets > 4;
+}
+
+static void test_session_is_replaced_when_retransmissions_block_it(void **state)
+{
+    struct fabric_node *client = add_client(600);
+    struct upload *u = start_upload(client, false);
+    (void)state;
+    RUN_UNTIL(in_flight(u) > 3 * MIB);
+    fabric_node_net(scene.server)->cut = policer_drops;
+    const uint64_t start_ns = client->f->now_ns;
+    RUN_UNTIL(client->f->counters.streams_parted > 0);
+    assert_in_range((client->f->now_ns - start_ns) / NS_PER_MS, 0, 28000); /* before any timeout */
+    fabric_node_net(scene.server)->cut = NULL;
+    assert_continues(u);
+}
+
 #define T(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 int main(void)
@@ -303,6 +328,7 @@ int main(void)
         T(test_idle_sessions_release_their_windows_when_the_budget_is_short),
         T(test_transfer_gets_a_new_session_when_the_round_trip_jumps),
         T(test_stream_that_cannot_resume_keeps_its_session_after_a_jump),
+        T(test_session_is_replaced_when_retransmissions_block_it),
     };
     quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,6 +13,8 @@
 #define STALL_PROBES 10
 #define STALL_PROBES_PER_SWEEP 3
 #define STALL_PTOS 16 /* in addition to dead_ms, for slow and lossy links */
+#define BACKLOG_BYTES (1u << 20)
+#define BACKLOG_PROBES (1 + 2 * STALL_PROBES_PER_SWEEP) /* the first has waited for two seconds */
 
 void stall_note_proof(struct session *ss)
 {
@@ -64,10 +66,30 @@ static bool has_waited_too_long(const struct session *ss, uint64_t from_ns)
                            STALL_PTOS * ngtcp2_conn_get_pto(ss->conn);
 }
 
+static uint64_t unacked_stream_bytes(const struct session *ss)
+{
+    uint64_t bytes = 0;
+    for (const struct link *l = ss->streams.next; l != &ss->streams; l = l->next) {
+        const struct fabric_stream *s = container_of(l, struct fabric_stream, link);
+        bytes += s->tx_shut ? 0 : s->tx_offset - s->tx_unsent - s->tx_acked;
+    }
+    return bytes;
+}
+
+/* The probes stay in their queue, although the streams have made progress since the first. */
+bool stall_has_backlog(const struct session *ss)
+{
+    const struct stall *s = &ss->stall;
+    return ss->kind == KIND_BULK && s->probes >= BACKLOG_PROBES &&
+           ss->datagram_count >= BACKLOG_PROBES && session_oldest_unacked_ns(ss) > s->doubt_ns &&
+           unacked_stream_bytes(ss) >= BACKLOG_BYTES;
+}
+
 static bool is_stuck(const struct session *ss)
 {
     return has_waited_too_long(ss, session_oldest_unacked_ns(ss)) ||
-           (ss->stall.probes >= STALL_PROBES && has_waited_too_long(ss, ss->stall.doubt_ns));
+           (ss->stall.probes >= STALL_PROBES && has_waited_too_long(ss, ss->stall.doubt_ns) &&
+            !stall_has_backlog(ss));
 }
 
 bool stall_sweep(struct session *ss)

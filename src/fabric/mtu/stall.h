@@ -17,5 +17,8 @@ struct stall {
 void stall_note_proof(struct session *ss);
 /* Runs once a second. Returns true if the session must be closed, so that its streams resume on another path. */
 bool stall_sweep(struct session *ss);
+/* Whether retransmissions have delayed everything else for seconds. The library resends all lost stream data first, which
+ * takes long if a path becomes slow under a large window. In a new session, that data takes turns with other traffic. */
+bool stall_has_backlog(const struct session *ss);
 
 #endif
