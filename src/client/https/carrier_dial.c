@@ -457,6 +457,7 @@ static void try_public_name(struct dial_race *r, const struct lane *l, bool fore
 
 static void fail_lane(struct dial_race *r, const struct lane *l, CURLcode code)
 {
+    CHECK(l->proxy.url != NULL); /* libcurl reports no result for a stopped lane */
     const bool unverified = code == CURLE_PEER_FAILED_VERIFICATION;
     const bool is_first = !l->plan.system_trust || r->c->plan.trust != CARRIER_TRUST_CLUSTER;
     if (is_first && !l->plan.direct) {
