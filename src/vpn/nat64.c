@@ -58,7 +58,7 @@ static bool has_ipv4_route(uint32_t ipv4, enum nat64_traffic traffic)
 /* Identifies the network by the first half of the host's IPv6 address. Returns 0 unless the network is IPv6-only. */
 static uint64_t ipv6_only_network(void)
 {
-    static const uint32_t remote_ipv4 = 0xc00000aa; /* 192.0.0.170 is in nobody's network */
+    static const uint32_t remote_ipv4 = 0xc00000aa; /* 192.0.0.170 is reserved (RFC 7050) */
     const struct sockaddr_in6 in6 = {.sin6_family = AF_INET6,
                                      .sin6_port = htons(9),
                                      .sin6_addr.s6_addr = {0x20, 0x01, 0x0d, 0xb8, 0xff, 0xff}};

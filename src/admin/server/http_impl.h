@@ -23,7 +23,7 @@ struct door {
     uv_poll_t poll;
     bool metrics, remote;
     bool ingress; /* remote, by another node, which says in headers of its own who asks */
-    bool tunnel;  /* remote, inside a WebSocket of another door */
+    bool tunnel;  /* remote, inside a WebSocket of another listener */
     struct crowd crowd;
     bool left; /* somebody left since MHD_run began */
 };
@@ -134,7 +134,7 @@ bool http_carry_send(struct request *r);
 
 /* --- http_tunnel.c --- */
 bool http_tunnel_is_asked(const struct request *r, const char *method);
-/* Checks the request, and opens the tunnel's door. */
+/* Checks the request, and opens the tunnel's listener. */
 int http_tunnel_prepare(const struct request *r, struct errmsg *em);
 bool http_tunnel_send(struct request *r);
 void http_tunnels_close(struct http *h);

@@ -1,6 +1,6 @@
 /* The API tunnel: a client's pinned TLS session inside a WebSocket, for networks that do not pass it directly.
  *
- *     WebSocket ── bridge ── socket pair ── TLS (https_take) ── the tunnel's door
+ *     WebSocket ── bridge ── socket pair ── TLS (https_take) ── the tunnel's listener
  *
  * The request specifies no destination, and the inner connection has the source address of the outer one. Tunnels have a
  * connection limit of their own, and the inner connection's deadlines end an idle one. */
@@ -119,7 +119,7 @@ static void start_tunnel(struct request *r, const struct addr *from, int outer, 
     t->handles = 3;
     CHECK(uv_idle_start(&t->busy, on_tunnel_busy) == 0);
     DL_APPEND(h->tunnels, t);
-    /* The door would take an idle tunnel for a response in progress, and close new connections instead of it. */
+    /* The listener would count an idle tunnel as a response in progress, and close new connections instead. */
     crowd_let_go(&r->conn->door->crowd, &r->conn->guest);
     crowd_enter(&h->tunnel_crowd, &t->guest, outer, addr_crowd(from));
 }
