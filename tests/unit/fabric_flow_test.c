@@ -85,6 +85,28 @@ static void test_copy_beside_keystrokes_builds_no_queue_and_is_not_starved(void 
     assert_int_equal(bulk_limit_on_path(MIB / 10), 1250000);
 }
 
+/* One period of 40 round trips of 100 ms, with a window of 100 KB. */
+static bool is_stuck_window(uint64_t bytes_per_round_trip, uint64_t lost, uint64_t queue_ms)
+{
+    const uint64_t min_ns = 100 * NS_PER_MS;
+    struct stuck_window w = {0};
+    stuck_window_sample(&w, 100000, min_ns + queue_ms * NS_PER_MS);
+    stuck_window_sample(&w, 50000, min_ns); /* BBR halves its window to measure the round trip */
+    assert_false(stuck_window_period_is_over(&w, min_ns, 30 * min_ns));
+    assert_false(stuck_window_period_is_over(&w, UINT64_MAX, 40 * min_ns));
+    assert_true(stuck_window_period_is_over(&w, min_ns, 40 * min_ns));
+    return stuck_window_end_period(&w, 40 * bytes_per_round_trip, lost, min_ns, 40 * min_ns);
+}
+
+static void test_full_window_is_stuck_only_without_congestion(void **state)
+{
+    (void)state;
+    assert_true(is_stuck_window(85000, 0, 2));
+    assert_false(is_stuck_window(50000, 0, 2));
+    assert_false(is_stuck_window(85000, 1, 2));
+    assert_false(is_stuck_window(85000, 0, 20));
+}
+
 /* --- sessions --- */
 
 /* Numbered frames from a client to the server, for as long as the stream takes them. */
@@ -99,6 +121,7 @@ static struct {
     struct fabric_node *server;
     struct upload uploads[UPLOADS_MAX];
     size_t count;
+    unsigned packets_per_100_ms; /* that the policer passes */
 } scene;
 
 /* Turns the loop until the condition holds. */
@@ -290,7 +313,6 @@ static void test_stream_that_cannot_resume_keeps_its_session_after_a_jump(void *
     assert_continues(u);
 }
 
-/* Passes four packets every 100 ms. */
 static bool policer_drops(void *data, const struct addr *from)
 {
     static uint64_t interval, packets;
@@ -298,7 +320,13 @@ static bool policer_drops(void *data, const struct addr *from)
     (void)data, (void)from;
     packets = now == interval ? packets + 1 : 1;
     interval = now;
-    return packets > 4;
+    return packets > scene.packets_per_100_ms;
+}
+
+static void start_policer(unsigned packets_per_100_ms)
+{
+    scene.packets_per_100_ms = packets_per_100_ms;
+    fabric_node_net(scene.server)->cut = policer_drops;
 }
 
 static void test_session_is_replaced_when_retransmissions_block_it(void **state)
@@ -307,11 +335,22 @@ static void test_session_is_replaced_when_retransmissions_block_it(void **state)
     struct upload *u = start_upload(client, false);
     (void)state;
     RUN_UNTIL(in_flight(u) > 3 * MIB);
-    fabric_node_net(scene.server)->cut = policer_drops;
+    start_policer(4);
     const uint64_t start_ns = client->f->now_ns;
     RUN_UNTIL(client->f->counters.streams_parted > 0);
     assert_in_range((client->f->now_ns - start_ns) / NS_PER_MS, 0, 28000); /* before any timeout */
     fabric_node_net(scene.server)->cut = NULL;
+    assert_continues(u);
+}
+
+static void test_window_recovers_after_a_policer_ends(void **state)
+{
+    (void)state;
+    start_policer(8);
+    struct upload *u = start_upload(add_client(600), false);
+    RUN_UNTIL(u->read > 100);
+    fabric_node_net(scene.server)->cut = NULL;
+    RUN_UNTIL(in_flight(u) > 2 * MIB);
     assert_continues(u);
 }
 
@@ -323,12 +362,14 @@ int main(void)
         cmocka_unit_test(test_window_grows_and_shrinks_with_the_path),
         cmocka_unit_test(test_longer_path_differs_from_the_senders_own_queue),
         cmocka_unit_test(test_copy_beside_keystrokes_builds_no_queue_and_is_not_starved),
+        cmocka_unit_test(test_full_window_is_stuck_only_without_congestion),
         T(test_distant_path_is_filled_with_a_stock_socket_buffer),
         T(test_paused_streams_do_not_block_their_session),
         T(test_idle_sessions_release_their_windows_when_the_budget_is_short),
         T(test_transfer_gets_a_new_session_when_the_round_trip_jumps),
         T(test_stream_that_cannot_resume_keeps_its_session_after_a_jump),
         T(test_session_is_replaced_when_retransmissions_block_it),
+        T(test_window_recovers_after_a_policer_ends),
     };
     quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -21,6 +21,7 @@ void refit_note_sample(struct session *ss)
     }
     rtt_jump_sample(&ss->refit.jump, info.latest_rtt, ss->is_far ? info.min_rtt : NEAR_RTT_NS,
                     ss->f->now_ns);
+    stuck_window_sample(&ss->refit.window, info.cwnd, info.smoothed_rtt);
     ss->peer->refit.is_distant = info.latest_rtt > DISTANT_RTT_NS;
 }
 
@@ -53,6 +54,16 @@ static bool has_longer_path(struct session *ss)
     return rtt_jump_is_proven(&ss->refit.jump, now_ns);
 }
 
+static bool has_stuck_window(struct session *ss)
+{
+    struct stuck_window *w = &ss->refit.window;
+    const uint64_t min_rtt_ns = path_shortest_round_trip_ns(ss);
+    return ss->is_far && min_rtt_ns > DISTANT_RTT_NS &&
+           stuck_window_period_is_over(w, min_rtt_ns, ss->f->now_ns) &&
+           stuck_window_end_period(w, ss->bytes_out, session_lost(ss) + ss->datagrams_lost,
+                                   min_rtt_ns, ss->f->now_ns);
+}
+
 bool refit_is_due(struct session *ss)
 {
     if (ss->kind != KIND_BULK || ss->state != SESSION_UP || ss->peer == NULL) {
@@ -61,7 +72,8 @@ bool refit_is_due(struct session *ss)
     struct peer_refit *r = &ss->peer->refit;
     const uint64_t since_ns = r->last_ns == 0 ? UINT64_MAX : ss->f->now_ns - r->last_ns;
     const uint64_t interval_ns = REFIT_INTERVAL_NS << r->backoff;
-    if (since_ns < interval_ns || !(has_longer_path(ss) || jumbo_is_too_coarse(ss))) {
+    const bool is_stuck = has_stuck_window(ss); /* its periods continue during the interval */
+    if (since_ns < interval_ns || !(is_stuck || has_longer_path(ss) || jumbo_is_too_coarse(ss))) {
         return false;
     }
     r->backoff = since_ns > 2 * interval_ns + REFIT_FORGET_NS
