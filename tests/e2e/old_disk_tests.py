@@ -55,9 +55,9 @@ def test_voter_restored_from_an_old_disk_is_not_believed(env):
     expect(len(events(leader, "authority_fenced")) == 1, "once")
 
 
-def put_back_cluster(env):
+def put_back_cluster(env, heartbeat="1s"):
     """The only authority is stopped, and its directory lacks changes that n1 has seen."""
-    c = env.cluster(authorities=1, nodes=1, run_args=("--agent-heartbeat", "1s"))
+    c = env.cluster(authorities=1, nodes=1, run_args=("--agent-heartbeat", heartbeat))
     c.a1.stop()
     week_ago = os.path.join(env.folder, "snapshot")
     shutil.copytree(c.a1.dir, week_ago)
@@ -91,8 +91,9 @@ def test_only_authority_put_back_from_a_snapshot_is_told_by_its_nodes(env):
 
 
 def test_reads_do_not_hide_that_the_only_authority_was_put_back(env):
-    """Each consistent read adds an entry to the Raft log, so the log can pass the index of a node that connects late."""
-    c = put_back_cluster(env)
+    """Each consistent read adds an entry to the Raft log, so the log can pass the index of a node that connects late.
+    The first heartbeat must reveal the loss, although no command has been committed at that index."""
+    c = put_back_cluster(env, heartbeat="60s")
     seen = c.n1.get("/v1/config")["config_version"]
     c.n1.freeze()
     c.a1.start()

@@ -518,7 +518,8 @@ static bool has_lost(const struct authority *a, const struct core_status *s,
     const bool is_signed_head = d->have && hb->audit_seq == d->what.audit_seq &&
                                 blob_equal(hb->audit_head,
                                            blob_of(d->what.audit_head, sizeof d->what.audit_head));
-    const bool lacks_events = hb->config_version <= pos.index && hb->audit_seq > pos.audit_seq;
+    const bool lacks_events = hb->config_version <= s->applied_index &&
+                              hb->audit_seq > pos.audit_seq;
     const bool lost = authority_is_current(a) && hb->epoch == authority_epoch(a) &&
                       (hb->config_version > s->last_index || lacks_events ||
                        (!is_signed_head &&
