@@ -138,6 +138,24 @@ static bool make_room(struct peer *p, size_t more, size_t bytes)
     return true;
 }
 
+static size_t waiting_bytes(const struct fabric_stream *s)
+{
+    return (size_t)(s->tx_offset - unacked_from(s)) + frame_reader_left(&s->rx);
+}
+
+bool resume_keeps_all(const struct session *ss)
+{
+    if (ss->peer == NULL || !list_empty(&ss->unopened) || !path_streams_can_resume(ss)) {
+        return false;
+    }
+    size_t bytes = 0;
+    for (const struct link *l = ss->streams.next; l != &ss->streams; l = l->next) {
+        bytes += waiting_bytes(container_of(l, struct fabric_stream, link));
+    }
+    return ss->peer->parted_count + ss->stream_count <= PARTED_PER_PEER &&
+           !is_full(ss->f, ss->stream_count, bytes);
+}
+
 bool resume_part(struct fabric_stream *s)
 {
     struct fabric *f = s->f;
@@ -149,7 +167,7 @@ bool resume_part(struct fabric_stream *s)
         !(is_known(s) || may_begin_anew(s))) {
         return false;
     }
-    size_t bytes = (size_t)(s->tx_offset - unacked_from(s)) + frame_reader_left(&s->rx);
+    size_t bytes = waiting_bytes(s);
     if (p->parted_count >= PARTED_PER_PEER || !make_room(p, 1, bytes)) {
         return false;
     }

@@ -33,6 +33,8 @@ MSG_DECLARE(resume, RESUME_FIELDS)
 void resume_init(struct fabric *f);
 /* From now on the stream outlives its sessions. A nil token: a new one is made. */
 void resume_mark(struct fabric_stream *s, const struct uuid *token);
+/* Whether every stream could wait for a new session, without displacing the streams of another peer. */
+bool resume_keeps_all(const struct session *ss);
 /* The stream's session is gone. True: the stream waits for the next. */
 bool resume_part(struct fabric_stream *s);
 /* Whether the stream waits for a session, so that its struct stays. */

@@ -651,7 +651,7 @@ void session_sweep(struct session *ss, int64_t wall_ms)
     jumbo_sweep(ss);
     if (hop_needs_new_connection(ss) || stall_sweep(ss)) {
         session_close(ss, FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
-    } else if (credit_sweep(ss) || (stall_has_backlog(ss) && path_streams_can_resume(ss))) {
+    } else if (credit_sweep(ss) || (stall_has_backlog(ss) && resume_keeps_all(ss))) {
         session_replace(ss);
     } else if (ss->who.authenticated && ss->who.identity.not_after_ms <= wall_ms &&
                !ss->f->cfg.any_time) {

@@ -309,8 +309,26 @@ static void test_stream_that_cannot_resume_keeps_its_session_after_a_jump(void *
     struct upload *u = start_upload(client, true);
     (void)state;
     move_far_away(client);
-    RUN_UNTIL(peer_find(client->f, &scene.server->id)->refit.last_ns != 0);
+    const struct peer_refit *r = &peer_find(client->f, &scene.server->id)->refit;
+    for (int attempt = 0; attempt < 2; attempt++) {
+        const uint64_t last_ns = r->last_ns;
+        RUN_UNTIL(r->last_ns != last_ns);
+    }
+    assert_int_equal(r->backoff, 0); /* a refused attempt does not delay a later replacement */
     assert_continues(u);
+}
+
+static void test_session_stays_if_its_streams_have_no_room_to_wait(void **state)
+{
+    struct fabric_node *client = add_client(0);
+    (void)state;
+    client->f->parted.count_max = 1;
+    struct upload *first = start_upload(client, false);
+    struct upload *second = start_upload(client, false);
+    move_far_away(client);
+    RUN_UNTIL(peer_find(client->f, &scene.server->id)->refit.last_ns != 0);
+    assert_continues(first);
+    assert_continues(second);
 }
 
 static bool policer_drops(void *data, const struct addr *from)
@@ -354,6 +372,18 @@ static void test_window_recovers_after_a_policer_ends(void **state)
     assert_continues(u);
 }
 
+static void test_retransmissions_are_not_taken_for_an_mtu_black_hole(void **state)
+{
+    struct upload *u = start_upload(add_client(600), true);
+    (void)state;
+    RUN_UNTIL(in_flight(u) > 3 * MIB);
+    start_policer(4);
+    for (int frames = 0; frames < 300; frames++) { /* more than the window that was lost */
+        const uint32_t read = u->read;
+        RUN_UNTIL(u->read > read);
+    }
+}
+
 #define T(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 int main(void)
@@ -368,8 +398,10 @@ int main(void)
         T(test_idle_sessions_release_their_windows_when_the_budget_is_short),
         T(test_transfer_gets_a_new_session_when_the_round_trip_jumps),
         T(test_stream_that_cannot_resume_keeps_its_session_after_a_jump),
+        T(test_session_stays_if_its_streams_have_no_room_to_wait),
         T(test_session_is_replaced_when_retransmissions_block_it),
         T(test_window_recovers_after_a_policer_ends),
+        T(test_retransmissions_are_not_taken_for_an_mtu_black_hole),
     };
     quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);

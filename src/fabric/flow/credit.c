@@ -89,7 +89,7 @@ bool credit_sweep(struct session *ss)
     receive_window_measure(&c->window, 0, round_length_ns(ss), f->now_ns);
     const bool unused = c->window.growth > 2 * needed_growth(c) + SESSION_WINDOW_START / 2;
     c->unused_sweeps = unused ? c->unused_sweeps + 1 : 0;
-    return c->unused_sweeps >= UNUSED_SWEEPS && path_streams_can_resume(ss);
+    return c->unused_sweeps >= UNUSED_SWEEPS && resume_keeps_all(ss);
 }
 
 void credit_session_gone(struct session *ss)

@@ -76,10 +76,13 @@ bool refit_is_due(struct session *ss)
     if (since_ns < interval_ns || !(is_stuck || has_longer_path(ss) || jumbo_is_too_coarse(ss))) {
         return false;
     }
+    r->last_ns = ss->f->now_ns;
+    if (!resume_keeps_all(ss)) {
+        return false;
+    }
     r->backoff = since_ns > 2 * interval_ns + REFIT_FORGET_NS
                      ? 0
                      : r->backoff + (r->backoff < REFIT_BACKOFF_MAX);
-    r->last_ns = ss->f->now_ns;
     path_log(ss, "congestion control does not fit the path");
-    return path_streams_can_resume(ss);
+    return true;
 }

@@ -22,7 +22,7 @@ struct session_refit {
 
 /* What outlasts the sessions with a peer. Starts zeroed. */
 struct peer_refit {
-    uint64_t last_ns; /* of a replacement; 0: never */
+    uint64_t last_ns; /* of an attempt to replace one; 0: never */
     unsigned backoff;
     bool is_distant; /* by the latest sample of a data session */
 };

@@ -13,6 +13,7 @@
 #define STALL_PROBES 10
 #define STALL_PROBES_PER_SWEEP 3
 #define STALL_PTOS 16 /* in addition to dead_ms, for slow and lossy links */
+#define TRANSFER_BYTES (16u << 10) /* so much makes progress only in full-sized packets */
 #define BACKLOG_BYTES (1u << 20)
 #define BACKLOG_PROBES (1 + 2 * STALL_PROBES_PER_SWEEP) /* the first has waited for two seconds */
 
@@ -77,19 +78,25 @@ static uint64_t unacked_stream_bytes(const struct session *ss)
 }
 
 /* The probes stay in their queue, although the streams have made progress since the first. */
-bool stall_has_backlog(const struct session *ss)
+static bool probes_wait_behind(const struct session *ss, uint64_t bytes)
 {
     const struct stall *s = &ss->stall;
     return ss->kind == KIND_BULK && s->probes >= BACKLOG_PROBES &&
            ss->datagram_count >= BACKLOG_PROBES && session_oldest_unacked_ns(ss) > s->doubt_ns &&
-           unacked_stream_bytes(ss) >= BACKLOG_BYTES;
+           unacked_stream_bytes(ss) >= bytes;
+}
+
+bool stall_has_backlog(const struct session *ss)
+{
+    return probes_wait_behind(ss, BACKLOG_BYTES);
 }
 
 static bool is_stuck(const struct session *ss)
 {
+    const struct stall *s = &ss->stall;
     return has_waited_too_long(ss, session_oldest_unacked_ns(ss)) ||
-           (ss->stall.probes >= STALL_PROBES && has_waited_too_long(ss, ss->stall.doubt_ns) &&
-            !stall_has_backlog(ss));
+           (s->probes >= STALL_PROBES && has_waited_too_long(ss, s->doubt_ns) &&
+            has_waited_too_long(ss, s->blocked_ns));
 }
 
 bool stall_sweep(struct session *ss)
@@ -102,6 +109,9 @@ bool stall_sweep(struct session *ss)
     if (!answers || ss->path.relayed) {
         s->doubt_ns = 0;
         s->probes = 0;
+    }
+    if (probes_wait_behind(ss, TRANSFER_BYTES)) {
+        s->blocked_ns = ss->f->now_ns;
     }
     if (is_stuck(ss)) {
         char id[UUID_TEXT_MAX];
