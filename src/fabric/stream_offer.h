@@ -5,13 +5,17 @@
 #include "fabric/fabric.h"
 #include "fabric/flow/bulk_limit.h"
 
-/* The streams of a session that have sent last. Starts zeroed. */
-struct recent_senders {
+struct sender_pair {
     struct recent_sender {
         int64_t id;
         uint64_t sent_ns; /* 0: the stream is gone */
     } last, previous;
-    struct recent_sender interactive; /* the last one that had only a few bytes to send */
+};
+
+/* The streams of a session that have sent last. Starts zeroed. */
+struct recent_senders {
+    struct sender_pair any;
+    struct sender_pair interactive; /* those that had only a few bytes to send */
     struct bulk_limit bulk_limit;
 };
 
@@ -20,6 +24,8 @@ struct session;
 void stream_forget_sender(struct session *ss, int64_t id);
 /* Whether no other open stream of the session has sent recently. */
 bool stream_sends_alone(const struct fabric_stream *s);
+/* Whether another open stream has recently sent a short message, such as a keystroke. */
+bool stream_is_beside_interactive(const struct fabric_stream *s);
 
 /* Like fabric_stream_send, for the frame that consists of head and body. */
 int fabric_stream_send_parts(struct fabric_stream *s, struct blob head, struct blob body);

@@ -17,42 +17,59 @@
 #define INTERACTIVE_MAX_BYTES 1024 /* unacknowledged */
 #define INTERACTIVE_FOR_NS (2000 * NS_PER_MS)
 
+static void remember_sender(struct sender_pair *p, const struct fabric_stream *s)
+{
+    p->previous = p->last.id != s->id && p->last.sent_ns != 0 ? p->last : p->previous;
+    p->last = (struct recent_sender){.id = s->id, .sent_ns = s->f->now_ns};
+}
+
 static void note_sender(const struct fabric_stream *s)
 {
-    struct recent_senders *r = &s->ss->senders;
-    r->previous = r->last.id != s->id && r->last.sent_ns != 0 ? r->last : r->previous;
-    r->last = (struct recent_sender){.id = s->id, .sent_ns = s->f->now_ns};
+    remember_sender(&s->ss->senders.any, s);
     if (s->tx_offset - s->tx_acked <= INTERACTIVE_MAX_BYTES) {
-        r->interactive = r->last;
+        remember_sender(&s->ss->senders.interactive, s);
     }
+}
+
+static void forget_sender(struct sender_pair *p, int64_t id)
+{
+    p->last.sent_ns = p->last.id == id ? 0 : p->last.sent_ns;
+    p->previous.sent_ns = p->previous.id == id ? 0 : p->previous.sent_ns;
 }
 
 void stream_forget_sender(struct session *ss, int64_t id)
 {
-    struct recent_senders *r = &ss->senders;
-    r->last.sent_ns = r->last.id == id ? 0 : r->last.sent_ns;
-    r->previous.sent_ns = r->previous.id == id ? 0 : r->previous.sent_ns;
-    r->interactive.sent_ns = r->interactive.id == id ? 0 : r->interactive.sent_ns;
+    forget_sender(&ss->senders.any, id);
+    forget_sender(&ss->senders.interactive, id);
 }
 
-static bool is_other_sender(const struct fabric_stream *s, const struct recent_sender *sender)
+static bool is_other_sender(const struct fabric_stream *s, const struct recent_sender *sender,
+                            uint64_t within_ns)
 {
     return sender->id != s->id && sender->sent_ns != 0 &&
-           s->f->now_ns - sender->sent_ns < ALONE_AFTER_NS;
+           s->f->now_ns - sender->sent_ns < within_ns;
+}
+
+static bool has_other_sender(const struct fabric_stream *s, const struct sender_pair *p,
+                             uint64_t within_ns)
+{
+    return is_other_sender(s, &p->last, within_ns) || is_other_sender(s, &p->previous, within_ns);
 }
 
 bool stream_sends_alone(const struct fabric_stream *s)
 {
-    const struct recent_senders *r = &s->ss->senders;
-    return !is_other_sender(s, &r->last) && !is_other_sender(s, &r->previous);
+    return !has_other_sender(s, &s->ss->senders.any, ALONE_AFTER_NS);
+}
+
+bool stream_is_beside_interactive(const struct fabric_stream *s)
+{
+    return has_other_sender(s, &s->ss->senders.interactive, INTERACTIVE_FOR_NS);
 }
 
 static bool yields_to_interactive(const struct fabric_stream *s)
 {
     const struct session *ss = s->ss;
-    const struct recent_sender *other = &ss->senders.interactive;
-    if (!ss->is_far || !is_other_sender(s, other) ||
-        s->f->now_ns - other->sent_ns > INTERACTIVE_FOR_NS) {
+    if (!ss->is_far || !stream_is_beside_interactive(s)) {
         return false;
     }
     ngtcp2_conn_info info;

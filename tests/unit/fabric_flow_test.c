@@ -384,6 +384,36 @@ static void test_retransmissions_are_not_taken_for_an_mtu_black_hole(void **stat
     }
 }
 
+static void send_short_message(struct upload *u)
+{
+    assert_int_equal(fabric_stream_send(u->sender, blob_of(&u->sent, sizeof u->sent)), 0);
+    u->sent++;
+    RUN_UNTIL(u->read == u->sent);
+}
+
+static struct upload *start_idle_stream(struct fabric_node *client)
+{
+    struct upload *u = start_upload(client, false);
+    u->stopped = true;
+    RUN_UNTIL(u->sender->tx_acked == u->sender->tx_offset);
+    return u;
+}
+
+static void test_short_connection_does_not_hide_a_typing_user(void **state)
+{
+    struct fabric_node *client = add_client(0);
+    struct upload *copy = start_idle_stream(client);
+    struct upload *shell = start_idle_stream(client);
+    struct upload *request = start_idle_stream(client);
+    (void)state;
+    RUN_UNTIL(!stream_is_beside_interactive(copy->sender));
+    send_short_message(shell);
+    send_short_message(request);
+    stream_forget_sender(request->sender->ss, request->sender->id);
+    assert_true(stream_is_beside_interactive(copy->sender));
+    assert_false(stream_is_beside_interactive(shell->sender));
+}
+
 #define T(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 int main(void)
@@ -402,6 +432,7 @@ int main(void)
         T(test_session_is_replaced_when_retransmissions_block_it),
         T(test_window_recovers_after_a_policer_ends),
         T(test_retransmissions_are_not_taken_for_an_mtu_black_hole),
+        T(test_short_connection_does_not_hide_a_typing_user),
     };
     quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);
