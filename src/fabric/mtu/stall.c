@@ -78,25 +78,21 @@ static uint64_t unacked_stream_bytes(const struct session *ss)
 }
 
 /* The probes stay in their queue, although the streams have made progress since the first. */
-static bool probes_wait_behind(const struct session *ss, uint64_t bytes)
+bool stall_has_backlog(const struct session *ss)
 {
     const struct stall *s = &ss->stall;
     return ss->kind == KIND_BULK && s->probes >= BACKLOG_PROBES &&
            ss->datagram_count >= BACKLOG_PROBES && session_oldest_unacked_ns(ss) > s->doubt_ns &&
-           unacked_stream_bytes(ss) >= bytes;
+           unacked_stream_bytes(ss) >= BACKLOG_BYTES;
 }
 
-bool stall_has_backlog(const struct session *ss)
-{
-    return probes_wait_behind(ss, BACKLOG_BYTES);
-}
-
+/* A transfer can delay the probes or crowd them out at a policer, so its own progress counts instead. */
 static bool is_stuck(const struct session *ss)
 {
     const struct stall *s = &ss->stall;
     return has_waited_too_long(ss, session_oldest_unacked_ns(ss)) ||
            (s->probes >= STALL_PROBES && has_waited_too_long(ss, s->doubt_ns) &&
-            has_waited_too_long(ss, s->blocked_ns));
+            has_waited_too_long(ss, s->transfer_ns));
 }
 
 bool stall_sweep(struct session *ss)
@@ -110,8 +106,8 @@ bool stall_sweep(struct session *ss)
         s->doubt_ns = 0;
         s->probes = 0;
     }
-    if (probes_wait_behind(ss, TRANSFER_BYTES)) {
-        s->blocked_ns = ss->f->now_ns;
+    if (s->probes > 0 && unacked_stream_bytes(ss) >= TRANSFER_BYTES) {
+        s->transfer_ns = session_oldest_unacked_ns(ss);
     }
     if (is_stuck(ss)) {
         char id[UUID_TEXT_MAX];

@@ -7,11 +7,11 @@
 struct session;
 
 struct stall {
-    uint64_t proved_ns;  /* when a full-sized datagram was last acknowledged */
-    uint64_t doubt_ns;   /* when the first unanswered probe was queued; 0: there is none */
-    uint64_t silent_ns;  /* when the peer was last found silent */
-    uint64_t blocked_ns; /* when the probes last waited behind retransmissions */
-    unsigned probes;     /* unanswered */
+    uint64_t proved_ns;   /* when a full-sized datagram was last acknowledged */
+    uint64_t doubt_ns;    /* when the first unanswered probe was queued; 0: there is none */
+    uint64_t silent_ns;   /* when the peer was last found silent */
+    uint64_t transfer_ns; /* when a transfer beside unanswered probes last made progress */
+    unsigned probes;      /* unanswered */
 };
 
 /* A datagram that filled a packet of at least 1,200 bytes was acknowledged. */
