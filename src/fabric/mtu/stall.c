@@ -13,7 +13,7 @@
 #define STALL_PROBES 10
 #define STALL_PROBES_PER_SWEEP 3
 #define STALL_PTOS 16 /* in addition to dead_ms, for slow and lossy links */
-#define TRANSFER_BYTES (16u << 10) /* so much makes progress only in full-sized packets */
+#define TRANSFER_BYTES (16u << 10) /* a transfer of this size uses full-sized packets */
 #define BACKLOG_BYTES (1u << 20)
 #define BACKLOG_PROBES (1 + 2 * STALL_PROBES_PER_SWEEP) /* the first has waited for two seconds */
 
