@@ -2,7 +2,8 @@
 """Writes the container image, rap-VERSION-image.tar: `packaging/image.py DIRECTORY amd64|arm64...`.
 
 DIRECTORY holds the bundles that packaging/portable/build has made. The result is an OCI archive with one image for each
-architecture. Its bytes depend only on the bundles, the C library, the CA certificates and the time zone data."""
+architecture, and with the manifest.json that Docker needs. Its bytes depend only on the bundles, the C library, the CA
+certificates and the time zone data."""
 
 import datetime
 import gzip
@@ -163,25 +164,47 @@ def tag(version: str) -> str:
     return re.sub(r"[^\w.-]", "-", version)
 
 
+def blob_path(descriptor: Json) -> str:
+    return "blobs/" + str(descriptor["digest"]).replace(":", "/")
+
+
+def docker_manifest(layout: Layout, manifests: list[Json], name: str) -> bytes:
+    """Docker's classic image store reads only this list, in which each architecture needs a tag of its own."""
+    images = []
+    for descriptor in manifests:
+        manifest = json.loads(layout.files[blob_path(descriptor)].data)
+        suffix = f"-{descriptor['platform']['architecture']}" if len(manifests) > 1 else ""
+        images.append({"Config": blob_path(manifest["config"]), "RepoTags": [name + suffix],
+                       "Layers": [blob_path(layer) for layer in manifest["layers"]]})
+    return json.dumps(images).encode()
+
+
+def image_archive(layers: dict[str, bytes], version: str, time: int) -> bytes:
+    """layers has the file system of each architecture."""
+    layout, name = Layout(), f"localhost/rap:{tag(version)}"
+    manifests = [add_image(layout, layer, arch, version, time) for arch, layer in sorted(layers.items())]
+    index = layout.add("index.v1+json", document("index.v1+json", manifests=manifests))
+    index["annotations"] = {"org.opencontainers.image.ref.name": name, "io.containerd.image.name": name}
+    layout.files["index.json"] = Entry(document("index.v1+json", manifests=[index]))
+    layout.files["manifest.json"] = Entry(docker_manifest(layout, manifests, name))
+    return tar(layout.files, time)
+
+
 def write(directory: Path, architectures: list[str]) -> Path:
-    layout, manifests, versions, times = Layout(), [], set(), []
+    layers, versions, times = {}, set(), []
     for arch in sorted(set(architectures)):
         [bundle] = directory.glob(f"rap-*-linux-{arch}.tar.gz")
         version = bundle.name.removeprefix("rap-").removesuffix(f"-linux-{arch}.tar.gz")
         files, time = read_bundle(bundle)
-        manifests.append(add_image(layout, tar(files | system_files(arch, version), time), arch, version, time))
+        layers[arch] = tar(files | system_files(arch, version), time)
         versions.add(version)
         times.append(time)
     if len(versions) != 1:
         raise ValueError(f"the bundles have different versions: {', '.join(sorted(versions))}")
-    name = f"localhost/rap:{tag(version)}"
-    index = layout.add("index.v1+json", document("index.v1+json", manifests=manifests))
-    index["annotations"] = {"org.opencontainers.image.ref.name": name, "io.containerd.image.name": name}
-    layout.files["index.json"] = Entry(document("index.v1+json", manifests=[index]))
     for old in directory.glob("rap-*-image.tar"):
         old.unlink()
     path = directory / f"rap-{version}-image.tar"
-    path.write_bytes(tar(layout.files, max(times)))
+    path.write_bytes(image_archive(layers, version, max(times)))
     return path
 
 
