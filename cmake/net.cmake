@@ -1,7 +1,7 @@
 # The one program with CAP_NET_ADMIN: small, linked only with the netlink libraries of nftables, and with the options of nss.cmake.
 pkg_check_modules(NFTNL REQUIRED IMPORTED_TARGET libnftnl libmnl)
 file(GLOB_RECURSE net_sources CONFIGURE_DEPENDS src/net_helper/*.c)
-add_executable(rap-net ${net_sources} src/wire/dns.c src/wire/ip6_prefix.c src/wire/split_dns.c)
+add_executable(rap-net ${net_sources} src/base/net/interface.c src/wire/dns.c src/wire/ip6_prefix.c src/wire/split_dns.c)
 target_include_directories(rap-net PRIVATE src)
 target_link_libraries(rap-net PRIVATE rap_handover PkgConfig::NFTNL)
 set_target_properties(rap-net PROPERTIES COMPILE_OPTIONS "${small};-fPIE" LINK_OPTIONS "${linked};-pie")

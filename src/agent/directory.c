@@ -91,7 +91,9 @@ static void lookup_start(struct agent *a, const struct uuid *id, const char *tex
     char *port;
     (void)snprintf(host, sizeof host, "%s", text);
     port = strrchr(host, ':');
-    if (port == NULL || a->lookups_count >= LOOKUPS_MAX || lookup_running(a, id)) {
+    /* A name has no zone, for which getaddrinfo could start modprobe. */
+    if (port == NULL || strchr(host, '%') != NULL || a->lookups_count >= LOOKUPS_MAX ||
+        lookup_running(a, id)) {
         return;
     }
     *port++ = '\0';

@@ -8,6 +8,7 @@
 #include "agent/agent_impl.h"
 
 #include "base/clock.h"
+#include "base/net/interface.h"
 #include "wire/node_msg.h"
 
 static void finish(struct agent *a)
@@ -168,6 +169,7 @@ void seek_start(struct agent *a)
     }
     pick(&a->seek, text, sizeof text);
     a->seek.busy = addr_split(text, &host, &port) &&
+                   !(OS_HAS_TUN && interface_zone_is_absent(host)) &&
                    uv_getaddrinfo(a->cfg.loop, &a->seek.look_up, on_looked_up, host, port,
                                   &hints) == 0;
 }

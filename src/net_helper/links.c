@@ -1,5 +1,6 @@
 #include "net_helper/links.h"
 
+#include "base/net/interface.h"
 #include "net_helper/cidr.h"
 #include "net_helper/links6.h"
 #include "net_helper/lro.h"
@@ -41,15 +42,13 @@ long long links_now_ms(void)
 static char own_tun[IF_NAMESIZE];
 static unsigned own_tun_index;
 
-/* if_nametoindex and its like ask by a socket of IPv4, which the service may not have; any kind will do. */
 unsigned links_index(const char *device)
 {
-    struct ifreq r = {.ifr_ifindex = 0};
-    (void)snprintf(r.ifr_name, sizeof r.ifr_name, "%s", device);
-    const unsigned index = ioctl(netlink, SIOCGIFINDEX, &r) == 0 ? (unsigned)r.ifr_ifindex : 0;
+    const unsigned index = interface_index(device);
     return strcmp(device, own_tun) == 0 && index != own_tun_index ? 0 : index;
 }
 
+/* if_indextoname may need an IPv4 socket, which the service cannot create. */
 int links_name(unsigned index, char ret[IF_NAMESIZE])
 {
     struct ifreq r = {.ifr_ifindex = (int)index};

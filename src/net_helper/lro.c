@@ -1,5 +1,7 @@
 #include "net_helper/lro.h"
 
+#include "base/net/interface.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <linux/ethtool.h>
@@ -17,7 +19,8 @@ static void disable_on_device(int fd, const char *device)
     struct ethtool_value flags = {.cmd = ETHTOOL_GFLAGS};
     struct ifreq request = {.ifr_data = (void *)&flags};
     (void)snprintf(request.ifr_name, sizeof request.ifr_name, "%.*s", IF_NAMESIZE - 1, device);
-    if (ioctl(fd, SIOCETHTOOL, &request) != 0 || (flags.data & ETH_FLAG_LRO) == 0) {
+    if (interface_index(device) == 0 || ioctl(fd, SIOCETHTOOL, &request) != 0 ||
+        (flags.data & ETH_FLAG_LRO) == 0) {
         return;
     }
     flags.cmd = ETHTOOL_SFLAGS;

@@ -1,11 +1,11 @@
 #include "vpn/around.h"
 
+#include "base/net/interface.h"
 #include "base/file.h"
 #include "base/net/routes.h"
 #include "vpn/around6.h"
 #include "wire/own_traffic.h"
 
-#include <net/if.h>
 #include <netinet/in.h>
 
 #define TUNNELS 8 /* of each kind */
@@ -31,12 +31,13 @@ bool around_is_inner(uint32_t ipv4)
     return (ipv4 & INNER_MASK) == INNER;
 }
 
+/* This runs for each connection. Unlike interface_index, it does not wait for the kernel's RTNL lock. */
 static bool has_tunnel(void)
 {
-    char name[AROUND_DEVICE_MAX];
+    char path[64];
     for (int i = 0; i < 2 * TUNNELS; i++) { /* the lowest number that is free is taken */
-        (void)snprintf(name, sizeof name, "%s%d", kinds[i % 2], i / 2);
-        if (if_nametoindex(name) != 0) {
+        (void)snprintf(path, sizeof path, "/proc/sys/net/ipv4/conf/%s%d", kinds[i % 2], i / 2);
+        if (file_exists(path)) {
             return true;
         }
     }
@@ -130,7 +131,7 @@ unsigned around_device(const struct addr *to, char ret[AROUND_DEVICE_MAX])
                 around6_find(buf_cstr(&routes), in6->sin6_addr.s6_addr, ret);
     }
     buf_fini(&routes);
-    return found ? if_nametoindex(ret) : 0;
+    return found ? interface_index(ret) : 0;
 }
 
 void around_refusal(int fd)

@@ -1,5 +1,6 @@
 #include "vpn/bypass.h"
 
+#include "base/net/interface.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/text.h"
@@ -269,7 +270,7 @@ bool bypass_is_tunnel(const char *device)
 int bypass_check(const char *tunnel, struct bypass_report *ret)
 {
     struct survey *s = xcalloc(1, sizeof *s);
-    s->tunnel = if_nametoindex(tunnel);
+    s->tunnel = interface_index(tunnel);
     s->fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
     int rc = s->tunnel == 0 || s->fd < 0 ? -ERR_IO : check_routes(s, AF_INET);
     if (rc == 0 && s->report.exit_node) {

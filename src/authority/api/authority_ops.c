@@ -10,6 +10,7 @@
 #include "authority/node_api/serve.h"
 #include "authority/api/calls.h"
 #include "base/log.h"
+#include "base/net/interface.h"
 #include "base/text.h"
 
 #include <netdb.h>
@@ -141,7 +142,9 @@ static int look_up(struct question *q, const char *address, struct errmsg *em)
         return errmsg_set(em, -ERR_INVALID, "the node's address \"%s\" has no port", address);
     }
     *port++ = '\0';
-    int rv = uv_getaddrinfo(q->pc->a->cfg.loop, &q->req, on_looked_up, host, port, &hints);
+    int rv = interface_zone_is_absent(host)
+                 ? UV_ENODEV
+                 : uv_getaddrinfo(q->pc->a->cfg.loop, &q->req, on_looked_up, host, port, &hints);
     if (rv != 0) {
         return errmsg_set(em, -ERR_UNREACHABLE, "cannot resolve the node's address: %s",
                           uv_strerror(rv));

@@ -1,6 +1,7 @@
 #include "authority/node_api/reach.h"
 
 #include "authority/nouns/membership/node.h"
+#include "base/net/interface.h"
 
 static void answered(struct fabric_call *call, int rc, struct blob body)
 {
@@ -52,7 +53,7 @@ int reach_node(struct reach *r)
         fabric_peer_set(a->cfg.fabric, &r->node_id, &addr, 1);
         return dial(r);
     }
-    if (!addr_split(host, &name, &port) ||
+    if (!addr_split(host, &name, &port) || interface_zone_is_absent(name) ||
         uv_getaddrinfo(a->cfg.loop, &r->look_up, looked_up, name, port, &hints) != 0) {
         return r->anew ? -ERR_UNREACHABLE : dial(r); /* by whatever way the fabric knows */
     }

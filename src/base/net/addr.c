@@ -1,5 +1,6 @@
 #include "base/net/addr.h"
 
+#include "base/net/interface.h"
 #include "base/text.h"
 
 bool addr_split(char *text, char **ret_host, char **ret_port)
@@ -38,13 +39,16 @@ static int lookup(const char *text, int flags, struct addr *ret, size_t max, siz
     if (strtol(port, NULL, 10) > 65535) {
         return errmsg_set(em, -ERR_INVALID, "\"%s\": invalid port", text);
     }
+    const int failure = (flags & AI_NUMERICHOST) != 0 ? -ERR_INVALID : -ERR_UNREACHABLE;
+    if (OS_HAS_TUN && interface_zone_is_absent(name)) {
+        return errmsg_set(em, failure, "\"%s\": this host has no such interface", text);
+    }
     struct addrinfo hints = {
         .ai_family = AF_UNSPEC, .ai_socktype = SOCK_DGRAM, .ai_flags = flags | AI_NUMERICSERV};
     struct addrinfo *list = NULL;
     int rv = getaddrinfo(name, port, &hints, &list);
     if (rv != 0) {
-        return errmsg_set(em, (flags & AI_NUMERICHOST) != 0 ? -ERR_INVALID : -ERR_UNREACHABLE,
-                          "\"%s\": %s", text, gai_strerror(rv));
+        return errmsg_set(em, failure, "\"%s\": %s", text, gai_strerror(rv));
     }
     *ret_count = 0;
     for (const struct addrinfo *i = list; i != NULL && *ret_count < max; i = i->ai_next) {

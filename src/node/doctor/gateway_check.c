@@ -1,12 +1,12 @@
 /* `rap doctor` on a WireGuard gateway: reports its state, and tests the paths of devices' packets through this host. */
 #include "base/file.h"
+#include "base/net/interface.h"
 #include "node/doctor/gateway_cause.h"
 #include "node/node.h"
 #include "wire/messages/gateway_host.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
-#include <net/if.h>
 
 #define FIRST_TRY_MS 500
 #define DNS_SERVER_PORT 53
@@ -170,7 +170,7 @@ static void check_exit_nodes(const struct cli_doctor *o)
         (void)snprintf(c.next, sizeof c.next, "run `rap subnet list` on an authority");
         o->found(o->data, &c);
     } else if (mp_find_int(o->gateway, "exit_devices") > 0 &&
-               if_nametoindex(GATEWAY_WIREGUARD) != 0 && !gateway_has_ipv6()) {
+               interface_index(GATEWAY_WIREGUARD) != 0 && !gateway_has_ipv6()) {
         doctor_check_set(&c, "wireguard_exit", CLI_CHECK_WARN, "wireguard_ipv6_disabled",
                          "IPv6 is disabled on " GATEWAY_WIREGUARD
                          ", so the IPv6 connections of devices with an exit node time out");

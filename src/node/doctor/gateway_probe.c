@@ -1,5 +1,6 @@
 #include "node/doctor/gateway_probe.h"
 
+#include "base/net/interface.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/rng.h"
@@ -10,7 +11,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <net/if.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -62,7 +62,7 @@ int gateway_probe_open(struct gateway_probe *p, const char *data_dir, struct err
 {
     uint8_t initiation[WIREGUARD_INITIATION_BYTES];
     *p = (struct gateway_probe){.socket = -1, .lock = -1};
-    if (if_nametoindex(GATEWAY_WIREGUARD) == 0) {
+    if (interface_index(GATEWAY_WIREGUARD) == 0) {
         return errmsg_set(em, -ERR_UNREACHABLE,
                           "this network namespace has no interface " GATEWAY_WIREGUARD);
     }

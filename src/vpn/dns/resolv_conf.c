@@ -1,9 +1,9 @@
 #include "vpn/dns/resolv_conf.h"
 
+#include "base/net/interface.h"
 #include "base/file.h"
 
 #include <arpa/inet.h>
-#include <net/if.h>
 #include <strings.h>
 
 #define FILE_MAX_BYTES (64u << 10)
@@ -40,7 +40,7 @@ static void add_nameserver(struct dns_servers *list, char *word)
     char *scope = strchr(word, '%');
     if (scope != NULL) {
         *scope++ = '\0';
-        in6.sin6_scope_id = if_nametoindex(scope);
+        in6.sin6_scope_id = interface_index(scope);
         if (in6.sin6_scope_id == 0) {
             in6.sin6_scope_id = (uint32_t)strtoul(scope, NULL, 10);
         }
