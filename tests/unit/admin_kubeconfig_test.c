@@ -2,6 +2,7 @@
 #include "admin/cli/access/kubeconfig_files.h"
 #include "base/file.h"
 #include "base/os/files.h"
+#include "lib/temp_dir.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -65,14 +66,15 @@ static void test_a_cluster_is_added_in_the_style_of_the_file(void **state)
 
 static int enter_new_home(void **state)
 {
-    char *dir = *state = xstrdup("/tmp/rap-kubeconfig-XXXXXX");
-    return mkdtemp(dir) == NULL || chdir(dir) != 0 || setenv("HOME", dir, 1) != 0 ||
+    char name[] = TEST_TEMP_DIR "/rap-kubeconfig-XXXXXX";
+    char *dir = *state = mkdtemp(name) == NULL ? NULL : os_realpath(name);
+    return dir == NULL || chdir(dir) != 0 || setenv("HOME", dir, 1) != 0 ||
            unsetenv("KUBECONFIG") != 0;
 }
 
 static int remove_home(void **state)
 {
-    const int rc = chdir("/") != 0 || os_remove_tree(*state) != 0;
+    const int rc = chdir("..") != 0 || os_remove_tree(*state) != 0;
     free(*state);
     return rc;
 }

@@ -178,13 +178,15 @@ static void test_what_others_can_dial_is_told_apart(void **state)
 static void test_own_address_is_the_one_on_the_way(void **state)
 {
     (void)state;
-    struct addr there = must_parse("127.0.0.9:9");
+    struct addr there = must_parse(OS_LINUX_ ? "127.0.0.9:9"
+                                             : "127.0.0.1:9"); /* macOS has no other */
     struct addr own;
     char text[ADDR_TEXT_MAX];
     assert_int_equal(addr_own(&there, 7400, &own), 0);
     addr_format(&own, text);
     assert_string_equal(text, "127.0.0.1:7400");
     assert_true(addr_is_loopback(&own));
+    there = must_parse("127.0.0.9:9");
     assert_false(addr_same_host(&own, &there));
     there = must_parse("127.0.0.1:9");
     assert_true(addr_same_host(&own, &there));

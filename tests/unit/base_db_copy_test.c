@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "base/os/files.h"
+#include "lib/temp_dir.h"
 
 #include <signal.h>
 #include <sys/stat.h>
@@ -20,7 +21,7 @@ static char folder[32], path[64], wal_path[80];
 static int setup(void **state)
 {
     (void)state;
-    (void)snprintf(folder, sizeof folder, "/tmp/rap-copy-XXXXXX");
+    (void)snprintf(folder, sizeof folder, TEST_TEMP_DIR "/rap-copy-XXXXXX");
     assert_non_null(mkdtemp(folder));
     (void)snprintf(path, sizeof path, "%s/test.db", folder);
     (void)snprintf(wal_path, sizeof wal_path, "%s" DB_JOURNAL, path);

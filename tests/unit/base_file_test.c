@@ -1,4 +1,5 @@
 #include "base/file.h"
+#include "lib/temp_dir.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,7 +16,7 @@ static char *path;
 static int set_up(void **state)
 {
     (void)state;
-    (void)snprintf(dir, sizeof dir, "/tmp/rap-file-XXXXXX");
+    (void)snprintf(dir, sizeof dir, TEST_TEMP_DIR "/rap-file-XXXXXX");
     assert_non_null(mkdtemp(dir));
     path = path_join(dir, "file");
     return 0;

@@ -1,5 +1,6 @@
 #include "base/file.h"
 #include "base/text_file.h"
+#include "lib/temp_dir.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -18,7 +19,7 @@ static char *path;
 static int set_up(void **state)
 {
     (void)state;
-    (void)snprintf(dir, sizeof dir, "/tmp/rap-text-XXXXXX");
+    (void)snprintf(dir, sizeof dir, TEST_TEMP_DIR "/rap-text-XXXXXX");
     assert_non_null(mkdtemp(dir));
     path = path_join(dir, "note.txt");
     return 0;
@@ -125,7 +126,8 @@ static void test_what_is_absent_and_what_may_not_be_read_are_told_apart(void **s
 
     save(blob_str("secret"));
     assert_int_equal(chmod(path, 0), 0);
-    (void)snprintf(want, sizeof want, "no permission to read %s: try sudo", path);
+    (void)snprintf(want, sizeof want, "no permission to read %s%s", path,
+                   OS_HAS_SYSTEMD ? ": try sudo" : "");
     pid_t pid = fork();
     if (pid == 0) {
         bool other = geteuid() != 0 || setuid(65534) == 0;

@@ -2,6 +2,7 @@
 
 #include "base/file.h"
 #include "pki/pki_internal.h"
+#include "lib/temp_dir.h"
 
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -19,7 +20,7 @@ static char path[96];
 static int set_up(void **state)
 {
     (void)state;
-    (void)snprintf(dir, sizeof dir, "/tmp/rap-pki-key-XXXXXX");
+    (void)snprintf(dir, sizeof dir, TEST_TEMP_DIR "/rap-pki-key-XXXXXX");
     assert_non_null(mkdtemp(dir));
     (void)snprintf(path, sizeof path, "%s/node.key", dir);
     return 0;

@@ -2,6 +2,7 @@
 
 #include "base/file.h"
 #include "lib/pki_fixture.h"
+#include "lib/temp_dir.h"
 
 #include <openssl/pem.h>
 #include <setjmp.h>
@@ -190,7 +191,7 @@ static void test_file_holds_as_many_as_are_asked_for(void **state)
     uint8_t large[CERT_DER_MAX] = {1};
     struct errmsg em = ERRMSG_INIT;
     struct buf pem;
-    char path[] = "/tmp/rap-pki-pem-XXXXXX";
+    char path[] = TEST_TEMP_DIR "/rap-pki-pem-XXXXXX";
     int fd = mkstemp(path);
     assert_true(fd >= 0);
     (void)close(fd);
