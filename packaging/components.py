@@ -24,6 +24,7 @@ STATIC_LIBRARIES: dict[str, list[str]] = {
 HOST = Path("/")
 CROSS = SOURCE / "packaging/cross"
 CROSS_HEADER_ONLY = {"libbsd", "msgpack-c", "uthash"}
+CROSS_TEST_ONLY = {"cmocka"}
 MINGW_RUNTIME = ["crt2.o", "libwinpthread.a", "libgcc.a", "libssp.a"]
 PACKAGES_WITH_CONSOLE = {"rap", "rap-client"}
 
@@ -146,6 +147,8 @@ def cross_libraries(folder: Path) -> list[Component]:
     """`folder` is the result of packaging/cross/libraries."""
     pins, components = {Path(path).name: sha256 for path, sha256 in cross_pins().items()}, []
     for name, version in re.findall(r"(?m)^(\S+)_(\S+)\.debian\.tar\.\w+$", "\n".join(pins)):
+        if name in CROSS_TEST_ONLY:
+            continue
         usage = "header-only" if name in CROSS_HEADER_ONLY else "linked statically"
         [upstream] = (sha256 for file, sha256 in pins.items() if file.startswith(f"{name}_") and ".orig.tar." in file)
         components.append(Component(name, version, usage, DEBIAN_ORIGIN, read(folder / "copyright" / name), "Debian",

@@ -19,7 +19,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 
-from components import CROSS, SOURCE, cross_pins, read  # noqa: E402
+from components import CROSS, CROSS_TEST_ONLY, SOURCE, cross_pins, read  # noqa: E402
 
 MACOS_TARGETS = ["macos-arm64", "macos-amd64"]
 TARGETS = ["windows-amd64", *MACOS_TARGETS]
@@ -50,7 +50,7 @@ def fill(template: str, values: dict[str, str]) -> bytes:
 
 
 def mode_of(name: str) -> int:
-    return 0o755 if name in ("rap", "rap.exe") else 0o644
+    return 0o755 if name.removesuffix(".exe") in ("rap", "raptest") else 0o644
 
 
 def as_zip(top: str, files: Files) -> bytes:
@@ -79,17 +79,25 @@ def notices(build: Path) -> Files:
         return {f"licenses/{path.relative_to(folder)}": path.read_bytes() for path in Path(folder).rglob("*") if path.is_file()}
 
 
-def write_archive(directory: Path, target: str) -> Path:
-    system, build = target.split("-")[0], SOURCE / f"build-{target}"
-    program = "rap.exe" if system == "windows" else "rap"
-    values = {"VERSION": version(), "COMMIT": commit()[0], "TARGET": target, "SYSTEM": system, "PROGRAM": program,
-              "STATUS": STATUS[system], "PINS": "\n".join(f"{sha256} {path}" for path, sha256 in cross_pins().items())}
-    files = notices(build) | {program: (build / program).read_bytes(), "CHANGELOG.md": (SOURCE / "CHANGELOG.md").read_bytes(),
-                              "README.txt": fill("README.txt", values), "licenses/SOURCES.txt": fill("SOURCES.txt", values)}
-    top = f"rap-{values['VERSION']}-{target}"
+def licences(target: str) -> Files:
+    pins = [f"{sha256} {path}" for path, sha256 in cross_pins().items() if Path(path).parent.name not in CROSS_TEST_ONLY]
+    values = {"VERSION": version(), "COMMIT": commit()[0], "TARGET": target, "SYSTEM": target.split("-")[0], "PINS": "\n".join(pins)}
+    return notices(SOURCE / f"build-{target}") | {"licenses/SOURCES.txt": fill("SOURCES.txt", values)}
+
+
+def pack(directory: Path, top: str, system: str, files: Files) -> Path:
     path = directory / (f"{top}.zip" if system == "windows" else f"{top}.tar.gz")
     path.write_bytes(as_zip(top, files) if system == "windows" else gzip.compress(as_tar(top, files), 6, mtime=0))
     return path
+
+
+def write_archive(directory: Path, target: str) -> Path:
+    system, build = target.split("-")[0], SOURCE / f"build-{target}"
+    program = "rap.exe" if system == "windows" else "rap"
+    values = {"VERSION": version(), "TARGET": target, "PROGRAM": program, "STATUS": STATUS[system]}
+    files = licences(target) | {program: (build / program).read_bytes(), "CHANGELOG.md": (SOURCE / "CHANGELOG.md").read_bytes(),
+                                "README.txt": fill("README.txt", values)}
+    return pack(directory, f"rap-{values['VERSION']}-{target}", system, files)
 
 
 def write_formula(directory: Path) -> Path:

@@ -48,8 +48,9 @@ def test_the_posix_client_calls_no_function_that_only_linux_has(env):
 
 def parts_of(build):
     """Returns the libraries and headers that went into a program."""
-    libraries = re.findall(r"/(lib\w+\.a)\b", output("ninja", "-C", build, "-t", "commands", "rap").splitlines()[-1])
-    headers = set(re.findall(r"/all-\w+/include/([^/\s]+)", output("ninja", "-C", build, "-t", "deps")))
+    link = output("ninja", "-C", build, "-t", "commands", "rap").splitlines()[-1]
+    libraries, objects = re.findall(r"/(lib\w+\.a)\b", link), re.findall(r"\S+\.c\.o(?:bj)?\b", link)
+    headers = set(re.findall(r"/all-\w+/include/([^/\s]+)", output("ninja", "-C", build, "-t", "deps", *objects)))
     expect(libraries and headers, "Ninja knows the libraries and headers")
     return [*libraries, *(header for header in headers if not HEADERS_OF_LINKED_LIBRARIES.fullmatch(header))]
 
@@ -63,8 +64,9 @@ def check_licences(top, target):
     for name in ("Apache-2.0", "LGPL-2.1", "LGPL-3", "GPL-3"):
         copy = top / "licenses/common-licenses" / name
         expect(copy.exists() and copy.read_bytes() == Path("/usr/share/common-licenses", name).read_bytes(), f"the archive has {name}")
-    pins = [line for line in (SOURCE / "packaging/cross/sources.txt").read_text().splitlines() if not line.startswith("#")]
+    pins = [line for line in (SOURCE / "packaging/cross/sources.txt").read_text().splitlines() if not re.match("#|.*/cmocka/", line)]
     expect(set(pins) <= set((top / "licenses/SOURCES.txt").read_text().splitlines()), "the archive lists the exact sources")
+    expect("cmocka" not in notices, "the notices omit the test library")
 
 
 def pack(env, *targets):
