@@ -98,6 +98,7 @@ set_source_files_properties(src/package/build.c PROPERTIES COMPILE_DEFINITIONS
 include(cmake/client_files.cmake)
 if(NOT RAP_OS STREQUAL "linux")
   include(cmake/other_systems.cmake)
+  include(cmake/client_tests.cmake)
   return()
 endif()
 include(cmake/console.cmake)

@@ -132,6 +132,10 @@ if(RAP_TESTS)
   target_link_libraries(wire_http1_differential_test PRIVATE reference_http)
   target_link_libraries(pki_gnutls_test PRIVATE PkgConfig::NGTCP2)
   target_link_libraries(fabric_https_test PRIVATE PkgConfig::NGTCP2)
+  # cmake/client_tests.cmake builds these files. This target puts them into compile_commands.json, for clangd and clang-tidy.
+  file(GLOB raptest_sources CONFIGURE_DEPENDS client/*.c)
+  add_library(raptest_files OBJECT EXCLUDE_FROM_ALL ${raptest_sources})
+  target_link_libraries(raptest_files PRIVATE unit_tests)
   # End-to-end tests preload these into real processes, also into those without a sanitizer, such as sshd and rap-net.
   foreach(preloaded diskfault nftfault netprobe clockskew heard shadow stocklimits)
     add_library(${preloaded} MODULE e2e/${preloaded}.c)

@@ -1,0 +1,70 @@
+# The test programs of the client for another system. They link the objects of `rap`, so they test the shipped code.
+#
+#   raptest         has the suites of tests/client/suites.txt, and goes into the test archive
+#   raptest-short   has only the suites in tests/client, including the planted faults, so CI has time to build it
+add_library(client_test_options INTERFACE)
+foreach(property INCLUDE_DIRECTORIES COMPILE_DEFINITIONS COMPILE_OPTIONS LINK_OPTIONS LINK_LIBRARIES)
+  get_property(value TARGET rap PROPERTY ${property})
+  set_property(TARGET client_test_options PROPERTY INTERFACE_${property} ${value})
+endforeach()
+target_include_directories(client_test_options INTERFACE tests)
+target_compile_definitions(client_test_options INTERFACE TEST_TEMP_DIR=".")
+target_compile_options(client_test_options INTERFACE -O0 "SHELL:-U _FORTIFY_SOURCE") # as for the unit tests on Linux
+if(RAP_OS STREQUAL "posix")
+  target_link_libraries(client_test_options INTERFACE cmocka)
+else()
+  target_include_directories(client_test_options SYSTEM INTERFACE ${RAP_LIBRARIES}/include)
+  target_link_libraries(client_test_options INTERFACE ${RAP_LIBRARIES}/lib/libcmocka.a)
+endif()
+
+function(rap_client_test_objects target)
+  add_library(${target} OBJECT EXCLUDE_FROM_ALL ${ARGN})
+  target_link_libraries(${target} PRIVATE client_test_options)
+endfunction()
+
+function(rap_client_suite suite)
+  set(source tests/client/${suite}_test.c)
+  if(NOT EXISTS ${CMAKE_SOURCE_DIR}/${source})
+    set(source tests/unit/${suite}_test.c)
+  endif()
+  rap_client_test_objects(${suite}_suite ${source})
+  target_compile_definitions(${suite}_suite PRIVATE main=${suite}_suite)
+endfunction()
+
+# rap_client_test_program(PROGRAM SUITE...)
+function(rap_client_test_program program)
+  add_executable(${program} EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/${program}_suites.c)
+  add_dependencies(${program} rap)
+  target_link_libraries(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:rap>,EXCLUDE,/src/programs/[^/]*$>"
+                        client_test_runner client_test_options)
+  set(declarations "")
+  set(rows "")
+  foreach(suite ${ARGN})
+    if(NOT TARGET ${suite}_suite)
+      rap_client_suite(${suite})
+    endif()
+    target_link_libraries(${program} PRIVATE ${suite}_suite)
+    string(APPEND declarations "int ${suite}_suite(void);\n")
+    string(APPEND rows "    {\"${suite}\", ${suite}_suite},\n")
+  endforeach()
+  file(CONFIGURE OUTPUT ${program}_suites.c
+       CONTENT "#include \"client/suites.h\"\n${declarations}const struct suite suites[] = {\n${rows}    {0}};\n")
+endfunction()
+
+rap_client_test_objects(client_test_runner tests/client/main.c tests/client/report.c
+                        tests/lib/fabric_echo.c tests/lib/fabric_pair.c tests/lib/fabric_relays.c)
+
+set(systems "all|posix")
+if(RAP_OS STREQUAL "windows")
+  set(systems all)
+endif()
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS tests/client/suites.txt)
+file(STRINGS tests/client/suites.txt suites REGEX "^(${systems}) ")
+string(REGEX REPLACE " +" ";" suites "${suites}")
+list(REMOVE_ITEM suites all posix)
+rap_client_test_program(raptest ${suites})
+target_sources(raptest PRIVATE tests/lib/pki_fixture.c)
+rap_client_test_program(raptest-short loopback program planted)
+if(RAP_OS STREQUAL "posix")
+  set_property(TARGET raptest-short PROPERTY EXCLUDE_FROM_ALL OFF)
+endif()
