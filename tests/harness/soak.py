@@ -132,7 +132,8 @@ def arm64(session):
 def clients(session):
     """The clients for other systems. This part also builds their libraries."""
     for target in ("posix", "windows-amd64", *tiers.MACOS_TARGETS):
-        tiers.build_client(session, target)
+        if tiers.build_client(session, target):
+            session.check(f"raptest for {target}", ["ninja", "-C", f"build-{target}", "-j", CORES, "raptest", "raptest-short"])
     if build_release(session, "the clients of other systems"):
         session.suite("Windows, macOS and POSIX clients", ["tests/e2e/run", "--long", "--retry", "windows", "macos", "posix"])
         session.suite("The client's tests with the POSIX build", ["tests/e2e/run", "--posix", "--retry", "--jobs", 3 * CORES])

@@ -55,9 +55,12 @@ def sanitizers(session):
 
 def build_client(session, target, *options):
     """Builds the client for another system. Its tests must not find an earlier program if this build is skipped."""
-    if not session.check(f"Client for {target}", ["packaging/cross/build", *options, target, "-DRAP_WERROR=ON"]):
-        for name in ("rap", "rap.exe"):
-            pathlib.Path(f"build-{target}", name).unlink(missing_ok=True)
+    if session.check(f"Client for {target}", ["packaging/cross/build", *options, target, "-DRAP_WERROR=ON"]):
+        return True
+    for name in ("rap", "raptest", "raptest-short"):
+        for suffix in ("", ".exe"):
+            pathlib.Path(f"build-{target}", name + suffix).unlink(missing_ok=True)
+    return False
 
 
 def other_clients(session):
