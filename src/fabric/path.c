@@ -71,7 +71,8 @@ static struct sockaddr_in6 virtual_of(const void *sockaddr)
 bool path_is_virtual(const void *sockaddr)
 {
     sa_family_t family;
-    memcpy(&family, sockaddr, sizeof family);
+    /* On macOS, a length byte precedes the family. */
+    memcpy(&family, (const char *)sockaddr + offsetof(struct sockaddr, sa_family), sizeof family);
     return family == AF_INET6 && virtual_of(sockaddr).sin6_flowinfo == VIRTUAL_MARK;
 }
 
