@@ -38,8 +38,9 @@ static const struct client_program programs[] = {
     {"rdp", "remmina", {"-c", "rdp://{host}:{port}"}, "", true, NULL},
     {"vnc", "vncviewer", {"{host}::{port}"}, "", false, NULL},
     {"vnc", "remmina", {"-c", "vnc://{host}:{port}"}, "", true, NULL},
-    /* The applications for these URLs are Microsoft's Windows App and Screen Sharing. -W waits until they quit. */
-    {"rdp", "open", {"-W", "rdp://full%20address=s:{host}:{port}"}, "", false, "macOS"},
+    /* The applications for these URLs are Microsoft's Windows App and Screen Sharing. -W waits until they quit. Since
+     * macOS 14, `open` refuses the plain colons of Microsoft's documented form. */
+    {"rdp", "open", {"-W", "rdp://full%20address=s%3A{host}%3A{port}"}, "", false, "macOS"},
     {"vnc", "open", {"-W", "vnc://{host}:{port}"}, "", false, "macOS"},
 };
 
