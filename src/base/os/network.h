@@ -11,6 +11,9 @@ int os_tcp_exclusive_socket(void);
 /* Like uv_tcp_bind, but no other program can bind the same address. UV_EADDRINUSE also stands for a port that the system
  * reserves. */
 int os_tcp_bind_exclusive(uv_tcp_t *tcp, const struct sockaddr_in *address);
+/* Whether a loopback listener on this port takes connections that are meant for a server on all addresses. macOS and Windows let
+ * both bind, in either order, and prefer the specific address. Linux refuses the second bind, so the result is false there. */
+bool os_tcp_shadows_server(uint16_t port);
 /* Binds a UNIX socket that only this user can connect to. It replaces the socket of a program that was killed. Windows returns
  * UV_ENOTSUP. */
 int os_unix_bind_private(uv_pipe_t *pipe, const char *path);

@@ -46,6 +46,21 @@ static void report_refusal(struct port *p, uid_t uid)
     free(name);
 }
 
+/* A local server may have bound the port after this listener. Its clients must not reach the resource instead. */
+static bool shadows_server(struct port *p, uint16_t port)
+{
+    const bool was_reported = p->shadows_server;
+    p->shadows_server = os_tcp_shadows_server(port);
+    if (p->shadows_server && !was_reported && p->refused != NULL) {
+        char *text = xasprintf("refusing connections to %s, because another program now listens on "
+                               "port %u too: stop that program, or use another port",
+                               p->text, port);
+        p->refused(p->data, text);
+        free(text);
+    }
+    return p->shadows_server;
+}
+
 /* Every user of this host can connect to loopback. A client that has closed its end could have been any of them. */
 static bool admits(struct port *p, const uv_tcp_t *client)
 {
@@ -62,7 +77,7 @@ static bool admits(struct port *p, const uv_tcp_t *client)
     if (!admitted && rc != -ERR_CLOSED) {
         report_refusal(p, uid);
     }
-    return admitted;
+    return admitted && !shadows_server(p, ntohs(own.sin_port));
 }
 
 static void on_connection(uv_stream_t *listener, int status)
@@ -102,6 +117,9 @@ int port_listen(struct port *p, uv_loop_t *loop, uint16_t port,
     (void)snprintf(p->text, sizeof p->text, "127.0.0.1:%u", port);
     CHECK(uv_tcp_init(loop, &p->listener.tcp) == 0);
     p->listener.tcp.data = p;
+    if (port != 0 && os_tcp_shadows_server(port)) {
+        return failed(p, UV_EADDRINUSE, em);
+    }
     int rv = os_tcp_bind_exclusive(&p->listener.tcp, &at);
     duct_reset_on_close((uv_stream_t *)&p->listener, true);
     rv = rv != 0 ? rv : uv_listen((uv_stream_t *)&p->listener.tcp, SOMAXCONN, on_connection);

@@ -18,9 +18,10 @@ struct port {
     void *data;
     /* A connected stream on the heap, which the callee closes and frees; by TCP with duct_reset_on_close. */
     void (*client)(void *data, uv_stream_t *client);
-    /* Gets the message that a connection of another user was refused. May be NULL. */
+    /* Gets the message that a connection was refused. May be NULL. */
     void (*refused)(void *data, const char *text);
     int64_t refused_uid; /* the last one; -1: none */
+    bool shadows_server; /* at the last connection (base/os/network.h) */
 };
 
 /* The port of a resource is the same each time: between 20000 and 29999, by its name. */

@@ -18,6 +18,21 @@ int os_tcp_bind_exclusive(uv_tcp_t *tcp, const struct sockaddr_in *address)
     return uv_tcp_bind(tcp, (const struct sockaddr *)address, 0);
 }
 
+/* With SO_REUSEADDR, xnu's in_pcbbind looks only for a socket at the same address, which may be a dual-stack one. The probe
+ * therefore ignores the loopback listener, its connections, and those in TIME_WAIT. */
+bool os_tcp_shadows_server(uint16_t port)
+{
+    const struct sockaddr_in wildcard = {.sin_family = AF_INET, .sin_port = htons(port)};
+    const int fd = OS_LINUX_ ? -1 : os_socket(AF_INET, SOCK_STREAM, 0);
+    if (fd < 0) {
+        return false;
+    }
+    const bool found = os_setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&
+                       os_bind(fd, &wildcard, sizeof wildcard) != 0 && errno == EADDRINUSE;
+    os_socket_close(fd);
+    return found;
+}
+
 /* A socket whose program has exited refuses connections, and blocks its path permanently. */
 static void remove_stale_socket(const char *path)
 {

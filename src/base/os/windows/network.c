@@ -67,14 +67,14 @@ int os_tcp_undelivered_bytes(int fd)
 }
 
 /* The table can grow between two calls. The caller frees the result, which may be NULL. */
-static MIB_TCPTABLE_OWNER_PID *read_tcp_table(void)
+static void *read_tcp_table(ULONG family, TCP_TABLE_CLASS rows)
 {
     DWORD size = TABLE_FIRST_BYTES;
     DWORD error = ERROR_INSUFFICIENT_BUFFER;
     for (int i = 0; i < TABLE_TRIES && error == ERROR_INSUFFICIENT_BUFFER; i++) {
         size *= 2;
-        MIB_TCPTABLE_OWNER_PID *table = xmalloc(size);
-        error = GetExtendedTcpTable(table, &size, FALSE, AF_INET, TCP_TABLE_OWNER_PID_ALL, 0);
+        void *table = xmalloc(size);
+        error = GetExtendedTcpTable(table, &size, FALSE, family, rows, 0);
         if (error == NO_ERROR) {
             return table;
         }
@@ -89,11 +89,42 @@ static bool is_address(DWORD host, DWORD port, const struct sockaddr_in *address
     return host == address->sin_addr.s_addr && (uint16_t)port == address->sin_port;
 }
 
+static bool has_ipv4_wildcard_listener(in_port_t port)
+{
+    bool found = false;
+    MIB_TCPTABLE_OWNER_PID *table = read_tcp_table(AF_INET, TCP_TABLE_OWNER_PID_LISTENER);
+    const MIB_TCPROW_OWNER_PID *row = table == NULL ? NULL : table->table;
+    for (DWORD left = table == NULL ? 0 : table->dwNumEntries; left > 0 && !found; left--, row++) {
+        found = (in_port_t)row->dwLocalPort == port && row->dwLocalAddr == INADDR_ANY;
+    }
+    free(table);
+    return found;
+}
+
+static bool has_ipv6_wildcard_listener(in_port_t port)
+{
+    bool found = false;
+    MIB_TCP6TABLE_OWNER_PID *table = read_tcp_table(AF_INET6, TCP_TABLE_OWNER_PID_LISTENER);
+    const MIB_TCP6ROW_OWNER_PID *row = table == NULL ? NULL : table->table;
+    for (DWORD left = table == NULL ? 0 : table->dwNumEntries; left > 0 && !found; left--, row++) {
+        found = (in_port_t)row->dwLocalPort == port &&
+                memcmp(row->ucLocalAddr, &in6addr_any, sizeof in6addr_any) == 0;
+    }
+    free(table);
+    return found;
+}
+
+/* The table does not say whether an IPv6 listener also accepts IPv4, so each one counts. */
+bool os_tcp_shadows_server(uint16_t port)
+{
+    return has_ipv4_wildcard_listener(htons(port)) || has_ipv6_wildcard_listener(htons(port));
+}
+
 static bool find_connection(const struct sockaddr_in *client, const struct sockaddr_in *server,
                             MIB_TCPROW_OWNER_PID *ret)
 {
     bool found = false;
-    MIB_TCPTABLE_OWNER_PID *table = read_tcp_table();
+    MIB_TCPTABLE_OWNER_PID *table = read_tcp_table(AF_INET, TCP_TABLE_OWNER_PID_ALL);
     const MIB_TCPROW_OWNER_PID *row = table == NULL ? NULL : table->table;
     for (DWORD left = table == NULL ? 0 : table->dwNumEntries; left > 0 && !found; left--, row++) {
         /* A row in TIME_WAIT belongs to an earlier connection, and has no process. */
