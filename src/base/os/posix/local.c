@@ -1,5 +1,6 @@
 #include "base/os/local.h"
 
+#include "base/clock.h"
 #include "base/os/posix/support.h"
 #include "base/os/socket.h"
 
@@ -9,9 +10,19 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define BACKLOG 1024
+#define BACKLOG 1024 /* macOS reduces it to 128 */
+#define FULL_QUEUE_RETRY_MS 10
 
-static int socket_for(const char *path, struct sockaddr_un *ret)
+void posix_grow_unix_buffers(int fd)
+{
+    const int bytes = 256 << 10;
+    if (!OS_LINUX_) {
+        (void)os_setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes);
+        (void)os_setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
+    }
+}
+
+static int socket_for(const char *path, int type, struct sockaddr_un *ret)
 {
     *ret = (struct sockaddr_un){.sun_family = AF_UNIX};
     if (strlen(path) >= sizeof ret->sun_path) {
@@ -19,7 +30,11 @@ static int socket_for(const char *path, struct sockaddr_un *ret)
         return -1;
     }
     memcpy(ret->sun_path, path, strlen(path));
-    return os_socket(AF_UNIX, SOCK_STREAM, 0);
+    const int fd = os_socket(AF_UNIX, type, 0);
+    if (fd >= 0) {
+        posix_grow_unix_buffers(fd);
+    }
+    return fd;
 }
 
 static int close_and_fail(int fd)
@@ -30,14 +45,48 @@ static int close_and_fail(int fd)
     return -1;
 }
 
-int os_local_open(const char *path, uint32_t timeout_ms)
+/* The kernel compares the types of the two sockets before it looks at the queue (unp_connect in xnu). */
+int posix_probe_unix_socket(const char *path)
 {
     struct sockaddr_un to;
-    const int fd = socket_for(path, &to);
-    return fd < 0 || (os_socket_set_timeout(fd, timeout_ms) == 0 &&
-                      os_connect(fd, &to, sizeof to) == 0)
-               ? fd
-               : close_and_fail(fd);
+    const int fd = socket_for(path, SOCK_DGRAM, &to);
+    if (fd < 0) {
+        return errno;
+    }
+    const int error = os_connect(fd, &to, sizeof to) == 0 || errno == EPROTOTYPE ? 0 : errno;
+    (void)close(fd);
+    return error;
+}
+
+/* A timeout of 0 makes the socket non-blocking. */
+static int connect_once(const char *path, uint32_t timeout_ms)
+{
+    struct sockaddr_un to;
+    const int fd = socket_for(path, SOCK_STREAM, &to);
+    if (fd < 0) {
+        return -1;
+    }
+    const int rv = timeout_ms == 0 ? os_socket_set_nonblocking(fd)
+                                   : os_socket_set_timeout(fd, timeout_ms);
+    return rv == 0 && os_connect(fd, &to, sizeof to) == 0 ? fd : close_and_fail(fd);
+}
+
+/* Linux waits while the listener's queue is full. macOS refuses at once, as if there were no listener. */
+int os_local_open(const char *path, uint32_t timeout_ms)
+{
+    const uint64_t end_ms = clock_mono_ms() + timeout_ms;
+    for (;;) {
+        const int fd = connect_once(path, timeout_ms);
+        if (OS_LINUX_ || fd >= 0 || errno != ECONNREFUSED) {
+            return fd;
+        }
+        const int error = posix_probe_unix_socket(path);
+        if (error != 0 || clock_mono_ms() >= end_ms) {
+            errno = error != 0 ? error : EAGAIN;
+            return -1;
+        }
+        clock_pause_ms(FULL_QUEUE_RETRY_MS);
+    }
 }
 
 ssize_t os_local_transfer(int fd, void *data, size_t len, bool out, uint32_t timeout_ms)
@@ -46,18 +95,9 @@ ssize_t os_local_transfer(int fd, void *data, size_t len, bool out, uint32_t tim
     return out ? os_send(fd, data, len) : os_recv(fd, data, len);
 }
 
-static int open_without_waiting(const char *path)
-{
-    struct sockaddr_un to;
-    const int fd = socket_for(path, &to);
-    return fd < 0 || (os_socket_set_nonblocking(fd) == 0 && os_connect(fd, &to, sizeof to) == 0)
-               ? fd
-               : close_and_fail(fd);
-}
-
 int os_local_connect(uv_pipe_t *pipe, const char *path, uint32_t timeout_ms)
 {
-    const int fd = timeout_ms == 0 ? open_without_waiting(path) : os_local_open(path, timeout_ms);
+    const int fd = os_local_open(path, timeout_ms);
     const int rv = fd < 0 ? uv_translate_sys_error(errno) : uv_pipe_open(pipe, fd);
     if (fd >= 0 && rv != 0) {
         (void)close(fd);
@@ -82,7 +122,7 @@ int os_server_start(const struct os_server *s, int log, int record, const char *
 {
     struct sockaddr_un at;
     char *args[] = {"rap", (char *)(uintptr_t)s->command, (char *)(uintptr_t)s->dir, NULL};
-    const int listener = socket_for(s->socket, &at);
+    const int listener = socket_for(s->socket, SOCK_STREAM, &at);
     if (listener < 0) {
         return -1;
     }

@@ -3,9 +3,10 @@
 #endif
 #include "base/os/network.h"
 
+#include "base/os/posix/support.h"
+
 #include <errno.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 int os_tcp_exclusive_socket(void)
@@ -36,21 +37,11 @@ bool os_tcp_shadows_server(uint16_t port)
 /* A socket whose program has exited refuses connections, and blocks its path permanently. */
 static void remove_stale_socket(const char *path)
 {
-    struct sockaddr_un at = {.sun_family = AF_UNIX};
     struct stat st;
-    if (strlen(path) >= sizeof at.sun_path || lstat(path, &st) != 0 || !S_ISSOCK(st.st_mode)) {
-        return;
-    }
-    memcpy(at.sun_path, path, strlen(path) + 1);
-    const int fd = os_socket(AF_UNIX, SOCK_STREAM, 0);
-    if (fd < 0) {
-        return;
-    }
-    if (os_socket_set_nonblocking(fd) == 0 && os_connect(fd, &at, sizeof at) != 0 &&
-        errno == ECONNREFUSED) {
+    if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode) &&
+        posix_probe_unix_socket(path) == ECONNREFUSED) {
         (void)unlink(path);
     }
-    os_socket_close(fd);
 }
 
 int os_unix_bind_private(uv_pipe_t *pipe, const char *path)
@@ -59,6 +50,10 @@ int os_unix_bind_private(uv_pipe_t *pipe, const char *path)
     const mode_t before = umask(0177); /* the socket is private from its creation */
     const int rv = uv_pipe_bind(pipe, path);
     (void)umask(before);
+    uv_os_fd_t fd;
+    if (uv_fileno((uv_handle_t *)pipe, &fd) == 0) {
+        posix_grow_unix_buffers(fd);
+    }
     return rv;
 }
 

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #define HANGUP_GRACE_S 1
-#define PAIR_BUFFER_BYTES (256 << 10) /* macOS has 8 KiB by default */
 
 struct stdio_pump {
     pthread_t thread;
@@ -111,12 +110,8 @@ static int near_end(struct stdio_pump *p, int fd, bool input)
     if (old < 0 || os_socket_pair(pair) != 0) {
         return -1;
     }
-    if (!OS_LINUX_) {
-        (void)os_setsockopt(pair[input], SOL_SOCKET, SO_SNDBUF, &(int){PAIR_BUFFER_BYTES},
-                            sizeof(int));
-        (void)os_setsockopt(pair[!input], SOL_SOCKET, SO_RCVBUF, &(int){PAIR_BUFFER_BYTES},
-                            sizeof(int));
-    }
+    posix_grow_unix_buffers(pair[0]);
+    posix_grow_unix_buffers(pair[1]);
     p->from = input ? old : pair[1];
     p->to = input ? pair[1] : old;
     p->runs = pthread_create(&p->thread, NULL, pump, p) == 0;

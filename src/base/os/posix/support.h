@@ -30,6 +30,14 @@ void posix_fill_but_crash_signals(sigset_t *ret);
 /* Standard output has this descriptor from now on. */
 void posix_consumer_moved(int fd);
 
+/* --- local.c --- */
+
+/* macOS gives a UNIX socket buffers of 8 KiB. An accepted socket inherits those of its listener. */
+void posix_grow_unix_buffers(int fd);
+/* Returns 0 if a program holds the UNIX socket, however busy it is. Otherwise returns an errno value, which is ECONNREFUSED if the
+ * program has exited. */
+int posix_probe_unix_socket(const char *path);
+
 /* --- process.c --- */
 
 struct detached {
