@@ -93,7 +93,7 @@ def keys_of(user):
     return glob.glob(f"{glob.escape(user.home)}/**/*.key", recursive=True, include_hidden=True)
 
 
-def allowed_by_dacl(user, program, path):
+def named_by_dacl(user, program, path):
     """The SIDs other than the user's."""
     result = user.run(program, path)
     expect(result.rc == OK, f"the DACL of {path} is readable", result)
@@ -115,11 +115,12 @@ def check_privacy(user):
         return
     dacl = user.compile("dacl")
     os.chmod(dacl, 0o755)
-    expect(EVERYONE in allowed_by_dacl(user, dacl, user.path(dacl)), "the helper recognizes a public file")
+    expect(EVERYONE in named_by_dacl(user, dacl, user.path(dacl)), "the helper recognizes a public file")
     for key in keys:
-        expect((others := allowed_by_dacl(user, dacl, user.path(key))) <= {LOCAL_SYSTEM}, f"{key} is private", others)
+        expect((others := named_by_dacl(user, dacl, user.path(key))) <= {LOCAL_SYSTEM}, f"{key} is private", others)
     _, _, nonce = struct.unpack("<3Q", socket.read_bytes())  # base/os/windows/local.c
-    expect(not (others := allowed_by_dacl(user, dacl, rf"\\.\pipe\rap-{nonce:016x}")), "the node's pipe is private", others)
+    expect(not (others := named_by_dacl(user, dacl, rf"\\.\pipe\rap-{nonce:016x}")),
+           "the node's pipe is private, and open to each kind of the user's logons", others)
 
 
 def hold_briefly(user, program, path):

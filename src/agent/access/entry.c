@@ -13,6 +13,7 @@
 
 #include "agent/access/hello.h"
 #include "base/clock.h"
+#include "base/os/local.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "fabric/datagram/datagram.h"
@@ -619,7 +620,7 @@ void entry_accept(uv_stream_t *listener, int status)
     if (OS_HAS_LOANS && entry_loan_trusts(c)) {
         frame_pipe_accept_descriptors(&c->pipe);
     }
-    if (rv != 0) {
+    if (rv != 0 || os_local_peer_is_remote(&c->pipe.pipe)) {
         end(c);
     } else {
         (void)admit(c, NULL); /* a refused client has its answer */

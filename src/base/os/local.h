@@ -22,6 +22,8 @@ int os_local_adopt_listener(uv_pipe_t *pipe, const char *path);
 
 /* Returns the user at the other end of an accepted connection, or OS_OTHER_USER. */
 uid_t os_local_peer_user(const uv_pipe_t *pipe);
+/* Whether an accepted connection comes from another computer. Windows offers each named pipe over SMB. */
+bool os_local_peer_is_remote(const uv_pipe_t *pipe);
 
 /* A background process of this program, `rap COMMAND DIR`. */
 struct os_server {
@@ -32,7 +34,9 @@ struct os_server {
 /* Starts the server with `log` as its output, and returns when its socket accepts connections. Writes the process id, a space
  * and `note` to `record`. Returns 0, or -1 with errno. */
 int os_server_start(const struct os_server *s, int log, int record, const char *note);
-/* Stops the server if it still runs. `pid` is from the record. */
+/* `pid` is from the record. */
+bool os_server_is_running(const struct os_server *s, int64_t pid);
+/* Stops the server if it still runs. */
 void os_server_stop(const struct os_server *s, int64_t pid);
 
 #endif

@@ -130,9 +130,21 @@ void background_stop(const struct background *b)
 
 /* --- start --- */
 
+static bool is_running(const struct background *b)
+{
+    struct running r;
+    const struct os_server server = server_of(b);
+    read_running(b, &r);
+    return os_server_is_running(&server, r.pid);
+}
+
 static bool answers(const struct background *b)
 {
     const int fd = os_local_open(b->socket, CONNECT_MS);
+    if (fd < 0 && (errno == EACCES || errno == EPERM)) {
+        return is_running(
+            b); /* It may serve other callers, and a new one would refuse this one too. */
+    }
     if (fd < 0) {
         return errno == EAGAIN; /* It is only busy. */
     }

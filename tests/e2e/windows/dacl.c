@@ -1,4 +1,5 @@
-/* `dacl PATH` prints the SID of this user, and then one line for each SID that the DACL of a file or a pipe grants access to. */
+/* `dacl PATH` prints the SID of this user, and then one line for each SID that the DACL of a file or a pipe grants
+ * or denies access to. */
 #include <windows.h>
 
 #include <aclapi.h>
@@ -37,7 +38,8 @@ int wmain(int argc, wchar_t **argv)
         puts("everyone");
     }
     for (DWORD i = 0; dacl != NULL && GetAce(dacl, i, (void **)&entry); i++) {
-        if (entry->Header.AceType == ACCESS_ALLOWED_ACE_TYPE) {
+        if (entry->Header.AceType == ACCESS_ALLOWED_ACE_TYPE ||
+            entry->Header.AceType == ACCESS_DENIED_ACE_TYPE) {
             print_sid(&entry->SidStart);
         }
     }

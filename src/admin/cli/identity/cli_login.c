@@ -31,7 +31,7 @@ static int no_node(struct cli *c, int rc, const struct errmsg *em)
     bool may_look = access(c->data_dir, X_OK) == 0 || errno == ENOENT;
     bool is_member = file_exists(member);
     free(member);
-    if (rc != -ERR_UNREACHABLE && (rc != -ERR_DENIED || !c->own_dir)) {
+    if (rc != -ERR_UNREACHABLE && (rc != -ERR_DENIED || !c->own_dir || computer_is(c->data_dir))) {
         return cli_fail(c, rc, NULL, "%s", em->text);
     }
     if (OS_HAS_SYSTEMD && is_member) {

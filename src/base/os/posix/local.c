@@ -117,6 +117,12 @@ uid_t os_local_peer_user(const uv_pipe_t *pipe)
     return uv_fileno((const uv_handle_t *)pipe, &fd) == 0 ? posix_peer_user(fd) : OS_OTHER_USER;
 }
 
+bool os_local_peer_is_remote(const uv_pipe_t *pipe)
+{
+    (void)pipe;
+    return false;
+}
+
 /* The listener exists before the server does, so no caller has to wait for the server's start. */
 int os_server_start(const struct os_server *s, int log, int record, const char *note)
 {
@@ -139,14 +145,19 @@ int os_server_start(const struct os_server *s, int log, int record, const char *
     return close(listener);
 }
 
-void os_server_stop(const struct os_server *s, int64_t pid)
+bool os_server_is_running(const struct os_server *s, int64_t pid)
 {
     char text[PATH_MAX + 64] = "";
     const size_t len = pid > 0 ? posix_process_arguments((pid_t)pid, text, sizeof text - 1) : 0;
     /* Another process may have the number by now. */
     const char *command = text + strlen(text) + 1;
     const char *dir = command < text + len ? command + strlen(command) + 1 : command;
-    if (dir < text + len && strcmp(command, s->command) == 0 && strcmp(dir, s->dir) == 0) {
+    return dir < text + len && strcmp(command, s->command) == 0 && strcmp(dir, s->dir) == 0;
+}
+
+void os_server_stop(const struct os_server *s, int64_t pid)
+{
+    if (os_server_is_running(s, pid)) {
         (void)kill((pid_t)pid, SIGTERM);
     }
 }

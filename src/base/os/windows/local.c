@@ -179,6 +179,18 @@ uid_t os_local_peer_user(const uv_pipe_t *pipe)
                : OS_OTHER_USER;
 }
 
+/* Wine lacks the function, and has no remote clients. */
+bool os_local_peer_is_remote(const uv_pipe_t *pipe)
+{
+    typedef BOOL(WINAPI * name_query)(HANDLE, WCHAR *, ULONG);
+    const name_query query = (name_query)(void (*)(void))GetProcAddress(
+        GetModuleHandleA("kernel32.dll"), "GetNamedPipeClientComputerNameW");
+    WCHAR name[256];
+    uv_os_fd_t handle;
+    return query != NULL && uv_fileno((const uv_handle_t *)pipe, &handle) == 0 &&
+           (query(handle, name, sizeof name) || GetLastError() != ERROR_PIPE_LOCAL);
+}
+
 static int wait_until_published(HANDLE process, const char *path)
 {
     const uint64_t began_ms = clock_mono_ms();
@@ -211,6 +223,17 @@ int os_server_start(const struct os_server *s, int log, int record, const char *
     const int rv = wait_until_published(process, s->socket);
     CloseHandle(process);
     return rv;
+}
+
+bool os_server_is_running(const struct os_server *s, int64_t pid)
+{
+    struct published server;
+    HANDLE process = open_server(s->socket, 0, &server);
+    (void)pid;
+    if (process != NULL) {
+        CloseHandle(process);
+    }
+    return process != NULL;
 }
 
 /* Windows has no SIGTERM. The node's files survive a kill, and its sessions continue with the next node. */

@@ -36,7 +36,7 @@ bool os_process_is_own_user(DWORD pid);
 enum private_object {
     PRIVATE_FILE,
     PRIVATE_DIRECTORY, /* its contents inherit the restriction */
-    PRIVATE_PIPE,      /* also closed to network logons of the account */
+    PRIVATE_PIPE,      /* open to network logons of the account, such as a session of sshd */
     PRIVATE_KINDS,
 };
 SECURITY_ATTRIBUTES *windows_private(enum private_object kind);

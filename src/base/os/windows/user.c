@@ -25,11 +25,10 @@ static bool user_of(HANDLE process, union token_user *ret)
 
 static void load_own_user(void)
 {
-    /* In SDDL: "P" blocks inherited entries, "NU" is the group of network logons, and "OICI" passes an entry on. */
-    static const char *const before_sid[PRIVATE_KINDS] = {
-        [PRIVATE_FILE] = "P(A;;FA;;;",
-        [PRIVATE_DIRECTORY] = "P(A;OICI;FA;;;",
-        [PRIVATE_PIPE] = "P(D;;GA;;;NU)(A;;GA;;;"};
+    /* In SDDL: "P" blocks inherited entries, and "OICI" passes an entry on. */
+    static const char *const before_sid[PRIVATE_KINDS] = {[PRIVATE_FILE] = "P(A;;FA;;;",
+                                                          [PRIVATE_DIRECTORY] = "P(A;OICI;FA;;;",
+                                                          [PRIVATE_PIPE] = "P(A;;GA;;;"};
     char *sid;
     if (!user_of(GetCurrentProcess(), &own) || !ConvertSidToStringSidA(own.user.User.Sid, &sid)) {
         fatal("cannot determine the user of this process: error %lu", GetLastError());
