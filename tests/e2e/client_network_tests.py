@@ -118,6 +118,8 @@ def test_the_certificate_store_counts_unless_a_ca_is_specified_on_windows(env):
         result = user.rap("idp", "create", "corp", "--issuer", f"https://127.0.0.1:{server.server_port}", "--client-id", "rap",
                           "--allow-local", "on", *options)
         expect("HTTP 501" in result.err or "certificate" in result.err, "the client reaches the server", result)
+        expect(("open the address in Edge" in result.err) == (not options and "HTTP 501" not in result.err),
+               "the error explains a missing public CA only if the store was used", result)
         return "HTTP 501" in result.err
     expect(not is_trusted(), "an unknown certificate is refused")
     expect(is_trusted("--ca", user.path(certificate)), "the specified CA is trusted")

@@ -305,7 +305,7 @@ static void note_proxy(struct exchange *x)
     if (x->proxy.url != NULL && !x->c->proxy_told &&
         https_proxy_explain(&x->proxy, status, &note)) {
         x->c->proxy_told = true;
-        cli_note(x->c, "%s", note.text);
+        cli_note(x->c, "%s%s", note.text, curl_trust_advice(x->code));
     }
 }
 

@@ -201,12 +201,15 @@ static void note_curl_failure(struct dial_race *r, const struct lane *l, CURLcod
     long status = 0;
     (void)curl_easy_getinfo(l->curl, CURLINFO_HTTP_CONNECTCODE, &status);
     if (proxy[0] != '\0' && status == 0 && !has_tcp(l)) {
-        (void)errmsg_set(&why, 0, "cannot connect to proxy %s: %s", proxy, cause);
+        (void)errmsg_set(&why, 0, "cannot connect to proxy %s: %s%s", proxy, cause,
+                         curl_trust_advice(code));
         note_failure(r, l, CARRIER_PROXY_UNREACHABLE, why.text);
         return;
     }
-    (void)errmsg_set(&why, 0, "https://%s: %s", l->plan.address,
-                     status >= 300 ? "no tunnel" : cause);
+    const bool used_host_cas = l->plan.system_trust || (proxy[0] != '\0' && status == 0);
+    (void)errmsg_set(&why, 0, "https://%s: %s%s", l->plan.address,
+                     status >= 300 ? "no tunnel" : cause,
+                     used_host_cas ? curl_trust_advice(code) : "");
     https_proxy_add_note(&l->proxy, status, &why);
     hold_lane(r->c, l, retry_after_ms(l->curl), &why);
     note_failure(r, l,
@@ -226,8 +229,8 @@ static void note_foreign_certificate(struct dial_race *r, const struct lane *l)
         return; /* The certificate is the proxy's own. */
     }
     (void)errmsg_set(&why, 0,
-                     "https://%s presented a foreign certificate, which this host does not trust",
-                     l->plan.address);
+                     "https://%s presented a foreign certificate, which this host does not trust%s",
+                     l->plan.address, curl_trust_advice(CURLE_PEER_FAILED_VERIFICATION));
     note_failure(r, l, interception_at(l), why.text);
 }
 

@@ -33,6 +33,17 @@ int curl_trust_only(CURL *curl, struct blob pem, struct temp_file *ret_file, str
     return rc;
 }
 
+const char *curl_trust_advice(CURLcode code)
+{
+    struct ca_store store;
+    if (code != CURLE_PEER_FAILED_VERIFICATION || ca_store_find(&store, NULL) != 0 ||
+        !store.native) {
+        return "";
+    }
+    return "; Windows installs a public CA on first use, so open the address in Edge once, or set "
+           "SSL_CERT_FILE";
+}
+
 const char *curl_trust_explain(CURLcode code, const char *detail, struct errmsg *scratch)
 {
     struct ca_store store;

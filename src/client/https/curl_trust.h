@@ -15,5 +15,8 @@ int curl_trust_only(CURL *curl, struct blob pem, struct temp_file *ret_file, str
 /* Returns the cause of a failed transfer: a missing trust store, else `detail` unless it is empty, else libcurl's text for the code. The
  * result may point into `scratch`. */
 const char *curl_trust_explain(CURLcode code, const char *detail, struct errmsg *scratch);
+/* Returns a clause to append to the error of a transfer that trusted the host's CAs, or "". GnuTLS reads the store of Windows, but
+ * does not make Windows download a missing root. */
+const char *curl_trust_advice(CURLcode code);
 
 #endif

@@ -182,11 +182,12 @@ int provider_fetch(const struct provider *p, const char *url, struct provider_re
                           "with --allow-local on",
                           url, x.refused)
              : errmsg_set(
-                   em, -ERR_UNREACHABLE, "%s: %s%s", url,
+                   em, -ERR_UNREACHABLE, "%s: %s%s%s", url,
                    curl_trust_explain(code, "", &ERRMSG_INIT),
                    code == CURLE_PEER_FAILED_VERIFICATION && ca.path == NULL
                        ? " (if the identity provider uses a private CA, specify it with --ca FILE)"
-                       : "");
+                       : "",
+                   ca.path == NULL ? curl_trust_advice(code) : "");
     if (rc == -ERR_UNREACHABLE) {
         https_proxy_add_note(&proxy, connect_status, em);
     }
