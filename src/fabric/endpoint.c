@@ -433,6 +433,7 @@ static bool send_some(struct fabric *f)
         }
         /* The packet is too large for the path (a probe), or there is no route, or it was refused. To QUIC it is a
          * lost packet. */
+        obstacles_note_send_error(f, &g->to, errno);
         advance(ep, message_len(ep, g, g->len));
         return true;
     }

@@ -59,6 +59,7 @@
 #include "fabric/pace.h"
 #include "fabric/mtu/jumbo.h"
 #include "fabric/mtu/packet_size.h"
+#include "fabric/obstacles.h"
 #include "fabric/path.h"
 #include "fabric/peer.h"
 #include "fabric/peer_exit.h"
@@ -628,6 +629,7 @@ struct fabric {
     struct peer_exit_watch peer_exit;
     struct parted parted;
     struct relay relay;
+    struct obstacles obstacles;
     struct follow follow;
     size_t where_forwarded; /* questions (where.c) */
     struct carried carried;

@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/os/files.h"
+#include "fabric/obstacles.h"
 #include "node/local_api.h"
 #include "package/build.h"
 #include "wire/http/fallback_addresses.h"
@@ -86,14 +87,13 @@ static void part_close(struct node *n)
 }
 
 /* The status document has the same fields on every node. These belong to parts that a client device lacks. */
-static void put_host_fields(struct node *n, struct mp_writer *w, struct mp_doc *doc)
+static void put_host_fields(struct mp_writer *w, struct mp_doc *doc)
 {
     static const char *const lists[] = {"faults", "doors_open", "doors_closed"};
     static const char *const counts[] = {
         "configs_kept",   "configs_kept_version", "networks", "networks_led", "workloads",
         "workloads_well", "workloads_unconfined"};
     char release[24];
-    (void)n;
     mp_doc_bool(w, doc, "faults_allowed", false);
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
         mp_doc_key(w, doc, lists[i]);
@@ -110,8 +110,19 @@ static void put_host_fields(struct node *n, struct mp_writer *w, struct mp_doc *
     mp_doc_str(w, doc, "programs_version", build_own()->version);
 }
 
+static void put_client_status(struct node *n, struct mp_writer *w, struct mp_doc *doc)
+{
+    struct addr denied;
+    if (fabric_local_network_is_denied(n->fabric, &denied)) {
+        char address[ADDR_TEXT_MAX];
+        addr_format(&denied, address);
+        mp_doc_str(w, doc, "local_network_denied", address);
+    }
+    put_host_fields(w, doc);
+}
+
 const struct part computer_part = {
-    .open = part_open, .document = put_host_fields, .close = part_close};
+    .open = part_open, .document = put_client_status, .close = part_close};
 
 static void add_local_api(struct node *n, struct access_config *config)
 {

@@ -10,6 +10,8 @@
 #include "json/json.h"
 #include "client/https/https_proxy.h"
 #include "client/https/retry_after.h"
+#include "base/net/addr.h"
+#include "base/os/local_network.h"
 #include "base/os/network.h"
 #include "base/clock.h"
 #include "base/file.h"
@@ -309,6 +311,18 @@ static void note_proxy(struct exchange *x)
     }
 }
 
+static void note_local_network(struct exchange *x, long os_errno)
+{
+    static bool noted;
+    struct addr to;
+    if (OS_HAS_LOCAL_NETWORK_PRIVACY && os_errno == EHOSTUNREACH && !noted &&
+        x->c->remote != NULL && addr_resolve(x->c->remote->via, &to, NULL) == 0 &&
+        os_local_network_contains(&to.ss)) {
+        noted = true;
+        cli_note(x->c, "cannot send to %s: " LOCAL_NETWORK_ADVICE, x->c->remote->via);
+    }
+}
+
 /* An authority sends the header's minimum of one second with every temporary error, but most of them, such as an election, end much
  * sooner. The usual backoff applies to those. */
 static void note_retry_after(struct exchange *x, struct blob problem)
@@ -346,6 +360,7 @@ static int perform(struct exchange *x, uint32_t timeout_ms, struct buf *doc)
         if (!connects || said > 0 || (os_errno != 0 && os_errno != EAGAIN && os_errno != EPIPE)) {
             if (said == 0) {
                 note_proxy(x);
+                note_local_network(x, os_errno);
             }
             return transport_error(code, os_errno);
         }

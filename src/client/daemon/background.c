@@ -202,7 +202,7 @@ bool background_is_build(const char *build)
 static bool is_usable(const struct background *b, bool any_build)
 {
     struct running r;
-    if (!answers(b)) {
+    if (!answers(b) || (b->is_impaired != NULL && b->is_impaired(b->dir))) {
         return false;
     }
     read_running(b, &r);

@@ -15,6 +15,8 @@ struct background {
     const char *socket;
     const char *command; /* client/daemon/computer.h */
     bool is_there;       /* only if `dir` is there: somebody may remove it just now */
+    /* Whether the running program should be replaced although it answers. May be NULL. */
+    bool (*is_impaired)(const char *dir);
 };
 
 /* One process at a time starts or ends the program: the lock is held until the descriptor is closed. */

@@ -6,12 +6,17 @@
 #include "base/clock.h"
 #include "client/daemon/computer.h"
 #include "base/file.h"
+#include "base/net/addr.h"
 #include "base/os/files.h"
+#include "base/os/local_network.h"
+#include "client/daemon/local_api.h"
+#include "json/json.h"
 #include "base/os/process.h"
 
 #include <unistd.h>
 
 #define LOG_NAME "node.log"
+#define STATUS_MS 2000
 #define STOP_MS 5000
 
 int computer_dir(const char *context, char out[DEVICE_PATH_MAX], struct errmsg *em)
@@ -63,11 +68,31 @@ int computer_lock(const char *data_dir, int *ret_fd, struct errmsg *em)
     return background_lock(&node, ret_fd, em);
 }
 
+/* Whether the node lacks the Local Network permission, which a new node would inherit from this command. */
+static bool lacks_own_permission(const char *data_dir)
+{
+    static const struct local_request request = {
+        .method = "GET", .target = "/v1/status?stale=true", .body = ""};
+    char text[ADDR_TEXT_MAX];
+    struct addr denied;
+    AUTO_BUF(json, RPC_FRAME_MAX);
+    AUTO_BUF(status, RPC_FRAME_MAX);
+    if (!OS_HAS_LOCAL_NETWORK_PRIVACY ||
+        local_api_call(data_dir, &request, STATUS_MS, &json) != 0 ||
+        json_to_doc_lenient(buf_blob(&json), &status, &ERRMSG_INIT) != 0) {
+        return false;
+    }
+    mp_find_str(buf_blob(&status), "local_network_denied", text, sizeof text);
+    return addr_parse(text, &denied, NULL) == 0 &&
+           !os_local_network_is_denied(&denied.ss, denied.len);
+}
+
 static int start(const char *data_dir, bool any_build, struct errmsg *em)
 {
     char socket[ACCESS_SOCKET_MAX];
     struct background node = node_of(data_dir, socket);
     node.is_there = true;
+    node.is_impaired = any_build ? NULL : lacks_own_permission;
     return background_start(&node, any_build, em);
 }
 

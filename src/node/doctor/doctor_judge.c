@@ -2,6 +2,7 @@
 #include "node/doctor/doctor_path.h"
 
 #include "base/net/addr.h"
+#include "base/os/local_network.h"
 
 #define CLOCK_POOR_MS 10000
 
@@ -54,6 +55,11 @@ static void judge_silence(const struct doctor_path *p, const char *at, struct cl
                               "`iptables -S OUTPUT`"
                             : "allow outgoing UDP for rap in the firewall",
              "");
+    } else if (p->local_network_denied) {
+        doctor_check_set(
+            c, "path", CLI_CHECK_FAIL, "local_network_denied",
+            "this command cannot send to %s, and may lack the Local Network permission", at);
+        next(c, LOCAL_NETWORK_ADVICE, "");
     } else if (p->no_route && p->lacks_nat64) {
         doctor_check_set(c, "path", CLI_CHECK_FAIL, "unreachable_authority",
                          "this host has no route to %s: the network is IPv6-only, and DNS reports "

@@ -21,6 +21,7 @@ struct doctor_path {
     int resolve_rc; /* the name does not resolve, or is none */
     bool denied;    /* this host's own firewall refuses to send */
     bool no_route;
+    bool local_network_denied; /* base/os/local_network.h */
     bool translated;           /* the probes went through NAT64 */
     bool lacks_nat64;          /* an IPv4 address, on an IPv6-only network without DNS64 */
     bool refused;              /* ICMP: nobody listens there */

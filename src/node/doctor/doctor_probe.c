@@ -9,6 +9,7 @@
 
 #include "base/net/addr.h"
 #include "base/clock.h"
+#include "base/os/local_network.h"
 #include "base/os/network.h"
 #include "base/os/socket.h"
 #include "base/rng.h"
@@ -257,6 +258,8 @@ static void probe_address(const struct doctor_target *t, const struct addr *to,
 {
     *ret = (struct doctor_path){.now_ms = clock_wall_ms(), .handshake_rc = -ERR_TIMEOUT};
     probe_udp(to, ret);
+    ret->local_network_denied = OS_HAS_LOCAL_NETWORK_PRIVACY && ret->no_route &&
+                                os_local_network_is_denied(&to->ss, to->len);
     if (!ret->denied && !ret->no_route && !(ret->refused && !ret->passed[0])) {
         probe_quic(t, to, ret); /* a busy authority sends few resets, but it still does this */
     }

@@ -1,6 +1,8 @@
 #include "admin/cli/monitoring/doctor_fallback.h"
 
 #include "admin/cli/cli_util.h"
+#include "base/net/addr.h"
+#include "base/os/local_network.h"
 #include "client/https/carrier.h"
 #include "client/https/portal.h"
 #include "client/login/computer.h"
@@ -75,7 +77,18 @@ bool doctor_has_heavy_loss(struct blob status)
 bool doctor_transport_check(struct blob status, struct cli_check *ret)
 {
     const long long percent = mp_find_int(status, "udp_loss_percent");
-    if (has_fallback_reason(status, "forced")) {
+    char denied[ADDR_TEXT_MAX];
+    mp_find_str(status, "local_network_denied", denied, sizeof denied);
+    if (denied[0] != '\0') {
+        *ret = (struct cli_check){.check = "daemon",
+                                  .code = "local_network_denied",
+                                  .result = CLI_CHECK_WARN,
+                                  .next = LOCAL_NETWORK_ADVICE};
+        (void)snprintf(
+            ret->text, sizeof ret->text,
+            "the background node cannot send to %s, and may lack the Local Network permission",
+            denied);
+    } else if (has_fallback_reason(status, "forced")) {
         *ret = (struct cli_check){
             .check = "fallback",
             .code = "https_forced",
