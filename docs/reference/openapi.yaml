@@ -716,7 +716,10 @@ components:
       transport: {type: [string, 'null'], description: "How this node reaches the authorities: udp or https; null
       while neither works"}, https_fallback: {type: [object, 'null'], description: "null while UDP works; else state
       (active, failing, inactive or off), and if they apply, authority, address, reason (blocked, throttled or
-      forced), proxy, error and detail"}, udp_loss_percent: {type: [integer, 'null'], description: "The share of UDP
+      forced), proxy, error and detail"}, local_network_denied: {type: [string, 'null'], description: "An address on
+      the local network to which macOS refuses to send; otherwise absent"}, relay_error: {type: [string, 'null'],
+      description: "On a client device, why relayed sessions fail: relay_unreachable, relay_unanswered or
+      relay_self_test; otherwise absent"}, udp_loss_percent: {type: [integer, 'null'], description: "The share of UDP
       packets that is lost; absent unless the loss is heavy or UDP is throttled"},
       release_name: {type: [string, 'null'], description: "The version name of the release that the daemon runs;
       absent for the package's program"}, programs_version: {type: [string, 'null'], description: "The version of the

@@ -267,6 +267,9 @@ void dial_ended(struct peer *p, struct session *ss, int rc)
     }
     if (r->relayed == ss) {
         r->relayed = NULL;
+        if (bulk && ss->bytes_in == 0) {
+            obstacles_note_silent_peer(p->f, &p->id);
+        }
         if (!p->f->closing) {
             relayed_failed(p, bulk, rc);
         }
@@ -536,6 +539,7 @@ void dial_won(struct peer *p, struct session *ss)
     struct race *r = &p->race[bulk];
     r->begun = 0;
     r->relayed_failures = 0;
+    obstacles_note_session(ss);
     if (!ss->dialled) {
         return; /* our own dials go on: the other end may keep one of them */
     }

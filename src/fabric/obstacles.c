@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#define SILENCE_COUNTS_NS (300000 * NS_PER_MS)
 #define DENIAL_LOG_EVERY_NS (600000 * NS_PER_MS)
 
 static void log_denial(struct fabric *f)
@@ -40,4 +41,31 @@ bool fabric_local_network_is_denied(struct fabric *f, struct addr *ret)
     }
     *denied = (struct addr){.len = 0};
     return false;
+}
+
+void obstacles_note_silent_peer(struct fabric *f, const struct uuid *id)
+{
+    f->obstacles.silent_peer = *id;
+    f->obstacles.silent_ns = f->now_ns;
+}
+
+void obstacles_note_session(const struct session *ss)
+{
+    struct uuid *silent = &ss->f->obstacles.silent_peer;
+    if (ss->path.relayed || uuid_equal(silent, &ss->who.identity.node_id)) {
+        *silent = UUID_NIL;
+    }
+}
+
+bool fabric_relayed_dials_fail(const struct fabric *f)
+{
+    return !uuid_is_nil(&f->obstacles.silent_peer) &&
+           f->now_ns - f->obstacles.silent_ns < SILENCE_COUNTS_NS;
+}
+
+bool fabric_relay_self_test(const struct fabric *f)
+{
+    struct addr relayed;
+    path_virtual(&f->node_id, 0, &relayed);
+    return path_is_virtual(&relayed.ss) && !path_is_virtual(&f->ep.bound.ss);
 }

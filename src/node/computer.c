@@ -110,6 +110,32 @@ static void put_host_fields(struct mp_writer *w, struct mp_doc *doc)
     mp_doc_str(w, doc, "programs_version", build_own()->version);
 }
 
+static bool reaches_relay(const struct node *n, const struct config *cfg)
+{
+    struct config_iter it;
+    struct config_relay relay;
+    config_iter_relays(&it, &cfg->body);
+    while (config_next(&it, &config_relay_desc, &relay) == 1) {
+        if (fabric_is_neighbour(n->fabric, &relay.node_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns NULL if no obstacle to relayed sessions is known. */
+static const char *find_relay_error(const struct node *n)
+{
+    const struct config *cfg = agent_in_force(n->agent);
+    if (!fabric_relay_self_test(n->fabric)) {
+        return "relay_self_test";
+    }
+    if (cfg == NULL || !reaches_relay(n, cfg)) {
+        return "relay_unreachable";
+    }
+    return fabric_relayed_dials_fail(n->fabric) ? "relay_unanswered" : NULL;
+}
+
 static void put_client_status(struct node *n, struct mp_writer *w, struct mp_doc *doc)
 {
     struct addr denied;
@@ -117,6 +143,10 @@ static void put_client_status(struct node *n, struct mp_writer *w, struct mp_doc
         char address[ADDR_TEXT_MAX];
         addr_format(&denied, address);
         mp_doc_str(w, doc, "local_network_denied", address);
+    }
+    const char *relay_error = find_relay_error(n);
+    if (relay_error != NULL) {
+        mp_doc_str(w, doc, "relay_error", relay_error);
     }
     put_host_fields(w, doc);
 }

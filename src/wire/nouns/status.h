@@ -9,6 +9,9 @@ ANSWER(status, KEYS(TEXT, "node_id node_name cluster_id cluster_name authority_s
             "null while UDP works; else state (active, failing, inactive or off), and if they apply, authority, address, "
             "reason (blocked, throttled or forced), proxy, error and detail")
        KEYS(TEXT, "local_network_denied", "An address on the local network to which macOS refuses to send; otherwise absent")
+       KEYS(TEXT, "relay_error",
+            "On a client device, why relayed sessions fail: relay_unreachable, relay_unanswered or relay_self_test; "
+            "otherwise absent")
        KEYS(NUMBER, "udp_loss_percent", "The share of UDP packets that is lost; absent unless the loss is heavy or UDP is throttled")
        KEYS(TEXT, "release_name", "The version name of the release that the daemon runs; absent for the package's program")
        KEYS(TEXT, "programs_version", "The version of the host's other programs, such as the rap command and rap-net")

@@ -6,6 +6,7 @@
 #include "admin/cli/cli_features.h"
 #include "admin/cli/monitoring/doctor_fallback.h"
 #include "admin/cli/monitoring/doctor_programs.h"
+#include "admin/cli/monitoring/doctor_relay.h"
 #include "admin/cli/remote.h"
 #include "admin/cli/vpn/cli_keep.h"
 
@@ -559,30 +560,12 @@ static void check_version(struct doctor_run *r, struct blob doc)
     }
 }
 
-/* Which ways this host has, beside the direct one. */
-static void check_ways(struct doctor_run *r)
+static void check_relays(struct doctor_run *r, struct blob doc)
 {
-    struct buf doc;
-    struct mp_reader in;
-    buf_init(&doc, CLIENT_DOC_MAX);
-    if (client_once(r->c, "GET", "/v1/config", blob_of(NULL, 0), NULL, ASK_MS, &doc) == 0 &&
-        mp_find(buf_blob(&doc), "relays").len > 0) {
-        mp_reader_init(&in, mp_find(buf_blob(&doc), "relays"));
-        if (!mp_find_bool(mp_find(buf_blob(&doc), "mesh"), "overlay")) {
-            add_result(
-                r, "overlay", CLI_CHECK_WARN, "overlay_off",
-                "the overlay is off, so this host can reach only nodes to which it has a direct "
-                "path",
-                "ask an administrator to run `rap mesh set --overlay on`");
-        } else if (mp_get_array(&in, UINT32_MAX) == 0) {
-            add_result(
-                r, "overlay", CLI_CHECK_WARN, "no_relay",
-                "the cluster has no relay, so this host can reach only nodes to which it has a "
-                "direct path",
-                "ask an administrator to run `rap node role add NODE relay-node`");
-        }
+    const struct cli_check *obstacle = doctor_relay_obstacle(r->c, doc);
+    if (obstacle != NULL) {
+        take(r, obstacle);
     }
-    buf_fini(&doc);
 }
 
 static void check_daemon_status(struct doctor_run *r)
@@ -597,7 +580,7 @@ static void check_daemon_status(struct doctor_run *r)
     /* An authority that was removed while it was down never hears that from the log. */
     if (strcmp(state, "none") == 0 || strcmp(health, "revoked") == 0) {
         check_contact(r, doc);
-        check_ways(r);
+        check_relays(r, doc);
     } else {
         check_authority(r, doc);
         if (mp_find_bool(doc, "quorum")) {
