@@ -6,6 +6,8 @@ target_compile_options(rap PRIVATE -ffile-prefix-map=${CMAKE_SOURCE_DIR}/= -ffil
 
 if(RAP_OS STREQUAL "posix")
   target_compile_definitions(rap PRIVATE RAP_OS_POSIX)
+  include(cmake/macos_model.cmake)
+  target_link_libraries(rap PRIVATE macos_model)
   target_link_libraries(rap PRIVATE rap_msgpack PkgConfig::CURL PkgConfig::NGTCP2 PkgConfig::CRYPTO PkgConfig::UV
                         PkgConfig::SQLITE PkgConfig::JANSSON PkgConfig::YAML PkgConfig::ZLIB Threads::Threads m)
   return()

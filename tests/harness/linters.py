@@ -40,7 +40,7 @@ def c_files():
 
 def posix_sources():
     """The C files that only the POSIX client compiles on this machine."""
-    return [path for path in c_files() if re.fullmatch(r"src/base/os/generic/.*\.c", path)]
+    return [path for path in c_files() if re.fullmatch(r"(src/base/os/generic/.*|src/base/os/posix/local_network|tests/macos_model/.*)\.c", path)]
 
 
 def latest_release():
