@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import sys
 
-from lib import OK, NotRun, expect
+from lib import USAGE, NotRun, expect
 
 
 def test_no_program_makes_the_kernel_look_for_an_interface_module(env):
@@ -26,9 +26,9 @@ def test_no_program_makes_the_kernel_look_for_an_interface_module(env):
     c = env.cluster(authorities=1, nodes=0)
     node = c.add("n1")
     node.prefix = traced
-    join = ("join", "--token-file", c.token("--auto-approve")[0], "--name", "n1", "--listen")
-    expect(node.cli(*join, "[fe80::1%rapabsent]:7400").rc != OK, "an address with an unknown zone is refused")
-    node.ok(*join, f"[::]:{node.port}")
+    refused = node.cli("init", "--cluster", "other", "--listen", "[fe80::1%rapabsent]:7400")
+    expect(refused.rc == USAGE, "an address with an unknown zone is refused", refused)
+    node.ok("join", "--token-file", c.token("--auto-approve")[0], "--name", "n1", "--listen", f"[::]:{node.port}")
     node.start()
     node.cli("doctor")
     node.stop()
