@@ -415,6 +415,9 @@ void endpoint_receive(struct fabric *f, const struct addr *from, const struct so
 {
     f->counters.packets_in++;
     f->counters.bytes_in += packet.len;
+    if (packet.len > f->counters.largest_packet_in_bytes) {
+        f->counters.largest_packet_in_bytes = packet.len;
+    }
     if (!carried_is_answer(f, packet) && !nat_receive(f, from, src, packet)) {
         route(f, from, src, packet, false);
     }

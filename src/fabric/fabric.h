@@ -396,6 +396,7 @@ struct fabric_counters {
     uint64_t sessions_denied, streams_denied; /* that the other end opened, by policy */
     uint64_t streams_parted, streams_resumed; /* lost their session; went on in the next */
     uint64_t packets_lost; /* of sessions that have ended; live ones: fabric_sessions */
+    uint64_t largest_packet_in_bytes;
 };
 void fabric_counters(const struct fabric *f, struct fabric_counters *ret);
 struct fabric_session_info {

@@ -38,8 +38,8 @@ def fails(node, code, *args, prefix=()):
 class Filter:
     """A rule of nftables in the router: packets that match vanish without a word."""
 
-    def __init__(self, net, rule):
-        self.net, self.rule = net, rule
+    def __init__(self, net, rule, verdict="drop"):
+        self.net, self.rule, self.verdict = net, rule, verdict
 
     def nft(self, *command):
         self.net.inside(self.net.router, "nft", *command)
@@ -47,7 +47,7 @@ class Filter:
     def __enter__(self):
         self.nft("add", "table", "inet", "t")
         self.nft("add", "chain", "inet", "t", "f", "{ type filter hook forward priority 0; }")
-        self.nft("add", "rule", "inet", "t", "f", *self.rule.split(), "drop")
+        self.nft("add", "rule", "inet", "t", "f", *self.rule.split(), self.verdict)
 
     def __exit__(self, *_):
         self.nft("delete", "table", "inet", "t")
@@ -85,6 +85,20 @@ def test_doctor_names_what_the_network_does(env):
     c.a1.stop()
     failed = fails(n1, "unreachable_authority")
     expect("nothing listens" in failed["unreachable_authority"]["text"], "the host is there", failed)
+
+
+def test_doctor_blames_neither_the_mtu_nor_this_host_without_evidence(env):
+    c = NetCluster(env)
+    c.init()
+    n1 = c.enroll("n1")
+    n1.stop()  # Its packets would use up the router's ICMP messages.
+    # Every handshake packet arrives, but with damaged ciphertext.
+    with Filter(c.net, f"ip daddr {c.net.addresses['n1']} udp length > 100", "@th,640,64 set 0 udp checksum set 0"):
+        failed = fails(n1, "handshake_timeout")
+        expect("mtu_black_hole" not in failed, "large packets arrive", failed)
+    with Filter(c.net, "udp length > 0", "reject with icmpx admin-prohibited"):  # as firewalld does
+        failed = fails(n1, "unreachable_authority")
+        expect("a firewall rejects" in failed["unreachable_authority"]["text"], "this host has a route", failed)
 
 
 def wait_connected(node):

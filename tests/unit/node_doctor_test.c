@@ -111,6 +111,12 @@ static void test_a_hole_is_told_from_a_small_path(void **state)
     JUDGE(&p, false, PASS("path"), FAIL("mtu", "mtu_black_hole"));
     p.passed[1] = p.passed[2] = true; /* and back */
     JUDGE(&p, false, PASS("path"), FAIL("mtu", "mtu_black_hole"));
+    p.large_response = true;
+    JUDGE(&p, false, PASS("path"), PASS("mtu"), FAIL("handshake", "handshake_timeout"));
+    p.passed[1] = p.passed[2] = false; /* a busy authority sends few resets */
+    JUDGE(&p, false, PASS("path"), PASS("mtu"), FAIL("handshake", "handshake_timeout"));
+    p.handshake_rc = -ERR_BAD_CERT;
+    JUDGE(&p, false, PASS("path"), PASS("mtu"), FAIL("identity", "wrong_pin"));
     p = good();
     p.passed[2] = p.passed[3] = false;
     JUDGE(&p, false, PASS("path"), PASS("mtu"), PASS("identity"), PASS("clock"));

@@ -548,7 +548,8 @@ static void report_token_fallback(struct doctor *d, const struct carrier_report 
 static bool is_udp_failure(const struct cli_check *c)
 {
     return c->result == CLI_CHECK_FAIL &&
-           (strcmp(c->check, "path") == 0 || strcmp(c->check, "mtu") == 0);
+           (strcmp(c->check, "path") == 0 || strcmp(c->check, "mtu") == 0 ||
+            strcmp(c->check, "handshake") == 0);
 }
 
 static void weigh_udp_failure(struct doctor *d, struct cli_check *c)

@@ -28,7 +28,7 @@ static void next(struct cli_check *c, const char *fmt, const char *what)
 
 static bool reached(const struct doctor_path *p)
 {
-    return p->passed[0] || p->handshake_rc != -ERR_TIMEOUT;
+    return p->passed[0] || p->large_response || p->handshake_rc != -ERR_TIMEOUT;
 }
 
 static bool is_loopback(const char *at)
@@ -42,7 +42,8 @@ static void judge_silence(const struct doctor_path *p, const char *at, struct cl
 {
     if (is_loopback(at)) {
         doctor_check_set(c, "path", CLI_CHECK_FAIL, "unreachable_authority",
-                         "%s is a loopback address, and nothing listens on it on this host", at);
+                         "%s is a loopback address, and nothing %s on it on this host", at,
+                         p->refused ? "listens" : "responds");
         next(c,
              "if the authority is on this host, start it; otherwise, start it once with `rap agent "
              "run --listen IP:PORT` on its host, and create a new token",
@@ -60,7 +61,7 @@ static void judge_silence(const struct doctor_path *p, const char *at, struct cl
             c, "path", CLI_CHECK_FAIL, "local_network_denied",
             "this command cannot send to %s, and may lack the Local Network permission", at);
         next(c, LOCAL_NETWORK_ADVICE, "");
-    } else if (p->no_route && p->lacks_nat64) {
+    } else if ((p->no_route || p->rejected) && p->lacks_nat64) {
         doctor_check_set(c, "path", CLI_CHECK_FAIL, "unreachable_authority",
                          "this host has no route to %s: the network is IPv6-only, and DNS reports "
                          "no NAT64 prefix",
@@ -76,10 +77,20 @@ static void judge_silence(const struct doctor_path *p, const char *at, struct cl
              OS_HAS_SYSTEMD ? "check the routing table with `ip route get` for the address of "
                             : "check the routing table with `netstat -rn` for the address of ",
              at);
-    } else if (p->refused) {
+    } else if (p->rejected) {
         doctor_check_set(c, "path", CLI_CHECK_FAIL, "unreachable_authority",
-                         "the host at %s is reachable, but nothing listens on that UDP port", at);
-        next(c, "start the authority on that host, or correct its --advertise address", "");
+                         "the network reports %s as unreachable: a firewall rejects UDP, the host "
+                         "is down, or a router lacks a route",
+                         at);
+        next(c, "check that the host is up, and run `sudo rap doctor` there to check its firewall",
+             "");
+    } else if (p->refused) {
+        doctor_check_set(
+            c, "path", CLI_CHECK_FAIL, "unreachable_authority",
+            "UDP to %s is refused: nothing listens on that port, or a firewall rejects it", at);
+        next(c,
+             "start the authority on that host, correct its --advertise address, or open the port",
+             "");
     } else if (p->tcp_answered) {
         doctor_check_set(c, "path", CLI_CHECK_FAIL, "udp_blocked",
                          "the host at %s responds to TCP, but not to UDP", at);
@@ -100,11 +111,13 @@ static void judge_silence(const struct doctor_path *p, const char *at, struct cl
 
 static size_t judge_mtu(const struct doctor_path *p, const char *at, struct cli_check *c)
 {
-    bool known = p->passed[0] || p->handshake_rc == 0;
-    if (!known) {
+    /* A server responds only to a handshake packet of the minimum size. */
+    const bool proven = p->large_response || p->handshake_rc == 0;
+    const bool silent = !proven && p->handshake_rc == -ERR_TIMEOUT;
+    if (!proven && !p->passed[silent ? 0 : 1]) {
         return 0;
     }
-    if (p->passed[0] && !p->passed[1] && p->handshake_rc != 0) {
+    if (silent && !p->passed[1]) {
         doctor_check_set(c, "mtu", CLI_CHECK_FAIL, "mtu_black_hole",
                          "UDP packets of %u bytes reach %s, but packets of %u bytes are "
                          "dropped; QUIC needs %u bytes",
@@ -114,11 +127,15 @@ static size_t judge_mtu(const struct doctor_path *p, const char *at, struct cli_
                             : "find the link with the small MTU, such as a VPN, and raise its MTU "
                               "to 1280 or more",
              "");
-    } else if (p->passed[1] && p->handshake_rc == -ERR_TIMEOUT) {
-        doctor_check_set(c, "mtu", CLI_CHECK_FAIL, "mtu_black_hole",
-                         "small responses arrive from %s, but responses of %u bytes do not", at,
-                         doctor_sizes[1]);
-        next(c, "check the MTU of the return path by running `tracepath -n` on the host of ", at);
+    } else if (silent) {
+        doctor_check_set(
+            c, "mtu", CLI_CHECK_FAIL, "mtu_black_hole",
+            "small responses arrive from %s, but handshake responses of %u bytes do not: the "
+            "return path may drop large packets, or the authority may be overloaded",
+            at, doctor_sizes[1]);
+        next(c,
+             "check the load, and the MTU of the return path with `tracepath -n`, on the host of ",
+             at);
     } else if (!p->passed[0]) {
         doctor_check_set(c, "mtu", CLI_CHECK_PASS, "ok",
                          "packets of %u bytes pass in both directions", doctor_sizes[1]);
@@ -140,11 +157,18 @@ static size_t judge_identity(const struct doctor_target *t, const struct doctor_
                              const char *at, struct cli_check *c)
 {
     int rc = p->handshake_rc;
-    if (rc == -ERR_TIMEOUT) {
+    if (rc == -ERR_TIMEOUT && !p->large_response) {
         return 0; /* reported already */
     }
-    if (rc == 0 && !uuid_is_nil(&t->authority.node_id) &&
-        !uuid_equal(&p->found, &t->authority.node_id)) {
+    if (rc == -ERR_TIMEOUT) {
+        doctor_check_set(c, "handshake", CLI_CHECK_FAIL, "handshake_timeout",
+                         "the QUIC handshake with %s began, but did not finish in time", at);
+        next(c,
+             "check the load on both hosts, and the path for packet loss or a filter of QUIC; then "
+             "try again",
+             "");
+    } else if (rc == 0 && !uuid_is_nil(&t->authority.node_id) &&
+               !uuid_equal(&p->found, &t->authority.node_id)) {
         doctor_check_set(c, "identity", CLI_CHECK_WARN, "wrong_node",
                          "a different authority of this cluster responds at %s", at);
         next(

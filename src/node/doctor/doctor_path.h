@@ -24,7 +24,9 @@ struct doctor_path {
     bool local_network_denied; /* base/os/local_network.h */
     bool translated;           /* the probes went through NAT64 */
     bool lacks_nat64;          /* an IPv4 address, on an IPv6-only network without DNS64 */
-    bool refused;              /* ICMP: nobody listens there */
+    bool refused;              /* ICMP: the port is unreachable */
+    bool rejected;             /* ICMP: the host is unreachable, or prohibited */
+    bool large_response;       /* a handshake packet of QUIC's minimum size arrived */
     bool passed[DOCTOR_SIZES]; /* answered */
     bool tcp_answered; /* the host answers TCP, if only with a refusal; asked when UDP is silent */
     int handshake_rc;  /* 0, or why it came to nothing; -ERR_TIMEOUT: silence */

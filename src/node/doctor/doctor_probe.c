@@ -24,6 +24,8 @@
 #define TRY_MS 250
 #define TCP_MS (OS_IS_WINDOWS ? 3000 : 1000) /* Windows retries a refused connection for two seconds */
 #define HANDSHAKE_MS 2000
+#define SLOW_HANDSHAKE_MS 6000 /* once a large response has shown that the path works */
+#define HANDSHAKE_TICK_MS 100
 #define REFUSAL_MS 3200 /* three periods of net.ipv4.icmp_ratelimit: the daemon can take a period's refusal */
 #define REFUSAL_EVERY_MS 5
 
@@ -35,6 +37,16 @@ static void note_errno(struct doctor_path *ret)
     ret->no_route = ret->no_route || errno == ENETUNREACH || errno == EHOSTUNREACH;
     /* For UDP, Windows reports an unreachable port as ECONNRESET. */
     ret->refused = ret->refused || errno == ECONNREFUSED || errno == ECONNRESET;
+}
+
+/* The error of a receive call comes from an ICMP message, and says nothing about this host's routes or firewall. */
+static void note_icmp_error(struct doctor_path *ret)
+{
+    if (errno == EACCES || errno == ENETUNREACH || errno == EHOSTUNREACH) {
+        ret->rejected = true;
+    } else {
+        note_errno(ret);
+    }
 }
 
 /* Probes take the path of the node's own packets, which bypass tunnels and pass the kill switch. */
@@ -74,7 +86,7 @@ static bool ask(int fd, unsigned size, struct doctor_path *ret)
             if (os_recv(fd, answer, sizeof answer) > 0) {
                 return true;
             }
-            note_errno(ret);
+            note_icmp_error(ret);
         }
     }
     return false;
@@ -108,10 +120,12 @@ static void await_refusal(const struct addr *to, struct doctor_path *ret)
         return;
     }
     int rc = os_connect(fd, &to->ss, to->len);
-    for (int ms = 0; rc == 0 && !ret->refused && ms < REFUSAL_MS; ms += REFUSAL_EVERY_MS) {
-        if (os_send(fd, "", 1) < 0 ||
-            (readable(fd, POLLIN, REFUSAL_EVERY_MS) && os_recv(fd, &(char){0}, 1) < 0)) {
+    for (int ms = 0; rc == 0 && !ret->refused && !ret->rejected && ms < REFUSAL_MS;
+         ms += REFUSAL_EVERY_MS) {
+        if (os_send(fd, "", 1) < 0) {
             note_errno(ret);
+        } else if (readable(fd, POLLIN, REFUSAL_EVERY_MS) && os_recv(fd, &(char){0}, 1) < 0) {
+            note_icmp_error(ret);
         }
     }
     os_socket_close(fd);
@@ -146,6 +160,7 @@ struct handshake {
     struct fabric *fabric;
     struct fabric_stream *stream;
     int64_t sent_ms;
+    unsigned waited_ms;
     bool over;
 };
 
@@ -155,9 +170,17 @@ static void on_fabric_closed(void *data)
     h->fabric = NULL;
 }
 
+static bool has_large_response(const struct handshake *h)
+{
+    struct fabric_counters counters;
+    fabric_counters(h->fabric, &counters);
+    return counters.largest_packet_in_bytes >= doctor_sizes[1];
+}
+
 static void on_end(uv_timer_t *t)
 {
     struct handshake *h = container_of(t, struct handshake, timer);
+    h->ret->large_response = has_large_response(h);
     if (h->stream != NULL) {
         fabric_stream_reset(h->stream, -ERR_CANCELED);
         h->stream = NULL;
@@ -170,6 +193,16 @@ static void end(struct handshake *h)
 {
     h->over = true;
     CHECK(uv_timer_start(&h->timer, on_end, 0, 0) == 0);
+}
+
+/* The wait is counted in ticks, so that a stall of this process is not held against the path. */
+static void on_handshake_tick(uv_timer_t *t)
+{
+    struct handshake *h = container_of(t, struct handshake, timer);
+    h->waited_ms += HANDSHAKE_TICK_MS;
+    if (h->waited_ms >= (has_large_response(h) ? SLOW_HANDSHAKE_MS : HANDSHAKE_MS)) {
+        end(h);
+    }
 }
 
 static void on_opened(struct fabric_stream *s, void *data)
@@ -244,7 +277,8 @@ static void probe_quic(const struct doctor_target *t, const struct addr *to,
             .node_id = UUID_NIL, .enroll_addr = *to, .service = "clock"};
         CHECK(uv_timer_init(&h.loop, &h.timer) == 0);
         rc = fabric_stream_open(h.fabric, &there, &vtab, &h, &h.stream);
-        CHECK(uv_timer_start(&h.timer, on_end, rc == 0 ? HANDSHAKE_MS : 0, 0) == 0);
+        CHECK(uv_timer_start(&h.timer, rc == 0 ? on_handshake_tick : on_end, HANDSHAKE_TICK_MS,
+                             HANDSHAKE_TICK_MS) == 0);
         (void)uv_run(&h.loop, UV_RUN_DEFAULT);
     }
     if (rc != 0) {
@@ -260,12 +294,12 @@ static void probe_address(const struct doctor_target *t, const struct addr *to,
     probe_udp(to, ret);
     ret->local_network_denied = OS_HAS_LOCAL_NETWORK_PRIVACY && ret->no_route &&
                                 os_local_network_is_denied(&to->ss, to->len);
-    if (!ret->denied && !ret->no_route && !(ret->refused && !ret->passed[0])) {
+    if (!ret->denied && !ret->no_route && (ret->passed[0] || !(ret->refused || ret->rejected))) {
         probe_quic(t, to, ret); /* a busy authority sends few resets, but it still does this */
     }
     if (!ret->passed[0] && ret->handshake_rc != 0) {
         ret->tcp_answered = tcp_answers(to);
-        if (ret->tcp_answered && !ret->refused) {
+        if (ret->tcp_answered && !ret->refused && !ret->rejected) {
             await_refusal(to, ret);
         }
     }

@@ -223,7 +223,8 @@ static int failed(struct cli *c, const struct join_say *s, const struct join_tok
     if (why.weight == 0 || (why.weight == 1 && why.way)) {
         return cli_fail_here(c, err, after_failure(err), "join", em);
     }
-    const bool is_path = why.weight == 1 || strcmp(why.cause.check, "mtu") == 0;
+    const bool is_path = why.weight == 1 || strcmp(why.cause.check, "mtu") == 0 ||
+                         strcmp(why.cause.check, "handshake") == 0;
     if (!is_path || s->fallback.code == NULL) {
         return cli_fail(c, err, why.cause.next, "join: %s", why.cause.text);
     }

@@ -147,7 +147,8 @@ static bool is_connected_with_loss(struct cli *c)
 bool doctor_loss_explains(struct cli *c, struct blob earlier_status, const struct cli_check *check)
 {
     const bool throttled = has_fallback_reason(earlier_status, "throttled");
-    if (strcmp(check->code, "udp_blocked") == 0 || strcmp(check->code, "mtu_black_hole") == 0) {
+    if (strcmp(check->code, "udp_blocked") == 0 || strcmp(check->code, "mtu_black_hole") == 0 ||
+        strcmp(check->code, "handshake_timeout") == 0) {
         /* These faults also look like loss, but only for the seconds until the sessions close. */
         return throttled || (doctor_has_heavy_loss(earlier_status) && is_connected_with_loss(c));
     }
