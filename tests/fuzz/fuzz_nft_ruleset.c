@@ -11,6 +11,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (nft_ruleset_blocks(ruleset, &packet, &blocker)) {
         CHECK(strstr(ruleset, blocker.table) != NULL && strstr(ruleset, blocker.chain) != NULL);
     }
+    const struct nft_packet forwarded = {
+        .protocol = "tcp", .interface = "rap0", .forwarded_from = "198.18.0.0/15"};
+    (void)nft_ruleset_blocks(ruleset, &forwarded, &blocker);
     struct firewall_drop drop;
     char command[256];
     const char *const saves[] = {ruleset, ruleset + strlen(ruleset) / 2};

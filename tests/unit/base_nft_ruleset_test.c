@@ -97,6 +97,35 @@ static void test_comments_do_not_hide_a_blocking_chain(void **state)
     assert_string_equal(blocker.chain, "INPUT");
 }
 
+static void test_only_a_rule_for_the_tunnel_exempts_it_from_a_final_reject(void **state)
+{
+    static const struct nft_packet packet = {
+        .protocol = "tcp", .interface = "rap0", .forwarded_from = "198.18.0.0/15"};
+    static const struct {
+        const char *rule;
+        bool blocked;
+    } cases[] = {
+        {"oifname \"docker0\" accept", true},
+        {"iifname != \"docker0\" tcp dport 80 accept", true},
+        {"iifname \"rapgw*\" accept", true},
+        {"iifname \"rap*\" accept", false},
+        {"iifname \"rap*\" tcp dport 22 accept", false},
+        {"ip saddr 198.18.0.0/15 accept", false},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct nft_blocker blocker;
+        char *ruleset = xasprintf("table ip filter {\n\tchain last {\n\t\treject\n\t}\n\n"
+                                  "\tchain FORWARD {\n"
+                                  "\t\ttype filter hook forward priority filter; policy drop;\n"
+                                  "\t\t%s\n\t\tjump last\n\t\tiifname \"rap0\" accept\n\t}\n}\n",
+                                  cases[i].rule);
+        assert_int_equal(nft_ruleset_blocks(ruleset, &packet, &blocker), cases[i].blocked);
+        assert_false(nft_ruleset_blocks(ruleset, &quic, &blocker));
+        free(ruleset);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -104,6 +133,7 @@ int main(void)
         cmocka_unit_test(test_a_rule_for_other_packets_leaves_the_port_blocked),
         cmocka_unit_test(test_only_a_certain_drop_blocks),
         cmocka_unit_test(test_comments_do_not_hide_a_blocking_chain),
+        cmocka_unit_test(test_only_a_rule_for_the_tunnel_exempts_it_from_a_final_reject),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

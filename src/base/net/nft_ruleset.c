@@ -31,6 +31,7 @@ struct nft_rule {
     char *word[RULE_WORDS + 4]; /* padded with "" for looking ahead */
     size_t count;
     enum rule_match match;
+    bool names_interface;
     char verdict[16], target[NFT_NAME_BYTES];
 };
 
@@ -101,7 +102,7 @@ static const char *selector_value(const struct packet_walk *w, char *const *word
         {{"fib", "daddr", "type"}, "local"},
         {{"ct", "state"}, "new"},
         {{"ct", "status"}, "none"},
-        {{word[0], "dport"}, own_header ? w->port : NULL},
+        {{word[0], "dport"}, own_header && p->forwarded_from == NULL ? w->port : NULL},
         {{word[0], "sport"}, own_header ? EPHEMERAL_PORT : NULL},
     };
     for (size_t i = 0; i < ARRAY_SIZE(selectors); i++) {
@@ -176,6 +177,8 @@ static size_t read_expression(const struct packet_walk *w, struct nft_rule *r, c
     size_t used = 0;
     const char *value = selector_value(w, word, &used);
     if (value != NULL) {
+        r->names_interface = r->names_interface ||
+                             (value == w->packet->interface && strcmp(word[used], "!=") != 0);
         return used + compare_value(r, word + used, value);
     }
     if (is_among(word[0], " accept drop reject return jump goto ")) {
@@ -206,6 +209,11 @@ static void read_rule(const struct packet_walk *w, struct blob line, struct nft_
     }
     for (size_t i = 0; i < r->count && r->verdict[0] == '\0' && r->match != MATCH_NO;) {
         i += read_expression(w, r, r->word + i);
+    }
+    const char *source = w->packet->forwarded_from;
+    if (source != NULL && r->match == MATCH_MAYBE && !r->names_interface &&
+        !text_contains(line, source)) {
+        r->match = MATCH_NO;
     }
 }
 
@@ -261,10 +269,11 @@ static struct chain_outcome walk_chain(struct packet_walk *w, const char *body, 
     return outcome;
 }
 
-/* Returns the line after the hook of an input chain, or NULL for another chain. `at` is the line that names the chain. */
-static const char *read_input_chain(const char *at, char chain[NFT_NAME_BYTES], char policy[8])
+/* Returns the line after the hook, or NULL for a chain without the wanted hook. `at` is the line that names the chain. */
+static const char *read_base_chain(const char *at, const char *wanted, char chain[NFT_NAME_BYTES],
+                                   char policy[8])
 {
-    char line[RULE_BYTES];
+    char line[RULE_BYTES], hook[8];
     int used = 0;
     text_copy(line, sizeof line, blob_of(at, strcspn(at, "\n")));
     if (sscanf(line, " chain %63s", chain) != 1) {
@@ -275,16 +284,18 @@ static const char *read_input_chain(const char *at, char chain[NFT_NAME_BYTES], 
         at += *at == '\n';
     } while (strncmp(at, "\t\tcomment ", 10) == 0);
     text_copy(line, sizeof line, blob_of(at, strcspn(at, "\n")));
-    (void)sscanf(line, " type filter hook input priority %*[^;]; policy %7[a-z];%n", policy, &used);
-    return used > 0 && at[used] == '\n' ? at + used + 1 : NULL;
+    (void)sscanf(line, " type filter hook %7s priority %*[^;]; policy %7[a-z];%n", hook, policy,
+                 &used);
+    return used > 0 && strcmp(hook, wanted) == 0 && at[used] == '\n' ? at + used + 1 : NULL;
 }
 
 static bool table_blocks(struct packet_walk *w)
 {
     const char *at = (const char *)w->table.data, *end = at + w->table.len;
+    const char *hook = w->packet->forwarded_from == NULL ? "input" : "forward";
     while ((at = memmem(at, (size_t)(end - at), "\n\tchain ", 8)) != NULL) {
         char policy[8];
-        const char *body = read_input_chain(++at, w->blocker.chain, policy);
+        const char *body = read_base_chain(++at, hook, w->blocker.chain, policy);
         if (body == NULL) {
             continue;
         }

@@ -1,6 +1,7 @@
 /* `rap doctor` on a host that leads to a network, or has a tunnel to one: finds what on the host itself stands in the way. Only root may
  * read the firewall's rules. */
 #include "base/file.h"
+#include "base/net/nft_ruleset.h"
 #include "base/net/routes.h"
 #include "base/os/socket.h"
 #include "base/process/subprocess.h"
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #define RULES_MAX (4u << 20)
+#define TUNNEL_RANGE6_TEXT "fd72:6170:7670:6e00::/64" /* ip6_tunnel_range */
 
 /* A chain through which goes what is forwarded. */
 struct forward_chain {
@@ -109,10 +111,51 @@ static bool check_legacy_rules(const char *tables, const char *program, const ch
     return c->check != NULL;
 }
 
+/* Finds a rule that rejects everything, perhaps in another chain or ahead of the rules that rap-net has appended. */
+static bool find_earlier_drop(const char *ruleset, const char *device, bool ipv6,
+                              struct forward_chain *ret)
+{
+    const struct nft_packet packet = {.protocol = "tcp",
+                                      .interface = device,
+                                      .ipv6 = ipv6,
+                                      .forwarded_from = ipv6 ? TUNNEL_RANGE6_TEXT : VPN_INNER_TEXT};
+    struct nft_blocker blocker;
+    if (!nft_ruleset_blocks(ruleset, &packet, &blocker)) {
+        return false;
+    }
+    (void)snprintf(ret->table, sizeof ret->table, "%s %.55s", blocker.family, blocker.table);
+    (void)snprintf(ret->name, sizeof ret->name, "%s", blocker.chain);
+    return true;
+}
+
+static void report_forward_drop(const char *ruleset, const struct forward_chain *f,
+                                const char *device, struct cli_check *c)
+{
+    const bool ufw = strcmp(f->name, "FORWARD") == 0 &&
+                     strstr(ruleset, "jump ufw-user-forward") != NULL;
+    doctor_check_set(
+        c, "network", CLI_CHECK_WARN, "forward_dropped",
+        "%stable %s drops forwarded packets by default, including traffic from %s to a subnet",
+        ufw ? "ufw's " : "", f->table, device);
+    if (ufw) {
+        (void)snprintf(c->next, sizeof c->next, "run `sudo ufw route allow in on rap+`");
+    } else if (strcmp(f->table, "inet firewalld") == 0) {
+        (void)snprintf(
+            c->next, sizeof c->next,
+            "run `sudo firewall-cmd --reload`, which discards rules that are not permanent");
+    } else {
+        (void)snprintf(c->next, sizeof c->next,
+                       "allow the traffic until the firewall is reloaded: nft insert rule %s "
+                       "%s iifname 'rap*' accept; nft insert rule %s %s oifname 'rap*' accept",
+                       f->table, f->name, f->table, f->name);
+    }
+}
+
 /* An accept in a table of ours does not overrule that. What iptables has is mended by rap-net (net_helper/others.h), and firewalld knows our
  * tunnels once it has read what the package brings. */
-static void check_rules(const char *rules, const char *device, struct cli_check *c)
+static void check_rules(const char *ruleset, const char *device, struct cli_check *c)
 {
+    const char *rules = ruleset;
     struct forward_chain f;
     const bool ipv6 = strstr(rules, "table ip6 rap {") != NULL;
     while (next_table(&rules, device, &f)) {
@@ -121,18 +164,12 @@ static void check_rules(const char *rules, const char *device, struct cli_check 
              !(ipv6 && strncmp(f.table, "ip6 ", 4) == 0))) {
             continue;
         }
-        doctor_check_set(
-            c, "network", CLI_CHECK_WARN, "forward_dropped",
-            "table %s drops forwarded packets by default, including traffic from %s to a subnet",
-            f.table, device);
-        if (strcmp(f.table, "inet firewalld") == 0) {
-            (void)snprintf(c->next, sizeof c->next, "%s", "firewall-cmd --reload");
-        } else {
-            (void)snprintf(c->next, sizeof c->next,
-                           "allow the traffic until the firewall is reloaded: nft insert rule %s "
-                           "%s iifname 'rap*' accept; nft insert rule %s %s oifname 'rap*' accept",
-                           f.table, f.name, f.table, f.name);
-        }
+        report_forward_drop(ruleset, &f, device, c);
+        return;
+    }
+    if (find_earlier_drop(ruleset, device, false, &f) ||
+        (ipv6 && find_earlier_drop(ruleset, device, true, &f))) {
+        report_forward_drop(ruleset, &f, device, c);
         return;
     }
     if (check_legacy_rules("/proc/net/ip_tables_names", "iptables-legacy", device, c) ||
@@ -140,7 +177,7 @@ static void check_rules(const char *rules, const char *device, struct cli_check 
         return;
     }
     doctor_check_set(c, "network", CLI_CHECK_PASS, "ok",
-                     "no other firewall on this host drops traffic that is forwarded to a subnet");
+                     "no other firewall on this host drops forwarded traffic by default");
 }
 
 /* Finds the next "ip daddr 10.20.0.0/16" before the end of the chain. */

@@ -7,6 +7,7 @@
 
 #define LINE_BYTES 1024
 #define SAVES_MAX 8
+#define UFW_USER_CHAIN "ufw-user-" /* these chains exist only while ufw is enabled */
 #define DROP_VERDICT " (verdict drop)"
 
 static bool take_line(const char **text, char ret[LINE_BYTES])
@@ -48,7 +49,7 @@ static void copy_rule(const char *rule, size_t len, struct firewall_drop *ret)
 /* The trace of each base chain begins with a line about the packet. */
 bool firewall_drop_in_trace(const char *trace, struct firewall_drop *ret)
 {
-    struct firewall_drop d = {.family = ""};
+    struct firewall_drop d = {.has_ufw = strstr(trace, UFW_USER_CHAIN) != NULL};
     char line[LINE_BYTES];
     bool found = false;
     while (take_line(&trace, line)) {
@@ -126,6 +127,7 @@ bool firewall_drop_in_counters(const char *const *saves, size_t count, struct fi
         if (grew && (fewest == 0 || packets[count - 1] - packets[0] < fewest)) {
             fewest = packets[count - 1] - packets[0];
             *ret = d[0];
+            ret->has_ufw = strstr(saves[0], UFW_USER_CHAIN) != NULL;
             memcpy(ret->base_chain, ret->chain, sizeof ret->base_chain);
         }
     }
@@ -205,7 +207,7 @@ bool firewall_drop_covers(const struct firewall_drop *drop, uint32_t address)
 }
 
 /* An accept ends only its own table's chain, so RAP's rules still decide what a device may reach. */
-void firewall_drop_command(const struct firewall_drop *drop, bool on_loopback, char *ret,
+bool firewall_drop_command(const struct firewall_drop *drop, bool on_loopback, char *ret,
                            size_t size)
 {
     const bool legacy = drop->family[0] == '\0';
@@ -215,15 +217,28 @@ void firewall_drop_command(const struct firewall_drop *drop, bool on_loopback, c
     const bool outgoing = postrouting || (legacy ? strcasestr(drop->chain, "output") != NULL
                                                  : drop->input[0] == '\0');
     const char *interface = on_loopback ? "lo" : GATEWAY_WIREGUARD;
+    const bool by_ufw = drop->has_ufw && (legacy || iptables) &&
+                        strcmp(drop->table, "filter") == 0 &&
+                        (drop->rule[0] == '\0' || begins(drop->chain, "ufw-"));
+    if (by_ufw && !on_loopback) {
+        (void)snprintf(ret, size, "ufw %s%sallow %s on %s+",
+                       strcasestr(drop->base_chain, "forward") != NULL ? "route " : "",
+                       begins(drop->chain, UFW_USER_CHAIN) ? "prepend " : "",
+                       outgoing ? "out" : "in", interface);
+        return true;
+    }
+    if (strcmp(drop->table, "firewalld") == 0) { /* the package brings a zone */
+        (void)snprintf(ret, size, "firewall-cmd --reload");
+        return true;
+    }
     if (legacy || iptables) {
         (void)snprintf(ret, size, "iptables%s -t %s -I %s -%c %s%s -j ACCEPT",
                        legacy ? "-legacy" : "", drop->table, drop->base_chain, outgoing ? 'o' : 'i',
                        interface, on_loopback ? "" : "+");
-    } else if (strcmp(drop->table, "firewalld") == 0) { /* the package brings a zone */
-        (void)snprintf(ret, size, "firewall-cmd --reload");
     } else {
         (void)snprintf(ret, size, "nft insert rule %s %s %s %cifname '%s%s' accept", drop->family,
                        drop->table, drop->base_chain, outgoing ? 'o' : 'i', interface,
                        on_loopback ? "" : "*");
     }
+    return false;
 }

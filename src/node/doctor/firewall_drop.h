@@ -10,6 +10,7 @@ struct firewall_drop {
     char base_chain[64];        /* the chain with the hook, which has jumped to `chain` */
     char rule[200];             /* "": the policy of the chain */
     char input[16], output[16]; /* the packet's interfaces; "": none, or unknown */
+    bool has_ufw;               /* ufw is enabled */
 };
 
 /* Reads the output of `nft monitor trace`. A drop in another program's table is preferred to one in a table of RAP, which may
@@ -26,8 +27,9 @@ bool firewall_legacy_blocks_udp(const char *save, uint16_t port);
 /* Whether the rule has a prefix that contains the address. */
 bool firewall_drop_covers(const struct firewall_drop *drop, uint32_t address);
 
-/* Writes the command that accepts the packets of a WireGuard gateway ahead of the rule. */
-void firewall_drop_command(const struct firewall_drop *drop, bool on_loopback, char *ret,
+/* Writes the command that accepts the packets of a WireGuard gateway ahead of the rule. Returns whether its effect survives a
+ * reboot. */
+bool firewall_drop_command(const struct firewall_drop *drop, bool on_loopback, char *ret,
                            size_t size);
 
 #endif

@@ -329,7 +329,9 @@ static void blame_rule(const struct gateway_probe *p, const struct probe_target 
                      tailscale ? "Tailscale's chain" : "the chain", d->chain,
                      d->family[0] == '\0' ? "iptables-legacy" : d->family, d->table,
                      d->rule[0] == '\0' ? "policy drop" : d->rule);
-    firewall_drop_command(d, t->kind == PROBE_HANDSHAKE, command, sizeof command);
+    const bool persists = firewall_drop_command(d, t->kind == PROBE_HANDSHAKE, command,
+                                                sizeof command);
+    const char *save = persists ? "" : ", and add the rule to the saved rules";
     if (strncmp(d->table, "rap", 3) == 0) {
         (void)snprintf(ret->next, sizeof ret->next, "%s",
                        t->kind == PROBE_OWN_ADDRESS
@@ -339,17 +341,16 @@ static void blame_rule(const struct gateway_probe *p, const struct probe_target 
                              "connection tracking (`sudo nft list ruleset`)");
     } else if (has_devices || has_services) {
         (void)snprintf(ret->next, sizeof ret->next,
-                       "the rule covers the gateway's addresses: " MOVE_RANGE "; or run `sudo %s`, "
-                       "and add the rule to the saved rules",
+                       "the rule covers the gateway's addresses: " MOVE_RANGE
+                       "; or run `sudo %s`%s",
                        !has_services  ? "wireguard-devices"
                        : !has_devices ? "wireguard-services"
                                       : "wireguard-devices` and `wireguard-services",
-                       command);
+                       command, save);
     } else {
         (void)snprintf(ret->next, sizeof ret->next,
-                       "run `sudo %s`, and add the rule to the saved rules; "
-                       "docs/access/wireguard.md#firewall lists all rules",
-                       command);
+                       "run `sudo %s`%s; docs/access/wireguard.md#firewall lists all rules",
+                       command, save);
     }
 }
 
