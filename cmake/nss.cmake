@@ -23,6 +23,7 @@ target_link_libraries(names-enable PRIVATE rap_handover)
 set_target_properties(names-enable PROPERTIES COMPILE_OPTIONS "${small};-fPIE" LINK_OPTIONS "${linked};-pie")
 install(TARGETS nss_rap LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
 install(TARGETS bind-low names-enable RUNTIME DESTINATION lib/rap)
+install(FILES packaging/rap-names-listeners.conf DESTINATION lib/rap)
 install(PROGRAMS packaging/nsswitch packaging/names-setup packaging/unit-control DESTINATION lib/rap)
 
 # All that is installed.

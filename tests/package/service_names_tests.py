@@ -64,6 +64,10 @@ class Site:
         self.t.fleet.at_end.append(p.kill)
         expect(p.stdout.readline() == "ready\n", "a helper starts", words)
 
+    def is_sandboxed(self):
+        pid = self.laptop.run("systemctl", "show", "-p", "MainPID", "--value", self.unit).out.strip()
+        return "NoNewPrivs:\t1" in self.laptop.run("cat", f"/proc/{pid}/status").out
+
     def build(self, what, name, source, *command):
         path, program = os.path.join(self.t.folder, name), os.path.join(self.t.folder, name.partition(".")[0])
         with open(path, "w", encoding="ascii") as f:
@@ -232,12 +236,14 @@ def test_service_names_fall_back_to_listeners_without_nftables(t):
     s.a1.rap("grant", "create", "--user", "ana", "--resource", "wiki")
     expect(s.hosts_line() == PLAIN_HOSTS.replace("dns", f"{MODULE} dns") and s.mode() == "listeners", "the module is added", laptop.log())
     expect(s.greeting() == "remote" and s.greeting("eve") == s.greeting(host="typo.rap") == "gaierror", "the names work")
+    expect(not s.is_sandboxed(), "bind-low can gain its capability")
     wait_until(lambda: s.sh("ana", "python3 /opt/peer.py greeting wiki.rap 80") == "low" or
                "refuses the socket filter" in s.sh("ana", "rap names"), "a low port, unless the kernel cannot guard it")
     expect(set(s.addresses("eve", "www.example.com").values()) == {PORTAL}, "no program crashes", s.addresses("eve", "www.example.com"))
     s.expect_no_leak()
     laptop.run("sh", "-ec", "rm -r /etc/systemd/system/rap-names.service.d; systemctl daemon-reload; systemctl restart rap-names")
     wait_until(lambda: s.greeting() == "remote" and s.mode() == "nftables", "the fallback to end once the rules work")
+    wait_until(s.is_sandboxed, "the sandbox to return")
     expect(s.hosts_line() == PLAIN_HOSTS and laptop.run("getcap", "/usr/lib/rap/bind-low").out == "", "the fallback is undone")
     laptop.run("apt-get", "-q", "-y", "purge", "rap-client")
     s.expect_nothing_left()
