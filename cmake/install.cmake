@@ -27,6 +27,7 @@ install(FILES packaging/rap-networkd.network RENAME 05-rap.network DESTINATION l
 install(FILES packaging/rap-net.polkit.rules RENAME 50-rap-net.rules DESTINATION share/polkit-1/rules.d)
 install(FILES packaging/firewalld/zone.xml RENAME rap.xml DESTINATION lib/firewalld/zones)
 install(FILES packaging/firewalld/from.xml RENAME rap-from.xml DESTINATION lib/firewalld/policies)
+install(FILES packaging/firewalld/host.xml RENAME rap-host.xml DESTINATION lib/firewalld/policies)
 install(FILES packaging/firewalld/to.xml RENAME rap-to.xml DESTINATION lib/firewalld/policies)
 install(FILES packaging/rap.tmpfiles RENAME rap.conf DESTINATION lib/tmpfiles.d)
 install(PROGRAMS packaging/package-setup DESTINATION lib/rap)

@@ -57,4 +57,5 @@ fi
 [ "$1" != 0 ] || /usr/lib/rap/package-setup remove
 
 %postun
+[ ! -e /run/rap-network-setup ] || sh /run/rap-network-setup removed
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || true

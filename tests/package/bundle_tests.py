@@ -8,6 +8,7 @@ import shutil
 import subprocess
 
 from hosts import DATA, HERE, expect, in_parallel, init, join, reboot, token, wait_until
+from firewalls import RELOAD, expect_runtime_rule_kept, firewalld_rules, has_zone, start_firewalld
 from lib import NotRun
 
 CONFIG = "/etc/rap/rap.yaml"
@@ -199,6 +200,35 @@ def test_portable_rpm_restarts_and_stops_a_running_node(t):
     expect(exists(a1, f"/proc/{workload}"), "the workload keeps running")
     a1.run(*RPM, "--erase", "rap")
     expect_only_data_left(a1)
+
+
+def test_portable_and_client_packages_reload_firewalld_only_if_nothing_is_lost(t):
+    h, = t.boot("a1")
+    start_firewalld(t, h)
+    unpack(t, h)
+    kinds = [(("/root/bundle/install",), ("/root/bundle/install", "--remove")),
+             ((*RPM, "--upgrade", "--replacepkgs", h.copy_in(portable(t, ".rpm"), "/root/rap.rpm")), (*RPM, "--erase", "rap")),
+             (("dpkg", "--force-confold", "--install", h.copy_in(portable(t, ".deb"), "/root/rap.deb")), ("dpkg", "--purge", "rap")),
+             (("dpkg", "--install", h.copy_in(t.client_deb, "/root/client.deb")), ("dpkg", "--purge", "rap-client"))]
+    for install, remove in kinds:
+        expect(RELOAD not in h.run(*install).err and has_zone(h), "the installation loads the zone", install)
+        expect(RELOAD not in h.run(*remove).err and not has_zone(h), "the removal unloads it", remove)
+
+    install, remove = kinds[0]
+    h.run("sh", "-ec", f"firewall-cmd --permanent --new-ipset=banned --type=hash:ip; {RELOAD}")
+    for change in ("--remove-service=ssh", "--zone=trusted --change-interface=eth0", "--ipset=banned --add-entry=192.0.2.1",
+                   "--direct --add-rule ipv4 filter INPUT 0 -s 192.0.2.1 -j DROP"):
+        h.run("firewall-cmd", *change.split())
+        expect(RELOAD in h.run(*install).err and not has_zone(h), "a runtime change prevents the reload", change)
+        h.run("sh", "-ec", f"rm /usr/lib/firewalld/*/rap*.xml; {RELOAD}")
+
+    h.run(*install)
+    h.run("sh", "-ec", f"rm /usr/lib/firewalld/policies/rap-host.xml; {RELOAD}")  # as in release 0.3.0
+    h.run(*install)
+    expect("rap-host" in firewalld_rules(h), "an upgrade loads a new policy")
+    h.run("firewall-cmd", "--zone=rap", "--add-port=4712/tcp")
+    expect(RELOAD not in h.run(*install).err and "dport 4712" in firewalld_rules(h), "an upgrade with the same settings does nothing")
+    expect_runtime_rule_kept(h, lambda: h.run(*remove))
 
 
 def test_portable_rpm_declares_what_other_distributions_check(t):

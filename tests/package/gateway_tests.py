@@ -13,6 +13,7 @@ import types
 import uuid
 
 from hosts import DATA, HERE, die_with_parent, expect, in_parallel, init, items, join, token, wait_until  # first: it extends the import path
+from firewalls import add_packages
 from lib import NotRun
 from netns import ip
 from wireguard_user import DeviceOwner
@@ -168,6 +169,18 @@ def check_delegated_key(d, device):
                 expect(((r := d.ana.rap(*command)).rc == 0) == (text == own), "the API accepts only the user's own key", command, r.err)
 
 
+def check_advice_for_ufw(d):
+    try:
+        add_packages(d.t, d.e1, "ufw")
+    except NotRun as e:
+        d.t.skip_part("ufw", str(e))
+        return
+    d.e1.run("sh", "-ec", "ufw allow 7400,51820/udp; ufw --force enable")
+    wait_until(lambda: "run `sudo ufw allow in on rapgw+`;" in d.e1.rap("doctor", check=False).out, "doctor to name ufw's command", 60)
+    d.e1.run("ufw", "allow", "in", "on", "rapgw+")
+    d.wait_working("after that command")
+
+
 def test_a_wireguard_device_reaches_only_its_grants_through_a_packaged_gateway(t):
     if not all(shutil.which(program) for program in PROGRAMS):
         raise NotRun("wireguard-tools or wireguard-go is not installed")
@@ -208,6 +221,7 @@ def test_a_wireguard_device_reaches_only_its_grants_through_a_packaged_gateway(t
     d.grant()
     expect_cut_off(d, "disabling the user", lambda: run(("user", "disable", "ana")))
     run(("user", "enable", "ana"))
+    check_advice_for_ufw(d)
     expect_cut_off(d, "revoking the device", lambda: run(("device", "revoke", device)))
 
     e1.run("apt-get", "-q", "-y", "purge", "rap")

@@ -9,10 +9,11 @@ import subprocess
 import sys
 
 from hosts import HERE, die_with_parent, expect, in_parallel, init, join, token, wait_until  # first: it finds what follows
+from firewalls import RELOAD, add_packages, expect_only_subnet_addresses_open, expect_runtime_rule_kept, has_zone, start_firewalld
 from lib import NotRun
 from netns import ip
 
-FAR, CLOSED = "10.20.0.9", "10.20.0.8"
+FAR, CLOSED, ROUTER = "10.20.0.9", "10.20.0.8", "10.20.0.15"
 PEER = os.path.join(HERE, "../e2e/network_peer.py")
 
 
@@ -25,13 +26,16 @@ class Site:
         lan = self.net.space_of("lan")
         self.net.space(lan)
         ip("-n", lan, "link", "add", "nic", "type", "veth", "peer", "name", "lan", "netns", self.n5.space)
-        for space, nic, address in ((lan, "nic", FAR), (lan, "nic", CLOSED), (self.n5.space, "lan", "10.20.0.15")):
+        for space, nic, address in ((lan, "nic", FAR), (lan, "nic", CLOSED), (self.n5.space, "lan", ROUTER)):
             ip("-n", space, "address", "add", f"{address}/16", "dev", nic)
             ip("-n", space, "link", "set", nic, "up")
         for h in self.hosts:
             self.net.inside(h.space, "sysctl", "-q", "-w", "net.ipv4.ip_forward=0")
-        server = subprocess.Popen(["ip", "netns", "exec", lan, sys.executable, PEER, "serve"], stdout=subprocess.PIPE, preexec_fn=die_with_parent)
-        t.fleet.at_end.append(server.kill)
+        self.serve(lan)
+
+    def serve(self, space):
+        server = subprocess.Popen(["ip", "netns", "exec", space, sys.executable, PEER, "serve"], stdout=subprocess.PIPE, preexec_fn=die_with_parent)
+        self.t.fleet.at_end.append(server.kill)
         server.stdout.readline()
 
     def lead(self):
@@ -48,6 +52,9 @@ class Site:
 
     def reaches(self, host=FAR):
         return subprocess.run(["ip", "netns", "exec", self.n1.space, sys.executable, PEER, "reach", host, "1"], check=False).returncode == 0
+
+    def connects(self, host):
+        return self.n1.run("timeout", "5", "bash", "-c", f": </dev/tcp/{host}/7000", check=False).rc == 0
 
     def goes_on(self, what):
         wait_until(self.reaches, f"the network to be reached after {what}", 20)
@@ -111,27 +118,34 @@ def packages(t, *names):
 def test_network_goes_on_beside_other_firewalls_and_what_manages_networks(t):
     c = Site(t)
     n5 = c.n5
-    folder = packages(t, "firewalld", "ufw", "network-manager")
-    if folder is None:
-        raise NotRun("the packages of firewalld, ufw and NetworkManager cannot be downloaded")
-
-    def add(host, *but):
-        """All but these, of which one cannot be there beside another."""
-        debs = [host.copy_in(p, f"/root/{os.path.basename(p)}") for p in glob.glob(f"{folder}/*.deb")
-                if not os.path.basename(p).startswith(but)]
-        host.run("dpkg", "--install", *debs)
-    add(n5, "ufw")
-    n5.run("systemctl", "start", "firewalld")
+    start_firewalld(t, n5, "network-manager")
+    n5.write("/etc/systemd/network/90-all.network", "[Match]\nName=*\n[Network]\nDHCP=yes\nKeepConfiguration=yes\n")
+    n5.run("systemctl", "restart", "NetworkManager", "systemd-networkd")
     c.lead()
-    wait_until(lambda: "firewall-cmd --reload" in n5.run("rap", "doctor", check=False).out, "the firewall that was there first to be named")
+    c.goes_on("the installation")
+    wait_until(lambda: "unmanaged" in n5.run("nmcli", "-g", "GENERAL.STATE", "device", "show", "rap0").out, "NetworkManager to ignore the tunnel")
+    wait_until(lambda: "unmanaged" in n5.run("networkctl", "list", "rap0").out, "systemd-networkd to ignore the tunnel")
+    expect("forward_dropped" not in n5.run("rap", "doctor", "-o", "json").out, "doctor does not blame firewalld")
+    c.serve(n5.space)
+    wait_until(lambda: c.connects(ROUTER), "the router's own service to answer", 20)
+    expect_only_subnet_addresses_open(c.net, n5)
+    n5.run("firewall-cmd", "--zone=rap", "--add-rich-rule=rule priority=32767 reject")
+    expect(not c.connects(ROUTER), "the manual's rule closes the router's own services")
+    c.goes_on("that rule")
+
     n5.run("firewall-cmd", "--reload")
-    c.goes_on("firewall-cmd --reload")
+    c.goes_on(RELOAD)
+    n5.run("dpkg", "--remove", "rap")
+    expect(not has_zone(n5), "the removal unloads the zone")
+    expect_runtime_rule_kept(n5, lambda: n5.run("dpkg", "--install", "/root/rap.deb"))
+    n5.run("systemctl", "start", "rap")
+    wait_until(lambda: RELOAD in n5.run("rap", "doctor", check=False).out, "doctor to name the missing reload")
     n5.run("systemctl", "restart", "firewalld")
     c.goes_on("a restart of firewalld")
     expect("rap" in n5.run("firewall-cmd", "--get-active-zones").out, "it has its own rules, and ours")
 
     n5.run("systemctl", "disable", "--now", "firewalld")
-    add(n5, "firewalld")
+    add_packages(t, n5, "ufw")
     if n5.run("test", "-x", "/usr/sbin/dockerd", check=False).rc != 0:  # it comes with this machine's own system
         n5.write("/etc/systemd/system/docker.service", "[Service]\nType=oneshot\nExecStart=/bin/true\n")
         t.skip_part("Docker", "dockerd is not installed")
@@ -141,12 +155,15 @@ def test_network_goes_on_beside_other_firewalls_and_what_manages_networks(t):
         c.goes_on(" ".join(what))
     expect(not c.reaches(CLOSED), "what an administrator has closed stays closed")
     expect("forward_dropped" not in n5.run("rap", "doctor", "-o", "json").out, "nothing is left to say")
+    n5.run("ufw", "default", "reject", "routed")
+    advice = [check["next"] for check in n5.rap("doctor").json["items"] if check["code"] == "forward_dropped"]
+    expect(not c.reaches() and advice == ["run `sudo ufw route allow in on rap+`"], "doctor names ufw's policy", advice)
+    n5.run(*advice[0].split("`")[1].split()[1:])
+    c.goes_on("doctor's command")
+    expect(not c.reaches(CLOSED) and "forward_dropped" not in n5.rap("doctor").out, "the deny rule stays, and the warning is gone")
     n5.run("ufw", "--force", "disable")
 
-    n5.write("/etc/systemd/network/90-all.network", "[Match]\nName=*\n[Network]\nDHCP=yes\nKeepConfiguration=yes\n")
     for what in ("systemd-networkd", "NetworkManager"):
-        n5.run("systemctl", "restart", what)
-        c.goes_on(f"a start of {what}")
         n5.run("systemctl", "restart", what)
         c.goes_on(f"a restart of {what}")
         n5.run("systemctl", "stop", what)
