@@ -52,7 +52,7 @@ static int dial(int flags, struct errmsg *em)
 
 int net_helper_open(struct errmsg *em)
 {
-    const struct timeval wait = {.tv_sec = WAIT_S};
+    const struct timeval wait = {.tv_sec = NET_HELPER_START_WAIT_S};
     int fd = dial(0, em);
     if (fd >= 0) {
         (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof wait);
@@ -93,6 +93,11 @@ static int take_answer(int fd, int flags, int *ret_fd, char *ret, size_t size, s
     ssize_t n = receive(fd, text, sizeof text, flags, &got);
     if (n < 0 && (flags & MSG_DONTWAIT) != 0 && errno == EAGAIN) {
         return 0;
+    }
+    if (n < 0 && errno == EAGAIN) {
+        return errmsg_set(em, -ERR_UNREACHABLE,
+                          "rap-net did not respond in time: check this host's load, and "
+                          "`journalctl -u 'rap-net@*'`");
     }
     if (n <= 0) {
         return errmsg_set(em, -ERR_UNREACHABLE, ENDED);

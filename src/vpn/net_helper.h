@@ -9,15 +9,18 @@
 /* The answer of rap-net up to version 0.1.0 to a request that it does not support. */
 #define NET_HELPER_UNKNOWN_0_1 /* verbatim */ "rap-net was asked for something that it does not know"
 
+/* Before the first answer, systemd must start rap-net, and the kernel may have to load modules. */
+#define NET_HELPER_START_WAIT_S 30
+
 /* RAP_NET_SOCKET, or the path where systemd listens for rap-net. */
 const char *net_helper_path(void);
 /* Returns a connection, or an error whose text says what to do. */
 int net_helper_open(struct errmsg *em);
-/* Sends a request and waits for the answer, 10 seconds at most. ret gets the answer's text, the device's name for
- * instance; ret_fd the descriptor that came with it, and may be NULL. */
+/* Sends a request and waits for the answer, NET_HELPER_START_WAIT_S at most. ret gets the answer's text, the device's
+ * name for instance; ret_fd the descriptor that came with it, and may be NULL. */
 int net_helper_ask(int fd, const char *what, int *ret_fd, char *ret, size_t size,
                    struct errmsg *em);
-/* Like net_helper_ask, for a connection that a loop has made non-blocking. */
+/* Like net_helper_ask, for a connection that a loop has made non-blocking. Waits for 10 seconds at most. */
 int net_helper_request(int fd, const char *what, struct errmsg *em);
 /* Whether the error is the answer of any version to a request that it does not know. */
 bool net_helper_is_unsupported(const struct errmsg *em);

@@ -3,6 +3,7 @@
 
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -50,10 +51,32 @@ static void test_request_survives_an_interrupted_wait(void **state)
     close(ends[1]);
 }
 
+static void test_slow_helper_is_not_reported_as_exited(void **state)
+{
+    const struct timeval timeout = {.tv_usec = 1000};
+    struct errmsg slow = ERRMSG_INIT, exited = ERRMSG_INIT;
+    char reply[16];
+    int ends[2];
+    (void)state;
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0);
+    assert_int_equal(setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout), 0);
+    assert_int_equal(net_helper_ask(ends[0], "device", NULL, reply, sizeof reply, &slow),
+                     -ERR_UNREACHABLE);
+    assert_non_null(strstr(slow.text, "did not respond in time"));
+
+    assert_int_equal(shutdown(ends[1], SHUT_WR), 0);
+    assert_int_equal(net_helper_ask(ends[0], "device", NULL, reply, sizeof reply, &exited),
+                     -ERR_UNREACHABLE);
+    assert_non_null(strstr(exited.text, "exited"));
+    close(ends[0]);
+    close(ends[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_request_survives_an_interrupted_wait),
+        cmocka_unit_test(test_slow_helper_is_not_reported_as_exited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

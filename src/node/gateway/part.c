@@ -5,13 +5,15 @@
 #include "base/net/frame_pipe.h"
 #include "base/text.h"
 #include "node/node_impl.h"
+#include "vpn/net_helper.h"
 
 #include <signal.h>
 #include <unistd.h>
 
 #define RESTART_MS 1000
 #define RESTART_MAX_MS 8000
-#define SILENT_MS 15000 /* the process may wait 10 s for rap-net */
+#define SILENT_MS 15000
+#define FIRST_STATUS_MS (NET_HELPER_START_WAIT_S * 1000 + SILENT_MS)
 
 struct gateway_supervisor {
     struct node *node;
@@ -171,7 +173,7 @@ static void spawn(struct gateway_supervisor *s)
     frame_pipe_start(&s->pipe, &vtab, s, GATEWAY_FRAME_MAX_BYTES);
     s->unsent = true;
     send_input(s);
-    CHECK(uv_timer_start(&s->timer, on_timer, SILENT_MS, 0) == 0);
+    CHECK(uv_timer_start(&s->timer, on_timer, FIRST_STATUS_MS, 0) == 0);
 }
 
 static void kill_process(struct gateway_supervisor *s)
