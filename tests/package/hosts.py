@@ -63,6 +63,8 @@ class Fleet:
 
 
 class Host:
+    command_limit_s = 120
+
     def __init__(self, fleet, name, root):
         self.fleet, self.name, self.root = fleet, name, root
         self.space = fleet.net.host(name)
@@ -144,16 +146,19 @@ class Host:
         return f"{self.upper}/up:{self.root}"
 
     # --- commands ---
-    def run(self, *command, check=True, stdin=None, user=None, timeout=120):
+    def execute(self, command, environment, stdin, timeout):
+        return subprocess.run(["nsenter", "-t", self.pid, "-m", "-p", "-u", "-i", "-n", "-C", "-r", "-w", "env", "-i",
+                               *(f"{name}={value}" for name, value in environment.items()), *command],
+                              capture_output=True, text=True, check=False, timeout=timeout, input=stdin,
+                              stdin=subprocess.DEVNULL if stdin is None else None)
+
+    def run(self, *command, check=True, stdin=None, user=None, timeout=None):
         as_user = ["setpriv", f"--reuid={user}", f"--regid={user}", "--init-groups"] if user else []
         home = "/root" if user in (None, "root") else f"/home/{user}"
+        environment = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C", "HOME": home, "DEBIAN_FRONTEND": "noninteractive"}
+        timeout = timeout or self.command_limit_s
         try:
-            done = subprocess.run(
-                ["nsenter", "-t", self.pid, "-m", "-p", "-u", "-i", "-n", "-C", "-r", "-w", "env", "-i",
-                 "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", f"HOME={home}", "DEBIAN_FRONTEND=noninteractive",
-                 *as_user, *map(str, command)],
-                capture_output=True, text=True, check=False, timeout=timeout, input=stdin,
-                stdin=subprocess.DEVNULL if stdin is None else None)
+            done = self.execute([*as_user, *map(str, command)], environment, stdin, timeout)
         except subprocess.TimeoutExpired as e:
             raise Failure(f"{self.name}: {' '.join(map(str, command))}: still running after {timeout} s") from e
         r = Result(done.returncode, parse_json(done.stdout), done.stdout, done.stderr)
@@ -198,7 +203,7 @@ def boot(*hosts):
 
 
 def reboot(*hosts):
-    in_parallel(len(hosts), hosts, Host.shut_down)
+    in_parallel(len(hosts), hosts, lambda h: h.shut_down())
     return boot(*hosts)
 
 
