@@ -1,5 +1,6 @@
 #include "admin/cli/monitoring/doctor_relay.h"
 
+#include "admin/cli/client.h"
 #include "admin/cli/monitoring/doctor_fallback.h"
 #include "base/clock.h"
 
