@@ -19,7 +19,8 @@ def add_packages(t, host, *names):
                 "-o", f"Dir::Cache::archives={folder}", *names]
     if t.root is not None or subprocess.run(download, capture_output=True, check=False).returncode != 0:
         raise NotRun(f"these packages cannot be downloaded: {', '.join(names)}")
-    host.run("dpkg", "--install", "--no-triggers", *(host.copy_in(p, f"/root/{os.path.basename(p)}") for p in glob.glob(f"{folder}/*.deb")))
+    host.run("dpkg", "--install", "--no-triggers", *(host.copy_in(p, f"/root/{os.path.basename(p)}") for p in glob.glob(f"{folder}/*.deb")),
+             timeout=600)
     print("    " + host.run("dpkg-query", "--show", "--showformat=${Package} ${Version}  ", *names).out, flush=True)
 
 
