@@ -31,6 +31,8 @@ install(FILES packaging/firewalld/host.xml RENAME rap-host.xml DESTINATION lib/f
 install(FILES packaging/firewalld/to.xml RENAME rap-to.xml DESTINATION lib/firewalld/policies)
 install(FILES packaging/rap.tmpfiles RENAME rap.conf DESTINATION lib/tmpfiles.d)
 install(PROGRAMS packaging/package-setup DESTINATION lib/rap)
+install(PROGRAMS packaging/selinux-setup DESTINATION lib/rap)
+install(FILES packaging/rap.cil DESTINATION lib/rap)
 install(DIRECTORY docs/prometheus docs/grafana docs/scenarios DESTINATION ${CMAKE_INSTALL_DOCDIR})
 # What depends on where it goes, which `cmake --install` may be told as well.
 pkg_get_variable(RAP_SYSTEM_UNITS systemd systemdsystemunitdir) # /lib or /usr/lib: Debian's tools look at one of them

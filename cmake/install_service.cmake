@@ -8,7 +8,7 @@ set(RAP_PROGRAM "${CMAKE_INSTALL_PREFIX}/${bindir}/rap")
 set(RAP_LIBDIR "${CMAKE_INSTALL_PREFIX}/lib/rap")
 foreach(unit rap.service rap@.service rap-enrol.service rap-workload@.service rap-net@.service rap-connect@.service
              rap-names.service rap-names@.service rap-names-enable@.service rap-net-wireguard@.service
-             rap-update@.service)
+             rap-update@.service rap-selinux.service)
   configure_file("${source}/packaging/${unit}.in" "${root}${units}/${unit}" @ONLY)
   message(STATUS "Installing: ${root}${units}/${unit}")
 endforeach()
