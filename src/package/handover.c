@@ -1,6 +1,8 @@
 #include "package/handover.h"
 
+#include <errno.h>
 #include <sys/auxv.h>
+#include <syslog.h>
 #include <unistd.h>
 
 #define SELF "/proc/self/exe"
@@ -58,22 +60,24 @@ const char *handover_prefix(void)
 }
 
 /* The path has the release's own name and not the link, so that a program and its libraries come from one release. */
-static bool find_in_release(const char *program, const struct build *package, char ret[PATH_MAX])
+static bool path_in_release(const char *program, const struct build *package, char ret[PATH_MAX])
 {
     struct installed_release release;
-    char tree[sizeof HANDOVER_DIR + sizeof release.name];
     if (!handover_installed(HANDOVER_DIR, &release) || !handover_applies(&release, package)) {
         return false;
     }
-    (void)snprintf(tree, sizeof tree, HANDOVER_DIR "/%s", release.name);
-    return is_executable_in(tree, program, ret);
+    (void)snprintf(ret, PATH_MAX, HANDOVER_DIR "/%s/%s", release.name, program);
+    return true;
 }
 
 bool handover_find(const char *program, const struct build *package, char ret[PATH_MAX])
 {
     const char *prefix = handover_prefix();
-    return prefix != NULL && is_executable_in(prefix, program, ret) &&
-           (find_in_release(program, package, ret) || is_executable_in(prefix, program, ret));
+    if (prefix == NULL || !is_executable_in(prefix, program, ret)) {
+        return false;
+    }
+    return (path_in_release(program, package, ret) && access(ret, X_OK) == 0) ||
+           is_executable_in(prefix, program, ret);
 }
 
 /* Which of handover_programs the file is, or NULL. A program in a home directory or in a release is none. */
@@ -110,6 +114,15 @@ static bool was_started_as_self(void)
     return started.path != NULL && strcmp(started.path, SELF) == 0;
 }
 
+/* The system log gets the warning too, because sshd discards the standard error of its key command. */
+static void warn_of_fallback(const char *path, int error)
+{
+    openlog("rap", LOG_PERROR, LOG_DAEMON);
+    syslog(LOG_WARNING, "cannot use %s: %s; running the package's version %s instead", path,
+           strerror(error), build_own()->version);
+    closelog();
+}
+
 void handover_exec(char **argv)
 {
     char path[PATH_MAX];
@@ -117,8 +130,17 @@ void handover_exec(char **argv)
         return;
     }
     const char *program = packaged_program(path);
-    if (program != NULL && find_in_release(program, build_own(), path)) {
-        (void)execv(path, argv); /* After a failure the package's program runs. */
+    if (program == NULL) {
+        return;
+    }
+    errno = 0;
+    if (path_in_release(program, build_own(), path)) {
+        (void)execv(path, argv);
+        if (errno != ENOENT) { /* The node reports a program that the release lacks. */
+            warn_of_fallback(path, errno);
+        }
+    } else if (errno == EACCES) {
+        warn_of_fallback(HANDOVER_DIR "/" HANDOVER_LINK, errno);
     }
 }
 

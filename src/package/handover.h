@@ -36,7 +36,7 @@ const char *handover_prefix(void);
 bool handover_find(const char *program, const struct build *package, char ret[PATH_MAX]);
 
 /* Replaces this process with the release's copy of this program. Returns if this program is not the package's, if the
- * package is not older, or if the copy cannot be started. */
+ * package is not older, or if the copy cannot be started, which it reports on standard error and in the system log. */
 void handover_exec(char **argv);
 /* The first call in `main` of a helper program: handover_exec, and the answer to `--version`, after which it exits. */
 void handover_helper(int argc, char **argv);

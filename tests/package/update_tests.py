@@ -170,6 +170,14 @@ def test_a_release_is_reported_as_behind_and_gives_the_daemon_no_way_to_root(t):
     expect_programs(a1, 1)
     expect(programs_behind(a1) == 0, "the metric follows the programs")
 
+    a1.run("chmod", "a-x", f"{PROGRAMS}/current/bin/rap")
+    fallback = a1.run("rap", "--version")
+    expect(fallback.out.startswith("rap 0.") and "Permission denied" in fallback.err, "the package's program warns", fallback)
+    wait_until(lambda: "not executable" in status(a1).get("programs_error", ""), "the node to report the mode")
+    expect(status(a1)["programs_version"].startswith("0."), "the status has the version that runs", status(a1))
+    a1.run("chmod", "a+x", f"{PROGRAMS}/current/bin/rap")
+    expect_programs(a1, 1)
+
     # The command waits for its token, while the shell prints which file it runs.
     program = a1.run("bash", "-c", 'mkfifo /root/fifo; rap join --token-file /root/fifo --role agent --role run & '
                                    'exec 3>/root/fifo; readlink /proc/$!/exe; kill $!').out

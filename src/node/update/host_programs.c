@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "package/handover.h"
+#include "package/selinux.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -67,6 +68,29 @@ static const char *find_missing_program(void)
     return NULL;
 }
 
+/* Fails if a caller gets the package's program, although the release contains that program. */
+static int check_release_runs(const struct installed_release *release, struct errmsg *em)
+{
+    const bool enforcing = selinux_is_enforcing();
+    for (const char *const *program = handover_programs; *program != NULL; program++) {
+        char path[PATH_MAX];
+        (void)snprintf(path, sizeof path, HANDOVER_DIR "/%s/%s", release->name, *program);
+        const int error = access(path, X_OK) == 0 ? 0 : errno;
+        if (error != 0 && error != ENOENT) {
+            return errmsg_set(em, -ERR_DENIED,
+                              "the release's %s is not executable: check the modes and mount "
+                              "options of " HANDOVER_DIR,
+                              strrchr(*program, '/') + 1);
+        }
+        if (error == 0 && enforcing && !selinux_file_has_type(path, SELINUX_PROGRAM_TYPE)) {
+            return errmsg_set(em, -ERR_DENIED,
+                              "the release lacks the SELinux label that sshd needs: %s",
+                              selinux_repair_hint());
+        }
+    }
+    return 0;
+}
+
 static struct errmsg observe_problem(const struct host_programs *h)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -80,7 +104,10 @@ static struct errmsg observe_problem(const struct host_programs *h)
                                                     : "the updater has not finished yet");
         return em;
     }
-    const char *missing = installed.number == 0 ? NULL : find_missing_program();
+    if (installed.number == 0 || check_release_runs(&installed, &em) != 0) {
+        return em;
+    }
+    const char *missing = find_missing_program();
     if (missing != NULL) {
         (void)errmsg_set(&em, -ERR_NOT_FOUND,
                          "the release does not contain %s: install the packages of the release",
@@ -356,7 +383,12 @@ static void programs_document(struct node *n, struct mp_writer *w, struct mp_doc
     struct installed_release installed;
     char number[24];
     char version[NAME_MAX_BYTES + 1];
-    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)programs_number(&installed));
+    uint64_t running = programs_number(&installed);
+    if (installed.number != 0 && check_release_runs(&installed, NULL) != 0) {
+        running = launcher_package()->number;
+        installed.number = 0;
+    }
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)running);
     mp_doc_str(w, doc, "programs_release", number);
     updates_name_of_number(n, installed.number, version);
     mp_doc_str(w, doc, "programs_version",

@@ -26,7 +26,7 @@ bool doctor_programs_differ(struct blob status, struct cli_check *ret)
     }
     (void)snprintf(check.text, sizeof check.text,
                    "the daemon runs %s%s, but some of this host's other programs, such as rap-net "
-                   "and rap-workload, do not (installed: %s)",
+                   "or sshd's key command, do not (installed: %s)",
                    release[0] != '\0' ? "release " : "the package's program", release, version);
     *ret = check;
     return true;

@@ -6,6 +6,7 @@
 #include "base/file.h"
 #include "package/handover.h"
 #include "package/install_hint.h"
+#include "package/selinux.h"
 #include "package/service.h"
 #include "wire/messages/access_msg.h"
 
@@ -20,8 +21,6 @@
 #define NO_ED25519 \
     "PubkeyAcceptedAlgorithms lacks ssh-ed25519, which keyless SSH needs and a FIPS crypto policy forbids"
 #define SELINUX_BLOCKS "SELinux is enforcing, and the node's socket lacks the label that lets sshd use it"
-#define SELINUX_NEXT \
-    "run `sudo semodule -i /usr/lib/rap/rap.cil && sudo restorecon -R /run/rap`"
 
 static int query_sample(const char *config, const char *address, struct sshd_settings *ret,
                         struct errmsg *em)
@@ -312,7 +311,7 @@ int cli_run_ssh_server_on(struct cli *c)
     rc = say(c, &s, true, reload_sshd(now.pid_file) == 1);
     restricted_accounts_print(c, s.config);
     if (sshd_selinux_state(c->data_dir) == SSHD_SELINUX_UNLABELLED) {
-        cli_note(c, SELINUX_BLOCKS "; " SELINUX_NEXT);
+        cli_note(c, SELINUX_BLOCKS "; %s", selinux_repair_hint());
     }
     if (no_recording.text[0] != '\0') {
         cli_note(c, "this host refuses native SSH sessions that must be recorded: %s",
@@ -396,7 +395,7 @@ int sshd_check(const struct cli *c, struct cli_check *ret)
     } else if (selinux == SSHD_SELINUX_UNLABELLED) {
         ret->code = "ssh_server_selinux";
         (void)snprintf(ret->text, sizeof ret->text, SELINUX_BLOCKS);
-        (void)snprintf(ret->next, sizeof ret->next, SELINUX_NEXT);
+        (void)snprintf(ret->next, sizeof ret->next, "%s", selinux_repair_hint());
     } else {
         ret->code = "ok";
         ret->result = CLI_CHECK_PASS;

@@ -4,16 +4,15 @@
 #include "admin/cli/ssh/ssh_setting.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "package/selinux.h"
 #include "wire/messages/access_msg.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #define SSHD_CONFIG_BYTES (1U << 20)
-#define SOCKET_TYPE "rap_var_run_t" /* packaging/portable/rap.cil */
 
 /* One descriptor gives both the owner and the target, because the daemon can replace the link at any time. */
 static int read_roots_link(const char *path, char *ret, size_t size)
@@ -116,17 +115,13 @@ const char *sshd_unit(void)
 
 enum sshd_selinux sshd_selinux_state(const char *data_dir)
 {
-    char socket[ACCESS_SOCKET_MAX], label[256] = "";
-    struct buf mode;
-    buf_init(&mode, 8);
-    const bool enforcing = file_read("/sys/fs/selinux/enforce", &mode, NULL) == 0 &&
-                           buf_cstr(&mode)[0] == '1';
-    buf_fini(&mode);
-    if (!enforcing) {
+    char socket[ACCESS_SOCKET_MAX];
+    if (!selinux_is_enforcing()) {
         return SSHD_SELINUX_OFF;
     }
     access_socket_path(data_dir, socket);
-    const bool labelled = getxattr(socket, "security.selinux", label, sizeof label - 1) > 0 &&
-                          strstr(label, ":" SOCKET_TYPE ":") != NULL;
-    return labelled ? SSHD_SELINUX_LABELLED : SSHD_SELINUX_UNLABELLED;
+    /* The socket exists only while the node runs. */
+    const bool unlabelled = file_exists(socket) &&
+                            !selinux_file_has_type(socket, SELINUX_SOCKET_TYPE);
+    return unlabelled ? SSHD_SELINUX_UNLABELLED : SSHD_SELINUX_LABELLED;
 }
