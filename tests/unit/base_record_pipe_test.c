@@ -9,7 +9,7 @@
 
 static bool thread_is_notified(struct record_pipe *p)
 {
-    struct pollfd socket = {.fd = record_pipe_socket(p), .events = POLLIN};
+    struct pollfd socket = {.fd = (uv_os_sock_t)record_pipe_socket(p), .events = POLLIN};
     const bool notified = os_poll(&socket, 1, 0) == 1;
     record_pipe_clear_socket(p);
     return notified;
