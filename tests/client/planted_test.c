@@ -38,7 +38,9 @@ static void test_with_the_fault(void **state)
 {
     (void)state;
     assert_false(is_planted("failure"));
-    CHECK(!is_planted("crash"));
+    if (is_planted("crash")) {
+        abort();
+    }
     if (is_planted("exit")) {
         exit(EXIT_SUCCESS);
     }
@@ -57,6 +59,8 @@ int main(void)
         cmocka_unit_test_setup(test_with_the_fault, set_up),
     };
     const int failed = is_planted("no tests") ? 0 : cmocka_run_group_tests(tests, NULL, NULL);
-    CHECK(!is_planted("late crash"));
+    if (is_planted("late crash")) {
+        abort();
+    }
     return failed;
 }
