@@ -52,7 +52,12 @@ static int dial(int flags, struct errmsg *em)
 
 int net_helper_open(struct errmsg *em)
 {
-    const struct timeval wait = {.tv_sec = NET_HELPER_START_WAIT_S};
+    return net_helper_open_with_limit(NET_HELPER_CLIENT_WAIT_S, em);
+}
+
+int net_helper_open_with_limit(int wait_s, struct errmsg *em)
+{
+    const struct timeval wait = {.tv_sec = wait_s};
     int fd = dial(0, em);
     if (fd >= 0) {
         (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof wait);

@@ -9,14 +9,18 @@
 /* The answer of rap-net up to version 0.1.0 to a request that it does not support. */
 #define NET_HELPER_UNKNOWN_0_1 /* verbatim */ "rap-net was asked for something that it does not know"
 
-/* Before the first answer, systemd must start rap-net, and the kernel may have to load modules. */
-#define NET_HELPER_START_WAIT_S 30
+/* Before the first answer, systemd must start rap-net, and the kernel may have to load modules. A node retries, and
+ * each attempt starts another service, so a node that gave up early would overload a slow host further. */
+#define NET_HELPER_CLIENT_WAIT_S 30
+#define NET_HELPER_NODE_WAIT_S 120
 
 /* RAP_NET_SOCKET, or the path where systemd listens for rap-net. */
 const char *net_helper_path(void);
 /* Returns a connection, or an error whose text says what to do. */
 int net_helper_open(struct errmsg *em);
-/* Sends a request and waits for the answer, NET_HELPER_START_WAIT_S at most. ret gets the answer's text, the device's
+/* The same, with another time limit than NET_HELPER_CLIENT_WAIT_S. */
+int net_helper_open_with_limit(int wait_s, struct errmsg *em);
+/* Sends a request and waits for the answer within the connection's limit. ret gets the answer's text, the device's
  * name for instance; ret_fd the descriptor that came with it, and may be NULL. */
 int net_helper_ask(int fd, const char *what, int *ret_fd, char *ret, size_t size,
                    struct errmsg *em);

@@ -11,7 +11,7 @@
 
 #define HELPER_AGAIN_MS 2000
 #define HELPER_SLOW_MS 1000 /* then people are told */
-#define HELPER_WAIT_MS (NET_HELPER_START_WAIT_S * UINT64_C(1000))
+#define HELPER_WAIT_MS (NET_HELPER_NODE_WAIT_S * UINT64_C(1000))
 #define HELPER_STALL_MS 5000 /* longer than rap-net waits for wireguard-go */
 #define STALLED "rap-net has stopped reading requests: check `journalctl -u 'rap-net@*'`"
 #define SLOW "rap-net has not responded yet: check `systemctl status rap-net.socket`"

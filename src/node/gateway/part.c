@@ -13,7 +13,7 @@
 #define RESTART_MS 1000
 #define RESTART_MAX_MS 8000
 #define SILENT_MS 15000
-#define FIRST_STATUS_MS (NET_HELPER_START_WAIT_S * 1000 + SILENT_MS)
+#define FIRST_STATUS_MS (NET_HELPER_NODE_WAIT_S * 1000 + SILENT_MS)
 
 struct gateway_supervisor {
     struct node *node;

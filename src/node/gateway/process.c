@@ -208,7 +208,7 @@ static int open_interfaces(struct process *p, uint16_t listener_port, struct err
                    (const char *)s->device_network.data, (int)s->service_network.len,
                    (const char *)s->service_network.data, strrchr(endpoint, ':') + 1,
                    listener_port);
-    p->helper = net_helper_open(em);
+    p->helper = net_helper_open_with_limit(NET_HELPER_NODE_WAIT_S, em);
     if (p->helper < 0) {
         return p->helper;
     }
