@@ -112,7 +112,7 @@ class Host:
         """Looks for crashes while the journal can still be read."""
         if self.pid is not None and self.outer.poll() is None:
             with contextlib.suppress(Failure):  # The host hangs, and must still be switched off.
-                journal = self.run("journalctl", "--boot", "--no-pager", "--all", check=False, timeout=20)
+                journal = self.run("journalctl", "--boot", "--no-pager", "--all", check=False, timeout=self.command_limit_s / 6)
                 self.fleet.crashes.search(f"the journal of {self.name}", journal.out)
 
     def power_off(self):
