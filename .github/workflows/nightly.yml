@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [lint, sim, access, long, release, torture, memory, asan, tsan, fuzz, packages, arm64, clients]
+        part: [lint, sim, access, long, release, torture, memory, asan, tsan, fuzz, packages, machines, arm64, clients]
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     container: # ci.yml explains the container and its preparation.

@@ -4,6 +4,7 @@
     FAIL NAME: reason
     SKIP NAME: reason
     RETRIED NAME: log of the first attempt[: reason]
+    NOTE text for the terminal, such as a version that was tested
     N passed, N failed, N skipped
 
 A runner prints the totals last. A retried test also has an `ok` line, and counts as passed."""

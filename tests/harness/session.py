@@ -104,7 +104,8 @@ class Session:
         reports = "".join(re.findall(r"^FAIL .*\n(?:[ \t].*\n)*", outcome.output, re.M))
         if results.failed and not reports:
             reports = "\n".join(outcome.output.splitlines()[-TAIL_LINES:])
-        self.record(stage, results, reports)
+        notes = "".join(f"    {note}\n" for note in re.findall(r"^NOTE (.*)", outcome.output, re.M))
+        self.record(stage, results, notes + reports)
 
     def root_suite(self, stage, command):
         if os.geteuid() == 0:

@@ -122,6 +122,18 @@ def packages(session):
                            ["tests/package/run", "--retry", "--jobs", 2, "--deb", out, "--root", root.last_line(), *portable])
 
 
+def machines(session):
+    """Runs the packages on Debian's own kernel, in virtual machines."""
+    sudo = [] if os.geteuid() == 0 else ["sudo"]
+    if os.uname().machine != "x86_64":
+        session.skip("Virtual machines", "they need an amd64 host")
+    elif (session.prepare("Image of the virtual machines", [*sudo, "tests/package/machine_image"])
+          and session.prepare("Native packages for the machines", ["./dev", "package"])
+          and session.prepare("Bundle for the machines", ["./dev", "package", "--portable", "amd64"])):
+        session.root_suite("Virtual machines", ["tests/package/run", "--machines", "--jobs", min(CORES, 2),
+                                                "--deb", "build-package", "--portable", "build-package"])
+
+
 def arm64(session):
     """Runs the bundles of both architectures in one cluster, and the container image."""
     if build_release(session, "the arm64 tests") and session.check("Bundles and image", ["./dev", "package", "--portable"]):
@@ -141,4 +153,4 @@ def clients(session):
 
 PARTS = {"lint": linters.thorough, "sim": simulators, "access": access, "long": long_forms, "release": release,
          "torture": torture, "memory": memory, "asan": address_sanitizer, "tsan": thread_sanitizer, "fuzz": fuzz,
-         "packages": packages, "arm64": arm64, "clients": clients}
+         "packages": packages, "machines": machines, "arm64": arm64, "clients": clients}
