@@ -135,7 +135,7 @@ def machines(session):
 
 
 def arm64(session):
-    """Runs the bundles of both architectures in one cluster, and the container image."""
+    """Runs the bundles of both architectures in one cluster, the container image, and the seccomp filters on an arm64 kernel."""
     if build_release(session, "the arm64 tests") and session.check("Bundles and image", ["./dev", "package", "--portable"]):
         # --long raises the time limit of a test, which the emulated authorities need on a busy machine.
         session.suite("Both architectures and the image", ["tests/e2e/run", "--tier", "arm64", "--long", "--retry"])
