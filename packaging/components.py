@@ -15,16 +15,12 @@ from typing import NamedTuple
 from urllib.parse import quote
 
 SOURCE = Path(__file__).resolve().parent.parent
-# The CMake variables of the libraries that RAP_BUNDLE links statically, by package.
-STATIC_LIBRARIES: dict[str, list[str]] = {
-    "rap": ["RAP_raft", "RAP_ngtcp2", "RAP_ngtcp2_crypto_gnutls"],
-    "rap-client": ["RAP_ngtcp2", "RAP_ngtcp2_crypto_gnutls"],
-    "rap-workspace": [],
-}
+# The source packages of the libraries that RAP_BUNDLE links statically, by package.
+STATIC_LIBRARIES: dict[str, list[str]] = {"rap": ["ngtcp2", "raft"], "rap-client": ["ngtcp2"], "rap-workspace": []}
 HOST = Path("/")
 CROSS = SOURCE / "packaging/cross"
 CROSS_HEADER_ONLY = {"libbsd", "msgpack-c", "uthash"}
-CROSS_TEST_ONLY = {"cmocka"}
+NOT_IN_CLIENTS = {"cmocka", "raft"}
 MINGW_RUNTIME = ["crt2.o", "libwinpthread.a", "libgcc.a", "libssp.a"]
 PACKAGES_WITH_CONSOLE = {"rap", "rap-client"}
 
@@ -138,21 +134,25 @@ def console_libraries() -> list[Component]:
     return components
 
 
+def read_pins(folder: Path = CROSS) -> dict[str, str]:
+    """Returns the SHA-256 of each file in the folder's sources.txt, by its path on a Debian mirror."""
+    return {path: sha256 for sha256, path in re.findall(r"(?m)^(\w+) (\S+)$", read(folder / "sources.txt"))}
+
+
 def cross_pins() -> dict[str, str]:
-    """Returns the SHA-256 of each source file of the Windows and macOS clients' libraries, by its path on a Debian mirror."""
-    return {path: sha256 for sha256, path in re.findall(r"(?m)^(\w+) (\S+)$", read(CROSS / "sources.txt"))}
+    """Returns the pins of the Windows and macOS clients' libraries."""
+    return {path: sha256 for path, sha256 in read_pins().items() if Path(path).parent.name not in NOT_IN_CLIENTS}
 
 
-def cross_libraries(folder: Path) -> list[Component]:
-    """`folder` is the result of packaging/cross/libraries."""
-    pins, components = {Path(path).name: sha256 for path, sha256 in cross_pins().items()}, []
+def built_libraries(folder: Path, sources: dict[str, str]) -> list[Component]:
+    """`folder` is the result of packaging/cross/libraries or of packaging/libraries/build."""
+    pins, components = {Path(path).name: sha256 for path, sha256 in sources.items()}, []
     for name, version in re.findall(r"(?m)^(\S+)_(\S+)\.debian\.tar\.\w+$", "\n".join(pins)):
-        if name in CROSS_TEST_ONLY:
-            continue
         usage = "header-only" if name in CROSS_HEADER_ONLY else "linked statically"
+        distribution = "debian-sid" if name == "ngtcp2" else "debian-13"  # as in packaging/cross/sources
         [upstream] = (sha256 for file, sha256 in pins.items() if file.startswith(f"{name}_") and ".orig.tar." in file)
         components.append(Component(name, version, usage, DEBIAN_ORIGIN, read(folder / "copyright" / name), "Debian",
-                                    f"pkg:deb/debian/{quote(name)}@{quote(version)}?arch=source&distro=debian-13", sha256=upstream))
+                                    f"pkg:deb/debian/{quote(name)}@{quote(version)}?arch=source&distro={distribution}", sha256=upstream))
         components += [Component(part.suffix[1:], "", f"part of {name}", "", read(part))
                        for part in sorted(folder.glob(f"copyright/{name}.*"))]
     return components
@@ -171,12 +171,13 @@ def compiled_into(package: str, build: Path) -> list[Component]:
     """Returns the components whose code is in the programs of a package."""
     cache, root = cmake_cache(build), root_of(build)
     if "RAP_TARGET" in cache:
-        return [*cross_libraries(Path(cache["RAP_LIBRARIES"])), *cross_runtime(cache["RAP_TARGET"]), unicode_data()]
-    bundled = cache["RAP_BUNDLE"].upper() in ("ON", "1", "TRUE", "YES", "Y")
-    static = [Path(cache[name]) for name in STATIC_LIBRARIES[package] if bundled]
+        return [*built_libraries(Path(cache["RAP_LIBRARIES"]), cross_pins()), *cross_runtime(cache["RAP_TARGET"]), unicode_data()]
+    components = []
+    if cache["RAP_BUNDLE"].upper() in ("ON", "1", "TRUE", "YES", "Y"):
+        folder = Path(cache["RAP_LIBRARIES"])
+        components = [c for c in built_libraries(folder, read_pins(folder)) if c.name in STATIC_LIBRARIES[package]]
     header_only = [Path(cache["MSGPACK_INCLUDE_DIR"], "msgpack/pack.h"), root / "usr/include/uthash.h"]
-    components = debian_components(static, "linked statically", root) + debian_components(header_only, "header-only", root)
-    components += [queue_macros(root), unicode_data()]
+    components += [*debian_components(header_only, "header-only", root), queue_macros(root), unicode_data()]
     if package in PACKAGES_WITH_CONSOLE:
         components += console_libraries()
     return components

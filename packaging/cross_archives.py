@@ -19,7 +19,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 
-from components import CROSS, CROSS_TEST_ONLY, SOURCE, cross_pins, read  # noqa: E402
+from components import CROSS, SOURCE, cross_pins, read, read_pins  # noqa: E402
 
 MACOS_TARGETS = ["macos-arm64", "macos-amd64"]
 TARGETS = ["windows-amd64", *MACOS_TARGETS]
@@ -80,7 +80,7 @@ def notices(build: Path) -> Files:
 
 
 def licences(target: str) -> Files:
-    pins = [f"{sha256} {path}" for path, sha256 in cross_pins().items() if Path(path).parent.name not in CROSS_TEST_ONLY]
+    pins = [f"{sha256} {path}" for path, sha256 in cross_pins().items()]
     values = {"VERSION": version(), "COMMIT": commit()[0], "TARGET": target, "SYSTEM": target.split("-")[0], "PINS": "\n".join(pins)}
     return notices(SOURCE / f"build-{target}") | {"licenses/SOURCES.txt": fill("SOURCES.txt", values)}
 
@@ -114,7 +114,7 @@ def write_library_sources(directory: Path) -> Path:
     """The LGPL requires that a release offers this source. Debian's mirrors do not keep replaced versions."""
     folder, top = Path(output(CROSS / "sources")), f"rap-{version()}-library-sources"
     path = directory / f"{top}.tar"
-    path.write_bytes(as_tar(top, {Path(pin).name: (folder / Path(pin).name).read_bytes() for pin in cross_pins()}))
+    path.write_bytes(as_tar(top, {Path(pin).name: (folder / Path(pin).name).read_bytes() for pin in read_pins()}))
     return path
 
 

@@ -64,7 +64,7 @@ def check_licences(top, target):
     for name in ("Apache-2.0", "LGPL-2.1", "LGPL-3", "GPL-3"):
         copy = top / "licenses/common-licenses" / name
         expect(copy.exists() and copy.read_bytes() == Path("/usr/share/common-licenses", name).read_bytes(), f"the archive has {name}")
-    pins = [line for line in (SOURCE / "packaging/cross/sources.txt").read_text().splitlines() if not re.match("#|.*/cmocka/", line)]
+    pins = [line for line in (SOURCE / "packaging/cross/sources.txt").read_text().splitlines() if not re.search("^#|/(cmocka|raft)/", line)]
     expect(set(pins) <= set((top / "licenses/SOURCES.txt").read_text().splitlines()), "the archive lists the exact sources")
     expect("cmocka" not in notices, "the notices omit the test library")
 

@@ -15,6 +15,7 @@ from lib import expect
 SOURCE = Path(__file__).resolve().parents[2]
 # The licences of the C library, the kernel's headers and the compiler's runtime require no notice in a program.
 TOOLCHAIN = re.compile(r"libc6-dev|linux-libc-dev|libgcc-\d+-dev")
+SOURCE_OF_ARCHIVE = {"libngtcp2.a": "ngtcp2", "libngtcp2_crypto_gnutls.a": "ngtcp2", "libraft.a": "raft"}
 
 
 def output(*command, **options):
@@ -57,9 +58,14 @@ def bundled(env, build, target):
     headers = {os.path.normpath(path) for path in output("ninja", "-C", build, "-n", "-t", "deps", *objects).split()
                if path.startswith("/") and not Path(path).is_relative_to(SOURCE) and not Path(path).is_relative_to(build)}
     expect(headers, f"Ninja knows the headers of {target}")
-    static = packages_of(re.findall(r" (/\S+\.a)\b", commands[-1]))
-    header_only = {package for package in packages_of(headers) if not libraries_of(package) & linked_libraries(build)}
+    archives = set(re.findall(r" (/\S+\.a)\b", commands[-1]))
+    from_source = {path for path in archives | headers if "/rap/libraries/" in path}
+    static = packages_of(archives - from_source)
+    header_only = {package for package in packages_of(headers - from_source) if not libraries_of(package) & linked_libraries(build)}
     texts = {}
+    for archive in map(Path, archives & from_source):
+        source = SOURCE_OF_ARCHIVE[archive.name]
+        texts[source] = (archive.parents[1] / "copyright" / source).read_text().strip()
     if any(header.endswith("/sys/queue.h") for header in headers):
         texts["sys/queue.h"] = "The Regents of the University of California.  All rights reserved."
     if any("unicode_tables" in name for name in objects):
@@ -113,6 +119,8 @@ def test_each_debian_package_has_the_notices_of_what_it_bundles(env):
         built_using = output("dpkg-deb", "-f", deb, "Built-Using").strip().split(", ")
         sources = output("dpkg-query", "-W", "-f=${source:Package} (= ${source:Version})\n", *packages).splitlines()
         expect(set(sources) <= set(built_using), f"Built-Using of {name} lists each bundled source", sources, built_using)
+        expect(texts.keys() & set(SOURCE_OF_ARCHIVE.values()) <= {entry.split()[0] for entry in built_using},
+               f"Built-Using of {name} lists the libraries that are built from source", built_using)
         expect(read_document(root / "usr/share/doc" / name / "CHANGELOG.md").startswith(b"# Changelog"), "the changelog")
         expect(read_document(root / "usr/share/doc" / name / "changelog").startswith(b"rap ("), "the Debian changelog")
 
