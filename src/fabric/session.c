@@ -19,6 +19,7 @@
  * whether the client takes the way for a far one. */
 #define DCID_BYTES 16
 #define FAR_DCID_BYTES 17
+#define WINDOW_PACKETS_MAX (SESSION_WINDOW_MAX / NGTCP2_MAX_UDP_PAYLOAD_SIZE)
 
 /* --- birth --- */
 
@@ -39,11 +40,14 @@ static void fill_settings(struct session *ss, ngtcp2_settings *st, uint32_t time
     st->initial_rtt = INITIAL_RTT_NS;
     st->handshake_timeout = timeout_ms * NS_PER_MS;
     st->max_tx_udp_payload_size = payload_max(ss);
-    /* Never set no_pmtud: ngtcp2 1.11 asserts that it is off when a peer migrates back to where it came from
-     * (conn_recv_non_probing_pkt_on_new_path). Probes above the largest size are skipped. */
+    /* Probes above the largest size are skipped. */
     st->pmtud_probes = packet_sizes;
     st->pmtud_probeslen = PACKET_SIZES;
     st->ack_thresh = 1; /* every write acknowledges; session_timer.c decides when to write */
+    /* ngtcp2 closes a connection that receives many useless frames. An honest peer repeats a whole window when a faster
+     * path overtakes it, and can send a late frame for each of thousands of short streams per second. */
+    st->glitch_ratelim_burst = 2ULL * WINDOW_PACKETS_MAX;
+    st->glitch_ratelim_rate = WINDOW_PACKETS_MAX / 2;
 }
 
 static void fill_params(struct session *ss, ngtcp2_transport_params *tp)
@@ -473,6 +477,13 @@ void session_failed(struct session *ss, int rv)
         case NGTCP2_ERR_RECV_VERSION_NEGOTIATION:
             session_end(ss, SESSION_DEAD, -ERR_UNSUPPORTED);
             return;
+        case NGTCP2_ERR_INTERNAL:
+            /* A limit of the library, such as 4,000 gaps in a stream. Heavy loss reaches it, so the streams resume. */
+            if (ss->state == SESSION_UP) {
+                session_replace(ss);
+                return;
+            }
+            break;
         default:
             break;
     }

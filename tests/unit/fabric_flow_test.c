@@ -180,19 +180,21 @@ static struct fabric_node *add_node(struct fabric_node *issuer)
 }
 
 /* Delays the packets that a client receives. */
-static void add_delay(struct fabric_node *client, int64_t ms)
+static struct uuid add_delay(struct fabric_node *client, int64_t ms)
 {
+    const struct uuid id = uuid_new();
     struct buf ids;
     struct mp_writer w;
     buf_init(&ids, 64);
     mp_writer_init(&w, &ids);
     mp_put_uuid(&w, &client->id);
-    fabric_fault_begin(client->f, &(struct fault){.fault_id = uuid_new(),
+    fabric_fault_begin(client->f, &(struct fault){.fault_id = id,
                                                   .kind = blob_str("delay"),
                                                   .amount = ms,
                                                   .nodes = {.raw = buf_blob(&ids), .count = 1},
                                                   .for_ms = 600000});
     buf_fini(&ids);
+    return id;
 }
 
 static struct fabric_node *add_client(int64_t delay_ms)
@@ -384,6 +386,49 @@ static void test_retransmissions_are_not_taken_for_an_mtu_black_hole(void **stat
     }
 }
 
+/* Returns with about 14,000 packets in flight. */
+static struct upload *start_fast_upload(bool prompt)
+{
+    struct fabric_node *client = add_client(600);
+    client->f->cfg.limits.udp_payload_max = 1280;
+    struct upload *u = start_upload(client, prompt);
+    RUN_UNTIL(in_flight(u) > 17 * MIB);
+    return u;
+}
+
+/* As when a direct path replaces a relay: the sender takes the whole window for lost, and the receiver gets it twice. */
+static void test_session_survives_when_a_large_window_is_overtaken(void **state)
+{
+    struct upload *u = start_fast_upload(true);
+    (void)state;
+    const struct uuid detour = add_delay(scene.server, 3000);
+    RUN_UNTIL(u->sender->tx_offset - u->sender->tx_unsent - u->reader->rx_total > 15 * MIB);
+    fabric_fault_end(scene.server->f, &detour);
+    u->stopped = true;
+    const uint64_t arrival_ns = scene.server->f->now_ns + 3000 * NS_PER_MS;
+    RUN_UNTIL(scene.server->f->now_ns > arrival_ns);
+    assert_continues(u);
+}
+
+static bool drops_every_second_packet(void *data, const struct addr *from)
+{
+    static bool drops;
+    (void)data, (void)from;
+    drops = !drops;
+    return drops;
+}
+
+static void test_stream_resumes_when_loss_leaves_too_many_gaps(void **state)
+{
+    struct upload *u = start_fast_upload(false);
+    const uint64_t parted = scene.server->f->counters.streams_parted;
+    (void)state;
+    fabric_node_net(scene.server)->cut = drops_every_second_packet;
+    RUN_UNTIL(scene.server->f->counters.streams_parted > parted);
+    fabric_node_net(scene.server)->cut = NULL;
+    assert_continues(u);
+}
+
 static void send_short_message(struct upload *u)
 {
     assert_int_equal(fabric_stream_send(u->sender, blob_of(&u->sent, sizeof u->sent)), 0);
@@ -432,6 +477,8 @@ int main(void)
         T(test_session_is_replaced_when_retransmissions_block_it),
         T(test_window_recovers_after_a_policer_ends),
         T(test_retransmissions_are_not_taken_for_an_mtu_black_hole),
+        T(test_session_survives_when_a_large_window_is_overtaken),
+        T(test_stream_resumes_when_loss_leaves_too_many_gaps),
         T(test_short_connection_does_not_hide_a_typing_user),
     };
     quick_time();
