@@ -10,9 +10,7 @@ import gzip
 import hashlib
 import io
 import json
-import platform
 import re
-import subprocess
 import sys
 import tarfile
 from pathlib import Path
@@ -74,9 +72,7 @@ def read_bundle(path: Path) -> tuple[dict[str, Entry], int]:
 
 def system_root(arch: str) -> Path:
     """Returns the root directory whose libraries packaging/portable/build uses."""
-    native = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip() == arch
-    is_debian_12 = platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm"
-    return HOST if native and is_debian_12 else root_of(SOURCE / f"build-package-{arch}")
+    return root_of(SOURCE / f"build-package-{arch}")
 
 
 def library_folder(arch: str) -> str:
