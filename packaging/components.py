@@ -40,6 +40,7 @@ class Component(NamedTuple):
     licence: str = ""  # an SPDX expression, if the package declares one
     sha512: str = ""
     sha256: str = ""
+    installed_package: str = ""  # the package of this machine that the component comes from
 
 
 DEBIAN_ORIGIN = "Debian source package"
@@ -73,7 +74,8 @@ def debian_component(package: str, usage: str, root: Path = HOST) -> Component:
     upstream = source if source_version == version else f"{source}@{source_version}"
     purl = (f"pkg:deb/debian/{quote(name)}@{quote(version, safe=':')}"
             f"?arch={architecture}&distro={distribution}&upstream={quote(upstream, safe=':')}")
-    return Component(source, source_version, usage, DEBIAN_ORIGIN, read(root / "usr/share/doc" / name / "copyright"), "Debian", purl)
+    return Component(source, source_version, usage, DEBIAN_ORIGIN, read(root / "usr/share/doc" / name / "copyright"), "Debian", purl,
+                     installed_package=name if root == HOST else "")
 
 
 def debian_components(paths: list[Path], usage: str, root: Path = HOST) -> list[Component]:
