@@ -15,28 +15,23 @@ if(RAP_OS STREQUAL "linux")
   pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
   pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl) # libpq's, asked for what it holds back
 endif()
-if(RAP_BUNDLE)
-  execute_process(COMMAND ${CMAKE_SOURCE_DIR}/packaging/libraries/build ${RAP_SYSROOT}
-                  OUTPUT_VARIABLE folder OUTPUT_STRIP_TRAILING_WHITESPACE RESULT_VARIABLE failed)
-  if(failed)
-    message(FATAL_ERROR "Cannot build ngtcp2 and libraft; the cause is above. -DRAP_BUNDLE=OFF uses the system's libraries.")
-  endif()
-  set(RAP_LIBRARIES ${folder} CACHE INTERNAL "The result of packaging/libraries/build")
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${folder}/sources.txt packaging/cross/sources.txt
-               packaging/libraries/build packaging/libraries/CMakeLists.txt packaging/libraries/ngtcp2.sed)
-  foreach(name NGTCP2 RAFT) # the names that pkg-config's targets have without RAP_BUNDLE
-    add_library(PkgConfig::${name} INTERFACE IMPORTED)
-    target_include_directories(PkgConfig::${name} INTERFACE ${folder}/include)
-  endforeach()
-  target_link_libraries(PkgConfig::NGTCP2 INTERFACE ${folder}/lib/libngtcp2_crypto_gnutls.a ${folder}/lib/libngtcp2.a
-                        PkgConfig::GNUTLS)
-  target_link_libraries(PkgConfig::RAFT INTERFACE ${folder}/lib/libraft.a)
-else()
-  pkg_check_modules(NGTCP2 REQUIRED IMPORTED_TARGET libngtcp2>=1.22 libngtcp2_crypto_gnutls gnutls)
-  if(RAP_OS STREQUAL "linux")
-    pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft>=0.22)
-  endif()
+
+# ngtcp2 and libraft come from pinned sources. Their targets are named like those of the other libraries.
+execute_process(COMMAND ${CMAKE_SOURCE_DIR}/packaging/libraries/build ${RAP_SYSROOT}
+                OUTPUT_VARIABLE folder OUTPUT_STRIP_TRAILING_WHITESPACE RESULT_VARIABLE failed)
+if(failed)
+  message(FATAL_ERROR "Cannot build ngtcp2 and libraft. The cause is above.")
 endif()
+set(RAP_LIBRARIES ${folder} CACHE INTERNAL "The result of packaging/libraries/build")
+file(GLOB recipe packaging/libraries/*)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${folder}/sources.txt packaging/cross/sources.txt ${recipe})
+foreach(name NGTCP2 RAFT)
+  add_library(PkgConfig::${name} INTERFACE IMPORTED)
+  target_include_directories(PkgConfig::${name} INTERFACE ${folder}/include)
+endforeach()
+target_link_libraries(PkgConfig::NGTCP2 INTERFACE ${folder}/lib/libngtcp2_crypto_gnutls.a ${folder}/lib/libngtcp2.a PkgConfig::GNUTLS)
+target_link_libraries(PkgConfig::RAFT INTERFACE ${folder}/lib/libraft.a)
+
 # Only msgpack-c's inline packer is used. Not by pkg-config: the package has two names (Debian 12,
 # Debian 13), and the second one's file names an include directory that is not there.
 find_path(MSGPACK_INCLUDE_DIR msgpack/pack.h REQUIRED)

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from urllib.parse import quote
 
 SOURCE = Path(__file__).resolve().parent.parent
-# The source packages of the libraries that RAP_BUNDLE links statically, by package.
+# The source packages of the statically linked libraries, by package.
 STATIC_LIBRARIES: dict[str, list[str]] = {"rap": ["ngtcp2", "raft"], "rap-client": ["ngtcp2"], "rap-workspace": []}
 HOST = Path("/")
 CROSS = SOURCE / "packaging/cross"
@@ -174,10 +174,8 @@ def compiled_into(package: str, build: Path) -> list[Component]:
     cache, root = cmake_cache(build), root_of(build)
     if "RAP_TARGET" in cache:
         return [*built_libraries(Path(cache["RAP_LIBRARIES"]), cross_pins()), *cross_runtime(cache["RAP_TARGET"]), unicode_data()]
-    components = []
-    if cache["RAP_BUNDLE"].upper() in ("ON", "1", "TRUE", "YES", "Y"):
-        folder = Path(cache["RAP_LIBRARIES"])
-        components = [c for c in built_libraries(folder, read_pins(folder)) if c.name in STATIC_LIBRARIES[package]]
+    folder = Path(cache["RAP_LIBRARIES"])
+    components = [c for c in built_libraries(folder, read_pins(folder)) if c.name in STATIC_LIBRARIES[package]]
     header_only = [Path(cache["MSGPACK_INCLUDE_DIR"], "msgpack/pack.h"), root / "usr/include/uthash.h"]
     components += [*debian_components(header_only, "header-only", root), queue_macros(root), unicode_data()]
     if package in PACKAGES_WITH_CONSOLE:

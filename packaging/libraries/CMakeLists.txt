@@ -1,5 +1,5 @@
 # ngtcp2 and libraft as static libraries. packaging/libraries/build unpacks their sources into SOURCES.
-# Both keep their assertions, because a restart does less harm than running on with corrupt state.
+# As in Debian's packages, ngtcp2 has its assertions and libraft does not: a faulty authority could trigger those of libraft.
 cmake_minimum_required(VERSION 3.25)
 project(rap_libraries LANGUAGES C)
 
@@ -18,7 +18,7 @@ add_subdirectory(${SOURCES}/ngtcp2 ngtcp2)
 file(GLOB raft_sources ${SOURCES}/raft/src/*.c)
 list(FILTER raft_sources EXCLUDE REGEX "/(uv[a-z_]*|compress|syscall|fixture)\\.c$")
 add_library(raft STATIC ${raft_sources})
-target_compile_definitions(raft PRIVATE _GNU_SOURCE V0_ENABLED)
+target_compile_definitions(raft PRIVATE _GNU_SOURCE NDEBUG V0_ENABLED)
 set(enable_v0 yes)
 configure_file(${SOURCES}/raft/include/raft.h.in ${SOURCES}/raft/include/raft.h @ONLY)
 

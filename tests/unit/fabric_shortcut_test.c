@@ -108,6 +108,19 @@ static void relay_heartbeats(struct triangle *t)
     assert_true(heartbeat_path(t)->relayed);
 }
 
+static void test_attempts_of_a_broken_direct_path_leave_the_session_on_its_relay(void **state)
+{
+    struct triangle *t = *state;
+    cut_link(t->leader, t->follower);
+    while (!heartbeat_path(t)->relayed) {
+        run_ms(t, STEP_MS);
+    }
+    while (heartbeat_path(t)->shortcut_failures < 4) {
+        run_ms(t, STEP_MS);
+        assert_true(heartbeat_path(t)->relayed);
+    }
+}
+
 static void test_session_takes_a_healed_direct_path_when_its_relay_fails(void **state)
 {
     struct triangle *t = *state;
@@ -157,6 +170,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define TRIANGLE(t) cmocka_unit_test_setup_teardown(t, triangle_setup, triangle_teardown)
+        TRIANGLE(test_attempts_of_a_broken_direct_path_leave_the_session_on_its_relay),
         TRIANGLE(test_session_takes_a_healed_direct_path_when_its_relay_fails),
         TRIANGLE(test_session_becomes_direct_when_an_outage_of_all_paths_ends),
         TRIANGLE(test_session_that_retreats_after_a_partition_returns_at_once),
