@@ -129,7 +129,8 @@ static void test_what_others_can_dial_is_told_apart(void **state)
         {"mylocalhost:7400", ADDR_USE_DIAL},
         {"0.0.0.0:7400", ADDR_USE_LISTEN},
         {"[::]:7400", ADDR_USE_LISTEN},
-        {"0:7400", ADDR_USE_LISTEN},
+        {OS_IS_WINDOWS ? "0.0.0.0:7400" : "0:7400",
+         ADDR_USE_LISTEN}, /* Winsock has no integer form */
         {"[::ffff:0.0.0.0]:7400", ADDR_USE_LISTEN},
     };
     static const char *const bad[] = {

@@ -7,10 +7,12 @@
 #include <setjmp.h>
 #include <cmocka.h>
 
-static bool thread_is_notified(struct record_pipe *p)
+#define DELIVERY_MS 5000 /* On Windows, the sockets use TCP. */
+
+static bool thread_is_notified(struct record_pipe *p, int wait_ms)
 {
     struct pollfd socket = {.fd = (uv_os_sock_t)record_pipe_socket(p), .events = POLLIN};
-    const bool notified = os_poll(&socket, 1, 0) == 1;
+    const bool notified = os_poll(&socket, 1, wait_ms) == 1;
     record_pipe_clear_socket(p);
     return notified;
 }
@@ -22,11 +24,12 @@ static void test_records_arrive_in_order_before_the_end(void **state)
     (void)state;
     assert_int_equal(record_pipe_receive(p, RECORD_END_THREAD, got, sizeof got), 0);
     record_pipe_send(p, RECORD_END_LOOP, blob_str("ab"), blob_str("c"));
-    assert_true(thread_is_notified(p));
+    assert_true(thread_is_notified(p, DELIVERY_MS));
     record_pipe_send(p, RECORD_END_LOOP, blob_str(""), blob_str("0123456789"));
-    assert_false(thread_is_notified(p));
+    assert_false(thread_is_notified(p, 0));
     record_pipe_close(p, RECORD_END_LOOP);
-    assert_true(thread_is_notified(p) && record_pipe_peer_closed(p, RECORD_END_THREAD));
+    assert_true(thread_is_notified(p, DELIVERY_MS) &&
+                record_pipe_peer_closed(p, RECORD_END_THREAD));
     assert_int_equal(record_pipe_receive(p, RECORD_END_THREAD, got, sizeof got), 3);
     assert_memory_equal(got, "abc", 3);
     assert_int_equal(record_pipe_receive(p, RECORD_END_THREAD, got, sizeof got), sizeof got);

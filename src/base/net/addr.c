@@ -25,7 +25,8 @@ static int lookup(const char *text, int flags, struct addr *ret, size_t max, siz
     }
     (void)snprintf(host, sizeof host, "%s", text);
     char *name, *port;
-    if (!addr_split(host, &name, &port)) {
+    /* macOS and Windows would resolve an empty name to this host. */
+    if (!addr_split(host, &name, &port) || name[0] == '\0') {
         return errmsg_set(em, -ERR_INVALID, "\"%s\" is not HOST:PORT", text);
     }
     if (name == host && strchr(host, ':') != NULL) {

@@ -17,5 +17,7 @@
 bool os_local_network_contains(const struct sockaddr_storage *address);
 /* Whether this process gets EHOSTUNREACH for such an address now. The test sends an empty UDP datagram. */
 bool os_local_network_is_denied(const struct sockaddr_storage *to, socklen_t len);
+/* Whether that datagram can be sent. After any other error, both functions return false. */
+bool os_local_network_is_allowed(const struct sockaddr_storage *to, socklen_t len);
 
 #endif

@@ -142,8 +142,8 @@ static bool answers(const struct background *b)
 {
     const int fd = os_local_open(b->socket, CONNECT_MS);
     if (fd < 0 && (errno == EACCES || errno == EPERM)) {
-        return is_running(
-            b); /* It may serve other callers, and a new one would refuse this one too. */
+        /* It may serve other callers, and a new one would refuse this one too. */
+        return is_running(b);
     }
     if (fd < 0) {
         return errno == EAGAIN; /* It is only busy. */

@@ -84,7 +84,7 @@ static bool lacks_own_permission(const char *data_dir)
     }
     mp_find_str(buf_blob(&status), "local_network_denied", text, sizeof text);
     return addr_parse(text, &denied, NULL) == 0 &&
-           !os_local_network_is_denied(&denied.ss, denied.len);
+           os_local_network_is_allowed(&denied.ss, denied.len);
 }
 
 static int start(const char *data_dir, bool any_build, struct errmsg *em)

@@ -39,15 +39,30 @@ bool os_local_network_contains(const struct sockaddr_storage *address)
     return found;
 }
 
+/* Returns 0 or an errno value. */
+static int send_empty_datagram(const struct sockaddr_storage *to, socklen_t len)
+{
+    const int fd = os_socket(to->ss_family, SOCK_DGRAM, 0);
+    if (fd < 0) {
+        return errno;
+    }
+    const int error = sendto(fd, "", 0, 0, (const struct sockaddr *)to, len) < 0 ? errno : 0;
+    os_socket_close(fd);
+    return error;
+}
+
+/* For a host that is down, only the packet that exhausts the ARP attempts gets EHOSTUNREACH. */
 bool os_local_network_is_denied(const struct sockaddr_storage *to, socklen_t len)
 {
-    const int fd = os_local_network_contains(to) ? os_socket(to->ss_family, SOCK_DGRAM, 0) : -1;
-    if (fd < 0) {
-        return false;
+    bool denied = os_local_network_contains(to);
+    for (int attempt = 0; attempt < 2 && denied; attempt++) {
+        denied = send_empty_datagram(to, len) == EHOSTUNREACH;
     }
-    const bool denied = sendto(fd, "", 0, 0, (const struct sockaddr *)to, len) < 0 &&
-                        errno == EHOSTUNREACH;
-    os_socket_close(fd);
     return denied;
+}
+
+bool os_local_network_is_allowed(const struct sockaddr_storage *to, socklen_t len)
+{
+    return send_empty_datagram(to, len) == 0;
 }
 #endif
