@@ -6,8 +6,9 @@
 readonly SKIP_STATUS=77
 apt_options=(-o Acquire::Retries=3 -o Acquire::http::Timeout=20 -o Acquire::Languages=none -o "APT::Sandbox::User=$(id -un)")
 
+# The address of a mirror may contain a password.
 die() {
-    echo "${0/#*packaging/packaging}: $2" >&2
+    sed -E 's|://[^/ ]+@|://|g' <<<"${0/#*packaging/packaging}: $2" >&2
     exit "$1"
 }
 
