@@ -222,6 +222,12 @@ def test_portable_and_client_packages_reload_firewalld_only_if_nothing_is_lost(t
         expect(RELOAD in h.run(*install).err and not has_zone(h), "a runtime change prevents the reload", change)
         h.run("sh", "-ec", f"rm /usr/lib/firewalld/*/rap*.xml; {RELOAD}")
 
+    h.run("sh", "-ec", "iptables -N DOCKER-USER || :; iptables -A DOCKER-USER -s 192.0.2.1 -j DROP")
+    expect(RELOAD in h.run(*install).err and not has_zone(h), "an administrator's rule for Docker prevents the reload")
+    h.run("sh", "-ec", "iptables -F DOCKER-USER; sed -i s/^DefaultZone=.*/DefaultZone=work/ /etc/firewalld/firewalld.conf")
+    expect(RELOAD in h.run(*install).err and not has_zone(h), "a pending default zone prevents the reload")
+    h.run("sed", "-i", "s/^DefaultZone=.*/DefaultZone=public/", "/etc/firewalld/firewalld.conf")
+
     h.run(*install)
     h.run("sh", "-ec", f"rm /usr/lib/firewalld/policies/rap-host.xml; {RELOAD}")  # as in release 0.3.0
     h.run(*install)
