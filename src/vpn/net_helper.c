@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <linux/sockios.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include <unistd.h>
 
 #define WAIT_S 10
+#define SLICES_PER_S 10
 #define ENDED "rap-net exited: check `journalctl -u 'rap-net@*'`"
 
 const char *net_helper_path(void)
@@ -65,7 +67,7 @@ int net_helper_open_with_limit(int wait_s, struct errmsg *em)
     return fd;
 }
 
-static ssize_t receive(int fd, char *text, size_t size, int flags, int *ret_fd)
+static ssize_t receive(int fd, char *text, size_t size, int *ret_fd)
 {
     union {
         struct cmsghdr head;
@@ -76,7 +78,7 @@ static ssize_t receive(int fd, char *text, size_t size, int flags, int *ret_fd)
                        .msg_iovlen = 1,
                        .msg_control = &control,
                        .msg_controllen = sizeof control};
-    ssize_t n = TEMP_FAILURE_RETRY(recvmsg(fd, &m, MSG_CMSG_CLOEXEC | flags));
+    ssize_t n = recvmsg(fd, &m, MSG_CMSG_CLOEXEC | MSG_DONTWAIT);
     struct cmsghdr *c = n < 0 ? NULL : CMSG_FIRSTHDR(&m);
     if (c != NULL && c->cmsg_type == SCM_RIGHTS) {
         int got;
@@ -91,18 +93,13 @@ static ssize_t receive(int fd, char *text, size_t size, int flags, int *ret_fd)
     return n;
 }
 
-static int take_answer(int fd, int flags, int *ret_fd, char *ret, size_t size, struct errmsg *em)
+int net_helper_answer(int fd, int *ret_fd, char *ret, size_t size, struct errmsg *em)
 {
     char text[512];
     int got = -1;
-    ssize_t n = receive(fd, text, sizeof text, flags, &got);
-    if (n < 0 && (flags & MSG_DONTWAIT) != 0 && errno == EAGAIN) {
-        return 0;
-    }
+    ssize_t n = receive(fd, text, sizeof text, &got);
     if (n < 0 && errno == EAGAIN) {
-        return errmsg_set(em, -ERR_UNREACHABLE,
-                          "rap-net did not respond in time: check this host's load, and "
-                          "`journalctl -u 'rap-net@*'`");
+        return 0;
     }
     if (n <= 0) {
         return errmsg_set(em, -ERR_UNREACHABLE, ENDED);
@@ -121,12 +118,40 @@ static int take_answer(int fd, int flags, int *ret_fd, char *ret, size_t size, s
     return 1;
 }
 
+/* The caller's loop cannot handle SIGINT or SIGTERM during this wait, so they shorten it to one second. Other signals
+ * are delivered between the slices. */
+static void wait_for_answer(int fd)
+{
+    const struct timespec slice = {.tv_nsec = 1000000000 / SLICES_PER_S};
+    struct timeval limit = {.tv_sec = WAIT_S};
+    sigset_t others;
+    (void)getsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, &(socklen_t){sizeof limit});
+    (void)sigfillset(&others);
+    (void)sigdelset(&others, SIGINT);
+    (void)sigdelset(&others, SIGTERM);
+    for (time_t left = limit.tv_sec * SLICES_PER_S; left > 0; left--) {
+        const int ready = ppoll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, &slice, &others);
+        if (ready > 0) {
+            return;
+        }
+        if (ready < 0 && left > SLICES_PER_S) {
+            left = SLICES_PER_S;
+        }
+    }
+}
+
 int net_helper_ask(int fd, const char *what, int *ret_fd, char *ret, size_t size, struct errmsg *em)
 {
     if (send(fd, what, strlen(what), MSG_NOSIGNAL) < 0) {
         return errmsg_set(em, -ERR_UNREACHABLE, ENDED);
     }
-    int rc = take_answer(fd, 0, ret_fd, ret, size, em);
+    wait_for_answer(fd);
+    const int rc = net_helper_answer(fd, ret_fd, ret, size, em);
+    if (rc == 0) {
+        return errmsg_set(em, -ERR_UNREACHABLE,
+                          "rap-net did not respond in time: check this host's load, and "
+                          "`journalctl -u 'rap-net@*'`");
+    }
     return rc < 0 ? rc : 0;
 }
 
@@ -138,11 +163,6 @@ int net_helper_try(const char *what, struct errmsg *em)
         return errmsg_set(em, -ERR_UNREACHABLE, ENDED);
     }
     return fd;
-}
-
-int net_helper_answer(int fd, int *ret_fd, char *ret, size_t size, struct errmsg *em)
-{
-    return take_answer(fd, MSG_DONTWAIT, ret_fd, ret, size, em);
 }
 
 int net_helper_request(int fd, const char *what, struct errmsg *em)
@@ -183,6 +203,6 @@ int net_helper_unread_bytes(int fd)
 
 int net_helper_heard(int fd, char *ret, size_t size)
 {
-    ssize_t n = receive(fd, ret, size, MSG_DONTWAIT, NULL);
+    ssize_t n = receive(fd, ret, size, NULL);
     return n > 0 ? 1 : n < 0 && (errno == EAGAIN || errno == EINTR) ? 0 : -ERR_CLOSED;
 }

@@ -72,11 +72,37 @@ static void test_slow_helper_is_not_reported_as_exited(void **state)
     close(ends[1]);
 }
 
+static void on_interrupt(int number)
+{
+    (void)number;
+}
+
+static void test_interrupt_ends_the_wait_for_a_stalled_helper(void **state)
+{
+    const struct timeval timeout = {.tv_sec = 86400};
+    sigset_t interrupt;
+    char reply[16];
+    int ends[2];
+    (void)state;
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0);
+    assert_int_equal(setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout), 0);
+    assert_int_equal(sigaction(SIGINT, &(struct sigaction){.sa_handler = on_interrupt}, NULL), 0);
+    (void)sigemptyset(&interrupt);
+    (void)sigaddset(&interrupt, SIGINT);
+    assert_int_equal(pthread_sigmask(SIG_BLOCK, &interrupt, NULL), 0);
+    assert_int_equal(raise(SIGINT), 0); /* It stays pending until the wait begins. */
+    assert_int_equal(net_helper_ask(ends[0], "device", NULL, reply, sizeof reply, &ERRMSG_INIT),
+                     -ERR_UNREACHABLE);
+    close(ends[0]);
+    close(ends[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_request_survives_an_interrupted_wait),
         cmocka_unit_test(test_slow_helper_is_not_reported_as_exited),
+        cmocka_unit_test(test_interrupt_ends_the_wait_for_a_stalled_helper),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
