@@ -74,6 +74,7 @@ def check_labels(lab):
 
 def install_the_native_package(lab):
     lab.vm.install(lab.t.deb)
+    expect("rap" in lab.sh("semodule -l").split(), "the package installs the module before a node starts")
     join(lab.vm, token(lab.a1, "--auto-approve", "--publish-ssh"), "--ssh")
     patiently(lambda: lab.a1.rap("resource", "show", "vm"), "the SSH resource")
     lab.a1.rap("grant", "create", "--user", "ana", "--resource", "vm", "--login", "deploy")
@@ -129,7 +130,7 @@ def check_that_sshd_runs_the_release(lab):
 
 
 def lose_the_labels(lab):
-    """The result is a host that has the package of release 0.3.0. It is also the control for the checks of the audit log."""
+    """The labels are then those that release 0.3.0 left. This is also the control for the checks of the audit log."""
     lab.sh(f"chcon -R -h -t var_lib_t {PROGRAMS}")
     check_recorded_login(lab)
     events = lab.new_audit_events()
