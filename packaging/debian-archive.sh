@@ -36,6 +36,15 @@ find_archives() {
     security=${security%/}
 }
 
+# Prints the main archive's address for programs other than apt. Debian's cloud images name a file that lists the addresses.
+plain_mirror() {
+    find_archives
+    case $main in
+    mirror+file:*) awk '/^[a-z]/ { print $1; exit }' "${main#*:}" ;;
+    *) echo "$main" ;;
+    esac
+}
+
 # private_apt FOLDER ARGUMENT...: runs apt-get with the lists of read_suite.
 private_apt() {
     apt-get -y "${apt_options[@]}" -o APT::Default-Release= -o APT::Install-Recommends=false -o "Dir::State=$1" -o "Dir::Cache=$1" \

@@ -8,7 +8,7 @@ import signal
 import subprocess
 from pathlib import Path
 
-from lib import CHECKOUT, NotRun, expect
+from lib import CHECKOUT, NotRun, expect, need_root
 
 GUEST = Path(__file__).with_name("arm64")
 COMPILERS = {64: "aarch64-linux-gnu-gcc", 32: "arm-linux-gnueabihf-gcc"}
@@ -30,8 +30,9 @@ def write_initramfs(env, system, bundle):
 
 def run_scenario(env, bundle):
     """Returns the lines that arm64/scenario has reported for each subject."""
-    if os.geteuid() != 0 or not all(map(shutil.which, ("qemu-system-aarch64", "mmdebstrap", "busybox", *COMPILERS.values()))):
-        raise NotRun("this test needs root and the packages of `./dev deps cross arm64kernel`")
+    need_root()
+    if not all(map(shutil.which, ("qemu-system-aarch64", "mmdebstrap", "busybox", *COMPILERS.values()))):
+        raise NotRun("this test needs the packages of `./dev deps cross arm64kernel`")
     system = Path(subprocess.check_output([GUEST / "system"], text=True).strip())
     log = Path(env.folder, "console.log")
     # The Cortex-A72 runs 32-bit programs, and has no pointer authentication, which is slow to emulate.
