@@ -74,10 +74,13 @@ static int connect_once(const char *path, uint32_t timeout_ms)
 /* Linux waits while the listener's queue is full. macOS refuses at once, as if there were no listener. */
 int os_local_open(const char *path, uint32_t timeout_ms)
 {
+    if (OS_LINUX_) {
+        return connect_once(path, timeout_ms);
+    }
     const uint64_t end_ms = clock_mono_ms() + timeout_ms;
     for (;;) {
         const int fd = connect_once(path, timeout_ms);
-        if (OS_LINUX_ || fd >= 0 || errno != ECONNREFUSED) {
+        if (fd >= 0 || errno != ECONNREFUSED) {
             return fd;
         }
         const int error = posix_probe_unix_socket(path);
