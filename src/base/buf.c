@@ -1,6 +1,7 @@
 #include "base/buf.h"
 
 #include "base/err.h"
+#include "base/poison.h"
 
 /* Holds most messages: growing through smaller sizes costs more than the bytes. */
 #define FIRST_CAP ((size_t)256)
@@ -21,6 +22,7 @@ void buf_fini(struct buf *b)
 void buf_wipe(struct buf *b)
 {
     if (b->data != NULL) {
+        UNPOISON(b->data, b->cap);
         explicit_bzero(b->data, b->cap);
     }
     buf_fini(b);
@@ -28,6 +30,7 @@ void buf_wipe(struct buf *b)
 
 void buf_clear(struct buf *b)
 {
+    POISON(b->data, b->len);
     b->len = 0;
     b->err = 0;
 }
@@ -49,6 +52,7 @@ static int make_room(struct buf *b, size_t extra)
         }
         b->data = xrealloc(b->data, cap);
         b->cap = cap;
+        POISON(b->data + b->len, cap - b->len);
     }
     return 0;
 }
@@ -56,7 +60,11 @@ static int make_room(struct buf *b, size_t extra)
 static inline int reserve(struct buf *b, size_t extra)
 {
     bool there = b->err == 0 && extra < b->cap - b->len && extra <= b->max - b->len;
-    return there ? 0 : make_room(b, extra);
+    if (!there && make_room(b, extra) != 0) {
+        return b->err;
+    }
+    UNPOISON(b->data + b->len, extra);
+    return 0;
 }
 
 uint8_t *buf_grow(struct buf *b, size_t len)
@@ -107,6 +115,7 @@ void buf_addf(struct buf *b, const char *fmt, ...)
     if (reserve(b, (size_t)n) != 0) {
         return;
     }
+    UNPOISON(b->data + b->len + n, 1);
     va_start(ap, fmt);
     (void)vsnprintf((char *)b->data + b->len, (size_t)n + 1, fmt, ap);
     va_end(ap);
@@ -118,6 +127,7 @@ const char *buf_cstr(struct buf *b)
     if (b->data == NULL) {
         return "";
     }
+    UNPOISON(b->data + b->len, 1);
     b->data[b->len] = '\0';
     return (const char *)b->data;
 }
