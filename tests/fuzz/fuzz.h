@@ -2,11 +2,25 @@
 #ifndef RAP_TESTS_FUZZ_H
 #define RAP_TESTS_FUZZ_H
 
+#include "fuzz/support/seed.h"
+
 #include "wire/msg.h"
 
 #include <stdlib.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* Runs the target on a copy of exactly the input's length, so that a sanitizer notices a read past its end. */
+static inline void fuzz_run(struct blob input)
+{
+    uint8_t *copy = xmalloc(input.len);
+    if (input.len > 0) {
+        memcpy(copy, input.data, input.len);
+    }
+    (void)LLVMFuzzerTestOneInput(copy, input.len);
+    free(copy);
+}
+
 /* What decodes must encode again to the same. */
 static inline void fuzz_round_trip(const struct msg_desc *d, enum msg_mode mode, struct blob in)
 {

@@ -1,4 +1,4 @@
-/* Runs a fuzz target once over each file of a corpus: what was ever found stays found. */
+/* Runs a fuzz target once on each generated seed, and on each file of its corpus. */
 #include "fuzz/fuzz.h"
 
 #include "base/file.h"
@@ -43,9 +43,10 @@ int main(int argc, char **argv)
         return 2;
     }
     size_t count = 0;
-    size_t failed = 0;
+    const struct fuzz_tally seeds = fuzz_check_seeds(NULL);
+    size_t failed = seeds.failed;
     char **names = list_files(argv[1], &count);
-    if (count == 0) {
+    if (seeds.count + count == 0) {
         (void)fprintf(stderr, "no corpus in %s\n", argv[1]);
         return 1;
     }
@@ -58,19 +59,13 @@ int main(int argc, char **argv)
             (void)fprintf(stderr, "%s\n", em.text);
             failed++;
         } else {
-            /* Exactly as long as the input, so that a read past it is noticed. */
-            uint8_t *copy = xmalloc(in.len);
-            if (in.len > 0) {
-                memcpy(copy, in.data, in.len);
-            }
-            (void)LLVMFuzzerTestOneInput(copy, in.len);
-            free(copy);
+            fuzz_run(buf_blob(&in));
         }
         buf_fini(&in);
         free(path);
         free(names[i]);
     }
     free(names);
-    printf("%zu passed, %zu failed\n", count - failed, failed);
+    printf("%zu passed, %zu failed\n", seeds.count + count - failed, failed);
     return failed == 0 ? 0 : 1;
 }
