@@ -422,6 +422,7 @@ int authority_open(const struct authority_config *config, struct authority **ret
     a->call = authority_call;
     a->idp_key_is_new = authority_idp_key_is_new;
     a->admit_person = authority_person;
+    a->read_person = person_read_request;
     a->serve = xcalloc(1, sizeof *a->serve);
     list_init(&a->serve->urgent);
     a->calling = xcalloc(1, sizeof *a->calling);

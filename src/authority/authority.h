@@ -129,6 +129,9 @@ bool authority_method_is_local(const char *method);
 
 /* --- people who ask from other hosts (wire/messages/person_msg.h) --- */
 #define AUTHORITY_ACTOR_MAX 128
+/* Whether a registered device that is not revoked has signed the request recently. This grants nothing, but must
+ * succeed before the request's body is parsed. An expired login passes, because it may still log out. */
+int authority_authenticate(struct authority *a, const struct person_call *c, struct errmsg *em);
 /* Whether the one who signed may have this call, as far as it is known before it is made, and the actor_id that it then has.
  * Each signature counts once. Errors say what to do. */
 int authority_person(struct authority *a, const struct authority_call *call,

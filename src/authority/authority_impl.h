@@ -65,6 +65,9 @@ struct authority {
     /* authority_person, for the parts that api/ depends on. */
     int (*admit_person)(struct authority *a, const struct authority_call *call,
                         char ret_actor[AUTHORITY_ACTOR_MAX], struct errmsg *em);
+    /* person_read_request, for the same reason. */
+    int (*read_person)(struct authority *a, const struct person_call *c, char ret_method[48],
+                       struct buf *args, bool *ret_dry_run, struct errmsg *em);
     /* authority_idp_key_is_new, for the same reason. */
     bool (*idp_key_is_new)(struct authority *a, struct blob token);
     struct authority_config cfg;

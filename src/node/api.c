@@ -409,6 +409,16 @@ int here_login_renew(struct node *n, struct admin_call *c, struct mp_writer *w, 
     return ask_provider(n, c, idp, em);
 }
 
+int node_authenticate(struct node *n, const struct admin_call *c, struct errmsg *em)
+{
+    struct person_call p;
+    const int rc = take_stranger(n, c, &p, em);
+    if (rc != 0) {
+        return rc;
+    }
+    return authority_authenticate(n->authority, &p, em);
+}
+
 int node_person(struct node *n, struct admin_call *c, struct errmsg *em)
 {
     if (c->person.len == 0 || strncmp(c->method, "login.", 6) == 0) {

@@ -12,6 +12,8 @@ bool node_api_shown(const struct node *n, struct https_shown *ret);
 /* To be called when n->chain has changed. */
 void node_api_renewed(struct node *n);
 
+/* Decides a call of ADMIN_AUTHENTICATE. */
+int node_authenticate(struct node *n, const struct admin_call *c, struct errmsg *em);
 /* Whether a person may have what they ask for from another host; the call has their actor_id from then on. 0 for every other
  * call. */
 int node_person(struct node *n, struct admin_call *c, struct errmsg *em);

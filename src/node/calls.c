@@ -156,10 +156,23 @@ static void on_barrier(void *data, int rc, struct blob doc)
     }
 }
 
+static void authenticate(struct node *n, struct admin_call *c)
+{
+    struct errmsg em = ERRMSG_INIT;
+    const int rc = n->stopping ? -ERR_CANCELED : node_authenticate(n, c, &em);
+    if (rc != 0) {
+        answer_refusal(c, rc, &em);
+    } else {
+        admin_answer(c, 0, blob_of(NULL, 0));
+    }
+}
+
 static void on_call(void *data, struct admin_call *c)
 {
     struct node *n = data;
-    if (needs_barrier(n, c)) {
+    if (strcmp(c->method, ADMIN_AUTHENTICATE) == 0) {
+        authenticate(n, c);
+    } else if (needs_barrier(n, c)) {
         c->data = n;
         authority_barrier(n->authority, c->timeout_ms, on_barrier, c);
     } else {

@@ -131,6 +131,26 @@ def test_a_request_counts_once_as_it_was_signed(env):
     expect(s.ask("GET", "/v1/nodes", headers=s.sign("GET", "/v1/nodes"))[1] == "revoked", "a stolen laptop")
 
 
+def test_a_body_is_parsed_only_after_its_signature_and_device_are_verified(env):
+    port = free_port()
+    c = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}"))
+    laptop = Laptop(env).log_in(c.a1, f"127.0.0.1:{port}", "ops", "--role", "cluster_admin")
+    s = Signer(env, laptop, port, c.a1.status()["cluster_id"])
+    request = ("POST", "/v1/users", b'{"name": ')
+
+    def check(headers, code):
+        answer = s.ask(*request, headers)
+        expect(answer[1] == code, f"malformed JSON is answered with {code}", answer)
+    check(s.sign(*request), "malformed")
+    check({"Content-Type": "application/json"}, "denied")
+    check(s.sign(*request) | {"Rap-Signature": "00" * 64}, "bad_signature")
+    check(s.sign(*request, at=time.time() - 3600), "expired")
+    c.a1.ok("device", "revoke", items(c.a1.cli("device", "list"))[0]["id"])
+    check(s.sign(*request), "revoked")
+    subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519", "-out", s.key], check=True)
+    check(Signer(env, laptop, port, s.cluster_id).sign(*request), "not_logged_in")
+
+
 def test_who_administers_an_organization_sees_and_changes_what_is_its_own(env):
     port = free_port()
     c = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}"))

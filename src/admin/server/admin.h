@@ -18,6 +18,9 @@
 struct admin;
 
 #define ADMIN_TOTP_MAX 64
+/* The method of a call that only asks whether a registered device has signed `person`. It precedes the call of a remote
+ * request with a body, because the body is parsed only after a positive answer. */
+#define ADMIN_AUTHENTICATE "authenticate"
 
 /* A request on its way through the node. Lives until admin_answer. */
 struct admin_call {

@@ -476,6 +476,11 @@ static bool is_json(const char *content_type)
     return after == '\0' || after == ';' || after == ' ';
 }
 
+static bool takes_body(const struct method *m)
+{
+    return m->kind == METHOD_CHANGE || m->kind == METHOD_ACTION;
+}
+
 static int check_body(const struct api_input *in, const struct method *m, struct api_fault *f)
 {
     if (in->body.len == 0) {
@@ -485,8 +490,7 @@ static int check_body(const struct api_input *in, const struct method *m, struct
         return fault_set(f, -ERR_TOO_LARGE, 413, "", "the request body exceeds %u bytes",
                          API_BODY_MAX);
     }
-    if (m->kind == METHOD_READ || m->kind == METHOD_LIVE || m->kind == METHOD_READY ||
-        m->kind == METHOD_TEXT || m->kind == METHOD_SOCKET || m->kind == METHOD_FILE) {
+    if (!takes_body(m)) {
         return fault_set(f, -ERR_INVALID, 400, "", "a read request must not have a body");
     }
     if (!is_json(in->content_type)) {
@@ -559,6 +563,16 @@ out:
         api_request_fini(ret);
     }
     return rc;
+}
+
+bool api_body_needs_login(const char *method, const char *target, struct blob body)
+{
+    const struct blob path = blob_of(target, strcspn(target, "?"));
+    const struct method *m = NULL;
+    struct api_fault fault = {.status = 0};
+    char id[API_VALUE_MAX];
+    return body.len > 0 && find_method(method, path, &m, id, sizeof id, &fault) == 0 &&
+           takes_body(m) && strncmp(m->name, "login.", strlen("login.")) != 0;
 }
 
 void api_request_fini(struct api_request *r)

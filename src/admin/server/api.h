@@ -44,6 +44,8 @@ struct api_input {
 /* 0 and *ret (end it with api_request_fini), or -ERR_X and *fault. */
 int api_parse(const struct api_input *in, struct api_request *ret, struct api_fault *fault);
 void api_request_fini(struct api_request *r);
+/* Whether api_parse would read the body for a method that needs a login. Does not read the body itself. */
+bool api_body_needs_login(const char *method, const char *target, struct blob body);
 
 /* Decodes percent-encoding (RFC 3986 section 2.1). False: the result is not clean text, or does not fit. */
 bool api_unescape(struct blob in, bool plus_is_space, char *out, size_t out_size);

@@ -1,6 +1,7 @@
 /* Requests by HTTP: libmicrohttpd calls, http_loop.c drives it.
  *
- * A request:  request_new -> request_go_on: guard -> body -> api_parse -> dispatch, suspended
+ * A request:  request_new -> request_go_on: guard -> body [-> authenticate, suspended]
+ *             -> api_parse -> dispatch, suspended
  *             -> http_answer, resumed -> request_go_on: response -> request_over (freed)
  * Ends early: guard or api_parse refuse it; the body is over the limit; the connection's deadline
  *             passes (shutdown); the answer does not come in time (504, and the call is forgotten);
@@ -72,6 +73,22 @@ static void set_readiness(struct request *r, bool ready)
     set_state(r, REQUEST_ANSWERED);
 }
 
+static void set_refusal(struct request *r, int rc, struct blob doc)
+{
+    set_problem(r, &(struct api_problem){.status = err_http(rc), .code = err_slug(rc), .doc = doc});
+}
+
+/* libmicrohttpd repeats the call in which the connection was suspended, so finish_request runs again. */
+static void set_authentication(struct request *r, int rc, struct blob doc)
+{
+    if (rc != 0) {
+        set_refusal(r, rc, doc);
+        return;
+    }
+    r->authenticated = true;
+    set_state(r, REQUEST_BODY);
+}
+
 static void set_answer(struct request *r, int rc, struct blob doc)
 {
     /* A signed request keeps the reason why it was refused. */
@@ -80,8 +97,7 @@ static void set_answer(struct request *r, int rc, struct blob doc)
         return;
     }
     if (rc != 0) {
-        struct api_problem p = {.status = err_http(rc), .code = err_slug(rc), .doc = doc};
-        set_problem(r, &p);
+        set_refusal(r, rc, doc);
         return;
     }
     const char *why;
@@ -349,6 +365,31 @@ static int take_person(struct request *r, const char *method)
     return rc;
 }
 
+static void authenticate(struct request *r)
+{
+    const struct door *d = r->conn->door;
+    const char *request_id = header(r, "Idempotency-Key");
+    if (request_id != NULL) {
+        (void)uuid_parse(request_id, &r->api.request_id); /* A refusal names it. */
+    }
+    if (r->http->stopping) {
+        set_error(r, -ERR_CANCELED, "the node is stopping");
+        return;
+    }
+    if (!has_room_for_call(d, r, d->crowd.calls_max)) {
+        set_error(r, -ERR_BUSY, "too many requests are in progress");
+        return;
+    }
+    struct call *c = xcalloc(1, sizeof *c);
+    c->person = r->person;
+    r->person = (struct buf){.max = 0};
+    c->pub = (struct admin_call){.method = ADMIN_AUTHENTICATE,
+                                 .person = buf_blob(&c->person),
+                                 .timeout_ms = API_TIMEOUT_DEFAULT_MS};
+    set_state(r, REQUEST_WAITING);
+    request_wait_for(r, c);
+}
+
 static void serve_tunnel(struct request *r)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -393,6 +434,11 @@ static void finish_request(struct request *r, const char *method)
     const bool is_public = health != NULL || is_anonymous_jwks(r, method) ||
                            download_is_asked(r, method);
     if (!is_public && take_person(r, method) != 0) {
+        return;
+    }
+    if (r->conn->door->remote && !r->authenticated &&
+        api_body_needs_login(method, r->target, buf_blob(&r->body))) {
+        authenticate(r);
         return;
     }
     if (health != NULL && strcmp(method, "OPTIONS") == 0) {
@@ -547,6 +593,8 @@ void http_answer(struct http *h, struct call *c)
         r->call = NULL;
         if (r->scim != NULL) {
             scim_exchange_answer(r->scim, c->rc, buf_blob(&c->doc));
+        } else if (strcmp(c->pub.method, ADMIN_AUTHENTICATE) == 0) {
+            set_authentication(r, c->rc, buf_blob(&c->doc));
         } else {
             set_answer(r, c->rc, buf_blob(&c->doc));
         }

@@ -98,6 +98,7 @@ struct request {
     bool socket;                                /* a WebSocket for a shell follows */
     struct download *download;                  /* of a package; it may outlive the request */
     struct scim_exchange *scim;                 /* NULL: not a SCIM request */
+    bool authenticated;                         /* ADMIN_AUTHENTICATE has succeeded */
     enum request_state state;
     struct buf body;
     struct buf person; /* who signed it, and what: an encoded person_call */

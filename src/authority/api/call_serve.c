@@ -70,11 +70,11 @@ static int take_person(struct authority *a, const struct op_request *op, struct 
 {
     struct person_call c;
     struct person_who who;
-    int rc = a->cfg.read_request == NULL
-                 ? -ERR_UNSUPPORTED
-                 : msg_decode(&person_call_desc, MSG_LENIENT, op->person, &c);
-    rc = rc != 0 ? rc
-                 : a->cfg.read_request(a->cfg.data, &c, ret->method, &ret->args, &ret->dry_run, em);
+    int rc = msg_decode(&person_call_desc, MSG_LENIENT, op->person, &c);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = person_read_request(a, &c, ret->method, &ret->args, &ret->dry_run, em);
     if (rc == 0 && (!blob_equal(op->method, blob_str(ret->method)) ||
                     !uuid_equal(&op->request_id, &c.request_id))) {
         rc = errmsg_set(

@@ -174,11 +174,9 @@ static int check_right(struct authority *a, const struct person_call *c,
     return rc == 0 ? 0 : errmsg_set(em, rc, "%s", denied.text);
 }
 
-int person_admit(struct authority *a, const struct person_call *c, const struct person_wants *wants,
-                 struct person_who *ret, struct errmsg *em)
+static int check_signature(struct authority *a, const struct person_call *c,
+                           uint8_t ret_touch[PKI_HASH_BYTES], struct errmsg *em)
 {
-    struct person_who who = {.user = ""};
-    uint8_t touch[PKI_HASH_BYTES];
     if (!state_is_known(a)) {
         return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
     }
@@ -186,10 +184,46 @@ int person_admit(struct authority *a, const struct person_call *c, const struct 
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
                           "remote administration", LEVEL_RIGHTS);
     }
+    return person_check(&a->cfg.cluster_id, authority_now_ms(a), c, ret_touch, em);
+}
+
+int authority_authenticate(struct authority *a, const struct person_call *c, struct errmsg *em)
+{
+    struct person_who who;
+    uint8_t touch[PKI_HASH_BYTES];
+    const int rc = check_signature(a, c, touch, em);
+    if (rc != 0) {
+        return rc;
+    }
+    return find_device(a, c, true, &who, em);
+}
+
+int person_read_request(struct authority *a, const struct person_call *c, char ret_method[48],
+                        struct buf *args, bool *ret_dry_run, struct errmsg *em)
+{
+    if (a->cfg.read_request == NULL) {
+        return -ERR_UNSUPPORTED;
+    }
+    const int rc = c->body.len > 0 ? authority_authenticate(a, c, em) : 0;
+    if (rc != 0) {
+        return rc;
+    }
+    return a->cfg.read_request(a->cfg.data, c, ret_method, args, ret_dry_run, em);
+}
+
+int person_admit(struct authority *a, const struct person_call *c, const struct person_wants *wants,
+                 struct person_who *ret, struct errmsg *em)
+{
+    struct person_who who = {.user = ""};
+    uint8_t touch[PKI_HASH_BYTES];
+    int rc = check_signature(a, c, touch, em);
+    if (rc != 0) {
+        *ret = who;
+        return rc;
+    }
     const bool logs_out = logout_needs_only_the_key(a->fsm, c->device_key, wants->method,
                                                     wants->args);
-    int rc = person_check(&a->cfg.cluster_id, authority_now_ms(a), c, touch, em);
-    rc = rc != 0 ? rc : find_device(a, c, logs_out, &who, em);
+    rc = find_device(a, c, logs_out, &who, em);
     rc = rc != 0 || !wants->arrived ? rc : take_once(a, c, em);
     *ret = rc == 0 ? who : (struct person_who){.user = ""};
     rc = rc != 0 ? rc : check_right(a, c, wants, ret, em);

@@ -24,6 +24,10 @@ struct person_wants {
     bool dry_run;
     bool arrived; /* it came to this authority first, where it counts once */
 };
+/* Derives the method and the arguments of a request that another node has passed on. Authenticates it first if it has
+ * a body. */
+int person_read_request(struct authority *a, const struct person_call *c, char ret_method[48],
+                        struct buf *args, bool *ret_dry_run, struct errmsg *em);
 /* Whether the person who signed it may have this method. The errors tell people what to do; ret says who it was even
  * if they lack only the right, or a factor's confirmation. */
 int person_admit(struct authority *a, const struct person_call *c, const struct person_wants *wants,

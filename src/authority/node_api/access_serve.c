@@ -79,9 +79,6 @@ static int start_relayed(struct asking *q, const struct access_request *rq, stru
     char method[48] = "", actor[AUTHORITY_ACTOR_MAX] = "";
     struct authority_call call = {
         .method = method, .actor_kind = ACTOR_ADMIN, .actor_id = actor, .cb = decided, .data = q};
-    if (a->cfg.read_request == NULL) {
-        return -ERR_UNSUPPORTED;
-    }
     q->is_call = rq->verb == ACCESS_CALL;
     int rc = msg_decode(&person_call_desc, MSG_LENIENT, q->is_call ? rq->call : rq->ask,
                         &signed_call);
@@ -92,7 +89,7 @@ static int start_relayed(struct asking *q, const struct access_request *rq, stru
     buf_init(&args, RPC_FRAME_MAX);
     buf_init(&person, PERSON_CALL_MAX);
     msg_encode(&person_call_desc, &signed_call, &person);
-    rc = a->cfg.read_request(a->cfg.data, &signed_call, method, &args, &call.dry_run, em);
+    rc = a->read_person(a, &signed_call, method, &args, &call.dry_run, em);
     call.args = buf_blob(&args);
     call.person = buf_blob(&person);
     if (rc == 0 && q->is_call && !is_about_access_requests(method)) {
