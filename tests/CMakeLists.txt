@@ -91,11 +91,6 @@ if(TARGET fuzz_rdp_cut)
   target_link_libraries(fuzz_rdp_cut PRIVATE PkgConfig::FREERDP)
 endif()
 
-# First inputs of the corpora; run by hand.
-add_executable(fuzz_seeds EXCLUDE_FROM_ALL fuzz/seeds.c)
-target_include_directories(fuzz_seeds PRIVATE .)
-target_link_libraries(fuzz_seeds PRIVATE ${RAP_LIBS})
-
 if(RAP_TESTS)
   file(GLOB unit_sources CONFIGURE_DEPENDS unit/*_test.c)
   list(FILTER unit_sources EXCLUDE REGEX ${without})

@@ -27,6 +27,7 @@ static inline void fuzz_round_trip(const struct msg_desc *d, enum msg_mode mode,
     void *msg = xcalloc(1, d->size);
     void *again = xcalloc(1, d->size);
     if (msg_decode(d, mode, in, msg) == 0) {
+        fuzz_observe("decoded %s", d->name);
         struct buf out;
         buf_init(&out, in.len + 16);
         msg_encode(d, msg, &out);

@@ -1,5 +1,6 @@
 /* A log entry, its commands and their bodies, as apply reads them. */
 #include "fuzz/fuzz.h"
+#include "fuzz/support/samples.h"
 
 #include "wire/cmd.h"
 
@@ -37,6 +38,7 @@ static void command(struct blob in)
     const struct msg_desc *d = cmd_body_desc(c.kind);
     CHECK((d == NULL) == (cmd_kind_name(c.kind) == NULL));
     if (d != NULL && msg_decode(d, MSG_STRICT, c.body, &body) == 0) {
+        fuzz_observe("decoded %s", d->name);
         check_round_trip(d, &body, c.body.len);
     }
 }
@@ -59,4 +61,33 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_round_trip(&cmd_cert_desc, &cert, size);
     }
     return 0;
+}
+
+static void add_entry_with(uint64_t kind)
+{
+    const struct msg_desc *desc = cmd_body_desc(kind);
+    AUTO_BUF(body, SAMPLE_MAX);
+    AUTO_BUF(encoded, SAMPLE_MAX);
+    AUTO_BUF(list, SAMPLE_MAX);
+    AUTO_BUF(input, SAMPLE_MAX);
+    struct mp_writer w;
+    sample_encode(desc, &body);
+    const struct cmd c = {.kind = kind,
+                          .request_id = {.b = {1}},
+                          .time_ms = 1,
+                          .actor_kind = blob_str(ACTOR_SYSTEM),
+                          .body = buf_blob(&body)};
+    msg_encode(&cmd_desc, &c, &encoded);
+    mp_writer_init(&w, &list);
+    mp_put_bin(&w, buf_blob(&encoded));
+    const struct cmd_entry entry = {
+        .version = CMD_VERSION, .term = 1, .commands = {.raw = buf_blob(&list), .count = 1}};
+    msg_encode(&cmd_entry_desc, &entry, &input);
+    fuzz_seed(desc->name, buf_blob(&input), desc->name);
+}
+
+void fuzz_generate_seeds(void)
+{
+#define SEED(NAME, num, ...) add_entry_with(num);
+    CMD_KINDS(SEED)
 }

@@ -1,4 +1,5 @@
 #include "fuzz/fuzz.h"
+#include "lib/soft_passkey.h"
 
 #include "pki/factor.h"
 
@@ -22,14 +23,46 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     int rc = factor_touch_parse(blob_of(data + at, size - at), &touch, &em);
     CHECK(rc == 0 || rc == -ERR_MALFORMED);
     CHECK((rc == 0) == (em.text[0] == '\0'));
-    struct factor_key key = {
-        .kind = FACTOR_PASSKEY, .public_key = blob_of(data, size), .site = site};
-    (void)factor_key_is_sound(&key);
+    struct factor_key key = {.kind = FACTOR_PASSKEY,
+                             .public_key = blob_of(data, size),
+                             .site = blob_str("rap.example.com")};
+    fuzz_observe("%s key", factor_key_is_sound(&key) ? "valid" : "no");
     if (rc == 0) {
+        fuzz_observe("parsed");
         key.kind = touch.kind;
+        key.site = site;
         key.public_key = touch.kind == FACTOR_PASSKEY ? blob_of(p256, sizeof p256)
                                                       : blob_of(p256 + 27, PKI_KEY_BYTES);
         CHECK(factor_touch_verify(&touch, &key, said, &em) == -ERR_BAD_SIGNATURE);
     }
     return 0;
+}
+
+void fuzz_generate_seeds(void)
+{
+    static const char *const names[] = {"passkey_p256", "passkey_ed25519", "passkey_rsa"};
+    static const uint8_t said[PKI_HASH_BYTES] = {1};
+    struct buf out;
+    buf_init(&out, FACTOR_TOUCH_MAX);
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        struct soft_passkey p;
+        soft_passkey_init(&p, (enum soft_passkey_kind)i);
+        buf_clear(&out);
+        buf_add_str(&out, "rap.example.com\n");
+        soft_passkey_touch(&p, &(struct soft_ask){.site = "rap.example.com", .said = said}, &out);
+        fuzz_seed(names[i], buf_blob(&out), "parsed");
+        if (p.spki.len > 200) { /* the target takes its input for a key as well */
+            fuzz_seed("rsa_key", buf_blob(&p.spki), "valid key");
+        }
+        soft_passkey_fini(&p);
+    }
+    struct pki_key *k = factor_from_code("7F3K-9M2Q-XT4B-C6W1");
+    for (int kind = FACTOR_PASSWORD; kind <= FACTOR_RECOVERY; kind++) {
+        buf_clear(&out);
+        buf_add_str(&out, "\n");
+        factor_touch_sign(k, (enum factor_kind)kind, said, &out);
+        fuzz_seed(factor_kind_name((enum factor_kind)kind), buf_blob(&out), "parsed");
+    }
+    pki_key_free(k);
+    buf_fini(&out);
 }

@@ -81,9 +81,10 @@ static void apply_commands(struct fsm *f, struct blob in)
         struct buf one;
         struct mp_writer w;
         buf_init(&one, ENTRY_MAX_BYTES);
+        n++;
         const struct cmd c = {
             .kind = kind,
-            .request_id = fsm_fake_id(11, ++n),
+            .request_id = fsm_fake_id(11, n),
             .time_ms = p.time_ms + n,
             .actor_kind = blob_str(kind == CMD_CLUSTER_INIT ? ACTOR_OWNER : ACTOR_ADMIN),
             .body = blob_of(in.data, len),

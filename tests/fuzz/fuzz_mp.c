@@ -1,5 +1,6 @@
 /* The reader by itself: walks a value item by item beside mp_skip, which must agree. */
 #include "fuzz/fuzz.h"
+#include "fuzz/support/samples.h"
 
 #include "wire/mp.h"
 
@@ -57,7 +58,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK((skipping.err == 0) == (walking.err == 0));
     CHECK(skipping.err != 0 || skipping.p == walking.p);
     CHECK(value.len <= size);
-    (void)mp_reader_finish(&skipping);
+    if (mp_reader_finish(&skipping) == 0) {
+        fuzz_observe("one value");
+    }
 
     char text[16];
     (void)mp_find(in, "id");
@@ -65,4 +68,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     mp_find_str(in, "name", text, sizeof text);
     CHECK(strnlen(text, sizeof text) < sizeof text);
     return 0;
+}
+
+void fuzz_generate_seeds(void)
+{
+    for (size_t i = 0; i < msg_catalog_count; i++) {
+        AUTO_BUF(input, SAMPLE_MAX);
+        sample_encode(msg_catalog[i].desc, &input);
+        fuzz_seed(msg_catalog[i].desc->name, buf_blob(&input), "one value");
+    }
 }

@@ -9,5 +9,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     int rc = pki_csr_parse(blob_of(data, size), public_key, &em);
     CHECK(rc == 0 || rc == -ERR_BAD_CSR);
     CHECK((rc == 0) == (em.text[0] == '\0'));
+    fuzz_observe("%s", rc == 0 ? "parsed" : em.text);
     return 0;
+}
+
+void fuzz_generate_seeds(void)
+{
+    AUTO_BUF(der, CERT_DER_MAX);
+    struct pki_key *key = pki_key_generate();
+    CHECK(pki_csr_build(key, &der) == 0);
+    fuzz_seed("good", buf_blob(&der), "parsed");
+    der.data[der.len - 1] ^= 1;
+    fuzz_seed("bad_signature", buf_blob(&der), "invalid signature");
+    pki_key_free(key);
 }

@@ -1,4 +1,5 @@
 #include "fuzz/fuzz.h"
+#include "lib/releases.h"
 
 #include "package/build.h"
 #include "pki/release.h"
@@ -17,6 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct build b;
     struct errmsg em = ERRMSG_INIT;
     if (release_read(in, NULL, &m, &em) == 0) {
+        fuzz_observe("manifest");
         CHECK(m.number != 0 && m.files.count > 0);
         (void)release_file_for(&m, "debian12-amd64", &f);
         CHECK(release_verify(in, &keys, &m, &em) == -ERR_BAD_SIGNATURE);
@@ -31,9 +33,28 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (release_set_read(in, &set, &em) == 0) {
         CHECK(set.items[0].bytes.len + set.items[1].bytes.len == size);
     }
-    CHECK(release_keys_verify(in, key, &cluster, &keys, &em) != 0);
+    const int rc = release_keys_verify(in, key, &cluster, &keys, &em);
+    CHECK(rc != 0);
+    fuzz_observe("keys: %s", err_slug(rc));
     if (build_find(in, &b)) {
         CHECK(b.number != 0 && b.version[0] != '\0' && b.system[0] != '\0');
     }
     return 0;
+}
+
+void fuzz_generate_seeds(void)
+{
+    struct signers s;
+    struct buf out;
+    const struct uuid cluster = UUID_NIL;
+    struct pki_key *root = pki_key_generate();
+    signers_init(&s);
+    signers_release(&s, 0, 2, "1.0", 100, 50, &out);
+    fuzz_seed("signed", buf_blob(&out), "manifest");
+    buf_fini(&out);
+    signers_name(&s, root, &cluster, 1, 3, 2, &out);
+    fuzz_seed("keys", buf_blob(&out), "keys: bad_signature");
+    buf_fini(&out);
+    signers_fini(&s);
+    pki_key_free(root);
 }

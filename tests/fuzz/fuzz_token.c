@@ -26,6 +26,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (token_parse((const char *)data, size, &t, NULL) != 0) {
         return 0;
     }
+    fuzz_observe("parsed");
     /* There is one spelling, but for white space around it. */
     struct buf again;
     buf_init(&again, TOKEN_TEXT_MAX);
@@ -41,4 +42,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK(blob_equal(buf_blob(&again), blob_of(data, size)));
     buf_fini(&again);
     return 0;
+}
+
+void fuzz_generate_seeds(void)
+{
+    struct join_token t = {.cluster_id = {.b = {1}}, .addresses = "10.0.0.1:7400,[::1]:7400"};
+    struct buf out;
+    buf_init(&out, TOKEN_TEXT_MAX);
+    token_format(&t, &out);
+    fuzz_seed("two_addresses", buf_blob(&out), "parsed");
+    buf_add_str(&out, "\n");
+    fuzz_seed("newline", buf_blob(&out), "parsed");
+    buf_fini(&out);
 }
