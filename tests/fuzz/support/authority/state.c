@@ -32,9 +32,11 @@ void saved_state_create(const char *log_path)
 {
     struct raft_store_loaded log;
     struct fsm *f;
+    struct blob entry;
     CHECK(raft_log_read(log_path, &log, NULL) == 0 && fsm_new(&f, NULL) == 0);
     const struct raft_store_entry *last = &log.entries[log.entries_count - 1];
-    CHECK(fsm_apply(f, last->index, last->term, last->data, NULL, NULL, NULL) == 0);
+    CHECK(raft_msg_unpad(last->data, &entry) == 0);
+    CHECK(fsm_apply(f, last->index, last->term, entry, NULL, NULL, NULL) == 0);
     CHECK(fsm_level(f) == fsm_levels());
     raft_store_loaded_fini(&log);
     saved.fsm = f;
