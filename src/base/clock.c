@@ -1,12 +1,11 @@
 #include "base/clock.h"
 
 #include "base/err.h"
+#include "base/time_range.h"
 
 #include <errno.h>
 #include <stdatomic.h>
 #include <time.h>
-
-#define YEAR_9999_MS 253402300799999LL
 
 static _Atomic int64_t shift_ms;
 
@@ -56,12 +55,7 @@ static char *put_number(char *p, int v, int digits, char after)
 
 void clock_format(int64_t wall_ms, char out[CLOCK_TEXT_MAX])
 {
-    if (wall_ms < 0) {
-        wall_ms = 0;
-    }
-    if (wall_ms > YEAR_9999_MS) {
-        wall_ms = YEAR_9999_MS;
-    }
+    wall_ms = time_clamp_ms(wall_ms);
     time_t secs = (time_t)(wall_ms / 1000);
     struct tm tm;
     CHECK(gmtime_r(&secs, &tm) != NULL);

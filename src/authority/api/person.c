@@ -15,6 +15,7 @@
 #include "authority/node_api/serve.h"
 #include "authority/api/calls.h"
 #include "base/text.h"
+#include "base/time_range.h"
 #include "pki/person.h"
 #include "wire/right.h"
 #include "wire/messages/peer_routes.h"
@@ -77,7 +78,7 @@ int person_check(const struct uuid *cluster_id, int64_t now_ms, const struct per
                                .time_ms = c->time_ms,
                                .http = c->http,
                                .target = c->target};
-    int64_t off = c->time_ms - now_ms;
+    int64_t off = time_clamp_ms(c->time_ms) - now_ms;
     pki_sha256(c->body, said.body_hash);
     if (person_verify(c->device_key.data, &said, c->signature) != 0) {
         return errmsg_set(em, -ERR_BAD_SIGNATURE,

@@ -13,6 +13,7 @@
 #include "wire/messages/copy_msg.h"
 
 #include "base/log.h"
+#include "base/time_range.h"
 
 #define ALL_ANEW_MS (CONFIG_LIFE_MS / 2)
 #define LOOKED_AT_MAX 255 /* nodes on one tick, for all that keep some; of these, for each: */
@@ -184,6 +185,7 @@ static void on_frame(struct fabric_stream *stream, void *data, struct blob frame
         forget(c);
         return;
     }
+    c->held.all_at_ms = time_clamp_ms(c->held.all_at_ms);
     c->asked = true;
     c->on = false;
 }

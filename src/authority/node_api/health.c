@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "base/time_range.h"
 
 #define INTERVAL_DEFAULT_MS 15000
 /* Missing this many heartbeats makes a node stale. */
@@ -199,7 +200,7 @@ void health_seen(struct authority *a, const struct heartbeat *hb)
         service_report_store(&n->services, hb);
         release_seen_take(&n->release, hb);
         load_seen_store(&n->load, hb, n->seen_mono_ms);
-        n->observed_ms = hb->sent_at_ms;
+        n->observed_ms = time_clamp_ms(hb->sent_at_ms);
         n->heard_ms = n->seen_ms;
         n->disk = hb->disk;
         n->disk_left_mib = hb->disk_left_mib;

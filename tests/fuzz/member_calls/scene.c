@@ -194,6 +194,7 @@ static void add_users(void)
 const struct scene *scene_get(void)
 {
     static uv_loop_t loop;
+    struct authority_state state;
     if (scene.cluster != NULL) {
         return &scene;
     }
@@ -207,6 +208,8 @@ const struct scene *scene_get(void)
     add_services();
     add_users();
     scene.now_ms = clock_wall_ms();
+    authority_state(scene.cluster->authority, &state);
+    scene.log_index = state.index;
     offline_save();
     offline_stop();
     return &scene;

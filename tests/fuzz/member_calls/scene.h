@@ -57,6 +57,7 @@ struct scene {
     struct test_device device, invited_device;
     struct uuid resource_id, workload_id, subnet_id, device_id, lease_id, session_id;
     int64_t now_ms;
+    uint64_t log_index;
 };
 
 /* Creates the cluster on the first call. */

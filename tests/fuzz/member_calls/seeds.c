@@ -394,6 +394,27 @@ static void seed_trust(void)
     finish("impostor", "heartbeat denied|lease denied|vpn denied|config denied|copies denied");
 }
 
+/* Each of these times once overflowed a subtraction. */
+static void seed_extreme_times(void)
+{
+    act(OPEN_COPIES, SERVER);
+    add(SEND_FRAME, SERVER,
+        MESSAGE(copies_held, .epoch = 1, .config_version = scene->log_index,
+                .all_at_ms = INT64_MIN));
+    act(WAIT, 1);
+    finish("extreme-time-of-copies", "copies ok");
+
+    add(HEARTBEAT, SERVER,
+        MESSAGE(heartbeat, .health = blob_str("healthy"), .agent_version = blob_str("0.3.0"),
+                .sent_at_ms = INT64_MIN));
+    act(WAIT, 20);
+    finish("extreme-time-of-heartbeat", "heartbeat ok");
+
+    ACCESS_CALL_OF(SIGNED_ACCESS, SERVER, .verb = ACCESS_CALL,
+                   .call = api_call("GET", "/v1/factors", "", INT64_MIN));
+    finish("extreme-time-of-request", "access expired|differ by 18000");
+}
+
 void fuzz_generate_seeds(void)
 {
     scene = scene_get();
@@ -407,5 +428,6 @@ void fuzz_generate_seeds(void)
     seed_relayed_requests();
     seed_reports();
     seed_trust();
+    seed_extreme_times();
     buf_fini(&script);
 }
