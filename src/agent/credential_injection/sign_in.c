@@ -1,5 +1,6 @@
 #include "agent/credential_injection/sign_in.h"
 
+#include "base/poison.h"
 #include "base/rng.h"
 #include "wire/protocol.h"
 
@@ -185,6 +186,9 @@ void sign_in_drop(struct buf *b, size_t len)
     b->len -= len;
     if (b->len > 0) {
         memmove(b->data, b->data + len, b->len);
+    }
+    if (len > 0) {
+        POISON(b->data + b->len, len);
     }
 }
 

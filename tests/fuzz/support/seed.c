@@ -27,6 +27,18 @@ void fuzz_observe(const char *format, ...)
     (void)fputc('\n', observations);
 }
 
+void fuzz_observe_bytes(const char *label, struct blob bytes)
+{
+    char text[1024];
+    size_t len = 0;
+    for (; observations != NULL && len < bytes.len && len < sizeof text - 1; len++) {
+        text[len] = (char)(bytes.data[len] >= ' ' && bytes.data[len] <= '~' ? bytes.data[len]
+                                                                            : '.');
+    }
+    text[len] = '\0';
+    fuzz_observe("%s %s", label, text);
+}
+
 static bool contains_in_order(const char *observed, const char *expected)
 {
     while (*expected != '\0') {

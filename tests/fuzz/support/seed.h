@@ -14,6 +14,8 @@ void fuzz_seed(const char *name, struct blob input, const char *expected);
 
 /* Reports what the component did with the current input, such as its answer. Does nothing outside fuzz_seed. */
 void fuzz_observe(const char *format, ...) PRINTF_LIKE(1, 2);
+/* Reports "LABEL BYTES" for the first KiB, with a dot in place of each unprintable byte. */
+void fuzz_observe_bytes(const char *label, struct blob bytes);
 
 struct fuzz_tally {
     size_t count, failed;
