@@ -17,6 +17,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         at += len;
         CHECK(kubernetes_exchange_is_safe(&x));
     }
+    fuzz_observe_bytes("client", buf_blob(&x.talk.to_client));
+    fuzz_observe_bytes("recorded", buf_blob(&x.log.lines));
+    fuzz_observe_bytes("output", buf_blob(&x.log.output));
     kubernetes_exchange_end(&x);
     return 0;
 }

@@ -44,6 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     observe(in, false, &whole);
     observe(in, true, &split);
     CHECK(blob_equal(buf_blob(&whole.lines), buf_blob(&split.lines)));
+    fuzz_observe_bytes("recorded", buf_blob(&whole.lines));
     transcript_log_fini(&whole);
     transcript_log_fini(&split);
     return 0;
