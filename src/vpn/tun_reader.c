@@ -1,6 +1,7 @@
 #include "vpn/tun_reader.h"
 
 #include "base/clock.h"
+#include "base/poison.h"
 #include "stream/datagram_batch.h"
 
 #include <poll.h>
@@ -85,8 +86,10 @@ ssize_t tun_reader_read(struct tun_reader *r, uint8_t out[PACKETS_MAX])
     if (r->turn_packets == TURN_PACKETS || r->turn_bytes >= TURN_BYTES) {
         return 0;
     }
+    UNPOISON(out, PACKETS_MAX);
     const ssize_t len = read_fresh(r, out);
     if (len > 0) {
+        POISON(out + len, PACKETS_MAX - (size_t)len);
         r->turn_packets++;
         r->turn_bytes += (unsigned)len;
         r->recent_datagrams += packet_is_datagram(blob_of(out, (size_t)len));

@@ -68,8 +68,9 @@ static int real_clock(clockid_t id, struct timespec *ret)
     return f(id, ret);
 }
 
-/* Between jumps, whoever looks at a clock lets a little time pass: a busy host makes nothing late. */
-int clock_gettime(clockid_t id, struct timespec *ret)
+/* Between jumps, whoever looks at a clock lets a little time pass: a busy host makes nothing late. The linker also takes
+ * this file for its nanosleep, so a program with a clock of its own must be able to override this one. */
+__attribute__((weak)) int clock_gettime(clockid_t id, struct timespec *ret)
 {
     if (!quick.on || id == CLOCK_PROCESS_CPUTIME_ID || id == CLOCK_THREAD_CPUTIME_ID) {
         return real_clock(id, ret);

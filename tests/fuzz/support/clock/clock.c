@@ -1,0 +1,48 @@
+/* This file replaces a function of the C library, because --wrap does not reach libuv. */
+#include "fuzz/support/clock/clock.h"
+
+#include "fuzz/support/wrap.h"
+
+#include "base/clock.h"
+
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#define START_UPTIME_MS 1000000
+
+WRAPPED(clock_host_ms);
+WRAPPED(clock_wall_ms);
+
+static int64_t elapsed_ms;
+
+void virtual_clock_reset(void)
+{
+    elapsed_ms = 0;
+}
+
+void virtual_clock_advance_ms(uint64_t ms)
+{
+    elapsed_ms += (int64_t)ms;
+}
+
+/* libFuzzer needs the real wall clock to detect an input that hangs. */
+int clock_gettime(clockid_t clock_id, struct timespec *tp)
+{
+    const int64_t ms = START_UPTIME_MS + elapsed_ms;
+    if (clock_id == CLOCK_REALTIME) {
+        return (int)syscall(SYS_clock_gettime, clock_id, tp);
+    }
+    *tp = (struct timespec){.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
+    return 0;
+}
+
+int64_t __wrap_clock_host_ms(void)
+{
+    return START_WALL_MS + elapsed_ms;
+}
+
+int64_t __wrap_clock_wall_ms(void)
+{
+    return __wrap_clock_host_ms();
+}
