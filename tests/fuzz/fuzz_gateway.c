@@ -1,6 +1,7 @@
 #include "agent/vpn/refusal.h"
 #include "client/vpn/acks.h"
 #include "fuzz/fuzz.h"
+#include "fuzz/gateway/steps.h"
 #include "net_helper/gateway/parse.h"
 #include "net_helper/request.h"
 #include "node/gateway/packet.h"
@@ -37,7 +38,8 @@ static void read_packet(uint8_t *packet, size_t size)
           again.to == flow.to && again.to_port == flow.to_port);
 }
 
-/* The input is used as a packet, as each of the gateway's requests to rap-net, and as a list of resolvers. */
+/* The input is used as the steps of gateway/steps.h, as a packet, as each of the gateway's requests to rap-net,
+ * and as a list of resolvers. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gateway_settings settings = {.devices = {0x64600000, 16}, .port = 51820};
@@ -46,6 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size == 0) {
         return 0;
     }
+    gateway_run_script(blob_of(data, size));
     uint8_t *packet = xmalloc(size);
     memcpy(packet, data, size);
     read_packet(packet, size);
