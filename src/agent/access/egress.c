@@ -14,6 +14,7 @@
 #include "agent/access/session_recording.h"
 #include "agent/access/ssh_audit.h"
 
+#include "agent/desktop/launch.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -357,6 +358,12 @@ static void open_stream(struct way *w, struct session *s, const struct access_re
         text_copy(st->desk, sizeof st->desk, l->protocol);
     }
     text_copy(st->ssh_login, sizeof st->ssh_login, access_request_ssh_login(rq));
+    if (rq->desk && !launch_knows(l->protocol)) {
+        struct errmsg em = ERRMSG_INIT;
+        const int rc = errmsg_set(&em, -ERR_UNSUPPORTED, "%s is not a desktop protocol", st->desk);
+        egress_opened(st, rc, em.text);
+        return;
+    }
     egress_signing_new(st, l, rq->web_host);
     egress_dial(st, l);
 }

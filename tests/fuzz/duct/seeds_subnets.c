@@ -101,6 +101,10 @@ static void seed_packets(void)
     CLIENT_SENDS(CLIENT_IPV4, "198.18.0.1", IPPROTO_UDP, 1024, 53, .dns_name = "example.com");
     seed_finish("exit-node-dns", "client udp 198.18.0.1");
 
+    seed_step(NODE_CONFIGURE, SETTING_ROUTER);
+    SEED_REQUEST(SERVED_SUBNET, 0, .stream = 1, .desk = true);
+    seed_finish("subnet-as-desktop", "refused network is not a desktop protocol");
+
     join_network(SERVED_WIREGUARD_PEER);
     SEED_TEXT(ENTRY_DATA, "\0\0\0"); /* a frame of an unknown type, in two parts */
     SEED_TEXT(ENTRY_DATA, "\2??");
