@@ -13,6 +13,7 @@
 
 #include "base/net/crowd.h"
 #include "base/log.h"
+#include "base/poison.h"
 #include "wire/http/carrier.h"
 
 #include <errno.h>
@@ -268,23 +269,10 @@ static void pass_on(struct client *c)
     client_close(c);
 }
 
-static void hear(struct client *c)
+static void judge_first_words(struct client *c, struct blob said, bool ended)
 {
-    const bool ended = has_ended(
-        c); /* asked before its words are looked at: if it has ended, they are all there are */
-    uint8_t words[HTTPS_PLAIN_MAX];
     struct addr from = c->from;
     size_t header_len = 0;
-    ssize_t n = recv(c->tcp, words, sizeof words, MSG_PEEK);
-    if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
-        watch(&c->tcp_poll, UV_READABLE);
-        return;
-    }
-    if (n <= 0) {
-        client_close(c);
-        return;
-    }
-    struct blob said = blob_of(words, (size_t)n);
     bool may_speak = !c->introduced && c->h->config.proxies != NULL &&
                      proxies_have(c->h->config.proxies, &c->from);
     switch (may_speak ? proxied_header(said, &header_len, &from) : PROXIED_NOT) {
@@ -307,7 +295,7 @@ static void hear(struct client *c)
     }
     if (!https_plain_is(said)) {
         char name[256];
-        bool looks = c->h->config.sealed != NULL && said.len < sizeof words;
+        bool looks = c->h->config.sealed != NULL && said.len < HTTPS_PLAIN_MAX;
         if (looks && https_hello_name(said, name) == 0 && !ended) {
             wait_for_more(c, said.len);
             return;
@@ -326,6 +314,25 @@ static void hear(struct client *c)
         wait_for_more(c, 0);
         linger(c);
     }
+}
+
+static void hear(struct client *c)
+{
+    const bool ended = has_ended(
+        c); /* asked before its words are looked at: if it has ended, they are all there are */
+    uint8_t words[HTTPS_PLAIN_MAX];
+    ssize_t n = recv(c->tcp, words, sizeof words, MSG_PEEK);
+    if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
+        watch(&c->tcp_poll, UV_READABLE);
+        return;
+    }
+    if (n <= 0) {
+        client_close(c);
+        return;
+    }
+    POISON(words + n, sizeof words - (size_t)n);
+    judge_first_words(c, blob_of(words, (size_t)n), ended);
+    UNPOISON(words, sizeof words);
 }
 
 static void on_ready(uv_poll_t *p, int status, int events)
