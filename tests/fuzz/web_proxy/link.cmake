@@ -1,0 +1,2 @@
+set(wrapped tunnel_open tunnel_add tunnel_close tunnel_web_settings)
+include(${CMAKE_CURRENT_LIST_DIR}/../support/web/link.cmake)
