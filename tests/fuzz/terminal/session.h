@@ -1,0 +1,27 @@
+/* The script of fuzz_terminal, and the mocks of the processes around the terminal. */
+#ifndef RAP_TESTS_FUZZ_TERMINAL_SESSION_H
+#define RAP_TESTS_FUZZ_TERMINAL_SESSION_H
+
+#include "fuzz/support/web/steps.h"
+
+enum terminal_action {
+    DO_RETURN =
+        WEB_ACTIONS, /* SECOND_TAB resumes the terminal, with the payload as its signed line */
+    DO_RECORD,       /* the program asks for a recording, which an odd argument makes mandatory */
+    DO_FILL_DISK,
+    TERMINAL_ACTIONS
+};
+
+enum terminal_peer { BROWSER, SECOND_TAB, NODE, PROGRAM, PROGRAM_ERRORS };
+
+/* Another terminal waits for its browser under this name. */
+#define OTHER_TERMINAL "ffffffffffffffffffffffffffffffff"
+
+void processes_return_browser(struct blob signed_line);
+void processes_ask_for_recording(bool must);
+void processes_fill_disk(void);
+/* Lets the other terminal accept a connection that is being handed to it. */
+void processes_move(void);
+void processes_reset(void);
+
+#endif
