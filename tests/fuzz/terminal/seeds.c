@@ -20,6 +20,9 @@ static void seed_shells(void)
          SEND(BROWSER, "\x82\0\0\0\0cd"), FRAME(BROWSER, CLOSE, "\3\xe8"));
     SEED("flow-control", "last", OPEN_KEPT, SAY("drawn 0"), FILL(PROGRAM, KIB_225, "a"),
          FILL(PROGRAM, KIB_225, "b"), SAY("drawn 460800"), SEND(PROGRAM, "last"));
+    SEED("program-ends-while-browser-stalls", "last|exit", OPEN, STALL(BROWSER),
+         FILL(PROGRAM, KIB_225, "a"), SEND(PROGRAM, "last"), CLOSE(PROGRAM),
+         FRAME(BROWSER, BINARY, "ls"), RESUME(BROWSER));
     SEED("silent", "\x89|exit", OPEN, CLOSE(NODE), WAIT(OVER_25_S), WAIT(OVER_2_MIN));
     SEED("unsigned", "invalid terminal control", SAY("open 80 24 ana host"));
     SEED("option-as-resource", "invalid terminal control", SIGN, SAY("open 80 24 ana -v"));

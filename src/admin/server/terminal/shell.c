@@ -582,6 +582,7 @@ static void serve(struct shell *s)
 {
     const uint64_t began_ms = clock_mono_ms();
     bool there = true;
+    bool hung_up = false; /* poll reports this even while there is no room for the last output */
     s->heard_ms = s->pinged_ms = began_ms;
     while ((there || leave(s)) && is_in_time(s, began_ms) &&
            !(s->over && (s->shown.len == 0 || s->socket < 0))) {
@@ -593,7 +594,7 @@ static void serve(struct shell *s)
         struct pollfd p[] = {
             {.fd = s->socket,
              .events = (short)((hears ? POLLIN : 0) | (s->shown.len > 0 ? POLLOUT : 0))},
-            {.fd = s->over ? -1 : s->pty,
+            {.fd = s->over || (hung_up && !shows) ? -1 : s->pty,
              .events = (short)((shows && !paused ? POLLIN : 0) | (s->typed.len > 0 ? POLLOUT : 0))},
             {.fd = s->pid == 0 || s->over ? -1 : s->door, .events = POLLIN},
             {.fd = s->over ? -1 : s->asks_for_record, .events = POLLIN},
@@ -601,6 +602,7 @@ static void serve(struct shell *s)
         if (poll(p, ARRAY_SIZE(p), s->says >= 0 ? THERE_MS / 4 : PING_MS) < 0 && errno != EINTR) {
             return;
         }
+        hung_up |= (p[1].revents & (POLLHUP | POLLERR)) != 0;
         if ((p[3].revents & POLLIN) != 0) {
             begin_recording(s);
         }
