@@ -10,6 +10,8 @@
 #include "node/api.h"
 #include "pki/person.h"
 
+#define HTTP_METHOD_MAX_BYTES 16 /* in a person_call */
+
 WRAPPED(admin_open);
 WRAPPED(admin_answer);
 
@@ -181,6 +183,12 @@ static void serve(const struct api_input *input, struct blob person, unsigned fl
 
 /* --- the client --- */
 
+static bool is_signable(const struct api_input *input)
+{
+    return input->target != NULL && strlen(input->target) <= PERSON_TARGET_MAX &&
+           strlen(input->method) <= HTTP_METHOD_MAX_BYTES;
+}
+
 static struct person_said describe(const struct api_input *input, unsigned flags)
 {
     const bool knows_cluster = !has_prefix(input->target, METHOD(login, chain)->path) &&
@@ -234,7 +242,7 @@ void server_request(uint8_t argument, struct blob text)
     input.method = strsep(&rest, " ");
     input.target = strsep(&rest, " ");
     input.body = blob_str(rest != NULL ? rest : "");
-    if (input.target != NULL && sign(&input, argument, &person) == 0) {
+    if (is_signable(&input) && sign(&input, argument, &person) == 0) {
         serve(&input, buf_blob(&person), argument);
     }
     free(line);
