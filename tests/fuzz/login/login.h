@@ -6,6 +6,8 @@
 #include "fuzz/support/authority/offline.h"
 #include "fuzz/support/script.h"
 
+/* RSA and ECDSA keys differ between processes, so an input refers to keys only through placeholders. */
+
 #define TEXT_MAX_BYTES (64u << 10)
 #define SITE "rap.example"
 #define PEER_OWN_ROOT "own" /* in a peer_claim, stands for the root certificate of the peer */
@@ -27,12 +29,11 @@ enum device {
     DEVICE_COUNT
 };
 
-enum request_flag {
-    FORGED = 1 << 2,      /* the signature is wrong */
-    REPLAYED = 1 << 3,    /* it has the id of the previous request */
-    CLOCK_AHEAD = 1 << 4, /* by an hour */
-    VIA_INGRESS = 1 << 5,
-};
+/* Request flags. */
+#define FORGED 0x04      /* the signature is wrong */
+#define REPLAYED 0x08    /* it has the id of the previous request */
+#define CLOCK_AHEAD 0x10 /* by an hour */
+#define VIA_INGRESS 0x20
 
 /* --- template.c: texts in which <name> stands for a value that a fuzzer cannot compute --- */
 

@@ -181,7 +181,7 @@ static const struct seed seeds[] = {
 /* Peering. Each of these follows steps with binary messages. */
 static const struct seed first_poll = {"peer-first-poll", "login.peer ok|'peers':[",
                                        {POLL, PAUSE(1), PAUSE(1), WHOAMI(SSO_USER)}};
-static const struct seed held_poll = {"peer-held-poll", "login.peer ok", {POLL, PAUSE(11), PAUSE(1), PAUSE(9)}};
+static const struct seed held_poll = {"peer-held-poll", "login.peer ok", {POLL, PAUSE(15), PAUSE(1), PAUSE(5)}};
 static const struct seed last_poll = {"peer-leaving", "login.peer ok", {POLL, PAUSE(1)}};
 #define HOST_STEPS \
     {SEND(OWNER, "POST /v1/peers {'terms':'<terms>','signature':'<terms-signature>','claim':'00'}"), \

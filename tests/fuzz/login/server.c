@@ -1,5 +1,5 @@
 #include "fuzz/login/login.h"
-#include "fuzz/support/authority/parts.h"
+#include "fuzz/support/wrap.h"
 #include "fuzz/support/seed.h"
 
 #include "admin/server/api.h"

@@ -1,5 +1,5 @@
 #include "fuzz/support/authority/mock_fabric.h"
-#include "fuzz/support/authority/parts.h"
+#include "fuzz/support/wrap.h"
 
 #include "fabric/peer_exit.h"
 

@@ -1,5 +1,6 @@
 # Adds the fixture of offline.h to the target ${name}.
 include(${CMAKE_CURRENT_LIST_DIR}/link.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/../clock/link.cmake)
 foreach(part device mock_fabric offline)
   target_sources(${name} PRIVATE ${CMAKE_CURRENT_LIST_DIR}/${part}.c)
 endforeach()
@@ -7,6 +8,4 @@ foreach(function answer call_start enroll_wait_ms on_peer_exit peer_connected pe
         serve stream_accept stream_close stream_peer stream_reset stream_send)
   target_link_options(${name} PRIVATE -Wl,--wrap=fabric_${function})
 endforeach()
-foreach(function clock_mono_ns clock_mono_ms clock_wall_ms clock_host_ms tenure_now uv_timer_start PQconnectStartParams)
-  target_link_options(${name} PRIVATE -Wl,--wrap=${function})
-endforeach()
+target_link_options(${name} PRIVATE -Wl,--wrap=PQconnectStartParams)

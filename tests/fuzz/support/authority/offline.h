@@ -14,7 +14,7 @@ void offline_stop(void);
 
 /* Runs the loop until it is idle. */
 void offline_settle(void);
-/* Lets time pass in one jump: as many seconds as a step's argument says, or hours from WAIT_HOURS on. */
+/* Lets time pass: as many seconds as a step's argument says, or an hour for each unit above WAIT_HOURS. */
 #define WAIT_HOURS 208
 void offline_wait(uint8_t argument);
 

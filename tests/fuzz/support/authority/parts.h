@@ -2,12 +2,11 @@
 #ifndef RAP_TESTS_FUZZ_SUPPORT_AUTHORITY_PARTS_H
 #define RAP_TESTS_FUZZ_SUPPORT_AUTHORITY_PARTS_H
 
+#include "fuzz/support/wrap.h"
+
 #include "authority/state/fsm.h"
 
 #include <uv.h>
-
-/* Declares the two names that the linker's --wrap gives a function. */
-#define WRAPPED(function) __typeof__(function) __wrap_##function, __real_##function
 
 void fixed_random_restart(uint64_t seed);
 
