@@ -1,5 +1,7 @@
 #include "fabric/fabric_impl.h"
 
+#include "base/poison.h"
+
 #define KEEP_MAX (1u << 20)
 
 MSG_DEFINE(stream_header, STREAM_HEADER_FIELDS)
@@ -36,8 +38,10 @@ void frame_reader_add(struct frame_reader *r, struct blob in)
         r->data = xrealloc(r->data, cap);
         r->cap = cap;
     }
+    UNPOISON(r->data + r->len, in.len);
     memcpy(r->data + r->len, in.data, in.len);
     r->len += in.len;
+    POISON(r->data + r->len, r->cap - r->len);
 }
 
 void frame_reader_sweep(struct frame_reader *r)
