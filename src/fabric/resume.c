@@ -289,6 +289,9 @@ static void on_answer(struct fabric_stream *s, void *data, struct blob frame)
     struct resume m;
     if (t == NULL || msg_decode(&resume_desc, MSG_LENIENT, frame, &m) != 0) {
         fabric_stream_reset(s, -ERR_MALFORMED);
+        if (t != NULL) {
+            give_up(t, -ERR_MALFORMED); /* on_refused does not follow a reset */
+        }
         return;
     }
     t->lasting->tx_from = m.received;

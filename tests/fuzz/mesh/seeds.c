@@ -336,6 +336,12 @@ static void resume_seeds(void)
     seed_wait(1000);
     STEP(DO_DISTRUST, RELAY, CLIENT, BAN_KEY, "");
     seed_finish("resume-forged-answer", "closed: malformed");
+
+    STEP(DO_OPEN, CLIENT, RELAY, 0, "echo");
+    STEP(DO_ANSWER, RELAY, RELAY, 0, "resume ?");
+    seed_number(DO_CLOSE_SESSION, RELAY, CLIENT, 0, FABRIC_CLOSE_AGAIN);
+    seed_wait(1000);
+    seed_finish("resume-malformed-answer", "closed: malformed");
 }
 
 void fuzz_generate_seeds(void)
