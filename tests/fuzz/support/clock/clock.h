@@ -7,6 +7,7 @@
 #define START_WALL_MS INT64_C(1800000000000)
 
 void virtual_clock_reset(void);
+void virtual_clock_advance_ns(uint64_t ns);
 void virtual_clock_advance_ms(uint64_t ms);
 
 #endif

@@ -1,5 +1,6 @@
 # Adds the hosts of world.h and the steps of steps.h to the target ${name}.
-foreach(part clock exact_copies inline_thread mutator network packets seed_writer steps streams world)
+include(${CMAKE_CURRENT_LIST_DIR}/../clock/link.cmake)
+foreach(part exact_copies inline_thread mutator network packets seed_writer steps streams world)
   target_sources(${name} PRIVATE ${CMAKE_CURRENT_LIST_DIR}/${part}.c)
 endforeach()
 foreach(function relay_receive channel_receive hop_receive_fragment
@@ -7,7 +8,7 @@ foreach(function relay_receive channel_receive hop_receive_fragment
         os_socket os_bind os_getsockname os_socket_close os_udp_open os_udp_open_twin os_udp_can_segment
         os_udp_receive_capacity os_udp_send os_udp_receive addr_own place_own_addresses around_is_needed
         nat64_refresh nat64_prefix nat64_is_needed
-        ngtcp2_crypto_encrypt_cb clock_host_ms clock_wall_ms fine_timer_set)
+        ngtcp2_crypto_encrypt_cb fine_timer_set)
   target_link_options(${name} PRIVATE -Wl,--wrap=${function})
 endforeach()
 target_link_libraries(${name} PRIVATE PkgConfig::NGTCP2)

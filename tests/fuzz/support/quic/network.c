@@ -6,7 +6,7 @@
 #include "base/list.h"
 #include "base/net/place.h"
 #include "base/os/udp.h"
-#include "fuzz/support/authority/parts.h"
+#include "fuzz/support/wrap.h"
 #include "vpn/addr_own.h"
 #include "vpn/around.h"
 #include "vpn/nat64.h"

@@ -3,12 +3,9 @@
 #define RAP_TESTS_FUZZ_SUPPORT_QUIC_PARTS_H
 
 #include "fabric/fabric_impl.h"
-#include "fuzz/support/authority/parts.h"
+#include "fuzz/support/clock/clock.h"
 #include "fuzz/support/quic/steps.h"
-
-/* clock.c */
-void virtual_clock_reset(void);
-void virtual_clock_advance_ns(uint64_t ns);
+#include "fuzz/support/wrap.h"
 
 /* exact_copies.c */
 void exact_copies_enable(struct host *h);

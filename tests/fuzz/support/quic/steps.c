@@ -18,7 +18,7 @@ static void step_wait(const struct step *step)
 
 static void step_suspend(const struct step *step)
 {
-    virtual_clock_advance_ns(step_number(step) * 1000 * NS_PER_MS);
+    virtual_clock_advance_ms(step_number(step) * 1000ULL);
 }
 
 static void step_start(const struct step *step)

@@ -2,12 +2,16 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/os/timer.h"
+#include "fuzz/support/authority/parts.h"
 #include "fuzz/support/seed.h"
 
 #include <poll.h>
 
 #define TURN_NS 20000 /* so that time also passes for a loop that is never idle */
 #define PROOF_TEXT "proof"
+
+WRAPPED(fine_timer_set);
 
 struct world world;
 
@@ -172,6 +176,12 @@ struct session *host_session(const struct host *from, const struct host *to, boo
 }
 
 /* --- time --- */
+
+/* The kernel's timer would follow the real clock. The loop's own timer expires within a millisecond. */
+void __wrap_fine_timer_set(struct fine_timer *t, uint64_t wait_ns)
+{
+    (void)t, (void)wait_ns;
+}
 
 /* The fabric works before the loop polls, so it needs a second turn to answer. */
 static void run_turn(void)
