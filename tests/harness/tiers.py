@@ -29,7 +29,7 @@ def default(session):
 
 
 def smoke(session):
-    session.check("Hardening of the binary", ["tools/check_hardening", "build/rap"])
+    session.check("Hardening of the installed programs", ["tools/check_hardening", "--installed", "build", "build/client/rap"])
     session.check("Libraries of the small programs", ["tests/tools/small_programs", "build"])
     session.suite("End-to-end smoke tests", ["tests/e2e/run", "--tier", "smoke", "--jobs", min(3 * CORES, 8)])
 
