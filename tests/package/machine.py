@@ -23,6 +23,13 @@ APPARMOR = ["lsm=landlock,yama,apparmor"]
 SELINUX = ["lsm=landlock,yama,selinux"]  # enforcing, unless the option enforcing=0 is added
 
 
+def accelerators():
+    """Some cloud machines have a /dev/kvm without hardware virtualization. QEMU accepts it, but a stock kernel cannot boot."""
+    with open("/proc/cpuinfo", encoding="ascii") as f:
+        has_hardware = {"vmx", "svm"} & set(f.read().split())
+    return ["-accel", "kvm", "-accel", "tcg"] if has_hardware else ["-accel", "tcg"]
+
+
 class Agent:
     """The connection to machine_agent.py during one boot. Several threads can use it at once."""
 
@@ -76,7 +83,7 @@ class Machine(Host):
         options = [*KERNEL_OPTIONS, *self.kernel_options, f"systemd.hostname={self.name}",
                    f"addresses={','.join(self.addresses)}", f"gateway={self.gateway}"]
         # QEMU uses the first accelerator that works. Later CPU models have vector instructions that are slow to emulate.
-        command = ["qemu-system-x86_64", "-accel", "kvm", "-accel", "tcg", "-cpu", "Westmere", "-m", "1536",
+        command = ["qemu-system-x86_64", *accelerators(), "-cpu", "Westmere", "-m", "1536",
                    "-nodefaults", "-no-reboot", "-display", "none", "-serial", "stdio",
                    "-kernel", f"{self.root}/kernel", "-initrd", f"{self.root}/initramfs", "-append", " ".join(options),
                    "-drive", f"file={self.disk},format=raw,if=virtio", "-device", "virtio-rng-pci", "-device", "virtio-serial-pci",
