@@ -35,7 +35,18 @@ jobs:
         uses: mlugg/setup-zig@v2
         with:
           version: 0.15.2
+      - if: matrix.part == 'fuzz' # A cache entry cannot change, so each run restores the newest one and saves another.
+        uses: actions/cache/restore@v4
+        with:
+          path: ~/.cache/rap/fuzz
+          key: fuzz-corpus-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: fuzz-corpus-
       - run: ./dev soak ${{ matrix.part }}
+      - if: matrix.part == 'fuzz' && !cancelled()
+        uses: actions/cache/save@v4
+        with:
+          path: ~/.cache/rap/fuzz
+          key: fuzz-corpus-${{ github.run_id }}-${{ github.run_attempt }}
       - if: failure()
         uses: actions/upload-artifact@v5
         with:

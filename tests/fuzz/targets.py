@@ -25,7 +25,7 @@ def names():
 
 class Target:
     def __init__(self, name, work):
-        self.name, self.work = name, work
+        self.name, self.work, self.program = name, work, BUILD / "tests" / name
         self.log, self.kept = LOGS / f"{name}.log", KEPT / name
         self.seeds, committed = work / "seeds", ROOT / "tests/fuzz/corpus" / name
         self.corpora = [self.seeds, committed] if committed.exists() else [self.seeds]
@@ -33,7 +33,7 @@ class Target:
     def execute(self, *arguments, **env):
         """A target that crashes cannot delete its temporary files, so it creates them in the work directory."""
         with self.log.open("w") as log:
-            status = subprocess.run([BUILD / "tests" / self.name, *arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+            status = subprocess.run([self.program, *arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                     cwd=self.work, env=os.environ | {"TMPDIR": str(self.work)} | env, check=False).returncode
         output = self.log.read_text(errors="replace")
         if status != 0:

@@ -91,11 +91,10 @@ def thread_sanitizer(session):
 
 
 def fuzz(session):
-    if session.build("Build of the fuzz targets", "fuzz", "build-fuzz"):
-        for source in sorted(glob.glob("tests/fuzz/fuzz_*.c")):
-            name = os.path.basename(source).removesuffix(".c")
-            # The stage's log must not have the name of the target's own log.
-            session.check(f"Target {name}", ["./dev", "fuzz", os.environ.get("RAP_FUZZ_SECONDS", FUZZ_SECONDS), name])
+    if session.build("Build of the fuzz targets", "fuzz", "build-fuzz", ["fuzz_programs"]):
+        session.check("Coverage of the corpora", ["tests/fuzz/run", "--coverage", "--files"])
+        session.check("Planted out-of-bounds reads", ["tests/fuzz/run", "--planted"])
+        session.check("Fuzzing", ["tests/fuzz/run", os.environ.get("RAP_FUZZ_SECONDS", FUZZ_SECONDS)])
 
 
 def packages(session):

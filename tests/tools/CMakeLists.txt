@@ -1,6 +1,6 @@
 # The checks of the tree, and the proofs that they can fail.
 foreach(name batch_sources_test bench_smoke_test check_tree_test check_refusals_test check_hardening_test crashes_test cross_sources_test e2e_lib_test harness_test jepsen_test lint_new_test manual_test
-        image_test memory_watch_test promises_test purge_test release_test sbom_test unit_exposure_test version_test workflows_test actionlint_test)
+        fuzz_coverage_test image_test memory_watch_test promises_test purge_test release_test sbom_test unit_exposure_test version_test workflows_test actionlint_test)
   add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name})
 endforeach()
 add_test(NAME check_mirror_ddl COMMAND ${CMAKE_SOURCE_DIR}/tools/mirror_ddl ${CMAKE_SOURCE_DIR})
