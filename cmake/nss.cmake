@@ -1,7 +1,11 @@
 # What the C library loads into every program, and the one program that binds low ports: small, of nothing but the C library, and
 # with options of their own, for a sanitizer's runtime library or -pie has no place there.
-set(small -O2 -Wall -Wextra -Wshadow -Wconversion -Wvla -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2
-    -fstack-protector-strong -fsigned-char ${RAP_HARDENING})
+set(small -Wall -Wextra -Wshadow -Wconversion -Wvla -fsigned-char)
+if(RAP_HARDEN)
+  list(APPEND small ${RAP_HARDENING})
+else()
+  list(APPEND small -O2 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong)
+endif()
 set(linked -Wl,-z,relro,-z,now,-z,noexecstack)
 add_library(nss_rap MODULE src/nss/nss_rap.c)
 target_include_directories(nss_rap PRIVATE src)
