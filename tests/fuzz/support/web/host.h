@@ -2,14 +2,13 @@
 #ifndef RAP_TESTS_FUZZ_SUPPORT_WEB_HOST_H
 #define RAP_TESTS_FUZZ_SUPPORT_WEB_HOST_H
 
+#include "fuzz/support/wrap.h"
+
 #include "fabric/https/https.h"
 
 #define HOST_NAME "rap.example.com"
 #define HOST_APPS "apps.example.com"
 #define HOST_NODE_ID "01010101-0101-0101-0101-010101010101" /* test_uuid(1) */
-
-/* Declares the two names that the linker's --wrap gives to a function. */
-#define WRAPPED(function) __typeof__(function) __wrap_##function, __real_##function
 
 /* Call this before each input. */
 void host_reset(void);
