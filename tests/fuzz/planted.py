@@ -1,11 +1,13 @@
 """Proves that a target can find a fault: planted/TARGET.patch adds an out-of-bounds read to a copy of one source file."""
 
+import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import time
 
-from targets import BUILD, LIMITS, ROOT, TargetFailed
+from targets import BUILD, LOGS, ROOT, TargetFailed
 
 PATCHES = ROOT / "tests/fuzz/planted"
 LIMIT_S = 300
@@ -41,15 +43,21 @@ def link_with_fault(target):
 
 def search(target):
     """Starts from the seeds alone, none of which may trigger the fault."""
+    original, finding = target.program, target.work / "finding"
     source = link_with_fault(target)
     target.libfuzzer("-runs=0", target.seeds)
     began = time.monotonic()
     try:
-        target.execute(*LIMITS, f"-max_total_time={LIMIT_S}", target.seeds)
+        target.libfuzzer(f"-max_total_time={LIMIT_S}", f"-exact_artifact_path={finding}", target.seeds)
     except TargetFailed:
-        report = target.log.read_text(errors="replace")
-        if source not in report or not re.search("READ of size|READ memory access|out of bounds|negative-size", report):
+        if not finding.exists():
             raise
+        saved = pathlib.Path(shutil.copy(finding, LOGS / f"{target.name}-planted"))
+        if not re.search("READ of size|READ memory access|out of bounds|negative-size", target.log.read_text(errors="replace")):
+            raise
+        target.program = original
+        target.libfuzzer(saved)  # A real fault also fails without the patch.
+        saved.unlink()
         print(f"{target.name}: found the read in {source} after {time.monotonic() - began:.0f} s", flush=True)
         return
     raise TargetFailed(f"{target.name} did not find the read in {source} within {LIMIT_S} s")

@@ -37,7 +37,8 @@ class Target:
                                     cwd=self.work, env=os.environ | {"TMPDIR": str(self.work)} | env, check=False).returncode
         output = self.log.read_text(errors="replace")
         if status != 0:
-            raise TargetFailed("\n".join([*output.splitlines()[-40:], f"{self.name} failed; log and input: {LOGS / self.name}*"]))
+            raise TargetFailed("\n".join([*output.partition("Shadow bytes")[0].splitlines()[-100:],
+                                          f"{self.name} failed; log and input: {LOGS / self.name}*"]))
         return output
 
     def libfuzzer(self, *arguments, **env):
