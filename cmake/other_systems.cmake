@@ -20,7 +20,7 @@ target_include_directories(rap SYSTEM PRIVATE ${RAP_LIBRARIES}/include)
 foreach(name curl ngtcp2_crypto_gnutls ngtcp2 gnutls hogweed nettle crypto uv sqlite3 jansson yaml z)
   target_link_libraries(rap PRIVATE ${RAP_LIBRARIES}/lib/lib${name}.a)
 endforeach()
-# The options of harden.cmake that do not depend on ELF.
+# A subset of harden.cmake, without its bounds checks and the options that depend on ELF.
 target_compile_options(rap PRIVATE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong -ftrivial-auto-var-init=zero
                        -fno-delete-null-pointer-checks -Werror=format-security)
 # The linker strips the program. A later `strip` would invalidate the ad-hoc signature that macOS requires on arm64.

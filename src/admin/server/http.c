@@ -370,7 +370,7 @@ static void authenticate(struct request *r)
     const struct door *d = r->conn->door;
     const char *request_id = header(r, "Idempotency-Key");
     if (request_id != NULL) {
-        (void)uuid_parse(request_id, &r->api.request_id); /* A refusal names it. */
+        (void)uuid_parse(request_id, &r->api.request_id); /* A refusal reports this id. */
     }
     if (r->http->stopping) {
         set_error(r, -ERR_CANCELED, "the node is stopping");
