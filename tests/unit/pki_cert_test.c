@@ -462,7 +462,10 @@ static int parse_forged(struct blob der, void (*forge)(X509 *x), EVP_PKEY *signe
     assert_non_null(x);
     forge(x);
     const EVP_MD *md = EVP_PKEY_is_a(signer, "RSA") ? EVP_sha256() : NULL;
+    const long version = X509_get_version(x);
     assert_true(X509_sign(x, signer, md) > 0);
+    /* Newer versions of OpenSSL raise the version when they sign a certificate with extensions. */
+    assert_int_equal(X509_set_version(x, version), 1);
     int len = i2d_X509(x, &out);
     assert_true(len > 0);
     int rc = pki_cert_parse(blob_of(out, (size_t)len), &got, em);

@@ -151,11 +151,6 @@ static void ask_challenge(X509_REQ *r)
                      1);
 }
 
-static void ask_version_2(X509_REQ *r)
-{
-    assert_int_equal(X509_REQ_set_version(r, 1), 1);
-}
-
 static int parse_forged(void (*forge)(X509_REQ *r), EVP_PKEY *key, EVP_PKEY *signer,
                         struct errmsg *em)
 {
@@ -189,7 +184,6 @@ static void test_request_that_asks_for_anything_is_refused(void **state)
         {ask_challenge, "attributes"},
         {ask_common_name, "subject"},
         {ask_name_with_nul, "subject"},
-        {ask_version_2, "version"},
     };
     EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
     struct errmsg em = ERRMSG_INIT;
@@ -202,6 +196,24 @@ static void test_request_that_asks_for_anything_is_refused(void **state)
         }
     }
     EVP_PKEY_free(key);
+}
+
+/* Newer versions of OpenSSL refuse to write such a request. */
+static void test_another_version_is_refused(void **state)
+{
+    static const uint8_t version_0[] = {0x02, 0x01, 0x00};
+    AUTO_BUF(der, CSR_DER_MAX);
+    uint8_t public_key[PKI_KEY_BYTES];
+    struct errmsg em = ERRMSG_INIT;
+    struct pki_key *key = pki_key_generate();
+    (void)state;
+    assert_int_equal(pki_csr_build(key, &der), 0);
+    uint8_t *version = memchr(der.data, version_0[0], der.len);
+    assert_memory_equal(version, version_0, sizeof version_0);
+    version[2] = 1;
+    assert_int_equal(pki_csr_parse(buf_blob(&der), public_key, &em), -ERR_BAD_CSR);
+    assert_non_null(strstr(em.text, "version"));
+    pki_key_free(key);
 }
 
 static void test_other_keys_are_refused(void **state)
@@ -265,6 +277,7 @@ int main(void)
         cmocka_unit_test(test_every_changed_bit_is_refused),
         cmocka_unit_test(test_truncated_or_longer_is_refused),
         cmocka_unit_test(test_request_that_asks_for_anything_is_refused),
+        cmocka_unit_test(test_another_version_is_refused),
         cmocka_unit_test(test_other_keys_are_refused),
         cmocka_unit_test(test_request_signed_with_another_key_is_refused),
         cmocka_unit_test(test_weak_key_is_refused_though_its_signature_verifies),
