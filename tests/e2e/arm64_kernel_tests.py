@@ -66,3 +66,4 @@ def test_arm64_kernel_applies_the_seccomp_filters_of_the_bundle(env):
     expected = {f"64 {call} EPERM" for call in calls - ALLOWED_BY_SYSTEMD} | {f"32 status {128 + signal.SIGSYS}"}
     for unit, lines in units.items():
         expect(expected <= lines, f"the {unit} refuses the calls, and kills a 32-bit program", sorted(lines))
+    expect("64 userfaultfd EPERM" in units["unit rap.service"], "the node's filter is stricter than systemd's set")
