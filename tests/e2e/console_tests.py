@@ -62,7 +62,8 @@ class Site:
         for made in (folder, store):
             os.makedirs(made)
         new = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90")
-        tool(*new, "-subj", "/CN=authority of a test", "-keyout", f"{ca}.key", "-out", f"{ca}.crt")
+        tool(*new, "-subj", "/CN=authority of a test", "-addext", "keyUsage=critical,keyCertSign",
+             "-keyout", f"{ca}.key", "-out", f"{ca}.crt")
         tool(*new, "-subj", f"/CN={NAME}", "-addext", f"subjectAltName={self.names}", "-addext", "basicConstraints=CA:FALSE",
              "-CA", f"{ca}.crt", "-CAkey", f"{ca}.key", "-keyout", f"{leaf}.key", "-out", f"{leaf}.crt")
         tool("certutil", "-N", "-d", f"sql:{store}", "--empty-password")

@@ -259,6 +259,7 @@ static void test_the_clusters_part_costs_the_same_with_many_members(void **state
                             &(struct membership_set){
                                 .node_id = n, .disabled = true, .reason = blob_str("on leave")}),
                      0);
+    (void)steps_of_the_clusters_part(w); /* A newer SQLite also counts the preparation. */
     uint64_t before = steps_of_the_clusters_part(w);
     assert_int_equal(
         db_exec(fsm_db(w->fsm),

@@ -248,7 +248,7 @@ static void test_a_login_costs_work_only_in_the_lists_and_shards_of_its_user(voi
     for (unsigned i = 0; i < HOSTS; i++) {
         pair_add_host(p, (uint8_t)(5 + i), OPS);
     }
-    assert_in_range(login_cost(p, "ben"), 0, outsider_before + outsider_before / 10);
+    assert_in_range(login_cost(p, "ben"), 0, outsider_before + STAFF / 2);
 }
 
 /* A host of the last release reads the lists of an upgraded home cluster. */

@@ -189,6 +189,25 @@ static void test_a_frame_that_is_missing_or_comes_twice_is_an_error(void **state
     }
 }
 
+/* Returns the number of bytes before the reset. A socket reports a reset only once, and the duct may end later. */
+static size_t read_until_reset(struct duct_pair *p)
+{
+    uint8_t buf[4096];
+    size_t got = 0;
+    int error = EAGAIN;
+    for (int i = 0; i < 100000 && (error == EAGAIN || !p->a.ended); i++) {
+        settle(p, 1);
+        if (error == EAGAIN) {
+            const ssize_t n = read(p->a.fd, buf, sizeof buf);
+            error = n < 0 ? errno : EAGAIN;
+            assert_int_not_equal(n, 0);
+            got += n > 0 ? (size_t)n : 0;
+        }
+    }
+    assert_int_equal(error, ECONNRESET);
+    return got;
+}
+
 /* The service is killed in the middle of an answer: the client gets what came, and then an error, not an end. */
 static void test_what_was_said_before_a_reset_arrives_and_then_the_reset(void **state)
 {
@@ -196,7 +215,6 @@ static void test_what_was_said_before_a_reset_arrives_and_then_the_reset(void **
     struct duct_pair *p = pair_new(true);
     const struct linger now = {.l_onoff = 1};
     uint8_t buf[4096];
-    size_t got = 0;
     for (size_t i = 0; i < sizeof buf; i++) {
         buf[i] = (uint8_t)i;
     }
@@ -207,15 +225,7 @@ static void test_what_was_said_before_a_reset_arrives_and_then_the_reset(void **
     assert_int_equal(setsockopt(p->b.fd, SOL_SOCKET, SO_LINGER, &now, sizeof now), 0);
     close(p->b.fd);
     p->b.fd = -1;
-    ssize_t n = -1;
-    for (int i = 0; i < 100000 && (n > 0 || errno == EAGAIN || !p->a.ended); i++) {
-        settle(p, 1);
-        n = read(p->a.fd, buf, sizeof buf);
-        got += n > 0 ? (size_t)n : 0;
-        assert_int_not_equal(n, 0); /* no end */
-    }
-    assert_int_equal(errno, ECONNRESET);
-    assert_int_equal(got, 50 * sizeof buf);
+    assert_int_equal(read_until_reset(p), 50 * sizeof buf);
     assert_int_equal(p->a.rc, -ERR_CLOSED);
     pair_end(p);
 }
@@ -226,17 +236,11 @@ static void test_a_reset_right_behind_the_last_bytes_is_no_end(void **state)
     (void)state;
     struct duct_pair *p = pair_new(true);
     const struct linger now = {.l_onoff = 1};
-    char c;
-    ssize_t n = -1;
     assert_int_equal(setsockopt(p->b.fd, SOL_SOCKET, SO_LINGER, &now, sizeof now), 0);
     assert_int_equal(write(p->b.fd, "part", 4), 4);
     close(p->b.fd);
     p->b.fd = -1;
-    for (int i = 0; i < 100000 && (n > 0 || errno == EAGAIN || !p->a.ended); i++) {
-        settle(p, 1);
-        n = read(p->a.fd, &c, 1);
-        assert_int_not_equal(n, 0);
-    }
+    (void)read_until_reset(p);
     assert_int_equal(p->a.rc, -ERR_CLOSED);
     pair_end(p);
 }
