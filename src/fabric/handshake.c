@@ -31,7 +31,7 @@ struct handshake {
     uint8_t params[PARAMS_MAX]; /* ours, encoded */
     size_t params_len;
     struct buf taken, notes;
-    bool failed, completed;
+    bool has_peer_params, failed, completed;
 };
 
 struct handshake_thread {
@@ -114,6 +114,7 @@ static int on_alert(gnutls_session_t tls, gnutls_record_encryption_level_t level
 static int on_params(gnutls_session_t tls, const unsigned char *data, size_t len)
 {
     struct handshake *h = handshake_of(tls);
+    h->has_peer_params = true;
     add_note(&h->notes, NOTE_PARAMS, NGTCP2_ENCRYPTION_LEVEL_INITIAL, data, len);
     return h->notes.err == 0 ? 0 : -1;
 }
@@ -131,7 +132,9 @@ static int on_hello(gnutls_session_t tls, unsigned type, unsigned when, unsigned
     (void)when;
     (void)incoming;
     (void)msg;
-    return tls_judge_hello(tls, &handshake_of(tls)->hello);
+    struct handshake *h = handshake_of(tls);
+    /* RFC 9001, section 8.2. ngtcp2 checks this only after the handshake, and aborts if it writes a packet before that. */
+    return h->has_peer_params ? tls_judge_hello(tls, &h->hello) : GNUTLS_E_MISSING_EXTENSION;
 }
 
 /* The peer holds the key of the certificate it showed. Whose certificate that is, and whether that node may come in,

@@ -82,6 +82,42 @@ static void test_what_waits_for_a_step_is_bounded(void **state)
     assert_in_range(taken, CHAIN_MAX * CERT_DER_MAX, 64u << 10);
 }
 
+/* Sends the ClientHello with another number for the extension that holds the transport parameters. */
+static int send_without_params(gnutls_session_t tls, gnutls_record_encryption_level_t level,
+                               gnutls_handshake_description_t type, const void *data, size_t len)
+{
+    ngtcp2_crypto_conn_ref *ref = gnutls_session_get_ptr(tls);
+    uint8_t hello[1024];
+    (void)level;
+    assert_true(type == GNUTLS_HANDSHAKE_CLIENT_HELLO && len <= sizeof hello);
+    memcpy(hello, data, len);
+    size_t at = 4 + 2 + 32; /* the header, the version and the random bytes */
+    at += 1U + hello[at];   /* the session id */
+    /* Skips the cipher suites, the compression methods and the length of the extensions. */
+    at += 2U + hello[at + 1] + 2 + 2;
+    while (hello[at] != 0 || hello[at + 1] != NGTCP2_TLSEXT_QUIC_TRANSPORT_PARAMETERS_V1) {
+        at += 4U + 256U * hello[at + 2] + hello[at + 3];
+        assert_true(at + 4 <= len);
+    }
+    hello[at] = hello[at + 1] = 0xfa;
+    return ngtcp2_conn_submit_crypto_data(ref->get_conn(ref), NGTCP2_ENCRYPTION_LEVEL_INITIAL,
+                                          hello, len);
+}
+
+static void test_hello_without_transport_parameters_is_refused(void **state)
+{
+    struct echo_world *w = *state;
+    struct echo_end end = {0};
+    echo_open(&end, w->b, w->a);
+    assert_false(list_empty(&w->b->f->sessions));
+    gnutls_handshake_set_read_function(newest(w->b)->tls, send_without_params);
+    fabric_world_run(&w->w, echo_ended, &end);
+    assert_int_equal(end.rc, -ERR_CRYPTO);
+    struct fabric_node *c = echo_add(w, (struct fabric_node_opts){.issuer = w->a});
+    fabric_world_introduce(w->a, c);
+    assert_int_equal(echo_try(c, w->a), 0);
+}
+
 static bool has_said_all(void *node)
 {
     const struct fabric_node *n = node;
@@ -144,6 +180,7 @@ int main(void)
         T(test_session_that_ends_leaves_its_step_behind),
         T(test_fabric_closes_with_a_step_under_way),
         T(test_what_waits_for_a_step_is_bounded),
+        T(test_hello_without_transport_parameters_is_refused),
         T(test_dialler_that_is_not_let_in_gives_up_soon),
         T(test_who_cannot_be_served_soon_comes_when_told),
         T(test_who_is_kept_in_touch_with_is_not_sent_away),
