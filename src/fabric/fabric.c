@@ -613,18 +613,25 @@ static int standing_of(const struct session *ss)
     return admitted ? 0 : -ERR_NOT_WITNESSED;
 }
 
+int session_recheck(struct session *ss)
+{
+    const int rc = standing_of(ss);
+    if (rc != 0) {
+        session_close(ss, rc == -ERR_REVOKED ? FABRIC_CLOSE_REVOKED : FABRIC_CLOSE_AGAIN, rc);
+    }
+    return rc;
+}
+
 size_t fabric_recheck(struct fabric *f)
 {
     size_t revoked = 0;
     for (struct link *l = f->sessions.next, *next; l != &f->sessions; l = next) {
         next = l->next;
         struct session *ss = container_of(l, struct session, link);
-        int rc = ss->state == SESSION_UP ? standing_of(ss) : 0;
-        if (rc == -ERR_REVOKED) {
-            session_close(ss, FABRIC_CLOSE_REVOKED, rc);
+        if (ss->state != SESSION_UP) {
+            ss->recheck_due = ss->who.authenticated;
+        } else if (session_recheck(ss) == -ERR_REVOKED) {
             revoked++;
-        } else if (rc != 0) {
-            session_close(ss, FABRIC_CLOSE_AGAIN, rc);
         }
     }
     resume_recheck(f);

@@ -220,6 +220,8 @@ struct fabric_stream *stream_new(struct fabric *f, bool local, bool bulk);
 /* Puts a new stream on a session, or on the way to one. */
 void stream_bind(struct fabric_stream *s, struct session *ss);
 int stream_start(struct fabric_stream *s, const struct uuid *to);
+/* Continues the streams that arrived before the session was up, or before its peer was proven. */
+void stream_run_waiting(struct session *ss);
 void stream_end(struct fabric_stream *s, int rc);
 void stream_session_gone(struct fabric_stream *s, int rc);
 /* As stream_finish, and no more callbacks. */
@@ -333,6 +335,8 @@ struct session {
     bool dialled;
     bool is_far;     /* losses may not be its own doing: path_is_far */
     bool pace_waits; /* it is to write at pace.next_ns */
+    /* The trust settings changed after the peer was verified, and before the session was up. */
+    bool recheck_due;
     bool half_open;
     bool proven;         /* accepted: the peer does receive at its address */
     bool entered;        /* counted in its source's sessions */
@@ -417,6 +421,8 @@ void session_max_datagram(const struct session *ss, size_t *ret);
 bool session_peer_reassembles(const struct session *ss);
 int session_datagram(struct session *ss, struct blob payload);
 void session_open_streams(struct session *ss);
+/* Verifies the peer against the current trust settings. If that fails, closes the session and returns the error. */
+int session_recheck(struct session *ss);
 uint64_t session_lost(struct session *ss);
 /* The time since which the slowest stream has waited for an acknowledgement, or the current time. */
 uint64_t session_oldest_unacked_ns(const struct session *ss);

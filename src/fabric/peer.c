@@ -332,6 +332,9 @@ void peer_session_up(struct session *ss)
         return;
     }
     ss->suspended = pki_trust_is_suspended(f->cfg.trust, ss->who.identity.fingerprint);
+    if (ss->recheck_due && session_recheck(ss) != 0) {
+        return;
+    }
     struct peer *p = ss->peer != NULL ? ss->peer : peer_get(f, &ss->who.identity.node_id);
     ss->peer = p;
     if (!peer_may_talk(p)) {

@@ -77,9 +77,7 @@ bool proof_holds(struct fabric_stream *s)
 static void admit(struct session *ss)
 {
     ss->unproven = false;
-    for (struct link *l = ss->streams.next; l != &ss->streams; l = l->next) {
-        event_post(ss->f, &container_of(l, struct fabric_stream, link)->event);
-    }
+    stream_run_waiting(ss);
     peer_session_up(ss);
 }
 

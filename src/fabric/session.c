@@ -551,6 +551,7 @@ static void session_up(struct event *e)
     tls_session_close(ss);
     dormancy_begin(ss);
     path_keepalive(ss);
+    stream_run_waiting(ss);
     if (ss->kind == KIND_ENROLL) {
         f->enroll_count++;
         if (ss->dialled) {

@@ -179,6 +179,19 @@ static int more_streams_cb(ngtcp2_conn *conn, uint64_t max, void *user)
     return 0;
 }
 
+/* Datagrams need a session that is up. The exception is a dialled session that has just received HANDSHAKE_DONE, and
+ * comes up later in this loop turn. Its peer must not be disabled, and the trust settings must be unchanged. */
+static bool takes_datagrams(const struct session *ss)
+{
+    if (ss->unproven) {
+        return false;
+    }
+    const bool is_confirmed = ss->dialled && !list_empty(&ss->up_event.link);
+    return ss->state == SESSION_UP ||
+           (is_confirmed && !ss->recheck_due &&
+            !pki_trust_is_suspended(ss->f->cfg.trust, ss->who.identity.fingerprint));
+}
+
 static int datagram_cb(ngtcp2_conn *conn, uint32_t flags, const uint8_t *data, size_t len,
                        void *user)
 {
@@ -192,7 +205,7 @@ static int datagram_cb(ngtcp2_conn *conn, uint32_t flags, const uint8_t *data, s
         dormancy_on_padding(ss, blob_of(data, len));
         return 0; /* a probe: its arrival is all that matters */
     }
-    if (ss->unproven) {
+    if (!takes_datagrams(ss)) {
         f->counters.dropped_limit++;
         return 0;
     }

@@ -8,6 +8,8 @@
 
 #define ACK_AFTER_BYTES (2 * NGTCP2_MAX_UDP_PAYLOAD_SIZE) /* RFC 9000 section 13.2.2 */
 #define ACK_DELAY_NS (5 * NS_PER_MS) /* the peer allows 25 ms (max_ack_delay) */
+/* A peer that keeps sending packets can prolong a dial by at most this time. */
+#define DIAL_EXTENSION_NS (20000 * NS_PER_MS)
 
 void session_dirty_lazily(struct session *ss)
 {
@@ -84,7 +86,9 @@ static uint64_t own_deadline(const struct session *ss)
     uint64_t dead_ns = ss->f->cfg.dead_ms * NS_PER_MS;
     if (ss->state == SESSION_HANDSHAKE && ss->dialled) {
         bool answered = ss->bytes_in > 0 && dead_ns > ss->patience_ns;
-        return ss->last_rx_ns + (answered ? dead_ns : ss->patience_ns);
+        const uint64_t silent_ns = ss->last_rx_ns + (answered ? dead_ns : ss->patience_ns);
+        const uint64_t latest_ns = ss->begun_ns + ss->patience_ns + DIAL_EXTENSION_NS;
+        return silent_ns < latest_ns ? silent_ns : latest_ns;
     }
     dead_ns = ss->dormancy.on ? DORMANT_DEAD_MS * NS_PER_MS : dead_ns;
     return ss->state == SESSION_UP ? dormancy_silent_since(ss) + dead_ns : UINT64_MAX;

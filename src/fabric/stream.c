@@ -392,6 +392,20 @@ static void tell_closed(struct fabric_stream *s, int rc)
     }
 }
 
+/* The peer's session can be up before ours, because its HANDSHAKE_DONE frame can be lost. No service receives a stream
+ * of the peer until our session is up too. */
+static bool is_early(const struct fabric_stream *s)
+{
+    return !s->local && s->ss != NULL && s->ss->state == SESSION_HANDSHAKE;
+}
+
+void stream_run_waiting(struct session *ss)
+{
+    for (struct link *l = ss->streams.next; l != &ss->streams; l = l->next) {
+        event_post(ss->f, &container_of(l, struct fabric_stream, link)->event);
+    }
+}
+
 static void stream_run(struct event *e)
 {
     struct fabric_stream *s = container_of(e, struct fabric_stream, event);
@@ -400,7 +414,7 @@ static void stream_run(struct event *e)
         s->vtab.opened(s, s->data);
     }
     s->want_opened = false;
-    if (!s->silent && proof_holds(s)) {
+    if (!s->silent && (is_early(s) || proof_holds(s))) {
         s->in_user = false; /* its window is not given back meanwhile */
         return;
     }
