@@ -15,4 +15,13 @@ static inline int64_t time_clamp_ms(int64_t wall_ms)
     return wall_ms < YEAR_9999_MS ? wall_ms : YEAR_9999_MS;
 }
 
+/* The nearest difference between two such times. */
+static inline int64_t time_clamp_offset_ms(int64_t offset_ms)
+{
+    if (offset_ms < -YEAR_9999_MS) {
+        return -YEAR_9999_MS;
+    }
+    return offset_ms < YEAR_9999_MS ? offset_ms : YEAR_9999_MS;
+}
+
 #endif

@@ -1,5 +1,6 @@
 #include "pki/witness.h"
 
+#include "base/time_range.h"
 #include "pki/pki_internal.h"
 #include "pki/statement.h"
 #include "wire/refusals_29.h"
@@ -378,7 +379,7 @@ int witness_verify(const struct witness_set *set, const struct uuid *cluster_id,
                           count, set->count, needed);
     }
     qsort(times, count, sizeof *times, newest_first);
-    w.signed_at_ms = times[needed - 1];
+    w.signed_at_ms = time_clamp_ms(times[needed - 1]);
     *ret = w;
     return 0;
 }

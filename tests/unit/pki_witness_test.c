@@ -372,6 +372,9 @@ static void test_age_is_that_of_the_newest_majority(void **state)
     s.who = 19; /* 10, 20 and the far future */
     assert_int_equal(verify(w, &set, buf_blob(&statement), &s, &at_ms), 0);
     assert_int_equal(at_ms, 10);
+    s.at_ms[0] = INT64_MIN; /* Callers subtract the result. */
+    assert_int_equal(verify(w, &set, buf_blob(&statement), &s, &at_ms), 0);
+    assert_int_equal(at_ms, 0);
     buf_fini(&statement);
 }
 

@@ -8,6 +8,7 @@
 #include "authority/consensus/core_impl.h"
 
 #include "base/log.h"
+#include "base/time_range.h"
 
 #define SAY_EVERY_MS 1000
 #define TOLD_LIFE_MS 10000 /* who is silent for longer counts no more: what is left has to agree */
@@ -38,10 +39,10 @@ void core_clock_note(struct core *c, raft_id from, const struct raft_digest *d)
     if (c->said[i].level != d->level) {
         core_want_flush(c); /* it may be what the schema level waits for */
     }
+    const int64_t its_ms = time_clamp_ms(d->wall_ms);
     c->said[i] = (struct core_said){.id = from,
                                     .told_ms = mono_ms(c),
-                                    .began_ms = d->wall_ms == 0 ? 0
-                                                                : d->wall_ms - (int64_t)mono_ms(c),
+                                    .began_ms = its_ms == 0 ? 0 : its_ms - (int64_t)mono_ms(c),
                                     .applied = d->applied_index,
                                     .level = (unsigned)d->level,
                                     .late = d->late};

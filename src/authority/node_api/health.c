@@ -377,7 +377,7 @@ static void self_answered(struct fabric_call *call, int rc, struct blob body)
     if (rc != 0) {
         a->serve->self_report_at_ms = authority_mono_ms() + SELF_RETRY_MS;
     } else if (msg_decode(&heartbeat_ack_desc, MSG_LENIENT, body, &ack) == 0) {
-        note_clock(a, ack.received_at_ms);
+        note_clock(a, time_clamp_ms(ack.received_at_ms));
     }
 }
 

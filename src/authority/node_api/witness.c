@@ -12,6 +12,7 @@
 #include "authority/node_api/serve.h"
 
 #include "base/log.h"
+#include "base/time_range.h"
 
 #define ASK_MS 2000
 #define AGAIN_MS 500    /* a collection that does not get on is begun anew, with the newest */
@@ -94,7 +95,7 @@ static void finish_statement(struct authority *a, struct collection *c)
     d->tree = c->tree;
     c->tree = NULL;
     d->what = c->what;
-    d->signed_at_ms = oldest;
+    d->signed_at_ms = time_clamp_ms(oldest);
     d->have = true;
     a->serve->witness.resign = false;
     a->serve->witness.collected_ms = c->began_ms;

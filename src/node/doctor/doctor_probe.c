@@ -13,6 +13,7 @@
 #include "base/os/network.h"
 #include "base/os/socket.h"
 #include "base/rng.h"
+#include "base/time_range.h"
 #include "fabric/fabric.h"
 #include "vpn/around.h"
 #include "vpn/nat64.h"
@@ -231,9 +232,9 @@ static void on_frame(struct fabric_stream *s, void *data, struct blob frame)
         /* The authority read its clock somewhere within that time. */
         int64_t took = now - h->sent_ms;
         h->ret->clock_known = true;
-        h->ret->clock_ahead_ms = h->sent_ms + took / 2 - answer.wall_ms;
+        h->ret->clock_ahead_ms = h->sent_ms + took / 2 - time_clamp_ms(answer.wall_ms);
         h->ret->clock_within_ms = took / 2 + 1;
-        h->ret->authority_ahead_ms = answer.ahead_ms;
+        h->ret->authority_ahead_ms = time_clamp_offset_ms(answer.ahead_ms);
         end(h);
     }
 }
