@@ -81,7 +81,7 @@ def removing(container):
     for pid in filter(str.isdigit, os.listdir("/proc")):
         with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline", "rb") as f:
             command = f.read()
-            if b"container inspect" in command and container.encode() in command:
+            if b"rm --force" in command and container.encode() in command:
                 return True
     return False
 
@@ -234,6 +234,36 @@ def test_workload_container_of_docker_follows_image_conventions(env):
 def test_workload_in_a_container_of_podman(env):
     need_root()
     containers_run(env, podman)
+
+
+def test_workload_replaces_a_container_that_podman_has_half_removed(env):
+    need_root()
+    found = podman(env)
+    if found is None:
+        raise NotRun("podman runs no container on this machine")
+    variables, command = found
+    c = cluster(env, nodes=1)
+    c.n1.stop()
+    c.n1.environment = variables
+    c.n1.start()
+
+    def engine(*args, check=True):
+        return subprocess.run([*command, *args], capture_output=True, text=True, check=check)
+    apply(env, c.a1, "name: box\nimage: rap-tiny:1\nrun: [/bin/sleep, '1000']\nstop: 0s\nnodes: n1\n")
+    wait_state(c.a1, "box", "running")
+    name, = engine("ps", "--format", "{{.Names}}").stdout.split()
+    c.a1.ok("workload", "stop", "box")
+    wait_until(lambda: not parents(env), "the supervisor to exit")
+    # podman deletes a container's storage before its own record, and can be killed between the two.
+    engine("create", "--name", name, "--network=host", "rap-tiny:1", "/bin/echo")
+    with open(os.path.join(env.folder, "podman/vfs-containers/containers.json"), "w", encoding="ascii") as f:
+        f.write("[]")
+    expect(engine("container", "inspect", name, check=False).returncode != 0, "podman cannot inspect the container")
+    c.a1.ok("workload", "start", "box")
+    wait_state(c.a1, "box", "running")
+    c.a1.ok("workload", "delete", "box")
+    wait_until(lambda: not parents(env), "the supervisor to exit")
+    expect(engine("ps", "--all", "--quiet").stdout == "", "no container is left")
 
 
 def test_workload_in_a_container_of_docker(env):

@@ -15,11 +15,12 @@
 #define CLEAN_MS 10000
 #define WATCHER_FILE "watcher" /* beside the directory that the container has */
 
-/* Until it is gone: podman fails as long as it waits for somebody who watched the container, and is no more. */
-#define REMOVE                                                                                     \
-    "\"$0\" kill \"$1\" >/dev/null 2>&1; for i in 1 2 3 4 5 6 7 8 9; do \"$0\" container inspect "   \
-    "\"$1\" >/dev/null 2>&1 || break; \"$0\" rm --force \"$1\" >/dev/null 2>&1 && break; sleep 0.3; " \
-    "done; "
+/* Removes the container $1 with the engine $0. podman fails while it still waits for a conmon that has exited. After an interrupted
+ * removal, podman lists the container and reserves its name, but cannot inspect it. */
+#define REMOVE                                                            \
+    "\"$0\" kill \"$1\" >/dev/null 2>&1; for i in 1 2 3 4 5 6 7 8 9; do " \
+    "[ -n \"$(\"$0\" ps --all --quiet --filter \"name=$1\" 2>/dev/null)\" ] || break; " \
+    "\"$0\" rm --force \"$1\" >/dev/null 2>&1 && break; sleep 0.3; done; "
 
 struct args {
     char **list;
