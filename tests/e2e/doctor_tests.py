@@ -4,8 +4,9 @@ import base64
 import os
 import subprocess
 
-from lib import DEGRADED, OK, UNAVAILABLE, expect, items, need_root, run_rap, wait_until
+from lib import DEGRADED, OK, UNAVAILABLE, expect, need_root, run_rap, wait_until
 from netns import NetCluster
+from partitions import wait_partition
 
 
 def doctor(node, *args, prefix=()):
@@ -114,7 +115,7 @@ def test_doctor_tells_a_dead_daemon_from_a_firewall(env):
         c.promote(c.enroll(name))
     c.settle()
     c.a3.kill9()
-    wait_until(lambda: items(c.a1.cli("partition", "list")), "a3 to be missed")
+    wait_partition(c.a1, c.a3)
     for _ in range(4):
         failed = fails(c.a1, "unreachable_authority")
         expect("nothing listens" in failed["unreachable_authority"]["text"], "what it is", failed)

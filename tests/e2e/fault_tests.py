@@ -6,6 +6,7 @@ import time
 
 from lib import CONFLICT, DENIED, FAILED, LIMIT, NOT_FOUND, OK, USAGE, expect, has_quorum, items, wait_until
 from cluster_tests import events
+from partitions import wait_partition
 
 QUICK = ("--agent-heartbeat", "300ms")
 
@@ -38,10 +39,8 @@ def test_partition_of_the_leader_is_decided_audited_and_ends_by_itself(env):
     wait_until(lambda: not has_quorum(leader.status()), "the one that is cut off to know")
     expect(second.status()["faults_in_cluster"] == 1, "the others say that a fault is on")
     expect([f["reason"] for f in items(second.cli("fault", "list"))] == ["drill"], "it is listed")
-    # A busy machine can have caused a short partition before, which is resolved by now.
-    found = wait_until(lambda: [p for p in items(second.cli("partition", "list")) if p["status"] != "resolved"],
-                       "the partition to be noticed")
-    expect(found[-1]["member_names"] == [leader.name], "who is out", found)
+    found = wait_partition(second, leader)
+    expect(found["member_names"] == [leader.name], "who is out", found)
     # Nobody ends it, and another process goes on with it.
     leader.stop()
     leader.start(wait=False)
@@ -67,6 +66,8 @@ def test_partitions_of_every_shape_are_listed_and_heal(env):
 
     def open_ones():
         return [p for p in items(c.a1.cli("partition", "list", "--stale")) if p["resolution"] is None]
+    # While a partition is open, a new fault changes its members and adds no row.
+    wait_until(lambda: not open_ones(), "any earlier partition to be resolved")
     for shape in ("majority", "one-way", "ring"):
         leader = c.settle()
         others, known = c.others(leader), len(items(c.a1.cli("partition", "list")))
@@ -149,7 +150,7 @@ def test_paused_killed_and_diskless_authorities_come_back(env):
     victim.wait_ready()
     expect(clock(made["ends_at"]) <= time.time() + 1, "it came when it was over")
     # A disk that is full ends an authority, again and again, until there is room.
-    leader.ok("fault", "inject", "disk-full", "--nodes", victim.name, "--for", "4s")
+    full = leader.ok("fault", "inject", "disk-full", "--nodes", victim.name, "--for", "4s")
 
     def ended():
         leader.ok("token", "create")  # that has to be written everywhere
@@ -161,7 +162,7 @@ def test_paused_killed_and_diskless_authorities_come_back(env):
         if victim.process is None or victim.process.poll() is not None:
             victim.process = None
             victim.start(wait=False)
-        return victim.cli("status", "--check", "--timeout", "1s").rc == OK
+        return time.time() > clock(full["ends_at"]) + 1 and victim.cli("status", "--check", "--timeout", "1s").rc == OK
     wait_until(supervised, "it to be back")
     # A leader that does nothing is replaced, and finds its way back.
     leader = c.settle()

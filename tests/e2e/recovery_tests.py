@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 
 from lib import CONFLICT, OK, expect, has_quorum, in_parallel, items, wait_until
 from cluster_tests import all_items, events
+from partitions import wait_partition
 
 # A voter counts as offline after half of this time, and an offline voter can be removed without --force.
 SLOW_ELECTIONS = ("--election", "2s")
@@ -218,13 +219,11 @@ def test_dead_authority_is_replaced(env):
     dead = c.others(c.wait_leader())[0]
     left = c.others(dead)
     dead.kill9()
-    # Who was heard a moment ago is alive; and a start that took long may have left a row of its own.
+    # The leader counts an authority as reachable for a moment after its last message.
     wait_until(lambda: c.wait_leader(left).status()["seen"] == 2, "the dead one to be missed")
     left[0].ok("token", "create")
-    row = wait_until(lambda: [p for p in lists(left[0], "partition", "list")
-                              if p["status"] == "open"], "the partition to be seen")[0]
-    expect(row["members"] == [dead.id] and row["member_names"] == [dead.name] and row["has_quorum"] and
-           row["resolved_at"] is None, "who is out", row)
+    row = wait_partition(left[0], dead)
+    expect(row["member_names"] == [dead.name] and row["has_quorum"] and row["resolved_at"] is None, "who is out", row)
     left[0].ok("authority", "remove", dead.name, "--reason", "dead", "--yes")
     row = wait_until(lambda: [p for p in lists(left[0], "partition", "list")
                               if p["id"] == row["id"] and p["status"] == "resolved"],
@@ -252,8 +251,7 @@ def test_leader_host_is_lost_and_comes_back(env):
     left = c.others(lost)
     new = c.wait_leader(left)
     expect(token["id"] in [t["id"] for t in all_items(new, "token")], "the token is there")
-    seen = wait_until(lambda: [p for p in lists(new, "partition", "list")
-                               if p["status"] == "open" and p["members"] == [lost.id]], "it to be seen out")[0]
+    seen = wait_partition(new, lost)
     lost.start()
     row = wait_until(lambda: [p for p in lists(new, "partition", "list")
                               if p["id"] == seen["id"] and p["status"] == "resolved"], "the partition to heal")[0]
