@@ -15,6 +15,7 @@ const RULES = {
   dark: ["color-contrast", "link-in-text-block"], // the others look at no colour
 };
 const LIMIT_MS = 20_000;
+const NO_WEB_FONTS = "MAP fonts.googleapis.com ~NOTFOUND"; // The pages of the test's identity provider import one.
 const OF_PICTURES = "sha256-YjaKGiklmzC6wjXA513HAMmzus8VE61XCOT+SmwNZWA="; // "body {}", which Playwright tries to add in Firefox for each
 
 /** As a policy of companies sets it: sites store nothing. */
@@ -32,7 +33,7 @@ function chromiumFor(given) {
 
 const launchChromium = (given, profile) => chromium.launchPersistentContext(profile, {
   executablePath: chromiumFor(given),
-  args: ["--no-sandbox", `--host-resolver-rules=MAP ${new URL(given.url).hostname} 127.0.0.1, MAP *.apps.test 127.0.0.1`],
+  args: ["--no-sandbox", `--host-resolver-rules=MAP ${new URL(given.url).hostname} 127.0.0.1, MAP *.apps.test 127.0.0.1, ${NO_WEB_FONTS}`],
   env: { ...process.env, HOME: given.home, DISPLAY: given.display },
   headless: !given.display,
   reducedMotion: "reduce", // axe finds too little contrast in whatever is still fading in

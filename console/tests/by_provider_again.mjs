@@ -15,6 +15,7 @@ await run(async (given, browser) => {
   const lost = question.getByRole("button", { name: "Reopen the corp window" });
   const windowBy = async (pressed) => {
     const [there] = await Promise.all([context.waitForEvent("page"), pressed.click()]);
+    await there.locator("input[name=login]").waitFor(); // Chromium can lose a request to close a window that is still navigating.
     return there;
   };
   const confirm = async (pressed) => {
@@ -24,13 +25,16 @@ await run(async (given, browser) => {
     await closed;
   };
 
+  const confirmAtSecondAttempt = async () => {
+    await once.waitFor();
+    const violations = await inspect(page, given, "by-company");
+    await (await windowBy(once)).close(); // by mistake
+    await confirm(lost);
+    return violations;
+  };
+
   page.setDefaultTimeout(60_000); // The approval waits through the inspection and both windows.
-  const deciding = approve(page, given.host);
-  await once.waitFor();
-  const found = await inspect(page, given, "by-company");
-  await (await windowBy(once)).close(); // by mistake
-  await confirm(lost);
-  await deciding;
+  const [, found] = await Promise.all([approve(page, given.host), confirmAtSecondAttempt()]);
 
   await go(page, "Account security");
   await button(page, "Add a passkey").click();

@@ -317,6 +317,8 @@ def test_a_sign_in_goes_on_though_no_majority_took_the_providers_last_word(env):
     file, = glob.glob(os.path.join(here.home, ".config/rap/*.sign-in"))
 
     def renew():
+        second = int(time.time())  # A renewal needs a later `iat`, which counts whole seconds.
+        wait_until(lambda: int(time.time()) > second, "the next second")
         with open(file, "r+", encoding="utf-8") as f:
             kept = json.load(f)
             f.seek(0)

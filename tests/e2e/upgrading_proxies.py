@@ -1,15 +1,15 @@
 """The recorded database and Kubernetes sessions that release 76be9ee4 introduced, for the upgrade tests."""
 
+import http.client
 import http.server
 import itertools
 import json
 import pathlib
 import subprocess
 import threading
-import urllib.request
 
 from kubernetes_lab import KubernetesLab
-from lib import LIMIT, OK, expect, run_rap, wait_until
+from lib import LIMIT, OK, Failure, expect, parse_json, run_rap, wait_until
 from mysql_servers import MariaDB, program
 from pg import Postgres, binary
 from services import Person, Web, spawn
@@ -241,10 +241,16 @@ class KubernetesGroups(Feature):
 
     def has_group(self, group):
         port, process = self.kim.connect("kube")
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{port}/api", timeout=LIMIT) as answer:
-            seen = json.load(answer)
-        process.terminate()
-        process.wait()
+        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=LIMIT)
+        try:
+            connection.request("GET", "/api")
+            seen = parse_json(connection.getresponse().read().decode())
+        except (ConnectionError, http.client.HTTPException) as e:  # A connection closes when it loses its group.
+            raise Failure(f"the connection to kube closed: {e!r}") from e
+        finally:
+            connection.close()
+            process.terminate()
+            process.wait()
         expect(seen == [["Bearer the-token"], ["rap:kim"], [f"rap:{group}"]], "the serving node impersonates the user", seen)
         return True
 
