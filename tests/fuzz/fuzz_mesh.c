@@ -133,6 +133,33 @@ static void step_report(const struct step *step)
                  nat_outcome_slugs[fabric_nat_outcome(step->from->fabric, &step->to->id)]);
 }
 
+static void observe_exit(void *data, const struct uuid *node_id)
+{
+    (void)data;
+    fuzz_observe("%s has exited", host_by_id(node_id)->name);
+}
+
+/* The recipient watches the sender, as an authority watches the others. */
+static void step_icmp(const struct step *step)
+{
+    const struct addr closed_port = network_address(host_index(step->from));
+    const struct session *ss = host_session(step->to, step->from, false);
+    AUTO_BUF(quoted, SIZE_MAX);
+    if (ss == NULL) {
+        return;
+    }
+    buf_add(&quoted, "\x40", 1); /* a short header */
+    if ((step->option & UDP_WITH_CONNECTION_ID) != 0) {
+        const ngtcp2_cid *id = ngtcp2_conn_get_dcid(ss->conn);
+        buf_add(&quoted, id->data, id->datalen);
+    }
+    buf_add(&quoted, step->payload.data, step->payload.len);
+    fabric_on_peer_exit(step->to->fabric, observe_exit, NULL);
+    fabric_peer_keep(step->to->fabric, &step->from->id, true);
+    network_refuse(host_index(step->to), &closed_port, buf_blob(&quoted));
+    fabric_peer_probe(step->to->fabric, &step->from->id);
+}
+
 static void set_up(void)
 {
     static const char *const names[HOST_COUNT] = {"relay", "backup", "client", "server"};
@@ -150,8 +177,8 @@ static void set_up(void)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static step_fn *const actions[] = {step_configure, step_mesh_message, step_flood, step_pin,
-                                       step_report};
+    static step_fn *const actions[] = {step_configure, step_mesh_message, step_flood,
+                                       step_pin,       step_report,       step_icmp};
     if (node_db == NULL) {
         set_up();
     }

@@ -8,6 +8,7 @@
 #include "wire/messages/mesh_msg.h"
 
 #define UNKNOWN_HOST 40
+#define BURST_PACKETS 40
 #define ANY_TOKENS .token = 1, .peer_token = 1 /* DO_MESH_MESSAGE replaces them */
 
 static struct uuid id_of(unsigned host)
@@ -344,8 +345,27 @@ static void resume_seeds(void)
     seed_finish("resume-malformed-answer", "closed: malformed");
 }
 
+static void socket_seeds(void)
+{
+    STEP(DO_OPEN, CLIENT, RELAY, 0, "echo");
+    STEP(DO_ICMP, CLIENT, RELAY, 0, "the id of another connection");
+    STEP(DO_ICMP, CLIENT, RELAY, UDP_WITH_CONNECTION_ID, "");
+    STEP(DO_SEND, CLIENT, RELAY, SEND_FRAME, "still open");
+    seed_finish("port-unreachable", "client has exited|frame still open");
+
+    STEP(DO_OPEN, CLIENT, RELAY, 0, "echo");
+    for (int i = 1; i <= BURST_PACKETS; i++) {
+        STEP(DO_UDP, CLIENT, RELAY, i < BURST_PACKETS ? HURRY : 0, "@");
+    }
+    STEP(DO_SEND, CLIENT, RELAY, SEND_FRAME, "during");
+    seed_number(DO_SUSPEND, 0, 0, 0, 3);
+    STEP(DO_SEND, CLIENT, RELAY, SEND_FRAME, "after");
+    seed_finish("burst", "socket group opened|frame during|socket group closed|frame after");
+}
+
 void fuzz_generate_seeds(void)
 {
+    socket_seeds();
     link_seeds();
     route_seeds();
     relay_seeds();

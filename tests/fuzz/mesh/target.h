@@ -14,6 +14,7 @@ enum mesh_action {
     DO_FLOOD,  /* copies of an overlay packet, in the class that the option says */
     DO_PIN,    /* sessions to RELAY, or with option 1 to no relay */
     DO_REPORT, /* what the host has learned, as for `rap route` and the heartbeat */
+    DO_ICMP, /* "port unreachable", quoting the payload; the option may have UDP_WITH_CONNECTION_ID */
 };
 
 #define ON_ALL_HOSTS 1 /* the option of DO_CONFIGURE */

@@ -31,7 +31,7 @@ WRAPPED(os_socket_close);
 WRAPPED(os_udp_open);
 WRAPPED(os_udp_open_twin);
 WRAPPED(os_udp_can_segment);
-WRAPPED(os_udp_receive_capacity);
+WRAPPED(os_udp_next_error);
 WRAPPED(os_udp_send);
 WRAPPED(os_udp_receive);
 WRAPPED(addr_own);
@@ -65,6 +65,7 @@ static const struct ip6_prefix NAT64_PREFIX = {{0x20, 0x01, 0x0d, 0xb8, 0x00, 0x
 static struct {
     struct link sockets, in_flight;
     struct direction directions[HOST_COUNT + 1][HOST_COUNT + 1]; /* by host_at */
+    struct udp_error errors[HOST_COUNT + 1];
     unsigned moved_host;
     uint16_t next_port;
 } net;
@@ -180,6 +181,14 @@ void network_send(const struct addr *from, const struct addr *to, struct blob da
     list_add(&net.in_flight, &p->link);
 }
 
+void network_refuse(unsigned host, const struct addr *to, struct blob datagram)
+{
+    struct udp_error *e = &net.errors[host];
+    *e = (struct udp_error){.icmp_errno = ECONNREFUSED, .to = to->ss, .to_len = to->len};
+    e->quoted_len = datagram.len < sizeof e->quoted ? datagram.len : sizeof e->quoted;
+    memcpy(e->quoted, datagram.data, e->quoted_len);
+}
+
 static struct packet *first_packet(const struct link *packets)
 {
     return container_of(packets->next, struct packet, link);
@@ -277,6 +286,7 @@ void __wrap_os_socket_close(int fd)
 {
     struct bound_socket *s = find_socket(fd);
     if (s != NULL) {
+        net.errors[host_at(&s->address)].icmp_errno = 0;
         free_packets(&s->packets);
         list_del(&s->link);
         free(s);
@@ -291,6 +301,9 @@ int __wrap_os_udp_send(int fd, const struct udp_outgoing *messages, size_t count
     const struct addr *from = &socket_of(fd)->address, to = {.ss = *m->to, .len = m->to_len};
     struct direction *d = &net.directions[host_at(from)][host_at(&to)];
     CHECK(count > 0);
+    if (net.errors[host_at(from)].icmp_errno != 0) {
+        return fail_with(ECONNREFUSED);
+    }
     if (d->condition == LINK_NO_ROUTE) {
         return fail_with(ENETUNREACH);
     }
@@ -342,11 +355,12 @@ bool __wrap_os_udp_can_segment(int fd)
     return true;
 }
 
-/* With so much room, the fabric opens no group of sockets. */
-size_t __wrap_os_udp_receive_capacity(int fd)
+bool __wrap_os_udp_next_error(int fd, struct udp_error *ret)
 {
-    (void)fd;
-    return INT32_MAX;
+    struct udp_error *e = &net.errors[host_at(&socket_of(fd)->address)];
+    *ret = *e;
+    e->icmp_errno = 0;
+    return ret->icmp_errno != 0;
 }
 
 /* --- routes and interfaces --- */

@@ -30,6 +30,8 @@ void network_set_link(unsigned host, unsigned other, enum link_condition conditi
 /* Gives the host another address. A host that has moved before gets its old address back. */
 void network_move(unsigned host);
 void network_send(const struct addr *from, const struct addr *to, struct blob datagram);
+/* The host's next send fails with an ICMP error, which says that this datagram has reached a closed port. */
+void network_refuse(unsigned host, const struct addr *to, struct blob datagram);
 /* The monotonic time at which the next packet arrives, or UINT64_MAX. */
 uint64_t network_next_arrival_ns(void);
 /* Passes the packets that have arrived to their sockets. */
