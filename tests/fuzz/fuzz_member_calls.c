@@ -2,7 +2,7 @@
  * because the authority parses some reports only when they are read. */
 #include "fuzz/fuzz.h"
 #include "fuzz/member_calls/scene.h"
-#include "fuzz/support/script.h"
+#include "fuzz/support/variants.h"
 
 #include "wire/messages/access_msg.h"
 #include "wire/messages/vpn_msg.h"
@@ -10,9 +10,9 @@
 #define STREAM_COUNT (2 * CALLER_COUNT)
 
 static const char *const services[] = {
-    [HEARTBEAT] = "heartbeat", [RENEW] = "renew",  [VPN] = "vpn",
-    [FORGERY] = "report",      [ACCESS] = "lease", [OPEN_CONFIG] = "config",
-    [OPEN_COPIES] = "copies"};
+    [HEARTBEAT] = "heartbeat", [RENEW] = "renew",    [VPN] = "vpn",
+    [FORGERY] = "report",      [ACCESS] = "lease",   [OPEN_CONFIG] = "config",
+    [OPEN_COPIES] = "copies",  [WITNESS] = "witness"};
 
 static const char *const views[] = {
     [VIEW_NODE] = "nodes/server",
@@ -116,10 +116,14 @@ static void run_step(void *data, const struct script_step *step)
         case VPN:
         case FORGERY:
         case ACCESS:
+        case WITNESS:
             mock_call(caller, services[step->action], step->payload, on_reply);
             break;
         case SIGNED_ACCESS:
             scene_call_signed(caller, step->payload, on_reply);
+            break;
+        case FORWARDED:
+            scene_forward(caller, step->payload, on_reply);
             break;
         case OPEN_CONFIG:
         case OPEN_COPIES:
@@ -154,6 +158,11 @@ static void settle_and_run_step(void *data, const struct script_step *step)
 {
     offline_settle();
     run_step(data, step);
+}
+
+size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsigned seed)
+{
+    return script_mutate(data, size, max_size, seed, WAIT);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,5 +1,6 @@
 #include "fuzz/member_calls/scene.h"
 
+#include "authority/authority_impl.h"
 #include "base/clock.h"
 #include "pki/person.h"
 #include "wire/messages/access_msg.h"
@@ -46,6 +47,31 @@ void scene_call_signed(const struct fabric_peer *from, struct blob request, mock
     }
     msg_encode(&access_request_desc, &rq, &body);
     mock_call(from, "lease", buf_blob(&body), reply);
+}
+
+/* --- another authority --- */
+
+void scene_forward(const struct fabric_peer *from, struct blob request, mock_reply_fn *reply)
+{
+    struct op_request op;
+    AUTO_BUF(call, RPC_FRAME_MAX);
+    AUTO_BUF(body, RPC_FRAME_MAX);
+    if (msg_decode(&op_request_desc, MSG_LENIENT, request, &op) != 0 ||
+        (op.person.len == 0 && !blob_equal(op.method, blob_str("read.index")))) {
+        return;
+    }
+    sign_person_call(&op.person, &call);
+    msg_encode(&op_request_desc, &op, &body);
+    mock_call(from, "op", buf_blob(&body), reply);
+}
+
+void scene_write_statement(struct buf *out)
+{
+    struct fsm_witness last;
+    offline_start();
+    CHECK(fsm_witness_last(scene.cluster->authority->fsm, &last));
+    fsm_witness_statement(scene.cluster->authority->fsm, &last, out);
+    offline_stop();
 }
 
 /* --- the nodes --- */

@@ -24,6 +24,9 @@ enum action {
     WAIT,
     ADMIN_VIEW,   /* enum view */
     ADMIN_CHANGE, /* enum change */
+    /* Calls that the fabric accepts only from another authority. The argument is an enum caller. */
+    WITNESS,
+    FORWARDED, /* an op_request, whose user's request the target signs */
     ACTION_COUNT
 };
 
@@ -64,5 +67,10 @@ struct scene {
 const struct scene *scene_get(void);
 /* Sends an access_request to the service "lease", after the user's device has signed the part that its verb needs. */
 void scene_call_signed(const struct fabric_peer *from, struct blob request, mock_reply_fn *reply);
+/* The same for an op_request to the service "op". Without a user's request, it may only ask for the log index, because
+ * the local administrator's methods can write files and start programs. */
+void scene_forward(const struct fabric_peer *from, struct blob request, mock_reply_fn *reply);
+/* Appends the witness_statement that the authority signs after its start. */
+void scene_write_statement(struct buf *out);
 
 #endif

@@ -12,6 +12,7 @@
 #include "wire/messages/release_msg.h"
 #include "wire/messages/vpn_msg.h"
 #include "wire/messages/wireguard_msg.h"
+#include "wire/messages/witness_msg.h"
 #include "wire/messages/workload_msg.h"
 
 /* An encoded message, and a list of them. Both are valid until the seed is finished. */
@@ -300,23 +301,27 @@ static void seed_users(void)
     finish("lease", "access ok|access no_grant");
 }
 
+static struct blob logout_call(void)
+{
+    char id[UUID_TEXT_MAX];
+    struct buf *target = new_piece();
+    uuid_format(&scene->device_id, id);
+    buf_addf(target, "/v1/devices/%s/revoke", id);
+    return api_call("POST", buf_cstr(target), "", scene->now_ms);
+}
+
 static void seed_relayed_requests(void)
 {
     const int64_t now_ms = scene->now_ms;
-    char id[UUID_TEXT_MAX];
     ACCESS_CALL_OF(SIGNED_ACCESS, SERVER, .verb = ACCESS_CALL,
                    .call = api_call("GET", "/v1/access-explanation?resource=shell", "", now_ms));
     ACCESS_CALL_OF(SIGNED_ACCESS, SERVER, .verb = ACCESS_CALL,
                    .call = api_call("POST", "/v1/teams", "{\"name\":\"dev\"}", now_ms));
     finish("relayed-request", "access ok|does not relay");
 
-    uuid_format(&scene->device_id, id);
-    char *target = xasprintf("/v1/devices/%s/revoke", id);
     ACCESS_CALL_OF(SIGNED_ACCESS, SERVER, .verb = ACCESS_LOGOUT,
                    .ask = api_call("GET", "/v1/factors", "", now_ms));
-    ACCESS_CALL_OF(SIGNED_ACCESS, SERVER, .verb = ACCESS_LOGOUT,
-                   .ask = api_call("POST", target, "", now_ms));
-    free(target);
+    ACCESS_CALL_OF(SIGNED_ACCESS, SERVER, .verb = ACCESS_LOGOUT, .ask = logout_call());
     finish("logout", "cannot log out|access ok");
 }
 
@@ -394,6 +399,48 @@ static void seed_trust(void)
     finish("impostor", "heartbeat denied|lease denied|vpn denied|config denied|copies denied");
 }
 
+static void ask_for_signature(const struct witness_statement *statement)
+{
+    add(WITNESS, STANDBY,
+        MESSAGE(witness_request, .statement = encode(&witness_statement_desc, statement)));
+}
+
+static void seed_witness(void)
+{
+    struct witness_statement statement;
+    struct buf *own = new_piece();
+    scene_write_statement(own);
+    CHECK(msg_decode(&witness_statement_desc, MSG_STRICT, buf_blob(own), &statement) == 0);
+    ask_for_signature(&statement);
+    add(WITNESS, STANDBY, MESSAGE(witness_request, .set = blob_str("undecided")));
+    statement.index = scene->log_index + 2;
+    ask_for_signature(&statement);
+    act(ADMIN_CHANGE, CHANGE_MESH);
+    statement.index = INT64_MAX;
+    ask_for_signature(&statement);
+    act(WAIT, 3);
+    ask_for_signature(&statement);
+    finish("witness", "witness ok|witness conflict|witness timeout|witness closed");
+}
+
+static void seed_forwarded(void)
+{
+    const struct blob call = logout_call();
+    struct mp_writer query = {new_piece()};
+    mp_put_map(&query, 1);
+    mp_put_str(&query, "limit");
+    mp_put_u64(&query, 2);
+    add(FORWARDED, STANDBY,
+        MESSAGE(op_request, .method = blob_str("read.index"), .args = buf_blob(query.out)));
+    add(FORWARDED, STANDBY,
+        MESSAGE(op_request, .method = blob_str("device.revoke"), .request_id = test_uuid(1),
+                .person = call));
+    add(FORWARDED, STANDBY, MESSAGE(op_request, .method = blob_str("user.list"), .person = call));
+    add(FORWARDED, STANDBY, MESSAGE(op_request, .method = blob_str("read.index"), .epoch = 2));
+    add(FORWARDED, IMPOSTOR, MESSAGE(op_request, .method = blob_str("read.index")));
+    finish("forwarded", "op ok|op ok|op bad_signature|op fenced|op denied");
+}
+
 /* Each of these times once overflowed a subtraction. */
 static void seed_extreme_times(void)
 {
@@ -428,6 +475,8 @@ void fuzz_generate_seeds(void)
     seed_relayed_requests();
     seed_reports();
     seed_trust();
+    seed_witness();
+    seed_forwarded();
     seed_extreme_times();
     buf_fini(&script);
 }

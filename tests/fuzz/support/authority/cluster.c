@@ -1,5 +1,6 @@
 #include "fuzz/support/authority/cluster.h"
 #include "fuzz/support/authority/parts.h"
+#include "fuzz/support/clock/clock.h"
 
 #include "admin/server/api.h"
 #include "authority/authority_impl.h"
@@ -13,6 +14,7 @@
 
 #define ADDRESS "192.0.2.1:7440"
 #define UNANSWERED 1
+#define STOP_LIMIT_MS 10000
 
 static struct cluster cluster;
 static char *directory;
@@ -178,9 +180,12 @@ void cluster_stop(void)
 {
     bool closed = false;
     authority_close(cluster.authority, set_flag, &closed);
-    while (!closed) {
+    /* The authority waits for the deadlines of its calls to other nodes, so the clock must run. */
+    for (unsigned ms = 0; ms < STOP_LIMIT_MS && !closed; ms++) {
+        virtual_clock_advance_ms(1);
         (void)uv_run(cluster.authority->cfg.loop, UV_RUN_NOWAIT);
     }
+    CHECK(closed);
 }
 
 void cluster_release(void)

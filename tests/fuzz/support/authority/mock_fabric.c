@@ -11,6 +11,7 @@ WRAPPED(fabric_on_peer_exit);
 WRAPPED(fabric_peer_connected);
 WRAPPED(fabric_peer_ip);
 WRAPPED(fabric_peer_set);
+WRAPPED(fabric_request_left_ms);
 WRAPPED(fabric_request_peer);
 WRAPPED(fabric_serve);
 WRAPPED(fabric_stream_accept);
@@ -73,6 +74,12 @@ void mock_call(const struct fabric_peer *from, const char *service, struct blob 
 const struct fabric_peer *__wrap_fabric_request_peer(const struct fabric_request *rq)
 {
     return ((const struct mock_request *)rq)->peer;
+}
+
+uint32_t __wrap_fabric_request_left_ms(const struct fabric_request *rq)
+{
+    (void)rq;
+    return 5000;
 }
 
 void __wrap_fabric_answer(struct fabric_request *rq, int rc, struct blob body)
