@@ -11,6 +11,7 @@
 #define TEXT_MAX_BYTES (64u << 10)
 #define SITE "rap.example"
 #define PEER_OWN_ROOT "own" /* in a peer_claim, stands for the root certificate of the peer */
+#define HOME_PEERING_ID test_uuid(3) /* of the peering in which the peer is the home cluster */
 
 /* --- steps --- */
 
@@ -50,6 +51,7 @@ enum template_id {
     PEER_POLL,
     PEER_CLAIM,
     PEER_RESPONSE,
+    PEER_STEPS, /* of <signed-response>: a series of bin, each a peer_sync with unsigned data */
     TEMPLATE_COUNT
 };
 
@@ -91,6 +93,7 @@ void provider_create(void);
 /* Also offers the team ops to the peer. */
 void peer_create(void);
 struct uuid peer_id(void);
+void peer_write_authority_set(uint64_t epoch, struct buf *out);
 /* Appends the output of `rap peer poll`. */
 void peer_write_poll_output(struct buf *out);
 

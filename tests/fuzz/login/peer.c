@@ -71,14 +71,19 @@ static void offer_team(void)
 
 /* --- as a home cluster --- */
 
-static void write_anchor(struct buf *out)
+void peer_write_authority_set(uint64_t epoch, struct buf *out)
 {
     struct witness_member member = {.node_id = peer.ca.authority_id};
-    AUTO_BUF(set, AUTHORITY_SET_MAX);
     pki_key_public(peer.key, member.public_key);
-    witness_set_build(&(struct witness_set){.known = false}, &peer.ca.cluster_id, 1, &member, 1,
-                      &set);
-    const struct peer_anchor anchor = {.peer_id = test_uuid(3),
+    witness_set_build(&(struct witness_set){.known = false}, &peer.ca.cluster_id, epoch, &member, 1,
+                      out);
+}
+
+static void write_anchor(struct buf *out)
+{
+    AUTO_BUF(set, AUTHORITY_SET_MAX);
+    peer_write_authority_set(1, &set);
+    const struct peer_anchor anchor = {.peer_id = HOME_PEERING_ID,
                                        .url = blob_str(URL),
                                        .root = buf_blob(&peer.ca.root_der),
                                        .authority_set = buf_blob(&set)};
@@ -101,6 +106,115 @@ static void define_terms(void)
     pki_sign(server.cluster->root_key, PEER_TERMS_DOMAIN, buf_blob(&encoded), signature);
     define_hex("terms", buf_blob(&encoded));
     define_hex("terms-signature", blob_of(signature, sizeof signature));
+}
+
+/* What the list of a response must agree with. */
+struct signed_state {
+    uint8_t shard_hashes[PEER_SHARDS][PKI_HASH_BYTES];
+    struct witness_set set;
+};
+
+static void sign_roots(struct trust_record record, struct buf *out)
+{
+    const struct trust_root root = {.der = buf_blob(&peer.ca.root_der),
+                                    .status = TRUST_ROOT_ACTIVE};
+    const struct pki_key *key = peer.ca.root_key;
+    AUTO_BUF(roots, TRUST_RECORD_MAX);
+    record.cluster_id = peer.ca.cluster_id;
+    record.roots.count = 0;
+    msg_list_add(&trust_root_desc, &root, &roots, &record.roots.count);
+    record.roots.raw = buf_blob(&roots);
+    CHECK(pki_trust_record_sign(&record, &key, 1, out, NULL) == 0);
+}
+
+/* The list is the only item of the signed tree. */
+static void write_statement(const struct witness_set *set, struct blob list, struct buf *out)
+{
+    uint8_t key[PKI_HASH_BYTES], value[PKI_HASH_BYTES], root[PKI_HASH_BYTES];
+    const struct uuid id = HOME_PEERING_ID;
+    const struct blob hash = {.data = root, .len = sizeof root};
+    peering_item_key(&server.cluster->member->cluster_id, &id, key);
+    pki_sha256(list, value);
+    CHECK(merkle_path_root(key, value, blob_of(NULL, 0), root) == 0);
+    const struct witness_statement statement = {.version = WITNESS_VERSION,
+                                                .cluster_id = peer.ca.cluster_id,
+                                                .epoch = set->epoch,
+                                                .index = 1,
+                                                .root = hash,
+                                                .audit_seq = 1,
+                                                .audit_head = hash,
+                                                .history = hash,
+                                                .set_seq = set->seq};
+    msg_encode(&witness_statement_desc, &statement, out);
+}
+
+static void sign_list(const struct signed_state *state, struct peer_list list, struct buf *out)
+{
+    uint8_t bytes[PKI_SIG_BYTES];
+    AUTO_BUF(encoded, PEER_LIST_MAX);
+    AUTO_BUF(statement, WITNESS_STATEMENT_MAX);
+    AUTO_BUF(signatures, TEXT_MAX_BYTES);
+    list.shard_hashes = blob_of(state->shard_hashes, sizeof state->shard_hashes);
+    msg_encode(&peer_list_desc, &list, &encoded);
+    write_statement(&state->set, buf_blob(&encoded), &statement);
+    struct peer_proof proof = {.statement = buf_blob(&statement), .list = buf_blob(&encoded)};
+    witness_sign(peer.key, clock_wall_ms(), proof.statement, bytes);
+    const struct witness_signature signature = {.node_id = peer.ca.authority_id,
+                                                .signed_at_ms = clock_wall_ms(),
+                                                .signature = blob_of(bytes, sizeof bytes)};
+    msg_list_add(&witness_signature_desc, &signature, &signatures, &proof.signatures.count);
+    proof.signatures.raw = buf_blob(&signatures);
+    msg_encode(&peer_proof_desc, &proof, out);
+}
+
+/* Replaces the data of a step with its signed form, unless the data does not decode. */
+static void add_signed_step(const struct signed_state *state, struct peer_sync step,
+                            struct buf *out, uint32_t *count)
+{
+    struct trust_record record;
+    struct peer_list list;
+    AUTO_BUF(data, TEXT_MAX_BYTES);
+    if (step.step == PEER_STEP_ROOTS &&
+        msg_decode(&trust_record_desc, MSG_LENIENT, step.data, &record) == 0) {
+        sign_roots(record, &data);
+    } else if (step.step == PEER_STEP_SET && step.data.len <= AUTHORITY_SET_MAX) {
+        witness_set_sign_root(peer.ca.root_key, step.data, &data);
+    } else if (step.step == PEER_STEP_LIST &&
+               msg_decode(&peer_list_desc, MSG_LENIENT, step.data, &list) == 0) {
+        sign_list(state, list, &data);
+    }
+    step.data = data.len > 0 ? buf_blob(&data) : step.data;
+    msg_list_add(&peer_sync_desc, &step, out, count);
+}
+
+static bool read_step(struct mp_reader *r, struct peer_sync *ret)
+{
+    return msg_decode(&peer_sync_desc, MSG_LENIENT, mp_get_bin(r, TEXT_MAX_BYTES), ret) == 0;
+}
+
+/* A peer_response with the steps of PEER_STEPS. */
+static void write_signed_response(struct buf *out)
+{
+    struct signed_state state = {.set = {.epoch = 1, .seq = 1}};
+    struct peer_response response = {0};
+    struct peer_sync step;
+    struct mp_reader r;
+    AUTO_BUF(input, TEXT_MAX_BYTES);
+    AUTO_BUF(steps, SIZE_MAX);
+    expand_template(PEER_STEPS, &input);
+    for (mp_reader_init(&r, buf_blob(&input)); read_step(&r, &step);) {
+        if (step.step == PEER_STEP_SHARD) {
+            pki_sha256(step.data, state.shard_hashes[step.shard % PEER_SHARDS]);
+        } else if (step.step == PEER_STEP_SET) {
+            (void)witness_set_read(step.data, &state.set, NULL);
+        }
+    }
+    mp_reader_init(&r, buf_blob(&input));
+    while (response.steps.count < PEER_STEPS_MAX && read_step(&r, &step)) {
+        add_signed_step(&state, step, &steps, &response.steps.count);
+    }
+    response.steps.raw = buf_blob(&steps);
+    msg_encode(&peer_response_desc, &response, out);
 }
 
 void peer_write_poll_output(struct buf *out)
@@ -130,5 +244,6 @@ void peer_create(void)
     test_issue(&peer.ca, &leaf, &peer.leaf);
     offer_team();
     define_function("poll", write_poll);
+    define_function("signed-response", write_signed_response);
     define_terms();
 }

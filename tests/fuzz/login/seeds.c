@@ -2,7 +2,7 @@
 #include "fuzz/login/login.h"
 
 #include "lib/pki_fixture.h"
-#include "wire/messages/peer_msg.h"
+#include "pki/peering.h"
 
 /* Single quotes stand for double quotes. */
 struct step {
@@ -28,6 +28,10 @@ struct seed {
 #define SSO_LOGIN(device) SEND(device, "POST /v1/login/provider {'idp':'corp'," CODE ",'name':'laptop'}")
 #define SSO_RENEW(device) SEND(device, "POST /v1/login/renew {'refresh':'r','scopes':'openid'}")
 #define JOB_LOGIN SEND(NEWCOMER, "POST /v1/login/job {'rule':'<rule>','token':'<token>','for':'10m'}")
+#define PLAN_HASH "'sha256':'76be8b528d0075f7aae98d6fa57a6d3c83ae480a8469e668d7b0af968995ac71'" /* of "gA" */
+#define CREDENTIAL(protocol, ref) \
+    SEND(OWNER, "POST /v1/resources {'name':'a','node':'authority','protocol':'" protocol "','credential_ref':'" ref "'}")
+#define FAULT(members) SEND(OWNER, "POST /v1/faults {'nodes':['authority'],'for':'5s'," members "}")
 #define POLL SEND(NEWCOMER, "POST /v1/login/peer {'request':['<poll>']}")
 
 #define ISSUER "'iss':'https://idp.example',"
@@ -85,6 +89,15 @@ static const struct seed seeds[] = {
     {"batch", "batch.apply ok",
      {SEND(OWNER, "POST /v1/batch {'requests':[{'method':'POST','path':'/v1/teams','body':{'name':'dev'}},"
                   "{'method':'DELETE','path':'/v1/teams/dev','body':null}]}")}},
+    {"policy-upload", "'received':1|policy.upload not_found|policy.apply",
+     {SEND(OWNER, "POST /v1/policy/plans {" PLAN_HASH ",'data':['gA']}"),
+      SEND(OWNER, "POST /v1/policy/plans {" PLAN_HASH ",'offset':2,'data':['gA']}"),
+      SEND(OWNER, "POST /v1/policy/apply {" PLAN_HASH "}"), PAUSE(WAIT_HOURS + 1)}},
+    {"credentials", "but not ssh|requires --protocol kubernetes|a credential must be",
+     {CREDENTIAL("ssh", "file:a"), CREDENTIAL("vnc", "pod:serviceaccount"), CREDENTIAL("vnc", "file:../a")}},
+    {"faults", "fault.inject|fault.inject|appears more than once",
+     {FAULT("'kind':'loss','amount':'2.5%'"), FAULT("'kind':'delay','amount':'50ms'"),
+      FAULT("'kind':'partition','from':['authority']")}},
     {"access-request", "grant.create ok|access.request ok",
      {SEND(OWNER, "POST /v1/grants {'user':'cleo','resource':'shell','login':'root','approval':true,'for':'1d'}"),
       SEND(SSO_USER, "POST /v1/access-requests {'resource':'shell','reason':'repair','login':'root','for':'1h'}")}},
@@ -185,9 +198,12 @@ static const struct seed held_poll = {"peer-held-poll", "login.peer ok", {POLL, 
 static const struct seed last_poll = {"peer-leaving", "login.peer ok", {POLL, PAUSE(1)}};
 #define HOST_STEPS \
     {SEND(OWNER, "POST /v1/peers {'terms':'<terms>','signature':'<terms-signature>','claim':'00'}"), \
-     PAUSE(1), PAUSE(1), PAUSE(1), SEND(OWNER, "GET /v1/peers/home")}
+     PAUSE(1), PAUSE(1), PAUSE(1), SEND(OWNER, "GET /v1/peers/home"), SEND(OWNER, "GET /v1/users/home:eve")}
 static const struct seed empty_response = {"peer-empty-response", "without current signatures", HOST_STEPS};
 static const struct seed unsigned_list = {"peer-unsigned-list", "peer.show ok|'broken'", HOST_STEPS};
+static const struct seed guest = {"peer-guest", "peer.show ok|'active'|user.show ok", HOST_STEPS};
+static const struct seed ended_list = {"peer-ended", "peer.show ok|'ended'", HOST_STEPS};
+static const struct seed new_keys = {"peer-new-keys", "peer.show ok|'active'", HOST_STEPS};
 /* clang-format on */
 
 /* Adds the seed's steps to the script, runs it, and empties it. */
@@ -241,6 +257,84 @@ static void seed_responses(void)
     finish(&script, &unsigned_list);
 }
 
+static void add_peer_step(struct buf *steps, enum peer_step kind, const struct buf *data)
+{
+    const struct peer_sync step = {.peer_id = HOME_PEERING_ID,
+                                   .step = kind,
+                                   .shard = peering_shard_of(blob_str("eve")),
+                                   .data = buf_blob(data)};
+    msg_list_add(&peer_sync_desc, &step, steps, &(uint32_t){0});
+}
+
+static void add_list_step(struct buf *steps, bool ended)
+{
+    static const uint8_t hashes[PEER_SHARD_HASHES_BYTES];
+    const struct peer_team team = {.team_id = test_uuid(4), .name = blob_str("dev")};
+    struct peer_list list = {.shard_hashes = blob_of(hashes, sizeof hashes),
+                             .ended = ended,
+                             .addresses = blob_str("second.peer.example:443")};
+    AUTO_BUF(teams, PEER_LIST_MAX);
+    AUTO_BUF(data, PEER_LIST_MAX);
+    msg_list_add(&peer_team_desc, &team, &teams, &list.teams.count);
+    list.teams.raw = buf_blob(&teams);
+    msg_encode(&peer_list_desc, &list, &data);
+    add_peer_step(steps, PEER_STEP_LIST, &data);
+}
+
+/* One user, who is in the first team and has one device. */
+static void add_shard_step(struct buf *steps)
+{
+    const struct uuid id = test_uuid(5);
+    AUTO_BUF(data, PEER_SHARD_MAX);
+    struct mp_writer w = {&data};
+    mp_put_array(&w, 1);
+    mp_put_array(&w, 4);
+    mp_put_uuid(&w, &id);
+    mp_put_str(&w, "eve");
+    mp_put_u64(&w, 1);
+    mp_put_array(&w, 1);
+    mp_put_array(&w, 3);
+    mp_put_bin(&w, blob_of(server.devices[NEWCOMER].public_key, PKI_KEY_BYTES));
+    mp_put_str(&w, "laptop");
+    mp_put_i64(&w, TEST_NOW_MS + PKI_LEAF_LIFE_MS);
+    add_peer_step(steps, PEER_STEP_SHARD, &data);
+}
+
+static void finish_signed(struct buf *steps, const struct seed *seed)
+{
+    AUTO_BUF(script, TEXT_MAX_BYTES);
+    script_add(&script, SET, PEER_STEPS, buf_blob(steps));
+    script_add(&script, SET, PEER_RESPONSE, blob_str("<signed-response>"));
+    finish(&script, seed);
+    buf_clear(steps);
+}
+
+static void seed_signed_responses(void)
+{
+    AUTO_BUF(steps, TEXT_MAX_BYTES);
+    AUTO_BUF(roots, TRUST_RECORD_MAX);
+    AUTO_BUF(set, AUTHORITY_SET_MAX);
+    add_list_step(&steps, false);
+    add_shard_step(&steps);
+    finish_signed(&steps, &guest);
+
+    add_list_step(&steps, true);
+    finish_signed(&steps, &ended_list);
+
+    const struct trust_record record = {
+        .seq = 1,
+        .cluster_id = test_uuid(1),
+        .roots = {blob_str("\xc0"), 1}, /* the target replaces this nil */
+        .issued_at_ms = TEST_NOW_MS};
+    msg_encode(&trust_record_desc, &record, &roots);
+    peer_write_authority_set(2, &set);
+    add_peer_step(&steps, PEER_STEP_ROOTS, &roots);
+    add_peer_step(&steps, PEER_STEP_SET, &set);
+    add_list_step(&steps, false);
+    add_shard_step(&steps);
+    finish_signed(&steps, &new_keys);
+}
+
 void fuzz_generate_seeds(void)
 {
     static const uint8_t hashes[PEER_SHARD_HASHES_BYTES];
@@ -254,4 +348,5 @@ void fuzz_generate_seeds(void)
     seed_poll(&held_poll, &(struct peer_poll){.set_epoch = 1, .set_seq = 1, .list_epoch = 2});
     seed_poll(&last_poll, &(struct peer_poll){.leaving = true});
     seed_responses();
+    seed_signed_responses();
 }
