@@ -1,4 +1,5 @@
 #include "wire/dns.h"
+#include "fuzz/dns/forwarding.h"
 #include "fuzz/fuzz.h"
 
 #define ADDRESS 0x7f800001u
@@ -18,7 +19,7 @@ static void respond_to(const uint8_t *data, size_t size)
     CHECK(!dns_parse_query(response, n, &again)); /* two responders cannot keep each other busy */
 }
 
-/* The input is used as a query, as a response and as a name. */
+/* The input is used as a query, as a response, as a name and as a script for the forwarder. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct dns_query query;
@@ -34,5 +35,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         CHECK(dns_name_has_suffix(query.name, query.name));
     }
     free(name);
+    forwarding_run(blob_of(data, size));
     return 0;
 }
