@@ -1,6 +1,7 @@
 /* Bytes of a peer that says it is an authority. What decodes must encode again. */
 #include "fuzz/fuzz.h"
 
+#include "authority/consensus/raft_image.h"
 #include "authority/consensus/raft_msg.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -17,6 +18,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         CHECK(raft_msg_encode(&m, &d, &out) == 0);
         CHECK(raft_msg_decode(buf_blob(&out), &again, &d) == 0);
         CHECK(again.type == m.type);
+        if (m.type == RAFT_INSTALL_SNAPSHOT) { /* The store reads the image's header. */
+            (void)raft_image_level(raft_msg_image(in, &(uint64_t){0}, &(uint64_t){0}));
+        }
         raft_msg_release(&again);
         raft_msg_release(&m);
         buf_fini(&out);

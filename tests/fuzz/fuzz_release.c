@@ -4,6 +4,24 @@
 #include "package/build.h"
 #include "pki/release.h"
 #include "wire/component.h"
+#include "wire/node_msg.h"
+
+static void check_component(const struct release_manifest *m)
+{
+    const struct blob other = blob_str("shop@2.0");
+    char name[NAME_MAX_BYTES + 1];
+    struct blob commands[COMPONENT_COMMANDS];
+    if (release_check_component(m, name, NULL) != 0) {
+        return;
+    }
+    const int order = component_compare_versions(blob_str(name), other);
+    CHECK(order == -component_compare_versions(other, blob_str(name)));
+    CHECK(component_reference_is_valid(blob_str(name)) && !release_extends(m, m));
+    CHECK(component_commands_read(m->migrations, commands));
+    char *command = component_command_text(commands[COMMAND_MIGRATE]);
+    fuzz_observe("%s order=%d %s", name, order, command != NULL ? command : "");
+    free(command);
+}
 
 /* A release, a list of keys, or a program that says which release it is. Nobody signed anything here: nothing is believed. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -20,6 +38,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (release_read(in, NULL, &m, &em) == 0) {
         fuzz_observe("manifest");
         CHECK(m.number != 0 && m.files.count > 0);
+        check_component(&m);
         (void)release_file_for(&m, "debian12-amd64", &f);
         CHECK(release_verify(in, &keys, &m, &em) == -ERR_BAD_SIGNATURE);
     }
@@ -42,6 +61,27 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0;
 }
 
+static void seed_component(const struct signers *s)
+{
+    static const char words[] = "./migrate\0a b";
+    const struct release_command command = {
+        .name = blob_str("migrate"), .from = 1, .to = 1, .words = blob_of(words, sizeof words)};
+    struct release_manifest m = {.component = blob_str("shop"),
+                                 .version = blob_str("v2.1-rc1"),
+                                 .number = 1,
+                                 .downgrade = RELEASE_DOWNGRADE_ALLOWED};
+    struct buf out;
+    AUTO_BUF(commands, RELEASE_MANIFEST_BYTES);
+    AUTO_BUF(versions, RELEASE_MANIFEST_BYTES);
+    msg_list_add(&release_command_desc, &command, &commands, &m.migrations.count);
+    m.migrations.raw = buf_blob(&commands);
+    mp_put_str(&(struct mp_writer){&versions}, "2.0");
+    m.upgrade_from = (struct mp_list){buf_blob(&versions), 1};
+    signers_component(s, 1, &m, &out);
+    fuzz_seed("component", buf_blob(&out), "shop@v2.1-rc1 order=1 ./migrate 'a b'");
+    buf_fini(&out);
+}
+
 void fuzz_generate_seeds(void)
 {
     struct signers s;
@@ -55,6 +95,7 @@ void fuzz_generate_seeds(void)
     signers_name(&s, root, &cluster, 1, 3, 2, &out);
     fuzz_seed("keys", buf_blob(&out), "keys: bad_signature");
     buf_fini(&out);
+    seed_component(&s);
     signers_fini(&s);
     pki_key_free(root);
 }

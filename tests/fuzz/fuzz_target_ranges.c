@@ -1,8 +1,23 @@
 /* The address ranges of a delegated pool, and the target of a resource, as administrators type them. */
 #include "fuzz/fuzz.h"
 
+#include "agent/access/target.h"
 #include "wire/limits.h"
 #include "wire/target_ranges.h"
+
+/* The serving node parses the target again, from a lease. */
+static void parse_leased_target(struct blob in)
+{
+    const struct config_lease lease = {
+        .resource_name = blob_str("db"), .protocol = blob_str("postgres"), .target = in};
+    struct target target;
+    if (target_parse(&lease, &target, NULL) != 0) {
+        fuzz_observe("refused");
+        return;
+    }
+    CHECK(target.host[0] != '\0' && target.port[0] != '\0');
+    fuzz_observe("%s port %s", target.host, target.port);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -20,7 +35,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         CHECK(!target_ranges_cover(blob_str(""), in));
     }
     CHECK(target_ranges_classify(blob_str(""), in) != TARGET_INSIDE);
+    parse_leased_target(in);
     buf_fini(&canonical);
     buf_fini(&again);
     return 0;
+}
+
+void fuzz_generate_seeds(void)
+{
+    fuzz_seed("ipv6-with-port", blob_str("[2001:db8::1]:22"), "2001:db8::1 port 22");
+    fuzz_seed("ipv6-alone", blob_str("2001:db8::1"), "2001:db8::1 port 5432");
+    fuzz_seed("open-bracket", blob_str("[2001:db8::1"), "refused");
+    fuzz_seed("large-port", blob_str("db:65536"), "refused");
 }

@@ -5,6 +5,7 @@
 #include "admin/cli/cli_yaml.h"
 #include "admin/cli/deployment/cli_manifest.h"
 #include "admin/cli/fault_injection/cli_scenario.h"
+#include "wire/component.h"
 #include "wire/workload_canonical.h"
 #include "wire/workload_spec.h"
 
@@ -42,6 +43,16 @@ static void check_kubeconfig(struct blob text)
     buf_fini(&edited);
 }
 
+/* A manifest in JSON, as the API receives it. */
+static void check_api_manifest(struct blob text)
+{
+    struct workload_spec spec;
+    if (workload_spec_parse(text, &spec, NULL, NULL) == 0) {
+        fuzz_observe("manifest signed=%d", component_manifest_is_signed(text));
+        workload_spec_fini(&spec);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct manifests manifests;
@@ -61,9 +72,27 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
           strncmp(em.text, "f:", 2) == 0);
     cli_yaml_fini(&config);
     check_kubeconfig(text);
+    check_api_manifest(text);
 
     /* The state machine compares manifests that no reader has checked. */
     const struct blob other = blob_str("{\"run\": [\"x\"]}");
     CHECK(workload_manifests_equivalent(text, other) == workload_manifests_equivalent(other, text));
     return 0;
+}
+
+void fuzz_generate_seeds(void)
+{
+    fuzz_seed("program",
+              blob_str("{\"run\":[\"/bin/a\"],\"dir\":\"/srv\",\"writes\":[\"/srv/a\"],"
+                       "\"restart\":\"never\",\"stop_signal\":\"SIGINT\",\"ready\":\"notify\","
+                       "\"limits_cpu\":\"50%\",\"limits_files\":\"64\"}"),
+              "manifest signed=0");
+    fuzz_seed("component",
+              blob_str("{\"release\":\"shop@current\",\"run\":[\"./shop\"],"
+                       "\"alive\":[\"./check\"],\"ready\":\"http://127.0.0.1:80/a\"}"),
+              "manifest signed=1");
+    fuzz_seed("container",
+              blob_str("{\"privileges\":[\"NET_ADMIN\",\"/dev/net/tun\"],\"image\":\"a@sha256:"
+                       "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef\"}"),
+              "manifest signed=1");
 }

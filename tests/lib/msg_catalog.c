@@ -40,6 +40,8 @@ const struct msg_catalog_entry msg_catalog[] = {
     {&signed_trust_desc, false},
     {&ssh_command_desc, false},
     {&recorder_event_desc, false},
+    {&recording_ask_desc, false},
+    {&recording_part_desc, false},
     {&recording_upload_desc, false},
     {&recording_receipt_desc, false},
     {&statements_ask_desc, false},
