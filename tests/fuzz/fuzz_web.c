@@ -1,6 +1,7 @@
 #include "fuzz/fuzz.h"
 
 #include "client/proxy/web.h"
+#include "wire/http/health_check.h"
 
 /* What a site is sent is a request that reads the same, by a proxy between it and us too. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -10,7 +11,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (web_read_head(blob_of(data, size), &rq) != 1) {
         return 0;
     }
-    CHECK(rq.head.len <= size && rq.port != 0 && strlen(rq.host) > 0);
+    CHECK(rq.head.len <= size);
+    /* Only a load balancer's health check may name no host. */
+    CHECK(rq.host[0] != '\0' ? rq.port != 0
+                             : rq.own && health_check_path(blob_str("GET"), rq.path) != NULL);
     if (!rq.connect && !rq.own) {
         buf_init(&out, 2 * HTTP1_HEAD_MAX + size);
         web_put_head(&rq, &out);

@@ -34,6 +34,7 @@ static struct framed framed_new(void)
 struct reference {
     struct framed framed;
     bool to_head;
+    bool value_ended; /* of a chunk extension */
 };
 
 /* llhttp leaves these two cases to its caller. */
@@ -57,11 +58,35 @@ static int on_llhttp_complete(llhttp_t *p)
     return r->framed.complete ? HPE_PAUSED : 0;
 }
 
+static int on_llhttp_extension_value(llhttp_t *p)
+{
+    ((struct reference *)p->data)->value_ended = true;
+    return 0;
+}
+
+/* After the unquoted value of a chunk extension, llhttp 8 loses the semicolon, and so refuses a valid further extension. */
+static llhttp_errno_t feed_llhttp(llhttp_t *p, struct blob bytes)
+{
+    struct reference *r = p->data;
+    llhttp_errno_t rc = HPE_OK;
+    for (size_t i = 0; i < bytes.len && rc == HPE_OK; i++) {
+        const char *byte = (const char *)bytes.data + i;
+        r->value_ended = false;
+        rc = llhttp_execute(p, byte, 1);
+        if (LLHTTP_VERSION_MAJOR < 9 && rc == HPE_OK && r->value_ended && *byte == ';') {
+            rc = llhttp_execute(p, byte, 1);
+        }
+    }
+    return rc;
+}
+
 static struct framed frame_by_llhttp(struct blob bytes, bool is_request, bool to_head)
 {
-    static const llhttp_settings_t settings = {.on_headers_complete = on_llhttp_head,
-                                               .on_body = on_llhttp_body,
-                                               .on_message_complete = on_llhttp_complete};
+    static const llhttp_settings_t settings = {
+        .on_headers_complete = on_llhttp_head,
+        .on_body = on_llhttp_body,
+        .on_chunk_extension_value_complete = on_llhttp_extension_value,
+        .on_message_complete = on_llhttp_complete};
     struct reference r = {.framed = framed_new(), .to_head = to_head};
     llhttp_t p;
     if (bytes.len == 0) {
@@ -75,7 +100,7 @@ static struct framed frame_by_llhttp(struct blob bytes, bool is_request, bool to
         CHECK(llhttp_execute(&p, "PUT", strlen("PUT")) == HPE_OK);
         bytes = blob_of(space, bytes.len - (size_t)(space - bytes.data));
     }
-    const llhttp_errno_t rc = llhttp_execute(&p, (const char *)bytes.data, bytes.len);
+    const llhttp_errno_t rc = feed_llhttp(&p, bytes);
     r.framed.invalid = rc != HPE_OK && rc != HPE_PAUSED;
     r.framed.excess = rc == HPE_PAUSED &&
                       llhttp_get_error_pos(&p) != (const char *)bytes.data + bytes.len;
