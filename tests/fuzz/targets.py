@@ -7,16 +7,32 @@ import pathlib
 import re
 import subprocess
 import tempfile
+import threading
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD, LOGS = ROOT / "build-fuzz", ROOT / "build-logs"
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
 KEPT = pathlib.Path(os.environ.get("RAP_FUZZ_CORPUS") or CACHE / "rap/fuzz").resolve()
 LIMITS = ["-timeout=20", "-rss_limit_mb=2048"]
+STOP = threading.Event()  # ends the running targets
 
 
 class TargetFailed(Exception):
     pass
+
+
+class Stopped(Exception):
+    pass
+
+
+def wait_unless_stopped(process):
+    while process.poll() is None and not STOP.wait(0.05):
+        pass
+    if STOP.is_set():
+        process.kill()
+        process.wait()
+        raise Stopped
+    return process.returncode
 
 
 def names():
@@ -33,8 +49,9 @@ class Target:
     def execute(self, *arguments, **env):
         """A target that crashes cannot delete its temporary files, so it creates them in the work directory."""
         with self.log.open("w") as log:
-            status = subprocess.run([self.program, *arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                    cwd=self.work, env=os.environ | {"TMPDIR": str(self.work)} | env, check=False).returncode
+            process = subprocess.Popen([self.program, *arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                       cwd=self.work, env=os.environ | {"TMPDIR": str(self.work)} | env)
+        status = wait_unless_stopped(process)
         output = self.log.read_text(errors="replace")
         if status != 0:
             raise TargetFailed("\n".join([*output.partition("Shadow bytes")[0].splitlines()[-100:],
