@@ -531,5 +531,5 @@ int pki_cert_issue(struct pki_cert *spec, const struct pki_key *issuer_key, stru
         return errmsg_set(em, out_der->err, "the certificate is too large");
     }
     *spec = c.cert;
-    return 0;
+    return pki_key_error(issuer_key, em);
 }

@@ -24,6 +24,7 @@
 
 struct pki_key {
     EVP_PKEY *pkey;
+    struct pki_signer *signer; /* instead of pkey */
     uint8_t public_key[PKI_KEY_BYTES];
 };
 
@@ -51,8 +52,36 @@ struct pki_key *pki_key_from_seed(const uint8_t seed[PKI_KEY_BYTES])
     return key_wrap(pkey);
 }
 
+struct pki_key *pki_key_external(struct pki_signer *signer)
+{
+    struct pki_key *k = xcalloc(1, sizeof *k);
+    k->signer = signer;
+    memcpy(k->public_key, signer->public_key, PKI_KEY_BYTES);
+    return k;
+}
+
+void pki_sign_external(const struct pki_key *k, struct blob msg, uint8_t out[PKI_SIG_BYTES])
+{
+    struct pki_signer *s = k->signer;
+    memset(out, 0, PKI_SIG_BYTES);
+    if (s->err == 0 && (s->err = s->sign(s, msg, out)) == 0 &&
+        !pki_verify_raw(k->public_key, msg, blob_of(out, PKI_SIG_BYTES))) {
+        memset(out, 0, PKI_SIG_BYTES); /* a faulty signature can disclose the key */
+        s->err = errmsg_set(&s->em, -ERR_CRYPTO, "the token returned an invalid signature");
+    }
+}
+
+int pki_key_error(const struct pki_key *k, struct errmsg *em)
+{
+    const struct pki_signer *s = k->signer;
+    return s == NULL || s->err == 0 ? 0 : errmsg_set(em, s->err, "%s", s->em.text);
+}
+
 void pki_key_free(struct pki_key *k)
 {
+    if (k != NULL && k->signer != NULL) {
+        k->signer->release(k->signer);
+    }
     if (k != NULL) {
         EVP_PKEY_free(k->pkey); /* cleanses the private half */
         free(k);
@@ -188,6 +217,9 @@ out:
 int pki_key_save(const struct pki_key *k, const char *path, const char *passphrase,
                  struct errmsg *em)
 {
+    if (k->signer != NULL) {
+        return file_write_atomic(path, blob_str(k->signer->reference), 0600, em);
+    }
     int rc = -ERR_CRYPTO;
     BIO *bio = BIO_new(BIO_s_secmem());
     if (passphrase != NULL && (*passphrase == '\0' || strlen(passphrase) > PASSPHRASE_MAX)) {
@@ -217,6 +249,21 @@ crypto:
     ERR_clear_error();
 out:
     BIO_free(bio);
+    return rc;
+}
+
+int pki_pair_save(const struct pki_key *k, const char *passphrase, struct blob cert_der,
+                  const char *dir, const char *name, struct errmsg *em)
+{
+    AUTO_BUF(pem, 4 * CERT_DER_MAX);
+    char *key_path = xasprintf("%s/%s.key", dir, name);
+    char *cert_path = xasprintf("%s/%s.crt", dir, name);
+    int rc = pki_pem_add(cert_der, &pem);
+    if (rc == 0 && (rc = pki_key_save(k, key_path, passphrase, em)) == 0) {
+        rc = file_write_atomic(cert_path, buf_blob(&pem), 0644, em);
+    }
+    free(key_path);
+    free(cert_path);
     return rc;
 }
 
@@ -343,21 +390,27 @@ out:
     return rc;
 }
 
-int pki_key_load(const char *path, const char *passphrase, struct pki_key **ret, struct errmsg *em)
+int pki_key_read_text(const char *path, struct buf *ret, struct errmsg *em)
 {
     struct errmsg why = ERRMSG_INIT;
     struct buf bytes;
-    struct buf pem;
     buf_init(&bytes, KEY_FILE_MAX);
-    buf_init(&pem, KEY_FILE_MAX);
+    buf_init(ret, KEY_FILE_MAX);
     int rc = read_private(path, &bytes, em);
-    if (rc == 0 && text_decode(buf_blob(&bytes), KEY_FILE_MAX, &pem, &why) != 0) {
+    if (rc == 0 && text_decode(buf_blob(&bytes), KEY_FILE_MAX, ret, &why) != 0) {
         rc = errmsg_set(em, -ERR_MALFORMED, "%s is not a PEM private key: %s", path, why.text);
     }
+    buf_wipe(&bytes);
+    return rc;
+}
+
+int pki_key_load(const char *path, const char *passphrase, struct pki_key **ret, struct errmsg *em)
+{
+    struct buf pem;
+    int rc = pki_key_read_text(path, &pem, em);
     if (rc == 0) {
         rc = key_decode(buf_blob(&pem), path, passphrase, ret, em);
     }
-    buf_wipe(&bytes);
     buf_wipe(&pem);
     return rc;
 }

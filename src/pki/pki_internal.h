@@ -2,7 +2,7 @@
 #ifndef RAP_PKI_PKI_INTERNAL_H
 #define RAP_PKI_PKI_INTERNAL_H
 
-#include "pki/pki.h"
+#include "pki/key_store.h"
 
 #define PKI_KEY_ID_BYTES 20
 /* The longest SubjectPublicKeyInfo we know: RFC 8410 section 4. */
@@ -23,7 +23,8 @@ void pki_key_seed(const struct pki_key *k, uint8_t out[PKI_KEY_BYTES]);
 /* Plain Ed25519 without our domain prefix: X.509 signs the bytes themselves. */
 void pki_sign_raw(const struct pki_key *k, struct blob msg, uint8_t out[PKI_SIG_BYTES]);
 bool pki_verify_raw(const uint8_t public_key[PKI_KEY_BYTES], struct blob msg, struct blob sig);
-struct evp_pkey_st *pki_key_evp(const struct pki_key *k);
+struct evp_pkey_st *pki_key_evp(const struct pki_key *k); /* NULL for an external key */
+void pki_sign_external(const struct pki_key *k, struct blob msg, uint8_t out[PKI_SIG_BYTES]);
 /* RFC 7093 method 1: the first 20 bytes of the SHA-256 of the key. */
 void pki_key_id(const uint8_t public_key[PKI_KEY_BYTES], uint8_t out[PKI_KEY_ID_BYTES]);
 

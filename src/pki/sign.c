@@ -5,6 +5,10 @@
 
 void pki_sign_raw(const struct pki_key *k, struct blob msg, uint8_t out[PKI_SIG_BYTES])
 {
+    if (pki_key_evp(k) == NULL) {
+        pki_sign_external(k, msg, out);
+        return;
+    }
     size_t len = PKI_SIG_BYTES;
     EVP_MD_CTX *ctx = EVP_MD_CTX_new();
     CHECK(ctx != NULL);
