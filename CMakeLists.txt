@@ -130,6 +130,11 @@ rap_module(client DEPS json pki vpn LIBS PkgConfig::UV PkgConfig::CURL)
 rap_module(admin DEPS client agent pki LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CURL PkgConfig::YAML m
            EXTRA ${CMAKE_BINARY_DIR}/console_files.c)
 rap_embed_text(install_script_template src/node/install/install.sh)
+if(P11_KIT_FOUND)
+  set_source_files_properties(src/admin/cli/pkcs11_key.c PROPERTIES COMPILE_DEFINITIONS RAP_HAVE_P11_KIT
+                              COMPILE_OPTIONS "-isystem;${P11_KIT_INCLUDE_DIRS}")
+  target_link_libraries(rap_admin PUBLIC ${P11_KIT_LINK_LIBRARIES})
+endif()
 rap_module(node DEPS admin EXTRA ${CMAKE_BINARY_DIR}/install_script_template.c)
 
 file(GLOB main_sources CONFIGURE_DEPENDS src/*.c)

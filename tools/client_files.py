@@ -10,7 +10,7 @@ PLATFORM_LAYER = "src/base/os/"
 PORTABLE_HEADER = re.compile(
     r"(ctype|errno|float|inttypes|limits|math|signal|std(align|arg|atomic|bool|def|int|io|lib)|string|time"
     r"|dirent|fcntl|pthread|sched|search|strings|unistd|utime|sys/(queue|stat|types)"
-    r"|build_stamp|jansson|sqlite3|uthash|utlist|uv|yaml|zlib|(curl|gnutls|msgpack|ngtcp2|openssl|sanitizer)/\w+)\.h$")
+    r"|build_stamp|jansson|sqlite3|uthash|utlist|uv|yaml|zlib|(curl|gnutls|msgpack|ngtcp2|openssl|p11-kit|sanitizer)/[\w-]+)\.h$")
 SYSTEM_TEST = re.compile(r"^[ \t]*#[ \t]*(?:if|ifdef|ifndef|elif)\b(?:.*\\\n)*.*?"
                          r"\b(_*(?:WIN(?:32|64)|APPLE|MACH|MINGW\d*|GLIBC|linux|unix)_*|RAP_OS_\w+|OS_\w+)\b", re.M)
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*(["<])([^">]+)[">]', re.M)

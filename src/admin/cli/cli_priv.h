@@ -188,6 +188,11 @@ int cli_read_token(struct cli *c, struct join_token *ret);
 int cli_new_passphrase(struct cli *c, struct buf *ret);
 /* A root key of the owner's, with the passphrase from there or, if it must, from the terminal. */
 int cli_load_root_key(struct cli *c, const char *path, struct pki_key **ret);
+bool pkcs11_is_uri(const char *text); /* NULL-safe */
+/* Finds the key that a URI of RFC 7512 selects. pki_key_save then writes the URI without its pin-value. */
+int pkcs11_key_open(struct cli *c, const char *uri, struct pki_key **ret);
+/* Reports pki_key_error. Call it after signing with a root key. */
+int cli_check_signed(struct cli *c, const struct pki_key *key);
 
 /* Options of the service's node. */
 #define CLI_SERVICE_CONFIG "/etc/rap/rap.yaml"

@@ -202,8 +202,12 @@ static void make_clean(char *text)
     *to = '\0';
 }
 
-static void say(struct cli *c, const char *code, const char *detail, const char *next)
+static void say(struct cli *c, const char *code, char *detail, const char *next)
 {
+    char *pin = strstr(detail, "pin-value"); /* of a PKCS#11 URI in the wrong place */
+    if (pin != NULL) {
+        pin[strlen("pin-value")] = '\0';
+    }
     if (c->failed != NULL) {
         c->failed(c->failed_data, code, detail, next);
     }

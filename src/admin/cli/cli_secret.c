@@ -6,7 +6,7 @@
 #include "base/os/terminal.h"
 #include "base/text.h"
 #include "base/text_file.h"
-#include "pki/pki.h"
+#include "pki/key_store.h"
 #include "wire/token.h"
 
 #include <ctype.h>
@@ -223,7 +223,7 @@ static bool is_private(const char *path)
     return private;
 }
 
-int cli_load_root_key(struct cli *c, const char *path, struct pki_key **ret)
+static int load_key_file(struct cli *c, const char *path, struct pki_key **ret)
 {
     struct errmsg em = ERRMSG_INIT;
     struct passphrase p;
@@ -262,5 +262,15 @@ int cli_load_root_key(struct cli *c, const char *path, struct pki_key **ret)
     }
 out:
     passphrase_fini(&p);
+    return rc;
+}
+
+/* A key file can hold the URI of a key instead of the key. */
+int cli_load_root_key(struct cli *c, const char *path, struct pki_key **ret)
+{
+    struct buf text;
+    const char *uri = pki_key_read_text(path, &text, NULL) == 0 ? buf_cstr(&text) : path;
+    const int rc = pkcs11_is_uri(uri) ? pkcs11_key_open(c, uri, ret) : load_key_file(c, path, ret);
+    buf_wipe(&text);
     return rc;
 }
