@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "pki/key_store.h"
 #include "pki/witness.h"
 #include "wire/cmd.h"
 
@@ -24,7 +25,7 @@ struct birth {
     char address[ADDRESS_MAX_BYTES + 1]; /* the address that others are told */
     struct pki_key *root_key, *issuer_key, *node_key;
     struct pki_cert root, issuer, leaf;
-    struct buf root_der, issuer_der, leaf_der;
+    struct buf root_der, issuer_der, leaf_der, entry;
     struct member *member;
     char invite_code[LOGIN_CODE_TEXT_MAX];
 };
@@ -48,7 +49,7 @@ static int issue(struct birth *b, struct pki_cert *spec, enum pki_cert_kind kind
 
 static int make_certificates(struct birth *b, struct errmsg *em)
 {
-    b->root_key = pki_key_generate();
+    b->root_key = b->root_key != NULL ? b->root_key : pki_key_generate();
     b->issuer_key = pki_key_generate();
     int rc = member_key(b->member, &b->node_key, em);
     if (rc == 0) {
@@ -66,20 +67,6 @@ static int make_certificates(struct birth *b, struct errmsg *em)
     return rc;
 }
 
-static int write_pem(const char *dir, const char *name, struct blob der, struct errmsg *em)
-{
-    struct buf pem;
-    char *path = path_join(dir, name);
-    buf_init(&pem, 4 * CERT_DER_MAX);
-    int rc = pki_pem_add(der, &pem);
-    if (rc == 0) {
-        rc = file_write_atomic(path, buf_blob(&pem), 0644, em);
-    }
-    buf_fini(&pem);
-    free(path);
-    return rc;
-}
-
 static int write_owner(struct birth *b, struct errmsg *em)
 {
     char *key_path = path_join(b->owner_dir, "root.key");
@@ -91,23 +78,10 @@ static int write_owner(struct birth *b, struct errmsg *em)
                         key_path);
     }
     if (rc == 0) {
-        rc = pki_key_save(b->root_key, key_path, b->o->passphrase, em);
-    }
-    if (rc == 0) {
-        rc = write_pem(b->owner_dir, "root.crt", buf_blob(&b->root_der), em);
+        rc = pki_pair_save(b->root_key, b->o->passphrase, buf_blob(&b->root_der), b->owner_dir,
+                           "root", em);
     }
     free(key_path);
-    return rc;
-}
-
-static int write_issuer(struct birth *b, struct errmsg *em)
-{
-    char *path = member_path(b->member, "issuer.key");
-    int rc = pki_key_save(b->issuer_key, path, NULL, em);
-    if (rc == 0) {
-        rc = write_pem(b->member->dir, "issuer.crt", buf_blob(&b->issuer_der), em);
-    }
-    free(path);
     return rc;
 }
 
@@ -254,20 +228,17 @@ static void first_entry(struct birth *b, struct buf *out)
 
 static int write_log(struct birth *b, struct errmsg *em)
 {
-    struct buf entry;
     char address[UUID_TEXT_MAX];
     char *path = member_path(b->member, "raft.db");
-    buf_init(&entry, ENTRY_MAX_BYTES);
     uuid_format(&b->node_id, address);
-    first_entry(b, &entry);
     struct raft_log_bootstrap log = {
         .id = core_raft_id(&b->node_id),
         .address = address,
-        .command = buf_blob(&entry),
+        .command = buf_blob(&b->entry),
     };
-    int rc = entry.err != 0 ? errmsg_set(em, entry.err, "the first Raft log entry is too large")
-                            : raft_log_bootstrap(path, &log, em);
-    buf_fini(&entry);
+    int rc = b->entry.err != 0
+                 ? errmsg_set(em, b->entry.err, "the first Raft log entry is too large")
+                 : raft_log_bootstrap(path, &log, em);
     free(path);
     return rc;
 }
@@ -315,11 +286,12 @@ static int check_options(struct birth *b, struct errmsg *em)
 
 int node_init(const struct cli_init *o, struct cli_init_result *ret, struct errmsg *em)
 {
-    struct birth b = {.o = o, .now_ms = clock_wall_ms()};
+    struct birth b = {.o = o, .root_key = o->root_key, .now_ms = clock_wall_ms()};
     char id[UUID_TEXT_MAX];
     buf_init(&b.root_der, CERT_DER_MAX);
     buf_init(&b.issuer_der, CERT_DER_MAX);
     buf_init(&b.leaf_der, CERT_DER_MAX);
+    buf_init(&b.entry, ENTRY_MAX_BYTES);
     b.cluster_id = uuid_new();
     b.node_id = uuid_new();
     uuid_format(&b.cluster_id, id);
@@ -343,10 +315,15 @@ int node_init(const struct cli_init *o, struct cli_init_result *ret, struct errm
         rc = make_certificates(&b, em);
     }
     if (rc == 0) {
+        first_entry(&b, &b.entry); /* before any key is written, because a token can fail to sign */
+        rc = pki_key_error(b.root_key, em);
+    }
+    if (rc == 0) {
         rc = write_owner(&b, em);
     }
     if (rc == 0) {
-        rc = write_issuer(&b, em);
+        rc = pki_pair_save(b.issuer_key, NULL, buf_blob(&b.issuer_der), b.member->dir, "issuer",
+                           em);
     }
     if (rc == 0) {
         rc = write_log(&b, em);
@@ -378,6 +355,7 @@ out:
     buf_fini(&b.root_der);
     buf_fini(&b.issuer_der);
     buf_fini(&b.leaf_der);
+    buf_fini(&b.entry);
     pki_key_free(b.root_key);
     pki_key_free(b.issuer_key);
     pki_key_free(b.node_key);

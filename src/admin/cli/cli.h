@@ -12,9 +12,10 @@
 
 struct cli_init {
     const char *data_dir, *cluster, *name, *listen, *advertise, *owner_dir,
-        *passphrase;     /* NULL ok */
-    const char *factors; /* the MFA policy; NULL: optional */
-    const char *admin;   /* the name of the first administrator; NULL: none */
+        *passphrase;          /* NULL ok */
+    const char *factors;      /* the MFA policy; NULL: optional */
+    const char *admin;        /* the name of the first administrator; NULL: none */
+    struct pki_key *root_key; /* init frees it; NULL: generate one */
 };
 struct cli_init_result {
     struct uuid cluster_id, node_id;

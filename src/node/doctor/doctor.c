@@ -160,8 +160,8 @@ static bool check_owner_dir(struct doctor *d, const char *owner)
         if (file_exists(key)) {
             struct cli_check c = {.check = NULL};
             doctor_check_set(&c, "files", CLI_CHECK_WARN, "owner_key_here",
-                             "the cluster's root key is on this host, and the key gives full "
-                             "control of the cluster");
+                             "the owner directory is on this host, and the root key that it holds "
+                             "or names gives full control of the cluster");
             advise(
                 &c,
                 "move this directory offline, and pass --owner-dir to the commands that need it: ",

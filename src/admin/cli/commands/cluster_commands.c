@@ -6,6 +6,7 @@
     {"advertise", "HOST:PORT", "Address at which other nodes reach this node (default: --listen)", false, false}
 #define NAME {"name", "N", "Name of this node (default: the host name)", false, false}
 #define NO_SERVICE {"no-service", NULL, "Do not start the installed service", false, false}
+#define ROOT_KEY {"root-key", "URI", "Use this key in a PKCS#11 token as the new root key (default: create a file)", false, false}
 #define CA_LIFETIME {"ca-lifetime", "T", "Lifetime of the issuing CA certificate (default: 365d)", false, false}
 #define FROM_POSTGRES \
     {"from-postgres", "DSN", "Connection string of a PostgreSQL role that can read the mirror", false, false}
@@ -43,7 +44,7 @@ const struct cli_cmd cli_cluster_commands[] = {
       {"admin", "NAME", "Create the first administrator with this name (default: no user)", false, false},
       {"factors", "optional|privileged|required", "MFA policy: which privileged users need a factor (default: optional)",
        false, false},
-      NAME, OWNER_DIR, PASSPHRASE, NO_SERVICE}},
+      NAME, OWNER_DIR, ROOT_KEY, PASSPHRASE, NO_SERVICE}},
 
     {"agent", "run", "", "Run the node in the foreground, logging to standard error",
      "The node is ready when `rap status --check` exits with 0. SIGTERM stops the node cleanly, and SIGHUP reloads its "
@@ -322,7 +323,7 @@ const struct cli_cmd cli_cluster_commands[] = {
      "and makes every node trust both roots. The phase activate moves all certificates under the new root. The phase "
      "retire ends the trust in the old root. Until then, rollback undoes the last phase.",
      CLI_MUTATES, cli_run_trust_rotate,
-     {OWNER_DIR, PASSPHRASE, CA_LIFETIME,
+     {OWNER_DIR, ROOT_KEY, PASSPHRASE, CA_LIFETIME,
       {"force", NULL, "Proceed without the nodes that are not ready, which must then join again", false, false}}},
 
     {"mirror", "migrate", "", "Create or upgrade the mirror's schema in PostgreSQL",

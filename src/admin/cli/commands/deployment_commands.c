@@ -57,7 +57,7 @@ const struct cli_cmd cli_deployment_commands[] = {
      "keys, which needs the root key. The option --new creates a key. Keep that key on the computer that signs "
      "releases, and pass its public key to --name.",
      CLI_MUTATES, cli_run_release_keys,
-     {{"new", "F", "Create a key in this file and print its public key", false, false},
+     {{"new", "F", "Create a key in this file, or use the key at this PKCS#11 URI, and print its public key", false, false},
       {"name", "KEY", "Public key to register; the given keys replace all previous ones", false, true},
       {"need", "N", "Number of signatures that a release needs (default: 1)", false, false},
       {"none", NULL, "Remove all keys, which disables rollouts", false, false},
@@ -74,7 +74,7 @@ const struct cli_cmd cli_deployment_commands[] = {
      "systems, give SYSTEM=ARCHIVE, as in amd64=shop-x86.tar.gz or debian12-arm64=shop-arm.tar.gz. See "
      "docs/workloads/releases.md.",
      CLI_OFFLINE | CLI_MORE, cli_run_release_sign,
-     {{"key", "F", "Release signing key", true, false},
+     {{"key", "F", "Release signing key: a file or a PKCS#11 URI", true, false},
       PASSPHRASE,
       {"version", "V", "Version name of the release (default: the version of the program)", false, false},
       {"component", "NAME", "Sign a release of this component instead of the node's program", false, false},

@@ -34,14 +34,14 @@ static void hex_of(struct blob b, struct buf *out)
 
 static int new_key(struct cli *c, const char *path)
 {
-    struct buf passphrase;
+    struct buf passphrase = {.len = 0};
     struct errmsg em = ERRMSG_INIT;
     uint8_t public[PKI_KEY_BYTES];
     char hex[2 * PKI_KEY_BYTES + 1];
     if (file_exists(path)) {
         return cli_usage(c, NULL, "%s already exists, and a key file is never overwritten", path);
     }
-    if (c->dry_run) {
+    if (c->dry_run && !pkcs11_is_uri(path)) {
         struct util_body doc;
         util_body_begin(&doc);
         mp_doc_bool(&doc.w, &doc.d, "dry_run", true);
@@ -51,13 +51,17 @@ static int new_key(struct cli *c, const char *path)
         cli_note(c, "dry run: no key was created");
         return CLI_OK;
     }
-    int rc = cli_new_passphrase(c, &passphrase);
+    struct pki_key *key = NULL;
+    int rc = pkcs11_is_uri(path) ? pkcs11_key_open(c, path, &key)
+                                 : cli_new_passphrase(c, &passphrase);
     if (rc != CLI_OK) {
         buf_wipe(&passphrase);
         return rc;
     }
-    struct pki_key *key = pki_key_generate();
-    rc = pki_key_save(key, path, passphrase.len == 0 ? NULL : buf_cstr(&passphrase), &em);
+    if (key == NULL) {
+        key = pki_key_generate();
+        rc = pki_key_save(key, path, passphrase.len == 0 ? NULL : buf_cstr(&passphrase), &em);
+    }
     buf_wipe(&passphrase);
     pki_key_public(key, public);
     pki_key_free(key);
@@ -130,6 +134,9 @@ static int name_keys(struct cli *c)
     rc = rc != CLI_OK ? rc : owner_open(c, &k.cluster_id, NULL, &owner);
     if (rc == CLI_OK) {
         release_keys_sign(owner.key, &k, &whole);
+        rc = cli_check_signed(c, owner.key);
+    }
+    if (rc == CLI_OK) {
         hex_of(buf_blob(&whole), &hex);
         mp_doc_str(&body.w, &body.d, "keys", buf_cstr(&hex));
         rc = util_mutate(c, "POST", &path, util_body_end(&body),
@@ -487,7 +494,8 @@ int cli_run_release_sign(struct cli *c)
             set.items[set.count++].whole.manifest = buf_blob(&manifests[i]);
         }
     }
-    if (rc == CLI_OK && access(cli_get(c, "key"), F_OK) != 0 && errno == ENOENT) {
+    if (rc == CLI_OK && !pkcs11_is_uri(cli_get(c, "key")) && access(cli_get(c, "key"), F_OK) != 0 &&
+        errno == ENOENT) {
         rc = cli_fail(c, -ERR_NOT_FOUND, "create a key with `rap release keys --new FILE`",
                       "release key %s does not exist", cli_get(c, "key"));
     }
@@ -497,6 +505,7 @@ int cli_run_release_sign(struct cli *c)
     rc = rc != CLI_OK ? rc : cli_load_root_key(c, cli_get(c, "key"), &key);
     if (rc == CLI_OK) {
         int e = sign_all(key, &set, &out, &em);
+        e = e != 0 ? e : pki_key_error(key, &em);
         e = e != 0 ? e : file_write_atomic(path, buf_blob(&out), 0644, &em);
         rc = e != 0 ? cli_fail_here(c, e, NULL, "cannot sign the release", &em) : CLI_OK;
     }

@@ -23,6 +23,7 @@ static int put_permit(struct cli *c, struct util_body *body)
     rc = rc != CLI_OK ? rc : owner_open(c, &permit.cluster_id, NULL, &owner);
     if (rc == CLI_OK) {
         fault_permit_sign(owner.key, &permit, sig);
+        rc = cli_check_signed(c, owner.key);
         mp_doc_int(&body->w, &body->d, "seq", (int64_t)permit.seq);
         mp_doc_hex(&body->w, &body->d, "signature", blob_of(sig, sizeof sig));
     }

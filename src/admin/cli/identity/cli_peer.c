@@ -207,6 +207,9 @@ static int send_terms(struct cli *c, struct acceptance *a, struct buf *answer)
     rc = rc != CLI_OK ? rc : owner_open(c, &a->terms.host_cluster_id, active, &owner);
     if (rc == CLI_OK) {
         put_signed(a, &owner, (uint64_t)mp_find_int(buf_blob(&trust), "seq"), &body);
+        rc = cli_check_signed(c, owner.key);
+    }
+    if (rc == CLI_OK) {
         rc = client_send(c, "POST", &path, util_body_end(&body), answer);
     }
     owner_close(&owner);

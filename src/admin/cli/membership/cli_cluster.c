@@ -19,6 +19,7 @@ static int put_order(struct cli *c, bool read_only, struct util_body *body)
     rc = rc != CLI_OK ? rc : owner_open(c, &order.cluster_id, NULL, &owner);
     if (rc == CLI_OK) {
         local_order_sign(owner.key, &order, sig);
+        rc = cli_check_signed(c, owner.key);
         mp_doc_bool(&body->w, &body->d, "read_only", read_only);
         mp_doc_int(&body->w, &body->d, "seq", (int64_t)order.seq);
         mp_doc_hex(&body->w, &body->d, "signature", blob_of(sig, sizeof sig));

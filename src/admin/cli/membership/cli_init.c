@@ -174,7 +174,10 @@ static void show_init(struct cli *c, const struct cli_init_result *r, bool runs)
     util_body_fini(&b);
     cli_tell(c, "%s is the first authority of cluster %s.", r->node_name, cli_get(c, "cluster"));
     say_address(c, r->address);
-    cli_tell(c, "Move the root key offline, because it gives full control of the cluster: %s",
+    cli_tell(c,
+             cli_get(c, "root-key") != NULL
+                 ? "The root key stays in the token. Keep a copy of the owner directory: %s"
+                 : "Move the root key offline, because it gives full control of the cluster: %s",
              r->owner_dir);
     if (r->invite_code[0] != '\0' && !c->json) { /* standard error often goes to a log */
         show_invite(c, url, r->invite_code);
@@ -207,6 +210,9 @@ int cli_run_init(struct cli *c)
     struct buf passphrase;
     char name[TEXT_NAME_MAX + 1];
     bool writes;
+    if (pkcs11_is_uri(cli_get(c, "owner-dir"))) {
+        return cli_usage(c, "pass the URI to --root-key", "--owner-dir takes a directory");
+    }
     int rc = look_at_api(c, cli_get(c, "api"), &writes);
     rc = rc != CLI_OK ? rc : cli_packages_check(c);
     rc = rc != CLI_OK ? rc : cli_instance_prepare(c);
@@ -225,6 +231,11 @@ int cli_run_init(struct cli *c)
         .admin = cli_get(c, "admin"),
         .passphrase = passphrase.len == 0 ? NULL : buf_cstr(&passphrase),
     };
+    const char *uri = cli_get(c, "root-key");
+    if (uri != NULL && (rc = pkcs11_key_open(c, uri, &o.root_key)) != CLI_OK) {
+        buf_wipe(&passphrase);
+        return rc;
+    }
     int err = c->ops->init(&o, &r, &em);
     buf_wipe(&passphrase);
     if (err != 0) {

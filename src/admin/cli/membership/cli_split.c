@@ -226,6 +226,9 @@ int cli_run_split_begin(struct cli *c)
     rc = rc != CLI_OK ? rc : cli_confirm(c, "Begin the split?");
     if (rc == CLI_OK) {
         split_terms_sign(owner.key, buf_blob(&x->bytes), sig);
+        rc = cli_check_signed(c, owner.key);
+    }
+    if (rc == CLI_OK) {
         rc = post_begin(c, x, sig);
     }
     owner_close(&owner);
@@ -317,7 +320,7 @@ static int sign_report(struct cli *c, struct blob doc, struct buf *out)
                             "daemon have the same version");
     if (rc == CLI_OK) {
         int err = nodes.err != 0 ? nodes.err : split_report_sign(owner.key, &r, out);
-        rc = err == 0 ? CLI_OK
+        rc = err == 0 ? cli_check_signed(c, owner.key)
                       : cli_fail(c, err, "use --node to list only the nodes that moved",
                                  "the readiness report of the cluster split is too large: %s",
                                  err_text(err));
@@ -406,6 +409,7 @@ static int sign_end(struct cli *c, struct blob split, struct split_end *e, const
     rc = rc != CLI_OK ? rc : cli_confirm(c, question);
     if (rc == CLI_OK) {
         split_end_sign(owner.key, e, sig);
+        rc = cli_check_signed(c, owner.key);
     }
     owner_close(&owner);
     return rc;

@@ -134,6 +134,9 @@ static int sign_plan(struct cli *c, struct blob doc, struct cli_consent *ret)
     int err = statement_sign(owner.key, &s, &ret->statement);
     rc = err == 0 ? sign_issuer(c, &owner, doc, &ret->issuer)
                   : cli_fail(c, err, NULL, "cannot sign the recovery statement with the root key");
+    if (rc == CLI_OK) {
+        rc = cli_check_signed(c, owner.key);
+    }
     owner_close(&owner);
     return rc;
 }
@@ -275,6 +278,7 @@ static int sign_consent(struct cli *c, struct blob report, uint8_t sig[PKI_SIG_B
     rc = rc != CLI_OK ? rc : owner_open(c, &consent.cluster_id, NULL, &owner);
     if (rc == CLI_OK) {
         consent_sign(owner.key, &consent, sig);
+        rc = cli_check_signed(c, owner.key);
         owner_close(&owner);
     }
     return rc;

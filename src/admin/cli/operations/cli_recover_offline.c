@@ -27,6 +27,7 @@ static int sign_skip(struct cli *c, struct blob doc, struct cli_consent *ret)
     int rc = owner_open(c, &s.cluster_id, NULL, &owner);
     if (rc == CLI_OK) {
         entry_skip_sign(owner.key, statement, sig);
+        rc = cli_check_signed(c, owner.key);
         buf_add(&ret->statement, sig, sizeof sig);
         owner_close(&owner);
     }

@@ -90,22 +90,15 @@ static char *place_of(const char *dir, const char *fingerprint)
     return xstrdup(dir);
 }
 
-/* The default is in a node's data directory. On Windows, any user could create that path. */
-static int require_owner_dir(struct cli *c, struct owner_root *ret)
-{
-    *ret = (struct owner_root){.key = NULL};
-    return OS_HAS_SYSTEMD || cli_get(c, "owner-dir") != NULL
-               ? CLI_OK
-               : cli_usage(c, "specify the directory that contains root.key with --owner-dir",
-                           "this command needs the cluster's root key");
-}
-
 int owner_open(struct cli *c, const struct uuid *cluster_id, const char *fingerprint,
                struct owner_root *ret)
 {
     struct errmsg em = ERRMSG_INIT;
-    if (require_owner_dir(c, ret) != CLI_OK) {
-        return CLI_USAGE;
+    /* The default is in a node's data directory. On Windows, any user could create that path. */
+    if (!OS_HAS_SYSTEMD && cli_get(c, "owner-dir") == NULL) {
+        *ret = (struct owner_root){.key = NULL};
+        return cli_usage(c, "specify the directory that contains root.key with --owner-dir",
+                         "this command needs the cluster's root key");
     }
     char *dir = owner_dir(c, cluster_id);
     *ret = (struct owner_root){.dir = place_of(dir, fingerprint)};
@@ -171,7 +164,7 @@ static int copy_root(const char *from, const char *to, struct errmsg *em)
 static int make_root(const struct uuid *cluster_id, struct owner_root *r, struct errmsg *em)
 {
     int64_t now_ms = clock_wall_ms();
-    r->key = pki_key_generate();
+    r->key = r->key != NULL ? r->key : pki_key_generate();
     r->cert = (struct pki_cert){.kind = PKI_ROOT,
                                 .cluster_id = *cluster_id,
                                 .not_before_ms = now_ms - PKI_BACKDATE_MS,
@@ -184,62 +177,51 @@ static int make_root(const struct uuid *cluster_id, struct owner_root *r, struct
 static int save_root(struct cli *c, const struct owner_root *r, struct errmsg *em)
 {
     struct buf passphrase;
-    struct buf pem;
     int rc = cli_new_passphrase(c, &passphrase);
     if (rc != CLI_OK) {
         return errmsg_set(em, -ERR_DENIED, "no passphrase");
     }
-    char *key_path = path_join(r->dir, "root.key");
-    char *cert_path = path_join(r->dir, "root.crt");
-    buf_init(&pem, 4 * CERT_DER_MAX);
-    rc = file_mkdirs(r->dir, em);
-    if (rc == 0) {
-        rc = pki_key_save(r->key, key_path, passphrase.len == 0 ? NULL : buf_cstr(&passphrase), em);
-    }
-    if (rc == 0) {
-        rc = pki_pem_add(buf_blob(&r->der), &pem);
-    }
-    if (rc == 0) {
-        rc = file_write_atomic(cert_path, buf_blob(&pem), 0644, em);
+    if ((rc = file_mkdirs(r->dir, em)) == 0) {
+        rc = pki_pair_save(r->key, passphrase.len == 0 ? NULL : buf_cstr(&passphrase),
+                           buf_blob(&r->der), r->dir, "root", em);
     }
     buf_wipe(&passphrase);
-    buf_fini(&pem);
-    free(key_path);
-    free(cert_path);
     return rc;
 }
 
-int owner_create(struct cli *c, const struct uuid *cluster_id, struct owner_root *ret)
+int owner_create(struct cli *c, const struct uuid *cluster_id, struct blob trust,
+                 struct owner_root *ret)
 {
     struct errmsg em = ERRMSG_INIT;
     struct buf der;
     struct pki_cert active;
-    if (require_owner_dir(c, ret) != CLI_OK) {
-        return CLI_USAGE;
+    const char *uri = cli_get(c, "root-key");
+    int rc = uri == NULL ? CLI_OK : pkcs11_key_open(c, uri, &ret->key);
+    if (rc != CLI_OK) {
+        return rc;
     }
     char *dir = owner_dir(c, cluster_id);
     char *cert_path = path_join(dir, "root.crt");
     buf_init(&ret->der, CERT_DER_MAX);
     buf_init(&der, CERT_DER_MAX);
-    int rc = owner_read_cert(cert_path, &der, &active, &em);
+    rc = owner_read_cert(cert_path, &der, &active, &em);
     if (rc == 0) {
         char *kept = own_dir(dir, &active);
         rc = copy_root(dir, kept, &em);
         free(kept);
     }
-    if (rc == 0) {
-        rc = make_root(cluster_id, ret, &em);
-    }
-    if (rc == 0) {
+    if (rc == 0 && (rc = make_root(cluster_id, ret, &em)) == 0) {
         ret->dir = own_dir(dir, &ret->cert);
-        rc = save_root(c, ret, &em);
+        /* The directory is named after the key, so a known key would overwrite its own root. */
+        rc = text_contains(trust, strrchr(ret->dir, '-') + 1)
+                 ? errmsg_set(&em, -ERR_CONFLICT, "the cluster has used this key before")
+                 : save_root(c, ret, &em);
     }
     buf_fini(&der);
     free(cert_path);
     free(dir);
     return rc == 0 ? CLI_OK
-                   : cli_fail(c, rc, "specify this cluster's owner directory with --owner-dir",
-                              "new root: %s", em.text);
+                   : cli_fail(c, rc, "check --owner-dir and --root-key", "new root: %s", em.text);
 }
 
 int owner_set_active(struct cli *c, const struct owner_root *root)

@@ -1,13 +1,13 @@
 /* The owner directory: the one place where root keys are, and only commands of the owner read it.
  *
- *   root.key root.crt            the active root
+ *   root.key root.crt            the active root; root.key holds the key, or its PKCS#11 URI
  *   root-<16 hex digits>/        each root of a rotation under its fingerprint, the active one too:
  *       root.key root.crt        nothing is moved, so a rotation may be cut off anywhere */
 #ifndef RAP_ADMIN_CLI_OWNER_H
 #define RAP_ADMIN_CLI_OWNER_H
 
 #include "admin/cli/cli_util.h"
-#include "pki/pki.h"
+#include "pki/key_store.h"
 
 struct owner_root {
     char *dir; /* of this root */
@@ -23,9 +23,10 @@ char *owner_dir(struct cli *c, const struct uuid *cluster_id);
  * closed already, and closing it again is harmless. */
 int owner_open(struct cli *c, const struct uuid *cluster_id, const char *fingerprint,
                struct owner_root *ret);
-/* A new root key and certificate in a directory of its own, under the passphrase given; the active
- * root is copied into one too. */
-int owner_create(struct cli *c, const struct uuid *cluster_id, struct owner_root *ret);
+/* A new root in a directory of its own: the key of --root-key, or a new one under the passphrase given. The active root,
+ * which must be open, is copied into one too. ret must be zero, and is closed by the caller. */
+int owner_create(struct cli *c, const struct uuid *cluster_id, struct blob trust,
+                 struct owner_root *ret);
 /* root.key and root.crt become those of this root, which has a directory of its own. */
 int owner_set_active(struct cli *c, const struct owner_root *root);
 void owner_close(struct owner_root *root);

@@ -13,7 +13,10 @@ static int send_list(struct cli *c, const struct owner_root *root, const struct 
     util_body_begin(&body);
     release_keys_sign(root->key, keys, &signed_keys);
     mp_doc_hex(&body.w, &body.d, "keys", buf_blob(&signed_keys));
-    const int rc = client_send(c, "POST", &path, util_body_end(&body), &answer);
+    int rc = cli_check_signed(c, root->key);
+    if (rc == CLI_OK) {
+        rc = client_send(c, "POST", &path, util_body_end(&body), &answer);
+    }
     util_body_fini(&body);
     buf_fini(&path);
     return rc;

@@ -123,18 +123,22 @@ static int plan_prepare(struct cli *c, struct rotation *ro)
                                   ? "finish the current rotation with `rap trust rotate retire`"
                                   : "continue with `rap trust rotate activate`");
     }
+    const char *uri = cli_get(c, "root-key");
     char *dir = owner_dir(c, &ro->cluster_id);
-    cli_note(c,
-             "effect: a new root key is created in %s, and every node trusts both roots. No "
-             "certificates change",
-             dir);
+    cli_note(c, "effect: %s in %s, and every node trusts both roots. No certificates change",
+             uri != NULL ? "the new key's URI is saved" : "a new root key is created", dir);
     free(dir);
     int rc = add_root(c, ro, ro->active, TRUST_ROOT_ACTIVE);
+    if (rc == CLI_OK && c->dry_run && uri != NULL) {
+        struct pki_key *key = NULL;
+        rc = pkcs11_key_open(c, uri, &key);
+        pki_key_free(key);
+    }
     if (rc != CLI_OK || c->dry_run) {
         return rc;
     }
     ro->statuses[ro->count] = TRUST_ROOT_PREPARED;
-    return owner_create(c, &ro->cluster_id, &ro->roots[ro->count++]);
+    return owner_create(c, &ro->cluster_id, buf_blob(&ro->trust), &ro->roots[ro->count++]);
 }
 
 /* Both change places, forth or back. */
@@ -225,6 +229,9 @@ static int sign(struct cli *c, struct rotation *ro)
     }
     record.roots = (struct mp_list){.raw = buf_blob(&list), .count = count};
     int err = pki_trust_record_sign(&record, keys, ro->count, &ro->record, &em);
+    for (size_t i = 0; i < ro->count && err == 0; i++) {
+        err = pki_key_error(keys[i], &em);
+    }
     buf_fini(&list);
     return err == 0 ? CLI_OK
                     : cli_fail(c, err, NULL,
@@ -287,7 +294,7 @@ static int put_set(struct cli *c, struct rotation *ro, struct util_body *body)
     mp_doc_hex(&body->w, &body->d, "authority_set", buf_blob(&signed_set));
     buf_fini(&statement);
     buf_fini(&signed_set);
-    return CLI_OK;
+    return cli_check_signed(c, ro->roots[ro->issue_under].key);
 }
 
 /* --- the chain of authority sets --- */
@@ -365,6 +372,9 @@ int cli_run_authority_anchor(struct cli *c)
     }
     if (rc == CLI_OK) {
         witness_set_sign_root(root.key, statement, &signed_set);
+        rc = cli_check_signed(c, root.key);
+    }
+    if (rc == CLI_OK) {
         mp_doc_hex(&body.w, &body.d, "authority_set", buf_blob(&signed_set));
         rc = util_mutate(c, "POST", &path, util_body_end(&body),
                          "Signed the current authority set with the root key.");
@@ -428,6 +438,9 @@ int cli_run_trust_rotate(struct cli *c)
     }
     if (p == ARRAY_SIZE(phases)) {
         return cli_usage(c, NULL, "the phase must be prepare, activate, retire or rollback");
+    }
+    if (p != 0 && cli_get(c, "root-key") != NULL) {
+        return cli_usage(c, NULL, "--root-key applies only to the phase prepare");
     }
     buf_init(&ro.record, TRUST_SIGNED_MAX);
     int rc = util_fetch(c, "/v1/trust", NULL, &ro.trust);
