@@ -141,10 +141,10 @@ if(RAP_TESTS)
   add_library(raptest_files OBJECT EXCLUDE_FROM_ALL ${raptest_sources})
   target_link_libraries(raptest_files PRIVATE unit_tests)
   # End-to-end tests preload these into real processes, also into those without a sanitizer, such as sshd and rap-net.
-  foreach(preloaded diskfault nftfault netprobe clockskew heard shadow stocklimits)
+  foreach(preloaded diskfault nftfault netprobe clockskew heard shadow stocklimits tokenfault)
     add_library(${preloaded} MODULE e2e/${preloaded}.c)
     target_link_libraries(${preloaded} PRIVATE ${CMAKE_DL_LIBS})
-    target_compile_options(${preloaded} PRIVATE -fno-sanitize=all)
+    target_compile_options(${preloaded} PRIVATE -fno-sanitize=all -fPIC)
     target_link_options(${preloaded} PRIVATE -fno-sanitize=all)
   endforeach()
   foreach(sub sim sim/mesh sim/nat sim/stolen bench e2e tools)
@@ -152,11 +152,13 @@ if(RAP_TESTS)
       add_subdirectory(${sub})
     endif()
   endforeach()
+  set_property(TARGET tokenfault PROPERTY LINK_OPTIONS -fno-sanitize=all) # It is a PKCS#11 module, which -z nodlopen would block.
+  target_include_directories(tokenfault SYSTEM PRIVATE ${P11_KIT_INCLUDE_DIRS})
 
   # Everything that the end-to-end tests run.
   add_custom_target(e2e_programs)
   add_dependencies(e2e_programs installed diskfault nftfault netprobe clockskew heard shadow stocklimits attacker badrelease idleleader
-                   link_emulator)
+                   link_emulator tokenfault)
 
   # Everything that ctest runs.
   add_custom_target(test_programs)
