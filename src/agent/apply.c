@@ -3,6 +3,7 @@
 #include "agent/agent_impl.h"
 #include "agent/behind.h"
 #include "agent/config_witness.h"
+#include "agent/trust_log.h"
 
 #include "base/clock.h"
 #include "base/rng.h"
@@ -38,6 +39,7 @@ static struct config *put_in_force(struct agent *a, struct config *cfg,
     a->held_epoch = cfg->body.epoch;
     a->held_version = cfg->body.config_version;
     a->set = cfg->set;
+    trust_log_add_links(a->member, cfg);
     pki_trust_reached(a->cfg.trust, cfg->body.issued_at_ms);
     if (!config_keeps_seen(before, cfg)) {
         a->audit_seq = cfg->witness.statement.audit_seq;

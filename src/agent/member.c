@@ -45,6 +45,7 @@ void member_free(struct member *m)
         (void)close(m->lock_fd);
     }
     explicit_bzero(m->reset_secret, sizeof m->reset_secret);
+    buf_fini(&m->trust_log);
     free(m->dir);
     free(m->data_dir);
     free(m);

@@ -44,6 +44,8 @@ struct member {
     char address[ADDRESS_MAX_BYTES + 1];   /* what others dial (agent/address.h); "" none */
     uint8_t reset_secret[32];
     char form_waits[200]; /* why node.db keeps the form of the version before; "" */
+    struct buf trust_log; /* only for agent/trust_log.h, as the next */
+    bool trust_log_changed;
 };
 
 /* The oldest form of node.db that this program works with. Code that uses a newer form asks db_version first. */
@@ -119,6 +121,7 @@ int member_save_witnessed(struct member *m, struct blob signed_config, uint64_t 
                           uint64_t config_version, struct blob set_statement, int64_t now_ms,
                           struct errmsg *em);
 #define MEMBER_AUTHORITY_SET "authority_set" /* key of the statement in settings */
+#define MEMBER_TRUST_RECORD "trust_record" /* the signed_trust in force */
 #define MEMBER_SET_LINKS "authority_set_links" /* the links seen last (agent/leaf_proof.h) */
 int member_load_config(struct member *m, struct buf *ret_signed, uint64_t *ret_epoch,
                        uint64_t *ret_config_version);

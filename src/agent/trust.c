@@ -2,9 +2,9 @@
  * is kept on its own, so that no configuration without one makes a node forget a root that was retired. */
 #include "agent/agent_impl.h"
 
+#include "agent/trust_log.h"
 #include "base/rng.h"
 
-#define TRUST_KEY "trust_record"
 /* Within this, nodes tell that they have a new record: the owner waits for it. */
 #define REPORT_WITHIN_MS 2000
 
@@ -13,7 +13,7 @@ void agent_restore_trust(struct member *m, struct pki_trust *trust)
     struct errmsg em = ERRMSG_INIT;
     struct buf record;
     buf_init(&record, TRUST_SIGNED_MAX);
-    int rc = member_get(m, TRUST_KEY, &record);
+    int rc = member_get(m, MEMBER_TRUST_RECORD, &record);
     if (rc == 0) {
         rc = pki_trust_adopt(trust, buf_blob(&record), &em);
     }
@@ -28,7 +28,7 @@ void agent_restore_trust(struct member *m, struct pki_trust *trust)
 
 void agent_put_roots(const struct agent *a, struct buf *out)
 {
-    (void)member_get(a->member, TRUST_KEY, out);
+    (void)member_get(a->member, MEMBER_TRUST_RECORD, out);
 }
 
 int trust_adopt(struct agent *a, struct blob signed_config, struct errmsg *em)
@@ -38,9 +38,10 @@ int trust_adopt(struct agent *a, struct blob signed_config, struct errmsg *em)
 
 int trust_store(struct agent *a, struct errmsg *em)
 {
-    int rc = a->unstored_roots.len == 0
-                 ? 0
-                 : member_put(a->member, TRUST_KEY, buf_blob(&a->unstored_roots), em);
+    int rc = trust_log_store(a->member, em);
+    if (rc == 0 && a->unstored_roots.len > 0) {
+        rc = member_put(a->member, MEMBER_TRUST_RECORD, buf_blob(&a->unstored_roots), em);
+    }
     if (rc == 0) {
         buf_clear(&a->unstored_roots);
     }
@@ -66,6 +67,7 @@ int agent_adopt_roots(struct agent *a, struct blob record, struct errmsg *em)
     }
     log_info(LOG_AGENT, "trusted root CAs changed", "record=%llu roots=%zu",
              (unsigned long long)view.seq, view.count);
+    trust_log_add(a->member, record);
     /* What is signed under the new root counts at once; the disk may take its time. */
     buf_clear(&a->unstored_roots);
     buf_add(&a->unstored_roots, record.data, record.len);

@@ -5,6 +5,7 @@
 #include "agent/address.h"
 #include "agent/agent.h"
 #include "agent/member.h"
+#include "agent/trust_log.h"
 #include "authority/state/step_up.h"
 #include "authority/consensus/core.h"
 #include "authority/consensus/raft_log.h"
@@ -150,6 +151,7 @@ static void put_authority_set(struct birth *b, struct mp_writer *list)
     witness_set_build(&none, &b->cluster_id, 1, &self, 1, &statement);
     witness_set_sign_root(b->root_key, buf_blob(&statement), &signed_set);
     CHECK(signed_set.err == 0);
+    trust_log_add(b->member, buf_blob(&signed_set));
     put_command(b, CMD_AUTHORITY_SET_NEXT, ACTOR_OWNER,
                 &(struct authority_set_next){.signed_set = buf_blob(&signed_set)}, list);
     buf_fini(&statement);
@@ -327,6 +329,9 @@ int node_init(const struct cli_init *o, struct cli_init_result *ret, struct errm
     }
     if (rc == 0) {
         rc = write_log(&b, em);
+    }
+    if (rc == 0) {
+        rc = trust_log_store(b.member, em);
     }
     if (rc == 0) {
         struct blob chain[3] = {buf_blob(&b.leaf_der), buf_blob(&b.issuer_der),

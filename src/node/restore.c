@@ -3,11 +3,13 @@
 #include "node/node.h"
 
 #include "agent/address.h"
+#include "agent/trust_log.h"
 #include "authority/audit_archive/archive.h"
 #include "authority/recovery/recover.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "pki/key_store.h"
 
 #include <unistd.h>
 
@@ -117,21 +119,6 @@ static int issue_leaf(struct restoration *r, struct errmsg *em)
     return pki_cert_issue(&r->leaf_info, r->issuer_key, buf_blob(&r->consent.issuer), &r->leaf, em);
 }
 
-static int write_issuer(struct restoration *r, struct errmsg *em)
-{
-    char *key_path = member_path(r->member, "issuer.key");
-    char *crt_path = member_path(r->member, "issuer.crt");
-    struct buf pem;
-    buf_init(&pem, 4 * CERT_DER_MAX);
-    int rc = pki_key_save(r->issuer_key, key_path, NULL, em);
-    rc = rc != 0 ? rc : pki_pem_add(buf_blob(&r->consent.issuer), &pem);
-    rc = rc != 0 ? rc : file_write_atomic(crt_path, buf_blob(&pem), 0644, em);
-    buf_fini(&pem);
-    free(key_path);
-    free(crt_path);
-    return rc;
-}
-
 static int write_log(struct restoration *r, struct errmsg *em)
 {
     struct buf cert;
@@ -198,9 +185,16 @@ static int build(struct restoration *r, struct errmsg *em)
     int rc = pki_key_save(r->node_key, key_path, NULL, em);
     free(key_path);
     rc = rc != 0 ? rc : issue_leaf(r, em);
-    rc = rc != 0 ? rc : write_issuer(r, em);
+    if (rc == 0) {
+        rc = pki_pair_save(r->issuer_key, NULL, buf_blob(&r->consent.issuer), r->member->dir,
+                           "issuer", em);
+    }
     rc = rc != 0 ? rc : write_log(r, em);
     rc = rc != 0 ? rc : copy_audit(r, em);
+    if (rc == 0) {
+        trust_log_add(r->member, buf_blob(&r->consent.statement));
+        rc = trust_log_store(r->member, em);
+    }
     if (rc == 0) {
         struct blob chain[3] = {buf_blob(&r->leaf), buf_blob(&r->consent.issuer),
                                 r->o->backup->root_der};
