@@ -88,6 +88,7 @@ enum access_verb {
     X(T, 24, BIN, call, ACCESS_CALL_MAX, 0)                                        \
     X(T, 25, FLAG, lease_only, 0, 0)       /* with `look`: the entry node answers as soon as it has a lease */ \
     X(T, 28, STR, ssh_login_long, SSH_LOGIN_MAX_BYTES, 0) /* replaces ssh_login if that is too short; older nodes skip it */ \
+    X(T, 29, FLAG, wants_proof, 0, 0)      /* SSH_KEYS: the key command has a trust anchor */ \
     X(T, 40, STR, cursor, RESOURCES_CURSOR_MAX, 0) /* WHOAMI: the previous page's resources_cursor */ \
     X(T, 60, STR, web_host, WEB_PUBLIC_HOST_MAX, 0) /* OPEN, by the reverse proxy: the public HOST[:PORT] of the application */ \
     X(T, 61, FLAG, path_notices, 0, 0)     /* OPEN: the client reads enum access_path_notice */ \
@@ -108,6 +109,8 @@ enum access_path_notice { ACCESS_PATH_LOST = '-', ACCESS_PATH_RESTORED = '+' };
 /* It can record: -ERR_RECORDED says that it has to, or should; it says what came of that, and asks again. */
 enum access_recorder { RECORDER_NONE = 0, RECORDER_THERE = 1, RECORDER_TRIED = 2 };
 
+#define SSH_PROOF_MAX (CONFIG_MAX_BYTES + (512U << 10))
+#define ACCESS_ANSWER_MAX (RPC_FRAME_MAX + SSH_PROOF_MAX)
 #define ACCESS_ANSWER_FIELDS(X, T)                                                 \
     X(T, 1, U64, error, 0, 0)              /* enum err */                          \
     X(T, 2, STR, detail, 384, 0)                                                   \
@@ -120,6 +123,7 @@ enum access_recorder { RECORDER_NONE = 0, RECORDER_THERE = 1, RECORDER_TRIED = 2
     X(T, 9, ID, lease_id, 0, 0)                                                        \
     X(T, 10, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, 0) /* with `look`: as which users that host lets in who has the ask's ssh_key */ \
     X(T, 11, STR, resource, RESOURCE_TEXT_MAX, 0) /* OPEN, from the entry node: NAME or ORG/NAME of the lease's resource */ \
+    X(T, 12, BIN, ssh_proof, SSH_PROOF_MAX, 0) /* with `wants_proof`: agent/update/ssh_anchor.h */ \
     X(T, 60, BIN, web_settings, WEB_SETTINGS_MAX, 0) /* OPEN with web_host: set by the entry node, which is an authority */ \
     X(T, 145, U64, speaks, 0, 0)           /* OPEN: DUCT_EXACT, if the request said so */          \
     X(T, 146, U64, egress_count, 0, 0)     /* OPEN: as in the request */                      \
