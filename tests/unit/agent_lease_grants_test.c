@@ -277,8 +277,10 @@ static const char *log_in(struct world *w, const struct connection *c, const cha
                      0);
     access_request_set_ssh_login(&rq, blob_str(account));
     buf_init(&doc, 4096);
-    ssh_server_answer(&w->a, &rq, &doc);
-    mp_reader_init(&r, buf_blob(&doc));
+    ssh_server_answer(&w->a, &rq, 0, &doc);
+    struct access_answer answer;
+    assert_int_equal(msg_decode(&access_answer_desc, MSG_LENIENT, buf_blob(&doc), &answer), 0);
+    mp_reader_init(&r, answer.doc);
     text_copy(mode, sizeof mode, blob_str("refused"));
     for (uint32_t rows = mp_get_array(&r, 16); rows > 0; rows--) {
         const struct blob row = mp_skip(&r);

@@ -3,6 +3,7 @@
 #define RAP_AGENT_ACCESS_ACCESS_IMPL_H
 
 #include "agent/access/access.h"
+#include "agent/access/lease.h"
 #include "agent/access/target.h"
 #include "base/budget.h"
 #include "stream/duct.h"
@@ -84,11 +85,10 @@ void egress_close(struct access *a);
 /* --- ssh.c: this host's own sshd asks whom it may let in --- */
 /* Whether sshd asks this node: `rap ssh-server on` was said. */
 bool ssh_server_asks(const struct access *a);
-/* The accounts that a new session can use now. If they do not all fit, `wanted` has priority. */
-struct blob lease_ssh_logins(const struct config_lease *l, struct blob wanted,
-                             char memory[SSH_LOGINS_MAX_BYTES + 1]);
-/* Where who has this key may come from, as this user of the host: [{from, port, login}], a row for each open connection. */
-void ssh_server_answer(struct access *a, const struct access_request *rq, struct buf *out);
+/* Appends the access_answer for the local user `uid`. Its document lists the connections on which the key may log in to the account:
+ * [{from, port, login, record, session, request}]. */
+void ssh_server_answer(struct access *a, const struct access_request *rq, uid_t uid,
+                       struct buf *out);
 
 /* --- ssh_channel.c: the recorder of one SSH channel (session_recording.h) --- */
 struct ssh_channel;
@@ -113,7 +113,8 @@ struct access_serving {
     void (*way_drained)(struct way *w);
     void (*way_gone)(struct way *w, int rc);
 
-    void (*ssh_server_answer)(struct access *a, const struct access_request *rq, struct buf *out);
+    void (*ssh_server_answer)(struct access *a, const struct access_request *rq, uid_t uid,
+                              struct buf *out);
     void (*ssh_channel_open)(struct access *a, const struct access_request *rq,
                              struct frame_pipe *pipe, struct ssh_channel **owner);
     void (*ssh_channel_frame)(struct ssh_channel *ch, struct blob frame);
@@ -201,15 +202,6 @@ bool access_choose_egress(const struct access *a, const struct config_lease *l,
 int access_no_egress(const struct access *a, const struct config_lease *l,
                      const struct uuid *wanted, uint32_t nth, bool forbidden, struct errmsg *em);
 
-/* The lease with this id; or, id NULL, the one by which this key may use what it calls `resource` from this node.
- * A key that is given with the id must match too, because a lease can pass to a new login.
- * 0; -ERR_NOT_FOUND; -ERR_EXPIRED. ret holds views into the configuration. */
-struct lease_wanted {
-    const struct uuid *id;
-    struct blob device_key, resource;
-};
-int lease_find(const struct config *c, const struct lease_wanted *w, int64_t now_ms,
-               struct config_lease *ret);
 /* Why it is not opened yet, or not at all, where the grant asks for a recording: "must" and "try" are for the terminal that asks.
  * uid: of whoever asks on this host. Of a recording rq says only what a program of this node's own said. */
 const char *lease_record(const struct config_lease *l, struct access_request *rq, uid_t uid);
@@ -217,7 +209,5 @@ const char *lease_record(const struct config_lease *l, struct access_request *rq
  * a network, which one, and its DNS settings. */
 void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network,
                           struct blob network6, const struct split_dns_parts *dns);
-/* Whether `text` - NAME, ORG/NAME or an id - is what this lease is for. */
-bool lease_is_for(const struct config_lease *l, struct blob text);
 
 #endif

@@ -71,9 +71,6 @@ struct session *egress_session_new(struct access *a, const struct session_is *is
                           .resource_id = is->resource_id,
                           .opened_at_ms = is->opened_at_ms};
     memcpy(s->device_key, is->device_key.data, sizeof s->device_key);
-    if (is->ssh_key.len == sizeof s->ssh_key) {
-        memcpy(s->ssh_key, is->ssh_key.data, sizeof s->ssh_key);
-    }
     text_copy(s->resource_name, sizeof s->resource_name, is->resource_name);
     s->person = person_join(a, is->login);
     text_copy(s->organization, sizeof s->organization, is->organization);
@@ -124,6 +121,7 @@ void egress_session_look(struct session *s)
     LIST_REMOVE(s, entry_);
     person_leave(s->person);
     s->a->counts.sessions--;
+    buf_fini(&s->ssh_request);
     free(s->summary);
     free(s);
 }
@@ -461,13 +459,14 @@ static int decide(struct way *w)
     } else if (rq.look) {
         char logins[SSH_LOGINS_MAX_BYTES + 1];
         const struct blob wanted = access_request_ssh_login(&rq);
-        answer(w, &(struct access_answer){.expires_at_ms = l.expires_at_ms,
-                                          .node_id = a->node_id,
-                                          .lease_id = l.lease_id,
-                                          .ssh_logins = ask.ssh_key.len > 0 && ssh_server_asks(a)
-                                                            ? lease_ssh_logins(&l, wanted, logins)
-                                                            : blob_of(NULL, 0),
-                                          .egress_count = rq.egress_count});
+        answer(w, &(struct access_answer){
+                      .expires_at_ms = l.expires_at_ms,
+                      .node_id = a->node_id,
+                      .lease_id = l.lease_id,
+                      .ssh_logins = ask.ssh_key.len > 0 && ssh_server_asks(a)
+                                        ? lease_ssh_logins(&l, wanted, clock_wall_ms(), logins)
+                                        : blob_of(NULL, 0),
+                      .egress_count = rq.egress_count});
         way_close(w);
     } else if (rq.resume && rq.stream != 0) {
         resume_stream(w, s, &rq);
@@ -482,13 +481,13 @@ static int decide(struct way *w)
                                                              .lease_id = l.lease_id,
                                                              .resource_id = l.resource_id,
                                                              .device_key = l.device_key,
-                                                             .ssh_key = ask.ssh_key,
                                                              .resource_name = l.resource_name,
                                                              .login = l.login,
                                                              .organization = l.organization_id,
                                                              .opened_at_ms = clock_wall_ms()});
         s->expires_at_ms = l.expires_at_ms;
         egress_note_client(s, &rq);
+        ssh_server_note_request(s, &rq, ask.ssh_key);
         ssh_recording_note_entry(s, &rq, &l);
         if (rq.stream == 0) {
             hold_session(w, s, &l);

@@ -101,6 +101,7 @@ struct session {
     struct uuid entry, lease_id, resource_id;
     uint8_t device_key[PKI_KEY_BYTES];
     uint8_t ssh_key[PKI_KEY_BYTES];  /* access_ask; zero: none */
+    struct buf ssh_request;          /* the access_request in which the device signed that key */
     struct uuid recording;           /* at the entry node; nil: none */
     enum access_record entry_record; /* the mode of that recording */
     bool record_by_list;             /* the lease's list of grants chose how this node records */
@@ -138,7 +139,7 @@ struct session {
 /* Whose session this is, and what for. */
 struct session_is {
     struct uuid id, asked, entry, lease_id, resource_id, recording;
-    struct blob device_key, ssh_key, resource_name, login, organization;
+    struct blob device_key, resource_name, login, organization;
     int64_t opened_at_ms;
 };
 struct session *egress_session_new(struct access *a, const struct session_is *is);
@@ -161,6 +162,8 @@ struct stream *egress_stream_new(struct session *s, uint64_t number);
 enum lease_cover ssh_server_cover(const struct stream *st, const struct lease_line *l,
                                   int64_t now_ms);
 
+/* Keeps the first SSH key that a verified request of the session names. After a restart, the next request brings it again. */
+void ssh_server_note_request(struct session *s, const struct access_request *rq, struct blob key);
 /* Starts to audit the login, if the stream has connected to this host's sshd and keyless SSH is on. */
 void ssh_server_connected(struct stream *st);
 

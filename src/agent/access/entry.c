@@ -479,13 +479,9 @@ static void on_hello(struct client *c, bool paths)
  * restricted key. Only root can verify such a key, so only root gets an answer. */
 static void on_ssh_keys(struct client *c, const struct access_request *rq)
 {
-    struct buf doc;
-    buf_init(&doc, RPC_FRAME_MAX / 2);
-    if (rq->ssh_key.len > 0 || c->uid == 0) {
-        c->a->cfg.serving->ssh_server_answer(c->a, rq, &doc);
-    }
-    answer(c, &(struct access_answer){.doc = buf_blob(&doc)});
-    buf_fini(&doc);
+    AUTO_BUF(frame, ACCESS_ANSWER_MAX);
+    c->a->cfg.serving->ssh_server_answer(c->a, rq, c->uid, &frame);
+    (void)frame_pipe_send(&c->pipe, buf_blob(&frame)); /* The connection ends either way. */
     end(c);
 }
 

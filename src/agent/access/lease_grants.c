@@ -1,5 +1,6 @@
 #include "agent/access/lease_grants.h"
 
+#include "base/text.h"
 #include "wire/grant_hours.h"
 
 /* --- one grant --- */
@@ -116,6 +117,41 @@ void lease_grants_accounts(struct mp_list grants, const struct lease_use *use, i
         (void)account_list_add(ret, SSH_LOGINS_MAX_BYTES, use->account);
     }
     lease_grants_add_accounts(grants, use, now_ms, ret, SSH_LOGINS_MAX_BYTES);
+}
+
+struct blob lease_remaining_logins(struct blob after, struct blob ends, int64_t now_ms,
+                                   char memory[SSH_LOGINS_MAX_BYTES + 1])
+{
+    char entries[SSH_LOGINS_MAX_BYTES + 1];
+    char *rest = NULL;
+    text_copy(memory, SSH_LOGINS_MAX_BYTES + 1, after);
+    text_copy(entries, sizeof entries, ends);
+    for (const char *entry = strtok_r(entries, ",", &rest); entry != NULL;
+         entry = strtok_r(NULL, ",", &rest)) {
+        const size_t len = strcspn(entry, "=");
+        if (entry[len] == '=' && strtoll(entry + len + 1, NULL, 10) > now_ms) {
+            (void)account_list_add(memory, SSH_LOGINS_MAX_BYTES, blob_of(entry, len));
+        }
+    }
+    return blob_str(memory);
+}
+
+/* A grant for one of them may end before the lease does, and no authority be there to say so. */
+struct blob lease_ssh_logins(const struct config_lease *l, struct blob wanted, int64_t now_ms,
+                             char memory[SSH_LOGINS_MAX_BYTES + 1])
+{
+    if (lease_family(l) != FAMILY_OTHER) {
+        return blob_str(""); /* its grants name groups or roles */
+    }
+    if (l->grants.count > 0) {
+        const struct lease_use use = {
+            .opened_at_ms = now_ms, .record = RECORD_MUST, .account = wanted};
+        lease_grants_accounts(l->grants, &use, now_ms, memory);
+        return blob_str(memory);
+    }
+    return l->ssh_logins_ms == 0 || l->ssh_logins_ms > now_ms
+               ? l->ssh_logins
+               : lease_remaining_logins(l->ssh_logins_after, l->ssh_login_ends, now_ms, memory);
 }
 
 /* --- Kubernetes and databases --- */

@@ -43,6 +43,12 @@ void lease_grants_accounts(struct mp_list grants, const struct lease_use *use, i
 /* Adds those accounts to a list of room + 1 bytes. Ignores use->account. */
 void lease_grants_add_accounts(struct mp_list grants, const struct lease_use *use, int64_t now_ms,
                                char *list, size_t room);
+/* The accounts that are open at now_ms, once a lease's ssh_logins_ms has passed. The lists are those of config_lease. */
+struct blob lease_remaining_logins(struct blob after, struct blob ends, int64_t now_ms,
+                                   char memory[SSH_LOGINS_MAX_BYTES + 1]);
+/* The accounts to which the lease allows a new login, as far as they fit. `wanted` is always listed if it is allowed. */
+struct blob lease_ssh_logins(const struct config_lease *l, struct blob wanted, int64_t now_ms,
+                             char memory[SSH_LOGINS_MAX_BYTES + 1]);
 
 /* FAMILY_OTHER unless the serving node is to log in to a Kubernetes cluster or a database for the user. */
 enum protocol_family lease_family(const struct config_lease *lease);

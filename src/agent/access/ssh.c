@@ -10,6 +10,7 @@
 #include "agent/access/egress_impl.h"
 #include "agent/access/session_recording.h"
 #include "agent/access/ssh_audit.h"
+#include "agent/update/ssh_anchor.h"
 
 #include "base/clock.h"
 #include "base/file.h"
@@ -24,41 +25,18 @@ bool ssh_server_asks(const struct access *a)
     return ssh_server_mark_is_set(a->cfg.member->data_dir);
 }
 
-/* The accounts that are open at now_ms, once a lease's ssh_logins_ms has passed. The lists are those of config_lease. */
-static struct blob remaining_logins(struct blob after, struct blob ends, int64_t now_ms,
-                                    char memory[SSH_LOGINS_MAX_BYTES + 1])
+void ssh_server_note_request(struct session *s, const struct access_request *rq, struct blob key)
 {
-    char entries[SSH_LOGINS_MAX_BYTES + 1];
-    char *rest = NULL;
-    text_copy(memory, SSH_LOGINS_MAX_BYTES + 1, after);
-    text_copy(entries, sizeof entries, ends);
-    for (const char *entry = strtok_r(entries, ",", &rest); entry != NULL;
-         entry = strtok_r(NULL, ",", &rest)) {
-        const size_t len = strcspn(entry, "=");
-        if (entry[len] == '=' && strtoll(entry + len + 1, NULL, 10) > now_ms) {
-            (void)account_list_add(memory, SSH_LOGINS_MAX_BYTES, blob_of(entry, len));
-        }
+    if (key.len == sizeof s->ssh_key && s->ssh_request.len == 0) {
+        memcpy(s->ssh_key, key.data, sizeof s->ssh_key);
+        buf_init(&s->ssh_request, ACCESS_ASK_MAX + 2 * PKI_SIG_BYTES);
+        msg_encode(&access_request_desc,
+                   &(struct access_request){.verb = ACCESS_OPEN,
+                                            .ask = rq->ask,
+                                            .signature = rq->signature,
+                                            .lease_id = s->lease_id},
+                   &s->ssh_request);
     }
-    return blob_str(memory);
-}
-
-/* A grant for one of them may end before the lease does, and no authority be there to say so. */
-struct blob lease_ssh_logins(const struct config_lease *l, struct blob wanted,
-                             char memory[SSH_LOGINS_MAX_BYTES + 1])
-{
-    const int64_t now_ms = clock_wall_ms();
-    if (lease_family(l) != FAMILY_OTHER) {
-        return blob_str(""); /* its grants name groups or roles */
-    }
-    if (l->grants.count > 0) {
-        const struct lease_use use = {
-            .opened_at_ms = now_ms, .record = RECORD_MUST, .account = wanted};
-        lease_grants_accounts(l->grants, &use, now_ms, memory);
-        return blob_str(memory);
-    }
-    return l->ssh_logins_ms == 0 || l->ssh_logins_ms > now_ms
-               ? l->ssh_logins
-               : remaining_logins(l->ssh_logins_after, l->ssh_login_ends, now_ms, memory);
 }
 
 static bool admits(const struct session *s, struct blob login, struct blob key)
@@ -75,8 +53,9 @@ static bool admits(const struct session *s, struct blob login, struct blob key)
         !config_lease_is_served(&l) || lease_family(&l) != FAMILY_OTHER) {
         return false;
     }
-    return l.grants.count > 0 ? lease_grants_cover(l.grants, &use, now_ms, now_ms) == COVER_APPLIES
-                              : account_list_has(lease_ssh_logins(&l, login, logins), login);
+    return l.grants.count > 0
+               ? lease_grants_cover(l.grants, &use, now_ms, now_ms) == COVER_APPLIES
+               : account_list_has(lease_ssh_logins(&l, login, now_ms, logins), login);
 }
 
 static enum lease_cover account_cover(const struct session *s, struct blob account,
@@ -89,8 +68,9 @@ static enum lease_cover account_cover(const struct session *s, struct blob accou
     }
     const struct blob logins = l->ssh_logins_ms == 0 || l->ssh_logins_ms > now_ms
                                    ? blob_str(l->ssh_logins)
-                                   : remaining_logins(blob_str(l->ssh_logins_after),
-                                                      blob_str(l->ssh_login_ends), now_ms, memory);
+                                   : lease_remaining_logins(blob_str(l->ssh_logins_after),
+                                                            blob_str(l->ssh_login_ends), now_ms,
+                                                            memory);
     return account_list_has(logins, account) ? COVER_APPLIES : COVER_NO_GRANT;
 }
 
@@ -128,7 +108,7 @@ void ssh_server_connected(struct stream *st)
     if (is_logging_in(st) && ssh_server_asks(a) &&
         lease_find(a->cfg.config(a->cfg.data), &(struct lease_wanted){.id = &st->session->lease_id},
                    clock_wall_ms(), &l) == 0) {
-        const struct blob logins = lease_ssh_logins(&l, account, memory);
+        const struct blob logins = lease_ssh_logins(&l, account, clock_wall_ms(), memory);
         const bool granted = account_list_has(logins, account);
         ssh_audit_begin(st, granted);
         /* Such a client may offer no key of RAP's, so that sshd does not ask. */
@@ -199,7 +179,9 @@ static bool admit_restricted(struct stream *st, struct blob login)
     return announced;
 }
 
-void ssh_server_answer(struct access *a, const struct access_request *rq, struct buf *out)
+/* Returns their number. */
+static uint32_t list_ssh_connections(struct access *a, const struct access_request *rq,
+                                     bool with_requests, struct buf *out)
 {
     const struct blob login = access_request_ssh_login(rq), key = rq->ssh_key;
     const bool restricted = key.len == 0;
@@ -237,6 +219,10 @@ void ssh_server_answer(struct access *a, const struct access_request *rq, struct
                 mp_doc_str(&w, &d, "record", record == RECORD_MUST ? "must" : "try");
                 mp_doc_str(&w, &d, "session", id);
             }
+            if (with_requests) {
+                mp_doc_key(&w, &d, "request");
+                mp_put_bin(&w, buf_blob(&s->ssh_request));
+            }
             mp_doc_end(&w, &d);
             count++;
         }
@@ -246,6 +232,25 @@ void ssh_server_answer(struct access *a, const struct access_request *rq, struct
         !audit_denial(a, login, key, true)) {
         (void)audit_denial(a, login, key, false);
     }
+    return count;
+}
+
+/* Only root may ask without a key: about a restricted key, or without an account for the proof alone. */
+void ssh_server_answer(struct access *a, const struct access_request *rq, uid_t uid,
+                       struct buf *out)
+{
+    AUTO_BUF(doc, RPC_FRAME_MAX / 2);
+    AUTO_BUF(proof, SSH_PROOF_MAX);
+    const struct config *c = a->cfg.config(a->cfg.data);
+    const bool proves = rq->wants_proof && ssh_proof_is_for(a->cfg.member->data_dir, uid);
+    const bool listed = (rq->ssh_key.len > 0 || uid == 0) &&
+                        list_ssh_connections(a, rq, proves, &doc) > 0;
+    if (proves && (listed || uid == 0)) { /* The key command reports a missing proof. */
+        (void)ssh_proof_build(a->cfg.member, c == NULL ? blob_of(NULL, 0) : buf_blob(&c->bytes),
+                              &proof, NULL);
+    }
+    msg_encode(&access_answer_desc,
+               &(struct access_answer){.doc = buf_blob(&doc), .ssh_proof = buf_blob(&proof)}, out);
 }
 
 bool egress_still_waits(const struct session *s, uint64_t lost_ms)
