@@ -1,9 +1,11 @@
 /* The program of a host: all that the client has (programs/client.c), and the server roles. */
 #include "admin/server/terminal/shell.h"
 #include "agent/access/keep.h"
+#include "agent/access/ssh_verify.h"
 #include "agent/host.h"
 #include "agent/update/anchor.h"
 #include "agent/update/launcher.h"
+#include "agent/update/ssh_anchor.h"
 #include "agent/workload/parent.h"
 #include "agent/workload/parent_msg.h"
 #include "authority/mirror/mirror.h"
@@ -93,6 +95,10 @@ static const struct cli_ops ops = {
     .read_mirror = read_mirror,
     .doctor = doctor,
     .pin_host = pin_host,
+    .ssh_proof_load = ssh_proof_load,
+    .ssh_anchor_record = ssh_anchor_record,
+    .ssh_anchor_check = ssh_anchor_check,
+    .ssh_verify_answer = ssh_verify_answer,
     .start_service = service_start,
     .stop_service = service_stop,
     .check_backup = node_check_backup,

@@ -192,6 +192,9 @@ struct cli_host_command {
 /* What only the program of a host runs. The list ends with a NULL noun. */
 extern const struct cli_host_command cli_host_commands[];
 
+struct access_answer;
+struct sshd_question;
+
 struct cli_ops {
     const struct cli_host_command *host_commands; /* NULL in the client */
     int (*init)(const struct cli_init *o, struct cli_init_result *ret, struct errmsg *em);
@@ -212,6 +215,14 @@ struct cli_ops {
     void (*doctor)(const struct cli_doctor *o);
     /* anchor_pin of agent/update/anchor.h, for this host's updater. May be NULL. */
     int (*pin_host)(const struct cli_pin *pin, bool new_membership, struct errmsg *em);
+    /* Keyless SSH: the functions of these names in agent/update/ssh_anchor.h and agent/access/ssh_verify.h. */
+    int (*ssh_proof_load)(const char *data_dir, struct buf *out, struct errmsg *em);
+    int (*ssh_anchor_record)(const char *path, const char *pin_dir, struct blob proof, bool replace,
+                             struct errmsg *em);
+    int (*ssh_anchor_check)(struct blob anchor, struct blob proof, bool *ret_current,
+                            struct errmsg *em);
+    int (*ssh_verify_answer)(const struct sshd_question *q, const struct access_answer *answer,
+                             struct errmsg *em);
     /* Has the service manager start the node of the packaged data directory, now and at each boot; returns when it
      * runs. -ERR_NOT_FOUND: no such service here. NULL: as that. */
     int (*start_service)(const char *data_dir, struct errmsg *em);

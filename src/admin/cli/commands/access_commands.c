@@ -273,17 +273,20 @@ const struct cli_cmd cli_access_commands[] = {
      "and an existing AuthorizedKeysCommand keep working. Sessions that must be recorded accept such a key only "
      "if it has the option command= and --restricted-keys lists its account. The key then works regardless of --login, "
      "so list only accounts whose keys a service such as a Git forge manages.\n\n"
+     "The command also records or updates the SSH trust anchor, against which each login is verified.\n\n"
      "Run the command again after you change the ports, a ForceCommand or a Match block of sshd.",
      CLI_OFFLINE | CLI_HOST, NULL,
      {SSHD_CONFIG_OPTION,
       {"restricted-keys", "LIST", "Accounts whose keys with command= work with --record must, such as git, or none (default: unchanged)",
-       false, false}}},
+       false, false},
+      {"new-anchor", NULL, "Replace the SSH trust anchor with the root CA and the authorities that the node reports now", false, false}}},
     {"ssh-server", "off", "", "Disable keyless SSH on this host", NULL, CLI_OFFLINE | CLI_HOST, NULL,
      {SSHD_CONFIG_OPTION}},
     {"ssh-server", "keys", "USER TYPE KEY", "Authorize a key for keyless SSH (called by sshd)",
-     "This is the AuthorizedKeysCommand of sshd. It checks whether the key belongs to a user whose connection this "
-     "node carries. The host's previous AuthorizedKeysCommand follows `--`.",
-     CLI_OFFLINE | CLI_CLIENT | CLI_HOST, NULL, {{0}}},
+     "This is the AuthorizedKeysCommand of sshd. It verifies that a quorum has signed a lease for the account, and that "
+     "the lease's device has signed the key. The host's previous AuthorizedKeysCommand follows `--`.",
+     CLI_OFFLINE | CLI_CLIENT | CLI_HOST, NULL,
+     {{"anchor", "FILE", "The SSH trust anchor of a node that is not the packaged service", false, false}}},
 
     {"connect", NULL, "R",
      OS_HAS_TUN ? "Forward a local port to a resource, or connect to a subnet" : "Forward a local port to a resource",

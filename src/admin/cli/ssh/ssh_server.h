@@ -4,6 +4,7 @@
 
 #include "admin/cli/cli_priv.h"
 #include "admin/cli/ssh/sshd_settings.h"
+#include "package/ssh_anchor_file.h"
 
 #include <limits.h>
 #include <pwd.h>
@@ -14,6 +15,8 @@
 #define SSHD_KEYS_COMMAND " ssh-server keys" /* after the program, in AuthorizedKeysCommand */
 #define SSHD_ADDRESS "127.64.0.1" /* an example from SSHD_NET */
 #define SSHD_UNPRIVILEGED_USER "nobody" /* Every distribution has this account. */
+/* The characters of a path that neither sshd nor a shell interprets. */
+#define SSHD_PLAIN_PATH "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._+-"
 
 /* Finds sshd's configuration file, and checks that this user may turn keyless SSH on or off. Returns an exit code. */
 int sshd_find_config(struct cli *c, bool on, char ret[PATH_MAX]);
@@ -25,6 +28,18 @@ int sshd_check_program(const char *path, struct errmsg *em);
 bool sshd_become_user(const struct passwd *user);
 /* Whether the account has a login shell, and a name that a Match line can hold. */
 bool sshd_account_logs_in(const struct passwd *p);
+/* Follows no link, because the daemon could point one at a socket that trusts root. Returns -1 on failure. */
+int sshd_connect_to_node(const char *data_dir, uint32_t timeout_ms);
+
+/* --- sshd_anchor.c --- */
+#define SSHD_UNVERIFIED "this host has no SSH trust anchor, so a compromised daemon could open any account"
+/* As ssh_anchor_record, with the proof of a running or stopped node. -ERR_NOT_FOUND: the host has not joined yet.
+ * -ERR_UNREACHABLE: the node gives no proof. */
+int sshd_anchor_record(const struct cli *c, const char *path, bool replace, struct errmsg *em);
+/* Replaces the anchor after root has created a new membership. */
+void sshd_anchor_renew(struct cli *c);
+/* A check of `rap doctor`, as sshd_check. */
+int sshd_anchor_check(const struct cli *c, struct blob status, struct cli_check *ret);
 
 /* --- sshd_host.c: what differs between distributions --- */
 /* Points the mark (SSH_SERVER_MARK) at a path by which the node can read rap.conf. Call it after each change of that file. */
@@ -35,6 +50,8 @@ void sshd_remove_hard_link(const char *config);
 int sshd_marked_config(const char *data_dir, char ret[PATH_MAX], struct errmsg *em);
 bool sshd_node_reads_mark(const char *config, const char *data_dir);
 bool sshd_includes_drop_ins(const char *config);
+/* The account that runs the key command. Only the packages create one for that purpose. */
+const char *sshd_keys_user(void);
 /* The name of sshd's systemd unit. */
 const char *sshd_unit(void);
 /* An enforcing SELinux lets sshd use the node's socket only if the socket has the type from RAP's module. */

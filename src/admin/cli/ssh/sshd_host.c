@@ -108,6 +108,11 @@ bool sshd_includes_drop_ins(const char *config)
     return includes;
 }
 
+const char *sshd_keys_user(void)
+{
+    return getpwnam(SSH_KEYS_USER) == NULL ? SSHD_UNPRIVILEGED_USER : SSH_KEYS_USER;
+}
+
 const char *sshd_unit(void)
 {
     return file_exists("/lib/systemd/system/ssh.service") ? "ssh" : "sshd";

@@ -1,4 +1,5 @@
 /* `rap ssh-server keys`, the AuthorizedKeysCommand of sshd. After any error it prints no key, which leaves the other login methods.
+ * The daemon only names connections and supplies signatures, which this command verifies against the SSH trust anchor.
  *
  * For connections that must be recorded, sshd runs it as root. It then asks sshd for the account's settings, and also admits the
  * restricted keys (restricted_key.h) of the accounts that root has listed. sshd discards the reasons that it prints to standard error.
@@ -7,18 +8,30 @@
 
 #include "admin/cli/cli_util.h"
 #include "admin/cli/ssh/restricted_key.h"
+#include "base/clock.h"
+#include "base/file.h"
 #include "base/os/local.h"
 #include "base/text.h"
 #include "client/daemon/ask.h"
 #include "client/ssh/ssh_recorder.h"
 #include "package/handover.h"
 #include "pki/derived/ssh_key.h"
+#include "pki/library.h"
 #include "wire/messages/ssh_login.h"
+#include "wire/messages/sshd_question.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <fcntl.h>
+#include <netdb.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
+#include <syslog.h>
 #include <unistd.h>
+
+/* base/log.h has the same names, and some builds compile several files as one. */
+#undef LOG_INFO
+#undef LOG_DEBUG
 
 #define OPTIONS_MAX (1U << 20)
 #define ASK_MS 3000 /* a user waits at a login */
@@ -29,54 +42,95 @@ struct key_question {
     struct offered_key key;
     const struct restricted_key *restricted; /* NULL: the key of a device */
     bool user_rc;                            /* the recorder runs ~/.ssh/rc */
+    struct buf *sockets;                     /* for find_connection */
 };
 
-/* Whether the connection is the only socket with that local address. Another socket would not belong to the node. */
-static bool is_alone(const char *from, uint64_t port)
+struct loopback_socket {
+    uint32_t local, remote; /* in network byte order */
+    uint16_t local_port, remote_port;
+};
+
+/* Appends a loopback_socket for each line "SLOT: LOCAL:PORT REMOTE:PORT". IPv4 addresses follow `prefix`. */
+static void read_loopback_sockets(const char *file, const char *prefix, struct buf *out)
 {
-    static const char *const files[][2] = {{"/proc/net/tcp", ""},
-                                           {"/proc/net/tcp6", "0000000000000000FFFF0000"}};
-    struct in_addr a;
-    char line[512], here[64], own[8];
-    bool found = false, others = false;
-    if (inet_pton(AF_INET, from, &a) != 1) {
+    char line[512];
+    FILE *f = fopen(file, "re");
+    while (f != NULL && fgets(line, sizeof line, f) != NULL) {
+        char *at = strchr(line, ':');
+        if (at == NULL || strncmp(at + 2, prefix, strlen(prefix)) != 0) {
+            continue;
+        }
+        struct loopback_socket s;
+        s.local = (uint32_t)strtoul(at + 2 + strlen(prefix), &at, 16);
+        s.local_port = (uint16_t)strtoul(at + 1, &at, 16);
+        s.remote = (uint32_t)strtoul(at + 1 + strlen(prefix), &at, 16);
+        s.remote_port = (uint16_t)strtoul(at + 1, NULL, 16);
+        if (ntohl(s.local) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET) {
+            buf_add(out, &s, sizeof s);
+        }
+    }
+    if (f != NULL) {
+        (void)fclose(f);
+    }
+}
+
+/* Returns NULL unless the connection is the only socket with its local address, because another socket would not belong to the
+ * node. The kernel's tables take milliseconds to read, so `sockets` keeps them for the next connection. */
+static const struct loopback_socket *find_connection(const struct sshd_login *login,
+                                                     struct buf *sockets)
+{
+    if (sockets->len == 0) {
+        read_loopback_sockets("/proc/net/tcp", "", sockets);
+        read_loopback_sockets("/proc/net/tcp6", "0000000000000000FFFF0000", sockets);
+    }
+    const struct loopback_socket *all = (const void *)sockets->data, *found = NULL;
+    for (size_t i = 0; i < sockets->len / sizeof *all; i++) {
+        if (all[i].local != login->from) {
+            continue;
+        }
+        /* The kernel may list one socket twice while its table changes. */
+        if (all[i].local_port != login->port ||
+            (found != NULL && memcmp(found, &all[i], sizeof *all) != 0)) {
+            return NULL;
+        }
+        found = &all[i];
+    }
+    return found;
+}
+
+/* A node can also serve the sshd of another host or of a container. A lease for that must open no account here. */
+static bool is_target(const struct sshd_login *login, const struct loopback_socket *s)
+{
+    const struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *list = NULL;
+    if (login->target_port != s->remote_port) {
         return false;
     }
-    (void)snprintf(own, sizeof own, "%04X", (unsigned)port & 0xffff);
-    for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
-        FILE *f = fopen(files[i][0], "re");
-        (void)snprintf(here, sizeof here, "%s%08X:", files[i][1], a.s_addr);
-        while (f != NULL && fgets(line, sizeof line, f) != NULL) {
-            const char *local = strchr(line, ':'); /* follows the slot number */
-            if (local == NULL || strncmp(local + 2, here, strlen(here)) != 0) {
-                continue;
-            }
-            bool is_own = strncmp(local + 2 + strlen(here), own, 4) == 0;
-            found = found || is_own;
-            others = others || !is_own;
+    bool found = strcmp(login->target_host, "localhost") == 0 &&
+                 ntohl(s->remote) == INADDR_LOOPBACK;
+    if (!found && getaddrinfo(login->target_host, NULL, &hints, &list) == 0) {
+        for (const struct addrinfo *ai = list; ai != NULL; ai = ai->ai_next) {
+            const struct sockaddr_in *address = (const void *)ai->ai_addr;
+            found = found || address->sin_addr.s_addr == s->remote;
         }
-        if (f != NULL) {
-            (void)fclose(f);
-        }
+        freeaddrinfo(list);
     }
-    return found && !others;
+    return found;
 }
 
 /* Appends the key options that force the recorder. Returns false if the connection must be recorded and cannot be. */
-static bool put_recorder(const struct key_question *q, struct blob connection, struct buf *out)
+static bool put_recorder(const struct key_question *q, const struct sshd_login *login,
+                         struct buf *out)
 {
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._+-";
     const char *data_dir = q->c->data_dir;
-    char record[8], session[UUID_TEXT_MAX], program[PATH_MAX];
-    struct uuid id;
-    mp_find_str(connection, "record", record, sizeof record);
-    mp_find_str(connection, "session", session, sizeof session);
-    const bool must = (record[0] != '\0' && strcmp(record, "try") != 0) || q->restricted != NULL;
+    char session[UUID_TEXT_MAX], program[PATH_MAX];
+    uuid_format(&login->session, session);
+    const bool must = login->record == RECORD_MUST || q->restricted != NULL;
     const ssize_t n = handover_lasting_path(program, sizeof program);
     /* The account's shell parses the command. */
-    if (n <= 0 || uuid_parse(session, &id) != 0 || program[strspn(program, plain)] != '\0' ||
-        data_dir[strspn(data_dir, plain)] != '\0') {
+    if (n <= 0 || uuid_is_nil(&login->session) ||
+        program[strspn(program, SSHD_PLAIN_PATH)] != '\0' ||
+        data_dir[strspn(data_dir, SSHD_PLAIN_PATH)] != '\0') {
         return !must;
     }
     if (must) {
@@ -108,29 +162,54 @@ static bool put_recorder(const struct key_question *q, struct blob connection, s
     return out->err == 0;
 }
 
-static bool put_keys(const struct key_question *q, struct blob connections)
+static int put_key(const void *data, const struct sshd_login *login, struct errmsg *em)
 {
-    bool any = false;
-    struct mp_reader r;
-    mp_reader_init(&r, connections);
-    for (uint32_t n = mp_get_array(&r, UINT16_MAX); n > 0 && r.err == 0; n--) {
-        struct blob item = mp_skip(&r);
-        char from[INET_ADDRSTRLEN], login[NAME_MAX_BYTES + 9];
-        mp_find_str(item, "from", from, sizeof from);
-        mp_find_str(item, "login", login, sizeof login);
-        AUTO_BUF(options, OPTIONS_MAX);
-        if (is_alone(from, (uint64_t)mp_find_int(item, "port")) &&
-            put_recorder(q, item, &options)) {
-            fprintf(q->c->out, "from=\"%s\"%s %s %s %s\n", from, buf_cstr(&options), q->key.type,
-                    q->key.base64, login);
-            any = true;
-        }
+    const struct key_question *q = data;
+    char from[INET_ADDRSTRLEN];
+    const struct loopback_socket *connection = find_connection(login, q->sockets);
+    AUTO_BUF(options, OPTIONS_MAX);
+    if (q->sockets->len == 0 && access("/proc/net/tcp", R_OK) != 0) {
+        return file_errno("read", "/proc/net/tcp", em);
     }
-    return any;
+    if (connection == NULL) {
+        return errmsg_set(em, -ERR_DENIED, "the node's connection is closed or shares its address");
+    }
+    if (login->target_port != 0 && !is_target(login, connection)) {
+        return errmsg_set(em, -ERR_DENIED, "the connection does not go to the lease's target");
+    }
+    if (!put_recorder(q, login, &options)) {
+        return errmsg_set(em, -ERR_RECORDED, "the lease requires a recorder, which cannot start");
+    }
+    fprintf(q->c->out, "from=\"%s\"%s %s %s %s\n",
+            inet_ntop(AF_INET, &login->from, from, sizeof from), buf_cstr(&options), q->key.type,
+            q->key.base64, login->user);
+    return 0;
 }
 
-/* Follows no link, because the daemon could point one at a socket that trusts root. Returns -1 on failure. */
-static int connect_to_node(const char *data_dir)
+/* Whether an earlier release may have enabled keyless SSH. This user cannot enter the data directory of the packaged service. */
+static bool may_be_marked(const char *data_dir)
+{
+    struct stat st;
+    char *mark = path_join(data_dir, SSH_SERVER_MARK);
+    const bool marked = lstat(mark, &st) == 0 || errno != ENOENT;
+    free(mark);
+    return marked;
+}
+
+/* Returns false if the host has no anchor yet. Any other failure leaves `out` empty, which refuses every login. */
+static bool read_anchor_for_login(const struct cli *c, struct buf *out)
+{
+    const char *named = cli_get(c, "anchor");
+    const int rc = named == NULL && !ssh_same_data_dir(c->data_dir, FILE_SERVICE_DIR)
+                       ? -ERR_NOT_FOUND
+                       : ssh_anchor_read(named == NULL ? SSH_ANCHOR_OF_SERVICE : named, out, NULL);
+    if (rc != 0) {
+        buf_clear(out);
+    }
+    return rc != -ERR_NOT_FOUND || named != NULL || !may_be_marked(c->data_dir);
+}
+
+int sshd_connect_to_node(const char *data_dir, uint32_t timeout_ms)
 {
     char path[ACCESS_SOCKET_MAX];
     access_socket_path(data_dir, path);
@@ -139,7 +218,7 @@ static int connect_to_node(const char *data_dir)
         return -1;
     }
     (void)snprintf(path, sizeof path, "/proc/self/fd/%d", file);
-    const int node = os_local_open(path, ASK_MS);
+    const int node = os_local_open(path, timeout_ms);
     close(file);
     return node;
 }
@@ -149,11 +228,31 @@ static bool ask_for_keys(const struct key_question *q, int node, struct blob dev
 {
     struct access_answer a;
     struct errmsg em = ERRMSG_INIT;
-    struct access_request rq = {
-        .verb = ACCESS_SSH_KEYS, .recorder = RECORDER_THERE, .ssh_key = device_key};
+    AUTO_BUF(anchor, SSH_ANCHOR_MAX);
+    AUTO_BUF(raw, ACCESS_ANSWER_MAX);
+    /* The anchor is read first, so that the updater cannot move it past the answer. */
+    const bool anchored = read_anchor_for_login(q->c, &anchor);
+    struct access_request rq = {.verb = ACCESS_SSH_KEYS,
+                                .recorder = RECORDER_THERE,
+                                .ssh_key = device_key,
+                                .wants_proof = anchored};
     access_request_set_ssh_login(&rq, blob_str(q->account));
-    AUTO_BUF(raw, RPC_FRAME_MAX);
-    return ask_node_on(node, &rq, ASK_MS, &raw, &a, &em) == 0 && a.error == 0 && put_keys(q, a.doc);
+    if (ask_node_on(node, &rq, ASK_MS, &raw, &a, NULL) != 0 || a.error != 0) {
+        return false;
+    }
+    const struct sshd_question asked = {.believes_daemon = !anchored,
+                                        .anchor = buf_blob(&anchor),
+                                        .account = blob_str(q->account),
+                                        .key = device_key,
+                                        .now_ms = clock_wall_ms(),
+                                        .admit = put_key,
+                                        .data = q};
+    const int admitted = q->c->ops->ssh_verify_answer(&asked, &a, &em);
+    if (admitted < 0) {
+        openlog("rap", LOG_PERROR, LOG_AUTH);
+        syslog(LOG_WARNING, "refused a keyless login to %s: %s", q->account, em.text);
+    }
+    return admitted > 0;
 }
 
 /* Prints a line for each connection on which the node allows the key. device_key is empty for a restricted key, about which the node
@@ -161,14 +260,15 @@ static bool ask_for_keys(const struct key_question *q, int node, struct blob dev
 static bool authorize_key(const struct key_question *q, struct blob device_key)
 {
     int status = -1;
-    const int node = strlen(q->account) <= SSH_LOGIN_MAX_BYTES ? connect_to_node(q->c->data_dir)
-                                                               : -1;
+    const int node = strlen(q->account) <= SSH_LOGIN_MAX_BYTES
+                         ? sshd_connect_to_node(q->c->data_dir, ASK_MS)
+                         : -1;
     if (node < 0 || geteuid() != 0) {
         return node >= 0 && ask_for_keys(q, node, device_key);
     }
     const pid_t child = fork();
     if (child == 0) {
-        const bool known = sshd_become_user(getpwnam(SSHD_UNPRIVILEGED_USER)) &&
+        const bool known = sshd_become_user(getpwnam(sshd_keys_user())) &&
                            ask_for_keys(q, node, device_key);
         _exit(known && fflush(q->c->out) == 0 ? 0 : 1);
     }
@@ -234,10 +334,14 @@ static int authorize_for_recording(struct key_question q, struct errmsg *em)
 
 int cli_run_ssh_server_keys(struct cli *c)
 {
-    const struct key_question q = {
-        .c = c, .account = c->operands[0], .key = {c->operands[1], c->operands[2]}};
+    AUTO_BUF(sockets, SIZE_MAX);
+    const struct key_question q = {.c = c,
+                                   .sockets = &sockets,
+                                   .account = c->operands[0],
+                                   .key = {c->operands[1], c->operands[2]}};
     struct errmsg em = ERRMSG_INIT;
     const bool chained = c->rest != NULL && c->rest[0] != NULL;
+    pki_library_start_quickly(); /* sshd runs this command twice for each login. */
     if (!chained && geteuid() == 0) {
         if (authorize_for_recording(q, &em) != 0) {
             cli_note(c, "this key is refused in sessions that must be recorded: %s", em.text);

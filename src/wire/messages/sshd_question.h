@@ -1,0 +1,28 @@
+/* What sshd's key command passes to its verifier (agent/access/ssh_verify.h), and what it gets back. */
+#ifndef RAP_WIRE_SSHD_QUESTION_H
+#define RAP_WIRE_SSHD_QUESTION_H
+
+#include "wire/messages/access_msg.h"
+
+/* A connection on which the key may log in. Everything but the target is safe to print in a line of authorized_keys. */
+struct sshd_login {
+    uint32_t from; /* an IPv4 address in network byte order */
+    uint16_t port;
+    char user[NAME_MAX_BYTES + 9];
+    enum access_record record;
+    struct uuid session; /* for the recorder; nil: the daemon expects none */
+    /* The lease's target, to which the connection must go. The port is 0 on a host without an anchor. */
+    char target_host[RESOURCE_REF_MAX_BYTES + 1];
+    uint16_t target_port;
+};
+
+struct sshd_question {
+    bool believes_daemon; /* The host has no anchor yet. */
+    struct blob anchor, account;
+    struct blob key; /* empty: a restricted key, which the host has authorized for the account */
+    int64_t now_ms;
+    int (*admit)(const void *data, const struct sshd_login *login, struct errmsg *em);
+    const void *data;
+};
+
+#endif
