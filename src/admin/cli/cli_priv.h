@@ -204,6 +204,8 @@ int cli_start_service(struct cli *c, bool *ret_runs);
 void cli_pin_host(struct cli *c, const struct cli_pin *pin, bool new_membership);
 /* The same with the pin of a token. On an existing member, a token of another root CA than the node's is ignored. */
 void cli_pin_host_to_token(struct cli *c, const struct join_token *token, bool new_membership);
+/* Whether root runs this command on the data directory of the packaged service. */
+bool cli_may_pin_host(const struct cli *c);
 
 /* --- the commands, a file a noun --- */
 int cli_run_init(struct cli *c);

@@ -1,6 +1,7 @@
 /* What `rap init` and `rap join` leave behind: a node that runs, and does so again after each boot. */
 #include "admin/cli/cli_util.h"
 
+#include "admin/cli/ssh/ssh_server.h"
 #include "admin/ready.h"
 #include "base/clock.h"
 #include "base/file.h"
@@ -57,7 +58,7 @@ int cli_start_service(struct cli *c, bool *ret_runs)
     return CLI_OK;
 }
 
-static bool may_pin_host(const struct cli *c)
+bool cli_may_pin_host(const struct cli *c)
 {
     struct stat given;
     struct stat first;
@@ -69,8 +70,11 @@ static bool may_pin_host(const struct cli *c)
 void cli_pin_host(struct cli *c, const struct cli_pin *pin, bool new_membership)
 {
     struct errmsg em = ERRMSG_INIT;
-    if (may_pin_host(c) && c->ops->pin_host(pin, new_membership, &em) != 0) {
+    if (cli_may_pin_host(c) && c->ops->pin_host(pin, new_membership, &em) != 0) {
         cli_note(c, "cannot record the trust anchor for releases: %s", em.text);
+    }
+    if (new_membership) {
+        sshd_anchor_renew(c);
     }
 }
 
@@ -99,7 +103,7 @@ void cli_pin_host_to_token(struct cli *c, const struct join_token *token, bool n
     memcpy(pin.root_fingerprint, token->root_fingerprint, sizeof pin.root_fingerprint);
     if (new_membership || is_root_of_member(c, token)) {
         cli_pin_host(c, &pin, new_membership);
-    } else if (may_pin_host(c)) {
+    } else if (cli_may_pin_host(c)) {
         cli_note(c, "the token has another root CA than this node's certificate, so the trust "
                     "anchor for releases is unchanged");
     }

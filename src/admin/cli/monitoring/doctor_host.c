@@ -54,6 +54,9 @@ static void check_host(struct cli *c, struct blob status,
     if (!has_token && sshd_check(c, &server) == 1) {
         found(data, &server);
     }
+    if (!has_token && sshd_anchor_check(c, status, &server) == 1) {
+        found(data, &server);
+    }
     if (!has_token && sshd_recording_check(c, &server) == 1) {
         found(data, &server);
     }

@@ -4,6 +4,7 @@
 
 #include "admin/cli/cli_util.h"
 #include "base/file.h"
+#include "base/text.h"
 #include "package/handover.h"
 #include "package/install_hint.h"
 #include "package/selinux.h"
@@ -15,9 +16,11 @@
 #include <pwd.h>
 #include <signal.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define CONFIG_MAX (1u << 20)
+#define ANCHOR_SUFFIX ".rap-anchor" /* after the path of sshd_config */
 #define NO_ED25519 \
     "PubkeyAcceptedAlgorithms lacks ssh-ed25519, which keyless SSH needs and a FIPS crypto policy forbids"
 #define SELINUX_BLOCKS "SELinux is enforcing, and the node's socket lacks the label that lets sshd use it"
@@ -74,8 +77,34 @@ int sshd_check_program(const char *path, struct errmsg *em)
     return rc == 0 && realpath(path, resolved) != NULL ? check_root_owns(resolved, em) : rc;
 }
 
+/* Checks that sshd would start the key command, and that its account can execute it. */
+static int check_keys_command(const struct sshd_settings *now, struct errmsg *em)
+{
+    char program[PATH_MAX];
+    int status = 0;
+    text_copy(program, sizeof program, blob_of(now->command, strcspn(now->command, " \t")));
+    const struct passwd *user = getpwnam(now->user); /* NULL for %u */
+    const int rc = sshd_check_program(program, em);
+    if (rc != 0 || user == NULL) {
+        return rc;
+    }
+    const pid_t child = fork();
+    if (child == 0) {
+        _exit(sshd_become_user(user) && access(program, X_OK) == 0 ? 0 : 1);
+    }
+    if (child < 0 || waitpid(child, &status, 0) != child) {
+        return file_errno("check", program, em);
+    }
+    if (status != 0) {
+        return errmsg_set(em, -ERR_DENIED, "the account %s cannot execute %s", now->user, program);
+    }
+    return 0;
+}
+
 struct server {
     char config[PATH_MAX], file[PATH_MAX + 16], mark[PATH_MAX + 16], program[PATH_MAX];
+    char data_dir[PATH_MAX], anchor[PATH_MAX + 16];
+    bool is_service; /* The node is the packaged service, whose key command needs no options. */
     const char *restricted_line; /* from restricted_accounts_choose */
 };
 
@@ -118,29 +147,44 @@ static int find_server(struct cli *c, bool on, struct server *ret)
     (void)handover_lasting_path(ret->program, sizeof ret->program); /* A failure leaves it empty. */
     (void)snprintf(ret->file, sizeof ret->file, "%s" SSHD_DROP_IN, ret->config);
     (void)snprintf(ret->mark, sizeof ret->mark, "%s/%s", dir, SSH_SERVER_MARK);
+    memcpy(ret->data_dir, dir, sizeof dir);
+    ret->is_service = c->own_dir || cli_may_pin_host(c);
+    if (ret->is_service) {
+        (void)snprintf(ret->anchor, sizeof ret->anchor, SSH_ANCHOR_OF_SERVICE);
+    } else {
+        (void)snprintf(ret->anchor, sizeof ret->anchor, "%s" ANCHOR_SUFFIX, ret->config);
+    }
     return CLI_OK;
 }
 
-static void put_keys_command(const struct cli *c, const struct server *s, struct buf *out)
+/* The service's command must also work after a rollback to a release that does not know --anchor. */
+static void put_keys_command(const struct server *s, struct buf *out)
 {
-    buf_addf(out, "%s" SSHD_KEYS_COMMAND, s->program);
-    if (!c->own_dir) {
-        buf_addf(out, " --data-dir %.*s", (int)(strrchr(s->mark, '/') - s->mark), s->mark);
+    if (s->is_service || !file_exists(s->anchor)) {
+        buf_addf(out, "%s" SSHD_KEYS_COMMAND, s->program);
+    } else {
+        buf_addf(out, "%s" SSH_ANCHOR_OPTION "%s", s->program, s->anchor);
+    }
+    if (!s->is_service) {
+        buf_addf(out, " --data-dir %s", s->data_dir);
     }
 }
 
 /* A command of the host's own for connections from here goes on: ours runs it when it does not know the key. user "": everybody */
-static void put_match(const struct cli *c, const struct server *s, const char *user,
-                      const struct sshd_settings *own, struct buf *out)
+static void put_match(const struct server *s, const char *user, const struct sshd_settings *own,
+                      struct buf *out)
 {
     bool chained = own->command[0] != '\0';
     buf_addf(out, "Match Address " SSHD_NET "%s%s\n    AuthorizedKeysCommand ",
              user[0] == '\0' ? "" : " User ", user);
-    put_keys_command(c, s, out);
+    put_keys_command(s, out);
+    /* An earlier Match block that names an account takes precedence over this file. */
+    const struct passwd *named = getpwnam(own->user);
     /* sshd passes the account to a command that has no arguments. */
     const bool bare = chained && strpbrk(own->command, " \t") == NULL;
     buf_addf(out, " %%u %%t %%k%s%s%s\n    AuthorizedKeysCommandUser %s\n", chained ? " -- " : "",
-             own->command, bare ? " %u" : "", chained ? own->user : SSHD_UNPRIVILEGED_USER);
+             own->command, bare ? " %u" : "",
+             chained || (named != NULL && named->pw_uid != 0) ? own->user : sshd_keys_user());
 }
 
 bool sshd_account_logs_in(const struct passwd *p)
@@ -151,8 +195,8 @@ bool sshd_account_logs_in(const struct passwd *p)
 }
 
 /* Users of this host with a command of their own, as `git` has it where repositories are: of what fits, sshd takes the first. */
-static int put_users(const struct cli *c, const struct server *s, const struct sshd_settings *all,
-                     struct buf *out, struct errmsg *em)
+static int put_users(const struct server *s, const struct sshd_settings *all, struct buf *out,
+                     struct errmsg *em)
 {
     const struct passwd *p;
     struct sshd_settings own;
@@ -168,25 +212,28 @@ static int put_users(const struct cli *c, const struct server *s, const struct s
         rc = sshd_query(s->config, (struct sshd_connection){"127.0.0.1", p->pw_name, 0}, &own, em);
         if (rc == 0 &&
             (strcmp(own.command, all->command) != 0 || strcmp(own.user, all->user) != 0)) {
-            put_match(c, s, p->pw_name, &own, out);
+            put_match(s, p->pw_name, &own, out);
         }
     }
     (void)fclose(users);
     return rc;
 }
 
-static int put_file(const struct cli *c, const struct server *s, struct buf *out, struct errmsg *em)
+static int put_file(const struct server *s, struct buf *out, struct errmsg *em)
 {
     struct sshd_settings all;
     int rc = query_sample(s->config, "127.0.0.1", &all, em);
     buf_add_str(out, "# Created by `rap ssh-server on`, removed by `rap ssh-server off`.\n# For "
-                     "connections from this host's node, grants determine the allowed logins.\n");
-    rc = rc != 0 ? rc : put_users(c, s, &all, out, em);
+                     "connections from this host's node, grants determine the allowed "
+                     "logins.\n" SSH_PROOF_READERS "\n");
+    if (rc == 0) {
+        rc = put_users(s, &all, out, em);
+    }
     if (rc == 0) {
         struct buf keys_command;
         buf_init(&keys_command, CONFIG_MAX);
-        put_keys_command(c, s, &keys_command);
-        put_match(c, s, "", &all, out);
+        put_keys_command(s, &keys_command);
+        put_match(s, "", &all, out);
         sshd_recording_put_match(buf_cstr(&keys_command), &all, out);
         buf_fini(&keys_command);
         buf_add_str(out, s->restricted_line);
@@ -202,17 +249,58 @@ static void forget(const struct server *s)
     (void)unlink(s->mark);
     (void)unlink(s->file);
     sshd_remove_hard_link(s->config);
+    if (!s->is_service) { /* The service's anchor lasts as long as the membership. */
+        (void)unlink(s->anchor);
+    }
+}
+
+/* The daemon can provoke any failure here, so none may give it more than it has. In particular, an anchor that refuses the node is
+ * replaced only on request. rap_conf is the file before this command. Returns an exit code. */
+static int update_anchor(struct cli *c, const struct server *s, const char *rap_conf)
+{
+    struct errmsg em = ERRMSG_INIT;
+    bool is_other_node = !s->is_service;
+    for (const char *at = rap_conf; (at = strstr(at, s->data_dir)) != NULL; at++) {
+        is_other_node = is_other_node && strspn(at + strlen(s->data_dir), SSHD_PLAIN_PATH) > 0;
+    }
+    struct stat st = {.st_size = 0};
+    const bool exists = stat(s->anchor, &st) == 0;
+    const bool replace = cli_get(c, "new-anchor") != NULL || is_other_node || st.st_size == 0;
+    const int rc = sshd_anchor_record(c, s->anchor, replace, &em);
+    if (rc == 0) {
+        return CLI_OK;
+    }
+    if (!exists && !is_other_node && rap_conf[0] != '\0' &&
+        strstr(rap_conf, SSH_ANCHOR_OPTION) == NULL) {
+        cli_note(c, SSHD_UNVERIFIED ": %s", em.text);
+        return CLI_OK;
+    }
+    /* An empty anchor admits no login. This lets root prepare the image of a host. */
+    if (rc == -ERR_NOT_FOUND && st.st_size == 0 &&
+        file_write_atomic(s->anchor, blob_str(""), 0644, &em) == 0) {
+        cli_note(c, "keyless logins are refused until `sudo rap join` has completed");
+        return CLI_OK;
+    }
+    const bool refuses_node = !replace && rc != -ERR_UNREACHABLE && rc != -ERR_NOT_FOUND &&
+                              rc != -ERR_IO && rc != -ERR_INVALID;
+    return cli_fail(c, -ERR_CONFLICT,
+                    refuses_node
+                        ? "if you know the cause and trust this host's daemon, add --new-anchor"
+                        : "fix the cause, then run the command again",
+                    "cannot update the SSH trust anchor: %s", em.text);
 }
 
 /* no_recording: why this host cannot record native sessions; empty if it can. */
-static int write_file(struct cli *c, const struct server *s, struct sshd_settings *ret,
+static int write_file(const struct server *s, struct sshd_settings *ret,
                       struct errmsg *no_recording, struct errmsg *em)
 {
     struct buf text;
     char dir[PATH_MAX + 16];
     int rc = sshd_check_program(s->program, em);
     buf_init(&text, CONFIG_MAX);
-    rc = rc != 0 ? rc : put_file(c, s, &text, em);
+    if (rc == 0) {
+        rc = put_file(s, &text, em);
+    }
     if (rc != 0) {
         buf_fini(&text);
         return rc;
@@ -242,6 +330,8 @@ static int write_file(struct cli *c, const struct server *s, struct sshd_setting
         rc = errmsg_set(em, -ERR_CONFLICT,
                         "%s sets PubkeyAuthentication no, which keyless SSH does not support",
                         s->config);
+    } else if (rc == 0) {
+        rc = check_keys_command(ret, em);
     }
     return rc;
 }
@@ -253,10 +343,13 @@ static int say(struct cli *c, const struct server *s, bool on, bool reloaded)
     }
     if (c->json) {
         struct util_body b;
+        struct stat anchor;
         util_body_begin(&b);
         mp_doc_str(&b.w, &b.d, "ssh_server", on ? "on" : "off");
         mp_doc_str(&b.w, &b.d, "file", s->file);
         mp_doc_bool(&b.w, &b.d, "reloaded", reloaded);
+        mp_doc_bool(&b.w, &b.d, "verified",
+                    on && stat(s->anchor, &anchor) == 0 && anchor.st_size > 0);
         out_doc(c, util_body_end(&b));
         util_body_fini(&b);
         return CLI_OK;
@@ -288,24 +381,32 @@ int cli_run_ssh_server_on(struct cli *c)
         return rc;
     }
     s.restricted_line = buf_cstr(&restricted);
-    struct buf before;
-    buf_init(&before, CONFIG_MAX);
+    AUTO_BUF(before, CONFIG_MAX);
+    AUTO_BUF(anchor_before, SSH_ANCHOR_MAX);
     const bool was_on = file_read(s.file, &before, NULL) == 0;
+    const bool restores_anchor = !s.is_service &&
+                                 ssh_anchor_read(s.anchor, &anchor_before, NULL) == 0;
+    if ((rc = update_anchor(c, &s, buf_cstr(&before))) != CLI_OK) {
+        return rc;
+    }
     struct errmsg no_recording = ERRMSG_INIT;
-    rc = write_file(c, &s, &now, &no_recording, &em);
+    rc = write_file(&s, &now, &no_recording, &em);
     rc = rc != 0 ? rc : sshd_set_mark(s.config, s.mark, &em);
     if (rc != 0 && was_on) { /* people may have no other way in */
         (void)file_write_atomic(s.file, buf_blob(&before), 0644, NULL);
         (void)sshd_set_mark(s.config, s.mark, NULL);
+        if (restores_anchor) {
+            (void)file_write_atomic(s.anchor, buf_blob(&anchor_before), 0644, NULL);
+        }
     } else if (rc != 0) {
         forget(&s);
     }
-    buf_fini(&before);
     if (rc != 0) {
         const char *next = rc == -ERR_CONFLICT
                                ? "correct sshd's configuration, then run the command again"
-                           : rc == -ERR_IO ? "fix the cause, then run the command again"
-                                           : NULL;
+                           : rc == -ERR_IO || rc == -ERR_DENIED
+                               ? "fix the cause, then run the command again"
+                               : NULL;
         return cli_fail(c, rc, next, "nothing was changed: %s", em.text);
     }
     rc = say(c, &s, true, reload_sshd(now.pid_file) == 1);
@@ -333,7 +434,7 @@ int cli_run_ssh_server_off(struct cli *c)
     }
     if (!file_exists(s.file)) {
         /* With the link, the node would assume that sshd still applies a renamed rap.conf. */
-        sshd_remove_hard_link(s.config);
+        forget(&s);
         return cli_fail(c, -ERR_NOT_FOUND, NULL,
                         "keyless SSH is already disabled: %s does not exist", s.file);
     }
@@ -345,12 +446,14 @@ int cli_run_ssh_server_off(struct cli *c)
     return say(c, &s, false, rc == 0 && reload_sshd(now.pid_file) == 1);
 }
 
-/* Returns why sshd does not use keyless SSH, or NULL. `em` is set only if the check was not possible. */
-static const char *find_obstacle(const char *config, const char *data_dir, struct errmsg *em)
+/* Returns why sshd does not use keyless SSH, or NULL. The text may be in `why`. `em` is set only if the check was not possible. */
+static const char *find_obstacle(const char *config, const char *data_dir, struct errmsg *why,
+                                 struct errmsg *em)
 {
     struct sshd_settings now;
     char *file = xasprintf("%s" SSHD_DROP_IN, config);
-    const bool there = file_exists(file);
+    AUTO_BUF(text, CONFIG_MAX);
+    const bool there = file_read(file, &text, NULL) == 0;
     free(file);
     if (!there) {
         return "the configuration file is missing";
@@ -365,8 +468,17 @@ static const char *find_obstacle(const char *config, const char *data_dir, struc
         return sshd_includes_drop_ins(config) ? "an earlier Match block sets AuthorizedKeysCommand"
                                               : "sshd_config has no Include line";
     }
+    if (ssh_conf_is_of_other_node(data_dir, now.command)) {
+        return "its key command asks another node on this host";
+    }
+    if (strstr(buf_cstr(&text), now.user) == NULL) {
+        return "an earlier Match block sets AuthorizedKeysCommandUser";
+    }
     if (now.refuses_ed25519) {
         return NO_ED25519;
+    }
+    if (check_keys_command(&now, why) != 0) {
+        return why->text;
     }
     return sshd_node_reads_mark(config, data_dir) ? NULL : "the node cannot read rap.conf";
 }
@@ -374,13 +486,13 @@ static const char *find_obstacle(const char *config, const char *data_dir, struc
 int sshd_check(const struct cli *c, struct cli_check *ret)
 {
     char config[PATH_MAX];
-    struct errmsg em = ERRMSG_INIT;
+    struct errmsg why = ERRMSG_INIT, em = ERRMSG_INIT;
     const int marked = geteuid() == 0 ? sshd_marked_config(c->data_dir, config, &em)
                                       : -ERR_NOT_FOUND;
     if (marked == -ERR_NOT_FOUND) {
         return 0;
     }
-    const char *obstacle = marked != 0 ? em.text : find_obstacle(config, c->data_dir, &em);
+    const char *obstacle = marked != 0 ? em.text : find_obstacle(config, c->data_dir, &why, &em);
     const enum sshd_selinux selinux = sshd_selinux_state(c->data_dir);
     *ret = (struct cli_check){.check = "ssh_server", .result = CLI_CHECK_WARN};
     if (obstacle != NULL) {
