@@ -62,7 +62,7 @@ void fuzz_generate_seeds(void)
     CHECK(pki_trust_record_sign(&record, &root, 1, &trust, NULL) == 0);
     msg_encode(&updater_request_desc,
                &(struct updater_request){buf_blob(&trust), blob_of(root_key, sizeof root_key),
-                                         buf_blob(&keys), buf_blob(&release), true, false},
+                                         buf_blob(&keys), buf_blob(&release), true, false, false},
                &out);
     fuzz_seed("offer", buf_blob(&out), "accepted");
     struct buf *const bufs[] = {&keys, &release, &roots, &trust, &out};

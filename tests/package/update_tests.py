@@ -152,7 +152,7 @@ def test_a_release_updates_the_programs_of_the_native_package(t):
         a1.install(deb)
     forward_and_back(t, a1, lambda major: [later_deb(t, deb, major) for deb in debs], () if t.root else ("vnc",))
     a1.run("apt-get", "-q", "-y", "remove", "rap")
-    expect(a1.run("ls", PROGRAMS).out.split() == ["anchor", "lock"], "a removal leaves no release")
+    expect(a1.run("ls", PROGRAMS).out.split() == ["anchor", "lock", "ssh-anchor"], "a removal leaves no release")
 
 
 def test_a_release_is_reported_as_behind_and_gives_the_daemon_no_way_to_root(t):

@@ -19,7 +19,8 @@
     X(T, 3, BIN, keys, RELEASE_SIGNED_KEYS_BYTES, 0) /* signed_release_keys */                    \
     X(T, 4, BIN, release, RELEASE_SIGNED_BYTES, 0)   /* signed_release; absent: use the package */ \
     X(T, 5, FLAG, settled, 0, 0)                     /* the release's floor applies from now on */ \
-    X(T, 6, FLAG, signatures_lost, 0, 0)             /* note the root and the keys, and change no program */
+    X(T, 6, FLAG, signatures_lost, 0, 0)             /* note the root and the keys, and change no program */ \
+    X(T, 7, FLAG, ssh_proof, 0, 0) /* the file is a proof for the SSH trust anchor; with signatures_lost, for older updaters */
 MSG_DECLARE(updater_request, UPDATER_REQUEST_FIELDS)
 #define UPDATER_REQUEST_MAX (TRUST_SIGNED_MAX + RELEASE_SIGNED_KEYS_BYTES + RELEASE_SIGNED_BYTES + 1024)
 

@@ -1,6 +1,7 @@
 #include "node/update/host_programs.h"
 
 #include "node/node_impl.h"
+#include "node/update/ssh_offer.h"
 
 #include "agent/update/anchor.h"
 #include "agent/update/launcher.h"
@@ -34,6 +35,7 @@ struct host_programs {
     uint64_t retry_ms, retry_at_ms;  /* 0: that offer has not failed */
     struct errmsg failure;           /* of that offer */
     struct errmsg problem;           /* as observed; "": the programs match the daemon */
+    struct ssh_offer ssh;
 };
 
 /* --- what is observed --- */
@@ -330,7 +332,11 @@ static void on_programs_timer(uv_timer_t *timer)
         return;
     }
     if (h->connection < 0 && n->agent != NULL && !is_in_trial(n)) {
+        struct installed_release installed;
         offer_if_due(h);
+        if (programs_number(&installed) == build_own()->number) {
+            ssh_offer_if_due(&h->ssh, n->member, agent_in_force(n->agent));
+        }
     }
     observe_programs(h);
 }
