@@ -25,5 +25,8 @@ int node_read_request(void *data, const struct person_call *p, char ret_method[4
 void node_doors_document(struct node *n, struct mp_writer *w, struct mp_doc *doc);
 void node_doors_report(struct node *n, struct heartbeat *hb, struct buf *links, struct buf *routes);
 void node_doors_metrics(struct node *n, struct prom *p);
+/* Adds a string to the heartbeat's facts, if it fits. The string must need no JSON escapes. */
+void node_add_fact(struct node *n, struct heartbeat *hb, const char *key, const char *fmt, ...)
+    PRINTF_LIKE(4, 5);
 
 #endif

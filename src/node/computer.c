@@ -108,6 +108,7 @@ static void put_host_fields(struct mp_writer *w, struct mp_doc *doc)
     mp_doc_str(w, doc, "release_state", release_state_word(RELEASE_IDLE));
     mp_doc_str(w, doc, "programs_release", release);
     mp_doc_str(w, doc, "programs_version", build_own()->version);
+    mp_doc_str(w, doc, "keyless_ssh", "off");
 }
 
 static bool reaches_relay(const struct node *n, const struct config *cfg)

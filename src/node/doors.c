@@ -91,8 +91,24 @@ static void note_closed(void *data, const struct door *d)
     }
 }
 
+void node_add_fact(struct node *n, struct heartbeat *hb, const char *key, const char *fmt, ...)
+{
+    char value[FACTS_MAX_BYTES];
+    va_list ap;
+    va_start(ap, fmt);
+    (void)vsnprintf(value, sizeof value, fmt, ap);
+    va_end(ap);
+    AUTO_BUF(facts, sizeof n->heartbeat_facts - 1);
+    buf_add(&facts, hb->facts.data, hb->facts.len > 0 ? hb->facts.len - strlen("}") : 0);
+    buf_addf(&facts, ",\"%s\":\"%s\"}", key, value);
+    if (hb->facts.len > 0 && facts.err == 0) {
+        text_copy(n->heartbeat_facts, sizeof n->heartbeat_facts, buf_blob(&facts));
+        hb->facts = blob_str(n->heartbeat_facts);
+    }
+}
+
 /* The address that the API listens on. For a wildcard, the host is the one that other nodes dial. */
-static void put_direct_address(const struct node *n, struct buf *facts)
+static void put_direct_address(struct node *n, struct heartbeat *hb)
 {
     char listen[HOSTPORT_MAX + 1], advertise[HOSTPORT_MAX + 1];
     char *host = NULL, *port = NULL, *other_port = NULL;
@@ -103,34 +119,23 @@ static void put_direct_address(const struct node *n, struct buf *facts)
          !addr_split(advertise, &host, &other_port))) {
         return;
     }
-    buf_addf(facts,
-             strchr(host, ':') != NULL ? ",\"api_address\":\"[%s]:%s\""
-                                       : ",\"api_address\":\"%s:%s\"",
-             host, port);
+    node_add_fact(n, hb, "api_address", strchr(host, ':') != NULL ? "[%s]:%s" : "%s:%s", host,
+                  port);
 }
 
 /* Facts are replicated, so every authority can give clients the addresses of the others. */
 static void add_api_facts(struct node *n, struct heartbeat *hb)
 {
-    struct buf facts;
-    if (n->options->api == NULL || hb->facts.len < strlen("{}")) {
+    if (n->options->api == NULL) {
         return;
     }
-    buf_init(&facts, sizeof n->heartbeat_facts - 1);
-    buf_add(&facts, hb->facts.data, hb->facts.len - strlen("}"));
-    put_direct_address(n, &facts);
+    put_direct_address(n, hb);
     if (n->options->api_url != NULL) {
         const char *host = n->options->api_url + strlen("https://");
         const size_t len = strcspn(host, "/");
-        buf_addf(&facts, ",\"api_url_address\":\"%.*s%s\"", (int)len, host,
-                 memchr(host, ':', len) == NULL ? ":443" : "");
+        node_add_fact(n, hb, "api_url_address", "%.*s%s", (int)len, host,
+                      memchr(host, ':', len) == NULL ? ":443" : "");
     }
-    buf_add_str(&facts, "}");
-    if (facts.err == 0) {
-        text_copy(n->heartbeat_facts, sizeof n->heartbeat_facts, buf_blob(&facts));
-        hb->facts = blob_str(n->heartbeat_facts);
-    }
-    buf_fini(&facts);
 }
 
 void node_doors_report(struct node *n, struct heartbeat *hb, struct buf *links, struct buf *routes)

@@ -37,6 +37,7 @@
     P(workloads) /* programs that the cluster wants to run here */                           \
     P(resource_checks) /* health checks of the resources that this node serves */            \
     P(services)  /* the state of the built-in roles, for heartbeats */                       \
+    P(keyless_ssh) /* the state of the SSH trust anchor, for heartbeats */                   \
     P(load)      /* CPU, memory, connections and traffic, for heartbeats */                  \
     P(calls)     /* the API, on the local socket and over HTTPS */                           \
     P(installer) /* the install script and the packages for new hosts */                     \

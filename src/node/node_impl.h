@@ -61,7 +61,7 @@ struct node {
     struct heal *heal;           /* instead of it, while its log is damaged */
     struct admin *admin;
     struct https_identity *api_identity;     /* NULL: no API over HTTPS */
-    char heartbeat_facts[FACTS_MAX_BYTES];   /* with the addresses of the API */
+    char heartbeat_facts[FACTS_MAX_BYTES];   /* with those of node_add_fact */
     char door_closed[INGRESS_MAX_BYTES + 1]; /* as the last heartbeat said it */
     struct mesh_driver *mesh;                /* NULL: the overlay is off */
     struct fallback *fallback;               /* overlay/fallback.c */

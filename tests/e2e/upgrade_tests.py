@@ -437,6 +437,7 @@ def test_upgrade_keeps_a_superuser_role_and_a_node_of_76be9ee4_enforces_db_role(
     c.a1.ok("grant", "set", "ana/*", "--db-role", "app")
     wait_until(lambda: query("app").out == "app\n", "the older node to open the new role")
     expect((r := query("root")).out == "", "the older node refuses the Unix account", r)
+    expect(c.a1.ok("node", "show", "n1")["keyless_ssh"] is None, "the older node has no state of keyless SSH")
 
 
 def test_upgrade_keeps_ignoring_a_credential_that_9e0db4a_ignored(env):

@@ -85,8 +85,8 @@ static void test_many_with_the_same_trouble_are_one_alert_under_any_leader(void 
 {
     (void)state;
     enum { MANY = FINDINGS_NAMED_MAX + 1 };
-    static const char *const kinds[] = {"disk",        "clock",     "door", "page_certificate",
-                                        "certificate", "host_waits"};
+    static const char *const kinds[] = {
+        "disk", "clock", "door", "page_certificate", "certificate", "host_waits", "keyless_ssh"};
     static struct live_node n[MANY];
     struct fsm_world w;
     struct serving serve = {.members_known = true};
@@ -105,6 +105,7 @@ static void test_many_with_the_same_trouble_are_one_alert_under_any_leader(void 
                                   .disk = DISK_ROOM_LOW,
                                   .observed_ms = CLOCK_AHEAD_WARN_MS,
                                   .door = "api: in use",
+                                  .keyless_ssh = "outdated",
                                   .page_ends_ms = 1};
         HASH_ADD(hh, serve.live, node_id, sizeof n[i].node_id, &n[i]);
         assert_int_equal(db_exec(fsm_db(w.fsm),

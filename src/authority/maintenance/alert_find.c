@@ -265,6 +265,26 @@ static void say_programs_behind(const struct hearing *h, const struct live_node 
     say(one->detail, "Only the daemon is updated: %s.", n->release.programs);
 }
 
+static bool lacks_ssh_anchor(const struct hearing *h, const struct live_node *n)
+{
+    (void)h;
+    return strcmp(n->keyless_ssh, "unverified") == 0 || strcmp(n->keyless_ssh, "outdated") == 0 ||
+           strcmp(n->keyless_ssh, "broken") == 0;
+}
+
+static void say_ssh_anchor(const struct hearing *h, const struct live_node *n, struct finding *one)
+{
+    const bool broken = strcmp(n->keyless_ssh, "broken") == 0;
+    (void)h;
+    one->severity = broken ? "bad" : "warn";
+    say(one->title, "Keyless SSH on %s is %s", one->subject_name, n->keyless_ssh);
+    say(one->detail, "The host has no current SSH trust anchor, so %s. %s `%s` on that host.",
+        broken                                    ? "it refuses keyless logins"
+        : strcmp(n->keyless_ssh, "outdated") == 0 ? "it trusts former authorities or roots"
+                                                  : "a compromised daemon can open any account",
+        n->release.programs[0] != '\0' ? "Install the current package, and run" : "Run", one->next);
+}
+
 static const struct trouble {
     const char *kind;
     bool (*has)(const struct hearing *h, const struct live_node *n);
@@ -285,6 +305,8 @@ static const struct trouble {
      "postponed deletions of recordings", "rap cluster show", 0, false},
     {"programs_behind", has_programs_behind, say_programs_behind,
      "helper programs that do not match their release", "rap doctor", 60000, false},
+    {"keyless_ssh", lacks_ssh_anchor, say_ssh_anchor, "keyless SSH without a current trust anchor",
+     "sudo rap ssh-server on", 10000, true},
     {"page_certificate", is_page_ending, say_page, "an expiring HTTPS certificate", "rap doctor", 0,
      false}};
 

@@ -207,6 +207,7 @@ void health_seen(struct authority *a, const struct heartbeat *hb)
         text_copy(n->ingress, sizeof n->ingress, hb->ingress);
         text_copy(n->ingress_url, sizeof n->ingress_url, hb->ingress_url);
         text_copy(n->door, sizeof n->door, hb->door);
+        text_copy(n->keyless_ssh, sizeof n->keyless_ssh, hb->keyless_ssh);
         n->page_ends_ms = hb->page_ends_ms;
         (void)snprintf(n->version, sizeof n->version, "%.*s", (int)hb->agent_version.len,
                        (const char *)hb->agent_version.data);

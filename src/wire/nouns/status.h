@@ -14,6 +14,7 @@ ANSWER(status, KEYS(TEXT, "node_id node_name cluster_id cluster_name authority_s
             "otherwise absent")
        KEYS(NUMBER, "udp_loss_percent", "The share of UDP packets that is lost; absent unless the loss is heavy or UDP is throttled")
        KEYS(TEXT, "release_name", "The version name of the release that the daemon runs; absent for the package's program")
+       KEYS(TEXT, "keyless_ssh", "The state of keyless SSH, as in the document of a node; off on a client")
        KEYS(TEXT, "programs_version", "The version of the host's other programs, such as the rap command and rap-net")
        KEYS(TEXT, "programs_release", "The release number of those programs")
        KEYS(TEXT, "programs_error", "Why the updater has not brought them to the daemon's release; absent if it has")

@@ -121,7 +121,8 @@ static void seed_health(void)
     BEAT(.disk = 2, .disk_left_mib = 5, .door = blob_str("api: address in use"),
          .page_ends_ms = scene->now_ms + 1000, .failing_channels = blob_str("mail"),
          .delivery_error = blob_str("refused"), .recording_storage_percent = 99,
-         .recording_top_login = blob_str("ana"), .recordings_held = 1);
+         .recording_top_login = blob_str("ana"), .recordings_held = 1,
+         .keyless_ssh = blob_str("broken"));
     act(WAIT, 20);
     act(WAIT, 20);
     act(ADMIN_VIEW, VIEW_ALERTS);

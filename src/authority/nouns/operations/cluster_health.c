@@ -27,9 +27,15 @@ void query_node_more(struct fsm *f, const char *node_id, struct mp_writer *w, st
     db_bind_text(st, node_id);
     mp_doc_key(w, d, "unverified_capabilities");
     put_words(w, st);
-    st = db_prepare(db, "SELECT test_telemetry FROM nodes WHERE id = ?");
+    st = db_prepare(db,
+                    "SELECT test_telemetry, s.column1 AS ssh FROM nodes LEFT JOIN (VALUES"
+                    " ('off'), ('verified'), ('revertible'), ('unverified'), ('outdated'),"
+                    " ('broken')) s ON"
+                    " ssh = iif(json_valid(facts), facts ->> 'keyless_ssh', NULL) WHERE id = ?");
     db_bind_text(st, node_id);
-    mp_doc_bool(w, d, "test_telemetry", db_step(st) == 1 && db_col_int(st, "test_telemetry") != 0);
+    const bool found = db_step(st) == 1, has_ssh = found && !db_col_is_null(st, "ssh");
+    mp_doc_bool(w, d, "test_telemetry", found && db_col_int(st, "test_telemetry") != 0);
+    mp_doc_str(w, d, "keyless_ssh", has_ssh ? db_col_text(st, "ssh") : NULL);
     db_done(st);
     query_node_mesh(f, node_id, w, d);
     if (fsm_level(f) < LEVEL_MEMBERS) {

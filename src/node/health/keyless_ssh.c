@@ -1,0 +1,40 @@
+/* Reports the state of the SSH trust anchor: as a field for the leader's alerts, and as a fact, which is replicated. */
+#include "agent/update/ssh_anchor.h"
+#include "node/api.h"
+
+static const char *observe_keyless_ssh(struct node *n)
+{
+    static const char *const names[] = {[SSH_TRUST_OFF] = "off",
+                                        [SSH_TRUST_VERIFIED] = "verified",
+                                        [SSH_TRUST_REVERTIBLE] = "revertible",
+                                        [SSH_TRUST_UNVERIFIED] = "unverified",
+                                        [SSH_TRUST_BROKEN] = "broken",
+                                        [SSH_TRUST_OUTDATED] = "outdated"};
+    return names[ssh_trust_observe(n->member, agent_in_force(n->agent))];
+}
+
+static void document_keyless_ssh(struct node *n, struct mp_writer *w, struct mp_doc *doc)
+{
+    mp_doc_str(w, doc, "keyless_ssh", observe_keyless_ssh(n));
+}
+
+static void report_keyless_ssh(struct node *n, struct heartbeat *hb, struct buf *links,
+                               struct buf *routes)
+{
+    const char *state = observe_keyless_ssh(n);
+    (void)links;
+    (void)routes;
+    hb->keyless_ssh = blob_str(state);
+    node_add_fact(n, hb, "keyless_ssh", "%s", state);
+}
+
+static void measure_keyless_ssh(struct node *n, struct prom *p)
+{
+    const enum ssh_trust trust = ssh_trust_observe(n->member, agent_in_force(n->agent));
+    prom_gauge(p, "rap_ssh_anchor_needed", "1 if keyless SSH has no current trust anchor.",
+               trust == SSH_TRUST_UNVERIFIED || trust == SSH_TRUST_BROKEN ||
+                   trust == SSH_TRUST_OUTDATED);
+}
+
+const struct part keyless_ssh_part = {
+    .document = document_keyless_ssh, .report = report_keyless_ssh, .metrics = measure_keyless_ssh};
