@@ -722,15 +722,16 @@ components:
       relay_self_test; otherwise absent"}, udp_loss_percent: {type: [integer, 'null'], description: "The share of UDP
       packets that is lost; absent unless the loss is heavy or UDP is throttled"},
       release_name: {type: [string, 'null'], description: "The version name of the release that the daemon runs;
-      absent for the package's program"}, programs_version: {type: [string, 'null'], description: "The version of the
-      host's other programs, such as the rap command and rap-net"}, programs_release: {type: [string, 'null'],
-      description: "The release number of those programs"}, programs_error: {type: [string, 'null'], description: "Why
-      the updater has not brought them to the daemon's release; absent if it has"},
-      roles: {type: [array, 'null'], items: {type: string}}, quorum: {type: [boolean, 'null']},
-      ready: {type: [boolean, 'null']}, degraded: {type: [boolean, 'null']}, connected: {type: [boolean, 'null']},
-      cut_off: {type: [boolean, 'null']}, epoch: {type: [integer, 'null']}, term: {type: [integer, 'null']},
-      index: {type: [integer, 'null']}, commit_index: {type: [integer, 'null']}, voters: {type: [integer, 'null']},
-      needed: {type: [integer, 'null']}, config_version: {type: [integer, 'null']},
+      absent for the package's program"}, keyless_ssh: {type: [string, 'null'], description: "The state of keyless
+      SSH, as in the document of a node; off on a client"}, programs_version: {type: [string, 'null'], description: "The
+      version of the host's other programs, such as the rap command and rap-net"},
+      programs_release: {type: [string, 'null'], description: "The release number of those programs"},
+      programs_error: {type: [string, 'null'], description: "Why the updater has not brought them to the daemon's
+      release; absent if it has"}, roles: {type: [array, 'null'], items: {type: string}},
+      quorum: {type: [boolean, 'null']}, ready: {type: [boolean, 'null']}, degraded: {type: [boolean, 'null']},
+      connected: {type: [boolean, 'null']}, cut_off: {type: [boolean, 'null']}, epoch: {type: [integer, 'null']},
+      term: {type: [integer, 'null']}, index: {type: [integer, 'null']}, commit_index: {type: [integer, 'null']},
+      voters: {type: [integer, 'null']}, needed: {type: [integer, 'null']}, config_version: {type: [integer, 'null']},
       certificate_alarms: {type: [integer, 'null']}, pid: {type: [integer, 'null']},
       epoch_base_index: {type: [integer, 'null']}, epoch_base_term: {type: [integer, 'null']},
       divergence_rows: {type: [integer, 'null']}, last_contact_at: {type: [string, 'null'], format: date-time},
@@ -805,7 +806,9 @@ components:
       since when there are too few"}, ingress_url: {type: [string, 'null'], description: "The URL of the web console
       at an open web ingress; absent if there is none"}, ingress: {type: [array, 'null'], items: {type: string},
       description: "One entry per web ingress node: \"NODE: open\", or what the node lacks to serve browsers"},
-      health: {type: [string, 'null'], description: "healthy, degraded, partitioned or no_quorum"},
+      security_warnings: {type: [array, 'null'], items: {type: object}, description: "kind, detail and next of each
+      unsafe setting of the authorities, and of each alert about keyless SSH"}, health: {type: [string, 'null'],
+      description: "healthy, degraded, partitioned or no_quorum"},
       reasons: {type: [array, 'null'], items: {type: string}, description: "The reasons that the cluster is not
       healthy, one sentence each"}}}
     cluster_summary: {type: object, properties: {cluster: {type: [object, 'null'], description: "The response of GET
@@ -952,9 +955,11 @@ components:
       agent_version: {type: [string, 'null']}, release: {type: [string, 'null'], description: "The release that the
       node runs; null if its program is not a known release"}, load: {type: [object, 'null'], description: "cpus,
       cpu_percent, memory_bytes, memory_used_bytes, connections, received_bytes_per_second and sent_bytes_per_second
-      from the last heartbeat; an unknown value, or an unknown load, is null"}, fingerprint: {type: [string, 'null']},
-      enrollment_status: {type: [string, 'null']}, certificate_serial: {type: [string, 'null']},
-      group_id: {type: [string, 'null']}, capabilities: {type: [array, 'null'], items: {type: string}},
+      from the last heartbeat; an unknown value, or an unknown load, is null"}, keyless_ssh: {type: [string, 'null'],
+      description: "off, verified, revertible, unverified, outdated or broken, as last reported; null if not reported"},
+      fingerprint: {type: [string, 'null']}, enrollment_status: {type: [string, 'null']},
+      certificate_serial: {type: [string, 'null']}, group_id: {type: [string, 'null']},
+      capabilities: {type: [array, 'null'], items: {type: string}},
       unverified_capabilities: {type: [array, 'null'], items: {type: string}},
       certificate_not_before: {type: [string, 'null'], format: date-time},
       certificate_not_after: {type: [string, 'null'], format: date-time},

@@ -4,6 +4,7 @@
 #include "lib/msg_catalog.h"
 
 #include "client/login/device.h"
+#include "authority/nouns/operations/security_warnings.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/state/fsm_local.h"
 #include "base/file.h"
@@ -548,9 +549,55 @@ static void test_a_restored_state_is_as_closed_and_the_owner_opens_it(void **sta
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up_ops, tear_down)
 
+static uint32_t count_warnings(struct lab *l, unsigned voters)
+{
+    struct mp_writer w;
+    struct mp_reader r;
+    AUTO_BUF(list, 4096);
+    mp_writer_init(&w, &list);
+    security_warnings_put(l->w.fsm, voters, l->w.now_ms, &w);
+    mp_reader_init(&r, buf_blob(&list));
+    return mp_get_array(&r, UINT32_MAX);
+}
+
+static void the_warning_needs_three_voters_and_an_owner_who_can_administer(void **state)
+{
+    static const char *const obstacles[] = {
+        "UPDATE admin_users SET status = 'disabled'",
+        "UPDATE admin_role_bindings SET role = 'platform_admin'",
+        "UPDATE admin_devices SET trust_state = 'revoked'",
+        "UPDATE admin_devices SET expires_at = 1",
+        "UPDATE admin_devices SET organization_id = 'acme'",
+        "UPDATE admin_devices SET gateway_node_id = 'gateway'",
+        "UPDATE admin_login_codes SET robot = 1, user_id = (SELECT user_id FROM admin_devices)",
+        "UPDATE clusters SET mfa_policy = 'required'",
+    };
+    struct lab *l = *state;
+    struct db *db = fsm_db(l->w.fsm);
+    uint8_t hash[32];
+    (void)make_user(l, 1, "invited", "owner", hash);
+    (void)make_user(l, 2, "boss", "owner", hash);
+    assert_int_equal(count_warnings(l, 3), 0);
+    bind_device(l, hash);
+    assert_int_equal(count_warnings(l, 2), 0);
+    for (size_t i = 0; i < ARRAY_SIZE(obstacles); i++) {
+        assert_int_equal(count_warnings(l, 3), 1);
+        assert_int_equal(db_run(db_prepare(db, "BEGIN")), 0);
+        assert_int_equal(db_run(db_prepare(db, obstacles[i])), 0);
+        if (count_warnings(l, 3) != 0) {
+            fail_msg("a warning remains after %s", obstacles[i]);
+        }
+        assert_int_equal(db_run(db_prepare(db, "ROLLBACK")), 0);
+    }
+    fsm_must(&l->w, restrict_root(l));
+    assert_int_equal(count_warnings(l, 3), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            the_warning_needs_three_voters_and_an_owner_who_can_administer, set_up, tear_down),
         TEST(test_every_kind_of_command_says_who_asks_for_it),
         TEST(test_without_the_setting_everybody_is_heard_as_before),
         TEST(test_the_owner_alone_says_what_root_may),

@@ -21,6 +21,7 @@ ANSWER(cluster, KEYS(TEXT, "id name slug status region root_id metadata") KEYS(T
        KEYS(DOC, "quorum", "The number of authorities in contact, the number needed, and since when there are too few")
        KEYS(TEXT, "ingress_url", "The URL of the web console at an open web ingress; absent if there is none")
        KEYS(LIST, "ingress", "One entry per web ingress node: \"NODE: open\", or what the node lacks to serve browsers")
+       KEYS(DOCS, "security_warnings", "kind, detail and next of each unsafe setting of the authorities, and of each alert about keyless SSH")
        KEYS(TEXT, "health", "healthy, degraded, partitioned or no_quorum")
        KEYS(LIST, "reasons", "The reasons that the cluster is not healthy, one sentence each"))
 

@@ -362,26 +362,29 @@ static void look_at_split(struct doctor_run *r, struct blob split)
     add_result(r, "split", CLI_CHECK_WARN, "split_open", text, next);
 }
 
+/* rows: a list of {kind, detail, next}, which an older daemon may omit. */
+static void warn_of_each(struct doctor_run *r, const char *check, struct blob rows)
+{
+    struct mp_reader in;
+    mp_reader_init(&in, rows);
+    for (uint32_t n = mp_get_array(&in, UINT32_MAX); n > 0 && in.err == 0; n--) {
+        char kind[32], detail[400], next[256];
+        const struct blob row = mp_skip(&in);
+        mp_find_str(row, "kind", kind, sizeof kind);
+        mp_find_str(row, "detail", detail, sizeof detail);
+        mp_find_str(row, "next", next, sizeof next);
+        add_result(r, check, CLI_CHECK_WARN, kind, detail, next);
+    }
+}
+
 /* `rap cluster leftovers` lists those beyond the first page. */
 static void check_leftovers(struct doctor_run *r)
 {
-    struct buf doc;
-    buf_init(&doc, CLIENT_DOC_MAX);
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
     if (client_once(r->c, "GET", "/v1/cluster/leftovers?limit=20", blob_of(NULL, 0), NULL, ASK_MS,
                     &doc) == 0) {
-        struct mp_reader in;
-        mp_reader_init(&in, mp_find(buf_blob(&doc), "items"));
-        const uint32_t n = mp_get_array(&in, UINT32_MAX);
-        for (uint32_t i = 0; i < n && in.err == 0; i++) {
-            char kind[32], detail[400], next[256];
-            const struct blob row = mp_skip(&in);
-            mp_find_str(row, "kind", kind, sizeof kind);
-            mp_find_str(row, "detail", detail, sizeof detail);
-            mp_find_str(row, "next", next, sizeof next);
-            add_result(r, "leftovers", CLI_CHECK_WARN, kind, detail, next);
-        }
+        warn_of_each(r, "leftovers", mp_find(buf_blob(&doc), "items"));
     }
-    buf_fini(&doc);
 }
 
 static void check_splits(struct doctor_run *r)
@@ -467,6 +470,7 @@ static void check_cluster(struct doctor_run *r)
             look_at_role(r, mp_skip(&in));
         }
         check_observed(r, buf_blob(&doc));
+        warn_of_each(r, "security", mp_find(buf_blob(&doc), "security_warnings"));
     }
     buf_clear(&doc);
     if (client_once(r->c, "GET", "/v1/mesh", blob_of(NULL, 0), NULL, ASK_MS, &doc) == 0 &&

@@ -63,5 +63,7 @@ struct device_owner {
 bool device_owner(struct fsm *f, struct blob key, struct device_owner *ret);
 /* From level 30: the user of a device's own key, or of the key that a gateway uses for a WireGuard device. */
 bool device_find_login(struct fsm *f, struct blob key, char ret[NAME_MAX_BYTES + 1]);
+/* local_admin.c: whether an owner, other than a service account, can administer the cluster from a device now. */
+bool owner_is_logged_in(struct fsm *f, int64_t now_ms);
 
 #endif

@@ -67,6 +67,27 @@ static int check_somebody(struct fsm_ctx *x)
                                 "https://AUTHORITY` and add a factor if the cluster requires MFA");
 }
 
+bool owner_is_logged_in(struct fsm *f, int64_t now_ms)
+{
+    bool found = false;
+    if (fsm_level(f) < LEVEL_MFA_POLICY) {
+        return false;
+    }
+    struct db_stmt *st = db_prepare(
+        fsm_db(f), DEVICES_OF_PEOPLE
+        " AND b.role = 'owner' AND d.gateway_node_id IS NULL AND d.organization_id IS NULL"
+        " AND coalesce(d.expires_at > ?, 1)"
+        " AND u.id NOT IN (SELECT user_id FROM admin_login_codes WHERE robot = 1)");
+    db_bind_int(st, now_ms);
+    while (!found && db_step(st) == 1) {
+        struct mfa_status mfa;
+        found = mfa_status_get(fsm_db(f), fsm_level(f), db_col_text(st, "id"), &mfa) == 0 &&
+                !mfa.missing;
+    }
+    db_done(st);
+    return found;
+}
+
 /* What root made before, and others could use after, is nobody's decision: a code binds a device. */
 static int end_codes(struct fsm_ctx *x, int64_t *ret_count)
 {
