@@ -110,6 +110,35 @@ def test_a_browser_signs_in_with_a_code_and_admits_a_host(env):
            approved)
 
 
+def test_the_console_and_the_doctor_warn_of_unsafe_authorities(env):
+    site = Site(env, authorities=3)
+    c = site.cluster
+
+    def warnings():
+        c.settle()
+        r = c.a3.cli("doctor")
+        expect(r.rc == OK, "a warning does not fail the doctor", r)
+        return [(check["code"], *re.findall(r"\ba\d\b", check["text"])) for check in items(r) if check["check"] == "security"]
+
+    def invite(name, role):
+        return f"{site.url}/#code={c.a1.ok('user', 'create', name, '--role', role)['code']}"
+    c.settle()
+    c.a1.ok("resource", "create", "db", "--node", "a2", "--protocol", "postgres", "--target", "127.0.0.1:1")
+    c.a1.ok("pool", "create", "edge")
+    c.a1.ok("pool", "add", "edge", "a1")
+    links = {"owner": invite("boss", "owner"), "admin": invite("ops", "platform_admin")}
+    expect(warnings() == [], "no owner has logged in")
+    site.browse("security_warnings", **links)
+    expect((seen := warnings()) == [("local_admin_full",), ("authority_exposed", "a2")], "an unused pool exposes nothing", seen)
+    c.a1.ok("resource", "set", "db", "--pool", "edge")
+    c.a1.ok("node", "role", "add", "a2", "web-ingress")
+    c.a1.ok("cluster", "update", "--local-admin", "read-only")
+    expect((seen := warnings()) == [("authority_exposed", "a1"), ("authority_exposed", "a2")], "a pool and an ingress", seen)
+    c.a1.stop()
+    c.a2.stop()
+    wait_until(lambda: c.a3.ok("cluster", "show", "--stale")["security_warnings"] == [], "no warning without a quorum")
+
+
 def test_factors_let_somebody_in_again_and_confirm_what_they_decide(env):
     """A passkey on one browser, the same one on another; a password with an app; a recovery code."""
     site = Site(env)

@@ -46,6 +46,7 @@ export interface RoleCoverage {
 export type Cluster = Sure<Schemas["cluster"], "name" | "health" | "reasons" | "nodes_count" | "authorities_count" |
   "pending_requests_count", { nodes_by_health: Record<string, number>; role_coverage: RoleCoverage[];
     workload_health?: { total: number; short: number; unknown: number } | null;
+    security_warnings?: { kind: string; detail: string; next: string }[];
     quorum?: { seen: number; needed: number; lost_at: string | null } | null }>;
 
 /** Of a node or a cluster. A value that is unknown is null. */

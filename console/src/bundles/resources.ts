@@ -2,7 +2,6 @@
 import "./shared";
 
 export { AddChoices } from "../guides/add_choices";
-export { ChecklistSteps } from "../guides/checklist_steps";
 export { Networks } from "../pages/networks";
 export { OrganizationPage } from "../pages/organization";
 export { ResourcePage } from "../pages/resource";

@@ -1,5 +1,6 @@
 /** Decides whether Overview shows the first-run checklist. The steps are in checklist_steps.tsx, which is downloaded on demand. */
 import { useEffect, useState } from "preact/hooks";
+import type { Cluster } from "../api/types";
 import { drop, read, write } from "../base/stored";
 import { usePerson, useSession } from "../parts/signed_in";
 import { LazyPart } from "./lazy_part";
@@ -22,7 +23,13 @@ export function useChoice(name: "dismissed" | "backed-up"): [boolean, (on: boole
   }];
 }
 
-export function Checklist() {
+export const warningsOf = (cluster: Cluster, kind: string) => cluster.security_warnings?.filter((w) => w.kind === kind) ?? [];
+
+/** Many owners dismiss the checklist before they add the third authority, so the read-only step outlasts it. */
+export function Checklist({ cluster }: { cluster: Cluster }) {
   const [isDismissed, setDismissed] = useChoice("dismissed");
-  return usePerson().can.includes("token.create") && !isDismissed ? <LazyPart name="ChecklistSteps" close={() => setDismissed(true)} /> : null;
+  const person = usePerson();
+  const isShown = person.can.includes("token.create") && !isDismissed;
+  const warns = person.roles.includes("owner") && warningsOf(cluster, "local_admin_full").length > 0;
+  return isShown || warns ? <LazyPart name={isShown ? "ChecklistSteps" : "ReadOnlyWarning"} close={() => setDismissed(true)} /> : null;
 }

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { Problem } from "../api/problem";
 import { useReads } from "../api/read";
 import { optional, reads, type Read } from "../api/reads";
-import type { Factor, Grant, Page, Resource, Session } from "../api/types";
+import type { Cluster, Factor, Grant, Page, Resource, Session } from "../api/types";
 import { href } from "../base/address";
 import { FormButton } from "../forms/dialog";
 import { createGrant } from "../forms/grant";
@@ -12,7 +12,7 @@ import { isPlatform } from "../forms/rule";
 import { Command } from "../parts/command";
 import { usePerson } from "../parts/signed_in";
 import { Mark } from "../parts/state";
-import { useChoice } from "./checklist";
+import { useChoice, warningsOf } from "./checklist";
 import { addHost } from "./host";
 
 const AUTHORITIES_WANTED = 3;
@@ -31,6 +31,28 @@ interface Item {
   why: string;
   act: ComponentChildren;
   commands?: string[];
+  isWarning?: boolean;
+}
+
+const READ_ONLY_STEP = {
+  title: "Make the local admin socket read-only",
+  why: "Until then, one compromised authority can grant itself every account. Run the command on an authority, with the root key in DIR. " +
+    "It invalidates unused invite codes, and the keys and rules of service accounts.",
+  commands: ["sudo rap cluster update --local-admin read-only --owner-dir DIR"],
+};
+
+export const ReadOnlyWarning = () => (
+  <p class="helps"><span><strong>{READ_ONLY_STEP.title}.</strong> {READ_ONLY_STEP.why}</span> <Command wide text={READ_ONLY_STEP.commands.join("\n")} /></p>
+);
+
+/** These steps appear only while the authorities warn of them. */
+function securitySteps(cluster: Cluster): Item[] {
+  const open = { isDone: false, isWarning: true, act: null };
+  const exposed = warningsOf(cluster, "authority_exposed").map((w) => `The ${w.detail}.`).join(" ");
+  return [
+    ...warningsOf(cluster, "local_admin_full").map(() => ({ ...open, ...READ_ONLY_STEP })),
+    ...exposed === "" ? [] : [{ ...open, title: "Move services off the authorities", why: exposed }],
+  ];
 }
 
 export function ChecklistSteps({ close }: { close: () => void }) {
@@ -41,6 +63,7 @@ export function ChecklistSteps({ close }: { close: () => void }) {
     return null; // Overview reports a cluster that does not answer.
   }
   const items = ([
+    ...person.roles.includes("owner") ? securitySteps(seen.cluster) : [],
     { title: "Add a passkey or a password", isDone: seen.factors.items.some((f) => f.kind !== "recovery"),
       why: "You need one to sign in again, and to confirm changes.", act: <a class="button" href={href("keys")}>Account security</a> },
     { title: "Add a host", isDone: seen.hosts.items.length > 0,
@@ -57,22 +80,22 @@ export function ChecklistSteps({ close }: { close: () => void }) {
     person.roles.includes("owner") && { title: "Add two more authorities", isDone: seen.cluster.authorities_count >= AUTHORITIES_WANTED,
       why: "Three authorities tolerate the loss of one. Join two servers, and promote each with the root key.", commands: ["sudo rap authority add NODE"], act: null },
   ] as (Item | false)[]).filter((item) => item !== false);
-  const next = items.find((item) => !item.isDone);
+  const next = items.find((item) => !item.isDone && !item.isWarning);
   return (
     <section aria-label="Get started" class="checklist">
       <div class="section-head">
         <h2>Get started <span class="note">{items.filter((item) => item.isDone).length} of {items.length} done</span></h2>
         <button type="button" aria-label="Dismiss the checklist" onClick={() => { close(); document.querySelector("main")?.focus(); }}>Dismiss</button>
       </div>
-      {next !== undefined && (
+      {items.some((item) => !item.isDone) && (
         <ol>
           {items.map((item) => (
             <li key={item.title} class={item.isDone ? "is-done" : ""}>
-              <Mark of={item.isDone ? "healthy" : "unknown"} />
+              <Mark of={item.isDone ? "healthy" : item.isWarning ? "degraded" : "unknown"} />
               <div>
                 <strong>{item.title}</strong><span class="unseen">{item.isDone ? " (done)" : " (to do)"}</span>
                 {!item.isDone && <p>{item.why}</p>}
-                {item === next && item.commands?.map((text) => <Command key={text} wide text={text} />)}
+                {(item === next || item.isWarning) && item.commands?.map((text) => <Command key={text} wide text={text} />)}
               </div>
               {!item.isDone && item.act}
             </li>

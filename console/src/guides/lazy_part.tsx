@@ -1,16 +1,18 @@
-/** Shows a guide of bundles/resources.ts once it is downloaded. The page around it does not wait. */
+/** Shows a guide once it is downloaded. The page around it does not wait. */
 import type { ComponentType } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { asProblem, Problem } from "../api/problem";
 import { loadBundle } from "../parts/lazy_page";
 import { Trouble } from "../parts/trouble";
 
-export function LazyPart({ name, close }: { name: "AddChoices" | "ChecklistSteps"; close: () => void }) {
-  const [loaded, setLoaded] = useState<Record<typeof name, ComponentType<{ close: () => void }>> | Problem | null>(null);
-  useEffect(() => void loadBundle("resources").then(setLoaded, (e: unknown) => setLoaded(asProblem(e))), []);
-  if (loaded === null || loaded instanceof Problem) {
-    return <Trouble problem={loaded} />;
-  }
-  const Part = loaded[name];
-  return <Part close={close} />;
+type Name = "AddChoices" | "ChecklistSteps" | "ReadOnlyWarning";
+type Guide = ComponentType<{ close: () => void }>;
+
+const load = async (name: Name): Promise<Guide> =>
+  name === "AddChoices" ? (await loadBundle("resources"))[name] : (await loadBundle("monitoring"))[name];
+
+export function LazyPart({ name, close }: { name: Name; close: () => void }) {
+  const [loaded, setLoaded] = useState<{ Part: Guide } | Problem | null>(null);
+  useEffect(() => void load(name).then((Part) => setLoaded({ Part }), (e: unknown) => setLoaded(asProblem(e))), [name]);
+  return loaded === null || loaded instanceof Problem ? <Trouble problem={loaded} /> : <loaded.Part close={close} />;
 }

@@ -13,7 +13,7 @@ import { Desktops, isDesktop } from "../parts/desktops";
 import { LoadFacts } from "../parts/load";
 import { Empty, Head, Section, With } from "../parts/page";
 import { Services } from "../parts/services";
-import { isUnwell, State } from "../parts/state";
+import { isUnwell, lacksSshAnchor, State } from "../parts/state";
 import { Timeline } from "../parts/timeline";
 import { Words } from "../parts/words";
 import { Does } from "./node_does";
@@ -110,6 +110,13 @@ const Facts = ({ node }: { node: Node }) => (
     <div><dt>Address</dt><dd><code>{node.address}</code></dd></div>
     {node.transport === "https" && <div><dt>Transport</dt><dd>HTTPS fallback</dd></div>}
     <div><dt>System</dt><dd>{[node.facts?.os, `rap ${node.agent_version}`, node.release && `release ${node.release}`].filter(Boolean).join(", ")}</dd></div>
+    <div>
+      <dt>Keyless SSH</dt>
+      <dd>
+        {node.keyless_ssh ?? "not reported"}{node.keyless_ssh === "revertible" && ": install the current package"}
+        {lacksSshAnchor(node.keyless_ssh) && <Words text=": run `sudo rap ssh-server on` on the host" />}
+      </dd>
+    </div>
     <div><dt>Capabilities</dt><dd>{node.capabilities.map((c) => c.replace("can_", "").replaceAll("_", " ")).join(", ")}</dd></div>
     {node.joined_at != null && <div><dt>Joined</dt><dd>{exact(node.joined_at)}</dd></div>}
     <div><dt>Fingerprint</dt><dd><code>{blocks((node.fingerprint ?? "").slice(0, 16)).join(" ")}</code></dd></div>

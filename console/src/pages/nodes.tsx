@@ -12,7 +12,7 @@ import { Choice, Filters, filtersOf, NoMatch, Search, Select } from "../parts/fi
 import { useLongList } from "../parts/long_list";
 import { Head, With } from "../parts/page";
 import { serverSort } from "../parts/sorting";
-import { healthSummary, State } from "../parts/state";
+import { healthSummary, lacksSshAnchor, State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
 import { PendingNodes } from "./requests";
 
@@ -22,9 +22,13 @@ const SORT_KEYS = { Status: "health", Name: "name", Address: "address", Version:
 const sum = (counts: NodeCount[], of: (c: NodeCount) => number): number => counts.reduce((n, c) => n + of(c), 0);
 const unwellOf = (c: NodeCount): number => c.stale + c.unhealthy + c.degraded;
 
+const Status = ({ node }: { node: Node }) => (
+  <><State of={node.health_status} />{lacksSshAnchor(node.keyless_ssh) && <> <span class="state degraded">SSH {node.keyless_ssh}</span></>}</>
+);
+
 const COLUMNS: Column<Node>[] = [
   { name: "Name", cell: (n) => n.name, under: (n) => [n.group_name, shownRoles(n.roles).join(", ") || n.address].filter(Boolean).join(" · ") },
-  { name: "Status", cell: (n) => n.membership_status === "active" ? <State of={n.health_status} /> : n.membership_status },
+  { name: "Status", cell: (n) => n.membership_status === "active" ? <Status node={n} /> : n.membership_status },
   { name: "Group", cell: (n) => n.group_name, wide: true },
   { name: "Roles", cell: (n) => shownRoles(n.roles).join(", "), wide: true },
   { name: "Address", cell: (n) => <code>{n.address}</code>, wide: true },

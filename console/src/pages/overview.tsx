@@ -68,7 +68,7 @@ export const Overview = () => (
                   </ul>
                 </Section>
               )}
-              <Checklist />
+              <Checklist cluster={cluster} />
               <Section title="Recent activity" note={<a href={href("audit")}>Audit log</a>}>
                 <Timeline events={decisions.slice(0, DECISIONS_SHOWN)} />
               </Section>
