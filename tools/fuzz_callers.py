@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator
 
 LIST = "tests/fuzz/callers.txt"
+UNMEASURED = ("handlers", "other")
 
 
 @dataclasses.dataclass
@@ -22,6 +23,8 @@ def read(root: pathlib.Path) -> list[Caller]:
     for number, line in enumerate((root / LIST).read_text(encoding="utf-8-sig").splitlines(), 1):
         line = line.partition("#")[0].strip()
         if heading := re.fullmatch(r"\[(\w+)\](?:\s+(\d+))?", line):
+            if heading[2] is None and heading[1] not in UNMEASURED:
+                raise ValueError(f"{LIST}:{number}: the class `{heading[1]}` has no floor")
             callers.append(Caller(heading[1], int(heading[2]) if heading[2] else None))
         elif callers and re.fullmatch(r"[\w/]+/(\s+(\w+|\(\w+\)))+", line):
             folder, *names = line.split()
@@ -29,6 +32,8 @@ def read(root: pathlib.Path) -> list[Caller]:
             callers[-1].parsers |= {f"{folder}{name}.c" for name in names if not name.startswith("(")}
         elif line:
             raise ValueError(f"{LIST}:{number}: expected `[CLASS] FLOOR`, or `FOLDER/ NAME...` below a class")
+    if not callers:
+        raise ValueError(f"{LIST}:1: the file has no class")
     return callers
 
 
