@@ -443,7 +443,9 @@ def test_an_ssh_recording_waits_for_its_authority_and_for_storage(env):
 def test_a_serving_node_of_c5a8116a_refuses_ssh_that_must_be_recorded(env):
     c = old_cluster(env, "c5a8116a", authorities=1, nodes=2)
     a1, host = c.a1, recording_host(env, c.n2)
-    host.turn("on")
+    for program in (env.release("c5a8116a"), env.rap):  # This version does not turn keyless SSH on for an old daemon.
+        host.install(program)
+        host.turn("on")
     upgrade(a1)
     wait_for_the_level(a1)
     offer(a1, "db1", c.n2, f"localhost:{host.port}", "ssh")

@@ -1,107 +1,18 @@
 """A shell without a key on the host: its own sshd asks the node whom it may let in."""
 
+import contextlib
 import os
+import pathlib
 import shutil
 import subprocess
 
 from access_tests import offer
 from api_tests import Laptop
 from console_tests import Site
-from lib import DENIED, OK, expect, free_port, items, need_root, parse_json, reason_of, wait_until
-from openssh import replace_system_programs
+from lib import DENIED, OK, UnixConnection, expect, items, parse_json, reason_of, run_rap, wait_until
 from services import Person, make_key, spawn
+from ssh_host import Host, key_of, ssh
 from sshd_log import LoginJournal
-
-# Root's own files, as on a host with the package: sshd runs nothing that others could change.
-PREPARE = """set -e
-mount --bind "$1/passwd" /etc/passwd
-mount --bind "$1/group" /etc/group
-mount -t tmpfs -o mode=755 tmpfs /mnt
-cp "$2" /mnt/rap
-"""
-START = 'exec /usr/sbin/sshd -D -f "$1/sshd_config" -E "$1/log" "${@:3}"'
-
-
-class Host:
-    """An sshd as Debian configures it, with users `dev` and `ops` of its own, beside a node."""
-
-    def __init__(self, env, node, first="", more="", options=()):
-        need_root()
-        self.env, self.node, self.dir = env, node, os.path.join(env.folder, "host")
-        os.makedirs(f"{self.dir}/sshd_config.d")
-        os.makedirs("/run/sshd", mode=0o755, exist_ok=True)
-        with open("/etc/passwd", encoding="utf-8") as f:
-            users = f.read()
-        for i, name in enumerate(("dev", "ops")):
-            home = f"{self.dir}/{name}"
-            os.makedirs(f"{home}/.ssh")
-            users += f"{name}:x:{4001 + i}:65534::{home}:/bin/sh\n"
-            os.chown(home, 4001 + i, 65534)
-            os.chown(f"{home}/.ssh", 4001 + i, 65534)
-        self.write("passwd", users)
-        with open("/etc/group", encoding="utf-8") as f:
-            self.write("group", f.read())
-        self.port = free_port()
-        self.write("sshd_config", f"{first}Include {self.dir}/sshd_config.d/*.conf\nPort {self.port}\n"
-                   f"ListenAddress 127.0.0.1\nHostKey {make_key(self.dir + '/host_key')}\nPidFile {self.dir}/pid\n"
-                   "UsePAM no\nStrictModes no\nPasswordAuthentication no\nKbdInteractiveAuthentication no\n"
-                   f"AuthorizedKeysFile .ssh/authorized_keys\n{more}")
-        path = node.dir
-        while path != "/tmp":
-            os.chmod(path, os.stat(path).st_mode | 0o011)
-            path = os.path.dirname(path)
-        script = PREPARE + replace_system_programs(env) + START
-        self.process = spawn(env, ["unshare", "--mount", "bash", "-c", script, "host", self.dir, env.rap, *options])
-        wait_until(lambda: "Server listening" in self.log(), "sshd to listen")
-
-    def write(self, name, text):
-        with open(os.path.join(self.dir, name), "w", encoding="utf-8") as f:
-            f.write(text)
-
-    def add_account(self, name, uid):
-        """Returns the account's home directory."""
-        os.makedirs(home := f"{self.dir}/{uid}")
-        os.chown(home, uid, 65534)
-        with open(f"{self.dir}/passwd", "a", encoding="utf-8") as f:
-            f.write(f"{name}:x:{uid}:65534::{home}:/bin/sh\n")
-        return home
-
-    def log(self):
-        expect(self.process.poll() is None, "sshd runs")
-        try:
-            with open(f"{self.dir}/log", encoding="utf-8", errors="replace") as f:
-                return f.read()
-        except FileNotFoundError:
-            return ""
-
-    def rap(self, *args):
-        """As root on that host."""
-        done = subprocess.run(["nsenter", "-t", str(self.process.pid), "-m", "/mnt/rap", *args, "--data-dir", self.node.dir],
-                              capture_output=True, text=True, check=False, timeout=30, stdin=subprocess.DEVNULL)
-        return done
-
-    def turn(self, way, *options):
-        again = self.log().count("Server listening") + 1
-        done = self.rap("ssh-server", way, *options, "--config", f"{self.dir}/sshd_config")
-        expect(done.returncode == OK, f"rap ssh-server {way}", done)
-        wait_until(lambda: self.log().count("Server listening") >= again, "sshd to read its configuration again")
-        return done
-
-    def plain_ssh(self, login, key, source=None):
-        """Somebody who connects by themselves, with that key and no other."""
-        bind = ["-b", source] if source else []
-        return subprocess.run(["ssh", "-F", "none", *bind, "-p", str(self.port), "-i", key, "-o", "IdentitiesOnly=yes", "-o",
-                               "BatchMode=yes", "-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null",
-                               f"{login}@127.0.0.1", "id -un"], capture_output=True, text=True, check=False, timeout=30)
-
-
-def ssh(person, whom, *command):
-    return person.rap("ssh", whom, "-o", "BatchMode=yes", *(command or ("id -un",)))
-
-
-def key_of(person):
-    folder = os.path.join(person.home, ".config", "rap")
-    return os.path.join(folder, next(n for n in os.listdir(folder) if n.endswith(".ssh")))
 
 
 def test_a_grant_opens_a_shell_without_a_key_on_the_host(env):
@@ -194,6 +105,48 @@ def test_what_a_host_asks_already_goes_on_and_what_stands_in_the_way_is_told(env
     expect(done.returncode != OK and "Match" in done.stderr, "it says who decides", done)
     with open(f"{host.dir}/sshd_config.d/rap.conf", encoding="utf-8") as f:
         expect(f.read() == before, "what was on is still on")
+
+
+def test_doctor_reports_a_key_command_that_sshd_cannot_run(env):
+    c = env.cluster(authorities=1, nodes=0)
+    host = Host(env, c.a1)
+    host.turn("on")
+    for path, mode, cause in ((host.programs, 0o775, "other users can modify /mnt"), (host.programs / "rap", 0o750, "cannot execute /mnt/rap")):
+        path.chmod(mode)
+        check, = (i for i in parse_json(host.rap("doctor", "-o", "json").stdout)["items"] if i["check"] == "ssh_server")
+        expect(check["code"] == "ssh_server_silent" and cause in check["text"], "the doctor names the cause", check)
+        done = host.rap("ssh-server", "on", "--config", f"{host.dir}/sshd_config")
+        expect(done.returncode != OK and cause in done.stderr and "fix the cause" in done.stderr, "so does the command", done)
+        path.chmod(0o755)
+    host.turn("on")
+
+
+def test_the_cluster_shows_a_host_without_an_ssh_trust_anchor(env):
+    site = Site(env, nodes=1, run_args=("--agent-heartbeat", "700ms"))
+    a1, n1 = site.cluster.a1, site.cluster.n1
+    host = Host(env, n1)
+
+    def expect_state(state, *severities):
+        wait_until(lambda: a1.get("/v1/nodes/n1")["keyless_ssh"] == state, f"n1 to report {state}")
+        wait_until(lambda: tuple(a["severity"] for a in a1.get("/v1/alerts?status=open")["items"] if a["kind"] == "keyless_ssh") ==
+                   severities, f"the alerts of the state {state}", 60)
+        advice = [(c["result"], c["next"]) for c in items(a1.cli("doctor")) if c["code"] == "keyless_ssh" and f"n1 is {state}" in c["text"]]
+        expect(advice == len(severities) * [("warn", "sudo rap ssh-server on")], "the authority's doctor repeats the alert", advice)
+        with contextlib.closing(UnixConnection(f"{n1.dir}/rap.sock", 10)) as connection:
+            connection.request("GET", "/v1/metrics")
+            expect(f"\nrap_ssh_anchor_needed {len(severities)}\n" in connection.getresponse().read().decode(), "the node's metric")
+    expect_state("off")
+    host.turn("on")
+    expect_state("verified")
+    os.remove(anchor := f"{host.dir}/sshd_config.rap-anchor")
+    expect_state("broken", "bad")
+    drop_in = pathlib.Path(n1.dir, "ssh-server")
+    drop_in.write_text(drop_in.read_text().replace(f" --anchor {anchor}", ""))  # as an earlier release wrote it
+    expect_state("unverified", "warn")
+    expect("keyless ssh  unverified" in (r := run_rap(env.rap, "node", "show", "n1", "--data-dir", a1.dir)).out, "the CLI shows it", r)
+    site.browse("keyless_ssh", link=f"{site.url}/#code={a1.ok('user', 'create', 'eve', '--role', 'auditor')['code']}")
+    host.turn("on")
+    expect_state("verified")
 
 
 def test_directory_accounts_get_keyless_ssh(env):

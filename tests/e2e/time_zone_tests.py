@@ -51,6 +51,7 @@ def test_a_schedule_follows_daylight_saving_time_on_a_node_in_another_zone(env):
     c.start_all()
     host = Host(env, c.n1)
     host.turn("on")
+    host.use_clock(clocks[1])
     offer(c.a1, "web1", c.n1, f"localhost:{host.port}", "ssh")
     offer(c.a1, "db1", c.n1, Echo(env).target)
     ana = Person(env, "ana", c.n1).log_in(c.a1)
