@@ -21,6 +21,7 @@ from lib import DENIED, OK, expect, free_port, need_root, release_program, wait_
 from model_tests import level_reached, rotate, rotate_confirmed
 from recovery_tests import restore
 from services import Echo, Sshd, Web, talk
+from ssh_host import AnchoredHost, ssh
 
 
 def start_cluster(env, name, clock=None, rap=None):
@@ -146,6 +147,21 @@ def test_guests_use_granted_resources_of_a_peer_with_one_login(env):
     ana.ok("login", hq.url, "--code", hq.a1.ok("user", "code", "ana")["code"])  # the guest context keeps the previous key
     ana.ok("logout", "--yes")
     expect(not [f for f in os.listdir(f"{ana.home}/.config/rap") if f.endswith(".key")], "a logout deletes every copy of the key")
+
+
+def test_a_guest_logs_in_with_keyless_ssh(env):
+    need_root()
+    hq, site = start_home(env), start_cluster(env, "site-b")
+    host = AnchoredHost(env, site.a1)
+    host.turn("on")
+    host.expect_doctor("ok")
+    offer(site.a1, "web1", site.a1, f"localhost:{host.port}", "ssh")
+    ana = Computer(env).log_in(hq.a1, hq.api_port, "ana")
+    hq.a1.ok("team", "add", "ops", "ana")
+    expect(accept(site, make_offer(hq, hq.url)).rc == OK, "the offer is accepted")
+    site.a1.ok("grant", "create", "--team", "hq:ops", "--resource", "web1", "--login", "dev")
+    expect((r := ssh(ana, "dev@web1.site-b")).out == "dev\n", "the granted account", r, host.log()[-600:])
+    expect("Permission denied" in (r := ssh(ana, "ops@web1.site-b")).err, "another account is refused", r)
 
 
 def test_a_peering_outlasts_an_outage_a_root_rotation_and_a_restore(env):
