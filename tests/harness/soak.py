@@ -105,7 +105,7 @@ def packages(session):
     if portable and session.check("Packaging", ["./dev", "package"]):
         session.root_suite("The .rpm and releases on this machine's system, which has rpm and the workers' libraries",
                            ["tests/package/run", "--retry", "--deb", "build-package", *portable, "portable_rpm_restarts",
-                            "line_installs_the_rpm", "reload_firewalld", "a_release_"])
+                            "line_installs_the_rpm", "reload_firewalld", "a_release_", "keyless_ssh"])
     for codename in ("bookworm", "trixie"):
         out = f"build-package-{codename}"
         if not session.check(f"Packaging on {codename}", [*sudo, "packaging/build-in", codename, out]):
