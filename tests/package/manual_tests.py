@@ -3,7 +3,10 @@
 The sentence before a block selects the hosts ("On `a1`", "On the laptop"). It may also say "leave it running", or
 "until it reports `TEXT`". TOKEN and CODE stand for the last join token and invite code that a command printed. A command that
 begins with RAP_TOKEN= stands for the last install line. A `text` block directly after a command block is the end of its
-output. With RAP_SHOW_OUTPUT=1, the test prints every command and its output."""
+output. With RAP_SHOW_OUTPUT=1, the test prints every command and its output.
+
+Once the local admin socket is read-only, the `sudo rap` commands for `a1` run on the laptop, as the manual says. The
+exception is a block for "`a1` itself"."""
 
 import glob
 import os
@@ -12,10 +15,10 @@ import re
 import select
 import subprocess
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from hosts import HERE, Failure, die_with_parent, expect, in_parallel, wait_until
-from lib import NotRun
+from lib import DENIED, NotRun
 from netns import ip
 
 ROOT = os.path.join(HERE, "../..")
@@ -32,7 +35,7 @@ ANSWERS = [(re.compile(r"\[y/n\]\W*$", re.I), "y"),
            (re.compile(r"password: $"), "\x03"),  # no page needs a password
            (re.compile(r"deploy@\w+:~\$ $"), 'echo "shell of $(id -un) on $(hostname)"; exit')]
 SHELL = "shell of deploy on web1"
-LATER_SECTIONS = ("Move the root key offline", "Add two more authorities")  # not in the README
+LATER_SECTIONS = ("Add two more authorities", "Make the local admin socket read-only", "Move the root key offline")  # not in the README
 PAGE_TEXT = "the office wiki"
 
 
@@ -119,7 +122,7 @@ class Reader:
     """Follows pages of the manual on one set of hosts."""
 
     def __init__(self, t, *names):
-        self.t, self.values = t, {}
+        self.t, self.values, self.read_only = t, {}, False
         self.hosts = dict(zip(names, t.boot(*names)))
         if not self.has("sudo", "ssh", "sshd", "curl"):
             raise NotRun("the hosts need sudo, ssh, sshd and curl")
@@ -157,6 +160,8 @@ class Reader:
         return text
 
     def run_block(self, name, block):
+        if self.read_only and name == "a1" and "`a1` itself" not in block.lead:
+            name, block = "laptop", replace(block, commands=block.commands.replace("sudo rap ", "rap "))
         wanted = re.search(r"until it reports `([^`]+)`", block.lead)
         if wanted:
             wait_until(lambda: wanted.group(1) in self.run(name, block.commands), f"{name} to report {wanted.group(1)}", 60, 0.5)
@@ -223,7 +228,7 @@ def commands_by_host(blocks):
 def join_with_a_saved_script(reader, host):
     """The script refuses a package that changed after the script was saved, and works once the package is intact."""
     a1 = reader.hosts["a1"]
-    reader.run("a1", "sudo rap token create --auto-approve --publish-ssh")
+    reader.run("laptop", "rap token create --auto-approve --publish-ssh")
     host.run("sh", "-c", re.search(r"\$\((curl .*?)\)", reader.values["LINE"]).group(1) + " -o /root/install.sh")
     script = ("env", f"RAP_TOKEN={reader.values['TOKEN']}", "sh", "/root/install.sh")
     package = f"/var/lib/rap/packages/{os.path.basename(reader.t.deb)}"
@@ -245,7 +250,7 @@ def test_the_commands_of_the_manual_run_as_written(t):
     checks = [b for b in first if re.fullmatch(r"sudo rap \w+ list.*\n", b.commands)]
     expect(readme == commands_by_host([b for b in first if b not in checks]), "both quick starts have the same commands", readme)
     adding = commands_by_host([b for b in blocks_of("docs/operate/high-availability.md") if b.section == "Add authorities"])
-    expect(adding and all(c in commands_by_host(guide) for c in adding),
+    expect(adding and all((hosts, line.removesuffix(" --owner-dir /media/owner")) in commands_by_host(guide) for hosts, line in adding),
            "the quick start adds authorities with the commands of the high-availability page", adding)
 
     reader = Reader(t, "a1", "a2", "a3", "web1", "n1", "n2", "server", "laptop")
@@ -258,6 +263,12 @@ def test_the_commands_of_the_manual_run_as_written(t):
         reader.run_block(*block.hosts(), block)
     reader.hosts["a1"].run("mkdir", "-p", "/media/owner")
     reader.follow("docs/quick-start.md", *LATER_SECTIONS)
+    reader.read_only = True
+    refused = reader.hosts["a1"].rap("token", "create", check=False)
+    expect(refused.rc == DENIED, "the quick start leaves the local admin socket read-only", refused)
+    doctor = reader.hosts["a1"].rap("doctor", check=False)
+    expect("quorum" in doctor.out and not re.search("local_admin_full|authority_exposed|owner_key_here", doctor.out),
+           "the doctor accepts the quick start's cluster", doctor)
     join_with_a_saved_script(reader, reader.hosts["n1"])
     reader.follow("docs/access/ssh.md")
     expect(reader.hosts["n1"].run("cat", "/tmp/laptop-name").out == "laptop\n", "scp copied the file")
@@ -265,7 +276,7 @@ def test_the_commands_of_the_manual_run_as_written(t):
     if reader.has("psql", "curl", "python3", "openssl", "nft") and glob.glob("/usr/lib/postgresql/*/bin/initdb"):
         build_office(reader)
         issue_certificate(reader)
-        reader.run("a1", "sudo rap token create --auto-approve")
+        reader.run("laptop", "rap token create --auto-approve")
         reader.run("n2", "sudo apt install ./rap_*.deb; sudo rap join TOKEN")
         queries = reader.follow("docs/access/databases.md", "Publish a database", "Port forwarding")
         expect(queries.split().count("app") == 2, "both queries reach the database")
