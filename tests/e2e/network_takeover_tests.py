@@ -186,8 +186,9 @@ def test_node_that_is_added_takes_over_for_those_who_are_connected(env):
     wait_until(lambda: reaches(c), "the network to be reached")
     c.a1.ok("pool", "add", "office", "n6")
     wait_until(lambda: len(items(c.a1.cli("session", "list"))) == 2, "the person to have a way to n6, too")
-    c.a1.kill9()  # from here on n5 runs only as long as it asks n6
-    always(2, lambda: reaches(c), "n5 goes on")
+    c.a1.kill9()  # It may have relayed the session, so some packets can be lost now.
+    expired = time.monotonic() + 2  # The leader's last renewal lasts for 1.2 s.
+    wait_until(lambda: time.monotonic() > expired and reaches(c), "n5 to forward with the renewals of n6 alone")
     c.a1.start()
     c.n5.kill9()
     c.wait_led_by("n6")
