@@ -77,7 +77,7 @@ def memory(session):
 
 
 def address_sanitizer(session):
-    tiers.unit(session, tiers.AT_FULL_SIZE)
+    tiers.unit(session, tiers.AT_FULL_SIZE + tiers.SLOW_UNDER_SANITIZERS)
     if session.build("Sanitizer build of the programs", "dev", "build-dev", tiers.E2E_TARGETS):
         session.prepare("Builds of earlier releases", ["tools/build_releases"])
         for tier in ("smoke", "rest"):

@@ -12,6 +12,8 @@ PLANTED_BUG_SEARCHES = ["sim_bugs", "sim_mesh_bugs", "sim_stolen_bugs"]
 # The full tier runs these at full size, because their short forms skip attacks or recorded answers. Under the sanitizers
 # they take minutes, so the soak runs them there.
 AT_FULL_SIZE = ["authority_answers_test", "authority_fsm_escalation_test"]
+# Together, these take minutes under the sanitizers, so only the soak runs them there. CI runs them in the release build.
+SLOW_UNDER_SANITIZERS = ["authority_fsm_backlog_test", "authority_policy_steps_test"]
 MACOS_TARGETS = ["macos-arm64", "macos-amd64"]
 
 
@@ -50,7 +52,7 @@ def cpu_bound_stages(session):
 def sanitizers(session):
     if session.build("Sanitizer build", "dev", "build-dev", ["test_programs"]):
         ctest.run(session, "Unit tests under ASan and UBSan", "build-dev",
-                  [*ctest.all_but(PLANTED_BUG_SEARCHES + AT_FULL_SIZE), "-LE", "^tools$"])
+                  [*ctest.all_but(PLANTED_BUG_SEARCHES + AT_FULL_SIZE + SLOW_UNDER_SANITIZERS), "-LE", "^tools$"])
 
 
 def build_client(session, target, *options):
