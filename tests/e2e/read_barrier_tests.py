@@ -99,18 +99,25 @@ def test_a_lagging_follower_applies_role_changes_before_it_authorizes_a_user(env
         connection.close()
 
 
-def test_a_read_on_the_leader_waits_for_followers_that_are_late(env):
-    """A leader has no quorum after half an election timeout without responses, and just after its election."""
+def test_reads_and_changes_on_the_leader_wait_for_followers_that_are_late(env):
+    """A leader has no quorum after half an election timeout without responses, and just after its election. The CLI
+    would repeat these requests, but a node that asks for a lease does not."""
     c = env.cluster(authorities=3, nodes=0, run_args=("--election", "4s"))
     leader = c.settle()
     for follower in c.others(leader):
         follower.freeze()
     wait_until(lambda: not has_quorum(leader.status()), "the leader to miss its followers")
-    connection = UnixConnection(os.path.join(leader.dir, "rap.sock"), LIMIT)
-    connection.request("GET", "/v1/workloads?timeout=25s")
-    leader.get("/v1/workloads?stale=true")  # The leader has started the earlier request too.
+    cases = [("GET", "/v1/workloads?timeout=25s", None, 200),
+             ("POST", "/v1/groups?timeout=25s", '{"name": "berlin"}', 201),
+             ("POST", "/v1/groups?timeout=25s&dry_run=true", '{"name": "paris"}', 201),
+             ("POST", "/v1/groups?timeout=25s", "{}", 400)]
+    connections = [UnixConnection(os.path.join(leader.dir, "rap.sock"), LIMIT) for _ in cases]
+    for connection, (method, path, body, _) in zip(connections, cases):
+        connection.request(method, path, body, {"Content-Type": "application/json"})
+    leader.get("/v1/workloads?stale=true")  # The leader has started the earlier requests too.
     for follower in c.others(leader):
         follower.thaw()
-    answer = connection.getresponse()
-    expect(answer.status == 200, "the read succeeds", answer.status, answer.read())
-    connection.close()
+    for connection, (method, path, body, wanted) in zip(connections, cases):
+        answer = connection.getresponse()
+        expect(answer.status == wanted, f"{method} {path} with {body} yields {wanted}", answer.status, answer.read())
+        connection.close()

@@ -101,11 +101,9 @@ bool call_is_confirmed(struct pending_call *pc)
     if (rc == 0) {
         pc->state = CALL_CONFIRM;
         pc->outstanding = true;
-    } else if (rc == -ERR_NO_QUORUM && pc->kind != 0) {
-        call_answer_no_quorum(pc); /* as core_propose would answer this change */
     } else {
         /* A leader has no quorum until the first responses after its election, and whenever its followers are late by
-         * half an election timeout. A read waits for that, as it does for an election. */
+         * half an election timeout. The call waits for that, as it does for an election. */
         call_wait_leader(pc);
     }
     return false;

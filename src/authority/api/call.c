@@ -383,10 +383,10 @@ void call_propose_prepared(struct pending_call *pc, const char *method)
     rc = bytes.err != 0 ? bytes.err
                         : core_propose(a->core, &pc->proposal, buf_blob(&bytes), proposed);
     buf_fini(&bytes);
-    if (rc == -ERR_NO_QUORUM || rc == -ERR_FENCED) {
+    if (rc == -ERR_FENCED) {
         call_answer_no_quorum(pc);
-    } else if (rc == -ERR_NOT_LEADER) {
-        call_wait_leader(pc); /* it is handing over */
+    } else if (rc == -ERR_NOT_LEADER || rc == -ERR_NO_QUORUM) {
+        call_wait_leader(pc); /* It is handing over, or its followers are late. */
     } else if (rc != 0) {
         call_answer(pc, rc, blob_of(NULL, 0));
     } else {
