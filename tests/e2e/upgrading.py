@@ -244,23 +244,24 @@ class Deployment:
         expect(audit_hashes(via)[:len(self.audit)] == self.audit, "the same audit events, and more")
         expect(via.ok("audit", "verify")["ok"] is True, "the audit chain verifies")
 
-    def connect(self, user):
-        """A leader that runs a release refuses a lease while its followers are late, as they are on a busy machine."""
-        release = self.env.release(self.commit)
-        deadline = time.monotonic() + LIMIT
-        while True:
+    def try_echo(self, user):
+        """Runs `rap connect`. The releases answer no_quorum if a busy machine delays the followers, so the command is
+        repeated in that case while an authority runs the release."""
+        has_old_authority = any(a.rap == self.env.release(self.commit) for a in self.c.authorities())
+
+        def attempt():
             r = user.rap("connect", "echo", "--stdio", stdin="hello\n")
-            is_late = "has no quorum" in r.err and any(a.rap == release for a in self.c.authorities())
-            if not is_late or time.monotonic() > deadline:
-                return r
+            expect(not (has_old_authority and "has no quorum" in r.err), "the leader has a quorum", r)
+            return r
+        return wait_until(attempt, f"an answer for {user.name}")
 
     def expect_access(self):
         """The logins still work, and the grants still decide."""
         for user in self.granted:
-            r = self.connect(user)
+            r = self.try_echo(user)
             expect(r.rc == OK and r.out == "hello\n", f"{user.name} reaches the resource", r)
         if self.granted:
-            r = self.connect(self.bob)
+            r = self.try_echo(self.bob)
             expect(r.rc in (NOT_FOUND, DENIED) and r.out == "", "a user without a grant is refused", r)
 
     def expect_workload(self, via):
