@@ -211,6 +211,25 @@ def test_scim_offboarding_ends_access_also_across_a_leader_change(env):
     expect(entra_scim.ok(200, "PATCH", ben_path, DEACTIVATE)["active"] is False, "the ingress to reach a remaining authority")
 
 
+def test_a_follower_applies_a_scim_change_before_it_acknowledges_it(env):
+    """It checks logins against its own state. With packet loss, the leader's answer can overtake the commit."""
+    c, port = env.cluster(authorities=3, nodes=0, run_args=("--election", "4s")), free_port()
+    follower = c.others(c.settle())[0]
+    follower.stop()
+    follower.start(args=("--api", f"127.0.0.1:{port}"))
+    leader = c.settle()
+    leader.ok("cluster", "update", "--faults", "allow", "--owner-dir", c.owner_dir())
+    entra = Directory(env, follower, "entra", SigningKey(env))
+    scim = entra.scim(port)
+    path = entra.provision(scim, "olga")
+    leader.ok("fault", "inject", "loss", "--nodes", follower.name, "--amount", "10%", "--for", "10m")
+    wait_until(lambda: follower.status()["faults"], "the follower to lose packets")
+    for change, blocked in [(DEACTIVATE, 1), (ACTIVATE, 0)] * 40:
+        scim.ok(200, "PATCH", path, change)
+        seen = follower.get("/v1/idps/entra?stale=true")["scim_blocked_count"]
+        expect(seen == blocked, "the follower knows the change that it acknowledged", seen, blocked)
+
+
 def test_scim_deactivation_ends_access_at_a_peer(env):
     hq, site = start_cluster(env, "hq"), start_cluster(env, "site-b")
     okta = Company(env, hq.a1, "okta", SigningKey(env))

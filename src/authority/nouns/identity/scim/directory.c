@@ -487,7 +487,7 @@ static int apply_plan(struct fsm_ctx *x, const struct scim_directory *d, struct 
     return rc != 0 ? rc : put_resource_result(x, p->after.id);
 }
 
-COMMAND_OF_NOBODY(scim_apply, TAKES_AWAY, .has_attachment = true);
+COMMAND_OF_NOBODY(scim_apply, TAKES_AWAY, .about_people = true, .has_attachment = true);
 
 int fsm_scim_apply(struct fsm_ctx *x, const struct scim_apply *b)
 {
