@@ -6,6 +6,7 @@ import re
 
 from browser import Browser
 from lib import CHECKOUT, LIMIT, UnixConnection, expect, free_port, has_quorum, in_parallel, wait_until
+from services import Echo, Person, talk
 
 # A request then waits six seconds for a leader, and a leader without responses keeps its role for two.
 SLOW_ELECTIONS = ("--election", "2s")
@@ -121,3 +122,23 @@ def test_reads_and_changes_on_the_leader_wait_for_followers_that_are_late(env):
         answer = connection.getresponse()
         expect(answer.status == wanted, f"{method} {path} with {body} yields {wanted}", answer.status, answer.read())
         connection.close()
+
+
+def test_a_connection_waits_for_an_election_that_outlasts_an_api_request(env):
+    """A node does not repeat its lease request, and the nodes of the releases never will."""
+    c, echo = env.cluster(authorities=3, nodes=0, run_args=("--election", "1s")), Echo(env)
+    entry = c.others(c.settle())[0]
+    entry.ok("resource", "create", "echo", "--node", entry.name, "--protocol", "tcp", "--target", echo.target,
+             "--allow-local", "on")
+    ana = Person(env, "ana", entry).log_in(entry, "echo")
+    for other in c.others(entry):
+        other.freeze()
+    wait_until(lambda: not has_quorum(entry.status()), "the follower to miss its leader")
+    session = ana.start("connect", "echo", "--stdio")
+    for query in ("", "?timeout=500ms"):
+        answer = entry.api("POST", "/v1/groups" + query, {"name": "berlin"}, timeout=LIMIT)[:2]
+        expect(is_undecided(*answer), "an API request stops waiting", answer)
+    expect(session.poll() is None, "the connection still waits", session.poll())
+    for other in c.others(entry):
+        other.thaw()
+    expect(talk(session) == b"hello\n", "the connection opens after the election")

@@ -12,12 +12,20 @@
 
 #define CALL_TIMEOUT_MS 10000
 
+/* The CLI repeats a call that finds no leader, but a node does not repeat a login or a lease request. The authority
+ * that the node asked therefore waits about as long as the CLI's attempts take together. */
+static uint64_t timeouts_to_wait(const struct pending_call *pc)
+{
+    const bool from_node = pc->kind == CMD_LEASE_ISSUE || pc->kind == CMD_DEVICE_BIND;
+    return from_node && !pc->via.authenticated ? 9 : 3;
+}
+
 /* Elections take one to two timeouts: a caller who comes in the middle of one is not sent away. */
 void call_wait_leader(struct pending_call *pc)
 {
     pc->state = CALL_WAIT_LEADER;
     pc->confirmed = false; /* that was of a leader who may not be one any more */
-    pc->leader_by_ms = authority_mono_ms() + 3ull * pc->a->cfg.election_ms;
+    pc->leader_by_ms = authority_mono_ms() + timeouts_to_wait(pc) * pc->a->cfg.election_ms;
 }
 
 /* --- forwarding --- */

@@ -16,7 +16,7 @@
  *                └ other, leader known ─> CALL_FORWARDED ──────────────────────> answer
  *
  *   CALL_PROPOSED, CALL_FORWARDED, begin ── leader lost or unknown ──> CALL_WAIT_LEADER
- *   CALL_WAIT_LEADER ── a leader within three election timeouts ──> begin, else no_quorum
+ *   CALL_WAIT_LEADER ── a leader within a few election timeouts ──> begin, else no_quorum
  *   any ── the call's own time is over ──> timeout; no_quorum where there is none
  *
  * Trying again is safe: the request id goes along, and its first result is the answer.
