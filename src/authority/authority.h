@@ -111,6 +111,8 @@ struct authority_call {
     struct blob person; /* an encoded person_call, admitted by authority_person; empty: none */
     const struct fabric_peer *via; /* the authority that passed the call on; NULL: none did */
     bool stale, dry_run;
+    /* The caller does not retry on no_quorum, so the call waits longer for a leader. */
+    bool not_repeated;
     bool
         passed_on; /* `via` got no answer of the leader, and wants to know whether this authority does */
     uint32_t timeout_ms;

@@ -5,7 +5,7 @@ import os
 import re
 
 from browser import Browser
-from lib import CHECKOUT, LIMIT, UnixConnection, expect, free_port, has_quorum, in_parallel, wait_until
+from lib import CHECKOUT, LIMIT, OK, UnixConnection, expect, free_port, has_quorum, in_parallel, wait_until
 from services import Echo, Person, talk
 
 # A request then waits six seconds for a leader, and a leader without responses keeps its role for two.
@@ -124,21 +124,30 @@ def test_reads_and_changes_on_the_leader_wait_for_followers_that_are_late(env):
         connection.close()
 
 
-def test_a_connection_waits_for_an_election_that_outlasts_an_api_request(env):
-    """A node does not repeat its lease request, and the nodes of the releases never will."""
-    c, echo = env.cluster(authorities=3, nodes=0, run_args=("--election", "1s")), Echo(env)
-    entry = c.others(c.settle())[0]
-    entry.ok("resource", "create", "echo", "--node", entry.name, "--protocol", "tcp", "--target", echo.target,
-             "--allow-local", "on")
-    ana = Person(env, "ana", entry).log_in(entry, "echo")
-    for other in c.others(entry):
+def test_requests_through_a_node_wait_for_a_slow_election(env):
+    """A node does not repeat a login, a logout or a lease request, so its authority holds them longer than API requests."""
+    c, echo = env.cluster(authorities=3, nodes=1, run_args=("--election", "1s")), Echo(env)
+    c.settle()
+    c.a1.ok("resource", "create", "echo", "--node", "n1", "--protocol", "tcp", "--target", echo.target,
+            "--allow-local", "on")
+    ana, ben = Person(env, "ana", c.n1).log_in(c.a1, "echo"), Person(env, "ben", c.n1).log_in(c.a1)
+    code = c.a1.ok("user", "create", "cleo")["code"]
+    c.settle()
+    asked, = wait_until(lambda: [a for a in c.authorities() if a.id == c.n1.status().get("connected_to")],
+                        "the node to follow an authority")
+    for other in c.others(asked):
         other.freeze()
-    wait_until(lambda: not has_quorum(entry.status()), "the follower to miss its leader")
-    session = ana.start("connect", "echo", "--stdio")
+    wait_until(lambda: not has_quorum(asked.status()), "the authority to miss the others")
+    commands = {"connect": ana.start("connect", "echo", "--stdio"), "logout": ben.start("logout"),
+                "login": Person(env, "cleo", c.n1).start("login", "--code", code)}
     for query in ("", "?timeout=500ms"):
-        answer = entry.api("POST", "/v1/groups" + query, {"name": "berlin"}, timeout=LIMIT)[:2]
+        answer = asked.api("POST", "/v1/groups" + query, {"name": "berlin"}, timeout=LIMIT)[:2]
         expect(is_undecided(*answer), "an API request stops waiting", answer)
-    expect(session.poll() is None, "the connection still waits", session.poll())
-    for other in c.others(entry):
+    ended = [name for name, process in commands.items() if process.poll() is not None]
+    expect(not ended, "the users' commands still wait", ended)
+    for other in c.others(asked):
         other.thaw()
-    expect(talk(session) == b"hello\n", "the connection opens after the election")
+    expect(talk(commands.pop("connect")) == b"hello\n", "the connection opens after the election")
+    for name, process in commands.items():
+        output = process.communicate(timeout=LIMIT)
+        expect(process.returncode == OK, f"the {name} succeeds after the election", output)

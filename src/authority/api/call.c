@@ -11,21 +11,17 @@
 #include "base/text.h"
 
 #define CALL_TIMEOUT_MS 10000
-
-/* The CLI repeats a call that finds no leader, but a node does not repeat a login or a lease request. The authority
- * that the node asked therefore waits about as long as the CLI's attempts take together. */
-static uint64_t timeouts_to_wait(const struct pending_call *pc)
-{
-    const bool from_node = pc->kind == CMD_LEASE_ISSUE || pc->kind == CMD_DEVICE_BIND;
-    return from_node && !pc->via.authenticated ? 9 : 3;
-}
+/* How long a call waits for a leader, in election timeouts. */
+#define LEADER_WAIT 3ull
+#define LEADER_WAIT_NOT_REPEATED 9ull
 
 /* Elections take one to two timeouts: a caller who comes in the middle of one is not sent away. */
 void call_wait_leader(struct pending_call *pc)
 {
+    const uint64_t timeouts = pc->not_repeated ? LEADER_WAIT_NOT_REPEATED : LEADER_WAIT;
     pc->state = CALL_WAIT_LEADER;
     pc->confirmed = false; /* that was of a leader who may not be one any more */
-    pc->leader_by_ms = authority_mono_ms() + timeouts_to_wait(pc) * pc->a->cfg.election_ms;
+    pc->leader_by_ms = authority_mono_ms() + timeouts * pc->a->cfg.election_ms;
 }
 
 /* --- forwarding --- */
@@ -541,6 +537,7 @@ void authority_call(struct authority *a, const struct authority_call *call)
     pc->stale = call->stale;
     pc->dry_run = call->dry_run;
     pc->passed_on = call->passed_on;
+    pc->not_repeated = call->not_repeated;
     pc->faults_until_ms = call->faults_until_ms;
     uint32_t timeout_ms = call->timeout_ms == 0 ? CALL_TIMEOUT_MS : call->timeout_ms;
     pc->began_ms = authority_mono_ms();

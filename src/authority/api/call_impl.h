@@ -16,7 +16,7 @@
  *                └ other, leader known ─> CALL_FORWARDED ──────────────────────> answer
  *
  *   CALL_PROPOSED, CALL_FORWARDED, begin ── leader lost or unknown ──> CALL_WAIT_LEADER
- *   CALL_WAIT_LEADER ── a leader within a few election timeouts ──> begin, else no_quorum
+ *   CALL_WAIT_LEADER ── a leader within LEADER_WAIT election timeouts ──> begin, else no_quorum
  *   any ── the call's own time is over ──> timeout; no_quorum where there is none
  *
  * Trying again is safe: the request id goes along, and its first result is the answer.
@@ -62,7 +62,7 @@ struct pending_call {
     struct uuid request_id;
     uint8_t request_hash[PKI_HASH_BYTES];
     struct fabric_peer via; /* the authority that passed it on; not authenticated: it came to us */
-    bool stale, dry_run;
+    bool stale, dry_run, not_repeated;
     bool passed_on;  /* authority_call */
     bool confirmed;  /* this leader has passed the read barrier for the call */
     bool maybe_done; /* a leader we lost may have decided it */

@@ -80,6 +80,7 @@ static int start_relayed(struct asking *q, const struct access_request *rq, stru
     struct authority_call call = {
         .method = method, .actor_kind = ACTOR_ADMIN, .actor_id = actor, .cb = decided, .data = q};
     q->is_call = rq->verb == ACCESS_CALL;
+    call.not_repeated = rq->verb == ACCESS_LOGOUT;
     int rc = msg_decode(&person_call_desc, MSG_LENIENT, q->is_call ? rq->call : rq->ask,
                         &signed_call);
     if (rc != 0) {
@@ -137,7 +138,15 @@ void authority_access(struct authority *a, const struct uuid *node_id, struct bl
     const char *method = rc == 0 ? method_of(rq.verb) : NULL;
     if (method != NULL) {
         uuid_format(node_id, actor);
-        call_internal(a, method, request, NULL, ACTOR_NODE, actor, decided, q);
+        const struct authority_call call = {.method = method,
+                                            .args = request,
+                                            .actor_kind = ACTOR_NODE,
+                                            .actor_id = actor,
+                                            .not_repeated = rq.verb == ACCESS_LOGIN ||
+                                                            rq.verb == ACCESS_LEASE,
+                                            .cb = decided,
+                                            .data = q};
+        a->call(a, &call);
         return;
     }
     if (rc == 0 && (rq.verb == ACCESS_LOGOUT || rq.verb == ACCESS_CALL)) {
