@@ -5,7 +5,7 @@ import os
 import re
 
 from browser import Browser
-from lib import CHECKOUT, LIMIT, OK, UnixConnection, expect, free_port, has_quorum, in_parallel, wait_until
+from lib import CHECKOUT, LIMIT, OK, UnixConnection, expect, free_port, has_quorum, in_parallel, items, wait_until
 from services import Echo, Person, talk
 
 # A request then waits six seconds for a leader, and a leader without responses keeps its role for two.
@@ -151,3 +151,6 @@ def test_requests_through_a_node_wait_for_a_slow_election(env):
     for name, process in commands.items():
         output = process.communicate(timeout=LIMIT)
         expect(process.returncode == OK, f"the {name} succeeds after the election", output)
+    # `rap logout` also exits with 0 if the cluster did not confirm it.
+    states = [d["trust_state"] for d in items(asked.cli("device", "list")) if d["login"] == "ben"]
+    expect(states == ["revoked"], "the logout revoked the device", states)
