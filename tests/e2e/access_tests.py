@@ -13,17 +13,12 @@ from lib import OK, UNAVAILABLE, clean_env, expect, free_port, in_parallel, item
 from overlay_tests import mesh, pinged
 from netns import NetCluster
 from pg import ADMIN, Postgres
-from services import Echo, Person, Sshd, Web, spawn, talk
+from services import Echo, Person, Sshd, Web, offer, spawn, talk
 from storage_tests import FailingDisk
 
 MIB = 1 << 20
 CUT_S = 5  # after a revocation
 FLOOD_S = int(os.environ.get("RAP_FLOOD_S", "10"))
-
-
-def offer(admin, name, node, target, protocol="tcp", *more):
-    return admin.ok("resource", "create", name, "--node", node.name, "--protocol", protocol, "--target", target,
-                    "--allow-local", "on", *more)
 
 
 def read(path):

@@ -12,17 +12,10 @@ from cluster_tests import events
 from door_tests import make_certificate
 from lib import DENIED, OK, USAGE, NotRun, expect, free_port, wait_until
 from pg import ADMIN, Postgres
-from services import Person
+from services import Person, keep_secret
 from stream_tests import read_all
 from trust_tests import holders
 from vnc_server import PASSWORD, VncServer
-
-
-def keep_secret(folder, name, text, mode=0o600):
-    os.makedirs(folder, mode=0o700, exist_ok=True)
-    with open(os.open(os.path.join(folder, name), os.O_CREAT | os.O_WRONLY | os.O_TRUNC, 0o600), "wb") as f:
-        f.write(text)
-    os.chmod(f"{folder}/{name}", mode)
 
 
 def restart_with(node, *args):

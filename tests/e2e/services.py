@@ -23,6 +23,18 @@ def spawn(test, command, **kw):
     return p
 
 
+def offer(admin, name, node, target, protocol="tcp", *more):
+    return admin.ok("resource", "create", name, "--node", node.name, "--protocol", protocol, "--target", target,
+                    "--allow-local", "on", *more)
+
+
+def keep_secret(folder, name, text, mode=0o600):
+    os.makedirs(folder, mode=0o700, exist_ok=True)
+    with open(os.open(os.path.join(folder, name), os.O_CREAT | os.O_WRONLY | os.O_TRUNC, 0o600), "wb") as f:
+        f.write(text)
+    os.chmod(f"{folder}/{name}", mode)
+
+
 def make_key(path):
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", path], check=True)
     return path
