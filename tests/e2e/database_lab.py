@@ -55,9 +55,7 @@ class DatabaseLab:
         return Session(self, name)
 
     def statements(self, session):
-        r = self.admin.cli("session", "watch", session["id"])
-        expect(r.rc == OK, "rap session watch succeeds", r)
-        return sorted(map(json.loads, r.out.splitlines()), key=lambda s: s["number"])
+        return list_statements(self.admin, session)
 
     def audited(self, session_id):
         return [e for e in items(self.admin.cli("audit", "list")) if e["subject_id"] == session_id]
@@ -120,6 +118,12 @@ def start_pgbouncer(lab, mode="session"):
     spawn(lab.env, [PGBOUNCER, "--quiet", *(["--user", "postgres"] if lab.pg.user else []), folder / "pgbouncer.ini"])
     wait_until(lambda: lab.user.run(binary("pg_isready"), "-h", "127.0.0.1", "-p", port).rc == OK, "pgbouncer")
     return port
+
+
+def list_statements(admin, session):
+    r = admin.cli("session", "watch", session["id"])
+    expect(r.rc == OK, "rap session watch succeeds", r)
+    return sorted(map(json.loads, r.out.splitlines()), key=lambda s: s["number"])
 
 
 def stored_recording(admin, session):
