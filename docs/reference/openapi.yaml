@@ -1780,7 +1780,8 @@ components:
       two hex digits"}, text_bytes: {type: [integer, 'null'], description: "The size of the whole text"},
       text_cursor: {type: [string, 'null'], description: "Set if text has only the first 16 KiB;
       session.statement_text returns the whole"}, parameters: {type: [array, 'null'], items: {type: object},
-      description: "Each has format (text, hex or null), value and truncated"},
+      description: "Each has format (text, hex or null), value and truncated. A truncated one can have the bytes and
+      sha256 of the whole value. A binary one of PostgreSQL can have type_oid, and its text as decoded"},
       parameters_omitted: {type: [integer, 'null']}, result: {type: [string, 'null'], description: "ok; error;
       skipped, after an earlier error; unknown, if no answer was recorded; or running"},
       sqlstate: {type: [string, 'null']}, status: {type: [integer, 'null'], description: "The HTTP status"},

@@ -90,7 +90,7 @@ static void describe_list(struct blob statement, const char *list, const char *b
     }
 }
 
-/* Appends "type:text $parameter result code #rows;" for each statement. */
+/* Appends "type:text $parameter =decoded result code #rows;" for each statement. */
 static void describe(const char *list)
 {
     struct mp_reader r;
@@ -100,6 +100,7 @@ static void describe(const char *list)
         describe_member(s, "", "type");
         describe_member(s, ":", "text");
         describe_list(s, "parameters", " $", "value");
+        describe_list(s, "parameters", " =", "decoded");
         describe_member(s, " ", "result");
         describe_member(s, " ", "sqlstate");
         describe_member(s, " ", "status");
@@ -218,6 +219,70 @@ static void test_requests_get_their_own_text_and_answers(void **state)
     }
 }
 
+/* The value is 1 as a float4 (700), and 1065353216 as an int4 (23). */
+#define RUN_S "parameter hex 3f800000|bind  s|execute|sync|"
+#define RAN "bound|result|ready|"
+#define INTEGER_S "types  23|prepare s A|sync|prepared|ready|"
+#define AS_INTEGER "$3f800000 =1065353216 "
+#define AS_FLOAT "$3f800000 =1 "
+#define AS_BYTES "$3f800000 "
+
+static void test_a_binary_value_is_decoded_only_with_the_type_that_the_server_has(void **state)
+{
+    static const struct {
+        const char *events, *parameter, *result;
+    } cases[] = {
+        {INTEGER_S RUN_S RAN, AS_INTEGER, "ok"},
+        {INTEGER_S "types  700|prepare s A|" RUN_S "prepared|" RAN, AS_FLOAT, "ok"},
+        {INTEGER_S "prepare s A|" RUN_S "prepared|" RAN, AS_BYTES, "ok"},
+        /* The second Parse fails, is skipped, or has no answer. */
+        {INTEGER_S "types  700|prepare s A|sync|" RUN_S "error 42P05|ready|" RAN, AS_INTEGER, "ok"},
+        {INTEGER_S "describe t|types  700|prepare s A|sync|error 26000|ready|" RUN_S RAN,
+         AS_INTEGER, "ok"},
+        {INTEGER_S "types  700|prepare s A|sync|" RUN_S, AS_BYTES, "unknown"},
+        {"types  700|prepare s A|" RUN_S, AS_FLOAT, "unknown"},
+        {"types  700|prepare s A|" RUN_S "error 42601|ready", AS_FLOAT, "error"},
+        /* A portal keeps the types of its Bind. */
+        {INTEGER_S
+         "parameter hex 3f800000|bind p s|types  700|prepare s A|execute p|bound|prepared|result",
+         AS_INTEGER, "ok"},
+        /* The server chooses the type. */
+        {"types  0|prepare s A|describe s|" RUN_S "prepared|described  700|" RAN, AS_FLOAT, "ok"},
+        {"prepare s A|prepare t B|describe t|describe s|sync|prepared|prepared|described  700|"
+         "described + 23|described  700|ready|" RUN_S RAN,
+         AS_INTEGER, "ok"},
+        /* An error without an event makes the server discard a query, and what follows it. */
+        {INTEGER_S
+         "query  B|describe s|sync|describe t|sync|error 34000|ready|described  700|ready|" RUN_S
+             RAN,
+         AS_INTEGER, "ok"},
+        {INTEGER_S "query  B|types  700|prepare s A|sync|prepare t A|sync|error "
+                   "34000|ready|prepared|ready|" RUN_S RAN,
+         AS_BYTES, "ok"},
+        /* The server ignores the first Sync during COPY, and skips the Parse. */
+        {INTEGER_S "execute copy|sync|types  700|prepare s A|sync|prepare t A|sync|error "
+                   "22P02|ready|prepared|ready|" RUN_S RAN,
+         AS_BYTES, "ok"},
+        /* Types are trusted again once every request has its answer. */
+        {"query  B|query  C|error 42601|ready|ready|" INTEGER_S RUN_S RAN, AS_INTEGER, "ok"},
+    };
+    char expected[64];
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        begin("postgres");
+        record(cases[i].events);
+        (void)snprintf(expected, sizeof expected, "execute:A %s%s", cases[i].parameter,
+                       cases[i].result);
+        if (strstr(read_all(false), expected) == NULL) {
+            fail_msg("%s in %s", buf_cstr(&w.seen), cases[i].events);
+        }
+    }
+    begin("postgres");
+    w.ask.ended = false;
+    record("types  23|prepare s A|describe s|" RUN_S);
+    assert_string_equal(read_all(false), "execute:A " AS_INTEGER "running;");
+}
+
 static void test_a_statement_has_its_time_role_and_database(void **state)
 {
     char text[64];
@@ -286,6 +351,10 @@ static void test_a_search_finds_words_in_any_spelling(void **state)
         {"id = -1 --note", "query  id=-1 --note", true},
         {"orders 4711 ana", "prepare  orders|parameter text 4711|parameter hex 616e61|bind|execute",
          true},
+        {"orders 17", "types  21|prepare  orders|parameter hex 0011|bind|execute", true},
+        {"orders 17", "types  21|prepare  orders|parameter hex 3137|bind|execute", false},
+        {"ana", "types  16385|prepare  orders|parameter hex 616e61|bind|execute", true},
+        {"ab12", "parameter text+ a|digest 300 ab12|query  A", true},
         {"delete 42501", "query  EXECUTE p|result 3 DELETE 3|error 42501", true},
         {"post /bin/sh 101", "request POST /exec?command=%2Fbin%2Fsh|response 101", true},
     };
@@ -421,6 +490,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_requests_get_their_own_text_and_answers),
+        cmocka_unit_test(test_a_binary_value_is_decoded_only_with_the_type_that_the_server_has),
         cmocka_unit_test(test_a_statement_has_its_time_role_and_database),
         cmocka_unit_test(test_an_open_recording_shows_what_is_running),
         cmocka_unit_test(test_a_search_finds_words_in_any_spelling),

@@ -1,5 +1,6 @@
 #include "agent/recording/statement.h"
 
+#include "agent/recording/statement_parameters.h"
 #include "base/text.h"
 #include "wire/messages/recording_msg.h"
 
@@ -105,55 +106,21 @@ void field_builder_add_text(struct field_builder *b, const struct statement_sear
     search_scan_add(&b->scan, search, part);
 }
 
-static void put_entry(const struct recording_event *e, struct mp_writer *w)
-{
-    struct mp_doc d;
-    mp_doc_begin(w, &d);
-    if (e->verb == EVENT_RESULT) {
-        put_member(w, &d, "tag", e->text);
-        put_known(w, &d, "rows", statement_number(e->name));
-    } else {
-        const bool is_cut = e->name.len > 0 && e->name.data[e->name.len - 1] == '+';
-        put_member(w, &d, "format", blob_of(e->name.data, e->name.len - is_cut));
-        mp_doc_key(w, &d, "value");
-        if (blob_equal(e->name, blob_str("null"))) {
-            mp_put_nil(w);
-        } else {
-            statement_put_text(whole_characters(e->text, is_cut), w);
-        }
-        mp_doc_bool(w, &d, "truncated", is_cut);
-    }
-    mp_doc_end(w, &d);
-}
-
-/* Drivers send strings in the binary format too. */
-static void scan_hex(struct search_scan *scan, const struct statement_search *search,
-                     struct blob hex)
-{
-    for (size_t i = 0; search->count > 0 && i + 1 < hex.len; i += 2) {
-        const char digits[] = {(char)hex.data[i], (char)hex.data[i + 1], '\0'};
-        uint8_t byte;
-        if (hex_decode(digits, &byte, 1) == 0) {
-            search_scan_add(scan, search, blob_of(&byte, 1));
-        }
-    }
-    (void)search_scan_break(scan, search); /* the result stays in the scan */
-}
-
-void field_builder_add_entry(struct field_builder *b, const struct statement_search *search,
-                             const struct recording_event *e)
+void field_builder_add_result(struct field_builder *b, const struct statement_search *search,
+                              const struct recording_event *e)
 {
     const size_t before = b->kept.len;
     struct mp_writer w;
+    struct mp_doc d;
     b->size++;
     search_scan_add(&b->scan, search, e->text);
     (void)search_scan_break(&b->scan, search); /* the result stays in the scan */
-    if (e->name.len >= strlen("hex") && memcmp(e->name.data, "hex", strlen("hex")) == 0) {
-        scan_hex(&b->scan, search, e->text);
-    }
     if (!b->full) {
         mp_writer_init(&w, &b->kept);
-        put_entry(e, &w);
+        mp_doc_begin(&w, &d);
+        put_member(&w, &d, "tag", e->text);
+        put_known(&w, &d, "rows", statement_number(e->name));
+        mp_doc_end(&w, &d);
         b->full = b->kept.err != 0;
         b->kept.len = b->full ? before : b->kept.len;
     }
@@ -175,8 +142,9 @@ struct statement_field *field_builder_take(struct field_builder *b,
 
 void statement_free(struct statement *s)
 {
-    struct statement_field **fields[] = {&s->role,    &s->database, &s->text, &s->parameters,
-                                         &s->results, &s->audit_id, &s->name, &s->source};
+    struct statement_field **fields[] = {&s->role,       &s->database, &s->text,
+                                         &s->parameters, &s->results,  &s->audit_id,
+                                         &s->name,       &s->source,   &s->types};
     for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
         statement_field_set(fields[i], NULL);
     }
@@ -185,8 +153,8 @@ void statement_free(struct statement *s)
 
 size_t statement_size(const struct statement *s)
 {
-    const struct statement_field *fields[] = {s->role,       s->database, s->text,
-                                              s->parameters, s->name,     s->source};
+    const struct statement_field *fields[] = {s->role, s->database, s->text, s->parameters,
+                                              s->name, s->source,   s->types};
     size_t size = sizeof *s + ALLOCATION_BYTES;
     for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
         size += fields[i] == NULL ? 0 : sizeof *fields[i] + fields[i]->len;
@@ -217,6 +185,7 @@ bool statement_matches(const struct statement *s, const struct statement_search 
     for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
         scan.found |= fields[i] == NULL ? 0 : fields[i]->found;
     }
+    statement_scan_parameters(s, search, &scan);
     search_scan_add(&scan, search, blob_of(s->code, strlen(s->code) + 1));
     if (s->verb == EVENT_REQUEST) {
         const struct statement_field *parts[] = {s->name, s->audit_id, s->text};
@@ -228,8 +197,7 @@ bool statement_matches(const struct statement *s, const struct statement_search 
     return statement_search_matches(search, search_scan_break(&scan, search));
 }
 
-static void put_list(struct mp_writer *w, struct mp_doc *d, const char *key,
-                     const char *omitted_key, const struct statement_field *list)
+static void put_results(struct mp_writer *w, struct mp_doc *d, const struct statement_field *list)
 {
     const struct blob entries = statement_field_bytes(list);
     struct mp_reader r;
@@ -238,10 +206,10 @@ static void put_list(struct mp_writer *w, struct mp_doc *d, const char *key,
     while (r.p < r.end && mp_skip(&r).len > 0) {
         count++;
     }
-    mp_doc_key(w, d, key);
+    mp_doc_key(w, d, "results");
     mp_put_array(w, count);
     mp_put_raw(w, entries);
-    mp_doc_int(w, d, omitted_key, list == NULL ? 0 : (int64_t)(list->size - count));
+    mp_doc_int(w, d, "results_omitted", list == NULL ? 0 : (int64_t)(list->size - count));
 }
 
 static void put_text_members(const struct statement *s, struct mp_writer *w, struct mp_doc *d)
@@ -290,12 +258,12 @@ void statement_put(const struct statement *s, struct mp_writer *w)
     put_member(w, &d, "method", is_http ? name : none);
     put_member(w, &d, "name", is_http ? none : name);
     put_text_members(s, w, &d);
-    put_list(w, &d, "parameters", "parameters_omitted", s->parameters);
+    statement_put_parameters(s, w, &d);
     mp_doc_str(w, &d, "result", results[s->result]);
     put_member(w, &d, "sqlstate", is_http ? none : blob_str(s->code));
     put_known(w, &d, "status", is_http ? statement_number(blob_str(s->code)) : -1);
     put_member(w, &d, "audit_id", statement_field_bytes(s->audit_id));
-    put_list(w, &d, "results", "results_omitted", s->results);
+    put_results(w, &d, s->results);
     put_known(w, &d, "rows", s->rows);
     put_known(w, &d, "duration_us", s->duration_us);
     mp_doc_end(w, &d);

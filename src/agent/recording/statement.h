@@ -10,7 +10,7 @@
 
 #define STATEMENT_FIELD_BYTES (16U << 10) /* that are kept of a text or a list */
 
-/* The beginning of a text, or of a list of encoded documents. Statements share their fields. */
+/* The beginning of a text, or of a list. Statements share their fields. */
 struct statement_field {
     size_t references;
     uint64_t size;   /* of the whole: the bytes of a text, or the entries of a list */
@@ -36,9 +36,8 @@ struct field_builder {
 void field_builder_init(struct field_builder *b);
 void field_builder_add_text(struct field_builder *b, const struct statement_search *search,
                             struct blob part, uint64_t offset);
-/* Adds an EVENT_PARAMETER or an EVENT_RESULT to a list. */
-void field_builder_add_entry(struct field_builder *b, const struct statement_search *search,
-                             const struct recording_event *e);
+void field_builder_add_result(struct field_builder *b, const struct statement_search *search,
+                              const struct recording_event *e);
 /* Returns the field, and starts the next one. */
 struct statement_field *field_builder_take(struct field_builder *b,
                                            const struct statement_search *search);
@@ -56,7 +55,10 @@ struct statement {
     struct statement_field *role, *database, *text, *parameters, *results, *audit_id;
     struct statement_field *name;   /* as in the event */
     struct statement_field *source; /* the prepared statement that it runs */
+    struct statement_field *types;  /* of the parameters */
     /* For the reader: */
+    uint64_t batch;    /* the number of the connection's earlier SYNC requests */
+    bool is_confirmed; /* the server is known to have these types for the name */
     TAILQ_ENTRY(statement) link;
     void **table;
     size_t charged_bytes;

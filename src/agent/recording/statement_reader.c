@@ -1,5 +1,6 @@
 #include "agent/recording/statement_reader.h"
 
+#include "agent/recording/statement_parameters.h"
 #include "base/text.h"
 
 #include <search.h>
@@ -18,8 +19,8 @@ struct recorded_connection {
     uint64_t number;
     UT_hash_handle hh;
     struct statement_field *role, *database;
-    struct field_builder text, parameters; /* of the next request */
-    struct field_builder results;          /* of the first request in the queue */
+    struct field_builder text, parameters, types; /* of the next request */
+    struct field_builder results, described;      /* of the first request in the queue */
     struct statement_queue queue;
     /* Trees of the PREPARE and BIND requests by their names. The user chooses the names, which rules out a hash table. */
     void *names;
@@ -28,6 +29,9 @@ struct recorded_connection {
     bool skipping;            /* the queue is empty meanwhile */
     uint64_t ignored_batches; /* whose requests have finished without their answers */
     bool in_ignored_batch;    /* the last of them has further requests */
+    uint64_t batches;
+    bool has_failed; /* since the last READY */
+    bool may_lag;    /* the queue may have requests that the server has discarded */
 };
 
 struct statement_reader {
@@ -115,6 +119,16 @@ static void forget_names(struct statement_reader *r, void **table)
     }
 }
 
+static void charge_name(struct statement_reader *r, struct statement *s)
+{
+    s->charged_bytes = statement_size(s);
+    r->named_bytes += s->charged_bytes;
+    while (r->named_bytes > READER_NAMED_BYTES) {
+        forget_name(r, TAILQ_FIRST(&r->named));
+    }
+    TAILQ_INSERT_TAIL(&r->named, s, link);
+}
+
 static void define_name(struct statement_reader *r, void **table, struct statement *s)
 {
     struct statement *earlier = find_name(table, s->verb, s->name);
@@ -122,13 +136,37 @@ static void define_name(struct statement_reader *r, void **table, struct stateme
         forget_name(r, earlier);
     }
     s->table = table;
-    s->charged_bytes = statement_size(s);
-    r->named_bytes += s->charged_bytes;
-    while (r->named_bytes > READER_NAMED_BYTES) {
-        forget_name(r, TAILQ_FIRST(&r->named));
-    }
+    charge_name(r, s);
     CHECK(tsearch(s, table, compare_names) != NULL);
-    TAILQ_INSERT_TAIL(&r->named, s, link);
+}
+
+/* Takes over the types with which the server has answered the first request in the queue. */
+static void describe_name(struct statement_reader *r, struct recorded_connection *c,
+                          struct statement_field *types)
+{
+    const struct statement *request = TAILQ_FIRST(&c->queue);
+    struct statement *s = request == NULL || request->verb != EVENT_DESCRIBE || c->may_lag
+                              ? NULL
+                              : find_name(&c->names, EVENT_PREPARE, request->name);
+    if (s == NULL) {
+        statement_field_set(&types, NULL);
+        return;
+    }
+    TAILQ_REMOVE(&r->named, s, link);
+    r->named_bytes -= s->charged_bytes;
+    replace_field(&s->types, types);
+    s->is_confirmed = true;
+    charge_name(r, s);
+}
+
+/* While the answers may belong to other requests, it is unknown which definition of a name the server has. */
+static void confirm_types(struct recorded_connection *c, struct statement *s)
+{
+    struct statement *earlier = c->may_lag ? find_name(&c->names, s->verb, s->name) : NULL;
+    if (earlier != NULL) {
+        statement_field_set(&earlier->types, NULL);
+    }
+    s->is_confirmed = s->result == RESULT_OK && !c->may_lag;
 }
 
 /* Returns the request that defined the name which `s` uses, or NULL. `assumed` overrides the confirmed names. */
@@ -147,9 +185,14 @@ static struct statement *find_definition(struct recorded_connection *c, void *co
     return found != NULL ? found : find_name(&c->names, verb, name);
 }
 
-/* With `definition` NULL, removes what an earlier call has added. */
+/* With `definition` NULL, removes what an earlier call has added. Types need no confirmation within their batch, because the server
+ * reads the values only if it has accepted the PREPARE. */
 static void inherit(struct statement *s, const struct statement *definition)
 {
+    const bool has_types = definition != NULL &&
+                           (s->verb == EVENT_EXECUTE || definition->is_confirmed ||
+                            definition->batch == s->batch);
+    statement_field_set(&s->types, has_types ? definition->types : NULL);
     statement_field_set(&s->text, definition == NULL ? NULL : definition->text);
     if (s->verb == EVENT_EXECUTE) {
         statement_field_set(&s->parameters, definition == NULL ? NULL : definition->parameters);
@@ -193,9 +236,12 @@ static void settle_request(struct statement_reader *r, struct recorded_connectio
     if (s->verb == EVENT_PREPARE && r->family == FAMILY_MYSQL) {
         statement_field_set(&c->last_id, s->result == RESULT_ERROR ? NULL : s->name);
     }
+    if (s->verb == EVENT_PREPARE) {
+        confirm_types(c, s);
+    }
     if (verb_is(s, DEFINES_NAME) && (c->skipping || s->result != RESULT_ERROR)) {
         define_name(r, c->skipping ? &c->skipped_names : &c->names, s);
-    } else if (s->verb == EVENT_SYNC && s->result != RESULT_ERROR) {
+    } else if (verb_is(s, VERB(SYNC) | VERB(DESCRIBE)) && s->result != RESULT_ERROR) {
         statement_free(s);
     } else {
         finish_statement(r, s);
@@ -235,6 +281,7 @@ static void stop_skipping(struct statement_reader *r, struct recorded_connection
 
 static void ignore_answers(struct statement_reader *r, struct recorded_connection *c)
 {
+    c->may_lag = true;
     while (!TAILQ_EMPTY(&c->queue)) {
         c->in_ignored_batch = !verb_is(TAILQ_FIRST(&c->queue), ENDS_BATCH);
         c->ignored_batches += !c->in_ignored_batch;
@@ -258,6 +305,8 @@ static struct statement *request_new(struct statement_reader *r, struct recorded
 {
     struct statement *s = statement_new(r, e->verb);
     s->connection = c->number;
+    s->batch = c->batches;
+    c->batches += s->verb == EVENT_SYNC;
     statement_field_set(&s->role, c->role);
     statement_field_set(&s->database, c->database);
     if (!verb_is(s, VERB(QUERY) | VERB(SYNC))) {
@@ -273,6 +322,9 @@ static struct statement *request_new(struct statement_reader *r, struct recorded
     }
     if (c->parameters.size > 0 && verb_is(s, VERB(QUERY) | VERB(BIND) | VERB(RUN))) {
         s->parameters = field_builder_take(&c->parameters, r->search);
+    }
+    if (c->types.size > 0 && s->verb == EVENT_PREPARE) {
+        s->types = field_builder_take(&c->types, r->search);
     }
     return s;
 }
@@ -298,7 +350,8 @@ static void add_request(struct statement_reader *r, struct recorded_connection *
 static void add_error(struct statement_reader *r, struct recorded_connection *c,
                       struct blob sqlstate)
 {
-    struct statement *s = TAILQ_FIRST(&c->queue);
+    /* The error of a DESCRIBE is listed with the next request. */
+    struct statement *s = skip_to(r, c, ~VERB(DESCRIBE), RESULT_SKIPPED);
     if (s != NULL) {
         s->result = RESULT_ERROR;
         text_copy(s->code, sizeof s->code, sqlstate);
@@ -306,7 +359,7 @@ static void add_error(struct statement_reader *r, struct recorded_connection *c,
             return;
         }
     }
-    /* An error without a request answers a message that has no event, such as Describe. */
+    /* An error without a request answers a message that has no event, such as Close. */
     c->skipping = r->family == FAMILY_POSTGRES;
     if (s != NULL) {
         settle_first(r, c, RESULT_ERROR);
@@ -325,7 +378,7 @@ static bool answer_request(struct statement_reader *r, struct recorded_connectio
         if (c->results.size == 0) { /* the database in which it began, before its own USE */
             statement_field_set(&s->database, c->database);
         }
-        field_builder_add_entry(&c->results, r->search, e);
+        field_builder_add_result(&c->results, r->search, e);
         if (number >= 0 && s->rows < INT64_MAX / 2) {
             s->rows = number + (s->rows < 0 ? 0 : s->rows);
         }
@@ -357,6 +410,27 @@ static void add_answer(struct statement_reader *r, struct recorded_connection *c
     }
 }
 
+static void add_description(struct statement_reader *r, struct recorded_connection *c,
+                            const struct recording_event *e)
+{
+    parameters_builder_add_types(&c->described, e);
+    if (e->name.len == 0) {
+        describe_name(r, c, field_builder_take(&c->described, r->search));
+        add_answer(r, c, e, VERB(DESCRIBE));
+    }
+}
+
+/* PostgreSQL discards requests after an error, and the events do not always show which ones. A Sync during COPY is one such case. */
+static void track_lag(struct recorded_connection *c, enum event_verb verb)
+{
+    if (verb == EVENT_READY) {
+        const bool awaits_answers = !TAILQ_EMPTY(&c->queue) || c->skipping ||
+                                    c->ignored_batches > 0 || c->in_ignored_batch;
+        c->may_lag = (c->may_lag || c->has_failed) && awaits_answers;
+    }
+    c->has_failed = verb == EVENT_ERROR;
+}
+
 /* --- connections --- */
 
 static void close_connection(struct statement_reader *r, struct recorded_connection *c)
@@ -375,7 +449,9 @@ static void close_connection(struct statement_reader *r, struct recorded_connect
     statement_field_set(&c->last_id, NULL);
     buf_fini(&c->text.kept);
     buf_fini(&c->parameters.kept);
+    buf_fini(&c->types.kept);
     buf_fini(&c->results.kept);
+    buf_fini(&c->described.kept);
     free(c);
 }
 
@@ -392,8 +468,10 @@ static struct recorded_connection *find_connection(struct statement_reader *r, u
     c = xcalloc(1, sizeof *c);
     c->number = number;
     field_builder_init(&c->text);
-    field_builder_init(&c->parameters);
+    parameters_builder_init(&c->parameters);
+    parameters_builder_init(&c->types);
     field_builder_init(&c->results);
+    parameters_builder_init(&c->described);
     TAILQ_INIT(&c->queue);
     HASH_ADD(hh, r->connections, number, sizeof c->number, c);
     return c;
@@ -420,10 +498,15 @@ void statement_reader_add(struct statement_reader *r, const struct recording_eve
             field_builder_add_text(&c->text, r->search, e->text, offset);
             break;
         case EVENT_PARAMETER:
-            field_builder_add_entry(&c->parameters, r->search, e);
+        case EVENT_DIGEST:
+            parameters_builder_add(&c->parameters, r->search, e);
+            break;
+        case EVENT_TYPES:
+            parameters_builder_add_types(&c->types, e);
             break;
         case EVENT_QUERY:
         case EVENT_PREPARE:
+        case EVENT_DESCRIBE:
         case EVENT_BIND:
         case EVENT_EXECUTE:
         case EVENT_SYNC:
@@ -434,6 +517,9 @@ void statement_reader_add(struct statement_reader *r, const struct recording_eve
         case EVENT_PREPARED:
             add_answer(r, c, e, VERB(PREPARE));
             break;
+        case EVENT_DESCRIBED:
+            add_description(r, c, e);
+            break;
         case EVENT_BOUND:
             add_answer(r, c, e, VERB(BIND));
             break;
@@ -443,6 +529,7 @@ void statement_reader_add(struct statement_reader *r, const struct recording_eve
         case EVENT_ERROR:
         case EVENT_READY:
             add_answer(r, c, e, AWAITS_READY);
+            track_lag(c, e->verb);
             break;
         case EVENT_RESPONSE:
             add_answer(r, c, e, VERB(REQUEST));
@@ -499,9 +586,12 @@ static void visit_queue(struct recorded_connection *c, void *data,
         }
         /* A PREPARE is visited only if no other request shows its text. */
         const struct statement *next = TAILQ_NEXT(s, link);
+        if (next != NULL && next->verb == EVENT_DESCRIBE) {
+            next = TAILQ_NEXT(next, link);
+        }
         const bool is_used = next != NULL && verb_is(next, VERB(BIND) | VERB(RUN)) &&
                              find_definition(c, &assumed, next) == s;
-        if (!verb_is(s, VERB(BIND) | VERB(SYNC)) && !is_used) {
+        if (!verb_is(s, VERB(BIND) | VERB(SYNC) | VERB(DESCRIBE)) && !is_used) {
             visit(data, s);
         }
     }

@@ -7,12 +7,17 @@
 
 /* Stored recordings contain these names. */
 static const char *const verbs[EVENT_VERBS_COUNT] = {
-    [EVENT_OPEN] = "open",   [EVENT_CLOSE] = "close",       [EVENT_PART] = "part",
-    [EVENT_QUERY] = "query", [EVENT_PREPARE] = "prepare",   [EVENT_PARAMETER] = "parameter",
-    [EVENT_BIND] = "bind",   [EVENT_EXECUTE] = "execute",   [EVENT_SYNC] = "sync",
-    [EVENT_RUN] = "run",     [EVENT_REQUEST] = "request",   [EVENT_PREPARED] = "prepared",
-    [EVENT_BOUND] = "bound", [EVENT_RESULT] = "result",     [EVENT_ERROR] = "error",
-    [EVENT_READY] = "ready", [EVENT_DATABASE] = "database", [EVENT_RESPONSE] = "response",
+    [EVENT_OPEN] = "open",         [EVENT_CLOSE] = "close",
+    [EVENT_PART] = "part",         [EVENT_QUERY] = "query",
+    [EVENT_PREPARE] = "prepare",   [EVENT_PARAMETER] = "parameter",
+    [EVENT_BIND] = "bind",         [EVENT_EXECUTE] = "execute",
+    [EVENT_SYNC] = "sync",         [EVENT_RUN] = "run",
+    [EVENT_REQUEST] = "request",   [EVENT_PREPARED] = "prepared",
+    [EVENT_BOUND] = "bound",       [EVENT_RESULT] = "result",
+    [EVENT_ERROR] = "error",       [EVENT_READY] = "ready",
+    [EVENT_DATABASE] = "database", [EVENT_RESPONSE] = "response",
+    [EVENT_DIGEST] = "digest",     [EVENT_TYPES] = "types",
+    [EVENT_DESCRIBE] = "describe", [EVENT_DESCRIBED] = "described",
 };
 
 static void put_field(struct blob field, bool allows_spaces, struct buf *out)

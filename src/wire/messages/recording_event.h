@@ -26,6 +26,9 @@ enum event_verb {
     EVENT_QUERY, /* TEXT runs. Any number of results or an error answer it, and then EVENT_READY */
     EVENT_PREPARE,   /* TEXT is to be the statement NAME. EVENT_PREPARED or an error answers it */
     EVENT_PARAMETER, /* a value for the next EVENT_BIND, EVENT_RUN or EVENT_QUERY. NAME: "text", "hex" or "null", with "+" if TEXT is cut */
+    EVENT_DIGEST, /* follows a parameter that is cut. NAME: the length of the whole value. TEXT: its SHA-256 */
+    EVENT_TYPES, /* TEXT: PostgreSQL's type OIDs for the parameters of the next EVENT_PREPARE. NAME: "+" if the list continues */
+    EVENT_DESCRIBE, /* asks for the types of the statement NAME. EVENT_DESCRIBED or an error answers it */
     EVENT_BIND, /* the portal NAME is to run the statement TEXT. EVENT_BOUND or an error answers it */
     EVENT_EXECUTE, /* the portal NAME runs. One result or an error answers it */
     EVENT_SYNC, /* EVENT_READY answers it. After an error, PostgreSQL skips all requests up to here */
@@ -33,7 +36,8 @@ enum event_verb {
     EVENT_REQUEST, /* NAME: the HTTP method. TEXT: the path with its query. EVENT_RESPONSE answers it */
 
     /* Answers of the server. */
-    EVENT_PREPARED, /* NAME: the id that MySQL gives the statement */
+    EVENT_PREPARED,  /* NAME: the id that MySQL gives the statement */
+    EVENT_DESCRIBED, /* NAME and TEXT are as in EVENT_TYPES */
     EVENT_BOUND,
     EVENT_RESULT, /* NAME: the number of rows, if it is known. TEXT: the command tag */
     EVENT_ERROR,  /* NAME: the SQLSTATE. The message is omitted, because it may quote data */

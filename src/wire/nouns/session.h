@@ -39,7 +39,8 @@ ANSWER(statement, KEYS(NUMBER, "number", "The position among the session's state
             "written as a backslash, x and two hex digits")
        KEYS(NUMBER, "text_bytes", "The size of the whole text")
        KEYS(TEXT, "text_cursor", "Set if text has only the first 16 KiB; session.statement_text returns the whole")
-       KEYS(DOCS, "parameters", "Each has format (text, hex or null), value and truncated")
+       KEYS(DOCS, "parameters", "Each has format (text, hex or null), value and truncated. A truncated one can have the bytes and "
+            "sha256 of the whole value. A binary one of PostgreSQL can have type_oid, and its text as decoded")
        KEYS(NUMBER, "parameters_omitted")
        KEYS(TEXT, "result", "ok; error; skipped, after an earlier error; unknown, if no answer was recorded; or running")
        KEYS(TEXT, "sqlstate") KEYS(NUMBER, "status", "The HTTP status") KEYS(TEXT, "audit_id", "The Audit-Id of the API server")
