@@ -118,6 +118,22 @@ static void test_a_statement_stays_one_line_of_text(void **state)
         "\"text\":\"a\\n\\u001b[2J\\u009b\\u202e\xc3\xa9\\\"\\\\xff\",\"text_truncated\":false}\n");
 }
 
+static void test_a_binary_parameter_is_printed_as_its_text_if_it_has_one(void **state)
+{
+    (void)state;
+    expect_database_session();
+    fake_admin_rule(
+        fake, "session.statements", 0,
+        PAGE(
+            STATEMENT(1, "a",
+                      ",\"parameters\":[{\"format\":\"hex\",\"value\":\"0011\",\"decoded\":\"17\"},"
+                      "{\"format\":\"hex\",\"value\":\"ff\",\"truncated\":true,\"bytes\":300}]"),
+            ""),
+        0);
+    assert_int_equal(rap("session watch s1"), 0);
+    contains(o.out, "a  -- $1 = '17', $2 = x'ff'... (300 bytes)\n");
+}
+
 static void test_a_long_text_is_printed_in_full_once(void **state)
 {
     (void)state;
@@ -201,6 +217,7 @@ int main(void)
         CLI_TEST(test_what_was_recorded_draws_and_asks_a_terminal_nothing),
         CLI_TEST(test_watching_waits_for_the_first_upload),
         CLI_TEST(test_a_statement_stays_one_line_of_text),
+        CLI_TEST(test_a_binary_parameter_is_printed_as_its_text_if_it_has_one),
         CLI_TEST(test_a_long_text_is_printed_in_full_once),
         CLI_TEST(test_a_search_reports_what_it_could_not_read),
         CLI_TEST(test_show_lists_requests_or_says_why_it_cannot),

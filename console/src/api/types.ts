@@ -190,7 +190,7 @@ export type Explanation = Sure<Schemas["explanation"], "login" | "resource" | "r
 }>;
 export type Session = Sure<Schemas["session"], "id" | "opened_at" | "bytes_in" | "bytes_out">;
 export type Statement = Sure<Schemas["statement"], "number" | "type", {
-  parameters?: { format: string; value?: string | null; truncated?: boolean }[] | null;
+  parameters?: { format: string; value?: string | null; truncated?: boolean; decoded?: string; bytes?: number }[] | null;
   results?: { tag?: string | null }[] | null;
 }>;
 export type StatementPage = Sure<Schemas["statements"], never, { items: Statement[]; pending?: Statement[] | null }>;

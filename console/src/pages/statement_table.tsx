@@ -35,8 +35,9 @@ const textOf = (s: Statement): string | undefined => (s.text == null ? undefined
 
 const Parameter = ({ of: p }: { of: NonNullable<Statement["parameters"]>[number] }) => (
   <li>
-    {p.format === "null" ? <i>NULL</i> : <code><Literal text={p.value ?? ""} /></code>}
-    {p.format === "hex" && <i> (hexadecimal)</i>}{p.truncated === true && <i> (truncated)</i>}
+    {p.format === "null" ? <i>NULL</i> : <code><Literal text={p.decoded ?? p.value ?? ""} /></code>}
+    {p.format === "hex" && p.decoded == null && <i> (hexadecimal)</i>}
+    {p.truncated === true && <i> (truncated{p.bytes != null && ` from ${bytes(p.bytes)}`})</i>}
   </li>
 );
 

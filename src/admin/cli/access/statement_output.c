@@ -231,14 +231,20 @@ static void put_parameters(struct blob statement, FILE *out)
     const uint32_t count = mp_get_array(&r, UINT32_MAX);
     for (uint32_t i = 0; i < count && r.err == 0; i++) {
         const struct blob parameter = mp_skip(&r);
-        const bool is_hex = blob_equal(statement_member(parameter, "format"), blob_str("hex"));
+        const bool is_decoded = has_value(parameter, "decoded");
+        const bool is_hex = !is_decoded &&
+                            blob_equal(statement_member(parameter, "format"), blob_str("hex"));
         const bool is_null = !has_value(parameter, "value");
         fprintf(out, "%s$%u = %s", i == 0 ? "  -- " : ", ", (unsigned)i + 1,
                 is_null  ? "NULL"
                 : is_hex ? "x'"
                          : "'");
-        put_escaped(statement_member(parameter, "value"), ESCAPE_PLAIN, out);
+        put_escaped(statement_member(parameter, is_decoded ? "decoded" : "value"), ESCAPE_PLAIN,
+                    out);
         fputs(is_null ? "" : mp_find_bool(parameter, "truncated") ? "'..." : "'", out);
+        if (has_value(parameter, "bytes")) {
+            fprintf(out, " (%lld bytes)", (long long)mp_find_int(parameter, "bytes"));
+        }
     }
     if (omitted > 0) {
         fprintf(out, ", and %lld more", omitted);
