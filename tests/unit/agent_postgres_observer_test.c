@@ -28,6 +28,8 @@ struct message {
 #define X8 "xxxxxxxx"
 #define X63 X8 X8 X8 X8 X8 X8 X8 "xxxxxxx"
 #define X256 X63 X63 X63 X63 "xxxx"
+#define OID_X4 "2021161080 2021161080 2021161080 2021161080" /* each is "xxxx" */
+#define OID_X16 OID_X4 " " OID_X4 " " OID_X4 " " OID_X4
 
 static const struct scenario {
     struct message messages[24];
@@ -49,7 +51,8 @@ static const struct scenario {
     {{PARSE("s", "select $1"), C('D', "Ss\0"), BIND("p", "s"), EXECUTE("p"), C('H', ""), S('1', ""),
       S('t', "\0\0"), S('T', "\0\0"), S('2', ""), ROW, ROW, S('s', ""), EXECUTE("p"),
       C('C', "Pp\0"), SYNC, ROW, COMPLETE("SELECT 1"), S('3', ""), READY},
-     "prepare s select $1\nbind p s\nexecute p\nprepared\nbound\nresult 2 SUSPENDED\n"
+     "prepare s select $1\ndescribe s\nbind p s\nexecute p\nprepared\ndescribed\nbound\nresult 2 "
+     "SUSPENDED\n"
      "execute p\nsync\nresult 1 SELECT 1\nready\n"},
     {{PARSE(X63 "1", "a"), BIND(X63 "2", X63 "3"), EXECUTE(X63 "4")},
      "prepare " X63 " a\nbind " X63 " " X63 "\nexecute " X63 "\n"},
@@ -58,7 +61,17 @@ static const struct scenario {
       C('B', "\0\0\0\1\0\1\0\2\0\0\0\1A\0\0\0\1B\0\0"),
       C('B', "\0\0\0\0\0\4\xff\xff\xff\xff\0\0\0\0\0\0\1\0" X256 "\0\0\1\1" X256 "y\0\0")},
      "parameter text a\\xff \nbind\nparameter hex 41\nparameter hex 42\nbind\nparameter null\n"
-     "parameter text\nparameter text " X256 "\nparameter text+ " X256 "\nbind\n"},
+     "parameter text\nparameter text " X256 "\nparameter text+ " X256 "\n"
+     "digest 257 f90587a7484711a86fd5a46b02e32023cd7d9b9de5961ff7780709481f838218\nbind\n"},
+    /* A message can end within a value. */
+    {{C('B', "\0\0\0\0\0\1\0\0\2\0" X256 "y"), C('B', "\0\0\0\0\0\1\0\0\0\1A\0\0")},
+     "bind\nparameter text A\nbind\n"},
+    /* The client leaves a type to the server. The description of a portal has no types. */
+    {{C('P', "s\0a\0\0\2\0\0\0\x17\0\0\0\0"), C('D', "Ss\0"), C('D', "Pp\0"), S('1', ""),
+      S('t', "\0\2\0\0\0\x17\xff\xff\xff\xfe")},
+     "types  23 0\nprepare s a\ndescribe s\nprepared\ndescribed  23 4294967294\n"},
+    {{S('t', "\0\x41" X256 "\0\0\0\x14")},
+     "described + " OID_X16 " " OID_X16 " " OID_X16 " " OID_X16 "\ndescribed  20\n"},
     {{C('B', "\0\0\0\2\0\0\0\1\0\2\0\0\0\1A\0\0\0\1B\0\0")},
      "parameter text A\nparameter hex 42\nbind\n"},
     {{C('F', "\0\0\3\xc4\0\1\0\1\0\1\0\0\0\4\0\0\x40\1\0\1"), S('V', "\xff\xff\xff\xff"), READY},
@@ -151,7 +164,7 @@ static void test_random_messages_have_one_record_however_they_are_split(void **s
             const bool client = prng_below(&random, 2) == 0;
             messages[i] = (struct message){
                 .from = client ? CLIENT : SERVER,
-                .type = (client ? "QPBBEFSd" : "CEDZ12sN")[prng_below(&random, 8)],
+                .type = (client ? "QPBBEFSdD" : "CEDZ12sNt")[prng_below(&random, 9)],
                 .body = bodies[i],
                 .len = prng_below(&random, BODY_MAX)};
             for (size_t k = 0; k < BODY_MAX; k++) {

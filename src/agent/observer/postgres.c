@@ -1,7 +1,8 @@
 #include "agent/observer/postgres.h"
 
+#include "agent/observer/parameter_value.h"
+#include "agent/observer/postgres_types.h"
 #include "agent/observer/sql_text.h"
-#include "base/text.h"
 
 #define HEAD_BYTES 5 /* the type and the length */
 #define TAG_MAX 64
@@ -20,8 +21,10 @@ struct framing {
 enum field {
     FIELD_IGNORED,
     FIELD_QUERY,
-    FIELD_NAME, /* of the statement in Parse, and otherwise of the portal */
+    FIELD_DESCRIBED_KIND,
+    FIELD_NAME, /* of the statement in Parse and Describe, and otherwise of the portal */
     FIELD_STATEMENT_TEXT,
+    FIELD_TYPES,
     FIELD_STATEMENT_NAME,
     FIELD_FUNCTION,
     FIELD_FORMAT_COUNT,
@@ -43,7 +46,8 @@ struct request {
     unsigned number_len;
     uint32_t function;
     unsigned formats, values, index;
-    size_t value_left, value_len;
+    size_t value_left;
+    bool describes_statement;
 };
 
 struct answer {
@@ -63,7 +67,8 @@ struct postgres_observer {
     bool after_query;    /* the last request was a Query or a FunctionCall */
     bool answered;       /* since the last ReadyForQuery */
     uint64_t bare_syncs; /* recorded ones whose ReadyForQuery follows that of a query */
-    uint8_t value[EVENT_PARAMETER_MAX];
+    struct parameter_value value;
+    struct postgres_type_list declared_types, described_types;
     uint8_t is_binary[(UINT16_MAX + 1) / 8]; /* a bit for each format code */
     struct sql_text sql;
 };
@@ -109,16 +114,10 @@ static void end_value(struct postgres_observer *o, bool is_null)
     struct request *r = &o->request;
     const unsigned format = r->formats == 1 ? 0 : r->index; /* one code applies to all values */
     const bool binary = format < r->formats && (o->is_binary[format / 8] >> format % 8 & 1) != 0;
-    const bool cut = r->value_len > sizeof o->value;
-    const struct blob value = blob_of(o->value, cut ? sizeof o->value : r->value_len);
     if (is_null) {
         add_text_event(o, EVENT_PARAMETER, "null", "");
-    } else if (binary) {
-        char hex[2 * EVENT_PARAMETER_MAX + 1];
-        hex_encode(value.data, value.len, hex);
-        add_text_event(o, EVENT_PARAMETER, cut ? "hex+" : "hex", hex);
     } else {
-        transcript_add(o->transcript, EVENT_PARAMETER, blob_str(cut ? "text+" : "text"), value);
+        parameter_value_record(&o->value, o->transcript, binary);
     }
     r->field = ++r->index < r->values ? FIELD_VALUE_LENGTH : FIELD_IGNORED;
 }
@@ -126,11 +125,8 @@ static void end_value(struct postgres_observer *o, bool is_null)
 static size_t read_value(struct postgres_observer *o, struct blob in)
 {
     struct request *r = &o->request;
-    const size_t at = r->value_len - r->value_left;
     const size_t used = smaller_of(in.len, r->value_left);
-    if (at < sizeof o->value) {
-        memcpy(o->value + at, in.data, smaller_of(used, sizeof o->value - at));
-    }
+    parameter_value_add(&o->value, o->transcript, blob_of(in.data, used));
     r->value_left -= used;
     if (r->value_left == 0) {
         end_value(o, false);
@@ -156,9 +152,9 @@ static void take_number(struct postgres_observer *o, uint32_t number)
         r->index = 0;
         r->field = number > 0 ? FIELD_VALUE_LENGTH : FIELD_IGNORED;
     } else {
-        r->value_left = r->value_len = number == NULL_LENGTH ? 0 : number;
+        r->value_left = number == NULL_LENGTH ? 0 : number;
         r->field = FIELD_VALUE;
-        if (r->value_len == 0) {
+        if (r->value_left == 0) {
             end_value(o, number == NULL_LENGTH);
         }
     }
@@ -189,6 +185,10 @@ static size_t read_field(struct postgres_observer *o, uint8_t type, struct blob 
                            in.len - (o->client.body_left == 0 && in.data[in.len - 1] == '\0'));
             sql_text_add(&o->sql, text);
             break;
+        case FIELD_DESCRIBED_KIND:
+            r->describes_statement = in.data[0] == 'S';
+            r->field = FIELD_NAME;
+            return 1;
         case FIELD_NAME:
             return read_name(r, in,
                              type == 'P'   ? FIELD_STATEMENT_TEXT
@@ -196,8 +196,11 @@ static size_t read_field(struct postgres_observer *o, uint8_t type, struct blob 
                                            : FIELD_IGNORED,
                              &r->name);
         case FIELD_STATEMENT_TEXT:
-            used = read_string(r, in, FIELD_IGNORED, &text);
+            used = read_string(r, in, FIELD_TYPES, &text);
             sql_text_add(&o->sql, text);
+            break;
+        case FIELD_TYPES:
+            postgres_type_list_add(&o->declared_types, in);
             break;
         case FIELD_STATEMENT_NAME:
             return read_name(r, in, FIELD_FORMAT_COUNT, &r->statement);
@@ -220,11 +223,16 @@ static size_t read_field(struct postgres_observer *o, uint8_t type, struct blob 
 static bool begin_request(struct postgres_observer *o, uint8_t type)
 {
     o->request = (struct request){.field = FIELD_IGNORED};
+    parameter_value_clear(&o->value); /* a message can end within a value */
     switch (type) {
         case 'Q':
         case 'P':
             sql_text_begin(&o->sql, o->transcript, SQL_POSTGRES);
+            postgres_type_list_begin(&o->declared_types, o->transcript, EVENT_TYPES);
             o->request.field = type == 'Q' ? FIELD_QUERY : FIELD_NAME;
+            return true;
+        case 'D':
+            o->request.field = FIELD_DESCRIBED_KIND;
             return true;
         case 'B':
         case 'E':
@@ -234,7 +242,7 @@ static bool begin_request(struct postgres_observer *o, uint8_t type)
             o->request.field = FIELD_FUNCTION;
             return true;
         default:
-            return type != '\0' && strchr("CDHSXcdf", type) != NULL;
+            return type != '\0' && strchr("CHSXcdf", type) != NULL;
     }
 }
 
@@ -259,6 +267,7 @@ static void end_request(struct postgres_observer *o, uint8_t type)
             add_text_event(o, EVENT_QUERY, "", text);
             break;
         case 'P':
+            postgres_type_list_end(&o->declared_types);
             sql_text_end(&o->sql, EVENT_PREPARE, name_of(&r->name));
             break;
         case 'B':
@@ -268,7 +277,11 @@ static void end_request(struct postgres_observer *o, uint8_t type)
             transcript_add(o->transcript, EVENT_EXECUTE, name_of(&r->name), blob_str(""));
             break;
         case 'C':
+            break;
         case 'D':
+            if (r->describes_statement) {
+                transcript_add(o->transcript, EVENT_DESCRIBE, name_of(&r->name), blob_str(""));
+            }
             break;
         case 'S':
             if (o->in_batch) {
@@ -288,7 +301,9 @@ static void end_request(struct postgres_observer *o, uint8_t type)
 
 static bool begin_answer(struct postgres_observer *o, uint8_t type)
 {
-    (void)type;
+    if (type == 't') {
+        postgres_type_list_begin(&o->described_types, o->transcript, EVENT_DESCRIBED);
+    }
     o->answer.len = 0;
     o->answer.error_field = 0;
     return true;
@@ -297,6 +312,9 @@ static bool begin_answer(struct postgres_observer *o, uint8_t type)
 static void read_answer(struct postgres_observer *o, uint8_t type, struct blob in)
 {
     struct answer *a = &o->answer;
+    if (type == 't') {
+        postgres_type_list_add(&o->described_types, in);
+    }
     for (size_t i = 0; (type == 'C' || type == 'E') && i < in.len; i++) {
         const uint8_t c = in.data[i];
         if (type == 'E' && (a->error_field == 0 || c == '\0')) {
@@ -330,6 +348,9 @@ static void end_answer(struct postgres_observer *o, uint8_t type)
             break;
         case '1':
             add_text_event(o, EVENT_PREPARED, "", "");
+            break;
+        case 't':
+            postgres_type_list_end(&o->described_types);
             break;
         case '2':
             add_text_event(o, EVENT_BOUND, "", "");
@@ -424,6 +445,7 @@ static void observe_answers(struct observer *base, struct blob bytes)
 static void free_postgres_observer(struct observer *base)
 {
     struct postgres_observer *o = container_of(base, struct postgres_observer, base);
+    parameter_value_clear(&o->value);
     explicit_bzero(o, sizeof *o);
     free(o);
 }
