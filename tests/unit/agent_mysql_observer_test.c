@@ -333,11 +333,26 @@ static void test_nothing_may_follow_a_statement_that_could_request_a_file(void *
 static void test_required_recording_refuses_to_upload_xml(void **state)
 {
     (void)state;
-    COMMAND("\3LOAD XML LOCAL"), ANSWER("\xfbrows");
-    expect_events(CLIENT_LOCAL_FILES,
-                  "query  LOAD XML LOCAL\nrefused session recording is required\n");
-    COMMAND("\3load 'a.xml'"), ANSWER("\xfbrows"), UPLOAD(""), ANSWER(OK("\0"));
-    expect_events(CLIENT_LOCAL_FILES, "query  load 'a.xml'\nresult 0\nready\n");
+    static const char *const xml[] = {"LOAD XML LOCAL",    "do 1;load\n\txml",
+                                      "load/* data */xml", "load -- data\nxml",
+                                      "load # data\nxml",  "/*!50000load*//*!50000xml*/",
+                                      "load\xc2\xa0xml"};
+    static const char *const data[] = {"load data local infile 'a.xml'",
+                                       "load data local infile '/load/xml/a' into table xml (xml)",
+                                       "/* xml */ load data local infile 'load-xml' # xml"};
+    for (size_t i = 0; i < ARRAY_SIZE(xml) + ARRAY_SIZE(data); i++) {
+        const bool is_xml = i < ARRAY_SIZE(xml);
+        const char *sql = is_xml ? xml[i] : data[i - ARRAY_SIZE(xml)];
+        char *query = xasprintf("\3%s", sql);
+        char *lines = xasprintf("query  %s\n%s", sql,
+                                is_xml ? "refused session recording is required\n"
+                                       : "result 0\nready\n");
+        script.sequence = 0, say(true, blob_str(query));
+        ANSWER("\xfbrows"), UPLOAD(""), ANSWER(OK("\0"));
+        expect_events(CLIENT_LOCAL_FILES, lines);
+        free(query);
+        free(lines);
+    }
 }
 
 static void test_a_message_continues_after_a_full_packet(void **state)

@@ -124,6 +124,8 @@ void mysql_answer_end(struct mysql_observer *o);
 struct mysql_uploads {
     /* Of the current command's text. */
     uint8_t word[8], separator;
+    bool follows_load;     /* the last word was LOAD */
+    bool has_load_comment; /* a comment may begin or end after that word */
     size_t word_len;
     bool has_semicolon, may_request, is_xml;
     bool is_possible;  /* in the answer to the last command */

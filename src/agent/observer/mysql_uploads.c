@@ -10,6 +10,26 @@ static bool last_word_is(const struct mysql_uploads *u, const char *word)
     return u->word_len == strlen(word) && memcmp(u->word, word, u->word_len) == 0;
 }
 
+/* Some character sets have white space outside ASCII. */
+static bool may_delimit_comment(uint8_t previous, uint8_t c)
+{
+    return c == '#' || c >= 0x7f || (previous == '/' && c == '*') ||
+           (previous == '*' && c == '/') || (previous == '-' && c == '-');
+}
+
+/* XML is a keyword only directly after LOAD. After a comment in that place, any later XML may be the keyword. */
+static void track_load_xml(struct mysql_uploads *u, uint8_t separator)
+{
+    const bool is_expected = u->has_load_comment || (u->follows_load && u->separator <= ' ');
+    u->is_xml = u->is_xml || (is_expected && u->separator != '.' && last_word_is(u, "xml"));
+    if (u->word_len > 0) {
+        u->follows_load = last_word_is(u, "load");
+    }
+    if (u->follows_load && may_delimit_comment(u->word_len > 0 ? ' ' : u->separator, separator)) {
+        u->has_load_comment = true;
+    }
+}
+
 /* MariaDB also loads files from dynamic SQL, which a procedure may contain. A block in Oracle mode calls one without CALL. */
 static void end_upload_word(struct mysql_uploads *u, uint8_t separator)
 {
@@ -17,7 +37,7 @@ static void end_upload_word(struct mysql_uploads *u, uint8_t separator)
         last_word_is(u, "prepare") || (u->has_semicolon && last_word_is(u, "end"))) {
         u->may_request = true;
     }
-    u->is_xml = u->is_xml || (u->separator != '.' && last_word_is(u, "xml"));
+    track_load_xml(u, separator);
     u->has_semicolon = u->has_semicolon || separator == ';';
     u->separator = separator;
     u->word_len = 0;
@@ -64,6 +84,6 @@ void mysql_uploads_check_request(struct mysql_observer *o)
 {
     if (o->uploads.is_xml && o->transcript->record == RECORD_MUST) {
         mysql_refuse(o, "session recording is required, and LOAD XML LOCAL cannot be recorded: use "
-                        "LOAD DATA LOCAL, without the word XML in the statement");
+                        "LOAD DATA LOCAL");
     }
 }
