@@ -196,11 +196,42 @@ static void test_a_long_parameter_is_cut_and_the_next_one_is_found(void **state)
     buf_addf(&message, "%0300d\x09", 0);
     script.sequence = 0;
     say(true, buf_blob(&message));
-    buf_addf(&lines, "prepare  do ?\nprepared 1\nparameter text+ %0256d\nparameter text 9\nrun 1\n",
-             0);
+    buf_addf(&lines,
+             "prepare  do ?\nprepared 1\nparameter text+ %0256d\ndigest 300 %s\nparameter text "
+             "9\nrun 1\n",
+             0, "b384feb94474000a17205b085aa775b987e743276ec4d73ed2a044217b10cd60");
     expect_events(CLIENT_QUERY_ATTRIBUTES | CLIENT_DEPRECATE_EOF, buf_cstr(&lines));
     buf_fini(&message);
     buf_fini(&lines);
+}
+
+static void test_long_data_has_one_digest_and_stays_text_if_the_cut_splits_a_character(void **state)
+{
+    AUTO_BUF(message, SIZE_MAX);
+    AUTO_BUF(lines, SIZE_MAX);
+    (void)state;
+    COMMAND("\x16"
+            "do ?");
+    ANSWER(PREPARED("\1", "\0", "\1")), ANSWER(COLUMN);
+    buf_add(&message, "\x18\1\0\0\0\0\0", 7);
+    buf_addf(&message, "%0255d\xc3\xa9", 0);
+    for (int i = 0; i < 2; i++) {
+        script.sequence = 0, say(true, buf_blob(&message));
+    }
+    COMMAND(EXECUTE("\1") "\0\1\xfc\0");
+    buf_addf(&lines,
+             "prepare  do ?\nprepared 1\nparameter text+ %0255d\\xc3\ndigest 514 %s\nrun 1\n", 0,
+             "a08390b1eaec21fa8ff219aeb91d10e9e5ab0f4e968858c6856df598f1949d79");
+    expect_events(CLIENT_DEPRECATE_EOF, buf_cstr(&lines));
+}
+
+static void test_a_date_has_only_the_fields_that_the_server_reads(void **state)
+{
+    (void)state;
+    COMMAND("\x16"
+            "do ?, ?");
+    COMMAND("\x17\xff\xff\xff\xff\0\1\0\0\0\0\1\x0a\0\x0c\0\7\xea\7\1\2\3\4\5\3\xea\7\1");
+    expect_events(0, "prepare  do ?, ?\nparameter text 2026-01-02\nparameter hex ea0701\nrun\n");
 }
 
 static void test_a_bulk_execution_may_precede_the_id_of_its_statement(void **state)
@@ -383,7 +414,6 @@ static void test_a_message_continues_after_a_full_packet(void **state)
 static void test_the_memory_for_prepared_statements_is_bounded(void **state)
 {
     struct mysql_statements all = {.bytes = 0};
-    const struct mysql_value value = {.len = 1};
     (void)state;
     for (uint32_t id = 1; id < 200; id++) {
         mysql_statements_begin(&all, MYSQL_COUNT_UNKNOWN);
@@ -392,7 +422,7 @@ static void test_the_memory_for_prepared_statements_is_bounded(void **state)
     }
     assert_true(mysql_statements_use(&all, 1).count == MYSQL_COUNT_UNKNOWN);
     assert_int_equal(mysql_statements_use(&all, 199).count, UINT16_MAX);
-    assert_false(mysql_statements_add_long_value(&all, 199, 0, &value));
+    assert_null(mysql_statements_long_value(&all, 199, 0));
     mysql_statements_clear(&all);
     assert_int_equal(all.bytes, 0);
 }
@@ -406,6 +436,9 @@ int main(void)
         cmocka_unit_test(test_the_database_changes_when_the_server_confirms_it),
         cmocka_unit_test(test_parameters_are_decoded_with_the_types_that_were_sent_last),
         cmocka_unit_test(test_a_long_parameter_is_cut_and_the_next_one_is_found),
+        cmocka_unit_test(
+            test_long_data_has_one_digest_and_stays_text_if_the_cut_splits_a_character),
+        cmocka_unit_test(test_a_date_has_only_the_fields_that_the_server_reads),
         cmocka_unit_test(test_a_bulk_execution_may_precede_the_id_of_its_statement),
         cmocka_unit_test(test_the_rows_of_a_cursor_are_counted_when_they_are_fetched),
         cmocka_unit_test(test_an_ok_follows_the_output_parameters_of_a_procedure),

@@ -115,6 +115,8 @@ static void free_mysql_observer(struct observer *base)
     struct mysql_observer *o = container_of(base, struct mysql_observer, base);
     mysql_statements_clear(&o->statements);
     mysql_bindings_fini(&o->parameters.bindings);
+    parameter_value_clear(&o->parameters.field);
+    parameter_value_clear(&o->command.undecoded);
     buf_fini(&o->parameters.nulls);
     buf_fini(&o->parameters.types);
     buf_fini(&o->answers.queue);

@@ -133,18 +133,21 @@ static void begin_bulk(struct mysql_observer *o)
 
 static void add_execute(struct mysql_observer *o, struct blob bytes)
 {
-    mysql_value_add(&o->command.head, mysql_parameters_add(o, bytes));
+    parameter_value_add(&o->command.undecoded, o->transcript, mysql_parameters_add(o, bytes));
+}
+
+static void record_undecoded(struct mysql_observer *o, struct parameter_value *bytes)
+{
+    if (bytes->size > 0) {
+        parameter_value_record(bytes, o->transcript, true);
+    }
 }
 
 static void end_execute(struct mysql_observer *o)
 {
-    const struct mysql_parameters *p = &o->parameters;
+    struct mysql_parameters *p = &o->parameters;
     char id[16] = "";
-    /* Bytes that were not decoded become one binary parameter. */
-    const struct mysql_value *rest = p->on_field != NULL ? &p->field : &o->command.head;
-    if (rest->len > 0) {
-        mysql_parameters_put_bytes(o, rest, true);
-    }
+    record_undecoded(o, p->on_field != NULL ? &p->field : &o->command.undecoded);
     if (p->statement != MYSQL_LAST_STATEMENT) {
         (void)snprintf(id, sizeof id, "%" PRIu32, p->statement);
     }
@@ -157,21 +160,22 @@ static void add_long_data(struct mysql_observer *o, struct blob bytes)
     struct cursor c = {.rest = bytes};
     const size_t missing = LONG_DATA_HEADER_BYTES - o->command.head.len;
     mysql_value_add(&o->command.head, cursor_take(&c, bytes.len < missing ? bytes.len : missing));
-    mysql_value_add(&o->command.long_value, c.rest);
+    struct cursor head = read_head(o);
+    const uint32_t id = (uint32_t)cursor_take_le(&head, STATEMENT_ID_BYTES);
+    const size_t index = (size_t)cursor_take_le(&head, 2);
+    if (!head.failed) {
+        struct parameter_value *kept = mysql_statements_long_value(&o->statements, id, index);
+        parameter_value_add(kept != NULL ? kept : &o->command.undecoded, o->transcript, c.rest);
+    }
 }
 
 /* This command and COM_STMT_CLOSE have no answer unless they are too short. That error would be taken for the next command's. */
 static void end_long_data(struct mysql_observer *o)
 {
-    struct cursor c = read_head(o);
-    const uint32_t id = (uint32_t)cursor_take_le(&c, STATEMENT_ID_BYTES);
-    const size_t index = (size_t)cursor_take_le(&c, 2);
-    if (c.failed) {
+    if (o->command.head.len < LONG_DATA_HEADER_BYTES) {
         mysql_lose_framing(o);
-    } else if (!mysql_statements_add_long_value(&o->statements, id, index,
-                                                &o->command.long_value)) {
-        mysql_parameters_put_bytes(o, &o->command.long_value, true);
     }
+    record_undecoded(o, &o->command.undecoded);
 }
 
 static void end_close(struct mysql_observer *o)

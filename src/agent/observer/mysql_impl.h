@@ -7,6 +7,7 @@
 #define RAP_AGENT_OBSERVER_MYSQL_IMPL_H
 
 #include "agent/observer/mysql_protocol.h"
+#include "agent/observer/parameter_value.h"
 #include "agent/observer/sql_text.h"
 
 #define MYSQL_QUEUE_MAX_BYTES ((size_t)1 << 20)
@@ -21,7 +22,7 @@ struct mysql_observer;
 
 /* --- prepared statements --- */
 
-/* The beginning of a value. */
+/* The beginning of a command. */
 struct mysql_value {
     size_t len;
     bool cut;
@@ -33,7 +34,7 @@ void mysql_value_add(struct mysql_value *v, struct blob bytes);
 struct mysql_bindings {
     size_t count;   /* of parameters, or MYSQL_COUNT_UNKNOWN */
     uint8_t *types; /* two bytes for each, as the client last sent them; or NULL */
-    struct mysql_value **long_values; /* for each, what COM_STMT_SEND_LONG_DATA sent; or NULL */
+    struct parameter_value **long_values; /* for each, what COM_STMT_SEND_LONG_DATA sent; or NULL */
 };
 void mysql_bindings_fini(struct mysql_bindings *b);
 
@@ -51,9 +52,9 @@ void mysql_statements_reject(struct mysql_statements *all);
 /* Returns a copy of the statement's bindings, and moves the long values into it. */
 struct mysql_bindings mysql_statements_use(struct mysql_statements *all, uint32_t id);
 void mysql_statements_set_types(struct mysql_statements *all, uint32_t id, struct blob types);
-/* Returns false if the value cannot be kept. */
-bool mysql_statements_add_long_value(struct mysql_statements *all, uint32_t id, size_t index,
-                                     const struct mysql_value *value);
+/* Returns the value that COM_STMT_SEND_LONG_DATA extends, or NULL if it cannot be kept. */
+struct parameter_value *mysql_statements_long_value(struct mysql_statements *all, uint32_t id,
+                                                    size_t index);
 void mysql_statements_close(struct mysql_statements *all, uint32_t id);
 void mysql_statements_clear(struct mysql_statements *all);
 
@@ -67,7 +68,7 @@ struct mysql_parameters {
     mysql_field_fn on_field;  /* NULL: the parameters have ended, or cannot be decoded */
     mysql_field_fn on_length; /* receives the field whose length is being read */
     uint64_t missing;         /* bytes of the current field */
-    struct mysql_value field;
+    struct parameter_value field;
     struct mysql_bindings bindings;
     struct buf nulls, types;
     size_t count, index;
@@ -78,7 +79,6 @@ struct mysql_parameters {
 void mysql_parameters_begin(struct mysql_observer *o, enum mysql_layout layout);
 /* Records the values, and returns the bytes that follow the parameters. */
 struct blob mysql_parameters_add(struct mysql_observer *o, struct blob bytes);
-void mysql_parameters_put_bytes(struct mysql_observer *o, const struct mysql_value *v, bool binary);
 
 /* --- commands --- */
 
@@ -95,7 +95,7 @@ enum mysql_answer {
 struct mysql_command {
     const struct mysql_command_kind *kind; /* NULL before the first byte */
     struct mysql_value head;               /* the bytes after the first byte and the parameters */
-    struct mysql_value long_value;
+    struct parameter_value undecoded;      /* becomes one binary parameter */
 };
 void mysql_command_add(struct mysql_observer *o, struct blob bytes);
 void mysql_command_end(struct mysql_observer *o);

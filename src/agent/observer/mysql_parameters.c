@@ -7,13 +7,16 @@
  * Each function receives one field, and names the function for the next. */
 #include "agent/observer/mysql_impl.h"
 
+#include "base/float_text.h"
 #include "base/text.h"
+#include "wire/messages/recording_msg.h"
 
 #include <inttypes.h>
 
 #define EXECUTE_CURSOR_TYPES 0x07
 #define EXECUTE_PARAMETER_COUNT_AVAILABLE 0x08
 #define BULK_SEND_TYPES_TO_SERVER 0x80
+#define TYPE_DATE 10
 #define TYPE_IS_UNSIGNED 0x80
 
 enum encoding { AS_UNKNOWN, AS_INTEGER, AS_FLOAT, AS_DATE, AS_TIME, AS_TEXT, AS_BLOB };
@@ -34,42 +37,11 @@ static const struct {
 
 /* --- values --- */
 
-void mysql_parameters_put_bytes(struct mysql_observer *o, const struct mysql_value *v, bool binary)
-{
-    static const char *const kinds[2][2] = {{"text", "text+"}, {"hex", "hex+"}};
-    char hex[2 * EVENT_PARAMETER_MAX + 1];
-    if (binary) {
-        hex_encode(v->data, v->len, hex);
-    }
-    transcript_add(o->transcript, EVENT_PARAMETER, blob_str(kinds[binary][v->cut]),
-                   binary ? blob_str(hex) : blob_of(v->data, v->len));
-}
-
 static void format_integer(struct blob bytes, bool is_unsigned, struct buf *out)
 {
     const uint64_t value = little_endian_value(bytes), sign = UINT64_C(1) << (8 * bytes.len - 1);
     const bool negative = !is_unsigned && (value & sign) != 0;
     buf_addf(out, "%s%" PRIu64, negative ? "-" : "", negative ? sign - (value - sign) : value);
-}
-
-/* Prints more digits only if the short form denotes another number. */
-static void format_float(struct blob bytes, struct buf *out)
-{
-    const union {
-        uint32_t bits;
-        float value;
-    } narrow = {.bits = (uint32_t)little_endian_value(bytes)};
-    const union {
-        uint64_t bits;
-        double value;
-    } wide = {.bits = little_endian_value(bytes)};
-    const bool is_wide = bytes.len == sizeof wide;
-    const double value = is_wide ? wide.value : (double)narrow.value;
-    buf_addf(out, "%.*g", is_wide ? 15 : 6, value);
-    if ((is_wide ? strtod(buf_cstr(out), NULL) : (double)strtof(buf_cstr(out), NULL)) != value) {
-        buf_clear(out);
-        buf_addf(out, "%.*g", is_wide ? 17 : 9, value);
-    }
 }
 
 /* A client omits the fields at the end that are zero, and the cursor reads them as zero. */
@@ -97,9 +69,19 @@ static void format_temporal(struct blob bytes, bool has_date, struct buf *out)
     }
 }
 
-static void put_string(struct mysql_observer *o, const struct mysql_value *v, bool is_blob)
+static void put_string(struct mysql_observer *o, struct parameter_value *v, bool is_blob)
 {
-    mysql_parameters_put_bytes(o, v, is_blob && !text_is_utf8((const char *)v->data, v->len));
+    const struct blob kept = parameter_value_beginning(v);
+    const size_t len = kept.len - (parameter_value_is_cut(v) ? recording_incomplete_tail(kept) : 0);
+    parameter_value_record(v, o->transcript,
+                           is_blob && !text_is_utf8((const char *)kept.data, len));
+}
+
+/* The servers differ in how they read other lengths. */
+static bool has_temporal_length(enum encoding encoding, size_t len)
+{
+    return len == 0 ||
+           (encoding == AS_TIME ? len == 8 || len == 12 : len == 4 || len == 7 || len == 11);
 }
 
 static void put_value(struct mysql_observer *o, const uint8_t type[2], struct blob bytes)
@@ -113,9 +95,14 @@ static void put_value(struct mysql_observer *o, const uint8_t type[2], struct bl
     if (encoding == AS_INTEGER) {
         format_integer(bytes, (type[1] & TYPE_IS_UNSIGNED) != 0, &text);
     } else if (encoding == AS_FLOAT) {
-        format_float(bytes, &text);
-    } else {
+        float_text_add(little_endian_value(bytes), bytes.len, &text);
+    } else if (has_temporal_length(encoding, bytes.len)) {
+        bytes.len = type[0] == TYPE_DATE && bytes.len > 4 ? 4
+                                                          : bytes.len; /* servers ignore its time */
         format_temporal(bytes, encoding == AS_DATE, &text);
+    } else {
+        parameter_value_record(&o->parameters.field, o->transcript, true);
+        return;
     }
     transcript_add(o->transcript, EVENT_PARAMETER, blob_str("text"), buf_blob(&text));
 }
@@ -355,6 +342,7 @@ void mysql_parameters_begin(struct mysql_observer *o, enum mysql_layout layout)
 {
     struct mysql_parameters *p = &o->parameters;
     mysql_bindings_fini(&p->bindings);
+    parameter_value_clear(&p->field);
     buf_clear(&p->nulls);
     buf_clear(&p->types);
     *p = (struct mysql_parameters){.layout = layout, .nulls = p->nulls, .types = p->types};
@@ -373,15 +361,14 @@ struct blob mysql_parameters_add(struct mysql_observer *o, struct blob bytes)
         const struct blob piece = cursor_take(&in,
                                               in.rest.len < p->missing ? in.rest.len : p->missing);
         const mysql_field_fn on_field = p->on_field;
-        mysql_value_add(&p->field, piece);
+        parameter_value_add(&p->field, o->transcript, piece);
         p->missing -= piece.len;
         if (p->missing > 0) {
             break;
         }
         p->on_field = NULL;
-        on_field(o, blob_of(p->field.data, p->field.len));
-        p->field.len = 0;
-        p->field.cut = false;
+        on_field(o, parameter_value_beginning(&p->field));
+        parameter_value_clear(&p->field);
     }
     return in.rest;
 }

@@ -27,6 +27,9 @@ void mysql_value_add(struct mysql_value *v, struct blob bytes)
 void mysql_bindings_fini(struct mysql_bindings *b)
 {
     for (size_t i = 0; b->long_values != NULL && i < b->count; i++) {
+        if (b->long_values[i] != NULL) {
+            parameter_value_clear(b->long_values[i]);
+        }
         free(b->long_values[i]);
     }
     free(b->long_values);
@@ -132,29 +135,28 @@ void mysql_statements_set_types(struct mysql_statements *all, uint32_t id, struc
     }
 }
 
-bool mysql_statements_add_long_value(struct mysql_statements *all, uint32_t id, size_t index,
-                                     const struct mysql_value *value)
+struct parameter_value *mysql_statements_long_value(struct mysql_statements *all, uint32_t id,
+                                                    size_t index)
 {
     struct mysql_statement *s = find_statement(all, id);
     if (s == NULL || index >= s->bindings.count) {
-        return false;
+        return NULL;
     }
     struct mysql_bindings *b = &s->bindings;
     if (b->long_values == NULL || b->long_values[index] == NULL) {
-        const size_t table_bytes = b->count * sizeof(struct mysql_value *);
-        const size_t bytes = sizeof *value + (b->long_values == NULL ? table_bytes : 0);
+        const size_t table_bytes = b->count * sizeof(struct parameter_value *);
+        const size_t bytes = sizeof(struct parameter_value) + PARAMETER_HASHER_BYTES +
+                             (b->long_values == NULL ? table_bytes : 0);
         if (all->bytes + bytes > MYSQL_STATEMENTS_MAX_BYTES) {
             forget_statement(all, s);
-            return false;
+            return NULL;
         }
         all->bytes += bytes;
         s->long_bytes += bytes;
         b->long_values = b->long_values != NULL ? b->long_values : xcalloc(1, table_bytes);
-        b->long_values[index] = xcalloc(1, sizeof *value);
+        b->long_values[index] = xcalloc(1, sizeof(struct parameter_value));
     }
-    mysql_value_add(b->long_values[index], blob_of(value->data, value->len));
-    b->long_values[index]->cut = b->long_values[index]->cut || value->cut;
-    return true;
+    return b->long_values[index];
 }
 
 void mysql_statements_close(struct mysql_statements *all, uint32_t id)
