@@ -1,5 +1,6 @@
 #include "stream/duct_data.h"
 #include "stream/duct_datagram.h"
+#include "stream/duct_filter.h"
 #include "stream/duct_flow.h"
 #include "stream/duct_socket.h"
 
@@ -143,8 +144,12 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
     if (d->over || n == 0) {
         return;
     }
-    if (n > 0) {
+    if (d->filter != NULL) {
+        n = duct_filter_read(d, n, buf->base);
+    } else if (n > 0) {
         d->kept.len += (size_t)n;
+    }
+    if (n > 0) {
         pump(d);
         if (!d->over && !wants_input(d)) {
             (void)uv_read_stop(s);
@@ -157,7 +162,7 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
     if (n == UV_ENOBUFS) { /* the window is full */
         return;
     }
-    if (n != UV_EOF || d->deaf || duct_was_reset(s)) {
+    if (n != UV_EOF || d->deaf || (!duct_filter_may_reset(d) && duct_was_reset(s))) {
         local_broke(d, n != UV_EOF ? (int)n : UV_ECONNRESET);
         return;
     }
@@ -254,7 +259,8 @@ static void end_output(struct duct *d)
         d->in_ended = true;
         unplug(d);
     }
-    if (!d->peer_ended || d->writing > 0 || d->out_ended || d->deaf || d->holds ||
+    duct_filter_finish(d);
+    if (!d->peer_ended || d->writes > 0 || d->out_ended || d->deaf || d->holds ||
         (d->out == NULL && !d->in_ended)) {
         return;
     }
@@ -297,26 +303,27 @@ static void on_written(uv_write_t *rq, int status)
     }
 }
 
-static void write_out(struct duct *d, struct blob b)
+void duct_write_local(struct duct *d, struct blob b, size_t counted)
 {
     uv_buf_t buf = uv_buf_init((char *)(uintptr_t)b.data, (unsigned)b.len);
-    int n = d->writing == 0 ? uv_try_write(d->out, &buf, 1) : UV_EAGAIN;
+    int n = d->writes == 0 && b.len > 0 ? uv_try_write(d->out, &buf, 1) : UV_EAGAIN;
     if (n < 0 && n != UV_EAGAIN) {
         write_failed(d, n);
         return;
     }
     size_t done = n > 0 ? (size_t)n : 0;
-    if (done > 0) {
-        note_written(d, done);
+    const size_t waiting = duct_min(b.len - done, counted);
+    if (waiting < counted) {
+        note_written(d, counted - waiting);
     }
     if (done == b.len || d->over) {
         return;
     }
     struct writing *w = xmalloc(sizeof *w + b.len - done);
-    w->len = b.len - done;
+    w->len = waiting;
     w->rq.data = d;
-    memcpy(w->data, b.data + done, w->len);
-    buf = uv_buf_init((char *)w->data, (unsigned)w->len);
+    memcpy(w->data, b.data + done, b.len - done);
+    buf = uv_buf_init((char *)w->data, (unsigned)(b.len - done));
     int rc = uv_write(&w->rq, d->out, &buf, 1, on_written);
     if (rc != 0) {
         free(w);
@@ -403,8 +410,10 @@ static int take_data(struct duct *d, struct blob b)
     }
     if (d->out != NULL && !d->holds) {
         const size_t admitted = d->admit == NULL ? b.len : d->admit(d->cfg.data, b);
-        if (admitted > 0) {
-            write_out(d, blob_of(b.data, admitted));
+        if (admitted > 0 && d->filter != NULL) {
+            duct_filter_write(d, blob_of(b.data, admitted));
+        } else if (admitted > 0) {
+            duct_write_local(d, blob_of(b.data, admitted), admitted);
         }
         if (admitted < b.len && !d->over) {
             note_written(d, b.len - admitted);
@@ -537,7 +546,7 @@ void duct_heard(struct duct *d, size_t bytes)
 void duct_release(struct duct *d, struct blob bytes)
 {
     d->hearing -= bytes.len;
-    write_out(d, bytes);
+    duct_write_local(d, bytes, bytes.len);
 }
 
 void duct_stop_holding(struct duct *d)

@@ -15,8 +15,9 @@
 bool loan_is_possible(const struct duct *d)
 {
     return d->in != NULL && d->in == d->out && d->in->type == UV_TCP && d->exact && d->linked &&
-           d->admit == NULL && d->written == d->received && !d->over && !d->last && !d->broken &&
-           !d->deaf && !d->peer_ended && d->in_ended == d->end_confirmed && !d->has_gap &&
+           d->admit == NULL && d->filter == NULL && d->written == d->received && !d->over &&
+           !d->last && !d->broken && !d->deaf && !d->peer_ended &&
+           d->in_ended == d->end_confirmed && !d->has_gap &&
            duct_charge_limit(&d->kept_charge) >= SPARE_MIN_BYTES && d->kept.len <= DUCT_WINDOW &&
            uv_stream_get_write_queue_size(d->out) == 0;
 }

@@ -1,0 +1,33 @@
+/* Translates between a duct and its local socket, as TLS does. The duct keeps, counts and resumes the translated bytes, so the filter
+ * does not notice when the way to the peer changes. */
+#ifndef RAP_STREAM_DUCT_FILTER_H
+#define RAP_STREAM_DUCT_FILTER_H
+
+#include "stream/duct.h"
+
+/* Each callback appends to the two buffers, which the duct empties. An error ends the stream, after to_local has been written. */
+struct duct_filter {
+    int (*from_local)(struct duct_filter *f, struct blob bytes, struct errmsg *em);
+    int (*from_peer)(struct duct_filter *f, struct blob bytes, struct errmsg *em);
+    /* The peer sends no more. */
+    void (*finish)(struct duct_filter *f);
+    struct buf to_peer, to_local;
+    bool local_ended;    /* the filter has read the end of the local side's data */
+    bool is_transparent; /* all further bytes pass unchanged, so the duct drops the filter */
+    bool has_trailer;    /* private: `finish` has written something that the local side need not read */
+};
+
+/* --- for duct.c --- */
+/* Takes and returns the result of a read, which is a count of bytes or a libuv error. */
+ssize_t duct_filter_read(struct duct *d, ssize_t result, const char *bytes);
+void duct_filter_write(struct duct *d, struct blob bytes);
+/* Writes the trailer once the peer has ended. This function and the next also work without a filter. */
+void duct_filter_finish(struct duct *d);
+/* Whether a reset counts as a proper end. A client that closes its socket with the trailer unread causes one. */
+bool duct_filter_may_reset(const struct duct *d);
+
+/* --- for duct_filter.c --- */
+/* Writes bytes that stand for `counted` bytes of the peer. */
+void duct_write_local(struct duct *d, struct blob b, size_t counted);
+
+#endif
