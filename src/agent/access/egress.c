@@ -266,6 +266,7 @@ static void put_open_answer(struct way *w, const struct session *s, uint64_t rec
                             struct blob protocol, struct blob doc)
 {
     const char *obstacle = w->stream == NULL ? "" : ssh_obstacle_name(w->stream->ssh_obstacle);
+    const struct blob injected = doc.len > 0 ? protocol : egress_injected_protocol(w->stream);
     answer(w, &(struct access_answer){.detail = blob_str(obstacle),
                                       .received = received,
                                       .egress_count = w->egress_count,
@@ -275,6 +276,7 @@ static void put_open_answer(struct way *w, const struct session *s, uint64_t rec
                                       .lease_id = s->lease_id,
                                       .speaks = w->speaks,
                                       .recorded = true,
+                                      .injected_protocol = injected,
                                       .doc = doc,
                                       .protocol = protocol});
 }

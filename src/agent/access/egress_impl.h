@@ -270,6 +270,8 @@ void egress_sign_in(struct stream *st, int rc, const char *detail);
 void egress_sign_in_heard(struct stream *st); /* something came from the client */
 void egress_sign_in_tick(struct stream *st, uint64_t now_ms);
 bool egress_is_opening(const struct stream *st); /* its client has no answer yet */
+/* The resource's protocol while the node answers the client's login with a secret; otherwise empty. st may be NULL. */
+struct blob egress_injected_protocol(const struct stream *st);
 void egress_sign_in_cancel(struct stream *st);
 
 #endif

@@ -89,3 +89,9 @@ bool signing_provide_rights(struct signing *g)
     g->talk.need = SIGN_IN_NEEDS_NOTHING;
     return true;
 }
+
+struct blob egress_injected_protocol(const struct stream *st)
+{
+    const bool injects = st != NULL && st->signing != NULL && st->signing->has_secret;
+    return blob_str(injects ? st->signing->protocol : "");
+}

@@ -134,7 +134,8 @@ enum access_recorder { RECORDER_NONE = 0, RECORDER_THERE = 1, RECORDER_TRIED = 2
     X(T, 161, STR, dns, SPLIT_DNS_TEXT_MAX_BYTES, 0)  /* OPEN: likewise (wire/split_dns.h) */ \
     X(T, 165, STR, dns_more, SPLIT_DNS_TEXT_MAX_BYTES, 0) /* OPEN: the rest of `dns` (split_dns_parts) */ \
     X(T, 169, STR, network6, IP6_PREFIX_TEXT_MAX - 1, 0) /* OPEN: like `network` */ \
-    X(T, 170, FLAG, recorded, 0, 0)        /* OPEN: the serving node enforces the lease's ssh_record */
+    X(T, 170, FLAG, recorded, 0, 0)        /* OPEN: the serving node enforces the lease's ssh_record */ \
+    X(T, 171, STR, injected_protocol, PROTOCOL_MAX_BYTES, 0) /* OPEN of a session or a new stream: the serving node answers the client's login */
 MSG_DECLARE(access_answer, ACCESS_ANSWER_FIELDS)
 
 /* Parses the fields `dns` and `dns_more` of a message. Returns false if they have no valid settings. */
