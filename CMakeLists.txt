@@ -129,7 +129,7 @@ foreach(filters workload_filters sandbox_filters)
 endforeach()
 rap_module(agent DEPS fabric package EXTRA ${CMAKE_BINARY_DIR}/migrations_node.c ${CMAKE_BINARY_DIR}/workload_filters.c
            ${CMAKE_BINARY_DIR}/sandbox_filters.c)
-rap_module(client DEPS json pki vpn LIBS PkgConfig::UV PkgConfig::CURL)
+rap_module(client DEPS json pki vpn LIBS PkgConfig::UV PkgConfig::CURL PkgConfig::GNUTLS)
 rap_module(admin DEPS client agent pki LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CURL PkgConfig::YAML m
            EXTRA ${CMAKE_BINARY_DIR}/console_files.c)
 rap_embed_text(install_script_template src/node/install/install.sh)
