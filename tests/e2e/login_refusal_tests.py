@@ -107,7 +107,7 @@ def check_session_list(lab):
     lab.store_secret("ledger", b"app:Pa55 old")
     lab.publish("ledger", credential="file:ledger", roles="")
     expect(session_of("true") == ("empty", "done", None), "a session without a connection")
-    expect(session_of("env", "PGSSLMODE=require", *psql) == ("failed", "login_abandoned", None), "a client that leaves")
+    expect(session_of("env", "PGSSLMODE=verify-full", *psql) == ("failed", "login_abandoned", None), "a client that leaves")
     expect(session_of(*psql) == ("failed", "credential_rejected", "app"), "a failed login has its role")
     expect("not recorded" not in search(), "none of them is a gap", search())
     lab.store_secret("ledger", b"app:Pa55:write")

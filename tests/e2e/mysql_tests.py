@@ -45,8 +45,6 @@ def check_logins(lab):
     s.fails("rejected the credential", role="stale")
     wait_until(lambda: "Access denied for user ?stale" in lab.c.n2.log(), "the node to log the rejected credential")
 
-    s.fails("SSL", "--ssl-mode=REQUIRED", client="mysql")
-    read_until(s.process.stderr, "or mariadb --skip-ssl")
     # MariaDB's clients verify the certificate by default since version 11.4.
     pathlib.Path(lab.user.home, "tls.cnf").write_text("[client]\nssl-verify-server-cert\npassword=own\n")
     lab.user.ok(lab.env.client, "connect", "plain", "--", program("mariadb"), "--defaults-file=tls.cnf", "-uapp", "-e", "DO 1")

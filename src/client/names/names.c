@@ -128,6 +128,8 @@ static void on_client(void *data, uv_stream_t *client)
                                                         .node_id = who->node_id,
                                                         .resource = resource_of(s),
                                                         .many = true,
+                                                        .offers_tls = true,
+                                                        .context = s->cluster->context,
                                                         .data = s,
                                                         .ended = on_session_ended});
     }

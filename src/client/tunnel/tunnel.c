@@ -34,6 +34,7 @@ static void maybe_free(struct tunnel *t)
 {
     if (t->closing && t->calling == 0 && LIST_EMPTY(&t->talks)) {
         buf_fini(&t->web_settings);
+        tls_identity_free(t->tls_identity);
         free(t);
     }
 }
@@ -151,6 +152,7 @@ static void on_duct_ended(void *data, int rc, const char *why)
 {
     struct talk *k = data;
     talk_end(k, rc, why);
+    talk_end_tls(k);
     talk_release(k);
 }
 
@@ -414,6 +416,7 @@ static void on_answer(struct talk *k, struct blob frame)
         struct blob head = blob_of(NULL, 0);
         k->s.opened(k->s.data, &k->s, &head);
         duct_put(&k->duct, head);
+        talk_offer_tls(k, &m);
         duct_attach(&k->duct, k->s.in, k->s.out);
     }
     if (t->cfg.network) {
@@ -433,6 +436,7 @@ static void on_answer(struct talk *k, struct blob frame)
                   blob_of(m.resource.data, slash == NULL ? 0 : (size_t)(slash - m.resource.data)));
         text_copy(t->protocol, sizeof t->protocol, m.protocol);
         t->injects_credential = mp_find_bool(m.doc, "injects_credential");
+        t->offers_tls = tunnel_tls_family(t, &m) != FAMILY_OTHER;
         mp_find_str(m.doc, "roles", t->roles, sizeof t->roles);
         buf_add(&t->web_settings, m.web_settings.data, m.web_settings.len);
         t->cfg.opened(t->cfg.data, 0, "", &t->lease_id);

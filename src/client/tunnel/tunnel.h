@@ -29,6 +29,9 @@ struct tunnel_config {
     bool network; /* the stream is the way into a whole network, and not a program's */
     /* With `network`: the stream is not reopened for new DNS settings or a new IPv6 prefix. */
     bool ignores_settings;
+    /* Clients of a database with an injected credential may use TLS, which ends in this process. Their streams need `opened`. */
+    bool offers_tls;
+    const char *context; /* for the certificate's name NAME.CONTEXT.rap; may be NULL */
     void *data;
     /* many: it is open (rc 0), or was refused. May be NULL. */
     void (*opened)(void *data, int rc, const char *detail, const struct uuid *lease_id);
@@ -80,6 +83,8 @@ void tunnel_add(struct tunnel *t, const struct tunnel_stream *s);
 const char *tunnel_protocol(const struct tunnel *t);
 /* With many, once it is open: whether the serving node logs in to a database or a Kubernetes cluster for the user. */
 bool tunnel_injects_credential(const struct tunnel *t);
+/* With many, once it is open: whether database clients get TLS from this process. */
+bool tunnel_offers_tls(const struct tunnel *t);
 /* The database roles or Kubernetes groups that the user had at that time, separated by commas. */
 const char *tunnel_roles(const struct tunnel *t);
 /* With web_host, once the tunnel is open: an encoded web_settings. Empty: the local node does not know the resource. */

@@ -2,9 +2,11 @@
 #ifndef RAP_CLIENT_TUNNEL_TUNNEL_IMPL_H
 #define RAP_CLIENT_TUNNEL_TUNNEL_IMPL_H
 
+#include "client/tls/local_ca.h"
 #include "client/tunnel/lending.h"
 #include "client/tunnel/tunnel.h"
 #include "wire/messages/ssh_login.h"
+#include "wire/protocol.h"
 
 #include <sys/queue.h>
 
@@ -28,6 +30,7 @@ struct talk {
     uint64_t lost_ms, pause_ms;
     struct duct duct;
     struct lending lending;
+    struct talk_tls *tls; /* NULL: the client is offered no TLS */
     struct tunnel_stream s;
     bool over;
     int rc;
@@ -46,10 +49,11 @@ struct tunnel {
     struct uuid recording;
     bool record_tried;
     char protocol[PROTOCOL_MAX_BYTES + 1];
-    bool injects_credential;
+    bool injects_credential, offers_tls;
     char roles[SSH_LOGINS_MAX_BYTES + 1];
     char web_host[WEB_PUBLIC_HOST_MAX + 1];
     struct buf web_settings;
+    struct tls_identity *tls_identity; /* NULL until a client begins a handshake */
     char leased_network[VPN_NETWORK_MAX_BYTES + 1];
     char leased_network6[IP6_PREFIX_TEXT_MAX];
     struct split_dns_parts leased_dns;
@@ -62,6 +66,14 @@ struct tunnel {
     bool reported_lost; /* the last call of cfg.way said that the path is down */
     unsigned calling;   /* a callback of the caller's, who may close us there */
 };
+
+/* tunnel_tls.c */
+/* The protocol in which clients are offered TLS after this answer, or FAMILY_OTHER. */
+enum protocol_family tunnel_tls_family(const struct tunnel *t, const struct access_answer *answer);
+/* Call it with the answer that opens the stream, before anything is read from the client. */
+void talk_offer_tls(struct talk *k, const struct access_answer *answer);
+/* Call it when the duct has ended. */
+void talk_end_tls(struct talk *k);
 
 /* tunnel_observe.c */
 void talk_observe(struct talk *k);

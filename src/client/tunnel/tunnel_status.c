@@ -11,6 +11,11 @@ bool tunnel_injects_credential(const struct tunnel *t)
     return t->injects_credential;
 }
 
+bool tunnel_offers_tls(const struct tunnel *t)
+{
+    return t->offers_tls;
+}
+
 const char *tunnel_roles(const struct tunnel *t)
 {
     return t->roles;

@@ -10,6 +10,7 @@
 #include "admin/cli/ssh/cli_ssh.h"
 
 #include "client/ssh/recorder_socket.h"
+#include "client/tls/local_ca.h"
 #include "client/tunnel/client_stream.h"
 #include "client/tunnel/tunnel.h"
 #include "client/login/ssh_file.h"
@@ -69,6 +70,19 @@ static void on_client(void *data, uv_stream_t *client)
     client_stream_add(n->tunnel, client, tunnel_protocol(n->tunnel), on_client_ended, n);
 }
 
+/* The file must exist before the first connection of a client that verifies. */
+static void announce_local_ca(struct cli *c)
+{
+    struct errmsg em = ERRMSG_INIT;
+    char *path;
+    if (local_ca_prepare(&path, &em) != 0) {
+        cli_note(c, "clients cannot verify this port's TLS certificate: %s", em.text);
+        return;
+    }
+    cli_note(c, "a client that verifies TLS certificates needs the CA file %s", path);
+    free(path);
+}
+
 static void on_opened(void *data, int rc, const char *detail, const struct uuid *lease_id)
 {
     struct connection *n = data;
@@ -100,6 +114,9 @@ static void on_opened(void *data, int rc, const char *detail, const struct uuid 
              n->port.text, PORT_USER);
     if (cli_get(n->c, "socket") == NULL) {
         client_program_suggest(n->c, n->tunnel, strrchr(n->port.text, ':') + 1);
+    }
+    if (tunnel_offers_tls(n->tunnel)) {
+        announce_local_ca(n->c);
     }
     path_watch_start(&n->path, &n->loop, n->c, n->resource);
 }
@@ -308,6 +325,7 @@ int connect_for(struct cli *c, struct keeper *keeper)
         .ssh_login = blob_str(as != NULL && strlen(as) <= SSH_LOGIN_MAX_BYTES ? as : ""),
         .client_address = browser,
         .many = !stdio,
+        .offers_tls = !stdio,
         .failing = stdio && !OS_IS_WINDOWS ? on_stdio_failing : NULL,
         .desk = stdio && getenv(SHELL_OF_DESK) != NULL,
         .record = stdio && getenv(RECORDER_DOOR) != NULL ? on_record : NULL,

@@ -202,6 +202,7 @@ int use_with_port(struct cli *c, const struct use *u, const struct with_port *w)
                                                    .node_id = u->node_id,
                                                    .resource = w->resource,
                                                    .many = true,
+                                                   .offers_tls = true,
                                                    .data = &r,
                                                    .opened = on_opened,
                                                    .ended = on_ended});
