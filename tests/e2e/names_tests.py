@@ -16,7 +16,7 @@ from computer_tests import Computer, served
 from lib import NotRun, expect, free_port, in_parallel, need_root, parse_json, wait_until
 from logins import expect_expiry
 from pg import ADMIN, Postgres, binary
-from services import Echo, Web, spawn, talk
+from services import Echo, Web, keep_secret, spawn, talk
 
 # As the package leaves a computer: the word in nsswitch.conf, the module beside the C library, the program on its path.
 INSTALLED = """
@@ -74,6 +74,20 @@ class Installed(Computer):
         return {n["name"]: n["address"] for n in self.ok("names", "-o", "json").json["names"]}
 
 
+def check_tls_by_name(c, db, ana):
+    """The first handshake creates the CA."""
+    secrets = os.path.join(ana.env.folder, "secrets")
+    keep_secret(secrets, "db", f"{ADMIN}:unused".encode())
+    c.n1.stop()
+    c.n1.start(args=("--secrets-dir", secrets))
+    offer(c.a1, "injected", c.n1, f"127.0.0.1:{db.port}", "postgres", "--credential", "file:db")
+    c.a1.ok("grant", "create", "--user", "ana", "--resource", "injected")
+    wait_until(lambda: ana.address("injected.rap") != "", "the new name")
+    for mode in ("sslmode=require", "sslmode=verify-full sslrootcert=.config/rap/database-ca.pem"):
+        asked = ana.run(binary("psql"), f"host=injected.rap port={db.port} dbname=postgres {mode}", "-Atc", "SELECT 6 * 7")
+        expect(asked.stdout == "42\n", f"a query with {mode}", asked)
+
+
 def test_programs_reach_services_by_name_without_another_command(env):
     """A login, then psql and curl as everybody has them. Nobody starts anything, and nothing runs on when they are done."""
     c, port, *_ = served(env)
@@ -86,6 +100,7 @@ def test_programs_reach_services_by_name_without_another_command(env):
     expect(not ana.nodes(), "nothing runs")
     asked = ana.run(binary("psql"), "-h", "db1.rap", "-p", db.port, "-U", ADMIN, "-d", "postgres", "-Atc", "SELECT 6 * 7")
     expect(asked.stdout == "42\n", "a query", asked)
+    check_tls_by_name(c, db, ana)
     page = ana.run("curl", "-sS", "-m", 20, f"http://Grafana.rap:{web.port}/a")
     expect((parse_json(page.stdout) or {}).get("path") == "/a", "a page", page)
     db.stop()
