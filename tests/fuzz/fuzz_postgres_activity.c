@@ -2,6 +2,7 @@
  * byte by byte, with a restart after each piece. */
 #include "fuzz/fuzz.h"
 
+#include "agent/credential_injection/application_name.h"
 #include "agent/observer/postgres_activity.h"
 #include "base/cursor.h"
 
@@ -23,6 +24,19 @@ static void follow(struct postgres_activity a, struct cursor in, bool splits, st
     }
 }
 
+/* A statement that sets application_name becomes one whole message, which a second rewrite does not change. */
+static void check_rewrite(struct blob bytes)
+{
+    static const struct uuid id = {{1}};
+    AUTO_BUF(once, APPLICATION_NAME_MESSAGE_MAX);
+    AUTO_BUF(twice, APPLICATION_NAME_MESSAGE_MAX);
+    const size_t len = application_name_rewrite("ana", &id, bytes, &once);
+    CHECK(len <= bytes.len && once.err == 0 && (len == 0) == (once.len == 0));
+    if (application_name_rewrite("ana", &id, buf_blob(&once), &twice) > 0) {
+        CHECK(blob_equal(buf_blob(&once), buf_blob(&twice)));
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct cursor in = {.rest = blob_of(data, size)};
@@ -30,6 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     AUTO_BUF(whole, SIZE_MAX);
     AUTO_BUF(split, SIZE_MAX);
     (void)postgres_activity_restore(in.rest, &start); /* the input may also be a saved state */
+    check_rewrite(in.rest);
     follow(start, in, false, &whole);
     follow(start, in, true, &split);
     CHECK(blob_equal(buf_blob(&whole), buf_blob(&split)));

@@ -1,6 +1,7 @@
 #include "agent/access/database_connection.h"
 
 #include "agent/access/signing_impl.h"
+#include "agent/credential_injection/application_name.h"
 #include "base/clock.h"
 #include "base/text.h"
 #include "wire/credential.h"
@@ -30,31 +31,57 @@ static struct blob waiting_bytes(const struct database_connection *c)
     return b->len == 0 ? blob_str("") : blob_of(b->data + c->passed, b->len - c->passed);
 }
 
-static void pass_to_postgres(struct stream *st)
-{
-    struct database_connection *c = st->database;
-    struct postgres_activity after = c->postgres;
-    struct blob bytes = waiting_bytes(c);
-    bytes.len = postgres_activity_from_client(&after, bytes);
-    if (bytes.len == 0) {
-        return;
-    }
-    if (st->observer != NULL) {
-        st->observer->from_client(st->observer, bytes);
-    }
-    if (stream_may_pass(st, NULL)) {
-        c->postgres = after;
-        c->passed += bytes.len;
-        duct_release(&st->duct, bytes);
-    }
-}
-
 /* The server has answered all earlier commands, so the socket has room. */
-static void send_guard_command(struct stream *st, struct blob command)
+static void send_own_command(struct stream *st, struct blob command)
 {
     const uv_buf_t all = uv_buf_init((char *)(uintptr_t)command.data, (unsigned)command.len);
     if (uv_try_write((uv_stream_t *)st->tcp, &all, 1) != (int)command.len) {
-        duct_end(&st->duct, -ERR_CLOSED, "cannot reset the connection to the database");
+        duct_end(&st->duct, -ERR_CLOSED, "cannot write to the database");
+    }
+}
+
+/* Records the bytes at the front that may pass now, and returns their number. */
+static size_t admit_to_postgres(struct stream *st, struct blob bytes)
+{
+    struct postgres_activity after = st->database->postgres;
+    bytes.len = postgres_activity_from_client(&after, bytes);
+    if (bytes.len > 0 && st->observer != NULL) {
+        st->observer->from_client(st->observer, bytes);
+    }
+    if (bytes.len == 0 || !stream_may_pass(st, NULL)) {
+        return 0;
+    }
+    st->database->postgres = after;
+    return bytes.len;
+}
+
+/* The recording has the statement as the server receives it. */
+static void keep_application_name(struct stream *st)
+{
+    struct database_connection *c = st->database;
+    const struct session *s = st->session;
+    if (!postgres_activity_is_at_rest(&c->postgres) || st->duct.writing > 0) {
+        return;
+    }
+    AUTO_BUF(message, APPLICATION_NAME_MESSAGE_MAX);
+    const size_t len = application_name_rewrite(s->person->login, &s->id, waiting_bytes(c),
+                                                &message);
+    if (len > 0 && admit_to_postgres(st, buf_blob(&message)) > 0) {
+        c->passed += len;
+        send_own_command(st, buf_blob(&message));
+        duct_heard(&st->duct, len);
+    }
+}
+
+static void pass_to_postgres(struct stream *st)
+{
+    struct database_connection *c = st->database;
+    keep_application_name(st);
+    struct blob bytes = waiting_bytes(c);
+    bytes.len = st->duct.over ? 0 : admit_to_postgres(st, bytes);
+    if (bytes.len > 0) {
+        c->passed += bytes.len;
+        duct_release(&st->duct, bytes);
     }
 }
 
@@ -80,7 +107,7 @@ static bool pass_to_mysql(struct stream *st)
     } else if (step.dropped > 0) {
         duct_heard(&st->duct, step.dropped);
     } else {
-        send_guard_command(st, step.to_server);
+        send_own_command(st, step.to_server);
     }
     return !st->duct.over;
 }

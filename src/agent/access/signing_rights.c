@@ -50,6 +50,8 @@ static int prepare_database_login(struct signing *g, struct errmsg *em)
         return errmsg_set(em, rc, "%s", sign_in_fault_text(SIGN_IN_FAULT_SECRET));
     }
     g->talk.has_wanted_role = role[0] != '\0';
+    g->talk.user = st->session->person->login;
+    g->talk.session_id = st->session->id;
     const struct blob account = role[0] != '\0' ? blob_str(role) : sign_in_user(&g->talk);
     if (role_name_is_valid(account)) {
         egress_audit_role(st->session, account);

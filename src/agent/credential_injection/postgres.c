@@ -233,7 +233,10 @@ int postgres_send_startup(struct sign_in *s, struct errmsg *em)
         return sign_in_refuse(s, "session recording is required, and a replication connection "
                                  "cannot be recorded");
     }
-    postgres_put_startup(s);
+    if (!postgres_put_startup(s)) {
+        return sign_in_refuse(s, "the startup parameters are too long for PostgreSQL: shorten "
+                                 "`options` or PGOPTIONS");
+    }
     text_copy(s->postgres_database, sizeof s->postgres_database,
               blob_str(postgres_startup_database(s)));
     return sign_in_next(s, service_asks);

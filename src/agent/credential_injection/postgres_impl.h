@@ -31,7 +31,8 @@ const char *postgres_startup_value(const struct sign_in *s, const char *name);
 const char *postgres_startup_database(const struct sign_in *s);
 bool postgres_asks_for_replication(const struct sign_in *s);
 void postgres_observe_login(struct sign_in *s);
-void postgres_put_startup(struct sign_in *s);
+/* Returns false, and adds nothing, if the message would be too long for the server. */
+bool postgres_put_startup(struct sign_in *s);
 
 /* --- postgres.c: the login to the server --- */
 

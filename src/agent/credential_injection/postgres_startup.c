@@ -1,7 +1,9 @@
 /* The parameters of a PostgreSQL client's startup message, and the message that the server receives in its place. */
 #include "agent/credential_injection/postgres_impl.h"
 
+#include "agent/credential_injection/application_name.h"
 #include "agent/observer/postgres.h"
+#include "base/text.h"
 
 struct startup_parameter {
     const char *name, *value;
@@ -113,8 +115,33 @@ static void put_parameter(struct sign_in *s, const char *name, struct blob value
     buf_add(&s->to_service, "", 1);
 }
 
+static bool is_application_name(struct startup_parameter p)
+{
+    return strcasecmp(p.name, "application_name") == 0;
+}
+
+/* The server applies this parameter after `options`, so a name in there has no effect. A replication client keeps its name, because
+ * synchronous_standby_names refers to it. */
+static void put_application_name(struct sign_in *s)
+{
+    char name[APPLICATION_NAME_MAX + 1];
+    struct blob own = blob_str(""), rest = startup_parameters(s);
+    for (struct startup_parameter p; next_parameter(&rest, &p);) {
+        own = is_application_name(p) ? blob_str(p.value) : own;
+    }
+    const bool keeps_name = own.len > 0 && postgres_asks_for_replication(s) &&
+                            !text_contains(own, APPLICATION_NAME_PREFIX);
+    if (s->user != NULL && !keeps_name) {
+        application_name_make(s->user, &s->session_id, own, name);
+        own = blob_str(name);
+    }
+    if (own.len > 0) {
+        put_parameter(s, "application_name", own);
+    }
+}
+
 /* The server receives exactly one user and at most one database, so it cannot choose others than the recorded ones. */
-void postgres_put_startup(struct sign_in *s)
+bool postgres_put_startup(struct sign_in *s)
 {
     const char *database = postgres_startup_database(s);
     const size_t begin = s->to_service.len;
@@ -125,10 +152,17 @@ void postgres_put_startup(struct sign_in *s)
         put_parameter(s, "database", blob_str(database));
     }
     for (struct startup_parameter p; next_parameter(&rest, &p);) {
-        if (strcmp(p.name, "user") != 0 && strcmp(p.name, "database") != 0) {
+        if (strcmp(p.name, "user") != 0 && strcmp(p.name, "database") != 0 &&
+            !is_application_name(p)) {
             put_parameter(s, p.name, blob_str(p.value));
         }
     }
+    put_application_name(s);
     buf_add(&s->to_service, "", 1);
+    if (s->to_service.len - begin > POSTGRES_STARTUP_MAX) {
+        s->to_service.len = begin;
+        return false;
+    }
     postgres_write_u32(s->to_service.data + begin, s->to_service.len - begin);
+    return true;
 }

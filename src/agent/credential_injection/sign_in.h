@@ -40,8 +40,8 @@ enum sign_in_need {
     SIGN_IN_NEEDS_NOTHING,
     /* The caller sends to_service, and starts TLS with the service. from_service must be empty. */
     SIGN_IN_NEEDS_TLS,
-    /* The caller checks the lease and sets `transcript`. For Kubernetes, it sets `user` and `groups`. For a database, it narrows
-     * `secret` to the USER:PASSWORD of the role that `wanted_role` selects. */
+    /* The caller checks the lease and sets `transcript`. For Kubernetes, it sets `user` and `groups`. For a database, it sets
+     * `user` and `session_id`, and narrows `secret` to the USER:PASSWORD of the role that `wanted_role` selects. */
     SIGN_IN_NEEDS_RIGHTS,
     /* Only with `fallback_database`: the caller replaces its connection to the service with a new one, without TLS. */
     SIGN_IN_NEEDS_RECONNECT,
@@ -62,6 +62,7 @@ struct sign_in {
     char wanted_role[SSH_LOGIN_MAX_BYTES + 2]; /* a longer name is cut, and matches no role */
     bool has_wanted_role;      /* the lease lists it; otherwise the secret's first line is used */
     const char *user, *groups; /* the caller's; commas separate the groups */
+    struct uuid session_id;    /* a database learns it with `user`, unless that is NULL */
     struct transcript
         *transcript; /* the caller's; NULL for a database connection that is not recorded */
     struct observer *observer; /* a step may set it; the caller takes it once the login is over */

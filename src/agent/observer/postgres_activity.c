@@ -119,6 +119,12 @@ bool postgres_activity_is_busy(const struct postgres_activity *a)
     return a->batches > 0 || a->executions > 0 || a->is_uncounted;
 }
 
+bool postgres_activity_is_at_rest(const struct postgres_activity *a)
+{
+    return a->has_started && a->client.head_len == 0 && !a->in_batch && !a->awaits_answer &&
+           !postgres_activity_is_busy(a);
+}
+
 bool postgres_activity_is_pooled(const struct postgres_activity *a)
 {
     return postgres_activity_process_id(a) > PROCESS_ID_MAX;

@@ -35,6 +35,8 @@ struct postgres_activity {
 size_t postgres_activity_from_client(struct postgres_activity *a, struct blob bytes);
 void postgres_activity_from_server(struct postgres_activity *a, struct blob bytes);
 bool postgres_activity_is_busy(const struct postgres_activity *a);
+/* Whether the server has answered everything, and the client's next byte begins a message. */
+bool postgres_activity_is_at_rest(const struct postgres_activity *a);
 bool postgres_activity_is_pooled(const struct postgres_activity *a);
 /* Returns 0 if the server has sent none. */
 uint32_t postgres_activity_process_id(const struct postgres_activity *a);
