@@ -6,6 +6,7 @@
  * with the client's capabilities, database and attributes, and ignores the client's password. Each side has its own sequence numbers. */
 #include "agent/credential_injection/sign_in.h"
 
+#include "agent/credential_injection/mysql_attributes.h"
 #include "agent/observer/mysql.h"
 #include "agent/observer/mysql_protocol.h"
 #include "base/text.h"
@@ -15,7 +16,7 @@
 #define NATIVE_PASSWORD "mysql_native_password"
 #define CACHING_SHA2_PASSWORD "caching_sha2_password"
 #define PROTOCOL_VERSION 10
-#define LOGIN_PACKET_MAX (72u << 10) /* connection attributes have up to 64 KiB */
+#define LOGIN_PACKET_MAX (DUCT_FIRST - MYSQL_HEADER_BYTES) /* a longer one would never arrive whole */
 #define REPLY_FIXED_BYTES 32
 #define REQUIRED_CAPABILITIES (CLIENT_PROTOCOL_41 | CLIENT_SECURE_CONNECTION)
 #define AUTH_SWITCH 0xfe
@@ -302,6 +303,11 @@ static int send_reply(struct sign_in *s, struct errmsg *em)
     uint8_t fixed[REPLY_FIXED_BYTES], bytes[PASSWORD_MYSQL_PROOF_MAX];
     const struct blob proof = make_proof(s, bytes);
     const uint8_t proof_len = (uint8_t)proof.len;
+    AUTO_BUF(attributes, MYSQL_ATTRIBUTES_FIELD_MAX);
+    const bool has_attributes = (m->capabilities & CLIENT_CONNECT_ATTRS) != 0;
+    if (has_attributes) {
+        mysql_attributes_put(s->user, &s->session_id, m->attributes, &attributes);
+    }
     const struct blob parts[] = {make_fixed_part(m, fixed),
                                  sign_in_user(s),
                                  terminator(true),
@@ -310,7 +316,7 @@ static int send_reply(struct sign_in *s, struct errmsg *em)
                                  m->database,
                                  terminator((m->capabilities & CLIENT_CONNECT_WITH_DB) != 0),
                                  plugin_field(m),
-                                 m->attributes};
+                                 has_attributes ? buf_blob(&attributes) : blob_str("")};
     (void)em;
     put_packet(&s->to_service, &m->server_sequence, parts, ARRAY_SIZE(parts));
     pki_wipe(bytes, sizeof bytes);
@@ -321,6 +327,7 @@ static int choose_tls(struct sign_in *s, struct errmsg *em)
 {
     struct mysql_login *m = s->own;
     uint8_t fixed[REPLY_FIXED_BYTES];
+    m->capabilities |= s->user == NULL ? 0 : m->offered & CLIENT_CONNECT_ATTRS;
     if ((m->offered & CLIENT_SSL) != 0) {
         const struct blob request = make_fixed_part(m, fixed);
         put_packet(&s->to_service, &m->server_sequence, &request, 1);
@@ -398,7 +405,8 @@ static int read_reply(struct sign_in *s, struct errmsg *em)
         return 0;
     }
     if (c.failed) {
-        return sign_in_refuse(s, malformed);
+        return sign_in_refuse(s, "the client's login is longer than 64 KiB: send fewer connection "
+                                 "attributes, and use version 4.1 of the MySQL protocol");
     }
     m = keep_reply(s, &c);
     if ((take_capabilities(m, &c) & CLIENT_SSL) != 0 && c.rest.len == 0) {
@@ -413,13 +421,11 @@ static int read_reply(struct sign_in *s, struct errmsg *em)
     m->database = (flags & CLIENT_CONNECT_WITH_DB) != 0 ? cursor_take_text(&c) : blob_str("");
     const struct blob plugin = (flags & CLIENT_PLUGIN_AUTH) != 0 ? cursor_take_text(&c)
                                                                  : blob_str("");
-    m->attributes = c.rest;
     if ((flags & CLIENT_CONNECT_ATTRS) != 0 && c.rest.len > 0) {
-        mysql_take_string(&c);
+        m->attributes = mysql_take_string(&c);
     } else {
         m->capabilities &= ~CLIENT_CONNECT_ATTRS;
     }
-    m->attributes.len -= c.rest.len;
     if (c.failed || (flags & REQUIRED_CAPABILITIES) != REQUIRED_CAPABILITIES) {
         return sign_in_refuse(s, malformed);
     }
