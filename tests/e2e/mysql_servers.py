@@ -11,6 +11,9 @@ from lib import CHECKOUT, LIBC, PR_SET_PDEATHSIG, NotRun, expect, free_port, wai
 
 SMALL = ("--innodb-buffer-pool-size=16M", "--innodb-doublewrite=0", "--innodb-flush-log-at-trx-commit=0",
          "--innodb-use-native-aio=0", "--performance-schema=0")
+# Only the table of connection attributes is needed.
+ATTRIBUTES = ("--performance-schema=1", "--performance-schema-instrument=%=OFF", "--performance-schema-digests-size=0",
+              "--loose-performance-schema-error-size=0")
 
 
 def program(name):
@@ -63,7 +66,7 @@ class Server:
     def start(self, tls=True):
         starts = self.log().count("ready for connections")
         self.run([self.programs[self.daemon], f"--port={self.port}", "--bind-address=127.0.0.1", f"--socket={self.dir}/socket",
-                  "--local-infile", "--max-allowed-packet=64M", "--secure-file-priv=",
+                  "--local-infile", "--max-allowed-packet=64M", "--secure-file-priv=", *ATTRIBUTES,
                   *([f"--ssl-cert={self.ca}", f"--ssl-key={self.key}"] if tls else [])])
         wait_until(lambda: self.process.poll() is not None or self.log().count("ready for connections") > starts,
                    f"{self.daemon} to accept connections", limit=120)

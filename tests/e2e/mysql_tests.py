@@ -6,6 +6,7 @@ import os
 import pathlib
 import signal
 import socket
+import struct
 import time
 
 from access_request_tests import read_until
@@ -62,6 +63,42 @@ def check_logins(lab):
     wait_until(is_sleeping, "the statement to run")
     sleeper.send_signal(signal.SIGINT)
     wait_until(lambda: not is_sleeping(), "Ctrl-C to stop the statement")
+
+
+def check_attributes(lab):
+    def of_connection(number):
+        return (f"SELECT attr_name, attr_value FROM performance_schema.session_connect_attrs WHERE processlist_id = {number} "
+                "ORDER BY ordinal_position")
+
+    def encoded(data):
+        return (bytes([len(data)]) if len(data) < 251 else struct.pack("<BH", 0xfc, len(data))) + data
+
+    def log_in_with(*attributes):
+        flags = 0x8200 | (1 << 20 if attributes else 0)
+        reply = struct.pack("<IIB23x", flags, 1 << 24, 45) + b"app\0\0" + encoded(b"".join(map(encoded, attributes))) * bool(attributes)
+        with socket.create_connection(("127.0.0.1", s.port), LIMIT) as client:
+            number, = struct.unpack_from("<I", client.recv(4096)[4:].partition(b"\0")[2])
+            client.sendall(struct.pack("<I", len(reply) | 1 << 24) + reply)
+            expect((answer := client.recv(4096))[4] == 0, "the login succeeds", answer)
+            return lab.server.sql(of_connection(number)).splitlines()
+
+    lab.server.sql("GRANT SELECT ON performance_schema.* TO app@'127.0.0.1'")
+    s = MysqlSession(lab, "plain")
+    user, session, *others = s.value("-e", of_connection("connection_id()")).splitlines()
+    expect(user == "rap_user\tana" and any(a.startswith("program_name\t") for a in others), "the client's attributes follow", others)
+    shown = wait_until(lambda: lab.admin.cli("session", "show", session.removeprefix("rap_session\t")).json, "the session")
+    expect(shown.get("resource_name") == "plain", "rap session show accepts the id", shown)
+    holder = s.start()
+    holder.stdin.write(b"BEGIN; SELECT id FROM shop.orders FOR UPDATE;\n")
+    read_until(holder.stdout, "5")
+    seen = lab.server.sql("SELECT attr_name, attr_value FROM information_schema.innodb_trx JOIN performance_schema.session_connect_attrs "
+                          "ON processlist_id = trx_mysql_thread_id WHERE attr_name IN ('rap_user', 'rap_session')")
+    expect(set(seen.splitlines()) == {user, session}, "the manual's query finds the holder of a lock", seen)
+    holder.communicate(timeout=LIMIT)
+    expect(log_in_with() == [user, session], "a client without attributes has the node's")
+    for hostile in ((b"rap_user", b"ben", b"RAP_SESSION", b"0"), (b"filler", b"x" * 65470)):
+        seen = log_in_with(*hostile, b"team", b"dev")
+        expect(seen == [user, session, "team\tdev"], "a client can neither forge nor displace them", seen)
 
 
 def check_unused_connections(lab):
@@ -264,13 +301,15 @@ def test_mariadb_statements_stop_and_users_cannot_change_after_a_restart_of_the_
 
 def test_mysql_logins_are_injected_and_statements_recorded(env):
     lab = Lab(env, MySQL)
-    for check in (check_logins, check_unused_connections, check_wrong_ca, check_recording, check_driver, check_endings):
+    for check in (check_logins, check_attributes, check_unused_connections, check_wrong_ca, check_recording, check_driver,
+                  check_endings):
         check(lab)
 
 
 def test_mariadb_logins_are_injected_and_statements_recorded(env):
     lab = Lab(env, MariaDB)
-    for check in (check_logins, check_unused_connections, check_recording, check_driver, check_role_leaves_lease, check_endings):
+    for check in (check_logins, check_attributes, check_unused_connections, check_recording, check_driver,
+                  check_role_leaves_lease, check_endings):
         check(lab)
 
 

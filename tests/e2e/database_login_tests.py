@@ -1,0 +1,78 @@
+"""The login to PostgreSQL: what the server learns about the user, the client's environment, and the causes of a refusal."""
+
+import re
+import socket
+import struct
+import subprocess
+
+from database_drivers import PGJDBC, PSYCOPG
+from database_lab import DatabaseLab, start_pgbouncer
+from lib import LIMIT, expect, wait_until
+from services import spawn
+
+OWN_NAME = "SELECT application_name FROM pg_stat_activity WHERE pid = pg_backend_pid()"
+# The query of the manual.
+BLOCKERS = """SELECT blocker.pid, blocker.application_name
+FROM pg_stat_activity waiter JOIN pg_stat_activity blocker ON blocker.pid = ANY (pg_blocking_pids(waiter.pid))"""
+
+
+def log_in_with(port, *parameters):
+    """Sends a startup message with exactly these names and values. Returns the server's messages."""
+    body = b"\0\3\0\0" + b"".join(p.encode() + b"\0" for p in ("user", "app", "database", "shop", *parameters)) + b"\0"
+    with socket.create_connection(("127.0.0.1", port), LIMIT) as s:
+        s.sendall(struct.pack(">I", 4 + len(body)) + body + b"X\0\0\0\4")
+        return s.makefile("rb").read()
+
+
+def find_lock_holder(lab, s):
+    """Returns the node's part of the name."""
+    def lock():
+        p = spawn(lab.env, s.command("psql", "-XAtwq"), env=lab.user.environ, stdin=subprocess.PIPE, bufsize=0)
+        p.stdin.write(b"BEGIN; LOCK orders;\n")
+        return p
+    clients = [lock(), lock()]
+    name = wait_until(lambda: lab.pg.value(BLOCKERS, db="shop"), "one client to wait for the other").partition("|")[2]
+    expect(re.fullmatch("rap:ana [0-9a-f]{12} psql", name), "the DBA sees the user", name)
+    session = wait_until(lambda: lab.admin.cli("session", "show", name.split()[1]).json, "rap session show to accept the id")
+    expect((session.get("login"), session.get("resource_name")) == ("ana", s.resource), "the id is that of the session", session)
+    for p in clients:
+        p.stdin.close()
+    return name.removesuffix(" psql")
+
+
+def check_application_name(lab):
+    lab.publish("db1", "--record", "must")
+    s = lab.open("db1")
+    tag = find_lock_holder(lab, s)
+    forged = "rap:ben 000000000000"
+    for parameters, own in (([], ""), (["application_name", "x" * 200], " " + "x" * 42),
+                            (["application_name", "a", "Application_Name", forged], f" {forged}"),
+                            (["application_name", "a", "options", r"-c application_name=rap:ben --APPLICATION-NAME=b"], " a")):
+        answer = log_in_with(s.port, *parameters)
+        expect(f"application_name\0{tag}{own}\0".encode() in answer, "the node's part comes first", parameters, answer)
+    expect(PSYCOPG.ok(lab.user, s.port, OWN_NAME) == tag, "psycopg has no name of its own")
+    seen = PGJDBC.ok(lab.user, s.port, OWN_NAME, "SET application_name = 'DBeaver - Ana''s script'", OWN_NAME)
+    expect(seen.splitlines() == [f"{tag} PostgreSQL JDBC Driver", f"{tag} DBeaver - Ana's script"], "a driver's SET keeps it", seen)
+    seen = s.value("SELECT set_config('application_name', 'other', false)", "DISCARD ALL", OWN_NAME)
+    expect(seen.splitlines() == ["other", f"{tag} psql"], "a user can change the name, and a pool's reset restores it", seen)
+    texts = [statement["text"] for statement in lab.statements(s.finish())]
+    expect(f"SET application_name = '{tag} PostgreSQL JDBC Driver'" in texts, "the recording has what the server ran", texts)
+
+    lab.publish("db2")
+    answer = log_in_with(lab.open("db2").port, "replication", "true", "application_name", "standby1")
+    expect(b"application_name\0standby1\0" in answer, "a standby keeps the name that synchronous_standby_names has", answer)
+
+
+def check_application_name_behind_pooler(s):
+    names = {s.value(OWN_NAME), s.value(OWN_NAME, PGAPPNAME="report")}
+    expect({re.sub("[0-9a-f]{12}", "ID", name) for name in names} == {"rap:ana ID psql", "rap:ana ID report"},
+           "PgBouncer passes each client's name to the server", names)
+
+
+def test_postgres_knows_the_user_and_a_login_does_not_blame_the_wrong_party(env):
+    lab = DatabaseLab(env)
+    check_application_name(lab)
+    lab.store_secret("pooler", b"app:Pa55:write")
+    lab.publish("pooler", credential="file:pooler", roles="app", target=f"127.0.0.1:{start_pgbouncer(lab, 'transaction')}")
+    pooler = lab.open("pooler")
+    check_application_name_behind_pooler(pooler)
