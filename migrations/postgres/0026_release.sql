@@ -48,3 +48,8 @@ ALTER TABLE rap.clusters ADD COLUMN "gate_enforced" bigint;
 ALTER TABLE rap.nodes ADD COLUMN "gate_key_id" text;
 ALTER TABLE rap.admin_devices ADD COLUMN "approver_device_id" text;
 ALTER TABLE rap.admin_devices ADD COLUMN "approval_proof" text;
+-- missing in migrations/postgres: append this as its next file
+ALTER TABLE rap.access_sessions ADD COLUMN "recording_bytes" bigint;
+ALTER TABLE rap.access_sessions ADD COLUMN "recording_deleted_at" bigint;
+ALTER TABLE rap.access_sessions ADD COLUMN "recording_deleted_by" text;
+ALTER TABLE rap.access_sessions ADD COLUMN "recording_erased_at" bigint;

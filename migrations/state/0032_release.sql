@@ -74,3 +74,10 @@ ALTER TABLE nodes ADD COLUMN gate_key_id TEXT;         -- of the key that the no
 ALTER TABLE admin_devices ADD COLUMN approver_device_id TEXT;
 ALTER TABLE admin_devices ADD COLUMN approval_proof TEXT; -- by which the new device recognizes its cluster
 CREATE INDEX admin_devices_by_approver ON admin_devices (approver_device_id, id) WHERE approver_device_id IS NOT NULL;
+
+-- Recordings that an administrator has deleted (nouns/access/recording_deletion.c).
+ALTER TABLE access_sessions ADD COLUMN recording_bytes INTEGER;     -- set when the recording is finished
+ALTER TABLE access_sessions ADD COLUMN recording_deleted_at INTEGER;
+ALTER TABLE access_sessions ADD COLUMN recording_deleted_by TEXT;
+ALTER TABLE access_sessions ADD COLUMN recording_erased_at INTEGER; -- by the authority that stored it
+CREATE INDEX access_sessions_deleted ON access_sessions (recording_deleted_at) WHERE recording_deleted_at IS NOT NULL;

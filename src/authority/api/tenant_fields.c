@@ -79,7 +79,7 @@ static const struct {
               " stream_media_type account duration "},
     {"session", " id cluster_id login user_id device_name resource_id resource_name lease_id"
                 " opened_at closed_at reason bytes_in bytes_out recording recording_status"
-                " recording_gaps recording_sha256 account protocol outcome "
+                " recording_gaps recording_sha256 recording_deleted_at account protocol outcome "
                 " account_claimed account_summary "
                 " database_roles database_names statement_count error_count "
                 /* session.end answers with the session's lease: */

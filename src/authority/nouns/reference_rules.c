@@ -430,6 +430,7 @@ const struct reference reference_rules[] = {
     KEPT(OTHER, NULL, "ended_by", ),
     KEPT(OTHER, NULL, "injected_by", ),
     KEPT(OTHER, NULL, "offered_by", .since = LEVEL_CREDENTIAL_CREATORS),
+    KEPT(OTHER, NULL, "recording_deleted_by", .since = LEVEL_RECORDING_DELETION),
     KEPT(OTHER, NULL, "resolved_by", ),
     KEPT(OTHER, NULL, "reviewed_by_user_id", ),
 

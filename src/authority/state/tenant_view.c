@@ -135,6 +135,9 @@ static const struct visible_table visible_tables[] = {
      .columns = " id cluster_id organization_id resource_id service_class grant_id status"
                 " issued_at expires_at ",
      .masks = {ONLY_IF(MEMBER("t.user_id"), user_id), ONLY_IF(MEMBER("t.user_id"), device_id)}},
+    {.name = "access_sessions", .since = LEVEL_RECORDING_DELETION, .rows = OWN_RESOURCE("t.resource_id"),
+     .columns = SESSION_COLUMNS "database_roles database_names statement_count error_count recording_deleted_at ",
+     .masks = {SESSION_MASKS(HOST_NAMED)}},
     {.name = "access_sessions", .since = LEVEL_DATABASE_SUMMARIES, .rows = OWN_RESOURCE("t.resource_id"),
      .columns = SESSION_COLUMNS "database_roles database_names statement_count error_count ",
      .masks = {SESSION_MASKS(HOST_NAMED)}},

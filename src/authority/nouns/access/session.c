@@ -472,14 +472,24 @@ static int query_sessions_30(struct db *db, const struct query_args *args, struc
     "(SELECT a.details ->> 'account_claimed' FROM cluster_audit_events a WHERE a.subject_id = s.id" \
     " AND a.event_type = 'access_opened' LIMIT 1)"
 
+#define SUMMARY_COLUMNS                                                                            \
+    ", s.database_roles, s.database_names, s.statement_count, s.error_count, " OUTCOME             \
+    " AS outcome, " ACCOUNT_CLAIMED " AS account_claimed, coalesce(s.account, " ACCOUNT_CLAIMED    \
+    " || ' (claimed)') AS account_summary"
+
 static int query_sessions_31(struct db *db, const struct query_args *args, struct mp_writer *w,
                              struct errmsg *em)
 {
-    static const struct session_queries sql = SESSION_QUERIES(FSM_SQL_SESSION_WITH(
-        FSM_SQL_SESSION_COLUMNS_30
-        ", s.database_roles, s.database_names, s.statement_count, s.error_count, " OUTCOME
-        " AS outcome, " ACCOUNT_CLAIMED " AS account_claimed, coalesce(s.account, " ACCOUNT_CLAIMED
-        " || ' (claimed)') AS account_summary"));
+    static const struct session_queries sql = SESSION_QUERIES(
+        FSM_SQL_SESSION_WITH(FSM_SQL_SESSION_COLUMNS_30 SUMMARY_COLUMNS));
+    return query_sessions(db, &sql, args, w, em);
+}
+
+static int query_sessions_32(struct db *db, const struct query_args *args, struct mp_writer *w,
+                             struct errmsg *em)
+{
+    static const struct session_queries sql = SESSION_QUERIES(
+        FSM_SQL_SESSION_WITH(FSM_SQL_SESSION_COLUMNS_32 SUMMARY_COLUMNS));
     return query_sessions(db, &sql, args, w, em);
 }
 
@@ -489,7 +499,8 @@ ROWS(sessions,
               .list = "rap session list",
               QUERY_IDS("access_sessions", "id")},
      .said = {.by_part = PART_OF("access_sessions", "id")},
-     .query = {{.level = LEVEL_31, .run = query_sessions_31},
+     .query = {{.level = LEVEL_RECORDING_DELETION, .run = query_sessions_32},
+               {.level = LEVEL_31, .run = query_sessions_31},
                {.level = LEVEL_30, .run = query_sessions_30},
                {.level = LEVEL_29,
                 .one = FSM_SQL_SESSION_NOW " WHERE s.id = ?",

@@ -5,11 +5,22 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 
+/* The entry node of a browser session stores its recording before it has reported so. */
+#define SQL_STORING_NODE "coalesce(s.recording_node_id, iif(s.recording = s.id, NULL, s.entry_node_id))"
+#define SQL_CURRENT_AUTHORITIES "(SELECT node_id FROM cluster_authorities WHERE status <> 'removed')"
+
 /* From LEVEL_29 on. */
 #define FSM_SQL_SESSION_NOW FSM_SQL_SESSION_WITH("")
 #define FSM_SQL_SESSION_30 FSM_SQL_SESSION_WITH(FSM_SQL_SESSION_COLUMNS_30)
-#define FSM_SQL_SESSION_COLUMNS_30                                                               \
-    ", CASE WHEN s.recording_gaps IS NOT NULL THEN 'incomplete' WHEN s.recording IS NULL THEN"   \
+#define FSM_SQL_SESSION_COLUMNS_30 FSM_SQL_RECORDING_COLUMNS("")
+#define FSM_SQL_SESSION_COLUMNS_32                                                               \
+    FSM_SQL_RECORDING_COLUMNS(                                                                   \
+        " WHEN s.recording_deleted_at IS NOT NULL THEN iif(s.recording_erased_at IS NULL AND "   \
+        SQL_STORING_NODE " IN " SQL_CURRENT_AUTHORITIES ", 'deleting', 'deleted')")              \
+    ", s.recording_deleted_at, s.recording_deleted_by"
+#define FSM_SQL_RECORDING_COLUMNS(first_statuses)                                                \
+    ", CASE" first_statuses                                                                      \
+    " WHEN s.recording_gaps IS NOT NULL THEN 'incomplete' WHEN s.recording IS NULL THEN"         \
     " NULL WHEN s.recording_sha256 IS NOT NULL THEN 'complete' WHEN s.closed_at IS NULL THEN"    \
     " 'active' ELSE 'unconfirmed' END AS recording_status, s.recording_gaps, s.recording_sha256," \
     " s.recording_node_id, s.account, s.source_address, s.approved_by"
