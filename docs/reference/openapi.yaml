@@ -1576,11 +1576,14 @@ components:
       approved_by: {type: [string, 'null'], description: "The approvers of the lease and of the access requests that
       the session could use, separated by commas"}, recording: {type: [string, 'null'], description: "The session
       recording, which `rap session watch` plays; null if there is none"}, recording_status: {type: [string, 'null'],
-      description: "active, complete, incomplete, or unconfirmed if the end of the recording was not reported; null if
-      the session was not to be recorded"}, recording_gaps: {type: [string, 'null'], description: "The reasons that
-      the recording is incomplete, separated by commas"}, recording_sha256: {type: [string, 'null'], description: "The
-      SHA-256 of the finished recording"}, recording_node_id: {type: [string, 'null'], description: "The authority
-      that stores the recording"}}}
+      description: "active; complete; incomplete; unconfirmed, if the end of the recording was not reported; deleted;
+      deleting, until the authority that stores a deleted recording has erased it; or null, if the session was not to
+      be recorded"}, recording_gaps: {type: [string, 'null'], description: "The reasons that the recording is
+      incomplete, separated by commas"}, recording_sha256: {type: [string, 'null'], description: "The SHA-256 of the
+      finished recording"}, recording_deleted_at: {type: [string, 'null'], format: date-time, description: "When an
+      administrator deleted the recording"}, recording_deleted_by: {type: [string, 'null'], description: "That
+      administrator's login, or uid:N for the local admin socket"}, recording_node_id: {type: [string, 'null'],
+      description: "The authority that stores the recording"}}}
     recording: {type: object, properties: {text: {type: [string, 'null'], description: "Lines in the asciicast format,
       version 2"}, next: {type: [integer, 'null'], description: "The position at which the next part starts"},
       more: {type: [boolean, 'null'], description: "Whether more data is already available"}}}
@@ -3662,6 +3665,15 @@ paths:
       session recording", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/session'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/sessions/{id}/delete-recording:
+    post: {operationId: session.delete_recording, tags: [session], x-right: platform_admin, summary: "Permanently
+      delete the recording of a closed session", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
+      description: "Reason to record in the audit log"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/session'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/sessions/{id}/recording:
     get: {operationId: session.recording, tags: [session], x-right: recording_viewer, summary: "Read a terminal

@@ -240,10 +240,16 @@ struct authority_recording {
     char login[NAME_MAX_BYTES + 9];
     bool finished;
     bool stranded; /* the authority that stored it was removed */
+    bool deleted;  /* by an administrator */
 };
 /* -ERR_NOT_FOUND; -ERR_UNSUPPORTED below level 30; -ERR_BUSY while this authority's state cannot be relied on. */
 int authority_recording_find(struct authority *a, const struct uuid *recording_id,
                              struct authority_recording *ret);
+typedef void (*recording_id_cb)(void *data, const struct uuid *recording_id);
+/* Calls cb, before it returns, for each deleted recording whose erasure this authority has yet to report. *ret_last_ms is the time of
+ * the latest deletion in the cluster, or 0. -ERR_BUSY. */
+int authority_recording_deletions(struct authority *a, recording_id_cb cb, void *data,
+                                  int64_t *ret_last_ms);
 /* Whether the state has more than RECORDED_SESSIONS_MAX recorded sessions. */
 bool authority_recordings_are_at_limit(struct authority *a);
 /* Proposes the report. It may be lost, so the caller repeats it until authority_recording_find shows its effect. cb may be NULL,

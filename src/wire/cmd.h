@@ -331,6 +331,7 @@
     X(CHANNEL_FOLLOW, 221, channel_follow, 1, LEVEL_30, CMD_BY_PEOPLE) \
     X(ROLLOUT_CANCEL, 222, rollout_cancel, 0, LEVEL_30, CMD_BY_PEOPLE) \
     X(RELEASE_PIN, 223, release_pin, 1, LEVEL_30, CMD_BY_PEOPLE) \
+    X(SESSION_DELETE_RECORDING, 224, session_delete_recording, 1, LEVEL_RECORDING_DELETION, CMD_BY_PEOPLE) \
     X(SESSION_WATCH, 220, session_watch, 0, LEVEL_29, CMD_BY_PEOPLE)
 
 enum cmd_kind {

@@ -80,6 +80,8 @@ static const char said_rows_sql[] =
 #define FEED_CALLS                                                                                  \
     {"feed.create", "", "{\"name\":\"a\",\"url\":\"https://a.example\",\"after\":2}", "", "feed_id"}, \
     {"feed.delete", "siem", "", "", ""}
+#define SUBNET_SWITCH_CALLS {"vpn.disable", "db1", "", "", ""}, {"vpn.enable", "db1", "", "", ""}
+#define RECORDING_CALLS {"session.delete_recording", FRESH_ID "8", "{\"reason\":\"a password\"}", "", ""}
 #define SCIM_CALLS \
     {"idp.scim_enable", "corp", "{\"token_hash\":\"" HEX64 "\"}", "", ""}, \
     {"idp.scim_disable", "corp", "", "", ""}, \

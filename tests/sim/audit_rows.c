@@ -120,6 +120,7 @@ uint64_t audit_rows(uint64_t kind, int rc)
         case CMD_LEASE_EXPIRE:
         case CMD_SESSION_REPORT:
         case CMD_SESSION_WATCH:
+        case CMD_SESSION_DELETE_RECORDING:
         case CMD_FAULTS_ALLOW:
         case CMD_FAULT_INJECT:
         case CMD_FAULT_CLEAR:

@@ -515,9 +515,9 @@ static void check_holes_at_level_29(const struct attacker *attacker, const char 
 static const struct method *first_unexercised(const struct findings *findings)
 {
     /* These are generated, but succeed only with PostgreSQL, a signed release, a recording or a running gateway. */
-    static const char *const exempt[] = {"mirror.enable", "mirror.rebuild", "release.add",
-                                         "release.trust", "rollout.pause",  "session.watch",
-                                         "vpn.move"};
+    static const char *const exempt[] = {
+        "mirror.enable", "mirror.rebuild", "release.add", "release.trust",
+        "rollout.pause", "session.watch",  "vpn.move",    "session.delete_recording"};
     for (const struct method *m = methods; m->name != NULL; m++) {
         bool fine = !fsm_request_supports(m) || root_key_request_supports(m) ||
                     findings->exercised[m - methods];

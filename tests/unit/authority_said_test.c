@@ -225,8 +225,7 @@ static const struct row {
      "{\"name\":\"lab\",\"network\":\"10.30.0.0/16\",\"nodes\":[\"web1\"],"
      "\"real_network\":\"10.20.0.0/16\"}",
      "", "vpn_id pool_id"},
-    {"vpn.disable", "db1", "", "", ""},
-    {"vpn.enable", "db1", "", "", ""},
+    SUBNET_SWITCH_CALLS,
     {"vpn.create", "",
      "{\"name\":\"lab\",\"network\":\"10.30.0.0/16\",\"nodes\":[\"web1\"],"
      "\"address\":\"10.30.0.4\",\"nat\":\"off\"}",
@@ -273,6 +272,7 @@ static const struct row {
     SCIM_CALLS,
     ROBOT_CALLS,
     LOGIN_CALLS,
+    RECORDING_CALLS,
 };
 
 union body {

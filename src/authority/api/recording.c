@@ -108,6 +108,9 @@ static int find_recording(struct pending_call *pc, struct asking *q, struct errm
         return rc;
     }
     uuid_format(&session, id);
+    if ((rc = session_recording_check_kept(state_db(pc->a), fsm_level(pc->a->fsm), id, em)) != 0) {
+        return rc;
+    }
     if (!session_is_watched(state_db(pc->a), id, pc->actor_id,
                             authority_now_ms(pc->a) - WATCH_MS)) {
         rc = errmsg_set(
@@ -327,7 +330,8 @@ int authority_recording_find(struct authority *a, const struct uuid *recording_i
     if (found) {
         *ret = (struct authority_recording){
             .gaps = recording_gaps_parse(db_col_text(st, "recording_gaps")),
-            .stranded = db_col_int(st, "stranded") != 0};
+            .stranded = db_col_int(st, "stranded") != 0,
+            .deleted = recording_is_deleted(a->fsm, id)};
         ret->finished = hex_decode(db_col_text(st, "recording_sha256"), ret->sha256,
                                    sizeof ret->sha256) == 0;
         text_copy(ret->login, sizeof ret->login, blob_str(db_col_text(st, "login")));
@@ -338,6 +342,29 @@ int authority_recording_find(struct authority *a, const struct uuid *recording_i
     }
     db_done(st);
     return found ? 0 : -ERR_NOT_FOUND;
+}
+
+int authority_recording_deletions(struct authority *a, recording_id_cb cb, void *data,
+                                  int64_t *ret_last_ms)
+{
+    char self[UUID_TEXT_MAX];
+    struct uuid id;
+    int rc;
+    if (a->closing || a->fence.fenced || !state_is_known(a) ||
+        fsm_level(a->fsm) < LEVEL_RECORDING_DELETION) {
+        return -ERR_BUSY;
+    }
+    struct db_stmt *st = recordings_to_erase(state_db(a), fsm_id(&a->cfg.node_id, self));
+    while ((rc = db_step(st)) == 1) {
+        if (uuid_parse(db_col_text(st, "recording"), &id) == 0) {
+            cb(data, &id);
+        }
+    }
+    db_done(st);
+    if (rc == 0) {
+        *ret_last_ms = recordings_last_deletion_ms(state_db(a));
+    }
+    return rc;
 }
 
 bool authority_recordings_are_at_limit(struct authority *a)

@@ -22,9 +22,12 @@ ANSWER(session, COL("USER", "login", TEXT) COL("RESOURCE", "resource_name", TEXT
        KEYS(TEXT, "approved_by", "The approvers of the lease and of the access requests that the session could use, separated by commas")
        KEYS(TEXT, "recording", "The session recording, which `rap session watch` plays; null if there is none")
        WIDE("RECORDING", "recording_status", TEXT,
-            "active, complete, incomplete, or unconfirmed if the end of the recording was not reported; null if the session was not to be recorded")
+            "active; complete; incomplete; unconfirmed, if the end of the recording was not reported; deleted; deleting, until the "
+            "authority that stores a deleted recording has erased it; or null, if the session was not to be recorded")
        KEYS(TEXT, "recording_gaps", "The reasons that the recording is incomplete, separated by commas")
        KEYS(TEXT, "recording_sha256", "The SHA-256 of the finished recording")
+       KEYS(TIME, "recording_deleted_at", "When an administrator deleted the recording")
+       KEYS(TEXT, "recording_deleted_by", "That administrator's login, or uid:N for the local admin socket")
        KEYS(TEXT, "recording_node_id", "The authority that stores the recording"))
 ANSWER(recording, KEYS(TEXT, "text", "Lines in the asciicast format, version 2")
        KEYS(NUMBER, "next", "The position at which the next part starts")
@@ -74,6 +77,10 @@ CHANGE(session, end, LEASE_REVOKE, ORGANIZATION_ADMIN, "POST", "/v1/sessions/{id
 CHANGE(session, watch, SESSION_WATCH, RECORDING_VIEWER, "POST", "/v1/sessions/{id}/watch", 200,
     "Start the playback of a session recording", .fields = {ID("ID")})
 
+CHANGE(session, delete_recording, SESSION_DELETE_RECORDING, PLATFORM_ADMIN, "POST", "/v1/sessions/{id}/delete-recording", 200,
+    "Permanently delete the recording of a closed session", .fields = {ID("ID"), REASON},
+    .command = "session delete-recording", .done = "Deleted the recording of session {id}.")
+
 CALL(session, recording, LEADER, READ, RECORDING_VIEWER, "GET", "/v1/sessions/{id}/recording", 200,
     "Read a terminal recording; the caller must have called session.watch within the last hour",
     .fields = {ID("ID"), FILTER("from", "N", "The value of next in the previous response", .type = METHOD_UINT)},
@@ -96,7 +103,7 @@ CALL(session, statement_text, LEADER, READ, RECORDING_VIEWER, "GET", "/v1/sessio
 
 EVENTS("access_closed", "access_opened", "access_refused", "recording_watched", "secret_refused", "secret_resolved")
 EVENTS("recording_finished", "recording_gap", "recording_settings_changed", "ssh_commands")
-EVENTS("kubernetes_requests", "recording_deleted", "recording_moved", "access_cancel_failed")
+EVENTS("kubernetes_requests", "recording_deleted", "recording_erased", "recording_moved", "access_cancel_failed")
 EVENTS("ssh_login_allowed", "ssh_login_denied", "ssh_keyless_refused", "access_recovered")
 /* clang-format on */
 
@@ -208,11 +215,18 @@ static inline bool ssh_command_is_kubernetes(uint64_t type)
     X(T, 20, FLAG, copied, 0, MSG_SINCE(LEVEL_31))              \
     /* It asks to delete the recording with the id session_id, whose files last changed at changed_ms: */ \
     X(T, 21, FLAG, expired, 0, MSG_SINCE(LEVEL_31))             \
-    X(T, 22, I64, changed_ms, 0, MSG_SINCE(LEVEL_31))
+    X(T, 22, I64, changed_ms, 0, MSG_SINCE(LEVEL_31))           \
+    /* It has erased its files of a deleted recording, which had that digest and size: */ \
+    X(T, 23, FLAG, erased, 0, MSG_SINCE(LEVEL_RECORDING_DELETION))
 MSG_DECLARE(recording_report, RECORDING_REPORT_FIELDS)
 
 /* Somebody looks at its recording. */
 #define SESSION_WATCH_FIELDS(X, T) X(T, 1, ID, session_id, 0, MSG_REQUIRED)
 MSG_DECLARE(session_watch, SESSION_WATCH_FIELDS)
+
+#define SESSION_DELETE_RECORDING_FIELDS(X, T) \
+    X(T, 1, ID, session_id, 0, MSG_REQUIRED)  \
+    X(T, 2, STR, reason, REASON_MAX_BYTES, 0)
+MSG_DECLARE(session_delete_recording, SESSION_DELETE_RECORDING_FIELDS)
 
 #endif

@@ -1,5 +1,6 @@
 /* The playback of recordings. */
 #include "authority/state/command.h"
+#include "authority/nouns/access/recording.h"
 #include "authority/nouns/access/session.h"
 
 COMMAND(session_watch, IN_CLUSTER, NEUTRAL,
@@ -11,11 +12,19 @@ int fsm_session_watch(struct fsm_ctx *x, const struct session_watch *b)
     char id[UUID_TEXT_MAX];
     bool recorded = false;
     struct fsm_json j;
+    struct errmsg em = ERRMSG_INIT;
+    int rc = session_recording_check_kept(x->db, x->v->level, fsm_id(&b->session_id, id), &em);
+    if (rc == -ERR_NOT_FOUND) {
+        return fsm_refuse(x, rc, WHY_NEW(recording_deleted), "%s", em.text);
+    }
+    if (rc != 0) {
+        return rc;
+    }
     struct db_stmt *st = db_prepare(
         x->db, "SELECT login, resource_name, recording FROM access_sessions WHERE id = ?");
-    db_bind_text(st, fsm_id(&b->session_id, id));
+    db_bind_text(st, id);
     fsm_json_begin(&j);
-    int rc = db_step(st);
+    rc = db_step(st);
     if (rc == 1) {
         recorded = db_col_text(st, "recording")[0] != '\0';
         fsm_json_text(&j, "login", db_col_text(st, "login"));
@@ -49,19 +58,16 @@ bool session_is_watched(struct db *db, const char *id, const char *actor_id, int
     return fsm_exists(st) == 1;
 }
 
-/* The entry node of a browser session stores its recording before it has reported so. */
-#define STORING_NODE "coalesce(s.recording_node_id, iif(s.recording = s.id, NULL, s.entry_node_id))"
-#define CURRENT_AUTHORITIES "(SELECT node_id FROM cluster_authorities WHERE status <> 'removed')"
 #define LOCATION_(node)                                                                          \
     "SELECT s.*, n.id AS node_id, n.name AS node_name, " node " IS NULL AS pending, " node \
-    " NOT IN " CURRENT_AUTHORITIES " AS removed FROM access_sessions s LEFT JOIN nodes n ON"     \
+    " NOT IN " SQL_CURRENT_AUTHORITIES " AS removed FROM access_sessions s LEFT JOIN nodes n ON"     \
     " n.id = " node " WHERE s.id = ? AND s.recording IS NOT NULL"
 
 struct db_stmt *session_recording_location(struct fsm *f, const char *id)
 {
     return fsm_select(
         fsm_db(f),
-        fsm_level(f) >= LEVEL_30 ? LOCATION_(STORING_NODE) : LOCATION_("s.entry_node_id"), id);
+        fsm_level(f) >= LEVEL_30 ? LOCATION_(SQL_STORING_NODE) : LOCATION_("s.entry_node_id"), id);
 }
 
 struct db_stmt *session_of_recording(struct db *db, const char *recording_id)
@@ -69,12 +75,16 @@ struct db_stmt *session_of_recording(struct db *db, const char *recording_id)
     /* A browser session comes first, so that no upload is appended to its recording. */
     return fsm_select(db,
                       "SELECT s.id, s.login, s.egress_node_id, s.recording_gaps,"
-                      " s.recording_sha256, iif(s.recording_node_id IN " CURRENT_AUTHORITIES ","
-                      " s.recording_node_id, NULL) AS stored_at, " STORING_NODE
-                      " NOT IN " CURRENT_AUTHORITIES " AS stranded FROM access_sessions s WHERE"
+                      " s.recording_sha256, iif(s.recording_node_id IN " SQL_CURRENT_AUTHORITIES ","
+                      " s.recording_node_id, NULL) AS stored_at, " SQL_STORING_NODE
+                      " NOT IN " SQL_CURRENT_AUTHORITIES " AS stranded FROM access_sessions s WHERE"
                       " s.recording = ? ORDER BY s.recording = s.id, s.id LIMIT 1",
                       recording_id);
 }
+
+#define RECORDED_ON(condition)                                                                    \
+    "SELECT s.id FROM access_sessions s WHERE s.recording IS NOT NULL AND " SQL_STORING_NODE " = ?" \
+    condition " ORDER BY s.id DESC"
 
 int64_t sessions_recorded_on(struct fsm *f, const char *node_id, char ret_text[RECORDED_TEXT_MAX])
 {
@@ -87,8 +97,9 @@ int64_t sessions_recorded_on(struct fsm *f, const char *node_id, char ret_text[R
     }
     buf_init(&ids, RECORDED_TEXT_MAX);
     struct db_stmt *st = fsm_select(fsm_db(f),
-                                    "SELECT s.id FROM access_sessions s WHERE s.recording IS NOT"
-                                    " NULL AND " STORING_NODE " = ? ORDER BY s.id DESC",
+                                    fsm_level(f) >= LEVEL_RECORDING_DELETION
+                                        ? RECORDED_ON(" AND s.recording_erased_at IS NULL")
+                                        : RECORDED_ON(""),
                                     node_id);
     for (; (rc = db_step(st)) == 1; count++) {
         if (count < NAMED_MAX) {

@@ -34,4 +34,15 @@ int fsm_session_recording(struct fsm_ctx *x, const struct session_report *b);
 /* Marks the unfinished recordings that this serving node can no longer upload. */
 int fsm_recordings_forget_node(struct fsm_ctx *x, const char *node_id);
 
+/* --- recording_deletion.c --- */
+/* Applies a recording_report with `erased` from this authority. */
+int fsm_recording_erased(struct fsm_ctx *x, const char *node_id, const struct recording_report *b);
+/* -ERR_NOT_FOUND, with a message, if an administrator has deleted the recording of the session. */
+int session_recording_check_kept(struct db *db, unsigned level, const char *id, struct errmsg *em);
+bool recording_is_deleted(struct fsm *f, const char *recording_id);
+/* From LEVEL_RECORDING_DELETION on: the column recording, for each deleted recording that this authority still stores. */
+struct db_stmt *recordings_to_erase(struct db *db, const char *node_id);
+/* From LEVEL_RECORDING_DELETION on: the time of the latest deletion, or 0. */
+int64_t recordings_last_deletion_ms(struct db *db);
+
 #endif

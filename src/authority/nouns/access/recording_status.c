@@ -15,7 +15,7 @@
 
 struct recorded_session {
     int64_t ssh_batch;
-    bool finished;
+    bool finished, deleted;
     char id[UUID_TEXT_MAX];
     char recording[UUID_TEXT_MAX];
     char entry_node_id[UUID_TEXT_MAX];
@@ -52,6 +52,8 @@ static int get_session(struct fsm_ctx *x, const char *id, struct recorded_sessio
         COPY_COLUMN(ret->sha256, "recording_sha256");
         ret->ssh_batch = db_col_int(st, "ssh_batch");
         ret->finished = db_col_text(st, "recording_sha256")[0] != '\0';
+        ret->deleted = x->v->level >= LEVEL_RECORDING_DELETION &&
+                       db_col_int(st, "recording_deleted_at") != 0;
     }
     db_done(st);
     if (rc == 0) {
@@ -91,7 +93,7 @@ static int set_column(struct fsm_ctx *x, const char *sql, const char *value, con
 /* Each kind of gap is audited once per session. */
 static int add_gaps(struct fsm_ctx *x, struct recorded_session *s, uint64_t gaps)
 {
-    const uint64_t fresh = gaps & ~recording_gaps_parse(s->gaps);
+    const uint64_t fresh = s->deleted ? 0 : gaps & ~recording_gaps_parse(s->gaps);
     int rc = 0;
     for (unsigned i = 0; rc == 0 && i < RECORDING_GAPS_COUNT; i++) {
         struct fsm_json j;
@@ -315,7 +317,7 @@ static int is_authority(struct fsm_ctx *x, const char *node_id)
  * elsewhere. Returns 1, 0 or an error. */
 static int may_store(struct fsm_ctx *x, const struct recorded_session *s, const char *node_id)
 {
-    if (s->recording[0] == '\0') {
+    if (s->recording[0] == '\0' || s->deleted) {
         return 0;
     }
     if (strcmp(s->recording, s->id) != 0) {
@@ -345,6 +347,12 @@ static int finish_recording(struct fsm_ctx *x, const struct recorded_session *s,
     if (rc == 0) {
         rc = fsm_recording_mark_end(x, s->id);
     }
+    if (rc == 0 && x->v->level >= LEVEL_RECORDING_DELETION) {
+        struct db_stmt *st = fsm_select(
+            x->db, "UPDATE access_sessions SET recording_bytes = ?2 WHERE id = ?1", s->id);
+        db_bind_int(st, b->size_bytes);
+        rc = db_run(st);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -368,7 +376,7 @@ static int adopt_recording(struct fsm_ctx *x, const struct recorded_session *s, 
     if (still_stored < 0) {
         return still_stored;
     }
-    if (still_stored == 1 || storing_node(s)[0] == '\0' ||
+    if (still_stored == 1 || s->deleted || storing_node(s)[0] == '\0' ||
         (s->finished &&
          (b->sha256.len == 0 || strcmp(fsm_hex(b->sha256, digest), s->sha256) != 0))) {
         return fsm_refuse(x, -ERR_DENIED, WHY_NEW(recording_copy_refused),
@@ -401,6 +409,8 @@ static int apply_inventory_report(struct fsm_ctx *x, const char *node_id,
     fsm_id(&b->session_id, id);
     if (b->expired) {
         rc = fsm_recording_delete(x, b);
+    } else if (b->erased) {
+        rc = fsm_recording_erased(x, node_id, b);
     } else {
         rc = get_session(x, id, &s);
         rc = rc != 0 ? rc : adopt_recording(x, &s, node_id, b);
@@ -422,7 +432,7 @@ int fsm_recording_report(struct fsm_ctx *x, const struct recording_report *b)
     if (rc == 0) {
         rc = fsm_node_is_actor(x, &node);
     }
-    if (rc == 0 && x->v->level >= LEVEL_31 && (b->expired || b->copied)) {
+    if (rc == 0 && x->v->level >= LEVEL_SETTLED_TIME && (b->expired || b->copied || b->erased)) {
         return apply_inventory_report(x, node.id, b);
     }
     if (rc == 0) {
