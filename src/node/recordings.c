@@ -104,6 +104,7 @@ static void on_timer(uv_timer_t *t)
 {
     struct node *n = t->data;
     inventory_tick(n);
+    erasures_tick(n);
     storage_tick(n);
     statements_tick(n);
     scan_spool(n);
@@ -192,6 +193,7 @@ static void part_close(struct node *n)
     uv_close((uv_handle_t *)&all->timer, NULL);
     uploads_close(n);
     storage_close(n);
+    erasures_close(n);
     statements_close(n);
     inventory_close(n);
     free(all->dir);

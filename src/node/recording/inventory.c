@@ -255,6 +255,10 @@ static void review_one(struct inventory *v, const struct authority_retention *ti
     const struct stored_recording *r = &v->list[v->at];
     const struct failed_recording *failed = find_failed(v);
     const int rc = authority_recording_find(v->n->authority, &r->id, &v->known);
+    if (rc == 0 && v->known.deleted) {
+        erasure_add(v->n, &r->id);
+        return;
+    }
     if (rc == 0) {
         count_share(v, v->known.login, r->size);
     }

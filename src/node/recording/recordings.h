@@ -5,6 +5,7 @@
  *   storage.c          an authority appends uploads, and reports the digest and the gaps of each recording that it stores
  *   statements.c       an authority reads the statements of database and Kubernetes recordings for the API
  *   inventory.c        an authority measures its directory, deletes expired recordings, and adopts those of removed authorities
+ *   erasure.c          an authority erases the recordings that an administrator has deleted
  *
  * Every step is repeated until the replicated state shows its result, so a restart of either node loses nothing. */
 #ifndef RAP_NODE_RECORDING_RECORDINGS_H
@@ -23,6 +24,9 @@ struct recordings {
     struct recording_limits limits;
     struct upload *uploads;     /* a hash table */
     struct digest_job *digests; /* likewise */
+    struct erasure *erasures;   /* likewise */
+    struct erasure *erasing;    /* the one that waits for a thread or a report */
+    int64_t last_deletion_ms;
     TAILQ_HEAD(, viewer) viewers;
     struct inventory *inventory;
     char *dir, *spool;
@@ -58,7 +62,15 @@ typedef void (*statements_cb)(void *cb_data, int rc, struct blob answer);
 /* authority_config.statements. data: the node. -ERR_BUSY: the caller's queue is full. */
 int statements_request(void *data, struct blob ask, statements_cb cb, void *cb_data);
 void statements_tick(struct node *n);
+/* Frees the idle pagers, which hold the text of statements. */
+void statements_drop_pagers(struct node *n);
 void statements_close(struct node *n);
+
+/* --- erasure.c --- */
+/* Queues the erasure of a recording if the state says that it is deleted. The node must be an authority. */
+void erasure_add(void *node, const struct uuid *id);
+void erasures_tick(struct node *n);
+void erasures_close(struct node *n);
 
 /* --- inventory.c --- */
 void inventory_open(struct node *n);

@@ -211,6 +211,11 @@ void statements_tick(struct node *n)
     free_idle_pagers(n, PAGER_IDLE_MS);
 }
 
+void statements_drop_pagers(struct node *n)
+{
+    free_idle_pagers(n, 0);
+}
+
 void statements_close(struct node *n)
 {
     struct viewer *v;

@@ -145,8 +145,9 @@ int storage_receive(struct node *n, const struct uuid *sender,
         return -ERR_MALFORMED;
     }
     const bool unassigned = uuid_is_nil(&known.stored_at);
-    *ret = (struct recording_receipt){.stored_at = known.stored_at, .finished = known.finished};
-    if (known.finished || (!unassigned && !uuid_equal(&known.stored_at, &n->member->node_id))) {
+    *ret = (struct recording_receipt){.stored_at = known.stored_at,
+                                      .finished = known.finished || known.deleted};
+    if (ret->finished || (!unassigned && !uuid_equal(&known.stored_at, &n->member->node_id))) {
         return 0;
     }
     ret->size = recording_size(n->recordings.dir, id);
@@ -178,11 +179,11 @@ void storage_follow_local(struct node *n, const struct uuid *id, const char *sta
     const bool abandoned = rc == -ERR_NOT_FOUND &&
                            authority_recording_retention(n->authority, &time) == 0 &&
                            time.settled_ms - state.modified_ms > SESSION_WAIT_MS;
-    if (state.ended && (known.finished || abandoned)) {
+    if (state.ended && (known.finished || known.deleted || abandoned)) {
         (void)unlink(state_path); /* if it stays, the next scan deletes it */
     } else if (rc == 0 && state.ended) {
         finish_recording(n, id, &known.session_id, state.gaps);
-    } else if (rc == 0 && (state.gaps & ~known.gaps) != 0) {
+    } else if (rc == 0 && !known.deleted && (state.gaps & ~known.gaps) != 0) {
         authority_recording_report(n->authority,
                                    &(struct recording_report){.session_id = known.session_id,
                                                               .node_id = n->member->node_id,
