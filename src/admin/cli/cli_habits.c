@@ -65,6 +65,7 @@ const struct cli_habit cli_habits[] = {
     {"approve|review|request review|access review", {"access approve", "access deny", "node approve"}},
     {"deny|reject|request deny|lease deny", {"access deny", "node reject"}},
     {"play|replay|playback|recording play|recording export", {"session watch"}},
+    {"recording delete|recording rm|recording remove|session delete|session rm", {"session delete-recording"}},
     {"recording|kube sessions", {"session list", "session watch"}},
     {"kill|kick", {"session end"}},
 

@@ -289,6 +289,7 @@ int cli_run_workload_restart(struct cli *c);
 int cli_run_workload_show(struct cli *c);
 int cli_run_workload_start(struct cli *c);
 int cli_run_session_watch(struct cli *c);
+int cli_run_session_delete_recording(struct cli *c);
 int cli_run_session_show(struct cli *c);
 /* Says on standard error why the recording of this session is, or may be, incomplete. */
 void cli_note_recording_gaps(struct cli *c, struct blob session);

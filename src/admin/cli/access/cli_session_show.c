@@ -191,11 +191,10 @@ static void print_json(struct cli *c, struct blob session, const struct command_
 
 static void print_session(struct cli *c, struct blob session)
 {
-    static const struct out_col details[] = {{"APPROVED BY", "approved_by", OUT_TEXT},
-                                             {"ROLES", "database_roles", OUT_TEXT},
-                                             {"DATABASES", "database_names", OUT_TEXT},
-                                             {"STATEMENTS", "statement_count", OUT_TEXT},
-                                             {"ERRORS", "error_count", OUT_TEXT}};
+    static const struct out_col details[] = {
+        {"APPROVED BY", "approved_by", OUT_TEXT},  {"ROLES", "database_roles", OUT_TEXT},
+        {"DATABASES", "database_names", OUT_TEXT}, {"STATEMENTS", "statement_count", OUT_TEXT},
+        {"ERRORS", "error_count", OUT_TEXT},       {"SHA-256", "recording_sha256", OUT_TEXT}};
     struct out_col cols[OUT_COLS_MAX + ARRAY_SIZE(details)];
     const size_t count = cli_method_cols(METHOD(session, show), cols);
     memcpy(cols + count, details, sizeof details);
@@ -250,7 +249,8 @@ int cli_run_session_show(struct cli *c)
             kubernetes = list.count > 0;
         }
     }
-    const bool has_requests = kubernetes && statement_member(session, "recording").len > 0;
+    const bool has_requests = kubernetes && statement_member(session, "recording").len > 0 &&
+                              statement_member(session, "recording_deleted_at").len == 0;
     if (rc == CLI_OK && has_requests) {
         fetch_requests(c, id, &requests);
     }
@@ -262,7 +262,9 @@ int cli_run_session_show(struct cli *c)
         if (!requests.listed || requests.truncated) {
             print_commands(c, &list, kubernetes);
         }
-        cli_note_recording_gaps(c, session);
+        if (!cli_note_recording_deleted(c, session)) {
+            cli_note_recording_gaps(c, session);
+        }
     }
     if (rc == CLI_OK && has_requests) {
         note_missing_requests(c, id, &requests);

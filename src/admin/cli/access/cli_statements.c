@@ -308,7 +308,7 @@ int cli_statements_watch(struct cli *c, struct blob session)
 /* --- several sessions --- */
 
 struct search_tally {
-    unsigned read, open, incomplete, unrecorded, others;
+    unsigned read, open, incomplete, deleted, unrecorded, others;
     struct buf offline; /* the ids of authorities that have not responded */
 };
 
@@ -323,6 +323,10 @@ static int search_session(struct statement_reading *r, struct blob session, stru
     if (protocol.len > 0 && protocol_family(protocol) == FAMILY_OTHER &&
         mp_find_int(session, "statement_count") == 0) {
         t->others++;
+        return CLI_OK;
+    }
+    if (cli_note_recording_deleted(c, session)) {
+        t->deleted++;
         return CLI_OK;
     }
     if (statement_member(session, "recording_status").len == 0) {
@@ -426,6 +430,7 @@ static void report_tally(const struct statement_reading *r, const struct search_
         const char *text;
     } parts[] = {{t->open, "still open"},
                  {t->incomplete, "incomplete or unreadable"},
+                 {t->deleted, "with a deleted recording"},
                  {t->unrecorded, "not recorded"},
                  {t->others, "of other protocols"}};
     AUTO_BUF(text, CLI_PATH_MAX);

@@ -13,4 +13,7 @@ int cli_statements_search(struct cli *c);
  * the API's problem in `doc`. */
 int cli_statements_first_page(struct cli *c, const char *session_id, struct buf *doc);
 
+/* If an administrator has deleted the session's recording, prints who did so and when, and returns true. */
+bool cli_note_recording_deleted(struct cli *c, struct blob session);
+
 #endif

@@ -450,6 +450,11 @@ const struct cli_cmd cli_access_commands[] = {
       {"since", "TIME", "Only statements at or after this time", false, false},
       {"until", "TIME", "Only statements before this time; a time of day is the next one after --since", false, false},
       {"speed", "N", "Play a terminal N times as fast", false, false}}},
+    {"session", "delete-recording", "ID", NULL,
+     "Use this command if a recording contains a secret, and change that secret too. Every authority and the serving node erase "
+     "their files, and a node that is offline does so when it returns. The session stays listed. The audit log keeps the "
+     "recording's SHA-256 and the session's events, including SSH command lines. Backups of the files and exports are not deleted.",
+     CLI_MUTATES | CLI_FIELDS | CLI_NO_WAIT, cli_run_session_delete_recording, {{0}}},
 
     {"subnet", "show", "V", "Show a subnet, its state and its route policies", NULL, CLI_READS, cli_run_vpn_show, {{0}}},
     {"subnet", "join", "A B", "Join two subnets with a site-to-site VPN",

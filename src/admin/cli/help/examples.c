@@ -158,6 +158,8 @@ const struct help_example help_examples[] = {
     {"session show",
      "# List the commands and file transfers of a recorded SSH session.\n"
      "rap session show ID\n"},
+    {"session delete-recording",
+     "rap session delete-recording ID --reason 'contains a password'\n"},
     {"session watch",
      "rap session list --all\n"
      "rap session watch ID --speed 2\n"

@@ -199,6 +199,8 @@ int cli_run_authority_restore(struct cli *c)
             cli_pin_host(c, &r.offline.signer, true);
             cli_note(c, "the backup's retention period for session recordings applies again; check "
                         "it with `rap cluster show` before you copy recordings back");
+            cli_note(c, "recordings that were deleted after the backup can be played again if a "
+                        "copy remains; repeat `rap session delete-recording` for them");
             cli_note(c, "the restore is complete; start the authority with `sudo systemctl enable "
                         "--now rap`, or with `rap agent run` if the package is not installed");
         }
