@@ -76,6 +76,9 @@ async function* searchSoFar(api: Api, session: Session, question: Question): Asy
   if (session.recording == null) {
     return yield done(session.outcome === "open" ? "The session is open, and has no recording so far." : "The session was not recorded.");
   }
+  if (session.recording_deleted_at != null) {
+    return yield done(`${session.recording_deleted_by ?? "An administrator"} deleted the recording.`);
+  }
   try {
     for await (const page of pagesOf(api, session, question)) {
       const isLast = page.next_cursor == null || page.more !== true;

@@ -1,6 +1,6 @@
 /** One session: its user and approver, and the statements or requests in its recording. */
 import { useState } from "preact/hooks";
-import { endSession } from "../api/acts";
+import { deleteRecording, endSession } from "../api/acts";
 import { reads } from "../api/reads";
 import { isUnused, searchSession } from "../api/statements";
 import type { Session, Statement } from "../api/types";
@@ -27,13 +27,19 @@ export const SessionPage = () => (
 function Details({ of: s }: { of: Session }) {
   const mayRead = usePerson().can.includes("session.watch");
   const isListed = hasStatements(s) || s.protocol == null; // The protocol of a deleted resource is unknown.
-  const warning = recordingWarning(s);
+  const isKept = s.recording != null && s.recording_deleted_at == null;
+  const warning = s.recording_deleted_at == null ? recordingWarning(s)
+    : `${s.recording_deleted_by ?? "An administrator"} deleted this recording on ${exact(s.recording_deleted_at)}.` +
+      (s.recording_status === "deleting" ? " The authority that stores it has not erased its files yet." : "");
   const account = s.database_roles ?? s.account_summary ?? s.account;
   return (
     <>
       <p class="path"><a href={href("sessions")}>Sessions</a></p>
       <Head title={`${s.login} on ${s.resource_name}`} command={`rap session show ${word(s.id)}`}
-        acts={<>{mayRead && s.recording != null && !hasStatements(s) && <Play of={s} look="button" />}{s.closed_at == null && <PermittedAct act={endSession(s)} />}</>} />
+        acts={<>
+          {mayRead && isKept && !hasStatements(s) && <Play of={s} look="button" />}
+          {s.closed_at == null ? <PermittedAct act={endSession(s)} /> : isKept && <PermittedAct act={deleteRecording(s)} />}
+        </>} />
       <Facts of={[
         ["Approved by", approversOf(s)],
         [accountTerms(s).label, account && <Literal text={account} />],
@@ -47,7 +53,7 @@ function Details({ of: s }: { of: Session }) {
         ["Recording", isUnused(s) ? "nothing to record" : s.recording == null ? "none" : s.recording_status],
       ]} />
       {warning !== "" && <p class="banner">{warning}</p>}
-      {s.recording != null && (mayRead ? isListed && <Recorded of={s} /> : <p class="none">To read the recording, you need the role <code>recording_viewer</code>.</p>)}
+      {isKept && (mayRead ? isListed && <Recorded of={s} /> : <p class="none">To read the recording, you need the role <code>recording_viewer</code>.</p>)}
     </>
   );
 }

@@ -61,6 +61,9 @@ function Recording({ of: s }: { of: Session }) {
   if (s.recording == null) {
     return <span class="note" title={warning}>not recorded</span>;
   }
+  if (s.recording_deleted_at != null) {
+    return <span class="note">{s.recording_status}</span>;
+  }
   return (
     <>
       {!may ? <span class="note">recorded</span> : !hasStatements(s) ? <Play of={s} />
