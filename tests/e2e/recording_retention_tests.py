@@ -100,6 +100,8 @@ def test_recordings_outlive_the_shorter_retention_of_a_restored_backup(env):
     a1.start()
     wait_until(lambda: alert(a1, "recording_retention"), "an alert before anything is deleted")
     expect(a1.cli("session", "watch", session["id"]).rc == OK, "the recording plays")
+    deleted = a1.ok("session", "delete-recording", session["id"], "--yes")
+    expect(deleted["recording_status"] == "deleted" and not stored(a1), "an administrator can delete a browser's recording", deleted)
 
 
 def test_recordings_survive_a_wrong_clock_and_the_replacement_of_their_authority(env):
@@ -142,3 +144,6 @@ def test_recordings_survive_a_wrong_clock_and_the_replacement_of_their_authority
     c.wait_leader([a2, a3])
     r = wait_until(lambda: (r := a2.cli("authority", "remove", new.name, "--yes")).rc == OK and r, "a failed authority to be removed")
     expect("1 session recording" in r.err, "its removal names the recording", r)
+    r = a2.cli("session", "delete-recording", session["id"], "--yes")
+    expect(r.rc == OK and f"erase the files recordings/{recording}*" in r.out + r.err, "a deletion names the files that it cannot reach", r)
+    wait_until(lambda: not stored(a3), "the altered copy to be erased")

@@ -115,6 +115,11 @@ def test_two_commands_show_who_deleted_rows_and_who_approved(env):
         statuses = set(pool.map(lambda _: a1.api("GET", f"/v1/sessions/{session}/statements")[0], range(48)))
     expect(200 in statuses and statuses <= {200, 503}, "parallel requests are answered or refused", statuses)
 
+    a1.ok("session", "delete-recording", session, "--yes", "--no-wait")
+    r = auditor.rap(*search)
+    expect(r.rc == OK and r.out == "" and "was deleted by" in r.err and "with a deleted recording: 1" in r.err,
+           "a search names a deleted recording, and does not fail", r)
+
     check_following(env, a1, auditor, bob)
 
     survivor = c.a2 if storing is c.a1 else c.a1
