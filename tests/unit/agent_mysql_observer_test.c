@@ -182,6 +182,26 @@ static void test_parameters_are_decoded_with_the_types_that_were_sent_last(void 
                      "result 1\nready\nresult 2\nready\nresult 3\nready\nerror 42S02\nready\n");
 }
 
+static void test_changed_types_apply_to_later_executions_only_after_a_success(void **state)
+{
+    (void)state;
+    COMMAND("\x16"
+            "do ?");
+    ANSWER(PREPARED("\1", "\0", "\1")), ANSWER(COLUMN);
+    COMMAND(EXECUTE("\1") "\0\1\1\0\xff"), COMMAND(EXECUTE("\1") "\0\0\xff");
+    COMMAND(EXECUTE("\1") "\0\1\1\x80\xff"), COMMAND(EXECUTE("\1") "\0\0\xff");
+    ANSWER(OK("\0")), ANSWER(OK("\0")), ANSWER(NO_TABLE), ANSWER(OK("\0"));
+    COMMAND(EXECUTE("\1") "\0\0\xff"), COMMAND(EXECUTE("\1") "\0\1\1\x80\xff");
+    ANSWER(NO_TABLE), ANSWER(OK("\0"));
+    COMMAND(EXECUTE("\1") "\0\0\xff");
+    expect_events(CLIENT_DEPRECATE_EOF,
+                  "prepare  do ?\nprepared 1\nparameter text -1\nrun 1\nparameter text -1\nrun 1\n"
+                  "parameter text 255\nrun 1\nparameter hex ff\nrun 1\n"
+                  "result 0\nready\nresult 0\nready\nerror 42S02\nready\nresult 0\nready\n"
+                  "parameter hex ff\nrun 1\nparameter text 255\nrun 1\n"
+                  "error 42S02\nready\nresult 0\nready\nparameter text 255\nrun 1\n");
+}
+
 static void test_a_long_parameter_is_cut_and_the_next_one_is_found(void **state)
 {
     struct buf message, lines;
@@ -435,6 +455,7 @@ int main(void)
         cmocka_unit_test(test_query_attributes_cannot_hide_the_statement),
         cmocka_unit_test(test_the_database_changes_when_the_server_confirms_it),
         cmocka_unit_test(test_parameters_are_decoded_with_the_types_that_were_sent_last),
+        cmocka_unit_test(test_changed_types_apply_to_later_executions_only_after_a_success),
         cmocka_unit_test(test_a_long_parameter_is_cut_and_the_next_one_is_found),
         cmocka_unit_test(
             test_long_data_has_one_digest_and_stays_text_if_the_cut_splits_a_character),

@@ -26,6 +26,7 @@ void mysql_answer_expect(struct mysql_observer *o, enum mysql_answer answer, str
     buf_add(&a->queue, (const uint8_t[]){(uint8_t)answer, len}, ENTRY_HEADER_BYTES);
     buf_add(&a->queue, database.data, len);
     a->client_waits = true;
+    o->statements.commands++;
     if (a->queue.err != 0) {
         mysql_lose_framing(o);
     }
@@ -58,6 +59,7 @@ static void end_answer(struct mysql_observer *o)
 {
     struct mysql_answers *a = &o->answers;
     begin_result(a);
+    mysql_statements_count_answer(&o->statements, a->head[0] == MYSQL_ERR);
     if (expected_answer(a) != ANSWER_IGNORED && expected_answer(a) != ANSWER_PREPARED) {
         transcript_add(o->transcript, EVENT_READY, blob_str(""), blob_str(""));
     }

@@ -194,7 +194,10 @@ static enum packet_verdict judge_packet(struct mysql_guard *g, struct cursor c)
         return PACKET_PASSES;
     }
     const bool is_crowded = !o->stopped && o->answers.queue.len > MYSQL_QUEUE_MAX_BYTES / 2;
-    if (!g->client.continues && (mysql_uploads_may_follow(o) || is_crowded)) {
+    /* The answer shows which types the next parameters have. */
+    const bool awaits_types = !o->stopped && o->statements.retyped != NULL &&
+                              o->transcript->record != RECORD_OFF;
+    if (!g->client.continues && (mysql_uploads_may_follow(o) || is_crowded || awaits_types)) {
         return PACKET_STAYS;
     }
     if (sequence != (g->client.continues ? g->client.sequence : 0)) {

@@ -43,12 +43,18 @@ struct mysql_statements {
     size_t bytes;
     size_t unanswered; /* COM_STMT_PREPARE commands */
     uint32_t last_id;
+    uint64_t commands,
+        answers; /* the numbers of commands that need an answer, and of their answers */
+    struct mysql_statement *retyped; /* whose new types the server has not confirmed, or NULL */
+    uint64_t retyped_by;             /* the number of the command with those types */
 };
 /* The client has sent COM_STMT_PREPARE with this many placeholders. */
 void mysql_statements_begin(struct mysql_statements *all, size_t count);
 /* The server has answered the oldest of these commands. */
 void mysql_statements_confirm(struct mysql_statements *all, uint32_t id, size_t count);
 void mysql_statements_reject(struct mysql_statements *all);
+/* The server has answered the oldest command of any kind. */
+void mysql_statements_count_answer(struct mysql_statements *all, bool is_error);
 /* Returns a copy of the statement's bindings, and moves the long values into it. */
 struct mysql_bindings mysql_statements_use(struct mysql_statements *all, uint32_t id);
 void mysql_statements_set_types(struct mysql_statements *all, uint32_t id, struct blob types);

@@ -10,6 +10,7 @@ struct mysql_statement {
     uint32_t id;
     struct mysql_bindings bindings;
     size_t long_bytes;
+    bool had_types;
     UT_hash_handle hh;
 };
 
@@ -60,6 +61,7 @@ static void forget_statement(struct mysql_statements *all, struct mysql_statemen
 {
     if (s != NULL) {
         HASH_DEL(all->by_id, s);
+        all->retyped = all->retyped == s ? NULL : all->retyped;
         all->bytes -= statement_bytes(s);
         mysql_bindings_fini(&s->bindings);
         free(s);
@@ -109,6 +111,27 @@ void mysql_statements_reject(struct mysql_statements *all)
     all->last_id = 0;
 }
 
+/* A server may reject an execution before it stores the types, and then reads later values with the previous ones. */
+static void forget_unconfirmed_types(struct mysql_statements *all)
+{
+    if (all->retyped != NULL) {
+        free(all->retyped->bindings.types);
+        all->retyped->bindings.types = NULL;
+        all->retyped = NULL;
+    }
+}
+
+void mysql_statements_count_answer(struct mysql_statements *all, bool is_error)
+{
+    if (++all->answers != all->retyped_by) {
+        return;
+    }
+    if (is_error) {
+        forget_unconfirmed_types(all);
+    }
+    all->retyped = NULL;
+}
+
 struct mysql_bindings mysql_statements_use(struct mysql_statements *all, uint32_t id)
 {
     struct mysql_statement *s = find_statement(all, id);
@@ -116,7 +139,9 @@ struct mysql_bindings mysql_statements_use(struct mysql_statements *all, uint32_
         return (struct mysql_bindings){.count = MYSQL_COUNT_UNKNOWN};
     }
     struct mysql_bindings copy = s->bindings;
-    if (copy.types != NULL) {
+    if (s == all->retyped) {
+        copy.types = NULL;
+    } else if (copy.types != NULL) {
         copy.types = memcpy(xmalloc(2 * copy.count), copy.types, 2 * copy.count);
     }
     all->bytes -= s->long_bytes;
@@ -129,10 +154,21 @@ void mysql_statements_set_types(struct mysql_statements *all, uint32_t id, struc
 {
     struct mysql_statement *s = find_statement(all, id);
     const size_t len = s == NULL ? 0 : 2 * s->bindings.count;
-    if (len > 0 && len <= types.len) { /* query attributes follow the statement's parameters */
-        free(s->bindings.types);
-        s->bindings.types = memcpy(xmalloc(len), types.data, len);
+    if (len == 0 || len > types.len) { /* query attributes follow the statement's parameters */
+        return;
     }
+    if (s != all->retyped && s->bindings.types != NULL &&
+        memcmp(s->bindings.types, types.data, len) == 0) {
+        return;
+    }
+    if (s->had_types) {
+        forget_unconfirmed_types(all);
+        all->retyped = s;
+        all->retyped_by = all->commands + 1;
+    }
+    free(s->bindings.types);
+    s->bindings.types = memcpy(xmalloc(len), types.data, len);
+    s->had_types = true;
 }
 
 struct parameter_value *mysql_statements_long_value(struct mysql_statements *all, uint32_t id,
