@@ -10,10 +10,12 @@ import subprocess
 import time
 
 from access_request_tests import create_teams, pending, read_until
+from database_batches import check_postgres_batches
 from database_cancellation import QUICK, PoolerEngine, PostgresEngine, Scene, check_every_ending, check_restart, check_revocation
 from database_lab import SECRET, DatabaseLab, recorded_events, start_pgbouncer, stored_recording
 from door_tests import make_certificate
 from lib import LIMIT, OK, expect, items, wait_until
+from postgres_values import server_values
 from secret_tests import keep_secret
 from services import Person, spawn
 
@@ -114,6 +116,31 @@ def record_extended_protocol(lab):
     expect(counts == {("extended", 1, 1): 50, ("prepared", 1, 1): 50, ("pipeline", 1, 1): 100}, "every execution is listed", counts)
 
 
+def parse(name, sql, *types):
+    return message(b"P", name + b"\0" + sql + b"\0" + struct.pack(f"!H{len(types)}I", len(types), *types))
+
+
+def run_binary(name, value):
+    return (message(b"B", b"\0" + name + b"\0" + struct.pack("!HHHI", 1, 1, 1, len(value)) + value + bytes(2)) +
+            message(b"E", bytes(5)) + message(b"S"))
+
+
+def record_binary_values(lab):
+    s, values, sync = lab.open("db1"), server_values(lab.pg), message(b"S")
+    answers = converse(s.port, b"".join(parse(b"", b"SELECT $1", oid) + run_binary(b"", data) for oid, data, _ in values))
+    expect(answers == "12DCZ" * len(values), "the server accepts its own values", answers)
+    # The server chooses int4, and keeps that type when a second Parse with float4 fails. No request waits for an answer.
+    delete, seventeen = b"DELETE FROM orders WHERE id = $1", struct.pack("!I", 17)
+    answers = converse(s.port, parse(b"s", delete) + message(b"D", b"Ss\0") + sync + parse(b"s", delete, 700) + sync +
+                       run_binary(b"s", seventeen) + run_binary(b"s", seventeen[2:]))
+    expect(answers == "1tnZ" "EZ" "2CZ" "EZ", "the second Parse and the short value fail", answers)
+    *listed, deleted, short = (x["parameters"][0] for x in lab.statements(s.finish()) if x["type"] == "execute")
+    wrong = [(text, p) for (oid, data, text), p in zip(values, listed, strict=True)
+             if (p["type_oid"], p["value"], p.get("decoded")) != (oid, data.hex(), text)]
+    expect(not wrong, "each value is listed as the server prints it", *wrong)
+    expect(deleted["decoded"] == "17" and "decoded" not in short, "a value has the server's type", deleted, short)
+
+
 def record_node_driver(lab):
     if not shutil.which("node") or not (DRIVERS / "node_modules/pg").is_dir():
         lab.env.skip_part("npm's driver", "`./dev deps test` installs it")
@@ -156,7 +183,9 @@ def test_postgres_statements_are_recorded_and_required_recording_fails_closed(en
     lab.publish("db1", "--record", "must")
     record_psql(lab)
     record_extended_protocol(lab)
+    record_binary_values(lab)
     record_node_driver(lab)
+    check_postgres_batches(lab)
     restart_serving_node(lab)
     reach_size_limit(lab)
 
