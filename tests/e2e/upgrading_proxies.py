@@ -8,8 +8,9 @@ import pathlib
 import subprocess
 import threading
 
+from database_drivers import PSYCOPG
 from kubernetes_lab import KubernetesLab
-from lib import LIMIT, OK, Failure, expect, parse_json, run_rap, wait_until
+from lib import LIMIT, OK, Failure, NotRun, expect, parse_json, run_rap, wait_until
 from mysql_servers import MariaDB, program
 from pg import Postgres, binary
 from services import Person, Web, spawn
@@ -73,7 +74,7 @@ class RecordedService(Feature):
         d.offer(self.NAME, target, self.PROTOCOL, "--credential", f"file:{self.NAME}", "--record", "must")
         self.user = Person(self.env, f"{self.NAME}-user", self.c.n1).log_in(a1)
         self.grant = a1.ok("grant", "create", "--user", self.user.name, "--resource", self.NAME, "--login", "app")
-        self.first = self.record(a1, "first-note")
+        self.first = self.record(a1, "first-note", self.use_first_session)
 
     def client(self, port):
         """The command line of a program that runs each line of its input."""
@@ -87,6 +88,9 @@ class RecordedService(Feature):
         """The notes, as the service's own administrator sees them."""
         raise NotImplementedError
 
+    def use_first_session(self, port):
+        """Adds to the recording that the release writes."""
+
     def sessions(self, via):
         return [s for s in via.get("/v1/sessions?order=newest&status=recorded")["items"] if s["resource_name"] == self.NAME]
 
@@ -99,14 +103,16 @@ class RecordedService(Feature):
         expect(session["recording_status"] == "complete", "the recording is complete", session)
         return session
 
-    def store_once(self, note):
+    def store_once(self, note, prepare=None):
         """Returns the result of the client, and the process of `rap connect`."""
         port, process = self.user.connect(self.NAME)
+        if prepare:
+            prepare(port)
         return self.user.run(*self.client(port), stdin=f"{self.command(note)}\n"), process
 
-    def record(self, via, note):
+    def record(self, via, note, prepare=None):
         known = {s["id"] for s in self.sessions(via)}
-        r, process = self.store_once(note)
+        r, process = self.store_once(note, prepare)
         expect(r.rc == OK and r.out == f"{note}\n", f"the user stores a note in {self.NAME}", r)
         return self.close(via, process, known)
 
@@ -149,11 +155,23 @@ class RecordedService(Feature):
 class Database(RecordedService):
     SECRET = b"reader:one\napp:two\n"
 
+    def __init__(self, d, target):
+        super().__init__(d, target, self.SECRET)
+        self.listed = self.first_statements()
+
+    def first_statements(self):
+        r = self.c.a1.cli("session", "watch", self.first["id"])
+        expect(r.rc == OK, "the release's recording plays", r)
+        return [json.loads(line) for line in r.out.splitlines()]
+
     def command(self, note):
         return f"INSERT INTO notes VALUES ('{note}') RETURNING note;"
 
     def expect_access(self):
         super().expect_access()
+        listed = self.first_statements()
+        expect(len(listed) == len(self.listed) and all(old.items() <= new.items() for old, new in zip(self.listed, listed)),
+               "the statements are listed as the release listed them", self.listed, listed)
         r = self.c.a1.cli("session", "watch", "--resource", self.NAME, "--search", "first-note")
         expect(self.first["id"] in r.out, "a search finds the release's statement", r)
         summary = self.c.a1.ok("session", "show", self.first["id"])
@@ -168,7 +186,14 @@ class PostgresDatabase(Database):
         self.server = Postgres(d.env, "notes", tcp=True).start(fsync="off")
         self.server.psql("CREATE ROLE reader LOGIN; CREATE ROLE app LOGIN; CREATE TABLE notes (note text); "
                          "ALTER TABLE notes OWNER TO app", db="postgres")
-        super().__init__(d, f"127.0.0.1:{self.server.port}", self.SECRET)
+        super().__init__(d, f"127.0.0.1:{self.server.port}")
+
+    def use_first_session(self, port):
+        """The release records binary parameters without their types, and long ones without a hash."""
+        try:
+            PSYCOPG.ok(self.user, port, ("SELECT ?, ?, ?, ?", [(17, b"\0\xff", None, "long " * 100)]), database="postgres")
+        except NotRun as missing:
+            self.env.skip_part("binary parameters", str(missing))
 
     def client(self, port):
         return [binary("psql"), "-XAtwq", "-v", "ON_ERROR_STOP=1", "-h", "127.0.0.1", "-p", port, "-U", "app", "postgres"]
@@ -184,7 +209,7 @@ class MariaDatabase(Database):
         self.server = MariaDB(d.env).start(tls=False)
         self.server.sql("CREATE DATABASE shop; CREATE TABLE shop.notes (note TEXT); CREATE USER reader@'127.0.0.1' IDENTIFIED BY 'one', "
                         "app@'127.0.0.1' IDENTIFIED BY 'two'; GRANT ALL ON shop.* TO app@'127.0.0.1'")
-        super().__init__(d, self.server.target, self.SECRET)
+        super().__init__(d, self.server.target)
 
     def client(self, port):
         return [program("mariadb"), "--no-defaults", "-BN", "--unbuffered", "-h", "127.0.0.1", "-P", port, "-u", "app", "shop"]
