@@ -52,7 +52,7 @@ await run(async (given, browser) => {
   await status(`Found ${given.statements} statements.`);
   await page.keyboard.type("/select note\n");
   await status("Found 1 statement.");
-  assert.deepEqual(await page.getByRole("list", { name: "Parameters" }).allInnerTexts(), ["42"]);
+  assert.deepEqual(await page.getByRole("list", { name: "Parameters" }).getByRole("listitem").allInnerTexts(), ["42", "late"]); // 42 is binary.
   found.push(...await inspect(page, given, "statements-session", { skipsDark: !given.pictures }));
 
   const session = page.url().split("?")[0];

@@ -1,9 +1,8 @@
 """The web console searches and shows the statements of real PostgreSQL sessions."""
 
-import pathlib
-
 from access_request_tests import create_teams, pending
 from console_tests import MARKUP, Site
+from database_drivers import PSYCOPG
 from database_lab import DatabaseLab
 from lib import OK, expect, items, wait_until
 from pg import binary
@@ -40,13 +39,11 @@ def test_the_console_shows_who_deleted_rows_yesterday_and_who_approved_it(env):
     expect(s.psql("DELETE FROM orders", role="reader").rc != OK, "the other role may not delete")
     s.value(stdin=f"/*{'x' * PADDING}*/ DELETE FROM orders WHERE id = 1")
     s.value(*(f"SELECT {n}" for n in range(FILLERS)))
-    script = pathlib.Path(ana.home, "script.sql")
-    script.write_text("SELECT note FROM orders WHERE id = :id;\n")
-    ana.ok(*s.command("pgbench", "-n", "-t1", "-M", "extended", "-D", "id=42", "-f", script))
+    PSYCOPG.ok(ana, s.port, ("SELECT note FROM orders WHERE id = ? AND note = ?", [(42, "late")]))  # in a transaction
     s.finish()
     alice.ok(env.rap, "access", "revoke", approved, "--reason", "done")
     request()
 
-    site.browse("statements", link=f"{site.url}/#code={code}", markup=MARKUP, padding=PADDING, statements=FILLERS + 4)
+    site.browse("statements", link=f"{site.url}/#code={code}", markup=MARKUP, padding=PADDING, statements=FILLERS + 6)
     watched = items(a1.cli("audit", "list", "--event-type", "recording_watched"))
     expect({e["actor_id"] for e in watched} == {"user:eve"}, "the audit log shows who read the recording", watched)
