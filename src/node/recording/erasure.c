@@ -165,6 +165,7 @@ static void erasure_continue(struct erasure *e)
             return;
         case ERASURE_OVER:
             if (clock_mono_ms() >= e->forget_ms) {
+                inventory_hurry(e->n); /* files that appeared meanwhile were skipped */
                 erasure_free(e);
             }
             return;
