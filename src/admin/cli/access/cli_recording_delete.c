@@ -55,6 +55,25 @@ static int confirm_deletion(struct cli *c, struct blob session)
     return cli_confirm(c, "Delete this recording?");
 }
 
+/* Only the answer to the deletion has the warnings. */
+static void update_answer(struct buf *answer, struct blob session)
+{
+    const struct blob warnings = mp_find(buf_blob(answer), "warnings");
+    struct mp_writer w;
+    struct mp_doc d;
+    AUTO_BUF(merged, CLIENT_DOC_MAX);
+    mp_writer_init(&w, &merged);
+    mp_doc_begin(&w, &d);
+    mp_doc_copy(&w, &d, session);
+    if (warnings.len > 0) {
+        mp_doc_key(&w, &d, "warnings");
+        mp_put_raw(&w, warnings);
+    }
+    mp_doc_end(&w, &d);
+    buf_clear(answer);
+    buf_add(answer, merged.data, merged.len);
+}
+
 /* Replaces `session` with its latest state. The deletion is committed, so a failed request only ends the wait. */
 static void wait_for_erasure(struct cli *c, const char *id, struct buf *session)
 {
@@ -69,9 +88,7 @@ static void wait_for_erasure(struct cli *c, const char *id, struct buf *session)
         }
         if (statement_member(buf_blob(&latest), "recording_deleted_at").len > 0 &&
             !is_being_erased(buf_blob(&latest))) {
-            util_warnings(c, buf_blob(session));
-            buf_clear(session);
-            buf_add(session, latest.data, latest.len);
+            update_answer(session, buf_blob(&latest));
         }
     }
 }
