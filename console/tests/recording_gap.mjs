@@ -1,6 +1,7 @@
-/** A recording that reaches its size limit: the terminal says that it is no longer recorded, and the list and the player warn. */
+/** A recording that reaches its size limit: the terminal says that it is no longer recorded, and the list and the player warn.
+ * An administrator then deletes it. */
 import { inspect, run } from "./browser.mjs";
-import { go, opened, signIn } from "./steps.mjs";
+import { button, go, opened, signIn } from "./steps.mjs";
 
 await run(async (given, browser) => {
   const dev = await browser();
@@ -28,5 +29,12 @@ await run(async (given, browser) => {
   await film.getByText("This recording is incomplete: it reached the size limit for one recording.").waitFor();
   await sees(film, "here>");
   const found = await inspect(film, given, "watched-incomplete");
+
+  await row.getByRole("link", { name: "dev on web1", exact: true }).click();
+  await button(boss.page, "Delete recording of dev on web1").click();
+  await boss.page.getByRole("dialog").getByRole("textbox").fill("contains a password");
+  await button(boss.page.getByRole("dialog"), "Delete recording").click();
+  await boss.page.getByText(/^boss deleted this recording on/).waitFor();
+  await boss.page.getByRole("link", { name: "Play dev on web1" }).waitFor({ state: "detached" });
   return { found, errors: [...dev.errors, ...boss.errors] };
 });

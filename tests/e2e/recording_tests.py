@@ -203,9 +203,11 @@ def test_a_gap_in_a_browser_recording_is_shown_to_the_user_and_the_viewer(env):
     a1 = site.cluster.a1
     offer(a1, "web1", a1, Sshd(env, password=PASSWORD).target, "ssh")
     link = f"{site.url}/#code={a1.ok('user', 'create', 'dev', '--grant', 'web1')['code']}"
-    watcher = f"{site.url}/#code={a1.ok('user', 'create', 'boss', '--role', 'recording_viewer')['code']}"
+    watcher = f"{site.url}/#code={a1.ok('user', 'create', 'boss', '--role', 'platform_admin')['code']}"
     a1.ok("resource", "set", "web1", "--record", "try")
     a1.ok("cluster", "update", "--recording-size-mib", "1")
     site.browse("recording_gap", link=link, watcher=watcher, user=getpass.getuser(), password=PASSWORD)
     gaps = [e["details"]["reason"] for e in items(a1.cli("audit", "list", "--event-type", "recording_gap"))]
     expect(gaps == ["size_limit"], "the audit log has the gap", gaps)
+    deleted, = items(a1.cli("audit", "list", "--event-type", "recording_deleted"))
+    expect(deleted["details"]["reason"] == "contains a password", "the audit log has the reason for the deletion", deleted)
