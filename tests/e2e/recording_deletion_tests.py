@@ -10,6 +10,7 @@ from computers import Computer
 from lib import DENIED, OK, USAGE, expect, free_port, items, reason_of, wait_until
 from services import Person, talk
 from ssh_host import AnchoredHost
+from upgrading import old_cluster, upgrade, wait_for_the_level
 
 
 def files_with(secret, *nodes):
@@ -29,7 +30,7 @@ def event_of(admin, kind, session):
 
 
 class DeletionLab:
-    """The user ana has recorded SSH sessions on n1. The first authority has an API."""
+    """The user ana has recorded SSH sessions on n1."""
 
     def __init__(self, env, cluster):
         self.env, self.c, self.admin = env, cluster, cluster.a1
@@ -37,6 +38,7 @@ class DeletionLab:
         self.ana = Person(env, "ana", cluster.n1).log_in(self.admin)
         self.host = AnchoredHost(env, cluster.n1)
         self.host.share_accounts()
+        self.host.install(cluster.n1.rap)
         self.host.turn("on")
         self.host.publish(self.admin, "db1", "--record", "must")
 
@@ -66,8 +68,7 @@ class DeletionLab:
         return computer
 
 
-def delete_a_finished_recording(lab):
-    secret, session, storing = lab.record_secret()
+def delete_a_finished_recording(lab, secret, session, storing):
     file, = [path for path in files_with(secret, storing) if path.suffix == ".cast"]
     content, password = file.read_bytes(), pathlib.Path(lab.env.folder, "password")
     expect(hashlib.sha256(content).hexdigest() == session["recording_sha256"], "the session shows the hash of the file", session)
@@ -139,5 +140,20 @@ def test_a_deleted_recording_leaves_its_hash_and_no_copy_on_any_node(env):
     c.a1.start()
     c.wait_leader()
     lab = DeletionLab(env, c)
-    delete_a_finished_recording(lab)
+    delete_a_finished_recording(lab, *lab.record_secret())
+    delete_while_the_storing_authority_is_stopped(lab)
+
+
+def test_recordings_of_76be9ee4_are_deleted_while_their_serving_node_still_runs_it(env):
+    c = old_cluster(env, "76be9ee4", 3, 1)
+    lab = DeletionLab(env, c)
+    secret, session, storing = lab.record_secret()
+    c.a1.run_args += ["--api", f"127.0.0.1:{free_port()}"]
+    upgrade(c.a1)
+    r = c.a1.cli("session", "delete-recording", session["id"], "--yes")
+    expect(r.rc != OK and "upgrade" in r.err and files_with(secret, storing), "every authority must be upgraded first", r)
+    upgrade(c.a2)
+    upgrade(c.a3)
+    wait_for_the_level(c.a1)
+    delete_a_finished_recording(lab, secret, session, storing)
     delete_while_the_storing_authority_is_stopped(lab)
