@@ -23,7 +23,7 @@ enum expectation {
     EXPECTS_EQUALS, /* after SET PASSWORD FOR */
 };
 
-static void feed(struct sql_text *t, struct sql_lexer *x, uint8_t c, size_t at);
+static void feed(struct sql_text *t, struct text_lexer *x, uint8_t c, size_t at);
 
 /* --- passwords --- */
 
@@ -52,12 +52,12 @@ static void hide_password(struct sql_text *t, size_t end)
 /* --- strings --- */
 
 /* The lexer for the contents of x's string, or NULL. */
-static struct sql_lexer *inner_of(struct sql_text *t, struct sql_lexer *x)
+static struct text_lexer *inner_of(struct sql_text *t, struct text_lexer *x)
 {
     return t->hiding == x || x == &t->lexers[SQL_NESTING_MAX - 1] ? NULL : x + 1;
 }
 
-static void open_string(struct sql_text *t, struct sql_lexer *x, enum state state, bool is_name)
+static void open_string(struct sql_text *t, struct text_lexer *x, enum state state, bool is_name)
 {
     x->state = state;
     if (x->expects == EXPECTS_PASSWORD && !is_name && t->hiding == NULL) {
@@ -65,22 +65,22 @@ static void open_string(struct sql_text *t, struct sql_lexer *x, enum state stat
         t->hidden_from = t->len;
     }
     if (x != &t->lexers[SQL_NESTING_MAX - 1]) {
-        x[1] = (struct sql_lexer){.state = IN_CODE};
+        x[1] = (struct text_lexer){.state = IN_CODE};
     }
 }
 
-static void add_to_string(struct sql_text *t, struct sql_lexer *x, uint8_t c, size_t at)
+static void add_to_string(struct sql_text *t, struct text_lexer *x, uint8_t c, size_t at)
 {
-    struct sql_lexer *inner = inner_of(t, x);
+    struct text_lexer *inner = inner_of(t, x);
     if (inner != NULL) {
         feed(t, inner, c, at);
     }
 }
 
 /* `end` is the offset of the closing delimiter. An adjacent string continues a password. */
-static void close_string(struct sql_text *t, struct sql_lexer *x, size_t end)
+static void close_string(struct sql_text *t, struct text_lexer *x, size_t end)
 {
-    struct sql_lexer *inner = inner_of(t, x);
+    struct text_lexer *inner = inner_of(t, x);
     if (t->hiding == x) {
         hide_password(t, end);
         x->in_login_clause = t->dialect == SQL_MYSQL;
@@ -96,7 +96,7 @@ static void close_string(struct sql_text *t, struct sql_lexer *x, size_t end)
     x->follows_string = true;
 }
 
-static void read_dollar_string(struct sql_text *t, struct sql_lexer *x, uint8_t c, size_t at)
+static void read_dollar_string(struct sql_text *t, struct text_lexer *x, uint8_t c, size_t at)
 {
     /* `matched` counts the first dollar sign and the bytes of the tag. */
     if (c == '$' && x->matched == x->word_len + 1) {
@@ -122,19 +122,19 @@ static bool is_word_byte(uint8_t c)
            c >= 0x80;
 }
 
-static bool word_ends_with(const struct sql_lexer *x, const char *end)
+static bool word_ends_with(const struct text_lexer *x, const char *end)
 {
     const size_t len = strlen(end);
     return x->word_len >= len && x->word_len <= SQL_WORD_MAX &&
            strncasecmp((const char *)x->word + x->word_len - len, end, len) == 0;
 }
 
-static bool word_is(const struct sql_lexer *x, const char *word)
+static bool word_is(const struct text_lexer *x, const char *word)
 {
     return x->word_len == strlen(word) && word_ends_with(x, word);
 }
 
-static void add_to_word(struct sql_lexer *x, uint8_t c)
+static void add_to_word(struct text_lexer *x, uint8_t c)
 {
     if (x->word_len < SQL_WORD_MAX) {
         x->word[x->word_len] = c;
@@ -142,7 +142,7 @@ static void add_to_word(struct sql_lexer *x, uint8_t c)
     x->word_len++;
 }
 
-static void end_word(const struct sql_text *t, struct sql_lexer *x)
+static void end_word(const struct sql_text *t, struct text_lexer *x)
 {
     const bool mysql = t->dialect == SQL_MYSQL;
     /* E, N, U& and a character set such as _utf8mb4 belong to the string that follows. */
@@ -160,7 +160,7 @@ static void end_word(const struct sql_text *t, struct sql_lexer *x)
     x->word_len = 0;
 }
 
-static void read_symbol(struct sql_text *t, struct sql_lexer *x, uint8_t c, uint8_t previous)
+static void read_symbol(struct sql_text *t, struct text_lexer *x, uint8_t c, uint8_t previous)
 {
     const bool mysql = t->dialect == SQL_MYSQL;
     t->placeholders += c == '?' && x == &t->lexers[0];
@@ -189,7 +189,7 @@ static void read_symbol(struct sql_text *t, struct sql_lexer *x, uint8_t c, uint
     }
 }
 
-static void read_code(struct sql_text *t, struct sql_lexer *x, uint8_t c)
+static void read_code(struct sql_text *t, struct text_lexer *x, uint8_t c)
 {
     const bool mysql = t->dialect == SQL_MYSQL;
     const uint8_t previous = x->previous;
@@ -214,7 +214,7 @@ static void read_code(struct sql_text *t, struct sql_lexer *x, uint8_t c)
     read_symbol(t, x, c, previous);
 }
 
-static void read_dollar_tag(struct sql_text *t, struct sql_lexer *x, uint8_t c)
+static void read_dollar_tag(struct sql_text *t, struct text_lexer *x, uint8_t c)
 {
     if (c == '$') {
         t->ambiguous = t->ambiguous || x->word_len > SQL_WORD_MAX;
@@ -231,7 +231,7 @@ static void read_dollar_tag(struct sql_text *t, struct sql_lexer *x, uint8_t c)
     }
 }
 
-static void read_block_comment(const struct sql_text *t, struct sql_lexer *x, uint8_t c)
+static void read_block_comment(const struct sql_text *t, struct text_lexer *x, uint8_t c)
 {
     const bool closes = x->previous == '*' && c == '/';
     const bool nests = x->previous == '/' && c == '*' && t->dialect == SQL_POSTGRES;
@@ -241,7 +241,7 @@ static void read_block_comment(const struct sql_text *t, struct sql_lexer *x, ui
 }
 
 /* `at` is the offset in t->held at which the byte's encoding begins. */
-static void feed(struct sql_text *t, struct sql_lexer *x, uint8_t c, size_t at)
+static void feed(struct sql_text *t, struct text_lexer *x, uint8_t c, size_t at)
 {
     switch ((enum state)x->state) {
         case IN_CODE:
@@ -354,7 +354,7 @@ void sql_text_add(struct sql_text *t, struct blob bytes)
 
 void sql_text_end(struct sql_text *t, enum event_verb verb, struct blob name)
 {
-    struct sql_lexer *x = &t->lexers[0];
+    struct text_lexer *x = &t->lexers[0];
     if (x->state == AFTER_QUOTE) {
         close_string(t, x, x->pending_at);
     } else if (t->hiding != NULL) { /* the user forgot a closing quote */

@@ -10,15 +10,14 @@
 #define RAP_AGENT_OBSERVER_SQL_TEXT_H
 
 #include "agent/observer/observer.h"
+#include "agent/observer/sql_lexer.h"
 
 #define SQL_PASSWORD_MAX 1024
 #define SQL_NESTING_MAX 4
 #define SQL_WORD_MAX 64
 
-enum sql_dialect { SQL_POSTGRES, SQL_MYSQL };
-
 /* The fields of both structures are private. */
-struct sql_lexer {
+struct text_lexer {
     uint8_t state, expects, quote, previous;
     bool backslashes, in_login_clause, follows_string;
     unsigned comment_depth;
@@ -31,9 +30,9 @@ struct sql_lexer {
 struct sql_text {
     struct transcript *transcript;
     enum sql_dialect dialect;
-    struct sql_lexer
+    struct text_lexer
         lexers[SQL_NESTING_MAX];    /* each reads the contents of the previous one's string */
-    const struct sql_lexer *hiding; /* the lexer that is within a password, or NULL */
+    const struct text_lexer *hiding; /* the lexer that is within a password, or NULL */
     size_t hidden_from;
     bool ambiguous; /* the server may read the quotes differently */
     uint8_t previous;
