@@ -1,0 +1,43 @@
+/* Classifies the statements of an SQL text by their words. */
+#ifndef RAP_AGENT_OBSERVER_SQL_STATEMENT_H
+#define RAP_AGENT_OBSERVER_SQL_STATEMENT_H
+
+#include "agent/observer/sql_lexer.h"
+
+enum sql_kind {
+    SQL_KIND_NONE,   /* the statement has no token yet */
+    SQL_KIND_INSERT, /* or REPLACE */
+    SQL_KIND_DATA,   /* another statement that reads or changes rows */
+    SQL_KIND_SET,    /* without a call or an inner statement */
+    SQL_KIND_OTHER,
+};
+
+/* The MySQL settings that a text may change. */
+struct sql_changes {
+    bool mode, charset;
+};
+
+/* Begins as all zeros. */
+struct sql_statement {
+    enum sql_kind kind;       /* of the current statement */
+    enum sql_kind first_kind; /* of the text's first statement */
+    size_t count;
+    size_t placeholders;  /* question marks outside strings and comments */
+    bool has_conditional; /* the text has a conditional comment */
+    struct sql_changes changes;
+    bool has_set; /* private */
+};
+
+/* These two take the results of the lexer's functions. */
+void sql_statement_end_token(struct sql_statement *s, const struct sql_lexer *x,
+                             enum sql_token token);
+/* MySQL runs each statement before it parses the next, so the lexer forgets the settings that a statement may have changed. */
+void sql_statement_read(struct sql_statement *s, struct sql_lexer *x, enum sql_role role,
+                        uint8_t c);
+
+static inline bool sql_statement_has_rows(const struct sql_statement *s)
+{
+    return s->kind == SQL_KIND_INSERT || s->kind == SQL_KIND_DATA;
+}
+
+#endif
