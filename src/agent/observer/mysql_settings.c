@@ -1,0 +1,77 @@
+#include "agent/observer/mysql_settings.h"
+
+#define SERVER_STATUS_NO_BACKSLASH_ESCAPES 0x0200
+
+static enum sql_backslash backslash_of_flags(uint64_t flags)
+{
+    return (flags & SERVER_STATUS_NO_BACKSLASH_ESCAPES) != 0 ? BACKSLASH_LITERAL
+                                                             : BACKSLASH_ESCAPES;
+}
+
+/* A character of big5, cp932, gb18030, gbk or sjis can end in a backslash. */
+static bool charset_keeps_ascii(struct blob name)
+{
+    static const char *const prefixes[] = {"utf8", "latin", "ascii", "binary", "cp125", "koi8"};
+    for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
+        const size_t len = strlen(prefixes[i]);
+        if (name.len >= len && memcmp(name.data, prefixes[i], len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void mysql_settings_init(struct mysql_settings *s, uint64_t flags)
+{
+    *s = (struct mysql_settings){.backslash = backslash_of_flags(flags)};
+}
+
+struct sql_syntax mysql_settings_syntax(const struct mysql_settings *s)
+{
+    return (struct sql_syntax){.dialect = SQL_MYSQL,
+                               .backslash = s->mode_may_change ? BACKSLASH_UNKNOWN : s->backslash,
+                               .keeps_ascii = s->keeps_ascii};
+}
+
+void mysql_settings_add_command(struct mysql_settings *s, struct sql_changes changes,
+                                bool is_lone_set)
+{
+    s->mode_may_change = s->mode_may_change || changes.mode;
+    s->flag_may_change = is_lone_set && !s->flag_is_outdated;
+    s->keeps_ascii = s->keeps_ascii && !changes.charset;
+}
+
+void mysql_settings_add_prepare(struct mysql_settings *s, struct sql_changes changes)
+{
+    s->prepared.mode = s->prepared.mode || changes.mode;
+    s->prepared.charset = s->prepared.charset || changes.charset;
+}
+
+void mysql_settings_add_execute(struct mysql_settings *s)
+{
+    mysql_settings_add_command(s, s->prepared, false);
+}
+
+void mysql_settings_add_status(struct mysql_settings *s, uint64_t flags)
+{
+    const enum sql_backslash reported = backslash_of_flags(flags);
+    if (s->backslash != BACKSLASH_UNKNOWN && s->backslash != reported) {
+        s->backslash = s->flag_may_change ? reported : BACKSLASH_UNKNOWN;
+    }
+    s->flag_is_outdated = false;
+}
+
+/* A statement that fails may have set the mode already. */
+void mysql_settings_add_error(struct mysql_settings *s)
+{
+    s->backslash = s->mode_may_change ? BACKSLASH_UNKNOWN : s->backslash;
+    s->flag_is_outdated = true;
+}
+
+void mysql_settings_settle(struct mysql_settings *s, struct blob charset)
+{
+    s->mode_may_change = s->flag_may_change = false;
+    if (charset.len > 0) {
+        s->keeps_ascii = charset_keeps_ascii(charset);
+    }
+}
