@@ -17,15 +17,20 @@ static void join(struct transcript *t, enum event_verb verb, struct blob name, s
     buf_add(&container_of(t, struct joined, base)->text, text.data, text.len);
 }
 
-/* The padding moves the statement across the end of the first part. */
-static void expect_recorded(enum sql_dialect dialect, const char *sql, const char *expected)
+static const struct sql_syntax any_postgres = {.dialect = SQL_POSTGRES};
+static const struct sql_syntax any_mysql = {.dialect = SQL_MYSQL};
+static const struct sql_syntax usual_postgres = {SQL_POSTGRES, BACKSLASH_LITERAL, true};
+static const struct sql_syntax usual_mysql = {SQL_MYSQL, BACKSLASH_ESCAPES, true};
+
+/* The padding moves the statement across the ends of the window and of the first part. */
+static void expect_recorded(struct sql_syntax syntax, const char *sql, const char *expected)
 {
-    for (size_t pad = EVENT_TEXT_MAX - 100; pad <= EVENT_TEXT_MAX; pad++) {
+    for (size_t pad = 0; pad <= EVENT_TEXT_MAX; pad += 23) {
         struct joined out = {.base.event = join};
-        struct sql_text t;
+        struct sql_text t = {.transcript = NULL};
         char *padding = xasprintf("%*s", (int)pad, "");
         buf_init(&out.text, SIZE_MAX);
-        sql_text_begin(&t, &out.base, dialect);
+        sql_text_begin(&t, &out.base, syntax);
         sql_text_add(&t, blob_str(padding));
         sql_text_add(&t, blob_str(sql));
         sql_text_end(&t, EVENT_QUERY, blob_str(""));
@@ -36,7 +41,7 @@ static void expect_recorded(enum sql_dialect dialect, const char *sql, const cha
 }
 
 /* Each case marks its passwords with < and >. */
-static void expect_masked(enum sql_dialect dialect, const char *const *cases, size_t count)
+static void expect_masked(struct sql_syntax syntax, const char *const *cases, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         struct buf sql, expected;
@@ -49,7 +54,7 @@ static void expect_masked(enum sql_dialect dialect, const char *const *cases, si
             buf_add(&sql, c, !is_mark);
             buf_add(&expected, *c == '>' ? "***" : c, *c == '>' ? 3 : !hidden);
         }
-        expect_recorded(dialect, buf_cstr(&sql), buf_cstr(&expected));
+        expect_recorded(syntax, buf_cstr(&sql), buf_cstr(&expected));
         buf_fini(&sql);
         buf_fini(&expected);
     }
@@ -71,9 +76,12 @@ static void test_postgresql_passwords_are_masked(void **state)
         "DO $$ BEGIN EXECUTE 'ALTER ROLE a PASSWORD ''<x>'''; END $$",
         "CREATE USER MAPPING FOR a SERVER s OPTIONS (user 'u', password '<p>')",
         "UPDATE users SET user_password = '<p>' WHERE id = $1 AND name = 'ana'",
+        "ALTER USER MAPPING FOR a SERVER s OPTIONS (SET \"password\" '<a*b>')",
+        "DO $$BEGIN PERFORM 1; END$$; ALTER ROLE a PASSWORD '<a*b>'",
+        "SELECT 'a_b' LIKE 'a\\_b', 'c:\\\\'; ALTER ROLE a PASSWORD '<a*\\\"b>'",
         "ALTER ROLE a PASSWORD '<no closing quote;>",
     };
-    expect_masked(SQL_POSTGRES, cases, ARRAY_SIZE(cases));
+    expect_masked(any_postgres, cases, ARRAY_SIZE(cases));
 }
 
 static void test_mysql_passwords_are_masked(void **state)
@@ -88,8 +96,63 @@ static void test_mysql_passwords_are_masked(void **state)
         "CHANGE MASTER TO MASTER_USER='r', MASTER_PASSWORD='<x>' # a comment",
         "/*!80000 CREATE USER a IDENTIFIED BY '<x>' */",
         "PREPARE s FROM 'CREATE USER a IDENTIFIED BY ''<x>'''",
+        "/*!50706 CREATE USER a IDENTIFIED BY '<a*b (c>' */; /*M!100100 SET PASSWORD='<d;e>'*/",
+        "GRANT ALL ON `shop\\_test`.* TO u IDENTIFIED BY '<a\\\"b*c>'",
+        "CREATE USER a IDENTIFIED WITH 'p' AS 0x<24412430>, b IDENTIFIED BY _utf8mb4'<x>'",
+        "SELECT /*+ BKA(t) */ 1; SET PASSWORD = '<a b>'",
     };
-    expect_masked(SQL_MYSQL, cases, ARRAY_SIZE(cases));
+    expect_masked(any_mysql, cases, ARRAY_SIZE(cases));
+}
+
+static void test_known_settings_resolve_a_backslash_before_a_quote(void **state)
+{
+    (void)state;
+    static const char *const postgres[] = {
+        "ALTER ROLE a PASSWORD '<a*b\\>'; ALTER ROLE b PASSWORD E'<c \\' d\xc3\xa4>'",
+        "ALTER ROLE a PASSWORD E'<a>' -- continued\n'<b\\'; c>'",
+        "SELECT E'a' - '\\'; ALTER ROLE a PASSWORD '<a b>'",
+    };
+    static const char *const mysql[] = {
+        "CREATE USER a IDENTIFIED BY '<\xc3\xa4\\'; b>'; SET PASSWORD = '<c\\' d>'",
+        "PREPARE s FROM 'CREATE USER a IDENTIFIED BY \\'<a*\\\\\\'b>\\''",
+        /* The first statement changes the reading of the second, which runs the DELETE. */
+        "SET sql_mode = NO_BACKSLASH_ESCAPES; SET @password = 'x\\'; DELETE FROM orders; -- '",
+        "SET NAMES gbk; SET @password = '\xbf\\'; DELETE FROM orders; -- '",
+        "/*!99999 SELECT */ SET NAMES gbk; SET @password = '\xbf\\'; DELETE FROM orders; -- '",
+        "EXECUTE s; SET @password = 'x\\'; DELETE FROM orders; -- '",
+        /* This runs it with ANSI_QUOTES. */
+        "SELECT 1 AS \"\\\"; -- \" password '\nDELETE FROM orders; -- '",
+    };
+    expect_masked(usual_postgres, postgres, ARRAY_SIZE(postgres));
+    expect_masked(usual_mysql, mysql, ARRAY_SIZE(mysql));
+}
+
+static void test_passwords_in_connection_strings_are_masked(void **state)
+{
+    (void)state;
+    static const char *const postgres[] = {
+        "CREATE SUBSCRIPTION s CONNECTION 'host=h password=<a*(b;\\ c> user=u' PUBLICATION p",
+        "ALTER SYSTEM SET primary_conninfo = 'sslpassword = <a> Password=''<b \\'' c>'' user=u'",
+        "SELECT dblink_connect($$password=<a\"b>$$), dblink_connect('c', E'password=\\'<a b>\\'')",
+        "ALTER SUBSCRIPTION s CONNECTION "
+        "'postgresql://rep:<a*@b%2F>@h:5432/db?application_name=a@b'",
+        "SELECT dblink('postgres://h:5432/db?password=<a;b>', 'SELECT 1') AS t(a int)",
+        "SELECT dblink_connect('postgres://h:1,g:2/db?password=<ab>')",
+        "DO $$ BEGIN PERFORM dblink_connect('host=h password=<a*b>'); END $$",
+        "COPY t FROM PROGRAM 'PGPASSWORD=<abc> psql postgres://u:<def>@h'",
+        "INSERT INTO t VALUES (1) ON CONFLICT DO UPDATE SET dsn = 'Server=s;Pwd=<a*b>'",
+        /* These have no password, or it could be code. */
+        "SELECT 'https://example.com:8443/?mail=a@example.com', 'host=h password='",
+        "CREATE FUNCTION f(p text) RETURNS void AS $$UPDATE u SET password=p_new$$ LANGUAGE sql",
+        "SELECT dblink_exec('c', 'UPDATE u SET password=purge_orders()')",
+        "COPY t FROM PROGRAM 'password=x;halt'",
+    };
+    static const char *const mysql[] = {
+        "CREATE TABLE t (a INT) ENGINE=FEDERATED CONNECTION='mysql://u:<a/b \\'c>@h:3306/db/t'",
+        "PREPARE s FROM 'UPDATE u SET password=? WHERE id=?'",
+    };
+    expect_masked(usual_postgres, postgres, ARRAY_SIZE(postgres));
+    expect_masked(usual_mysql, mysql, ARRAY_SIZE(mysql));
 }
 
 static void test_a_statement_cannot_pose_as_a_password(void **state)
@@ -106,6 +169,10 @@ static void test_a_statement_cannot_pose_as_a_password(void **state)
         "SELECT '\\' password '; DELETE FROM orders; --'",
         "SELECT '\\' password ';TRUNCATE\"orders\";--'",
         "SELECT '\\' password ';COMMIT;--'",
+        "SELECT '\\' , 'password=1;TRUNCATE\"orders\";--'",
+        /* These run it if the encoding makes a backslash of the yen sign, or ends a character with one. */
+        "SELECT E'\xc2\xa5' password '; DELETE FROM orders; --'",
+        "SELECT E'\x83\\\\' password '; DELETE FROM orders; --'",
         /* In these blocks, the word is within a comment. */
         "DO 'BEGIN /*' -- continued\n'password ''*/ DELETE FROM orders; --''\nEND'",
         "DO U&'BEGIN !002d!002d password ''\nDELETE FROM orders; END --''' UESCAPE '!'",
@@ -115,16 +182,18 @@ static void test_a_statement_cannot_pose_as_a_password(void **state)
         "SELECT 1; # password '\nDELETE FROM orders; -- '",
         "SELECT 1 AS `password '`; DELETE FROM orders; -- '",
         "/*!99999 password ' */ DELETE FROM orders; -- ' */",
+        "/*!99999 /* */ password ' */ DELETE FROM orders; -- ' */",
+        "SELECT /*+ QB_NAME(`*/ password '`) */ 1; DELETE FROM orders; -- '",
         /* These run it with NO_BACKSLASH_ESCAPES, sql_mode=MSSQL, latin1 and MySQL 9. */
         "SET @password = 'x\\'; DELETE FROM orders; -- '",
         "SELECT 1 AS [password ']; DELETE FROM orders; -- '",
         "--\xa0 password '\nDELETE FROM orders; -- '",
         "CREATE PROCEDURE p() LANGUAGE JAVASCRIPT AS $$//password '$$; DELETE FROM orders; -- '",
     };
-    expect_masked(SQL_POSTGRES, postgres, ARRAY_SIZE(postgres));
-    expect_masked(SQL_MYSQL, mysql, ARRAY_SIZE(mysql));
+    expect_masked(any_postgres, postgres, ARRAY_SIZE(postgres));
+    expect_masked(any_mysql, mysql, ARRAY_SIZE(mysql));
     char *too_long = xasprintf("ALTER ROLE a PASSWORD '%*s'", SQL_PASSWORD_MAX + 1, "x");
-    expect_recorded(SQL_POSTGRES, too_long, too_long);
+    expect_recorded(any_postgres, too_long, too_long);
     free(too_long);
 }
 
@@ -138,7 +207,7 @@ static void test_adjacent_passwords_take_constant_memory(void **state)
         buf_addf(&sql, "%s'a'\"b\"", i == 0 ? "SET PASSWORD = " : "");
         buf_addf(&expected, "%s'***'\"***\"", i == 0 ? "SET PASSWORD = " : "");
     }
-    expect_recorded(SQL_MYSQL, buf_cstr(&sql), buf_cstr(&expected));
+    expect_recorded(any_mysql, buf_cstr(&sql), buf_cstr(&expected));
     buf_fini(&sql);
     buf_fini(&expected);
 }
@@ -174,6 +243,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_postgresql_passwords_are_masked),
         cmocka_unit_test(test_mysql_passwords_are_masked),
+        cmocka_unit_test(test_known_settings_resolve_a_backslash_before_a_quote),
+        cmocka_unit_test(test_passwords_in_connection_strings_are_masked),
         cmocka_unit_test(test_a_statement_cannot_pose_as_a_password),
         cmocka_unit_test(test_adjacent_passwords_take_constant_memory),
         cmocka_unit_test(test_an_event_keeps_every_byte),

@@ -223,7 +223,8 @@ static int admit_client(struct sign_in *s, struct blob ok, struct errmsg *em)
     struct cursor c = {.rest = blob_of(ok.data + 1, ok.len - 1)};
     mysql_take_length(&c);
     mysql_take_length(&c);
-    cursor_take(&c, 4); /* the status and the warnings */
+    const uint64_t flags = cursor_take_le(&c, 2);
+    cursor_take(&c, 2); /* the warnings */
     if (c.failed) {
         return fail_as_unknown_server(em);
     }
@@ -238,6 +239,7 @@ static int admit_client(struct sign_in *s, struct blob ok, struct errmsg *em)
     if (s->transcript != NULL) {
         transcript_add(s->transcript, EVENT_OPEN, sign_in_user(s), m->database);
         s->observer = mysql_observer_new(s->transcript, m->capabilities);
+        mysql_observer_set_status(s->observer, flags);
     }
     s->mysql_capabilities = m->capabilities;
     s->state = SIGN_IN_OVER;

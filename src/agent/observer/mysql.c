@@ -120,6 +120,7 @@ static void free_mysql_observer(struct observer *base)
     buf_fini(&o->parameters.nulls);
     buf_fini(&o->parameters.types);
     buf_fini(&o->answers.queue);
+    sql_text_fini(&o->text);
     explicit_bzero(o, sizeof *o); /* statements may contain passwords */
     free(o);
 }
@@ -136,4 +137,9 @@ struct observer *mysql_observer_new(struct transcript *transcript, uint64_t capa
     buf_init(&o->parameters.types, 2 * (size_t)UINT16_MAX);
     buf_init(&o->answers.queue, MYSQL_QUEUE_MAX_BYTES);
     return &o->base;
+}
+
+void mysql_observer_set_status(struct observer *base, uint64_t flags)
+{
+    mysql_settings_init(&container_of(base, struct mysql_observer, base)->settings, flags);
 }

@@ -9,5 +9,7 @@
 
 /* Begins after the OK packet of the login. `capabilities` are those in effect, and are among MYSQL_READABLE_CAPABILITIES. */
 struct observer *mysql_observer_new(struct transcript *transcript, uint64_t capabilities);
+/* Takes the status flags of that OK packet. Without them, the observer does not know what a backslash means in a string. */
+void mysql_observer_set_status(struct observer *base, uint64_t flags);
 
 #endif

@@ -9,6 +9,7 @@
 
 #define ENTRY_HEADER_BYTES 2
 #define PROGRESS_REPORT 0xffff /* in place of an error code */
+#define SESSION_TRACK_SYSTEM_VARIABLES 0
 #define SESSION_TRACK_SCHEMA 1
 #define SQLSTATE_BYTES 5
 
@@ -77,6 +78,7 @@ struct result_status {
     uint64_t affected_rows, flags;
     bool changes_database;
     struct blob database;
+    struct blob charset; /* empty if it was not reported */
 };
 
 /* The changes may be cut off at MYSQL_ANSWER_HEAD_BYTES. */
@@ -90,6 +92,9 @@ static void read_session_changes(struct cursor c, struct result_status *status)
         if (type == SESSION_TRACK_SCHEMA && !c.failed) {
             status->changes_database = true;
             status->database = mysql_take_string(&change);
+        } else if (type == SESSION_TRACK_SYSTEM_VARIABLES &&
+                   blob_equal(mysql_take_string(&change), blob_str("character_set_client"))) {
+            status->charset = mysql_take_string(&change);
         }
     }
 }
@@ -114,6 +119,7 @@ static struct result_status read_status(struct mysql_observer *o, uint8_t first,
     if (c.failed) {
         mysql_lose_framing(o);
     }
+    mysql_settings_add_status(&o->settings, status.flags);
     return status;
 }
 
@@ -146,8 +152,11 @@ static void end_result(struct mysql_observer *o, struct result_status status)
                            a->has_out_parameters;
     if (continues && expected_answer(a) != ANSWER_ROWS) {
         begin_result(a);
-    } else {
-        end_answer(o);
+        return;
+    }
+    end_answer(o);
+    if (a->queue.len == 0) {
+        mysql_settings_settle(&o->settings, status.charset);
     }
 }
 
@@ -172,6 +181,7 @@ static void read_error(struct mysql_observer *o, struct cursor c)
     if (answer == ANSWER_PREPARED) {
         mysql_statements_reject(&o->statements);
     }
+    mysql_settings_add_error(&o->settings);
     transcript_add(o->transcript, EVENT_ERROR,
                    has_state ? cursor_take(&c, SQLSTATE_BYTES) : blob_str("HY000"), blob_str(""));
     end_answer(o);

@@ -62,7 +62,7 @@ static struct blob database_of_use(const struct mysql_observer *o)
 
 static void begin_sql(struct mysql_observer *o)
 {
-    sql_text_begin(&o->text, o->transcript, SQL_MYSQL);
+    sql_text_begin(&o->text, o->transcript, mysql_settings_syntax(&o->settings));
 }
 
 static void add_sql(struct mysql_observer *o, struct blob bytes)
@@ -98,6 +98,8 @@ static void end_query(struct mysql_observer *o)
         return;
     }
     sql_text_end(&o->text, EVENT_QUERY, blob_str(""));
+    mysql_settings_add_command(&o->settings, sql_text_changes(&o->text),
+                               sql_text_is_plain_set(&o->text) && o->answers.queue.len == 0);
     mysql_answer_expect(o, ANSWER_RESULTS, database_of_use(o));
 }
 
@@ -115,10 +117,17 @@ static void end_init_db(struct mysql_observer *o)
 
 /* --- prepared statements --- */
 
+/* The server parses the text again when a table changes, with the settings of that time. */
+static void begin_prepare(struct mysql_observer *o)
+{
+    sql_text_begin(&o->text, o->transcript, (struct sql_syntax){.dialect = SQL_MYSQL});
+}
+
 static void end_prepare(struct mysql_observer *o)
 {
     sql_text_end(&o->text, EVENT_PREPARE, blob_str(""));
     mysql_statements_begin(&o->statements, sql_text_placeholders(&o->text));
+    mysql_settings_add_prepare(&o->settings, sql_text_changes(&o->text));
 }
 
 static void begin_execute(struct mysql_observer *o)
@@ -152,6 +161,7 @@ static void end_execute(struct mysql_observer *o)
         (void)snprintf(id, sizeof id, "%" PRIu32, p->statement);
     }
     transcript_add(o->transcript, EVENT_RUN, blob_str(id), blob_str(""));
+    mysql_settings_add_execute(&o->settings);
     mysql_answer_expect(o, p->opens_cursor ? ANSWER_CURSOR : ANSWER_RESULTS, blob_str(""));
 }
 
@@ -213,6 +223,8 @@ static void end_reset_connection(struct mysql_observer *o)
 {
     put_named_command(o);
     mysql_statements_clear(&o->statements);
+    mysql_settings_add_command(&o->settings, (struct sql_changes){.mode = true, .charset = true},
+                               o->answers.queue.len == 0);
 }
 
 static void refuse_change_user(struct mysql_observer *o)
@@ -236,7 +248,7 @@ static const struct mysql_command_kind command_kinds[] = {
     {0x03 /* COM_QUERY */, .begin = begin_query, .add = add_query, .end = end_query},
     {0x17 /* COM_STMT_EXECUTE */, .begin = begin_execute, .add = add_execute, .end = end_execute},
     {0xfa /* COM_STMT_BULK_EXECUTE */, .begin = begin_bulk, .add = add_execute, .end = end_execute},
-    {0x16 /* COM_STMT_PREPARE */, ANSWER_PREPARED, .begin = begin_sql, .add = add_sql,
+    {0x16 /* COM_STMT_PREPARE */, ANSWER_PREPARED, .begin = begin_prepare, .add = add_sql,
      .end = end_prepare},
     {0x18 /* COM_STMT_SEND_LONG_DATA */, .add = add_long_data, .end = end_long_data},
     {0x19 /* COM_STMT_CLOSE */, .end = end_close},

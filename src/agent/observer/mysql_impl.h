@@ -7,6 +7,7 @@
 #define RAP_AGENT_OBSERVER_MYSQL_IMPL_H
 
 #include "agent/observer/mysql_protocol.h"
+#include "agent/observer/mysql_settings.h"
 #include "agent/observer/parameter_value.h"
 #include "agent/observer/sql_text.h"
 
@@ -177,6 +178,7 @@ struct mysql_observer {
     struct mysql_parameters parameters;
     struct mysql_statements statements;
     struct mysql_answers answers;
+    struct mysql_settings settings;
     struct sql_text text;
 };
 /* Marks the gap, and ignores the rest of the connection. */

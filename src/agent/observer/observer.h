@@ -11,11 +11,20 @@
 #include "wire/messages/recording_gap.h"
 #include "wire/nouns/session.h"
 
+/* An INSERT whose VALUES list has only constants. */
+struct recorded_insert {
+    struct blob template; /* the statement without that list */
+    struct blob text;     /* for its EVENT_QUERY */
+    uint64_t sent_bytes;  /* before bulk data was omitted */
+};
+
 /* One connection's part of a session's recording and audit entries. The node implements the functions, and so do tests. */
 struct transcript {
     enum access_record record; /* that the grants require */
     /* The text has at most EVENT_TEXT_MAX bytes. Observers call transcript_add. */
     void (*event)(struct transcript *t, enum event_verb verb, struct blob name, struct blob text);
+    /* Takes such a statement in place of `event`. It may be NULL. */
+    void (*insert)(struct transcript *t, const struct recorded_insert *insert);
     /* Adds terminal output ('o'), a size ('r') or a marker ('m'), as cast_add does. */
     void (*terminal)(struct transcript *t, char kind, struct blob data);
     /* Adds an entry to the audit log, as ssh_commands_add does. */

@@ -1,6 +1,7 @@
 #include "agent/observer/postgres.h"
 
 #include "agent/observer/parameter_value.h"
+#include "agent/observer/postgres_settings.h"
 #include "agent/observer/postgres_types.h"
 #include "agent/observer/sql_text.h"
 
@@ -51,7 +52,7 @@ struct request {
 };
 
 struct answer {
-    char text[TAG_MAX + 1]; /* the command tag or the SQLSTATE */
+    char text[TAG_MAX + 1]; /* the command tag, the SQLSTATE or a ParameterStatus */
     size_t len;
     uint8_t error_field; /* 0: the next byte is the type of a field */
 };
@@ -70,6 +71,7 @@ struct postgres_observer {
     struct parameter_value value;
     struct postgres_type_list declared_types, described_types;
     uint8_t is_binary[(UINT16_MAX + 1) / 8]; /* a bit for each format code */
+    struct postgres_settings settings;
     struct sql_text sql;
 };
 
@@ -227,7 +229,7 @@ static bool begin_request(struct postgres_observer *o, uint8_t type)
     switch (type) {
         case 'Q':
         case 'P':
-            sql_text_begin(&o->sql, o->transcript, SQL_POSTGRES);
+            sql_text_begin(&o->sql, o->transcript, postgres_settings_syntax(&o->settings));
             postgres_type_list_begin(&o->declared_types, o->transcript, EVENT_TYPES);
             o->request.field = type == 'Q' ? FIELD_QUERY : FIELD_NAME;
             return true;
@@ -258,6 +260,7 @@ static void end_request(struct postgres_observer *o, uint8_t type)
 {
     const struct request *r = &o->request;
     char text[48];
+    postgres_settings_add_request(&o->settings, type);
     switch (type) {
         case 'Q':
             sql_text_end(&o->sql, EVENT_QUERY, blob_str(""));
@@ -315,11 +318,11 @@ static void read_answer(struct postgres_observer *o, uint8_t type, struct blob i
     if (type == 't') {
         postgres_type_list_add(&o->described_types, in);
     }
-    for (size_t i = 0; (type == 'C' || type == 'E') && i < in.len; i++) {
+    for (size_t i = 0; (type == 'C' || type == 'E' || type == 'S') && i < in.len; i++) {
         const uint8_t c = in.data[i];
         if (type == 'E' && (a->error_field == 0 || c == '\0')) {
             a->error_field = c;
-        } else if (type == 'C' ? a->len < TAG_MAX
+        } else if (type != 'E' ? a->len < TAG_MAX
                                : a->error_field == 'C' && a->len < SQLSTATE_BYTES) {
             a->text[a->len++] = (char)c;
         }
@@ -342,6 +345,7 @@ static void add_result(struct postgres_observer *o, const char *tag)
 static void end_answer(struct postgres_observer *o, uint8_t type)
 {
     o->answer.text[o->answer.len] = '\0';
+    postgres_settings_add_answer(&o->settings, type, blob_of(o->answer.text, o->answer.len));
     switch (type) {
         case 'D':
             o->rows++;
@@ -446,6 +450,7 @@ static void free_postgres_observer(struct observer *base)
 {
     struct postgres_observer *o = container_of(base, struct postgres_observer, base);
     parameter_value_clear(&o->value);
+    sql_text_fini(&o->sql);
     explicit_bzero(o, sizeof *o);
     free(o);
 }
@@ -463,7 +468,7 @@ struct observer *postgres_observer_new(struct transcript *transcript,
         blob_of(login->user.data, smaller_of(login->user.len, POSTGRES_NAME_MAX)),
         blob_of(login->database.data, smaller_of(login->database.len, POSTGRES_NAME_MAX)));
     if (login->settings.len > 0) {
-        sql_text_begin(&o->sql, transcript, SQL_POSTGRES);
+        sql_text_begin(&o->sql, transcript, postgres_settings_syntax(&o->settings));
         sql_text_add(&o->sql, blob_str("startup parameters: "));
         sql_text_add(&o->sql, login->settings);
         sql_text_end(&o->sql, EVENT_QUERY, blob_str(""));

@@ -1,369 +1,210 @@
 #include "agent/observer/sql_text.h"
 
 #include "base/text.h"
+#include "pki/pki.h"
+
+#include <inttypes.h>
 
 #define MASK "***"
+/* The last bytes are not written, because they may turn out to be a password or bulk data. */
+#define UNDECIDED_BYTES 1536
 
-enum state {
-    IN_CODE,
-    IN_LINE_COMMENT,
-    IN_BLOCK_COMMENT,
-    IN_DOLLAR_TAG,
-    IN_DOLLAR_STRING,
-    IN_QUOTES,
-    AFTER_BACKSLASH,     /* within quotes */
-    AFTER_QUOTE,         /* which ends the string unless another follows */
-    AFTER_DASHES,        /* MySQL requires a space before the comment */
-    AFTER_COMMENT_START, /* MySQL runs the contents of some comments */
-};
+_Static_assert(UNDECIDED_BYTES > SQL_BULK_MIN + SQL_BULK_LAG_MAX &&
+                   UNDECIDED_BYTES > SQL_BULK_KEPT + SQL_PASSWORD_MAX &&
+                   UNDECIDED_BYTES < SQL_WINDOW_BYTES,
+               "the window holds everything that is undecided");
 
-enum expectation {
-    EXPECTS_ANYTHING,
-    EXPECTS_PASSWORD,
-    EXPECTS_EQUALS, /* after SET PASSWORD FOR */
-};
+/* --- writing --- */
 
-static void feed(struct sql_text *t, struct text_lexer *x, uint8_t c, size_t at);
-
-/* --- passwords --- */
-
-static bool could_be_code(struct blob text)
+static void write_bytes(struct sql_text *t, struct blob bytes)
 {
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] <= ' ' || strchr("\"`(*;", text.data[i]) != NULL) {
-            return true;
+    while (bytes.len > 0) {
+        if (t->part_len == sizeof t->part) {
+            transcript_add(t->transcript, EVENT_PART, blob_str(""), blob_of(t->part, t->part_len));
+            t->part_len = 0;
+            t->wrote_part = true;
         }
-    }
-    return false;
-}
-
-static void hide_password(struct sql_text *t, size_t end)
-{
-    const size_t from = t->hidden_from;
-    t->hiding = NULL;
-    if (end <= from || (t->ambiguous && could_be_code(blob_of(t->held + from, end - from)))) {
-        return;
-    }
-    memmove(t->held + from + strlen(MASK), t->held + end, t->len - end);
-    memcpy(t->held + from, MASK, strlen(MASK));
-    t->len = from + strlen(MASK) + (t->len - end);
-}
-
-/* --- strings --- */
-
-/* The lexer for the contents of x's string, or NULL. */
-static struct text_lexer *inner_of(struct sql_text *t, struct text_lexer *x)
-{
-    return t->hiding == x || x == &t->lexers[SQL_NESTING_MAX - 1] ? NULL : x + 1;
-}
-
-static void open_string(struct sql_text *t, struct text_lexer *x, enum state state, bool is_name)
-{
-    x->state = state;
-    if (x->expects == EXPECTS_PASSWORD && !is_name && t->hiding == NULL) {
-        t->hiding = x;
-        t->hidden_from = t->len;
-    }
-    if (x != &t->lexers[SQL_NESTING_MAX - 1]) {
-        x[1] = (struct text_lexer){.state = IN_CODE};
+        const size_t room = sizeof t->part - t->part_len;
+        const size_t len = bytes.len < room ? bytes.len : room;
+        memcpy(t->part + t->part_len, bytes.data, len);
+        t->part_len += len;
+        bytes = blob_of(bytes.data + len, bytes.len - len);
     }
 }
 
-static void add_to_string(struct sql_text *t, struct text_lexer *x, uint8_t c, size_t at)
+static struct blob window_bytes(const struct sql_text *t, uint64_t from, uint64_t to)
 {
-    struct text_lexer *inner = inner_of(t, x);
-    if (inner != NULL) {
-        feed(t, inner, c, at);
+    return blob_of(t->window + (from - t->window_at), (size_t)(to - from));
+}
+
+static void write_until(struct sql_text *t, uint64_t end)
+{
+    while (t->done < end) {
+        const bool *flags = t->is_hidden + (t->done - t->window_at);
+        const bool *change = memchr(flags, !flags[0], (size_t)(end - t->done));
+        const uint64_t to = change == NULL ? end : t->done + (uint64_t)(change - flags);
+        if (!flags[0]) {
+            write_bytes(t, window_bytes(t, t->done, to));
+        } else if (!t->wrote_mask) {
+            write_bytes(t, blob_str(MASK));
+        }
+        t->wrote_mask = flags[0];
+        t->done = to;
     }
 }
 
-/* `end` is the offset of the closing delimiter. An adjacent string continues a password. */
-static void close_string(struct sql_text *t, struct text_lexer *x, size_t end)
+static void hide_password(struct sql_passwords *p, uint64_t from, uint64_t to)
 {
-    struct text_lexer *inner = inner_of(t, x);
-    if (t->hiding == x) {
-        hide_password(t, end);
-        x->in_login_clause = t->dialect == SQL_MYSQL;
-    } else if (inner != NULL && inner->state == AFTER_QUOTE) {
-        close_string(t, inner, inner->pending_at);
+    struct sql_text *t = container_of(p, struct sql_text, passwords);
+    if (from >= t->done) {
+        memset(t->is_hidden + (from - t->window_at), true, (size_t)(to - from));
     }
-    if (t->hiding != NULL && t->hiding > x) { /* an inner string has no end */
-        t->hiding = NULL;
-    }
-    x->state = IN_CODE;
-    x->word_len = 0;
-    x->previous = ' ';
-    x->follows_string = true;
 }
 
-static void read_dollar_string(struct sql_text *t, struct text_lexer *x, uint8_t c, size_t at)
+/* --- bulk data --- */
+
+/* Writes the beginning if this is the first call for the span, and discards the rest so far. */
+static void omit_span(struct sql_text *t, struct sql_span span)
 {
-    /* `matched` counts the first dollar sign and the bytes of the tag. */
-    if (c == '$' && x->matched == x->word_len + 1) {
-        close_string(t, x, x->pending_at);
-        return;
+    uint64_t unhashed = t->done;
+    if (t->hasher == NULL) {
+        uint64_t cut = span.from + SQL_BULK_KEPT;
+        for (int i = 0; i < 3 && (t->window[cut - t->window_at] & 0xc0) == 0x80; i++) {
+            cut--; /* to the beginning of a UTF-8 character */
+        }
+        write_until(t, cut);
+        t->hasher = pki_hasher_new();
+        unhashed = span.from;
     }
-    if (c == '$') {
-        x->matched = 1;
-        x->pending_at = at;
+    pki_hasher_add(t->hasher, window_bytes(t, unhashed, span.to));
+    t->done = span.to;
+}
+
+static void end_omission(struct sql_text *t)
+{
+    const struct sql_span span = t->bulk.ended;
+    uint8_t hash[PKI_HASH_BYTES];
+    char hex[2 * PKI_HASH_BYTES + 1], marker[sizeof hex + 64];
+    t->bulk.ended = (struct sql_span){.to = 0};
+    omit_span(t, span);
+    pki_hasher_finish(t->hasher, hash);
+    sql_text_fini(t);
+    hex_encode(hash, sizeof hash, hex);
+    (void)snprintf(marker, sizeof marker, "…[omitted: %" PRIu64 " bytes in all, SHA-256 %s]",
+                   span.to - span.from, hex);
+    write_bytes(t, blob_str(marker));
+    t->wrote_mask = false;
+}
+
+/* --- reading --- */
+
+static void move_window(struct sql_text *t)
+{
+    const uint64_t decided = t->end - UNDECIDED_BYTES;
+    if (sql_span_is_bulk(t->bulk.growing) && t->bulk.growing.from < decided) {
+        omit_span(t, t->bulk.growing);
     } else {
-        const bool continues = x->matched > 0 && x->matched <= x->word_len &&
-                               x->word[x->matched - 1] == c;
-        x->matched = continues ? x->matched + 1 : 0;
+        write_until(t, decided);
     }
-    add_to_string(t, x, c, at);
+    const size_t skipped = (size_t)(t->done - t->window_at), kept = (size_t)(t->end - t->done);
+    memmove(t->window, t->window + skipped, kept);
+    memmove(t->is_hidden, t->is_hidden + skipped, kept);
+    t->window_at = t->done;
 }
 
-/* --- code --- */
-
-static bool is_word_byte(uint8_t c)
+static void end_sql_token(struct sql_text *t, uint8_t next)
 {
-    return ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || (c >= '0' && c <= '9') || c == '_' ||
-           c >= 0x80;
-}
-
-static bool word_ends_with(const struct text_lexer *x, const char *end)
-{
-    const size_t len = strlen(end);
-    return x->word_len >= len && x->word_len <= SQL_WORD_MAX &&
-           strncasecmp((const char *)x->word + x->word_len - len, end, len) == 0;
-}
-
-static bool word_is(const struct text_lexer *x, const char *word)
-{
-    return x->word_len == strlen(word) && word_ends_with(x, word);
-}
-
-static void add_to_word(struct text_lexer *x, uint8_t c)
-{
-    if (x->word_len < SQL_WORD_MAX) {
-        x->word[x->word_len] = c;
-    }
-    x->word_len++;
-}
-
-static void end_word(const struct sql_text *t, struct text_lexer *x)
-{
-    const bool mysql = t->dialect == SQL_MYSQL;
-    /* E, N, U& and a character set such as _utf8mb4 belong to the string that follows. */
-    const bool is_prefix = x->word_len == 1 || (mysql && x->word[0] == '_');
-    if (word_ends_with(x, "password") ||
-        (x->in_login_clause &&
-         (word_is(x, "by") || word_is(x, "as") || word_is(x, "using") || word_is(x, "replace")))) {
-        x->expects = EXPECTS_PASSWORD;
-    } else if (mysql && x->expects == EXPECTS_PASSWORD && word_is(x, "for")) {
-        x->expects = EXPECTS_EQUALS;
-    } else if (x->expects == EXPECTS_PASSWORD && !is_prefix) {
-        x->expects = EXPECTS_ANYTHING;
-    }
-    x->in_login_clause = x->in_login_clause || (mysql && word_is(x, "identified"));
-    x->word_len = 0;
-}
-
-static void read_symbol(struct sql_text *t, struct text_lexer *x, uint8_t c, uint8_t previous)
-{
-    const bool mysql = t->dialect == SQL_MYSQL;
-    t->placeholders += c == '?' && x == &t->lexers[0];
-    /* In MariaDB's MSSQL mode, brackets quote a name. */
-    t->ambiguous = t->ambiguous || (mysql && c == '[' && x == &t->lexers[0]);
-    if (c == '\'' || c == '"' || (mysql && c == '`')) {
-        x->quote = c;
-        open_string(t, x, IN_QUOTES, c == '`' || (c == '"' && !mysql));
-    } else if (c == '$') {
-        x->state = IN_DOLLAR_TAG;
-    } else if (c == '-' && previous == '-') {
-        x->state = mysql ? AFTER_DASHES : IN_LINE_COMMENT;
-    } else if (c == '#' && mysql) {
-        x->state = IN_LINE_COMMENT;
-    } else if (c == '*' && previous == '/') {
-        x->state = mysql ? AFTER_COMMENT_START : IN_BLOCK_COMMENT;
-        x->comment_depth = 1;
-        x->previous = ' ';
-    } else if (c == ';') {
-        x->expects = EXPECTS_ANYTHING;
-        x->in_login_clause = false;
-    } else if (c == '=' && x->expects == EXPECTS_EQUALS) {
-        x->expects = EXPECTS_PASSWORD;
-    } else if (x->expects == EXPECTS_PASSWORD && c > ' ' && strchr("=(&-/", c) == NULL) {
-        x->expects = EXPECTS_ANYTHING;
-    }
-}
-
-static void read_code(struct sql_text *t, struct text_lexer *x, uint8_t c)
-{
-    const bool mysql = t->dialect == SQL_MYSQL;
-    const uint8_t previous = x->previous;
-    x->previous = c;
-    /* The inner lexer follows neither a continued string nor Unicode escapes, and either may be the body of a block. */
-    if (c == '\'' && !mysql && x->expects != EXPECTS_PASSWORD &&
-        (x->follows_string || previous == '&')) {
-        t->ambiguous = true;
-    }
-    x->follows_string = x->follows_string && (c <= ' ' || c == '-');
-    if (is_word_byte(c) || (c == '$' && (mysql || x->word_len > 0))) {
-        /* A dollar sign may begin a string: in PostgreSQL after a number, and in MySQL 9 before a word. */
-        const bool may_quote = !mysql || (x->word_len == 0 && x == &t->lexers[0]);
-        t->ambiguous = t->ambiguous || (c == '$' && may_quote);
-        add_to_word(x, c);
+    const enum sql_token token = sql_lexer_end_token(&t->lexer, next);
+    if (token == SQL_NO_TOKEN) {
         return;
     }
-    x->backslashes = mysql ? c != '`' : c == '\'' && word_is(x, "e");
-    if (x->word_len > 0) {
-        end_word(t, x);
-    }
-    read_symbol(t, x, c, previous);
-}
-
-static void read_dollar_tag(struct sql_text *t, struct text_lexer *x, uint8_t c)
-{
-    if (c == '$') {
-        t->ambiguous = t->ambiguous || x->word_len > SQL_WORD_MAX;
-        x->word_len = x->word_len < SQL_WORD_MAX ? x->word_len : SQL_WORD_MAX;
-        x->matched = 0;
-        open_string(t, x, IN_DOLLAR_STRING, false);
-    } else if (is_word_byte(c) && (x->word_len > 0 || c > '9')) {
-        add_to_word(x, c);
-    } else { /* a parameter such as $1 */
-        x->state = IN_CODE;
-        x->word_len = 0;
-        x->expects = EXPECTS_ANYTHING;
-        read_code(t, x, c);
+    sql_passwords_end_token(&t->passwords, &t->lexer, token, t->end);
+    sql_statement_end_token(&t->statement, &t->lexer, token);
+    sql_bulk_end_token(&t->bulk, &t->statement, &t->lexer, token, t->end);
+    if (t->bulk.ended.to != 0) {
+        end_omission(t);
     }
 }
 
-static void read_block_comment(const struct sql_text *t, struct text_lexer *x, uint8_t c)
+static void read_sql_byte(struct sql_text *t, uint8_t c)
 {
-    const bool closes = x->previous == '*' && c == '/';
-    const bool nests = x->previous == '/' && c == '*' && t->dialect == SQL_POSTGRES;
-    x->comment_depth = x->comment_depth + nests - closes;
-    x->previous = closes || nests ? ' ' : c;
-    x->state = x->comment_depth == 0 ? IN_CODE : IN_BLOCK_COMMENT;
-}
-
-/* `at` is the offset in t->held at which the byte's encoding begins. */
-static void feed(struct sql_text *t, struct text_lexer *x, uint8_t c, size_t at)
-{
-    switch ((enum state)x->state) {
-        case IN_CODE:
-            read_code(t, x, c);
-            break;
-        case AFTER_DASHES:
-            t->ambiguous = t->ambiguous || c >= 0x80; /* a space in some character sets */
-            x->state = c <= ' ' || c == 0x7f ? IN_LINE_COMMENT : IN_CODE;
-            feed(t, x, c, at);
-            break;
-        case IN_LINE_COMMENT:
-            x->previous = ' ';
-            x->state = c == '\n' || (c == '\r' && t->dialect == SQL_POSTGRES) ? IN_CODE
-                                                                              : IN_LINE_COMMENT;
-            break;
-        case AFTER_COMMENT_START:
-            /* Whether such a comment is code depends on the server and its version. */
-            t->ambiguous = t->ambiguous || c == '!' || c == 'M' || c == '+';
-            x->state = IN_CODE;
-            if (c != '!' && c != 'M') {
-                read_block_comment(t, x, c);
-            }
-            break;
-        case IN_BLOCK_COMMENT:
-            read_block_comment(t, x, c);
-            break;
-        case IN_DOLLAR_TAG:
-            read_dollar_tag(t, x, c);
-            break;
-        case IN_DOLLAR_STRING:
-            read_dollar_string(t, x, c, at);
-            break;
-        case IN_QUOTES:
-            if (c == x->quote || (c == '\\' && x->backslashes)) {
-                x->state = c == x->quote ? AFTER_QUOTE : AFTER_BACKSLASH;
-                x->pending_at = at;
-            } else {
-                add_to_string(t, x, c, at);
-            }
-            break;
-        case AFTER_BACKSLASH:
-            x->state = IN_QUOTES;
-            add_to_string(t, x, c, x->pending_at);
-            break;
-        case AFTER_QUOTE:
-            if (c == x->quote) {
-                x->state = IN_QUOTES;
-                add_to_string(t, x, c, x->pending_at);
-            } else {
-                const size_t before = t->len;
-                close_string(t, x, x->pending_at);
-                feed(t, x, c, at + t->len - before);
-            }
-            break;
+    const uint64_t at = t->end++;
+    const enum sql_role role = sql_lexer_read(&t->lexer, c, at);
+    t->window[at - t->window_at] = c;
+    t->is_hidden[at - t->window_at] = false;
+    sql_statement_read(&t->statement, &t->lexer, role, c);
+    sql_bulk_read(&t->bulk, &t->statement, &t->lexer, role, c, at);
+    if (t->bulk.ended.to != 0) {
+        end_omission(t);
+    }
+    if (role != SQL_CONTENT || t->hasher == NULL) {
+        sql_passwords_read(&t->passwords, &t->lexer, role, c, at);
     }
 }
 
-/* --- the text --- */
-
-void sql_text_begin(struct sql_text *t, struct transcript *transcript, enum sql_dialect dialect)
+void sql_text_begin(struct sql_text *t, struct transcript *transcript, struct sql_syntax syntax)
 {
+    sql_text_fini(t);
     t->transcript = transcript;
-    t->dialect = dialect;
-    memset(t->lexers, 0, sizeof t->lexers);
-    t->hidden_from = 0;
-    t->hiding = NULL;
-    t->ambiguous = false;
-    t->placeholders = 0;
-    t->previous = ' ';
-    t->len = 0;
-}
-
-/* Settings decide whether a backslash is an escape. In encodings such as Shift JIS, it or a backtick can also end a character. */
-static bool is_ambiguous(const struct sql_text *t, uint8_t c)
-{
-    if (t->hiding != NULL) {
-        return t->previous == '\\' && (c == '\'' || c == '"');
-    }
-    return c == '\\' || (c == '`' && t->previous >= 0x80);
-}
-
-/* An offset within the part becomes invalid. Only those within a password are still used. */
-static void add_part(struct sql_text *t)
-{
-    transcript_add(t->transcript, EVENT_PART, blob_str(""), blob_of(t->held, EVENT_TEXT_MAX));
-    t->len -= EVENT_TEXT_MAX;
-    memmove(t->held, t->held + EVENT_TEXT_MAX, t->len);
-    t->hidden_from -= EVENT_TEXT_MAX;
-    for (size_t i = 0; i < SQL_NESTING_MAX; i++) {
-        t->lexers[i].pending_at -= EVENT_TEXT_MAX;
-    }
+    sql_lexer_init(&t->lexer, syntax);
+    t->statement = (struct sql_statement){.kind = SQL_KIND_NONE};
+    sql_passwords_begin(&t->passwords, hide_password);
+    sql_bulk_begin(&t->bulk);
+    t->window_at = t->done = t->end = 0;
+    t->wrote_mask = t->wrote_part = false;
+    t->part_len = 0;
 }
 
 void sql_text_add(struct sql_text *t, struct blob bytes)
 {
     for (size_t i = 0; i < bytes.len; i++) {
-        const uint8_t c = bytes.data[i];
-        if (t->hiding != NULL && t->len - t->hidden_from > SQL_PASSWORD_MAX) {
-            t->hiding = NULL;
+        end_sql_token(t, bytes.data[i]);
+        if (t->end - t->window_at == SQL_WINDOW_BYTES) {
+            move_window(t);
         }
-        if ((t->hiding == NULL ? t->len : t->hidden_from) >= EVENT_TEXT_MAX) {
-            add_part(t);
-        }
-        t->ambiguous = t->ambiguous || is_ambiguous(t, c);
-        t->previous = c;
-        t->held[t->len++] = c;
-        feed(t, &t->lexers[0], c, t->len - 1);
+        read_sql_byte(t, bytes.data[i]);
     }
 }
 
 void sql_text_end(struct sql_text *t, enum event_verb verb, struct blob name)
 {
-    struct text_lexer *x = &t->lexers[0];
-    if (x->state == AFTER_QUOTE) {
-        close_string(t, x, x->pending_at);
-    } else if (t->hiding != NULL) { /* the user forgot a closing quote */
-        hide_password(t, t->len);
+    end_sql_token(t, ' ');
+    sql_passwords_end(&t->passwords, &t->lexer, t->end);
+    sql_bulk_end(&t->bulk);
+    if (t->bulk.ended.to != 0) {
+        end_omission(t);
     }
-    transcript_add(t->transcript, verb, name, blob_of(t->held, t->len));
+    write_until(t, t->end);
+    const struct recorded_insert insert = {
+        .template = sql_bulk_template(&t->bulk, &t->statement, &t->lexer),
+        .text = blob_of(t->part, t->part_len),
+        .sent_bytes = t->end};
+    if (verb == EVENT_QUERY && insert.template.len > 0 && !t->wrote_part &&
+        t->transcript->insert != NULL) {
+        t->transcript->insert(t->transcript, &insert);
+    } else {
+        transcript_add(t->transcript, verb, name, insert.text);
+    }
+}
+
+void sql_text_fini(struct sql_text *t)
+{
+    pki_hasher_free(t->hasher);
+    t->hasher = NULL;
 }
 
 size_t sql_text_placeholders(const struct sql_text *t)
 {
-    return t->ambiguous ? SIZE_MAX : t->placeholders;
+    return t->lexer.doubtful || t->statement.has_conditional ? SIZE_MAX : t->statement.placeholders;
+}
+
+struct sql_changes sql_text_changes(const struct sql_text *t)
+{
+    return t->lexer.doubtful ? (struct sql_changes){.mode = true, .charset = true}
+                             : t->statement.changes;
+}
+
+bool sql_text_is_plain_set(const struct sql_text *t)
+{
+    return t->statement.count == 1 && t->statement.first_kind == SQL_KIND_SET && !t->lexer.doubtful;
 }
