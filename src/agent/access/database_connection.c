@@ -145,6 +145,7 @@ void database_connection_tick(struct stream *st, uint64_t now_ms)
     if (c == NULL) {
         return;
     }
+    stream_transcript_tick(st);
     database_connection_resume(st);
     if (c->from_client.len == 0 && c->from_client.cap > SMALL_BUFFER_BYTES) {
         buf_wipe(&c->from_client);

@@ -194,6 +194,7 @@ void stream_observe(struct stream *st, struct observer *observer, struct buf *fr
 /* Stores what was observed. Ends the stream and returns false if that is required and fails, or if `refusal` is not NULL. */
 bool stream_may_pass(struct stream *st, const char *refusal);
 bool stream_is_unreadable(const struct stream *st);
+void stream_transcript_tick(struct stream *st);
 void stream_transcript_close(struct stream *st);
 
 /* database_summary.c */

@@ -1,12 +1,14 @@
 /* Connects the observer of a Kubernetes or database connection to its duct and to the session's recording. */
 #include "agent/access/session_recording.h"
 
+#include "agent/observer/insert_groups.h"
 #include "agent/observer/observer.h"
 #include "base/text.h"
 
 struct stream_transcript {
     struct transcript base;
     struct stream *stream;
+    struct insert_groups groups;
     struct buf line;
     uint64_t connection;
     char size[16]; /* of its terminal; "": unknown */
@@ -56,9 +58,10 @@ static void on_terminal(struct transcript *t, char kind, struct blob data)
     }
 }
 
-static void on_event(struct transcript *t, enum event_verb verb, struct blob name, struct blob text)
+static void store_event(struct insert_groups *g, enum event_verb verb, struct blob name,
+                        struct blob text)
 {
-    struct stream_transcript *own = from_base(t);
+    struct stream_transcript *own = container_of(g, struct stream_transcript, groups);
     const struct recording_event e = {
         .connection = own->connection, .verb = verb, .name = name, .text = text};
     if (own->stream->session->summary != NULL) {
@@ -66,7 +69,17 @@ static void on_event(struct transcript *t, enum event_verb verb, struct blob nam
     }
     buf_clear(&own->line);
     recording_event_put(&e, &own->line);
-    queue_line(t, 'e', buf_blob(&own->line));
+    queue_line(&own->base, 'e', buf_blob(&own->line));
+}
+
+static void on_event(struct transcript *t, enum event_verb verb, struct blob name, struct blob text)
+{
+    insert_groups_add_event(&from_base(t)->groups, verb, name, text);
+}
+
+static void on_insert(struct transcript *t, const struct recorded_insert *insert)
+{
+    insert_groups_add_insert(&from_base(t)->groups, insert);
 }
 
 static void on_audit(struct transcript *t, struct ssh_command entry, struct blob text)
@@ -117,14 +130,23 @@ int stream_transcript_open(struct stream *st, enum protocol_family family, struc
     struct stream_transcript *t = xcalloc(1, sizeof *t);
     *t = (struct stream_transcript){.base = {.record = st->rights.record,
                                              .event = on_event,
+                                             .insert = on_insert,
                                              .terminal = on_terminal,
                                              .audit = on_audit,
                                              .gap = on_gap},
                                     .stream = st,
+                                    .groups.event = store_event,
                                     .connection = ++s->own_recording->state.last_channel};
     buf_init(&t->line, EVENT_LINE_MAX);
     st->transcript = &t->base;
     return stream_transcript_flush(st, em);
+}
+
+void stream_transcript_tick(struct stream *st)
+{
+    if (st->transcript != NULL) {
+        insert_groups_tick(&from_base(st->transcript)->groups);
+    }
 }
 
 bool stream_is_unreadable(const struct stream *st)
