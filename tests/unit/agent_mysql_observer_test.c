@@ -48,6 +48,7 @@ static void play(struct transcript_log *log, uint64_t capabilities, struct prng 
                  size_t piece_max)
 {
     struct observer *o = mysql_observer_new(&log->base, capabilities);
+    mysql_observer_set_status(o, 0);
     for (size_t i = 0; i < script.count; i++) {
         for (struct cursor c = {.rest = buf_blob(&script.turns[i])}; c.rest.len > 0;) {
             const size_t len = prng == NULL ? piece_max : 1 + (size_t)prng_below(prng, piece_max);
@@ -104,6 +105,44 @@ static void test_each_result_of_a_query_has_its_rows_or_its_sqlstate(void **stat
     ANSWER("\xff\xbf\x0f#HY000disconnected because of inactivity");
     expect_events(0, "query  select a from t; delete from t; select b from secret\n"
                      "result 3\nresult 256\nerror 42S02\nready\n");
+}
+
+#define OK_WITHOUT_ESCAPES "\0\0\0\x02\x02\0\0"
+#define OK_WITH_CHARSET(name) "\0\0\0\x02\x40\0\0\0\x1c\0\x1a\x14" "character_set_client" "\4" name
+#define DONE "result 0\nready\n"
+
+static void test_only_a_plain_set_changes_the_known_meaning_of_a_backslash(void **state)
+{
+    (void)state;
+    COMMAND("\3password ';\\''"), ANSWER(OK("\0"));
+    COMMAND("\3set sql_mode=a"), COMMAND("\3password ';\\''"), ANSWER(OK("\0")), ANSWER(OK("\0"));
+    COMMAND("\3set sql_mode=b"), ANSWER(OK_WITHOUT_ESCAPES);
+    COMMAND("\3password ';\\' a"), ANSWER(OK_WITHOUT_ESCAPES);
+    COMMAND("\3select f()"), ANSWER(OK("\0"));
+    COMMAND("\3password ';\\''");
+    expect_events(0, "query  password '***'\n" DONE
+                     "query  set sql_mode=a\nquery  password ';\\x5c''\n" DONE DONE
+                     "query  set sql_mode=b\n" DONE "query  password '***' a\n" DONE
+                     "query  select f()\n" DONE "query  password ';\\x5c''\n");
+    COMMAND("\3set sql_mode=b, c=d"), ANSWER(NO_TABLE);
+    COMMAND("\3password ';\\''");
+    expect_events(0, "query  set sql_mode=b, c=d\nerror 42S02\nready\nquery  password ';\\x5c''\n");
+}
+
+static void test_the_character_set_is_known_from_its_report_until_it_may_change(void **state)
+{
+    (void)state;
+    static const char *const lines = "query  set names a\n" DONE "query  password '***'\n" DONE
+                                     "query  execute s\n" DONE
+                                     "query  password ';\\xbf\\x5c''\n" DONE
+                                     "query  set names b\n" DONE "query  password ';\\xbf\\x5c''\n";
+    COMMAND("\3set names a"), ANSWER(OK_WITH_CHARSET("utf8"));
+    COMMAND("\3password ';\xbf\\''"), ANSWER(OK("\0"));
+    COMMAND("\3execute s"), ANSWER(OK("\0"));
+    COMMAND("\3password ';\xbf\\''"), ANSWER(OK("\0"));
+    COMMAND("\3set names b"), ANSWER(OK_WITH_CHARSET("sjis"));
+    COMMAND("\3password ';\xbf\\''");
+    expect_events(CLIENT_SESSION_TRACK, lines);
 }
 
 static void test_metadata_and_its_end_depend_on_the_capabilities(void **state)
@@ -451,6 +490,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_result_of_a_query_has_its_rows_or_its_sqlstate),
+        cmocka_unit_test(test_only_a_plain_set_changes_the_known_meaning_of_a_backslash),
+        cmocka_unit_test(test_the_character_set_is_known_from_its_report_until_it_may_change),
         cmocka_unit_test(test_metadata_and_its_end_depend_on_the_capabilities),
         cmocka_unit_test(test_query_attributes_cannot_hide_the_statement),
         cmocka_unit_test(test_the_database_changes_when_the_server_confirms_it),

@@ -22,6 +22,7 @@ struct message {
 #define SYNC C('S', "")
 #define COMPLETE(tag) S('C', tag "\0")
 #define ERROR(code) S('E', "SERROR\0MColumn 'secret'\0C" code "\0\0")
+#define STATUS(name, value) S('S', name "\0" value "\0")
 #define READY S('Z', "I")
 #define ROW S('D', "\0\1\0\0\0\6secret")
 #define COPY_IN S('G', "\0\0\0")
@@ -90,6 +91,14 @@ static const struct scenario {
      "query  copy\nresult 1 COPY 1\nready\n"},
     {{PARSE("", "a"), QUERY("b"), SYNC, S('1', ""), COMPLETE("B"), READY, READY},
      "prepare  a\nquery  b\nsync\nprepared\nresult  B\nready\nready\n"},
+    /* A password with a doubtful quote is masked only while the reported settings are current. */
+    {{STATUS("client_encoding", "UTF8"), STATUS("server_encoding", "LATIN1"),
+      STATUS("standard_conforming_strings", "on"), READY, QUERY("password ';\\'"),
+      QUERY("password ';\\'"), STATUS("standard_conforming_strings", "off"), READY, READY,
+      QUERY("password '\xc3\xa4;\\''"), STATUS("client_encoding", "SJIS"), READY,
+      QUERY("password ';\xc3\xa4'"), READY, EXECUTE(""), PARSE("", "password ';\\''")},
+     "query  password '***'\nquery  password ';\\x5c'\nquery  password '***'\n"
+     "query  password ';\xc3\xa4'\nexecute\nprepare  password ';\\x5c''\n"},
     /* Malformed requests have an answer too. */
     {{C('P', "name"), C('B', ""), C('E', ""), C('F', "")},
      "prepare name\nbind\nexecute\nquery  fastpath function call 0\n"},
