@@ -74,11 +74,11 @@ function Text({ row, row: { session, statement: s } }: { row: Row }) {
   );
 }
 
-/** The command tag, the SQLSTATE or the HTTP status. */
+/** The command tag, the SQLSTATE or the HTTP status. The tag of a group of INSERTs has details after a comma. */
 function resultOf(s: Statement): string {
   const tags = (s.results ?? []).map((r) => r.tag ?? "").filter(Boolean);
   return s.status != null ? String(s.status) : s.result === "error" ? `error ${s.sqlstate ?? ""}`
-    : s.result === "ok" && tags.length === 1 ? tags[0]! : s.result ?? "";
+    : s.result === "ok" && tags.length === 1 ? tags[0]!.split(",")[0]! : s.result ?? "";
 }
 
 const Result = ({ of: s }: { of: Statement }) => <State of={(s.status ?? 0) >= 400 ? "unhealthy" : MARKS[s.result ?? ""] ?? "unknown"} label={withEscapes(resultOf(s)).join("")} />;
