@@ -26,7 +26,8 @@ void postgres_type_list_add(struct postgres_type_list *l, struct blob bytes)
     const uint64_t end = TYPE_COUNT_BYTES + TYPE_OID_BYTES * (uint64_t)UINT16_MAX;
     for (size_t i = 0; i < bytes.len && l->position < end; i++) {
         l->number = l->number << 8 | bytes.data[i];
-        if (++l->position <= TYPE_COUNT_BYTES || l->position % TYPE_OID_BYTES != TYPE_COUNT_BYTES) {
+        l->position++;
+        if (l->position <= TYPE_COUNT_BYTES || l->position % TYPE_OID_BYTES != TYPE_COUNT_BYTES) {
             continue;
         }
         if (l->count == POSTGRES_TYPES_PER_EVENT) {
