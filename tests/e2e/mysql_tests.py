@@ -11,6 +11,7 @@ import time
 
 from access_request_tests import read_until
 from access_tests import offer
+from database_batches import check_mysql_batches, check_server_prepared_batch
 from database_cancellation import Balancer, MysqlEngine, Scene, check_every_ending, check_restart, check_revocation
 from database_lab import recorded_events
 from door_tests import make_certificate
@@ -302,14 +303,14 @@ def test_mariadb_statements_stop_and_users_cannot_change_after_a_restart_of_the_
 def test_mysql_logins_are_injected_and_statements_recorded(env):
     lab = Lab(env, MySQL)
     for check in (check_logins, check_attributes, check_unused_connections, check_wrong_ca, check_recording, check_driver,
-                  check_endings):
+                  check_mysql_batches, check_endings):
         check(lab)
 
 
 def test_mariadb_logins_are_injected_and_statements_recorded(env):
     lab = Lab(env, MariaDB)
     for check in (check_logins, check_attributes, check_unused_connections, check_recording, check_driver,
-                  check_role_leaves_lease, check_endings):
+                  check_mysql_batches, check_server_prepared_batch, check_role_leaves_lease, check_endings):
         check(lab)
 
 
