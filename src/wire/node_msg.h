@@ -28,6 +28,7 @@
 #include "wire/limits.h"
 #include "wire/msg.h"
 #include "wire/messages/health_msg.h"
+#include "wire/messages/recording_share.h"
 #include "wire/messages/load_msg.h"
 #include "wire/messages/person_msg.h"
 #include "wire/messages/recovery_msg.h"
@@ -114,7 +115,8 @@ MSG_DECLARE(clock_answer, CLOCK_ANSWER_FIELDS)
     X(T, 54, U64, recording_storage_percent, 0, 0) /* of a node's limit for session recordings */ \
     X(T, 70, STR, recording_top_login, NAME_MAX_BYTES + 8, 0) /* the user whose recordings take the most space */ \
     X(T, 71, U64, recordings_held, 0, 0) /* kept only because the log's time had a long gap */ \
-    X(T, 72, STR, gate_key_id, GATE_KEY_ID_MAX, 0) /* of the key that it has stored, or "none"; absent before 0.4.0 */
+    X(T, 72, STR, gate_key_id, GATE_KEY_ID_MAX, 0) /* of the key that it has stored, or "none"; absent before 0.4.0 */ \
+    X(T, 73, LIST, recording_shares, RECORDING_SHARES_MAX, 0) /* of bin: recording_share */
 MSG_DECLARE(heartbeat, HEARTBEAT_FIELDS)
 enum disk_room { DISK_ROOM_UNKNOWN, DISK_ROOM_GOOD, DISK_ROOM_LOW, DISK_ROOM_NONE };
 

@@ -45,6 +45,7 @@ const struct msg_catalog_entry msg_catalog[] = {
     {&recording_part_desc, false},
     {&recording_upload_desc, false},
     {&recording_receipt_desc, false},
+    {&recording_share_desc, false},
     {&statements_ask_desc, false},
     {&peer_anchor_desc, false},
     {&peer_token_desc, false},

@@ -17,6 +17,13 @@ enum recording_gap {
 };
 #define RECORDING_GAPS_COUNT 9
 
+/* With the gap of a limit: only this party's share is reached. It selects the text for the user, and is never stored. */
+enum recording_party {
+    RECORDING_PARTY_USER = 1 << 29,
+    RECORDING_PARTY_ORGANIZATION = 1 << 30,
+};
+#define RECORDING_PARTIES ((uint64_t)RECORDING_PARTY_USER | RECORDING_PARTY_ORGANIZATION)
+
 /* The name of the lowest gap in the set, such as "disk_full"; "unknown" if there is none. */
 const char *recording_gap_name(uint64_t gaps);
 /* The same gap as a clause for users, of at most 90 bytes. */

@@ -40,7 +40,8 @@ MSG_DECLARE(statements_ask, STATEMENTS_ASK_FIELDS)
     X(T, 2, U64, offset, 0, 0)                                         \
     X(T, 3, BIN, lines, RECORDING_PART_MAX, 0)                         \
     X(T, 4, FLAG, last, 0, 0) /* the recording ends with these lines */ \
-    X(T, 5, U64, gaps, 0, 0)  /* with `last`: wire/messages/recording_gap.h */
+    X(T, 5, U64, gaps, 0, 0)  /* with `last`: wire/messages/recording_gap.h */ \
+    X(T, 6, FLAG, knows_shares, 0, 0) /* the sender applies a refusal only to its enum recording_party */
 MSG_DECLARE(recording_upload, RECORDING_UPLOAD_FIELDS)
 
 #define RECORDING_RECEIPT_FIELDS(X, T)                                                      \
