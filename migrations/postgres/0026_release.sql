@@ -53,3 +53,4 @@ ALTER TABLE rap.access_sessions ADD COLUMN "recording_bytes" bigint;
 ALTER TABLE rap.access_sessions ADD COLUMN "recording_deleted_at" bigint;
 ALTER TABLE rap.access_sessions ADD COLUMN "recording_deleted_by" text;
 ALTER TABLE rap.access_sessions ADD COLUMN "recording_erased_at" bigint;
+ALTER TABLE rap.access_sessions ADD COLUMN "recording_organization" text;

@@ -21,6 +21,10 @@ CREATE INDEX node_join_requests_by_node ON node_join_requests (approved_node_id)
 ALTER TABLE admin_devices ADD COLUMN copied_at INTEGER;
 CREATE INDEX admin_devices_copied ON admin_devices (copied_at, id) WHERE copied_at IS NOT NULL;
 
+-- The organization whose share a recorded session counts for (nouns/access/recording_owner.c).
+ALTER TABLE access_sessions ADD COLUMN recording_organization TEXT;
+CREATE INDEX access_sessions_by_owner ON access_sessions (login, recording_organization, resource_id) WHERE recording IS NOT NULL;
+
 -- The creators of credentials (nouns/identity/related_credentials.h).
 ALTER TABLE admin_login_codes ADD COLUMN created_by TEXT;
 ALTER TABLE admin_login_codes ADD COLUMN creator_device_id TEXT;

@@ -238,6 +238,7 @@ struct authority_recording {
     uint64_t gaps;
     uint8_t sha256[PKI_HASH_BYTES]; /* if finished */
     char login[NAME_MAX_BYTES + 9];
+    char organization[ORGANIZATION_MAX_BYTES + 1]; /* of the resource */
     bool finished;
     bool stranded; /* the authority that stored it was removed */
     bool deleted;  /* by an administrator */
@@ -252,6 +253,11 @@ int authority_recording_deletions(struct authority *a, recording_id_cb cb, void 
                                   int64_t *ret_last_ms);
 /* Whether the state has more than RECORDED_SESSIONS_MAX recorded sessions. */
 bool authority_recordings_are_at_limit(struct authority *a);
+/* If the state has at least `min_count` recorded sessions, passes all of them to cb in groups. An owner can have several groups. */
+void authority_recordings_count(struct authority *a, uint64_t min_count,
+                                void (*cb)(void *data, const char *login, const char *organization,
+                                           uint64_t count),
+                                void *data);
 /* Proposes the report. It may be lost, so the caller repeats it until authority_recording_find shows its effect. cb may be NULL,
  * and is otherwise as for authority_call. */
 void authority_recording_report(struct authority *a, const struct recording_report *report,

@@ -1,5 +1,6 @@
 /* Session recordings in the replicated state: retention, gaps, commands, and which authority may store a recording. */
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/session.h"
 #include "authority/state/tenant_view.h"
 #include "lib/fsm_people.h"
 #include "lib/fsm_time.h"
@@ -398,6 +399,47 @@ static void test_only_an_authority_finishes_a_recording_and_its_digest_is_final(
     assert_memory_equal(fsm_doc_text(&s->w, "recording_sha256"), "0100", 4);
 }
 
+static int64_t recorded_for_acme(struct scene *s)
+{
+    int64_t count = 0;
+    struct db_stmt *st = sessions_recorded_by_owner(s->w.fsm);
+    while (db_step(st) == 1) {
+        assert_string_equal(db_col_text(st, "login"), "ana");
+        count += strcmp(db_col_text(st, "organization"), "acme") == 0 ? db_col_int(st, "count") : 0;
+    }
+    db_done(st);
+    return count;
+}
+
+static void test_a_recording_counts_for_its_organization_after_its_resource_is_deleted(void **state)
+{
+    struct scene *s = *state;
+    struct fsm_world *w = &s->w;
+    char id[UUID_TEXT_MAX], organization[ORGANIZATION_MAX_BYTES + 1];
+    struct session_report by_browser = report_of(s, 3, SESSION_OPENED);
+    by_browser.recording_id = fsm_fake_id(27, 1);
+    fsm_must(w, fsm_do(w, CMD_RESOURCE_CREATE,
+                       &(struct resource_create){.resource_id = fsm_fake_id(23, 1),
+                                                 .organization_id = blob_str("acme"),
+                                                 .name = blob_str("db1"),
+                                                 .protocol = blob_str("ssh"),
+                                                 .node_id = s->host}));
+    open_recorded_session(s, 1);
+    assert_int_equal(recorded_for_acme(s), 1);
+    fsm_world_raise(w);
+    open_recorded_session(s, 2);
+    fsm_must(w, send_report(s, by_browser));
+    fsm_must(w, send_report(s, report_of(s, 4, SESSION_OPENED)));
+    assert_int_equal(recorded_for_acme(s), 3);
+
+    fsm_must(w, fsm_do(w, CMD_RESOURCE_DELETE,
+                       &(struct resource_delete){.resource_id = fsm_fake_id(23, 1)}));
+    assert_int_equal(recorded_for_acme(s), 2); /* the first is from before the column */
+    uuid_format(&by_browser.session_id, id);
+    session_recording_organization(w->fsm, id, organization);
+    assert_string_equal(organization, "acme");
+}
+
 static void test_a_node_cannot_claim_the_recording_of_another_session(void **state)
 {
     struct scene *s = *state;
@@ -487,6 +529,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_results_are_fields_from_level_31_on_and_labels_before,
                                         set_up_at_level_30, tear_down),
         TEST(test_only_an_authority_finishes_a_recording_and_its_digest_is_final),
+        cmocka_unit_test_setup_teardown(
+            test_a_recording_counts_for_its_organization_after_its_resource_is_deleted,
+            set_up_at_level_30, tear_down),
         TEST(test_a_node_cannot_claim_the_recording_of_another_session),
         TEST(test_a_tenant_sees_the_status_of_its_own_recordings_and_no_commands),
         cmocka_unit_test(test_a_node_refuses_a_lease_that_requires_an_unknown_feature),

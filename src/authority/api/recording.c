@@ -335,6 +335,7 @@ int authority_recording_find(struct authority *a, const struct uuid *recording_i
         ret->finished = hex_decode(db_col_text(st, "recording_sha256"), ret->sha256,
                                    sizeof ret->sha256) == 0;
         text_copy(ret->login, sizeof ret->login, blob_str(db_col_text(st, "login")));
+        session_recording_organization(a->fsm, db_col_text(st, "id"), ret->organization);
         /* An id that is NULL stays nil. */
         (void)uuid_parse(db_col_text(st, "id"), &ret->session_id);
         (void)uuid_parse(db_col_text(st, "egress_node_id"), &ret->serving_node_id);
@@ -370,6 +371,23 @@ int authority_recording_deletions(struct authority *a, recording_id_cb cb, void 
 bool authority_recordings_are_at_limit(struct authority *a)
 {
     return sessions_recorded_count(state_db(a)) > RECORDED_SESSIONS_MAX;
+}
+
+void authority_recordings_count(struct authority *a, uint64_t min_count,
+                                void (*cb)(void *data, const char *login, const char *organization,
+                                           uint64_t count),
+                                void *data)
+{
+    if (a->closing || !state_is_known(a) || fsm_level(a->fsm) < LEVEL_SESSION_RECORDING ||
+        sessions_recorded_count(state_db(a)) < (int64_t)min_count) {
+        return;
+    }
+    struct db_stmt *st = sessions_recorded_by_owner(a->fsm);
+    while (db_step(st) == 1) {
+        cb(data, db_col_text(st, "login"), db_col_text(st, "organization"),
+           (uint64_t)db_col_int(st, "count"));
+    }
+    db_done(st);
 }
 
 int authority_recording_retention(struct authority *a, struct authority_retention *ret)

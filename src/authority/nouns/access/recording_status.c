@@ -2,6 +2,7 @@
  * and digest from the authority that stores it. A repeated report changes nothing. */
 #include "authority/nouns/access/recording.h"
 
+#include "authority/nouns/access/session.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/state/command.h"
 #include "base/clock.h"
@@ -269,6 +270,9 @@ int fsm_session_recording(struct fsm_ctx *x, const struct session_report *b)
     }
     if (s.recording[0] == '\0' && uuid_equal(&b->recording_id, &b->session_id)) {
         rc = set_column(x, "UPDATE access_sessions SET recording = ? WHERE id = ?", id, id);
+        if (rc == 0) {
+            rc = fsm_recording_keep_organization(x, id);
+        }
     }
     if (rc == 0 && b->ssh_batch > (uint64_t)s.ssh_batch) {
         rc = audit_commands(x, &s, b);

@@ -113,7 +113,11 @@ static int insert_session(struct fsm_ctx *x, const struct session_report *b, con
                         : "UPDATE access_sessions SET recording = ? WHERE id = ?");
     db_bind_text(st, fsm_id(&b->recording_id, lease));
     db_bind_text(st, id);
-    return db_run(st);
+    rc = db_run(st);
+    if (rc != 0) {
+        return rc;
+    }
+    return fsm_recording_keep_organization(x, id);
 }
 
 #define TRIM_STEP 16

@@ -46,6 +46,15 @@ struct db_stmt *session_recording_location(struct fsm *f, const char *id);
  * and stranded if its authority was removed. */
 struct db_stmt *session_of_recording(struct db *db, const char *recording_id);
 int64_t sessions_recorded_count(struct db *db);
+/* --- recording_owner.c --- */
+/* Stores the organization for which the session's recording counts, so that the deletion of the resource does not free the share. */
+int fsm_recording_keep_organization(struct fsm_ctx *x, const char *session_id);
+/* "" if the resource belongs to none. */
+void session_recording_organization(struct fsm *f, const char *session_id,
+                                    char ret[ORGANIZATION_MAX_BYTES + 1]);
+/* The recorded sessions in groups: login, organization and count. An owner can have several groups. */
+struct db_stmt *sessions_recorded_by_owner(struct fsm *f);
+
 #define RECORDED_TEXT_MAX 176
 /* Counts the recordings that this node stores. If there are any, ret_text has their number and their newest sessions. */
 int64_t sessions_recorded_on(struct fsm *f, const char *node_id, char ret_text[RECORDED_TEXT_MAX]);
