@@ -169,6 +169,41 @@ static void test_all_recordings_together_have_a_limit(void **state)
     free(other);
 }
 
+static void test_the_concurrent_recordings_of_a_user_have_one_share_of_the_spool(void **state)
+{
+    static uint8_t text[CAST_DATA_MAX];
+    const uint64_t share_is_full = RECORDING_GAP_STORAGE_LIMIT | RECORDING_PARTY_USER;
+    struct ledger ledger = {.limit = 8 << 20, .gap = RECORDING_GAP_STORAGE_LIMIT};
+    struct cast_options options = {.data_dir = *state,
+                                   .title = "db1",
+                                   .limits = recording_limits_of(NULL),
+                                   .ledger = &ledger,
+                                   .owner = recording_owner_of("ana", ""),
+                                   .upload = true};
+    struct cast_writer writers[3];
+    uint64_t gap = 0;
+    memset(text, 'x', sizeof text);
+    for (size_t i = 0; i < 2; i++) {
+        options.id = uuid_new();
+        assert_int_equal(cast_open(&writers[i], &options), 0);
+    }
+    for (size_t i = 0; i < 1000 && gap == 0; i++) {
+        gap = cast_add(&writers[i % 2], 'o', blob_of(text, sizeof text));
+    }
+    assert_int_equal(gap, share_is_full);
+    assert_int_equal(writers[0].gaps | writers[1].gaps, RECORDING_GAP_STORAGE_LIMIT);
+    assert_in_range(recordings_usage(writers[0].file.dir), 7300000, 7350000);
+    options.id = uuid_new();
+    assert_int_equal(cast_open(&writers[2], &options), share_is_full);
+    options.owner = recording_owner_of("ben", "");
+    assert_int_equal(cast_open(&writers[2], &options), 0);
+    assert_int_equal(cast_add(&writers[2], 'o', blob_of(text, sizeof text)), 0);
+    for (size_t i = 0; i < ARRAY_SIZE(writers); i++) {
+        cast_close(&writers[i], true);
+    }
+    ledger_clear(&ledger);
+}
+
 static void test_a_writer_that_does_not_end_its_recording_leaves_a_gap(void **state)
 {
     struct recorder r;
@@ -231,6 +266,7 @@ int main(void)
         RECORDED(test_what_is_shown_is_an_asciicast_whatever_bytes_come),
         RECORDED(test_the_size_limit_closes_the_terminal_and_marks_a_gap),
         RECORDED(test_all_recordings_together_have_a_limit),
+        RECORDED(test_the_concurrent_recordings_of_a_user_have_one_share_of_the_spool),
         RECORDED(test_a_writer_that_does_not_end_its_recording_leaves_a_gap),
         RECORDED(test_a_long_recording_continues_in_another_file_and_expires_as_a_whole),
     };

@@ -394,16 +394,26 @@ uint64_t recordings_usage_estimate(const char *dir, const struct recording_limit
     return estimate.bytes;
 }
 
+int recordings_free_space(const char *dir, uint64_t *ret_bytes)
+{
+    struct statvfs disk;
+    if (statvfs(dir, &disk) != 0) {
+        return -ERR_IO;
+    }
+    const uint64_t bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    *ret_bytes = bytes > DISK_RESERVE_BYTES ? bytes - DISK_RESERVE_BYTES : 0;
+    return 0;
+}
+
 uint64_t recordings_check_space(const char *dir, uint64_t used_bytes, uint64_t more_bytes,
                                 const struct recording_limits *limits)
 {
-    struct statvfs disk;
+    uint64_t free_bytes;
     if (used_bytes + more_bytes > limits->storage_bytes) {
         return RECORDING_GAP_STORAGE_LIMIT;
     }
     (void)mkdir(dir, 0700); /* statvfs fails if the directory is still missing */
-    if (statvfs(dir, &disk) != 0 ||
-        (uint64_t)disk.f_bavail * disk.f_frsize < DISK_RESERVE_BYTES + more_bytes) {
+    if (recordings_free_space(dir, &free_bytes) != 0 || free_bytes < more_bytes) {
         return RECORDING_GAP_DISK_FULL;
     }
     return 0;

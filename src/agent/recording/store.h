@@ -61,6 +61,8 @@ int recording_delete_listed(const char *dir, const struct stored_recording *r);
 uint64_t recordings_usage(const char *dir);
 /* As recordings_usage, but measures a large directory only periodically while it is well below its limit. */
 uint64_t recordings_usage_estimate(const char *dir, const struct recording_limits *limits);
+/* The disk space that recordings may still take. -ERR_IO. */
+int recordings_free_space(const char *dir, uint64_t *ret_bytes);
 /* Returns 0 if the directory, which holds `used_bytes`, may grow by `more_bytes`, and otherwise the enum recording_gap. */
 uint64_t recordings_check_space(const char *dir, uint64_t used_bytes, uint64_t more_bytes,
                                 const struct recording_limits *limits);

@@ -17,6 +17,55 @@ _Static_assert(CAST_EVENT_MAX <= RECORDING_PART_MAX, "a line must fit in one par
 /* The state file has a fixed size, so that it can be rewritten on a full disk. */
 #define STATE_BYTES 14
 
+/* In the state file of an upload, a struct recording_owner follows the state. In that of a browser recording, this follows. */
+struct allowance {
+    uint64_t size_bytes, gap;
+    uint64_t check; /* reveals a read that overlapped the node's write */
+};
+
+static struct allowance allowance_of(uint64_t size_bytes, uint64_t gap)
+{
+    return (struct allowance){.size_bytes = size_bytes, .gap = gap, .check = ~(size_bytes + gap)};
+}
+
+void cast_state_allow(const char *path, uint64_t size_bytes, uint64_t gap)
+{
+    const struct allowance a = allowance_of(size_bytes, gap);
+    const int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (fd >= 0) {
+        const ssize_t ignored = pwrite(fd, &a, sizeof a, STATE_BYTES); /* repeated every second */
+        (void)ignored;
+        close(fd);
+    }
+}
+
+static uint64_t check_share(const struct cast_writer *w, size_t more_bytes)
+{
+    struct allowance a;
+    if (w->ledger != NULL) {
+        return ledger_check(w->ledger, &w->owner, more_bytes);
+    }
+    const bool is_valid = pread(w->state_fd, &a, sizeof a, STATE_BYTES) == sizeof a &&
+                          a.check == allowance_of(a.size_bytes, a.gap).check;
+    return is_valid && w->file.size + more_bytes > a.size_bytes ? a.gap : 0;
+}
+
+static bool write_owner(const struct cast_writer *w)
+{
+    return w->ledger == NULL ||
+           pwrite(w->state_fd, &w->owner, sizeof w->owner, STATE_BYTES) == sizeof w->owner;
+}
+
+static struct recording_owner read_owner(int fd)
+{
+    struct recording_owner owner;
+    if (pread(fd, &owner, sizeof owner, STATE_BYTES) != sizeof owner) {
+        return recording_owner_of("", "");
+    }
+    owner.login[sizeof owner.login - 1] = owner.organization[sizeof owner.organization - 1] = '\0';
+    return recording_owner_of(owner.login, owner.organization);
+}
+
 static bool write_state(const struct cast_writer *w, bool ended)
 {
     char text[STATE_BYTES + 1];
@@ -34,9 +83,9 @@ static bool create_state(struct cast_writer *w, const struct cast_options *o)
     char *path = xasprintf("%s/%s%s", spool, id,
                            o->upload ? RECORDING_STATE_UPLOAD : RECORDING_STATE_LOCAL);
     (void)mkdir(spool, 0700); /* open fails if the directory is still missing */
-    w->state_fd = open(draft, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    w->state_fd = open(draft, O_RDWR | O_TRUNC | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     const bool created = w->state_fd >= 0 && flock(w->state_fd, LOCK_EX | LOCK_NB) == 0 &&
-                         write_state(w, false) && rename(draft, path) == 0;
+                         write_state(w, false) && write_owner(w) && rename(draft, path) == 0;
     if (!created && w->state_fd >= 0) {
         close(w->state_fd);
         (void)unlink(draft);
@@ -60,6 +109,7 @@ int cast_state_read(const char *path, struct cast_state *ret)
     *ret = (struct cast_state){.gaps = whole ? strtoul(text + 5, NULL, 16) : 0,
                                .modified_ms = fstat(fd, &st) == 0 ? (int64_t)st.st_mtime * 1000
                                                                   : clock_wall_ms(),
+                               .owner = read_owner(fd),
                                .ended = unlocked};
     if (unlocked && strncmp(text, "done", 4) != 0) {
         ret->gaps |= RECORDING_GAP_RECORDER_STOPPED;
@@ -141,6 +191,8 @@ uint64_t cast_open(struct cast_writer *w, const struct cast_options *o)
     char *dir = path_join(o->data_dir, o->upload ? RECORDING_SPOOL : RECORDINGS);
     const bool continued = recording_size(dir, &o->id) > 0;
     *w = (struct cast_writer){.limits = o->limits,
+                              .ledger = o->ledger,
+                              .owner = o->owner,
                               .began_ms = clock_mono_ms() -
                                           (uint64_t)(elapsed_ms > 0 ? elapsed_ms : 0),
                               .gaps = o->gaps};
@@ -148,6 +200,9 @@ uint64_t cast_open(struct cast_writer *w, const struct cast_options *o)
     uint64_t gap = continued ? 0
                              : recordings_check_space(
                                    dir, recordings_usage_estimate(dir, &o->limits), 1, &o->limits);
+    if (gap == 0 && !continued && w->ledger != NULL) {
+        gap = check_share(w, CAST_DATA_MAX); /* a session needs room for more than its header */
+    }
     if (gap == 0 && (recording_file_open(&w->file, dir, &o->id) != 0 ||
                      (!continued && !write_header(w, o)) || !create_state(w, o))) {
         gap = RECORDING_GAP_DISK_FULL;
@@ -156,6 +211,9 @@ uint64_t cast_open(struct cast_writer *w, const struct cast_options *o)
             recording_delete(dir, &o->id);
         }
     }
+    if (gap == 0 && w->ledger != NULL) {
+        ledger_put(w->ledger, &o->id, &o->owner, w->file.size);
+    }
     free(dir);
     return gap;
 }
@@ -163,6 +221,7 @@ uint64_t cast_open(struct cast_writer *w, const struct cast_options *o)
 void cast_mark_gap(struct cast_writer *w, uint64_t gap)
 {
     char text[128];
+    gap &= ~RECORDING_PARTIES;
     w->gaps |= gap;
     if (!cast_is_open(w) || cast_flush(w) != 0) {
         return;
@@ -188,8 +247,9 @@ static uint64_t check_space(struct cast_writer *w, size_t more_bytes)
     if (w->file.size + more_bytes > w->limits.size_bytes) {
         return RECORDING_GAP_SIZE_LIMIT;
     }
-    if (w->file.size + more_bytes <= w->checked_bytes) {
-        return 0;
+    const uint64_t gap = check_share(w, more_bytes);
+    if (gap != 0 || w->file.size + more_bytes <= w->checked_bytes) {
+        return gap;
     }
     const uint64_t used = recordings_usage_estimate(w->file.dir, &w->limits);
     const uint64_t left = used < w->limits.storage_bytes ? w->limits.storage_bytes - used : 0;
@@ -205,6 +265,9 @@ uint64_t cast_flush(struct cast_writer *w)
     uint64_t gap = check_space(w, w->queue.len);
     if (gap == 0 && recording_file_append(&w->file, buf_blob(&w->queue)) != 0) {
         gap = RECORDING_GAP_DISK_FULL;
+    }
+    if (w->ledger != NULL) {
+        ledger_resize(w->ledger, &w->file.id, w->file.size);
     }
     explicit_bzero(w->queue.data, w->queue.len);
     buf_clear(&w->queue);

@@ -4,11 +4,14 @@
  * authority writes in place, ID.upload for one that the node has to upload. The writer holds a lock on that file. A state file that is
  * neither locked nor marked as ended therefore belongs to a writer that crashed.
  *
+ * The node's own writers check their owner's share in the ledger of the spool. The writer of a browser session is another process, so
+ * the node tells it through the state file how large the recording may become.
+ *
  * Functions that return uint64_t return 0, or the enum recording_gap that has stopped the recording. */
 #ifndef RAP_AGENT_RECORDING_WRITER_H
 #define RAP_AGENT_RECORDING_WRITER_H
 
-#include "agent/recording/store.h"
+#include "agent/recording/ledger.h"
 
 #define RECORDING_STATE_LOCAL ".local"
 #define RECORDING_STATE_UPLOAD ".upload"
@@ -20,6 +23,8 @@ struct cast_options {
     const char *title;
     const char *protocol; /* of a recording with events, and otherwise NULL */
     struct recording_limits limits;
+    struct ledger *ledger;        /* of the spool, with `upload`; it outlives the writer */
+    struct recording_owner owner; /* likewise */
     struct uuid id;
     int64_t began_ms; /* wall clock */
     uint64_t gaps;    /* of a recording that is continued */
@@ -31,6 +36,8 @@ struct cast_options {
 struct cast_writer {
     struct recording_file file; /* closed while the writer is */
     struct recording_limits limits;
+    struct ledger *ledger; /* NULL: the state file has the share */
+    struct recording_owner owner;
     uint64_t began_ms;      /* monotonic */
     uint64_t checked_bytes; /* up to this size, the space is checked */
     uint64_t gaps;
@@ -66,9 +73,12 @@ void cast_close(struct cast_writer *w, bool ended);
 struct cast_state {
     uint64_t gaps;
     int64_t modified_ms;
-    bool ended; /* by its writer, or by a crash, which is among the gaps */
+    struct recording_owner owner; /* of an upload; without a login if release 0.3.0 began it */
+    bool ended;                   /* by its writer, or by a crash, which is among the gaps */
 };
 /* Reads a state file. -ERR_NOT_FOUND. */
 int cast_state_read(const char *path, struct cast_state *ret);
+/* Tells the writer of a browser recording, if there is one, to stop with this gap before the recording exceeds size_bytes. */
+void cast_state_allow(const char *path, uint64_t size_bytes, uint64_t gap);
 
 #endif
