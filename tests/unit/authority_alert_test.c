@@ -496,6 +496,38 @@ static void test_too_few_copies_and_failed_notifications_are_alerts(void **state
     assert_non_null(strstr(one.detail, "The largest share belongs to ana"));
 }
 
+static void report_recording_share(struct live_node *n, struct recording_share share)
+{
+    struct heartbeat hb = {.epoch = 1};
+    AUTO_BUF(raw, RECORDING_SHARES_MAX_BYTES);
+    msg_list_add(&recording_share_desc, &share, &raw, &hb.recording_shares.count);
+    hb.recording_shares.raw = buf_blob(&raw);
+    service_report_store(&n->services, &hb);
+}
+
+static void test_a_party_has_one_alert_about_its_fullest_share_of_recordings(void **state)
+{
+    struct leader *l = *state;
+    struct finding one = {.hold_ms = 0};
+    struct recording_share share = {
+        .name = blob_str("ana"), .held = 3ULL << 30, .size = 7ULL << 29};
+    l->nodes[0].heard = l->nodes[1].heard = true;
+    report_recording_share(&l->nodes[0], share);
+    share.pool = RECORDING_POOL_SPOOL;
+    share.held = share.size;
+    report_recording_share(&l->nodes[1], share);
+    assert_int_equal(found(&l->a, "recording_share_user", &one), 1);
+    assert_string_equal(one.title, "User ana has reached their share of the recording spool on n1");
+
+    share.pool = RECORDING_POOLS; /* of a later version */
+    report_recording_share(&l->nodes[1], share);
+    assert_int_equal(found(&l->a, "recording_share_user", &one), 1);
+    assert_non_null(strstr(one.detail, "3072.0 of 3584.0 MiB"));
+    assert_false(alert_lasts(&l->a, "recording_share_user", "ben"));
+    l->nodes[1].heard = false;
+    assert_true(alert_lasts(&l->a, "recording_share_user", "ben"));
+}
+
 static void test_the_limit_of_recorded_sessions_is_announced(void **state)
 {
     struct leader *l = *state;
@@ -647,6 +679,7 @@ int main(void)
         LEADER_TEST(test_a_degraded_or_full_wireguard_gateway_raises_an_alert),
         LEADER_TEST(test_a_workload_is_short_in_every_phase_of_a_crash_loop),
         LEADER_TEST(test_too_few_copies_and_failed_notifications_are_alerts),
+        LEADER_TEST(test_a_party_has_one_alert_about_its_fullest_share_of_recordings),
         LEADER_TEST(test_the_limit_of_recorded_sessions_is_announced),
         LEADER_TEST(test_many_failing_checks_are_one_alert),
         LEADER_TEST(test_a_manifest_is_an_alert_until_it_is_approved),

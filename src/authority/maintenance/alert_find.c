@@ -522,6 +522,7 @@ void alert_find(struct authority *a, struct findings *ret)
     alert_find_feeds(a->fsm, authority_now_ms(a), ret);
     alert_find_scim(a->fsm, authority_now_ms(a), ret);
     find_recorded_sessions(a, ret);
+    alert_find_recording_shares(a, ret);
     find_faults(a, ret);
     find_rollouts(a, ret);
     alert_find_workload_data(a->fsm, ret);
@@ -576,5 +577,5 @@ bool alert_lasts(struct authority *a, const char *kind, const char *subject_id)
             return heartbeat_lasts(a, subject_id, &troubles[i]);
         }
     }
-    return alert_observed_lasts(a, kind, subject_id);
+    return alert_recording_share_lasts(a, kind) || alert_observed_lasts(a, kind, subject_id);
 }

@@ -40,6 +40,9 @@ void alert_find_enforcement(struct fsm *fsm, struct findings *f);
 void alert_find_devices(struct fsm *fsm, int64_t now_ms, struct findings *f);
 /* alert_feeds.c */
 void alert_find_feeds(struct fsm *fsm, int64_t now_ms, struct findings *f);
+/* alert_recording_shares.c. An open alert of these kinds lasts until every node has reported to this leader. */
+void alert_find_recording_shares(struct authority *a, struct findings *f);
+bool alert_recording_share_lasts(struct authority *a, const char *kind);
 /* alert_scim.c */
 void alert_find_scim(struct fsm *fsm, int64_t now_ms, struct findings *f);
 /* alert_time_zones.c */

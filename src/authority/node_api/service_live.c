@@ -25,6 +25,7 @@ void service_report_fini(struct service_report *r)
     }
     free(r->checks);
     free(r->recording_top_login);
+    buf_fini(&r->recording_shares);
     *r = (struct service_report){.checks = NULL};
 }
 
@@ -60,6 +61,8 @@ void service_report_store(struct service_report *r, const struct heartbeat *hb)
     text_copy(r->failing_channels, sizeof r->failing_channels, hb->failing_channels);
     r->recording_storage_percent = hb->recording_storage_percent;
     r->recordings_held = hb->recordings_held;
+    buf_init(&r->recording_shares, RECORDING_SHARES_MAX_BYTES);
+    buf_add(&r->recording_shares, hb->recording_shares.raw.data, hb->recording_shares.raw.len);
     const struct blob login = hb->recording_top_login;
     if (login.len > 0 && text_is_clean((const char *)login.data, login.len)) {
         r->recording_top_login = xasprintf("%.*s", (int)login.len, (const char *)login.data);

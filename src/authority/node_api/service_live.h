@@ -16,10 +16,11 @@ struct service_report {
     struct check_outcome {
         struct uuid resource_id;
         bool failing;
-        char *detail;          /* the failure, or a note on a passing check; may be NULL */
-    } *checks;                 /* sorted by id */
-    char *delivery_error;      /* NULL: none is reported */
-    char *recording_top_login; /* NULL: none is reported */
+        char *detail;            /* the failure, or a note on a passing check; may be NULL */
+    } *checks;                   /* sorted by id */
+    char *delivery_error;        /* NULL: none is reported */
+    char *recording_top_login;   /* NULL: none is reported */
+    struct buf recording_shares; /* of bin: recording_share */
     uint64_t recording_storage_percent, recordings_held;
     char failing_channels[33];
 };
