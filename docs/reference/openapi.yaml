@@ -739,9 +739,11 @@ components:
       release; absent if it has"}, sandbox: {type: [object, 'null'], description: "On a host, whether the daemon's
       child processes get seccomp and landlock"}, https_process: {type: [object, 'null'], description: "The pid (0
       while it does not run), restarts and last_exit of the HTTPS process; absent if it was never needed"},
-      gate: {type: [string, 'null'], description: "on if this node drops first UDP packets that lack a tag under the
-      gate key, or off"}, gate_key_id: {type: [string, 'null'], description: "Identifies the gate key that this node
-      has received and stored; null if there is none"}, roles: {type: [array, 'null'], items: {type: string}},
+      recording_shares: {type: [array, 'null'], items: {type: object}, description: "The users and organizations that
+      have nearly used their share of a recording limit; absent if there are none"}, gate: {type: [string, 'null'],
+      description: "on if this node drops first UDP packets that lack a tag under the gate key, or off"},
+      gate_key_id: {type: [string, 'null'], description: "Identifies the gate key that this node has received and
+      stored; null if there is none"}, roles: {type: [array, 'null'], items: {type: string}},
       quorum: {type: [boolean, 'null']}, ready: {type: [boolean, 'null']}, degraded: {type: [boolean, 'null']},
       connected: {type: [boolean, 'null']}, cut_off: {type: [boolean, 'null']}, epoch: {type: [integer, 'null']},
       term: {type: [integer, 'null']}, index: {type: [integer, 'null']}, commit_index: {type: [integer, 'null']},

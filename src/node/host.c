@@ -87,6 +87,8 @@ static void add_serving(struct node *n, struct access_config *config)
         .dir = n->options->secrets_dir,
         .program = n->options->secrets_program,
         .pod_dir = n->options->pod_service_account ? SECRET_POD_DIR : NULL};
+    config->spool_ledger = &n->recordings.ledgers[RECORDING_POOL_SPOOL];
+    config->admit_recording = recording_shares_admit_browser;
     config->web_settings = on_web_settings;
     config->identity_headers = web_identity_headers;
     config->desk = workspaces_open;

@@ -105,10 +105,11 @@ static void on_timer(uv_timer_t *t)
     struct node *n = t->data;
     inventory_tick(n);
     erasures_tick(n);
+    recording_shares_tick(n);
     storage_tick(n);
     statements_tick(n);
     scan_spool(n);
-    access_set_upload_refusal(n->access, uploads_refusal(n));
+    uploads_note_refusals(n);
 }
 
 static void configure(struct node *n, const struct config *cfg, const struct config_mesh *mesh)
@@ -124,6 +125,7 @@ static void configure(struct node *n, const struct config *cfg, const struct con
         inventory_hurry(n);
     }
     all->limits = limits;
+    recording_shares_set_limits(n);
     if (config_lists_authority(cfg, &n->member->node_id) &&
         recording_limits_save(n->member->data_dir, &limits, &em) != 0) {
         log_warn(LOG_AGENT, "cannot apply the recording limits to browser sessions", "why=\"%s\"",
@@ -137,6 +139,7 @@ static void put_metrics(struct node *n, struct prom *p)
         p, "rap_recording_uploads_pending",
         "Session recordings on this node that are open or not yet confirmed by an authority.",
         uploads_count(n));
+    recording_shares_put_metrics(n, p);
     if (n->authority != NULL) {
         prom_gauge(p, "rap_recording_storage_bytes",
                    "Size of the session recordings on this authority.", n->recordings.used_bytes);
@@ -157,7 +160,10 @@ static void report(struct node *n, struct heartbeat *hb, struct buf *links, stru
     if (all->limits.storage_bytes > 0) {
         hb->recording_storage_percent = used * 100 / all->limits.storage_bytes;
     }
-    hb->recording_top_login = blob_str(used == stored ? all->top_login : "");
+    const enum recording_pool fuller = used == stored ? RECORDING_POOL_STORAGE
+                                                      : RECORDING_POOL_SPOOL;
+    hb->recording_top_login = blob_str(recording_shares_top_login(&all->ledgers[fuller]));
+    recording_shares_report(n, hb);
     hb->recordings_held = all->held_count;
 }
 
@@ -165,9 +171,11 @@ static int part_open(struct node *n, struct errmsg *em)
 {
     struct recordings *all = &n->recordings;
     (void)em;
-    *all = (struct recordings){.limits = recording_limits_of(NULL),
-                               .dir = path_join(n->member->data_dir, RECORDINGS),
-                               .spool = path_join(n->member->data_dir, RECORDING_SPOOL)};
+    /* The ledger of the spool already has the sessions that the previous process handed over. */
+    all->limits = recording_limits_of(NULL);
+    all->dir = path_join(n->member->data_dir, RECORDINGS);
+    all->spool = path_join(n->member->data_dir, RECORDING_SPOOL);
+    buf_init(&all->reported_shares, RECORDING_SHARES_MAX_BYTES);
     TAILQ_INIT(&all->viewers);
     inventory_open(n);
     CHECK(uv_timer_init(&n->loop, &all->timer) == 0);
@@ -196,6 +204,7 @@ static void part_close(struct node *n)
     erasures_close(n);
     statements_close(n);
     inventory_close(n);
+    recording_shares_close(n);
     free(all->dir);
     free(all->spool);
     all->dir = all->spool = NULL;
@@ -204,5 +213,6 @@ static void part_close(struct node *n)
 const struct part recordings_part = {.open = part_open,
                                      .configure = configure,
                                      .report = report,
+                                     .document = recording_shares_put_status,
                                      .metrics = put_metrics,
                                      .close = part_close};

@@ -18,6 +18,7 @@
 
 struct access;
 struct adapters;
+struct ledger;
 
 /* The code of a serving node. Only a host's program links it. */
 struct access_serving;
@@ -34,6 +35,7 @@ struct access_config {
     bool background;           /* the socket is that of a background node (base/os/local.h) */
     const struct access_serving *serving; /* NULL: the node serves no resources */
     struct secret_source secrets;         /* that open services behind this node */
+    struct ledger *spool_ledger;          /* with `serving`: agent/recording/ledger.h */
     void *data;
     /* The configuration in force; NULL: none. */
     const struct config *(*config)(void *data);
@@ -60,6 +62,9 @@ struct access_config {
     /* Appends the identity headers for a request of this session. NULL: such requests are refused. */
     int (*identity_headers)(void *data, const struct config_lease *l, const struct uuid *session_id,
                             struct buf *out);
+    /* Returns 0 if the holder of the lease has room for this browser recording. Otherwise stops the recording, and returns the enum
+     * recording_gap. May be NULL. */
+    uint64_t (*admit_recording)(void *data, const struct uuid *id, const struct config_lease *l);
 };
 
 struct access_counts {
@@ -75,8 +80,6 @@ int access_open(const struct access_config *cfg, struct access **ret, struct err
 void access_config_changed(struct access *a);
 /* Desktops behind this node that browsers show (agent/desktop/adapter.h). */
 struct adapters *access_desks(struct access *a);
-/* An enum recording_gap while an authority refuses this node's recordings, otherwise 0. Nothing is recorded meanwhile. */
-void access_set_upload_refusal(struct access *a, uint64_t gap);
 void access_counts(const struct access *a, struct access_counts *ret);
 /* cb on a later turn; a is freed when it returns. */
 void access_close(struct access *a, void (*cb)(void *data), void *data);

@@ -176,7 +176,6 @@ struct access {
     uint32_t dialled; /* the next source address; random at first, as nodes can share a host */
     struct leases leases;
     int64_t rechecked_at_ms; /* wall clock: when sessions were last compared with their leases */
-    uint64_t upload_refusal; /* access_set_upload_refusal */
     LIST_HEAD(, signing)
     asks, queued_asks; /* those that wait for a secret, or for their turn to ask */
     struct login_failure *login_failures; /* the newest first */
@@ -206,8 +205,10 @@ int access_no_egress(const struct access *a, const struct config_lease *l,
                      const struct uuid *wanted, uint32_t nth, bool forbidden, struct errmsg *em);
 
 /* Why it is not opened yet, or not at all, where the grant asks for a recording: "must" and "try" are for the terminal that asks.
- * uid: of whoever asks on this host. Of a recording rq says only what a program of this node's own said. */
-const char *lease_record(const struct config_lease *l, struct access_request *rq, uid_t uid);
+ * uid: of whoever asks on this host. Of a recording rq says only what a program of this node's own said.
+ * If the user has no room for the browser recording in rq, refuses with `must`, and otherwise removes the recording from rq. */
+int lease_check_recording(const struct access *a, const struct config_lease *l,
+                          struct access_request *rq, uid_t uid, struct errmsg *em);
 /* The client installs routes according to the serving node's answer, so the lease overrides that answer: whether the resource is
  * a network, which one, and its DNS settings. */
 void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network,

@@ -266,14 +266,13 @@ static void open_with(struct client *c, const struct config_lease *l)
         end(c);
         return;
     }
-    const char *record = lease_record(l, &rq, c->uid);
-    if (record != NULL) {
-        refuse(c, -ERR_RECORDED, record);
+    struct errmsg em = ERRMSG_INIT;
+    if (lease_check_recording(c->a, l, &rq, c->uid, &em) != 0) {
+        refuse(c, -ERR_RECORDED, em.text);
         return;
     }
     const struct uuid *fixed = uuid_is_nil(&rq.egress_node_id) ? NULL : &rq.egress_node_id;
     if (!access_choose_egress(c->a, l, fixed, c->tries, &egress)) {
-        struct errmsg em = ERRMSG_INIT;
         refuse(c, access_no_egress(c->a, l, fixed, c->tries, c->forbidden, &em), em.text);
         return;
     }

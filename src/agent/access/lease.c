@@ -2,6 +2,7 @@
 
 #include "agent/access/lease_grants.h"
 #include "base/text.h"
+#include "wire/messages/recording_gap.h"
 
 #include <unistd.h>
 
@@ -17,7 +18,7 @@ bool lease_is_for(const struct config_lease *l, struct blob text)
            blob_equal(text, blob_str(whole)) || (l->alias.len > 0 && blob_equal(text, l->alias));
 }
 
-const char *lease_record(const struct config_lease *l, struct access_request *rq, uid_t uid)
+static const char *lease_record(const struct config_lease *l, struct access_request *rq, uid_t uid)
 {
     const bool own = uid == 0 || uid == geteuid();
     const bool asks = own && rq->recorder == RECORDER_THERE;
@@ -32,6 +33,29 @@ const char *lease_record(const struct config_lease *l, struct access_request *rq
                ? NULL
                : "this resource requires session recording, which works only in a browser: open it "
                  "in the web console";
+}
+
+int lease_check_recording(const struct access *a, const struct config_lease *l,
+                          struct access_request *rq, uid_t uid, struct errmsg *em)
+{
+    const char *refusal = lease_record(l, rq, uid);
+    if (refusal != NULL) {
+        return errmsg_set(em, -ERR_RECORDED, "%s", refusal);
+    }
+    if (uuid_is_nil(&rq->recording_id) || a->cfg.admit_recording == NULL) {
+        return 0;
+    }
+    const uint64_t gap = a->cfg.admit_recording(a->cfg.data, &rq->recording_id, l);
+    if (gap == 0) {
+        return 0;
+    }
+    if (l->record == RECORD_MUST) {
+        return errmsg_set(em, -ERR_RECORDED, "session recording is required, and %s",
+                          recording_gap_text(gap));
+    }
+    rq->recording_id = UUID_NIL;
+    rq->recorder = RECORDER_TRIED;
+    return 0;
 }
 
 static int by_id(const void *a, const void *b)

@@ -57,8 +57,3 @@ struct adapters *access_desks(struct access *a)
 {
     return a->desks;
 }
-
-void access_set_upload_refusal(struct access *a, uint64_t gap)
-{
-    a->upload_refusal = gap;
-}

@@ -1,6 +1,7 @@
 #include "agent/access/session_recording.h"
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/text.h"
 #include "wire/messages/recording_gap.h"
 
@@ -15,10 +16,25 @@ struct recording_limits session_recording_limits(const struct access *a)
     return recording_limits_of(c == NULL ? NULL : &c->body);
 }
 
+uint64_t session_recording_check_space(const struct session *s)
+{
+    const struct recording_limits limits = session_recording_limits(s->a);
+    const struct recording_owner owner = recording_owner_of(s->person->login, s->organization);
+    char *spool = path_join(s->a->cfg.member->data_dir, RECORDING_SPOOL);
+    uint64_t gap = recordings_check_space(spool, recordings_usage_estimate(spool, &limits), 1,
+                                          &limits);
+    free(spool);
+    if (gap == 0) {
+        gap = ledger_check(s->a->cfg.spool_ledger, &owner, CAST_DATA_MAX);
+    }
+    return gap != 0 ? gap : ledger_refusal(s->a->cfg.spool_ledger, &owner, false);
+}
+
 struct session_recording *session_recording_new(struct session *s, uint64_t mode)
 {
     struct session_recording *r = xcalloc(1, sizeof *r);
     r->session = s;
+    r->owner = recording_owner_of(s->person->login, s->organization);
     r->state.mode = mode;
     LIST_INIT(&r->channels);
     buf_init(&r->pending, CMD_BODY_MAX);
@@ -46,6 +62,7 @@ void report_recording_gap(const struct session *s, uint64_t gap)
 
 void session_recording_add_gap(struct session_recording *r, uint64_t gap)
 {
+    gap &= ~RECORDING_PARTIES;
     if ((r->state.gaps & gap) == 0) {
         r->state.gaps |= gap;
         report_recording_gap(r->session, gap);
@@ -89,6 +106,8 @@ static uint64_t open_file(struct session_recording *r, unsigned columns, unsigne
                                                           .title = title,
                                                           .protocol = r->protocol,
                                                           .limits = session_recording_limits(s->a),
+                                                          .ledger = s->a->cfg.spool_ledger,
+                                                          .owner = r->owner,
                                                           .id = s->id,
                                                           .began_ms = r->state.began_ms,
                                                           .gaps = r->state.gaps,
@@ -101,15 +120,12 @@ static uint64_t open_file(struct session_recording *r, unsigned columns, unsigne
 
 uint64_t session_recording_start(struct session_recording *r, unsigned columns, unsigned rows)
 {
-    const uint64_t refusal = r->session->a->upload_refusal;
     if (r->state.stopped_by != 0) {
         return r->state.stopped_by;
     }
-    if (cast_is_open(&r->cast)) {
-        /* The limit of sessions does not affect recordings that have begun. */
-        return refusal == RECORDING_GAP_SESSION_LIMIT ? 0 : refusal;
-    }
-    if (refusal != 0) {
+    const bool has_begun = cast_is_open(&r->cast);
+    const uint64_t refusal = ledger_refusal(r->session->a->cfg.spool_ledger, &r->owner, has_begun);
+    if (has_begun || refusal != 0) {
         return refusal;
     }
     r->state.began_ms = clock_wall_ms();

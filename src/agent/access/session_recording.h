@@ -38,6 +38,7 @@ struct session_recording {
     struct session *session;
     struct session_recording_state state;
     struct cast_writer cast;
+    struct recording_owner owner;
     const char *protocol; /* as in cast_options */
     LIST_HEAD(, ssh_channel) channels;
     uint64_t channels_count;
@@ -79,6 +80,8 @@ void ssh_recording_check(struct session *s, uint64_t now_ms);
 
 /* --- session_recording.c --- */
 struct recording_limits session_recording_limits(const struct access *a);
+/* Returns 0 if the session could begin a recording now, and otherwise the gap. */
+uint64_t session_recording_check_space(const struct session *s);
 struct session_recording *session_recording_new(struct session *s, uint64_t mode);
 bool session_recording_is_required(const struct session *s);
 /* Call for a session that is about to end. Returns true while its recorders may still report their last events. */

@@ -102,16 +102,6 @@ enum access_record ssh_recording_mode(const struct session *s)
     return LIST_EMPTY(&s->streams) ? RECORD_MUST : RECORD_OFF;
 }
 
-static uint64_t check_spool(const struct access *a)
-{
-    const struct recording_limits limits = session_recording_limits(a);
-    char *spool = path_join(a->cfg.member->data_dir, RECORDING_SPOOL);
-    const uint64_t gap = recordings_check_space(spool, recordings_usage_estimate(spool, &limits), 1,
-                                                &limits);
-    free(spool);
-    return gap != 0 ? gap : a->upload_refusal;
-}
-
 #define REFUSE(...) errmsg_set(em, -ERR_RECORDED, "this resource requires session recording, but " __VA_ARGS__)
 
 static int check_host(const struct stream *st, const struct target *target, struct errmsg *em)
@@ -144,7 +134,7 @@ static int check_host(const struct stream *st, const struct target *target, stru
         return REFUSE("this session began without that requirement: run the command again");
     }
     const uint64_t stopped_by = s->own_recording->state.stopped_by;
-    const uint64_t gap = stopped_by != 0 ? stopped_by : check_spool(s->a);
+    const uint64_t gap = stopped_by != 0 ? stopped_by : session_recording_check_space(s);
     return gap == 0 ? 0 : REFUSE("%s", recording_gap_text(gap));
 }
 

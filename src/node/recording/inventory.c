@@ -9,7 +9,6 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
-#include "base/text.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -19,12 +18,6 @@
 #define INVENTORY_SOON_MS 2000
 #define REVIEWS_PER_TURN 2000
 #define ALERT_GAP_MS (3LL * 86400 * 1000) /* an outage over a weekend raises no alert */
-
-struct login_share {
-    UT_hash_handle hh;
-    uint64_t bytes;
-    char login[NAME_MAX_BYTES + 9];
-};
 
 /* Files that could not be adopted or deleted. They are tried again when they change, or after a restart. */
 struct failed_recording {
@@ -38,7 +31,6 @@ struct inventory {
     char *dir, *spool;
     struct stored_recording *list;
     size_t count, at; /* list[at] is under review */
-    struct login_share *shares;
     struct failed_recording *failed;
     uint64_t held_count;
     uint64_t next_ms; /* monotonic */
@@ -56,13 +48,6 @@ static void review_recordings(struct inventory *v);
 
 static void clear_review(struct inventory *v)
 {
-    struct login_share *share = v->shares;
-    HASH_CLEAR(hh, v->shares);
-    while (share != NULL) {
-        struct login_share *next = share->hh.next;
-        free(share);
-        share = next;
-    }
     free(v->list);
     v->list = NULL;
     v->count = v->at = v->held_count = 0;
@@ -238,18 +223,6 @@ static void on_copy_digest(uv_work_t *work, int status)
 
 /* --- reviewing --- */
 
-static void count_share(struct inventory *v, const char *login, uint64_t bytes)
-{
-    struct login_share *share;
-    HASH_FIND_STR(v->shares, login, share);
-    if (share == NULL) {
-        share = xcalloc(1, sizeof *share);
-        text_copy(share->login, sizeof share->login, blob_str(login));
-        HASH_ADD_STR(v->shares, login, share);
-    }
-    share->bytes += bytes;
-}
-
 static void review_one(struct inventory *v, const struct authority_retention *time)
 {
     const struct stored_recording *r = &v->list[v->at];
@@ -258,9 +231,6 @@ static void review_one(struct inventory *v, const struct authority_retention *ti
     if (rc == 0 && v->known.deleted) {
         erasure_add(v->n, &r->id);
         return;
-    }
-    if (rc == 0) {
-        count_share(v, v->known.login, r->size);
     }
     if (time->now_ms - time->settled_ms >= ALERT_GAP_MS &&
         r->changed_ms <= time->now_ms - time->period_ms) {
@@ -279,13 +249,7 @@ static void review_one(struct inventory *v, const struct authority_retention *ti
 
 static void finish_review(struct inventory *v)
 {
-    struct recordings *all = &v->n->recordings;
-    const struct login_share *top = v->shares;
-    for (const struct login_share *share = top; share != NULL; share = share->hh.next) {
-        top = share->bytes > top->bytes ? share : top;
-    }
-    text_copy(all->top_login, sizeof all->top_login, blob_str(top == NULL ? "" : top->login));
-    all->held_count = v->held_count;
+    v->n->recordings.held_count = v->held_count;
     clear_review(v);
 }
 
@@ -330,6 +294,9 @@ static void on_listed(uv_work_t *work, int status)
     struct recordings *all = &v->n->recordings;
     all->used_bytes = v->used_bytes + all->appended_bytes;
     all->spool_bytes = v->spool_bytes;
+    ledger_end_listing(&all->ledgers[RECORDING_POOL_STORAGE], v->list, v->count, v->used_bytes);
+    all->is_listed = true;
+    recording_shares_tick(v->n);
     v->reviewing = true;
     review_recordings(v);
 }
@@ -372,7 +339,10 @@ void inventory_tick(struct node *n)
     if (n->recordings.used_bytes > 0 || file_exists(v->dir) || file_exists(v->spool)) {
         clear_review(v);
         n->recordings.appended_bytes = 0;
+        ledger_begin_listing(&n->recordings.ledgers[RECORDING_POOL_STORAGE]);
         run_in_thread(v, list_recordings, on_listed);
+    } else {
+        n->recordings.is_listed = true;
     }
 }
 

@@ -4,6 +4,7 @@
  *   upload.c           a serving node sends its spooled SSH recordings to an authority
  *   storage.c          an authority appends uploads, and reports the digest and the gaps of each recording that it stores
  *   statements.c       an authority reads the statements of database and Kubernetes recordings for the API
+ *   shares.c           each user's and organization's share of the storage, the spool and the recorded sessions
  *   inventory.c        an authority measures its directory, deletes expired recordings, and adopts those of removed authorities
  *   erasure.c          an authority erases the recordings that an administrator has deleted
  *
@@ -13,11 +14,16 @@
 
 #include "agent/recording/writer.h"
 #include "wire/messages/recording_msg.h"
+#include "wire/messages/recording_share.h"
 
 #include <sys/queue.h>
 #include <uv.h>
 
+struct config_lease;
+struct mp_doc;
+struct mp_writer;
 struct node;
+struct prom;
 
 struct recordings {
     uv_timer_t timer;
@@ -35,7 +41,13 @@ struct recordings {
     /* As the last inventory found: */
     uint64_t spool_bytes;
     uint64_t held_count;
-    char top_login[NAME_MAX_BYTES + 9];
+    /* shares.c: */
+    struct ledger ledgers[RECORDING_POOLS];
+    struct buf reported_shares;
+    uint64_t shares_summary; /* changes with the number of nearly used and of full shares */
+    uint64_t next_count_ms;
+    bool is_listed;  /* `dir`, since the node started */
+    bool has_owners; /* for all of that listing */
     unsigned uploads_running, viewers_running;
     bool closed;
 };
@@ -43,8 +55,8 @@ struct recordings {
 /* --- upload.c --- */
 /* Continues the upload of the spooled recording with this state file. */
 void upload_continue(struct node *n, const struct uuid *id, const char *state_path);
-/* The enum recording_gap for which an authority refuses uploads, or 0. */
-uint64_t uploads_refusal(const struct node *n);
+/* Enters the uploads that an authority refuses into the ledger of the spool. Their owners record nothing meanwhile. */
+void uploads_note_refusals(struct node *n);
 uint64_t uploads_count(const struct node *n);
 void uploads_close(struct node *n);
 
@@ -56,6 +68,24 @@ int storage_receive(struct node *n, const struct uuid *sender,
 void storage_follow_local(struct node *n, const struct uuid *id, const char *state_path);
 void storage_tick(struct node *n);
 void storage_close(struct node *n);
+
+/* --- shares.c --- */
+void recording_shares_set_limits(struct node *n);
+void recording_shares_tick(struct node *n);
+/* False after a start, until the ledger of the storage is complete enough to decide. */
+bool recording_shares_are_known(const struct node *n);
+/* access_config.admit_recording. data: the node. */
+uint64_t recording_shares_admit_browser(void *data, const struct uuid *id,
+                                        const struct config_lease *lease);
+/* Measures a browser recording, and tells its writer how much it may add. `owner` is as for ledger_put. */
+void recording_shares_follow_browser(struct node *n, const struct uuid *id, const char *state_path,
+                                     const struct recording_owner *owner);
+/* The user who holds the most, or "". Valid until the ledger changes. */
+const char *recording_shares_top_login(const struct ledger *l);
+void recording_shares_report(struct node *n, struct heartbeat *hb);
+void recording_shares_put_status(struct node *n, struct mp_writer *w, struct mp_doc *doc);
+void recording_shares_put_metrics(struct node *n, struct prom *p);
+void recording_shares_close(struct node *n);
 
 /* --- statements.c --- */
 typedef void (*statements_cb)(void *cb_data, int rc, struct blob answer);

@@ -57,6 +57,9 @@ static void on_digest(uv_work_t *work, int status)
     struct digest_job *job = container_of(work, struct digest_job, work);
     struct node *n = job->n;
     job->reported_ms = clock_mono_ms();
+    if (status == 0 && job->rc == 0) {
+        ledger_resize(&n->recordings.ledgers[RECORDING_POOL_STORAGE], &job->id, job->size);
+    }
     if (n->recordings.closed) {
         job_free(job);
         node_let_go(n);
@@ -95,22 +98,42 @@ static bool are_lines(struct blob lines)
            (lines.data[lines.len - 1] == '\n' && text_is_utf8((const char *)lines.data, lines.len));
 }
 
+/* Returns 0 or the gap. */
+static uint64_t check_upload(struct node *n, const struct recording_owner *owner, size_t more_bytes,
+                             bool is_first)
+{
+    const struct recordings *all = &n->recordings;
+    if (more_bytes == 0) {
+        return 0;
+    }
+    if (is_first && authority_recordings_are_at_limit(n->authority)) {
+        return RECORDING_GAP_SESSION_LIMIT;
+    }
+    uint64_t gap = is_first ? ledger_check(&all->ledgers[RECORDING_POOL_SESSIONS], owner, 1) : 0;
+    if (gap == 0) {
+        gap = ledger_check(&all->ledgers[RECORDING_POOL_STORAGE], owner, more_bytes);
+    }
+    if (gap != 0) {
+        return gap;
+    }
+    gap = recordings_check_space(all->dir, all->used_bytes, more_bytes, &all->limits);
+    if (gap != 0) {
+        inventory_hurry(n);
+    }
+    return gap;
+}
+
 /* Returns 0 or the enum recording_gap. *size is the size of the recording, before and after. */
-static uint64_t append_upload(struct node *n, const struct recording_upload *upload, uint64_t *size)
+static uint64_t append_upload(struct node *n, const struct recording_upload *upload,
+                              const struct recording_owner *owner, uint64_t *size)
 {
     struct recordings *all = &n->recordings;
     struct recording_file file;
     if (upload->lines.len == 0 && *size == 0) {
         return 0;
     }
-    if (*size == 0 && authority_recordings_are_at_limit(n->authority)) {
-        return RECORDING_GAP_SESSION_LIMIT;
-    }
-    uint64_t gap = upload->lines.len == 0 ? 0
-                                          : recordings_check_space(all->dir, all->used_bytes,
-                                                                   upload->lines.len, &all->limits);
+    uint64_t gap = check_upload(n, owner, upload->lines.len, *size == 0);
     if (gap != 0) {
-        inventory_hurry(n);
         return gap;
     }
     if (recording_file_open(&file, all->dir, &upload->recording_id) != 0) {
@@ -122,6 +145,7 @@ static uint64_t append_upload(struct node *n, const struct recording_upload *upl
         all->appended_bytes += file.size - upload->offset;
     }
     *size = file.size;
+    ledger_put(&all->ledgers[RECORDING_POOL_STORAGE], &upload->recording_id, owner, file.size);
     recording_file_close(&file);
     return gap;
 }
@@ -154,7 +178,15 @@ int storage_receive(struct node *n, const struct uuid *sender,
     if (is_finishing(n, id)) {
         return 0;
     }
-    ret->refusal = append_upload(n, upload, &ret->size);
+    if (!recording_shares_are_known(n)) {
+        return -ERR_BUSY;
+    }
+    const struct recording_owner owner = recording_owner_of(known.login, known.organization);
+    ret->refusal = append_upload(n, upload, &owner, &ret->size);
+    /* Release 0.3.0 would refuse all of its users. After an error, it keeps the lines and tries again. */
+    if ((ret->refusal & RECORDING_PARTIES) != 0 && !upload->knows_shares) {
+        return -ERR_BUSY;
+    }
     if (ret->refusal == 0 && upload->last && ret->size == upload->offset + upload->lines.len) {
         finish_recording(n, id, id, upload->gaps);
     } else if (unassigned && ret->size > 0) {
@@ -176,6 +208,10 @@ void storage_follow_local(struct node *n, const struct uuid *id, const char *sta
     }
     const int rc = n->authority == NULL ? -ERR_BUSY
                                         : authority_recording_find(n->authority, id, &known);
+    if (!state.ended) {
+        const struct recording_owner owner = recording_owner_of(known.login, known.organization);
+        recording_shares_follow_browser(n, id, state_path, rc == 0 ? &owner : NULL);
+    }
     const bool abandoned = rc == -ERR_NOT_FOUND &&
                            authority_recording_retention(n->authority, &time) == 0 &&
                            time.settled_ms - state.modified_ms > SESSION_WAIT_MS;

@@ -38,8 +38,14 @@ static void upload_free(struct upload *u)
     free(u);
 }
 
+static struct ledger *spool_ledger(struct node *n)
+{
+    return &n->recordings.ledgers[RECORDING_POOL_SPOOL];
+}
+
 static void delete_spooled(struct upload *u)
 {
+    ledger_remove(spool_ledger(u->n), &u->id);
     recording_delete(u->n->recordings.spool, &u->id);
     (void)unlink(u->state_path); /* if it stays, the next scan deletes it */
     upload_free(u);
@@ -188,9 +194,19 @@ static bool send_next(struct upload *u)
                                                                  .offset = u->offset,
                                                                  .lines = buf_blob(&lines),
                                                                  .last = state.ended && !more,
-                                                                 .gaps = state.gaps});
+                                                                 .gaps = state.gaps,
+                                                                 .knows_shares = true});
     buf_wipe(&lines);
     return again;
+}
+
+/* A writer of this process has already entered its recording. */
+static void count_spooled(struct node *n, const struct uuid *id, const char *state_path)
+{
+    struct cast_state state;
+    if (cast_state_read(state_path, &state) == 0) {
+        ledger_put(spool_ledger(n), id, &state.owner, recording_size(n->recordings.spool, id));
+    }
 }
 
 void upload_continue(struct node *n, const struct uuid *id, const char *state_path)
@@ -201,6 +217,7 @@ void upload_continue(struct node *n, const struct uuid *id, const char *state_pa
         u = xcalloc(1, sizeof *u);
         *u = (struct upload){.n = n, .state_path = xstrdup(state_path), .id = *id};
         HASH_ADD(hh, n->recordings.uploads, id, sizeof u->id, u);
+        count_spooled(n, id, state_path);
     }
     if (u->running || clock_mono_ms() < u->not_before_ms ||
         n->recordings.uploads_running >= RUNNING_MAX) {
@@ -211,14 +228,14 @@ void upload_continue(struct node *n, const struct uuid *id, const char *state_pa
     }
 }
 
-uint64_t uploads_refusal(const struct node *n)
+void uploads_note_refusals(struct node *n)
 {
+    ledger_forget_refusals(spool_ledger(n));
     for (const struct upload *u = n->recordings.uploads; u != NULL; u = u->hh.next) {
         if (u->refusal != 0) {
-            return u->refusal;
+            ledger_refuse(spool_ledger(n), &u->id, u->refusal);
         }
     }
-    return 0;
 }
 
 uint64_t uploads_count(const struct node *n)

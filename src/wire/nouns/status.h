@@ -21,6 +21,8 @@ ANSWER(status, KEYS(TEXT, "node_id node_name cluster_id cluster_name authority_s
        KEYS(DOC, "sandbox", "On a host, whether the daemon's child processes get seccomp and landlock")
        KEYS(DOC, "https_process",
             "The pid (0 while it does not run), restarts and last_exit of the HTTPS process; absent if it was never needed")
+       KEYS(DOCS, "recording_shares",
+            "The users and organizations that have nearly used their share of a recording limit; absent if there are none")
        KEYS(TEXT, "gate", "on if this node drops first UDP packets that lack a tag under the gate key, or off")
        KEYS(TEXT, "gate_key_id", "Identifies the gate key that this node has received and stored; null if there is none")
        KEYS(LIST, "roles") KEYS(FLAG, "quorum ready degraded connected cut_off")

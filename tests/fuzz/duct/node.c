@@ -4,7 +4,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/os/files.h"
-#include "agent/recording/store.h"
+#include "agent/recording/ledger.h"
 #include "pki/pki_internal.h"
 #include "wire/cmd.h"
 #include "wire/messages/recording_msg.h"
@@ -128,10 +128,13 @@ static int accept_report(void *data, struct blob request, access_answered cb, vo
 
 static void start_node(void)
 {
+    static struct ledger spool_ledger;
+    ledger_clear(&spool_ledger);
     const struct access_config config = {.loop = &scene.loop,
                                          .member = &serving_member,
                                          .socket_path = scene.socket_path,
                                          .serving = &access_serving,
+                                         .spool_ledger = &spool_ledger,
                                          .config = current_config,
                                          .ask = accept_report,
                                          .cut_off = is_cut_off,
