@@ -8,6 +8,7 @@
 #include "admin/cli/monitoring/doctor_fallback.h"
 #include "admin/cli/monitoring/doctor_programs.h"
 #include "admin/cli/monitoring/doctor_sandbox.h"
+#include "admin/cli/monitoring/doctor_recording.h"
 #include "admin/cli/monitoring/doctor_relay.h"
 #include "admin/cli/remote.h"
 #include "admin/cli/vpn/cli_keep.h"
@@ -611,6 +612,7 @@ static void check_daemon_status(struct doctor_run *r)
     check_twin(r, doc);
     check_doors(r, doc);
     check_alert_delivery(r, doc);
+    doctor_recording_shares(doc, take, r);
     if (mp_find_int(doc, "workloads_well") < mp_find_int(doc, "workloads")) {
         add_result(r, "workloads", CLI_CHECK_WARN, "workload_not_running",
                    "a workload on this node is not running", "rap workload list");
