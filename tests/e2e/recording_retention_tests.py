@@ -1,7 +1,9 @@
 """Session recordings under wrong clocks, at the end of their retention period, and when their authority is removed."""
 
+import contextlib
 import glob
 import os
+import select
 import shutil
 import socket
 import subprocess
@@ -10,6 +12,7 @@ import uuid
 
 from access_tests import offer
 from audit_query_tests import metrics_text
+from browser import frames
 from clock_tests import HOUR, SkewedClock
 from cluster_tests import events
 from lib import LIMIT, OK, expect, free_port, items, wait_until
@@ -50,6 +53,57 @@ def write_old_file(path, text):
 
 def alert(node, kind):
     return next((a for a in items(node.cli("alert", "list", "--status", "open")) if a["kind"] == kind), None)
+
+
+def test_a_browser_terminal_records_only_within_its_user_s_share(env):
+    port = free_port()
+    a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
+    ana, ben = (Tenant(env, port, a1.ok("user", "create", name)["code"]) for name in ("ana", "ben"))
+
+    @contextlib.contextmanager
+    def terminal(user, resource):
+        with ask_for_shell(user, f"https://127.0.0.1:{port}")[1] as browser, contextlib.closing(frames(browser)) as received:
+            say(browser, f"signed {user.key.public.hex()} {signed_ask(user, a1.id, resource)}")
+            say(browser, f"open 80 24 deploy {resource}")
+            yield browser, received
+
+    def type_until(browser, received, text):
+        """The target never answers, so the terminal only echoes."""
+        browser.sendall(b"\x82\x85" + bytes(4) + b"hello")
+        seen = b""
+        while text not in seen and (frame := next(received, None)):
+            seen += frame[1]
+        expect(text in seen, f"the terminal shows {text}", seen)
+
+    def sessions():
+        return a1.get("/v1/sessions?order=newest&status=recorded")["items"]
+
+    with socket.create_server(("127.0.0.1", 0)) as target:
+        target.settimeout(LIMIT)
+        for mode in ("must", "try"):
+            offer(a1, mode, a1, f"127.0.0.1:{target.getsockname()[1]}", "ssh", "--record", mode)
+        for name in ("ana", "ben"):
+            a1.ok("grant", "create", "--user", name, "--resource", "*")
+        with terminal(ana, "must"):
+            target.accept()[0].close()
+        first, = wait_until(lambda: [s for s in sessions() if s["recording_sha256"]], "the finished recording")
+
+        with terminal(ana, "must") as (browser, received), target.accept()[0]:
+            type_until(browser, received, b"hello")
+            with open(f"{a1.dir}/recordings/{first['recording']}.cast.0001", "wb") as f:
+                f.truncate(3600 << 20)  # of the default limit of 4,096 MiB; the file takes no disk space
+            wait_until(lambda: alert(a1, "recording_share_user"), "an alert about ana")
+            type_until(browser, received, b"session recording is required, and your share of the storage is full")
+        with terminal(ana, "must") as (_, received):
+            seen = b"".join(data for _, data in received)
+            expect(b"your share of the storage is full" in seen, "her next terminal is refused", seen)
+        expect(not select.select([target], [], [], 0)[0], "that terminal has not reached the target")
+        with terminal(ana, "try") as (browser, received), target.accept()[0]:
+            type_until(browser, received, b"unrecorded your share of the storage is full")
+        with terminal(ben, "must") as (browser, received), target.accept()[0]:
+            type_until(browser, received, b"hello")
+    wait_until(lambda: {(s["login"], s["recording_gaps"]) for s in sessions() if s["recording_sha256"]} ==
+               {("ana", None), ("ana", "storage_limit"), ("ben", None)}, "a gap in ana's recording, and none in ben's")
 
 
 def test_recordings_are_deleted_by_running_time_and_with_an_audit_event(env):
