@@ -1,5 +1,6 @@
 #include "agent/access/probe_talk.h"
 
+#include "agent/credential_injection/login_error.h"
 #include "agent/observer/mysql_protocol.h"
 #include "base/cursor.h"
 #include "base/text.h"
@@ -256,13 +257,17 @@ static enum probe_need judge_postgres_error(struct probe_talk *t, struct cursor 
     if (!t->login_has_begun || is_class(sqlstate, "53") || is_class(sqlstate, "57")) {
         return conclude_target(t, PROBE_TARGET_ERROR);
     }
-    if (is_authenticated && !is_class(sqlstate, "28")) {
+    const enum login_error kind = login_error_of_postgres(sqlstate, message,
+                                                          t->io.has_sent_password);
+    if (is_authenticated && kind == LOGIN_ERROR_OTHER) {
         return conclude_login(t, PROBE_LOGIN_NEEDS_DATABASE);
     }
-    if (text_contains(message, "pg_hba.conf") || text_contains(message, "no such database")) {
+    if (kind == LOGIN_ERROR_HBA || is_class(sqlstate, "3D") ||
+        text_contains(message, "no such database")) {
         return conclude_login(t, PROBE_LOGIN_UNCHECKED);
     }
-    return conclude_login(t, PROBE_LOGIN_REFUSED);
+    return kind == LOGIN_ERROR_OTHER ? conclude_target(t, PROBE_TARGET_ERROR)
+                                     : conclude_login(t, PROBE_LOGIN_REFUSED);
 }
 
 /* Handles an error during the login, and all messages after it. The server checks the role only after AuthenticationOk. */
@@ -299,18 +304,16 @@ static enum probe_need read_mysql_error(struct probe_talk *t)
     struct cursor c = {.rest = buf_blob(&t->io.from_service)};
     const uint64_t len = cursor_take_le(&c, 3);
     cursor_take(&c, 1);
-    struct cursor error = {.rest = cursor_take(&c, len)};
+    const struct blob error = cursor_take(&c, len);
+    struct blob text;
+    unsigned code;
     if (c.failed) {
         return PROBE_NEEDS_BYTES;
     }
-    cursor_take(&error, 1);
-    const uint64_t code = cursor_take_le(&error, 2);
-    cursor_take(&error, error.rest.len > 0 && error.rest.data[0] == '#' ? strlen("#28000") : 0);
-    quote_server(t, error.rest);
-    /* ER_CON_COUNT_ERROR, ER_SERVER_SHUTDOWN, ER_TOO_MANY_USER_CONNECTIONS and ER_USER_LIMIT_REACHED */
-    const bool is_busy = code == 1040 || code == 1053 || code == 1203 || code == 1226;
-    return t->login_has_begun && !is_busy ? conclude_login(t, PROBE_LOGIN_REFUSED)
-                                          : conclude_target(t, PROBE_TARGET_ERROR);
+    const enum login_error kind = login_error_of_mysql(error, &code, &text);
+    quote_server(t, text);
+    return t->login_has_begun && kind != LOGIN_ERROR_OTHER ? conclude_login(t, PROBE_LOGIN_REFUSED)
+                                                           : conclude_target(t, PROBE_TARGET_ERROR);
 }
 
 /* --- both databases --- */
@@ -334,6 +337,9 @@ static enum probe_need judge_failed_step(struct probe_talk *t)
 {
     if (t->io.fault == SIGN_IN_FAULT_TLS) {
         return conclude_target(t, PROBE_TLS_FAILED);
+    }
+    if (t->io.fault == SIGN_IN_FAULT_DATABASE) {
+        return conclude_target(t, PROBE_TARGET_ERROR);
     }
     return t->login_has_begun ? conclude_login(t, PROBE_LOGIN_REFUSED)
                               : conclude_other_protocol(t, "its answer is malformed");

@@ -153,7 +153,7 @@ void signing_log_failure(const struct signing *g, int rc, const struct errmsg *e
     /* The many requests of one kubectl command must not use up the limit, which would hide the next cause. */
     const bool repeats = g->family == FAMILY_KUBERNETES && login_failures_repeat(s, em->text);
     const bool by_client = g->open && (rc == -ERR_MALFORMED || rc == -ERR_TOO_LARGE);
-    if (g->has_secret && !by_client) {
+    if (g->has_secret && !by_client && g->talk.fault != SIGN_IN_FAULT_DATABASE) {
         login_failures_note(s, em->text);
     }
     if (!repeats && log_allow(&limit, 20)) {

@@ -6,6 +6,7 @@
  * with the client's capabilities, database and attributes, and ignores the client's password. Each side has its own sequence numbers. */
 #include "agent/credential_injection/sign_in.h"
 
+#include "agent/credential_injection/login_error.h"
 #include "agent/credential_injection/mysql_attributes.h"
 #include "agent/observer/mysql.h"
 #include "agent/observer/mysql_protocol.h"
@@ -19,6 +20,8 @@
 #define LOGIN_PACKET_MAX (DUCT_FIRST - MYSQL_HEADER_BYTES) /* a longer one would never arrive whole */
 #define REPLY_FIXED_BYTES 32
 #define REQUIRED_CAPABILITIES (CLIENT_PROTOCOL_41 | CLIENT_SECURE_CONNECTION)
+#define CLIENT_CAN_HANDLE_EXPIRED_PASSWORDS (UINT64_C(1) << 22)
+#define ER_MUST_CHANGE_PASSWORD_LOGIN 1862
 #define AUTH_SWITCH 0xfe
 #define FAST_AUTH_SUCCESS "\x01\x03"
 #define PERFORM_FULL_AUTH "\x01\x04"
@@ -136,30 +139,27 @@ static int pass_error(struct sign_in *s, struct blob error)
 
 static int read_login_error(struct sign_in *s, struct blob error, struct errmsg *em)
 {
-    /* These concern the database that the user named or the server's load, and not the credential. */
-    static const uint16_t users_errors[] = {
-        1040, /* ER_CON_COUNT_ERROR */
-        1044, /* ER_DBACCESS_DENIED_ERROR */
-        1049, /* ER_BAD_DB_ERROR */
-        1053, /* ER_SERVER_SHUTDOWN */
-        1059, /* ER_TOO_LONG_IDENT */
-        1102, /* ER_WRONG_DB_NAME */
-        1203, /* ER_TOO_MANY_USER_CONNECTIONS */
-        1226, /* ER_USER_LIMIT_REACHED */
-    };
-    struct cursor c = {.rest = blob_of(error.data + 1, error.len - 1)};
-    const uint64_t code = cursor_take_le(&c, 2);
+    struct mysql_login *m = s->own;
+    struct blob text;
+    unsigned code;
     char quoted[104];
-    for (size_t i = 0; i < ARRAY_SIZE(users_errors); i++) {
-        if (code == users_errors[i]) {
-            return pass_error(s, error);
-        }
+    const enum login_error kind = login_error_of_mysql(error, &code, &text);
+    const int rc = errmsg_set(em, -ERR_SECRET,
+                              "the MySQL server rejected the login with error %u: '%s'", code,
+                              sign_in_quote(text, quoted));
+    if (kind == LOGIN_ERROR_OTHER) {
+        return pass_error(s, error);
     }
-    cursor_take(&c, c.rest.len > 0 && c.rest.data[0] == '#' ? strlen("#28000") : 0);
+    if (code == ER_MUST_CHANGE_PASSWORD_LOGIN) { /* clients would advise an option instead */
+        sign_in_put_refusal(s, "the database account's password has expired: ask an administrator "
+                               "to renew it, and to update the serving node's secret");
+    } else if (kind == LOGIN_ERROR_ACCOUNT) {
+        put_packet(&s->to_client, &m->client_sequence, &error, 1);
+        s->put_refusal = NULL;
+    }
     s->fault = SIGN_IN_FAULT_CREDENTIAL;
     sign_in_put_refusal(s, sign_in_fault_text(s->fault));
-    return errmsg_set(em, -ERR_SECRET, "the MySQL server rejected the login with error %u: '%s'",
-                      (unsigned)code, sign_in_quote(c.rest, quoted));
+    return rc;
 }
 
 /* --- authentication at the server --- */
@@ -394,6 +394,8 @@ static uint64_t take_capabilities(struct mysql_login *m, struct cursor *c)
     const uint64_t extended = cursor_take_le(c, 4);
     wanted |= (wanted & CLIENT_MYSQL) == 0 ? extended << 32 : 0;
     m->capabilities = wanted & (m->offered | CLIENT_MYSQL) & MYSQL_READABLE_CAPABILITIES;
+    /* Otherwise the server would ask the user to replace a password that all users share. */
+    m->capabilities &= ~CLIENT_CAN_HANDLE_EXPIRED_PASSWORDS;
     return wanted;
 }
 

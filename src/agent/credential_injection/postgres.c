@@ -2,6 +2,7 @@
  * trusts everybody, and the node answers what that asks before it says that all is well. The secret is USER:PASSWORD. */
 #include "agent/credential_injection/postgres_impl.h"
 
+#include "agent/credential_injection/login_error.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "pki/password.h"
@@ -27,6 +28,7 @@ void postgres_put_auth_message(struct sign_in *s, const char *mechanism, struct 
         buf_add(&s->to_service, head + 1, 4);
     }
     buf_add(&s->to_service, body.data, body.len);
+    s->has_sent_password = mechanism == NULL;
 }
 
 static void put_refusal(struct sign_in *s, const char *why)
@@ -48,6 +50,13 @@ static int refused(struct sign_in *s, struct errmsg *em, const char *why, struct
     return quote.len == 0
                ? errmsg_set(em, -ERR_SECRET, "%s", why)
                : errmsg_set(em, -ERR_SECRET, "%s: '%s'", why, sign_in_quote(quote, quoted));
+}
+
+/* For a cause that reveals nothing about the secret. */
+static int refuse_openly(struct sign_in *s, struct errmsg *em, const char *why)
+{
+    sign_in_put_refusal(s, why);
+    return errmsg_set(em, -ERR_SECRET, "%s", why);
 }
 
 static struct blob error_field(struct blob fields, uint8_t type)
@@ -80,27 +89,19 @@ static int read_hba_error(struct sign_in *s, struct blob text, struct errmsg *em
     if (may_use_fallback(s)) {
         return sign_in_await(s, SIGN_IN_NEEDS_RECONNECT, begin_again);
     }
+    char role[104], database[104], why[400];
+    (void)snprintf(
+        why, sizeof why,
+        "the server's pg_hba.conf does not admit the role \"%s\" to the database \"%s\": "
+        "check the name in `psql -d NAME`, or ask an administrator to admit the serving "
+        "node",
+        sign_in_quote(sign_in_user(s), role),
+        sign_in_quote(s->postgres_database[0] == '\0' ? sign_in_user(s)
+                                                      : blob_str(s->postgres_database),
+                      database));
     s->fault = SIGN_IN_FAULT_DATABASE;
-    sign_in_put_refusal(s, "the server's pg_hba.conf does not admit this role to this database: "
-                           "check the name in `psql -d NAME`, or ask an administrator to admit the "
-                           "serving node");
+    sign_in_put_refusal(s, why);
     return refused(s, em, "the PostgreSQL server rejected the login", text);
-}
-
-/* A server that is full, starting or stopping says nothing about the credential, and drivers retry on these SQLSTATEs. */
-static int read_login_error(struct sign_in *s, struct blob message, struct errmsg *em)
-{
-    const struct blob fields = blob_of(message.data + 5, message.len - 5);
-    const struct blob code = error_field(fields, 'C');
-    if (blob_equal(code, blob_str("28000")) &&
-        text_contains(error_field(fields, 'M'), "pg_hba.conf")) {
-        return read_hba_error(s, error_field(fields, 'M'), em);
-    }
-    if (!blob_equal(code, blob_str("53300")) && !blob_equal(code, blob_str("57P03"))) {
-        s->fault = SIGN_IN_FAULT_CREDENTIAL;
-        return refused(s, em, "the PostgreSQL server rejected the login", error_field(fields, 'M'));
-    }
-    return pass_server_error(s, message);
 }
 
 static bool lacks_database(struct blob error)
@@ -108,8 +109,7 @@ static bool lacks_database(struct blob error)
     return blob_equal(error_field(blob_of(error.data + 5, error.len - 5), 'C'), blob_str("3D000"));
 }
 
-/* The server checks the database and the role's attributes after AuthenticationOk, and sends its error in the same write. */
-static int read_late_error(struct sign_in *s, struct blob message)
+static int pass_with_hint(struct sign_in *s, struct blob message)
 {
     static const char hint[] =
         "HSpecify the database, as in `psql -d NAME`. `psql -l` lists the databases.\0";
@@ -121,6 +121,27 @@ static int read_late_error(struct sign_in *s, struct blob message)
         postgres_write_u32(s->to_client.data + begin + 1, s->to_client.len - begin - 1);
     }
     return rc;
+}
+
+/* The client gets the server's own error where it may, because drivers retry on some SQLSTATEs. */
+static int read_login_error(struct sign_in *s, struct blob message, struct errmsg *em)
+{
+    const struct blob fields = blob_of(message.data + 5, message.len - 5);
+    const struct blob text = error_field(fields, 'M');
+    switch (login_error_of_postgres(error_field(fields, 'C'), text, s->has_sent_password)) {
+        case LOGIN_ERROR_OTHER:
+            return pass_with_hint(s, message);
+        case LOGIN_ERROR_HBA:
+            return read_hba_error(s, text, em);
+        case LOGIN_ERROR_ACCOUNT:
+            buf_add(&s->to_client, message.data, message.len);
+            s->put_refusal = NULL;
+            break;
+        case LOGIN_ERROR_PASSWORD:
+            break;
+    }
+    s->fault = SIGN_IN_FAULT_CREDENTIAL;
+    return refused(s, em, "the PostgreSQL server rejected the login", text);
 }
 
 static bool offers_scram(struct blob list)
@@ -159,15 +180,21 @@ static int answer(struct sign_in *s, uint32_t kind, struct blob body, struct err
     } else if (kind == AUTH_SASL_OVER) {
         good = postgres_scram_end(s, body);
     } else {
-        return refused(s, em, "the PostgreSQL server requires an unsupported authentication method",
-                       blob_of(NULL, 0));
+        return refuse_openly(s, em,
+                             "the PostgreSQL server requires an unsupported authentication method: "
+                             "use scram-sha-256 for the serving node in pg_hba.conf");
+    }
+    if (!good && s->stretch.rounds > POSTGRES_SCRAM_ITERATIONS_MAX) {
+        return refuse_openly(s, em,
+                             "the role's password has more than 1,000,000 SCRAM iterations: lower "
+                             "scram_iterations on the server, and set the password again");
     }
     return good ? 0
                 : refused(s, em, "the PostgreSQL server failed to prove that it knows the password",
                           blob_of(NULL, 0));
 }
 
-static int accept_login(struct sign_in *s, struct blob rest);
+static int accept_login(struct sign_in *s, struct blob rest, struct errmsg *em);
 
 /* The first message in b; *ret_used 0: it is heard again, when there is more of it or its work is done. */
 static int service_says(struct sign_in *s, struct blob b, size_t *ret_used, struct errmsg *em)
@@ -187,7 +214,7 @@ static int service_says(struct sign_in *s, struct blob b, size_t *ret_used, stru
         return read_login_error(s, blob_of(p, 1 + (size_t)len), em);
     }
     if (p[0] == 'R' && postgres_read_u32(p + 5) == AUTH_OK && !s->proving) {
-        return accept_login(s, blob_of(p + 1 + len, b.len - 1 - len));
+        return accept_login(s, blob_of(p + 1 + len, b.len - 1 - len), em);
     }
     if (p[0] == 'v') {
         buf_add(&s->to_client, p,
@@ -247,18 +274,21 @@ static int begin_again(struct sign_in *s, struct errmsg *em)
     buf_clear(&s->from_service);
     rng_bytes(s->nonce, sizeof s->nonce);
     s->uses_fallback = true;
+    s->has_sent_password = false;
     return postgres_begin(s, em);
 }
 
-/* `rest` is what has arrived after AuthenticationOk. */
-static int accept_login(struct sign_in *s, struct blob rest)
+/* `rest` is what has arrived after AuthenticationOk. The server then checks the database, the role's attributes and the startup
+ * parameters, and sends its error in the same write. */
+static int accept_login(struct sign_in *s, struct blob rest, struct errmsg *em)
 {
+    s->has_sent_password = false;
     const size_t len = rest.len >= 5 && rest.data[0] == 'E' ? postgres_read_u32(rest.data + 1) : 0;
     if (len > 4 && len < rest.len) {
         const struct blob error = blob_of(rest.data, 1 + len);
         return lacks_database(error) && may_use_fallback(s)
                    ? sign_in_await(s, SIGN_IN_NEEDS_RECONNECT, begin_again)
-                   : read_late_error(s, error);
+                   : read_login_error(s, error, em);
     }
     if (s->transcript != NULL && s->observer == NULL) {
         postgres_observe_login(s);
@@ -275,6 +305,12 @@ static int read_tls_answer(struct sign_in *s, struct errmsg *em)
         return 0;
     }
     const uint8_t letter = s->from_service.data[0];
+    if (letter == 'E') {
+        s->fault = SIGN_IN_FAULT_DATABASE;
+        return errmsg_set(em, -ERR_SECRET,
+                          "the PostgreSQL server sent an error before the login, as it does if it "
+                          "cannot start a process: see the server's log");
+    }
     if (s->from_service.len > 1 || (letter != 'S' && letter != 'N')) {
         return errmsg_set(em, -ERR_SECRET, "the service is not a valid postgres server");
     }

@@ -6,6 +6,7 @@
 
 #define POSTGRES_STARTUP_MAX 10000 /* PostgreSQL's own bound */
 #define POSTGRES_AUTH_MESSAGE_MAX 4096 /* errors may be longer */
+#define POSTGRES_SCRAM_ITERATIONS_MAX 1000000 /* 4,096 are usual; each login occupies a thread */
 #define POSTGRES_CODE_TLS 80877103
 
 static inline uint32_t postgres_read_u32(const uint8_t *p)

@@ -6,7 +6,7 @@
 #include "pki/password.h"
 #include "pki/pki.h"
 
-#define ITERATIONS_MAX 100000 /* 4096 are usual */
+#include <limits.h>
 
 /* RFC 4648 section 4 */
 static int read_base64(struct blob text, struct buf *out)
@@ -67,14 +67,15 @@ static bool scram_stretch(struct sign_in *s, struct blob salt_text, struct blob 
 {
     struct sign_in_stretch *w = &s->stretch;
     struct buf salt;
-    char digits[8];
+    char digits[11]; /* the server's limit is INT_MAX */
     char *end = digits;
     buf_init(&salt, sizeof w->salt);
     bool good = count.len < sizeof digits && read_base64(salt_text, &salt) == 0 && salt.len > 0;
     if (good) {
         (void)snprintf(digits, sizeof digits, "%.*s", (int)count.len, (const char *)count.data);
-        w->rounds = (int)strtol(digits, &end, 10);
-        good = *end == '\0' && w->rounds > 0 && w->rounds <= ITERATIONS_MAX;
+        const long long rounds = strtoll(digits, &end, 10);
+        w->rounds = rounds < 0 || rounds > INT_MAX ? 0 : (int)rounds;
+        good = *end == '\0' && w->rounds > 0 && w->rounds <= POSTGRES_SCRAM_ITERATIONS_MAX;
     }
     if (good) {
         memcpy(w->salt, salt.data, salt.len);

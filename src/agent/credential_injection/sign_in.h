@@ -69,6 +69,7 @@ struct sign_in {
     /* PostgreSQL: the caller's, or NULL. It is tried if the client names no database, and the role has none of its own. */
     const char *fallback_database;
     bool uses_fallback;
+    bool has_sent_password; /* PostgreSQL: or a proof of it, on this connection */
     /* The results of a database login. */
     char postgres_database[64]; /* "": the user's default */
     uint32_t mysql_id;
