@@ -1,5 +1,9 @@
 """The login to PostgreSQL: what the server learns about the user, the client's environment, and the causes of a refusal."""
 
+import base64
+import hashlib
+import hmac
+import pathlib
 import re
 import socket
 import struct
@@ -7,7 +11,7 @@ import subprocess
 
 from database_drivers import PGJDBC, PSYCOPG
 from database_lab import DatabaseLab, start_pgbouncer
-from lib import LIMIT, expect, wait_until
+from lib import LIMIT, OK, expect, wait_until
 from services import spawn
 
 OWN_NAME = "SELECT application_name FROM pg_stat_activity WHERE pid = pg_backend_pid()"
@@ -69,6 +73,56 @@ def check_application_name_behind_pooler(s):
            "PgBouncer passes each client's name to the server", names)
 
 
+def expect_cause(s, words, warns=False, role="app", **environ):
+    """`rap doctor` reports the node's login_failures."""
+    r = s.psql("SELECT 1", role=role, **environ)
+    expect(r.rc != OK and words in r.err and "Pa55" not in r.err, f"the user reads: {words}", r)
+    failures = [f for f in s.lab.c.n2.status().get("login_failures", []) if f["resource_name"] == s.resource]
+    expect(bool(failures) == warns, "rap doctor warns only if all users of the role are affected", words, failures)
+
+
+def set_readers_verifier(lab, iterations, stated):
+    """PostgreSQL 15 has no setting scram_iterations, and ALTER ROLE would run all iterations to test for an empty password."""
+    salt = b"0123456789abcdef"
+    key = hashlib.pbkdf2_hmac("sha256", b"Pa55 read", salt, iterations)
+    parts = salt, hashlib.sha256(hmac.digest(key, b"Client Key", "sha256")).digest(), hmac.digest(key, b"Server Key", "sha256")
+    verifier = "SCRAM-SHA-256${}:{}${}:{}".format(stated, *(base64.b64encode(p).decode() for p in parts))
+    lab.pg.psql(f"UPDATE pg_authid SET rolpassword = '{verifier}' WHERE rolname = 'reader'", db="postgres")
+
+
+def check_server_errors(lab):
+    def alter_reader(change):
+        lab.pg.psql(f"ALTER ROLE reader {change}", db="postgres")
+    s = lab.open("db2")
+    expect_cause(s, 'unrecognized configuration parameter "work_men"', PGOPTIONS="-c work_men=1")
+    expect_cause(s, "too long for PostgreSQL", PGOPTIONS="-c a.b=" + "x" * 9910)
+    alter_reader("CONNECTION LIMIT 0")
+    expect_cause(s, "too many connections for role", role="reader")
+    alter_reader("CONNECTION LIMIT -1 NOLOGIN")
+    expect_cause(s, "is not permitted to log in", warns=True, role="reader")
+    alter_reader("LOGIN")
+    set_readers_verifier(lab, 600_000, stated=600_000)
+    expect(s.value("SELECT current_user", role="reader") == "reader", "600,000 SCRAM iterations work")
+    set_readers_verifier(lab, 1, stated=2_000_000_000)
+    expect_cause(s, "more than 1,000,000 SCRAM iterations", warns=True, role="reader")
+    s.value("SELECT 1")
+
+    hba = pathlib.Path(lab.pg.data, "pg_hba.conf")
+    hba.write_text("local all all trust\nhost shop app 127.0.0.1/32 scram-sha-256\nhost shop reader 127.0.0.1/32 gss\n")
+    lab.pg.psql("SELECT pg_reload_conf()", db="postgres")
+    wait_until(lambda: s.psql("SELECT 1", PGDATABASE="postgres").rc != OK, "the server to reload pg_hba.conf")
+    expect_cause(s, 'does not admit the role "app" to the database "shpo"', PGDATABASE="shpo")
+    expect_cause(s, "unsupported authentication method", warns=True, role="reader")
+
+
+def check_pooler_errors(lab, s):
+    expect_cause(s, "no such database: shpo", PGDATABASE="shpo")
+    expect_cause(s, "no such database: auth failed", PGDATABASE="auth failed")
+    expect_cause(s, "unsupported startup parameter", PGOPTIONS="-c work_mem=1MB")
+    lab.store_secret("pooler", b"app:Pa55 old")
+    expect_cause(s, "rejected the credential", warns=True)
+
+
 def test_postgres_knows_the_user_and_a_login_does_not_blame_the_wrong_party(env):
     lab = DatabaseLab(env)
     check_application_name(lab)
@@ -76,3 +130,5 @@ def test_postgres_knows_the_user_and_a_login_does_not_blame_the_wrong_party(env)
     lab.publish("pooler", credential="file:pooler", roles="app", target=f"127.0.0.1:{start_pgbouncer(lab, 'transaction')}")
     pooler = lab.open("pooler")
     check_application_name_behind_pooler(pooler)
+    check_pooler_errors(lab, pooler)
+    check_server_errors(lab)

@@ -102,6 +102,24 @@ def check_attributes(lab):
         expect(seen == [user, session, "team\tdev"], "a client can neither forge nor displace them", seen)
 
 
+def check_account_errors(lab):
+    def expect_cause(change, words, warns):
+        lab.server.sql(change)
+        s.fails(words, *(["--connect-expired-password"] if "EXPIRE" in change else []), role="reader")
+        expect(bool(lab.c.n2.status().get("login_failures")) == warns, "rap doctor warns only about the account", change)
+    s, reader = MysqlSession(lab, "plain"), "ALTER USER reader@'127.0.0.1'"
+    s.value("-e", "DO 1")
+    if isinstance(lab.server, MySQL):
+        expect_cause("SET GLOBAL offline_mode = ON", "offline mode", False)
+        expect(last_check(lab, "reader@plain") != "credential_rejected", "the explanation does not blame the credential either")
+        lab.server.sql("SET GLOBAL offline_mode = OFF")
+    else:
+        lab.server.sql("SET GLOBAL disconnect_on_expired_password = ON")
+    expect_cause(f"{reader} ACCOUNT LOCK", "is locked", True)
+    expect_cause(f"{reader} ACCOUNT UNLOCK; {reader} PASSWORD EXPIRE", "password has expired", True)
+    lab.server.sql(f"{reader} IDENTIFIED BY 'Pa55 read'")
+
+
 def check_unused_connections(lab):
     """The server blocks a host for unfinished handshakes, except on loopback, so the test looks for the finished ones."""
     def expect_rejected_logins(count, cause):
@@ -302,15 +320,15 @@ def test_mariadb_statements_stop_and_users_cannot_change_after_a_restart_of_the_
 
 def test_mysql_logins_are_injected_and_statements_recorded(env):
     lab = Lab(env, MySQL)
-    for check in (check_logins, check_attributes, check_unused_connections, check_wrong_ca, check_recording, check_driver,
-                  check_mysql_batches, check_endings):
+    for check in (check_logins, check_attributes, check_account_errors, check_unused_connections, check_wrong_ca,
+                  check_recording, check_driver, check_mysql_batches, check_endings):
         check(lab)
 
 
 def test_mariadb_logins_are_injected_and_statements_recorded(env):
     lab = Lab(env, MariaDB)
-    for check in (check_logins, check_attributes, check_unused_connections, check_recording, check_driver,
-                  check_mysql_batches, check_server_prepared_batch, check_role_leaves_lease, check_endings):
+    for check in (check_logins, check_attributes, check_account_errors, check_unused_connections, check_recording,
+                  check_driver, check_mysql_batches, check_server_prepared_batch, check_role_leaves_lease, check_endings):
         check(lab)
 
 
