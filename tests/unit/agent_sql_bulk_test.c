@@ -145,11 +145,16 @@ static void test_literals_that_may_be_code_are_kept(void **state)
             "SELECT dblink_exec /* c */ ('c', ('{ }DELETE FROM orders'))",
             "INSERT INTO t VALUES (1, query_to_xml('{ }SELECT purge()', true, true, ''))",
             "INSERT INTO t VALUES ((SELECT a FROM u WHERE id IN ({1,}2)))",
-            "DELETE FROM orders WHERE value IN ({1,}2)", "COPY t FROM PROGRAM '{ }halt'", NULL});
+            "DELETE FROM orders WHERE value IN ({1,}2)",
+            "CREATE RULE r AS ON DELETE TO t DO (DELETE FROM u; INSERT INTO u VALUES ('{a}'))",
+            "CREATE PROCEDURE p() BEGIN ATOMIC SELECT 1; INSERT INTO u VALUES ('{a}'); END",
+            "COPY t FROM PROGRAM '{ }halt'", NULL});
     expect_omitted(
         mysql,
         (const char *const[]){
-            "PREPARE s FROM '{ }DELETE FROM orders'", "EXECUTE IMMEDIATE '{ }DELETE FROM orders'",
+            "PREPARE s FROM '{ }DELETE FROM orders'",
+            "CREATE PROCEDURE p() BEGIN DELETE FROM t; INSERT INTO t VALUES {(1),}(2); END",
+            "EXECUTE IMMEDIATE '{ }DELETE FROM orders'",
             "SET @s = '{ }DELETE FROM orders'; SELECT @s := '{ }DELETE FROM orders'",
             "/*!99999 SELECT */ PREPARE s FROM '{ }DELETE FROM orders'",
             "/*!99999 ; */ PREPARE s FROM /*!99999 ; SELECT */ '{ }DELETE FROM orders'", NULL});

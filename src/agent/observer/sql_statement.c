@@ -27,6 +27,15 @@ static enum sql_kind kind_of_first_word(const struct sql_lexer *x)
     return sql_token_is(x, "set") ? SQL_KIND_SET : SQL_KIND_OTHER;
 }
 
+/* The statements in the body of such an object are part of the schema. A lexer cannot tell where the body ends. */
+static bool has_body(const struct sql_lexer *x)
+{
+    static const char *const postgres[] = {"atomic", "rule", NULL};
+    static const char *const mysql[] = {"procedure", "function", "trigger",
+                                        "event",     "package",  NULL};
+    return sql_token_is_any(x, x->syntax.dialect == SQL_MYSQL ? mysql : postgres);
+}
+
 static bool token_has_high_byte(const struct sql_lexer *x)
 {
     for (size_t i = 0; i < x->text_len && i < SQL_TOKEN_MAX; i++) {
@@ -58,10 +67,12 @@ void sql_statement_end_token(struct sql_statement *s, const struct sql_lexer *x,
                              enum sql_token token)
 {
     if (s->kind == SQL_KIND_NONE) {
-        set_statement_kind(s, token == SQL_WORD ? kind_of_first_word(x) : SQL_KIND_OTHER);
+        const bool is_known = token == SQL_WORD && !s->has_body;
+        set_statement_kind(s, is_known ? kind_of_first_word(x) : SQL_KIND_OTHER);
     } else if (s->kind == SQL_KIND_SET && token == SQL_WORD && sql_token_is(x, "statement")) {
         set_statement_kind(s, SQL_KIND_OTHER);
     }
+    s->has_body = s->has_body || (s->kind == SQL_KIND_OTHER && token == SQL_WORD && has_body(x));
     if (x->syntax.dialect == SQL_MYSQL && !sql_statement_has_rows(s)) {
         find_setting_changes(s, x, token);
     }

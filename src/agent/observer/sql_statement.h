@@ -25,7 +25,7 @@ struct sql_statement {
     size_t placeholders;  /* question marks outside strings and comments */
     bool has_conditional; /* the text has a conditional comment */
     struct sql_changes changes;
-    bool has_set; /* private */
+    bool has_set, has_body; /* private */
 };
 
 /* These two take the results of the lexer's functions. */
