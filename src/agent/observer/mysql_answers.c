@@ -172,7 +172,7 @@ static void read_metadata_end(struct mysql_observer *o, struct result_status sta
 static void read_error(struct mysql_observer *o, struct cursor c)
 {
     const enum mysql_answer answer = expected_answer(&o->answers);
-    cursor_take(&c, 2); /* the vendor's code */
+    const uint64_t code = cursor_take_le(&c, 2);
     const bool has_state = cursor_take_le(&c, 1) == '#' && c.rest.len >= SQLSTATE_BYTES;
     if (answer == ANSWER_PREPARED && o->answers.stage != STAGE_FIRST) {
         mysql_lose_framing(o);
@@ -181,7 +181,7 @@ static void read_error(struct mysql_observer *o, struct cursor c)
     if (answer == ANSWER_PREPARED) {
         mysql_statements_reject(&o->statements);
     }
-    mysql_settings_add_error(&o->settings);
+    mysql_settings_add_error(&o->settings, code);
     transcript_add(o->transcript, EVENT_ERROR,
                    has_state ? cursor_take(&c, SQLSTATE_BYTES) : blob_str("HY000"), blob_str(""));
     end_answer(o);

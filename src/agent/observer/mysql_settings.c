@@ -1,6 +1,7 @@
 #include "agent/observer/mysql_settings.h"
 
 #define SERVER_STATUS_NO_BACKSLASH_ESCAPES 0x0200
+#define ER_PARSE_ERROR 1064
 
 static enum sql_backslash backslash_of_flags(uint64_t flags)
 {
@@ -61,10 +62,13 @@ void mysql_settings_add_status(struct mysql_settings *s, uint64_t flags)
     s->flag_is_outdated = false;
 }
 
-/* A statement that fails may have set the mode already. */
-void mysql_settings_add_error(struct mysql_settings *s)
+/* A statement that fails may have set the mode already, unless it could not be parsed. The mysql client provokes a syntax error with
+ * SELECT $$ on every connection. */
+void mysql_settings_add_error(struct mysql_settings *s, uint64_t code)
 {
-    s->backslash = s->mode_may_change ? BACKSLASH_UNKNOWN : s->backslash;
+    if (s->mode_may_change && code != ER_PARSE_ERROR) {
+        s->backslash = BACKSLASH_UNKNOWN;
+    }
     s->flag_is_outdated = true;
 }
 

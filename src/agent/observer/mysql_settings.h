@@ -33,7 +33,7 @@ void mysql_settings_add_prepare(struct mysql_settings *s, struct sql_changes cha
 void mysql_settings_add_execute(struct mysql_settings *s);
 
 void mysql_settings_add_status(struct mysql_settings *s, uint64_t flags);
-void mysql_settings_add_error(struct mysql_settings *s);
+void mysql_settings_add_error(struct mysql_settings *s, uint64_t code);
 /* The server has answered all commands. `charset` is the character_set_client that its last message reported, or empty. */
 void mysql_settings_settle(struct mysql_settings *s, struct blob charset);
 
