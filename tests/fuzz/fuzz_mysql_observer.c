@@ -23,7 +23,7 @@ static void observe(struct cursor in, bool bytewise, struct transcript_log *log)
     transcript_log_init(log, RECORD_TRY);
     struct observer *o = mysql_observer_new(&log->base,
                                             choose_capabilities(cursor_take_le(&in, 1)));
-    mysql_observer_set_status(o, 0);
+    mysql_observer_begin_settings(o, &(struct mysql_login_settings){.status = 0});
     while (in.rest.len > 0) {
         const uint64_t head = cursor_take_le(&in, 1);
         for (struct cursor piece = {.rest = cursor_take(&in, head >> 1)}; piece.rest.len > 0;) {

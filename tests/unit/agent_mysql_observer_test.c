@@ -48,7 +48,7 @@ static void play(struct transcript_log *log, uint64_t capabilities, struct prng 
                  size_t piece_max)
 {
     struct observer *o = mysql_observer_new(&log->base, capabilities);
-    mysql_observer_set_status(o, 0);
+    mysql_observer_begin_settings(o, &(struct mysql_login_settings){.status = 0});
     for (size_t i = 0; i < script.count; i++) {
         for (struct cursor c = {.rest = buf_blob(&script.turns[i])}; c.rest.len > 0;) {
             const size_t len = prng == NULL ? piece_max : 1 + (size_t)prng_below(prng, piece_max);
@@ -148,6 +148,16 @@ static void test_the_character_set_is_known_from_its_report_until_it_may_change(
     COMMAND("\3set names b"), ANSWER(OK_WITH_CHARSET("sjis"));
     COMMAND("\3password ';\xbf\\''");
     expect_events(CLIENT_SESSION_TRACK, lines);
+
+    static const uint8_t utf8mb4 = 45, gbk = 28;
+    const uint8_t collations[][2] = {{utf8mb4, utf8mb4}, {utf8mb4, gbk}, {gbk, utf8mb4}};
+    for (size_t i = 0; i < ARRAY_SIZE(collations); i++) {
+        struct mysql_settings settings;
+        mysql_settings_init(&settings,
+                            &(struct mysql_login_settings){.server_collation = collations[i][0],
+                                                           .client_collation = collations[i][1]});
+        assert_int_equal(mysql_settings_syntax(&settings).keeps_ascii, i == 0);
+    }
 }
 
 static void test_metadata_and_its_end_depend_on_the_capabilities(void **state)

@@ -115,10 +115,12 @@ static void test_known_settings_resolve_a_backslash_before_a_quote(void **state)
     static const char *const mysql[] = {
         "CREATE USER a IDENTIFIED BY '<\xc3\xa4\\'; b>'; SET PASSWORD = '<c\\' d>'",
         "PREPARE s FROM 'CREATE USER a IDENTIFIED BY \\'<a*\\\\\\'b>\\''",
+        "SET NAMES 'UTF8MB4'; SET PASSWORD = '<\xc3\xa4\\'; b>'",
         /* The first statement changes the reading of the second, which runs the DELETE. */
         "SET sql_mode = NO_BACKSLASH_ESCAPES; SET @password = 'x\\'; DELETE FROM orders; -- '",
         "SET NAMES gbk; SET @password = '\xbf\\'; DELETE FROM orders; -- '",
         "/*!99999 SELECT */ SET NAMES gbk; SET @password = '\xbf\\'; DELETE FROM orders; -- '",
+        "SET NAMES /*!99999 utf8 */ gbk; SET @password = '\xbf\\'; DELETE FROM orders; -- '",
         "EXECUTE s; SET @password = 'x\\'; DELETE FROM orders; -- '",
         /* This runs it with ANSI_QUOTES. */
         "SELECT 1 AS \"\\\"; -- \" password '\nDELETE FROM orders; -- '",

@@ -34,6 +34,7 @@ struct mysql_login {
     uint8_t client_sequence, server_sequence; /* of the next packet */
     bool server_uses_sha2, client_uses_sha2;
     bool client_has_password;
+    struct mysql_login_settings settings;
     /* Views into `reply`. */
     struct blob limit_and_charset, database, attributes;
     uint8_t reply[];
@@ -223,7 +224,7 @@ static int admit_client(struct sign_in *s, struct blob ok, struct errmsg *em)
     struct cursor c = {.rest = blob_of(ok.data + 1, ok.len - 1)};
     mysql_take_length(&c);
     mysql_take_length(&c);
-    const uint64_t flags = cursor_take_le(&c, 2);
+    m->settings.status = cursor_take_le(&c, 2);
     cursor_take(&c, 2); /* the warnings */
     if (c.failed) {
         return fail_as_unknown_server(em);
@@ -239,7 +240,8 @@ static int admit_client(struct sign_in *s, struct blob ok, struct errmsg *em)
     if (s->transcript != NULL) {
         transcript_add(s->transcript, EVENT_OPEN, sign_in_user(s), m->database);
         s->observer = mysql_observer_new(s->transcript, m->capabilities);
-        mysql_observer_set_status(s->observer, flags);
+        m->settings.client_collation = m->limit_and_charset.data[4];
+        mysql_observer_begin_settings(s->observer, &m->settings);
     }
     s->mysql_capabilities = m->capabilities;
     s->state = SIGN_IN_OVER;
@@ -467,7 +469,8 @@ static int read_greeting(struct sign_in *s, struct errmsg *em)
     const struct blob nonce_start = cursor_take(&c, 8);
     cursor_take(&c, 1);
     const struct blob low = cursor_take(&c, 2);
-    cursor_take(&c, 3); /* the character set and the status */
+    m->settings.server_collation = (uint8_t)cursor_take_le(&c, 1);
+    cursor_take(&c, 2); /* the status */
     const struct blob high = cursor_take(&c, 2);
     const uint64_t nonce_len = cursor_take_le(&c, 1);
     cursor_take(&c, 6);

@@ -139,7 +139,7 @@ struct observer *mysql_observer_new(struct transcript *transcript, uint64_t capa
     return &o->base;
 }
 
-void mysql_observer_set_status(struct observer *base, uint64_t flags)
+void mysql_observer_begin_settings(struct observer *base, const struct mysql_login_settings *login)
 {
-    mysql_settings_init(&container_of(base, struct mysql_observer, base)->settings, flags);
+    mysql_settings_init(&container_of(base, struct mysql_observer, base)->settings, login);
 }

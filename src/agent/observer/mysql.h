@@ -5,11 +5,12 @@
 #ifndef RAP_AGENT_OBSERVER_MYSQL_H
 #define RAP_AGENT_OBSERVER_MYSQL_H
 
+#include "agent/observer/mysql_settings.h"
 #include "agent/observer/observer.h"
 
 /* Begins after the OK packet of the login. `capabilities` are those in effect, and are among MYSQL_READABLE_CAPABILITIES. */
 struct observer *mysql_observer_new(struct transcript *transcript, uint64_t capabilities);
-/* Takes the status flags of that OK packet. Without them, the observer does not know what a backslash means in a string. */
-void mysql_observer_set_status(struct observer *base, uint64_t flags);
+/* Without this call, the observer does not know what a backslash means in a string. */
+void mysql_observer_begin_settings(struct observer *base, const struct mysql_login_settings *login);
 
 #endif

@@ -9,22 +9,19 @@ static enum sql_backslash backslash_of_flags(uint64_t flags)
                                                              : BACKSLASH_ESCAPES;
 }
 
-/* A character of big5, cp932, gb18030, gbk or sjis can end in a backslash. */
-static bool charset_keeps_ascii(struct blob name)
+/* The ids are those of big5, sjis, gbk, cp932, gb18030 and filename. */
+static bool collation_keeps_ascii(uint8_t id)
 {
-    static const char *const prefixes[] = {"utf8", "latin", "ascii", "binary", "cp125", "koi8"};
-    for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
-        const size_t len = strlen(prefixes[i]);
-        if (name.len >= len && memcmp(name.data, prefixes[i], len) == 0) {
-            return true;
-        }
-    }
-    return false;
+    static const uint8_t others[] = {1, 84, 13, 88, 28, 87, 95, 96, 248, 249, 250, 17};
+    return memchr(others, id, sizeof others) == NULL;
 }
 
-void mysql_settings_init(struct mysql_settings *s, uint64_t flags)
+/* A server uses its own collation if it does not know the client's, or is configured to ignore it. */
+void mysql_settings_init(struct mysql_settings *s, const struct mysql_login_settings *login)
 {
-    *s = (struct mysql_settings){.backslash = backslash_of_flags(flags)};
+    *s = (struct mysql_settings){.backslash = backslash_of_flags(login->status),
+                                 .keeps_ascii = collation_keeps_ascii(login->client_collation) &&
+                                                collation_keeps_ascii(login->server_collation)};
 }
 
 struct sql_syntax mysql_settings_syntax(const struct mysql_settings *s)
@@ -76,6 +73,6 @@ void mysql_settings_settle(struct mysql_settings *s, struct blob charset)
 {
     s->mode_may_change = s->flag_may_change = false;
     if (charset.len > 0) {
-        s->keeps_ascii = charset_keeps_ascii(charset);
+        s->keeps_ascii = sql_charset_keeps_ascii(charset);
     }
 }

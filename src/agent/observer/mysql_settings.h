@@ -3,8 +3,8 @@
  * Each result has a status flag for NO_BACKSLASH_ESCAPES. A routine that sets sql_mode can leave that flag wrong, so only a plain SET
  * may change it, and any other change makes the mode unknown for the rest of the connection.
  *
- * The character set is known only from session tracking. A user can turn that off, so the character set becomes unknown with each
- * command that could change it, until the server reports it again. */
+ * The character set is known from the login and from session tracking. A user can turn tracking off, so the character set becomes
+ * unknown with each command that could change it, until the server reports it again. */
 #ifndef RAP_AGENT_OBSERVER_MYSQL_SETTINGS_H
 #define RAP_AGENT_OBSERVER_MYSQL_SETTINGS_H
 
@@ -21,8 +21,11 @@ struct mysql_settings {
     struct sql_changes prepared; /* of all statements that were prepared */
 };
 
-/* `flags` is the status in the login's OK message. */
-void mysql_settings_init(struct mysql_settings *s, uint64_t flags);
+struct mysql_login_settings {
+    uint64_t status; /* the flags of the OK message */
+    uint8_t server_collation, client_collation;
+};
+void mysql_settings_init(struct mysql_settings *s, const struct mysql_login_settings *login);
 /* For the next command. */
 struct sql_syntax mysql_settings_syntax(const struct mysql_settings *s);
 

@@ -46,12 +46,33 @@ static bool token_has_high_byte(const struct sql_lexer *x)
     return false;
 }
 
+bool sql_charset_keeps_ascii(struct blob name)
+{
+    static const char *const prefixes[] = {"utf8", "latin", "ascii", "binary", "cp125", "koi8"};
+    for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
+        const size_t len = strlen(prefixes[i]);
+        if (name.len >= len && strncasecmp((const char *)name.data, prefixes[i], len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void check_set_names(struct sql_statement *s, const struct sql_lexer *x)
+{
+    const size_t len = x->text_len < SQL_TOKEN_MAX ? x->text_len : SQL_TOKEN_MAX;
+    if (s->expects_charset && !sql_charset_keeps_ascii(blob_of(x->text, len))) {
+        s->changes.charset = true;
+    }
+    s->expects_charset = s->has_set && sql_token_is(x, "names");
+}
+
 /* A variable's name may be quoted, and is compared without regard to accents. Within a word, a high byte may be a space. */
 static void find_setting_changes(struct sql_statement *s, const struct sql_lexer *x,
                                  enum sql_token token)
 {
-    static const char *const charset_words[] = {
-        "names", "charset", "character", "char", "character_set_client", NULL};
+    static const char *const charset_words[] = {"charset", "character", "char",
+                                                "character_set_client", NULL};
     const bool is_word = token == SQL_WORD;
     const bool is_unreadable = (is_word || s->has_set) && token_has_high_byte(x);
     if (is_unreadable || (is_word && sql_token_is(x, "execute"))) {
@@ -60,6 +81,7 @@ static void find_setting_changes(struct sql_statement *s, const struct sql_lexer
     s->changes.mode = s->changes.mode || (s->has_set && sql_token_is(x, "sql_mode"));
     s->changes.charset = s->changes.charset || (is_word && sql_token_is(x, "call")) ||
                          (s->has_set && sql_token_is_any(x, charset_words));
+    check_set_names(s, x);
     s->has_set = s->has_set || (is_word && sql_token_is(x, "set"));
 }
 
@@ -81,6 +103,9 @@ void sql_statement_end_token(struct sql_statement *s, const struct sql_lexer *x,
 void sql_statement_read(struct sql_statement *s, struct sql_lexer *x, enum sql_role role, uint8_t c)
 {
     s->has_conditional = s->has_conditional || x->in_conditional;
+    if (s->expects_charset && role == SQL_COMMENT) { /* the next word may be skipped */
+        s->changes.charset = true;
+    }
     if (role != SQL_SYMBOL) {
         return;
     }

@@ -12,7 +12,7 @@ enum sql_kind {
     SQL_KIND_OTHER,
 };
 
-/* The MySQL settings that a text may change. */
+/* The MySQL settings that a text may change. SET NAMES does not count if its character set keeps ASCII. */
 struct sql_changes {
     bool mode, charset;
 };
@@ -25,7 +25,7 @@ struct sql_statement {
     size_t placeholders;  /* question marks outside strings and comments */
     bool has_conditional; /* the text has a conditional comment */
     struct sql_changes changes;
-    bool has_set, has_body; /* private */
+    bool has_set, expects_charset, has_body; /* private */
 };
 
 /* These two take the results of the lexer's functions. */
@@ -34,6 +34,9 @@ void sql_statement_end_token(struct sql_statement *s, const struct sql_lexer *x,
 /* MySQL runs each statement before it parses the next, so the lexer forgets the settings that a statement may have changed. */
 void sql_statement_read(struct sql_statement *s, struct sql_lexer *x, enum sql_role role,
                         uint8_t c);
+
+/* Takes the name of a MySQL character set. A character of big5, cp932, gb18030, gbk or sjis can end in a backslash. */
+bool sql_charset_keeps_ascii(struct blob name);
 
 static inline bool sql_statement_has_rows(const struct sql_statement *s)
 {
