@@ -1,6 +1,7 @@
 """Roles, TLS and statement recording for PostgreSQL, with a real server and its own clients."""
 
 import collections
+import hashlib
 import pathlib
 import shutil
 import signal
@@ -65,7 +66,8 @@ def record_psql(lab):
     expect(s.value("SELECT current_user", PGOPTIONS="-c search_path=other") == "app", "a connection with options")
     refused = lab.user.run(*s.command("psql", "-XAtw", "dbname=shop replication=database", "-c", "IDENTIFY_SYSTEM"))
     expect("a replication connection cannot be recorded" in refused.err, "replication is refused", refused)
-    long = f"SELECT length('{'é' * 10_000_000}');"
+    data, comment = "é" * 10_000_000, "é" * 100_000
+    long = f"SELECT /*{comment}*/ length('{data}');"
     expect(s.value(stdin=long) == "10000000", "a statement of 20 MB runs")
 
     session = s.finish()
@@ -79,7 +81,8 @@ def record_psql(lab):
     first = next(i for i, e in enumerate(events) if e.startswith("part "))
     parts = events[first:events.index("result 1 SELECT 1", first)]
     joined = b"".join(p.partition("  ")[2].encode() for p in parts).replace(b"\\xc3", b"\xc3").replace(b"\\xa9", b"\xa9")
-    expect(joined == long.encode(), "the long statement is stored whole", len(joined))
+    marker = f"…[omitted: 20000000 bytes in all, SHA-256 {hashlib.sha256(data.encode()).hexdigest()}]"
+    expect(joined == long.replace(data, data[:128] + marker).encode(), "only the long literal is shortened", joined[-400:])
     stored = stored_recording(lab.admin, session)
     expect(not any(word in stored for word in (b"hunter2", b"private row", b"Pa55")), "no password and no row is stored")
 

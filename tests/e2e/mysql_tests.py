@@ -334,12 +334,12 @@ def test_mariadb_logins_are_injected_and_statements_recorded(env):
 
 def check_long_statement(lab):
     lab.publish("long", "--record", "must")
-    s, sql = MysqlSession(lab, "long"), f"SELECT '{'x' * 20_000_000}' AS x"
+    s, sql = MysqlSession(lab, "long"), f"SELECT concat('{'x' * 20_000_000}') AS x"
     expect(s.value("--max-allowed-packet=64M", stdin=sql) == "x" * 20_000_000, "a statement and a row of 20 MB pass")
     events = list(recorded_events(lab.admin, s.finish()))
     first = next(i for i, e in enumerate(events) if e.startswith("part "))
     expect("".join(e.partition("  ")[2] for e in events[first:-3]) == sql and events[-3:] == ["result 1", "ready", "close"],
-           "the statement is stored whole", events[-3:])
+           "the argument of a function is stored whole", events[-3:])
 
 
 def test_mysql_records_20_mb_and_needs_tls_after_a_restart(env):

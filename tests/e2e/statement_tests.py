@@ -78,7 +78,7 @@ def test_two_commands_show_who_deleted_rows_and_who_approved(env):
         del user.environ["RAP_DATA_DIR"]
         user.ok(env.client, "login", a1.api_url(), "--code", a1.ok("user", "create", user.name, "--role", role)["code"])
 
-    long_text = "SELECT '" + "€" * 100000 + "'"
+    long_text = "SELECT /*" + "€" * 100000 + "*/ 1"
     bob.ok(env.client, *psql("readonly"),
            stdin="SELECT count(deleted_at) FROM orders;\n" * 600 + long_text)
     ana.ok(env.client, "access", "request", "db1", "--db-role", "app", "--reason", "Fix order 7", "--no-wait")
