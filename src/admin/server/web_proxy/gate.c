@@ -1,6 +1,7 @@
 #include "admin/server/web_proxy/gate.h"
 
 #include "admin/server/web_proxy/app_headers.h"
+#include "admin/server/web_proxy/query_string.h"
 #include "admin/server/web_proxy/session_quota.h"
 #include "admin/server/api.h"
 #include "client/proxy/visit.h"
@@ -243,47 +244,6 @@ static void on_put_field(void *data, const struct http1_field *f, struct buf *ou
 
 /* --- signing in --- */
 
-static void put_escaped(struct buf *out, struct blob text)
-{
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~";
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] != '\0' && strchr(plain, text.data[i]) != NULL) {
-            buf_add(out, &text.data[i], 1);
-        } else {
-            buf_addf(out, "%%%02X", text.data[i]);
-        }
-    }
-}
-
-/* One byte, which may be written as %XX. */
-static int read_escaped(const char **text)
-{
-    uint8_t byte;
-    const char hex[] = {(*text)[0], (*text)[0] == '%' ? (*text)[1] : '\0',
-                        (*text)[0] == '%' && (*text)[1] != '\0' ? (*text)[2] : '\0', '\0'};
-    if (hex[0] == '%' && hex_decode(hex + 1, &byte, 1) == 0) {
-        *text += 3;
-        return byte;
-    }
-    return (uint8_t)*(*text)++;
-}
-
-/* A member of "a=b&c=d". */
-static void read_member(const char *query, const char *name, char *ret, size_t size)
-{
-    size_t len = strlen(name), n = 0;
-    const char *at = query;
-    while (at != NULL && (strncmp(at, name, len) != 0 || at[len] != '=')) {
-        at = strchr(at, '&');
-        at = at == NULL ? NULL : at + 1;
-    }
-    for (at = at == NULL ? "" : at + len + 1; *at != '\0' && *at != '&' && n + 1 < size;) {
-        ret[n++] = (char)read_escaped(&at);
-    }
-    ret[n] = '\0';
-}
-
 /* Whether the browser shows what comes to its person, who can be sent elsewhere first. */
 static bool is_visit(const struct web_request *rq)
 {
@@ -311,13 +271,13 @@ static void ask_to_sign_in(struct caller *c, const char *resource)
     uuid_format(&c->g->node_id, node);
     /* Without a # of its own, so that the browser keeps that of the page. */
     buf_addf(out, "HTTP/1.1 303 See Other\r\nLocation: %s?open=", c->console);
-    put_escaped(out, blob_str(resource));
+    query_put_escaped(out, blob_str(resource));
     buf_addf(out, "&node=%s&session=%s&at=", node, session);
     const size_t before = out->len;
-    put_escaped(out, rq->path.len < AT_MAX ? rq->path : blob_str(LONG_LINK_TARGET));
+    query_put_escaped(out, rq->path.len < AT_MAX ? rq->path : blob_str(LONG_LINK_TARGET));
     if (out->len - before > AT_ESCAPED_MAX) {
         out->len = before;
-        put_escaped(out, blob_str(LONG_LINK_TARGET));
+        query_put_escaped(out, blob_str(LONG_LINK_TARGET));
     }
     buf_addf(out,
              "\r\nSet-Cookie: " WEB_PAGE_COOKIE "=%s.%s; Path=/; Secure; HttpOnly; SameSite=Lax\r\n"
@@ -438,8 +398,8 @@ static void sign_in(struct caller *c, const struct uuid *session, bool has_cooki
     char said[SIGNED_MAX];
     char *query = xasprintf("%.*s", (int)(rq->path.len - (sizeof SIGNED_TARGET - 1)),
                             (const char *)rq->path.data + sizeof SIGNED_TARGET - 1);
-    read_member(query, "signed", said, sizeof said);
-    read_member(query, "at", c->then, sizeof c->then);
+    query_read_member(query, "signed", said, sizeof said);
+    query_read_member(query, "at", c->then, sizeof c->then);
     free(query);
     stay_here(c);
     struct page *p = find_page(g, session, resource);
