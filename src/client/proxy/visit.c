@@ -72,6 +72,7 @@ struct visit {
 };
 
 static void go_on(struct visit *v);
+static void read_on(struct visit *v);
 
 static void drop(struct buf *b, size_t len)
 {
@@ -167,7 +168,9 @@ static void finish(struct visit *v)
     v->shutdown.data = v;
     if (uv_shutdown(&v->shutdown, v->client, on_shut_down) != 0) {
         visit_close(v);
+        return;
     }
+    read_on(v); /* Reading has stopped if the answer came in a later turn than the request. */
 }
 
 /* --- writing --- */
