@@ -17,6 +17,10 @@ ALTER TABLE node_join_requests ADD COLUMN oidc_subject TEXT;      -- the issuer,
 ALTER TABLE node_join_requests ADD COLUMN revoked_node_name TEXT; -- if set, only an administrator approves the request
 CREATE INDEX node_join_requests_by_node ON node_join_requests (approved_node_id) WHERE approved_node_id IS NOT NULL;
 
+-- Counts the pending join requests of a token, for its share.
+CREATE INDEX node_join_requests_pending_by_token ON node_join_requests (join_token_id, status)
+    WHERE status = 'pending';
+
 -- When a device's key first appeared on a second computer (nouns/identity/copied_key.h).
 ALTER TABLE admin_devices ADD COLUMN copied_at INTEGER;
 CREATE INDEX admin_devices_copied ON admin_devices (copied_at, id) WHERE copied_at IS NOT NULL;

@@ -47,6 +47,12 @@ struct db_stmt *requests_by_status(struct db *db);
 /* The requests that wait: id, node_name, source_address. */
 struct db_stmt *requests_pending(struct db *db);
 int64_t requests_pending_count(struct db *db);
+struct token_requests {
+    char token_id[UUID_TEXT_MAX];
+    uint64_t pending, share;
+};
+/* Finds the token with the most pending requests. False: too few are pending for any token to be near its share. */
+bool requests_of_busiest_token(struct fsm *f, struct token_requests *ret);
 bool request_is_pending(struct db *db, const char *id);
 /* The waiting requests whose token admits hosts by itself: id, node_fingerprint, join_token_id. From LEVEL_AUTO_APPROVE
  * on. The first `skip` of them are left out. */

@@ -8,6 +8,7 @@
 #include "authority/nouns/membership/token.h"
 #include "authority/nouns/membership/revoked_subject.h"
 #include "base/match.h"
+#include "base/share.h"
 #include "wire/token.h"
 
 struct token {
@@ -281,6 +282,53 @@ static int record_submission(struct fsm_ctx *x, const struct join_submit *b, con
     return rc;
 }
 
+#define PENDING_BY_TOKEN \
+    "node_join_requests INDEXED BY node_join_requests_pending_by_token WHERE status = 'pending'"
+
+static int check_token_share(struct fsm_ctx *x, const struct token *t)
+{
+    const uint64_t all = x->v->pending_requests;
+    int64_t own = 0;
+    /* While the token could have all requests, they need not be counted. */
+    if (x->v->level < LEVEL_JOIN_SHARES || all < share_size(JOIN_PENDING_MAX, 0)) {
+        return 0;
+    }
+    const int rc = fsm_one_int(
+        fsm_select(x->db, "SELECT count(*) FROM " PENDING_BY_TOKEN " AND join_token_id = ?", t->id),
+        &own);
+    if (rc < 0) {
+        return rc;
+    }
+    if ((uint64_t)own < share_size(JOIN_PENDING_MAX, all - (uint64_t)own)) {
+        return 0;
+    }
+    return fsm_refuse(
+        x, -ERR_BUSY, WHY_NEW(join_token_share_used),
+        "the join token has used its share of the %d pending join requests; approve or "
+        "reject some of its requests, or use another token",
+        JOIN_PENDING_MAX);
+}
+
+bool requests_of_busiest_token(struct fsm *f, struct token_requests *ret)
+{
+    const uint64_t all = f->vars.pending_requests;
+    if (fsm_level(f) < LEVEL_JOIN_SHARES ||
+        !share_is_nearly_used(JOIN_PENDING_MAX, share_size(JOIN_PENDING_MAX, 0), all)) {
+        return false;
+    }
+    struct db_stmt *st = db_prepare(
+        f->db, "SELECT join_token_id, count(*) AS n FROM " PENDING_BY_TOKEN
+               " GROUP BY join_token_id ORDER BY n DESC, join_token_id LIMIT 1");
+    const bool found = db_step(st) == 1;
+    if (found) {
+        ret->pending = (uint64_t)db_col_int(st, "n");
+        ret->share = share_size(JOIN_PENDING_MAX, all - ret->pending);
+        (void)snprintf(ret->token_id, sizeof ret->token_id, "%s", db_col_text(st, "join_token_id"));
+    }
+    db_done(st);
+    return found;
+}
+
 static int submit_checks(struct fsm_ctx *x, const struct join_submit *b, const struct token *t,
                          const char *fingerprint)
 {
@@ -311,7 +359,7 @@ static int submit_checks(struct fsm_ctx *x, const struct join_submit *b, const s
                           "some requests, or try again later",
                           JOIN_PENDING_MAX);
     }
-    return 0;
+    return check_token_share(x, t);
 }
 
 /* Everything that can be wrong. 1: the same request is waiting already, ret_id is its. */

@@ -58,6 +58,9 @@ static const struct {
     {"node_groups", GROUPS_MAX, LEVEL_29, "SELECT count(*) FROM node_groups"},
     {"pending_join_requests", JOIN_PENDING_MAX, LEVEL_29,
      "SELECT count(*) FROM node_join_requests WHERE status = 'pending'"},
+    {"pending_join_requests_per_token", JOIN_PENDING_MAX - JOIN_PENDING_MAX / 8, LEVEL_JOIN_SHARES,
+     "SELECT coalesce(max(n), 0) FROM (SELECT count(*) AS n FROM node_join_requests WHERE"
+     " status = 'pending' GROUP BY join_token_id)"},
     {"users", USERS_MAX, LEVEL_29, "SELECT count(*) FROM admin_users"},
     {"teams", TEAMS_MAX, LEVEL_TEAMS, "SELECT count(*) FROM teams"},
     {"team_memberships", TEAM_MEMBERS_MAX, LEVEL_TEAMS, "SELECT count(*) FROM team_members"},
