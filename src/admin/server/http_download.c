@@ -15,7 +15,7 @@
 struct download {
     struct http *http;
     struct request *request; /* NULL: it is over, and the pending read frees the download */
-    int source;              /* identifies the client's IPv4 address or IPv6 /64 */
+    struct share_hold share;
     int fd;
     char name[ADMIN_DOWNLOAD_NAME_MAX];
     struct offered_file file;
@@ -64,14 +64,22 @@ static int copy_client_list(struct request *r, const char **ret_why)
     return 0;
 }
 
-static bool has_room_for_download(const struct http *h, int source)
+static int take_download_share(struct request *r, struct download *d, const char **ret_why)
 {
-    size_t all = 0, same_source = 0;
-    for (const struct download *d = h->downloads; d != NULL; d = d->next) {
-        all++;
-        same_source += d->source == source;
+    struct http *h = r->http;
+    struct share_party party = share_party_of_user("", blob_str("")); /* the local socket */
+    if (r->conn->door->remote) {
+        struct addr from = r->conn->from;
+        http_asker(r->mhd, ingress_or_proxies(r), &from);
+        party = share_party_of_address(&from);
     }
-    return all < DOWNLOADS_MAX && same_source < DOWNLOADS_PER_ADDRESS_MAX;
+    h->download_refusal = (struct errmsg)ERRMSG_INIT;
+    const int rc = share_take(&h->download_shares, &party, &d->share, &h->download_refusal);
+    if (rc != 0) {
+        h->config.offers->report(h->config.offers_data, blob_str(""));
+        *ret_why = h->download_refusal.text;
+    }
+    return rc;
 }
 
 static int open_offered_file(struct request *r, struct download *d, const char **ret_why)
@@ -95,32 +103,22 @@ static int open_offered_file(struct request *r, struct download *d, const char *
 int download_begin(struct request *r, const char **ret_why)
 {
     struct http *h = r->http;
-    struct addr from = r->conn->from;
     if (r->api.method == METHOD(install, script)) {
         return copy_script(r, ret_why);
     }
     if (r->api.method == METHOD(install, clients)) {
         return copy_client_list(r, ret_why);
     }
-    int source = 0; /* All clients of the local socket count as one. */
-    if (r->conn->door->remote) {
-        http_asker(r->mhd, ingress_or_proxies(r), &from);
-        source = addr_crowd(&from);
-    }
-    if (!has_room_for_download(h, source)) {
-        h->config.offers->report(h->config.offers_data, blob_str(""));
-        *ret_why = "too many package downloads are in progress";
-        return -ERR_BUSY;
-    }
     struct download *d = xcalloc(1, sizeof *d);
-    const int rc = open_offered_file(r, d, ret_why);
-    if (rc != 0) {
+    int rc;
+    if ((rc = take_download_share(r, d, ret_why)) != 0 ||
+        (rc = open_offered_file(r, d, ret_why)) != 0) {
+        share_release(&d->share);
         free(d);
         return rc;
     }
     d->http = h;
     d->request = r;
-    d->source = source;
     DL_APPEND(h->downloads, d);
     r->download = d;
     return 0;
@@ -131,6 +129,7 @@ int download_begin(struct request *r, const char **ret_why)
 static void download_free(struct download *d)
 {
     DL_DELETE(d->http->downloads, d);
+    share_release(&d->share);
     (void)close(d->fd);
     pki_hasher_free(d->hasher);
     free(d);

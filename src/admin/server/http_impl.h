@@ -50,6 +50,8 @@ struct http {
     pthread_mutex_t lock;
     struct admin_door state[ADMIN_DOORS_COUNT]; /* under lock */
     struct download *downloads;                 /* http_download.c */
+    struct share_table download_shares;
+    struct errmsg download_refusal; /* the last one */
     bool stopping, stopped;
     bool soon; /* http_pump_soon was called since http_pump began */
     struct request *requests;

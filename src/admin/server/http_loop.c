@@ -315,6 +315,9 @@ int http_open(const struct http_config *config, struct http **ret, struct errmsg
         return rc;
     }
     h->config = *config;
+    h->download_shares = (struct share_table){.what = "concurrent package downloads",
+                                              .limit = DOWNLOADS_MAX,
+                                              .party_max = DOWNLOADS_PER_ADDRESS_MAX};
     if (h->config.deadline_ms == 0) {
         h->config.deadline_ms = SERVER_DEADLINE_MS;
     }

@@ -6,6 +6,7 @@
 #include "admin/server/admin.h"
 #include "admin/server/offers.h"
 #include "base/buf.h"
+#include "base/share_table.h"
 #include "wire/http/proxied.h"
 
 #define SERVER_DOC_MAX (16u << 20) /* one answer: a page of 500 rows fits many times over */
@@ -85,6 +86,8 @@ void http_take(struct http *h, const struct admin_guest *g); /* takes g->fd */
 void http_answer(struct http *h, struct call *c); /* takes c */
 void http_stop(struct http *h);
 void http_pump(struct http *h);
+void http_read_shares(const struct http *h, struct share_status *ret_proxy,
+                      struct share_status *ret_downloads);
 /* Any thread, until http_free. */
 void http_doors(struct http *h, struct admin_door ret[ADMIN_DOORS_COUNT]);
 /* Any thread, until config.ending. */

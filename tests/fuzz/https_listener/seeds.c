@@ -154,7 +154,7 @@ static void seed_downloads(void)
          ASK("GET /v1/client-downloads", ""), ASK("GET /install/client.zip", ""));
     SEED("download-damaged", "try again later|0 ended", API, OFFER,
          ASK("GET /install/truncated.zip", ""), ASK("GET /install/damaged.zip", ""));
-    SEED("download-limit", "too many package downloads", OFFER, STALLED_DOWNLOAD(1),
+    SEED("download-limit", "limit of 4 concurrent package downloads", OFFER, STALLED_DOWNLOAD(1),
          STALLED_DOWNLOAD(2), STALLED_DOWNLOAD(3), STALLED_DOWNLOAD(4), API,
          ASK("GET /install/rap.deb", ""), CLOSE(1));
 }
