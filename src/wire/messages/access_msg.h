@@ -238,7 +238,8 @@ MSG_DECLARE(lease_identity, LEASE_IDENTITY_FIELDS)
     X(T, 1, STR, target, RESOURCE_REF_MAX_BYTES, 0)        \
     X(T, 2, STR, protocol, PROTOCOL_MAX_BYTES, MSG_REQUIRED) \
     X(T, 3, STR, tls_verify, TLS_VERIFY_MAX_BYTES, 0)      \
-    X(T, 4, STR, sso_callbacks, SSO_CALLBACKS_MAX_BYTES, 0)
+    X(T, 4, STR, sso_callbacks, SSO_CALLBACKS_MAX_BYTES, 0) \
+    X(T, 5, STR, login, NAME_MAX_BYTES, 0) /* of the lease's user */
 MSG_DECLARE(web_settings, WEB_SETTINGS_FIELDS)
 
 /* --- from a web ingress to an authority: the first frame of a stream "web"; a connection's bytes follow (fabric/piped.h) --- */

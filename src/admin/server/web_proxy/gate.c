@@ -26,8 +26,7 @@
 #define SESSION_EXPIRED                                                                          \
     "Your session has expired. Reload the page to log in again. A session expires after 30 "     \
     "minutes without a request, or with its lease."
-_Static_assert(IDLE_MS == 30 * 60000 && GATE_SESSIONS_MAX == 1024 && GATE_VISITS_MAX == 2048 &&
-                   AT_MAX == 3072,
+_Static_assert(IDLE_MS == 30 * 60000 && GATE_SESSIONS_MAX == 1024 && AT_MAX == 3072,
                "error pages name these limits");
 
 struct page { /* somebody's session at one */
@@ -57,6 +56,7 @@ struct caller {
     /* For the response to the current request, which may outlive the session. */
     char public_host[WEB_PUBLIC_HOST_MAX + 1], target_host[RESOURCE_REF_MAX_BYTES + 1];
     uint16_t target_port;
+    struct share_hold share; /* of its source address, until a request shows its user */
     LIST_ENTRY(caller) link;
 };
 
@@ -66,7 +66,8 @@ struct gate {
     struct uuid node_id, cluster_id;
     uv_timer_t timer;
     bool timer_closed, closing;
-    size_t pages_count, callers_count;
+    size_t pages_count;
+    struct share_table shares; /* of connections */
     LIST_HEAD(, page) pages;
     LIST_HEAD(, caller) callers;
 };
@@ -430,9 +431,24 @@ static void sign_in(struct caller *c, const struct uuid *session, bool has_cooki
 
 /* --- requests --- */
 
+static void put_refusal(const struct errmsg *em, struct buf *out)
+{
+    char *text = xasprintf("This authority is busy: %s.", em->text);
+    web_put_page(503, "RAP", text, out);
+    free(text);
+}
+
 static void pass(struct caller *c)
 {
     char id[UUID_TEXT_MAX]; /* of the session: a connection may go on with another one */
+    struct errmsg em = ERRMSG_INIT;
+    const struct share_party user = share_party_of_user(tunnel_organization(c->at->tunnel),
+                                                        c->at->settings.login);
+    if (share_take(&c->g->shares, &user, &c->share, &em) != 0) {
+        put_refusal(&em, visit_out(c->visit));
+        visit_say(c->visit);
+        return;
+    }
     uuid_format(&c->at->id, id);
     c->at->used_ms = clock_mono_ms();
     protocol_target_host(c->at->settings.target, c->target_host);
@@ -565,19 +581,16 @@ static void on_ended(void *data)
     struct caller *c = data;
     struct gate *g = c->g;
     LIST_REMOVE(c, link);
-    g->callers_count--;
+    share_release(&c->share);
     free(c);
     maybe_free(g);
 }
 
-static void refuse_connection(int fd)
+static void refuse_connection(int fd, const struct errmsg *em)
 {
     struct buf page;
     buf_init(&page, HTTP1_HEAD_MAX);
-    web_put_page(503, "RAP",
-                 "This authority has reached its limit of 2,048 connections to web applications. "
-                 "Try again later.",
-                 &page);
+    put_refusal(em, &page);
     /* The connection is closed whether or not the page is sent. */
     (void)send(fd, page.data, page.len, MSG_DONTWAIT | MSG_NOSIGNAL);
     buf_fini(&page);
@@ -586,13 +599,17 @@ static void refuse_connection(int fd)
 
 void gate_take(struct gate *g, const struct admin_guest *guest)
 {
-    if (g->callers_count >= GATE_VISITS_MAX) {
-        refuse_connection(guest->fd);
+    struct errmsg em = ERRMSG_INIT;
+    struct share_hold share = {.holder = NULL};
+    const struct share_party source = share_party_of_address(&guest->from);
+    if (share_take(&g->shares, &source, &share, &em) != 0) {
+        refuse_connection(guest->fd, &em);
         return;
     }
     uv_tcp_t *client = xcalloc(1, sizeof *client);
     CHECK(uv_tcp_init(g->loop, client) == 0);
     if (uv_tcp_open(client, guest->fd) != 0) {
+        share_release(&share);
         (void)close(guest->fd);
         uv_close((uv_handle_t *)client, (uv_close_cb)free);
         return;
@@ -602,7 +619,7 @@ void gate_take(struct gate *g, const struct admin_guest *guest)
     (void)snprintf(c->console, sizeof c->console, "%s", guest->console);
     addr_format_ip(&guest->from, c->address);
     LIST_INSERT_HEAD(&g->callers, c, link);
-    g->callers_count++;
+    c->share = share;
     c->visit = visit_open(&(struct visit_config){.loop = g->loop,
                                                  .data = c,
                                                  .request = on_request,
@@ -615,15 +632,22 @@ void gate_take(struct gate *g, const struct admin_guest *guest)
                           (uv_stream_t *)client);
 }
 
+void gate_read_shares(const struct gate *g, struct share_status *ret)
+{
+    share_table_status(&g->shares, ret);
+}
+
 /* --- open and close --- */
 
 struct gate *gate_new(uv_loop_t *loop, const struct http_config *config)
 {
     struct gate *g = xcalloc(1, sizeof *g);
-    *g = (struct gate){.loop = loop,
-                       .connect_node = config->daemon->connect_node,
-                       .node_id = config->node_id,
-                       .cluster_id = config->cluster_id};
+    *g = (struct gate){
+        .loop = loop,
+        .connect_node = config->daemon->connect_node,
+        .node_id = config->node_id,
+        .cluster_id = config->cluster_id,
+        .shares = {.what = "connections to web applications", .limit = GATE_VISITS_MAX}};
     LIST_INIT(&g->pages);
     LIST_INIT(&g->callers);
     CHECK(uv_timer_init(loop, &g->timer) == 0);

@@ -24,6 +24,7 @@
 struct gate;
 struct gate *gate_new(uv_loop_t *loop, const struct http_config *config);
 void gate_take(struct gate *g, const struct admin_guest *guest); /* takes guest->fd */
+void gate_read_shares(const struct gate *g, struct share_status *ret);
 /* Ends all; g is gone when the loop has turned. NULL-safe. */
 void gate_close(struct gate *g);
 

@@ -113,6 +113,16 @@ void http_take(struct http *h, const struct admin_guest *g)
     }
 }
 
+void http_read_shares(const struct http *h, struct share_status *ret_proxy,
+                      struct share_status *ret_downloads)
+{
+    *ret_proxy = (struct share_status){.used = 0};
+    if (h->gate != NULL) {
+        gate_read_shares(h->gate, ret_proxy);
+    }
+    share_table_status(&h->download_shares, ret_downloads);
+}
+
 void ingress_close(struct http *h)
 {
     while (h->arriving != NULL) {

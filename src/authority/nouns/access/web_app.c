@@ -99,8 +99,9 @@ void web_app_put_audit(struct db_stmt *row, struct fsm_json *j)
 }
 
 #define SETTINGS_OF_LEASE(columns)                                                            \
-    "SELECT r.protocol, r.target_ref, " columns " FROM service_channel_leases l JOIN"         \
-    " organization_resources r ON r.id = l.resource_id WHERE l.id = ?"
+    "SELECT r.protocol, r.target_ref, u.login, " columns " FROM service_channel_leases l"     \
+    " JOIN organization_resources r ON r.id = l.resource_id"                                  \
+    " LEFT JOIN admin_users u ON u.id = l.user_id WHERE l.id = ?"
 
 void web_app_put_settings(struct fsm *f, const struct uuid *lease_id, struct buf *out)
 {
@@ -118,7 +119,8 @@ void web_app_put_settings(struct fsm *f, const struct uuid *lease_id, struct buf
             .target = blob_str(db_col_text(st, "target_ref")),
             .protocol = blob_str(db_col_text(st, "protocol")),
             .tls_verify = blob_str(db_col_text(st, "tls_verify")),
-            .sso_callbacks = blob_str(db_col_text(st, "sso_callbacks"))};
+            .sso_callbacks = blob_str(db_col_text(st, "sso_callbacks")),
+            .login = blob_str(db_col_text(st, "login"))};
         msg_encode(&web_settings_desc, &settings, out);
     }
     db_done(st);
