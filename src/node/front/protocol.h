@@ -4,6 +4,7 @@
 #define RAP_NODE_FRONT_PROTOCOL_H
 
 #include "base/log.h"
+#include "base/share_table.h"
 #include "wire/http/proxied.h"
 #include "wire/limits.h"
 #include "wire/messages/person_msg.h"
@@ -30,8 +31,8 @@ enum front_listener { FRONT_API, FRONT_WEB, FRONT_WEB_PLAIN };
 
 /* On the channel, from the HTTPS process. */
 enum front_request {
-    FRONT_PONG = 1,
-    FRONT_CALL, /* id, body: front_call */
+    FRONT_PONG = 1, /* body: struct front_shares, or nothing */
+    FRONT_CALL,     /* id, body: front_call */
     FRONT_TERMINAL, /* id: the ticket, text: the browser's address; without a descriptor, the ticket is given up */
     FRONT_WAY, /* a stream to an authority. id, node_id, number: enum web_kind, text: the client's address */
     FRONT_LOG, /* number: the level, id: the module, text: the phrase, body: the pairs */
@@ -79,6 +80,10 @@ struct front_settings {
     struct proxies proxies;
     char api_url[1024]; /* "": none */
     enum log_level log_level;
+};
+
+struct front_shares {
+    struct share_status proxy, ingress, downloads;
 };
 
 struct front_ingress {

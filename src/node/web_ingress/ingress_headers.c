@@ -46,13 +46,12 @@ static bool is_trusted_by_authorities(struct blob name)
            http1_is(name, WEB_PAGES_HEADER) || http1_is(name, SCIM_REQUEST_ID_HEADER);
 }
 
-void ingress_put_request(const struct web_request *rq, const struct addr *peer,
-                         const struct proxies *proxies, const char *apps, struct buf *out)
+struct addr ingress_client_address(const struct web_request *rq, const struct addr *peer,
+                                   const struct proxies *proxies)
 {
     struct blob fields = rq->head.fields;
     struct http1_field f;
     struct addr client = *peer;
-    char address[ADDR_TEXT_MAX];
     AUTO_BUF(text, HTTP1_HEAD_MAX);
     while (http1_next_field(&fields, &f)) {
         if (http1_is(f.name, "X-Forwarded-For")) {
@@ -63,8 +62,16 @@ void ingress_put_request(const struct web_request *rq, const struct addr *peer,
     if (text.len > 0) {
         proxied_for(proxies, buf_cstr(&text), &client);
     }
+    return client;
+}
+
+void ingress_put_request(const struct web_request *rq, const struct addr *peer,
+                         const struct proxies *proxies, const char *apps, struct buf *out)
+{
+    const struct addr client = ingress_client_address(rq, peer, proxies);
+    char address[ADDR_TEXT_MAX];
+    AUTO_BUF(text, HTTP1_HEAD_MAX);
     addr_format_ip(&client, address);
-    buf_clear(&text);
     buf_addf(&text, "X-Forwarded-For: %s\r\n", address);
     if (apps[0] != '\0') {
         buf_addf(&text, WEB_PAGES_HEADER ": %s\r\n", apps);

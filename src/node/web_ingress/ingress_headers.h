@@ -20,5 +20,8 @@ int ingress_scim_status(const struct web_request *rq);
 void ingress_add_scim_id(const struct uuid *id, struct buf *out);
 /* Writes a whole response for a SCIM request that reached no authority. */
 void ingress_put_scim_error(int status, const char *detail, struct buf *out);
+/* The address of the peer, or of its client if the peer is one of `proxies`. */
+struct addr ingress_client_address(const struct web_request *rq, const struct addr *peer,
+                                   const struct proxies *proxies);
 
 #endif

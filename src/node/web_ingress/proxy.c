@@ -12,7 +12,7 @@
 
 #define LOOK_MS 1000
 #define GUESTS_MAX 1024
-#define CALLS_MAX 2048 /* an error page names this limit */
+#define CALLS_MAX 2048
 #define IDLE_MS 120000 /* of a connection between two requests */
 #define ROUNDS 3       /* through all authorities, for one request */
 
@@ -21,7 +21,8 @@ struct caller { /* one connection; that of `rap` has no visit */
     struct visit *visit;
     struct addr from;
     struct guest guest;
-    unsigned tries; /* for this request */
+    struct share_hold share; /* while it is active */
+    unsigned tries;          /* for this request */
     bool page;
     int scim_status;    /* ingress_scim_status of this request */
     struct uuid wanted; /* the authority that has the session; nil: any */
@@ -41,6 +42,7 @@ struct ingress_proxy {
     struct https *listeners[FRONT_LISTENERS];
     uv_timer_t timer;
     struct crowd crowd;
+    struct share_table shares;
     LIST_HEAD(, caller) callers;
 };
 
@@ -126,8 +128,19 @@ static void caller_gone(void *data)
 {
     struct caller *c = data;
     crowd_leave(&c->proxy->crowd, &c->guest);
+    share_release(&c->share);
     LIST_REMOVE(c, link);
     free(c);
+}
+
+static int activate_caller(struct caller *c, const struct addr *client, struct errmsg *em)
+{
+    const struct share_party party = share_party_of_address(client);
+    const int rc = share_take(&c->proxy->shares, &party, &c->share, em);
+    if (rc == 0) {
+        crowd_set(&c->proxy->crowd, &c->guest, GUEST_HAS_CALL);
+    }
+    return rc;
 }
 
 /* --- `rap`, whose TLS session ends at an authority --- */
@@ -145,12 +158,12 @@ static void ask_for_sealed(struct caller *c)
 static void on_sealed(void *data, int fd, const struct addr *from)
 {
     struct ingress_proxy *p = data;
-    if (p->crowd.calls_count >= CALLS_MAX) {
+    struct caller *c = caller_new(p, fd, from);
+    if (activate_caller(c, from, NULL) != 0) {
         (void)close(fd);
+        caller_gone(c);
         return;
     }
-    struct caller *c = caller_new(p, fd, from);
-    crowd_set(&p->crowd, &c->guest, GUEST_HAS_CALL);
     ask_for_sealed(c);
 }
 
@@ -202,15 +215,16 @@ static void on_request(void *data, struct visit *v)
     c->tries = 0;
     c->page = is_page(&c->proxy->state, rq->host);
     c->scim_status = c->page ? 0 : ingress_scim_status(rq);
-    crowd_set(&c->proxy->crowd, &c->guest, GUEST_HAS_CALL);
     if (rq->connect || !rq->own) {
         show(c, 400, "This server is not a forward proxy.");
         return;
     }
-    if (c->proxy->crowd.calls_count > CALLS_MAX) {
-        show(c, 503,
-             "This ingress node has reached its limit of 2,048 active connections. Try again "
-             "later.");
+    struct errmsg em = ERRMSG_INIT;
+    const struct addr client = ingress_client_address(rq, &c->from, c->proxy->config.proxies);
+    if (activate_caller(c, &client, &em) != 0) {
+        char *text = xasprintf("This ingress node is busy: %s.", em.text);
+        show(c, 503, text);
+        free(text);
         return;
     }
     c->wanted = c->at; /* as long as it answers */
@@ -286,6 +300,7 @@ static void on_look(uv_timer_t *timer)
             visit_close(c->visit);
         } else if (idle_ms > 0 && c->guest.state != GUEST_ASKS_NOTHING) {
             crowd_set(&p->crowd, &c->guest, GUEST_ASKS_NOTHING);
+            share_release(&c->share);
         }
     }
 }
@@ -346,11 +361,17 @@ void ingress_proxy_obey(struct ingress_proxy *p, const struct front_msg *order, 
     }
 }
 
+void ingress_proxy_read_shares(const struct ingress_proxy *p, struct share_status *ret)
+{
+    share_table_status(&p->shares, ret);
+}
+
 struct ingress_proxy *ingress_proxy_new(const struct ingress_proxy_config *config)
 {
     struct ingress_proxy *p = xcalloc(1, sizeof *p);
     p->config = *config;
     p->crowd = (struct crowd){.guests_max = GUESTS_MAX, .calls_max = CALLS_MAX};
+    p->shares = (struct share_table){.what = "active connections", .limit = CALLS_MAX};
     LIST_INIT(&p->callers);
     CHECK(uv_timer_init(config->loop, &p->timer) == 0);
     uv_unref((uv_handle_t *)&p->timer);

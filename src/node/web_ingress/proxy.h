@@ -18,5 +18,6 @@ struct ingress_proxy_config {
 struct ingress_proxy *ingress_proxy_new(const struct ingress_proxy_config *config);
 /* For the daemon's orders about the ingress and its listeners. Takes fd, which may be -1. */
 void ingress_proxy_obey(struct ingress_proxy *p, const struct front_msg *order, int fd);
+void ingress_proxy_read_shares(const struct ingress_proxy *p, struct share_status *ret);
 
 #endif
