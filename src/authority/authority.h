@@ -4,6 +4,7 @@
 #define RAP_AUTHORITY_AUTHORITY_H
 
 #include "base/metrics/histogram.h"
+#include "base/share_table.h"
 #include "fabric/fabric.h"
 #include "wire/cmd.h"
 #include "wire/node_msg.h"
@@ -200,6 +201,9 @@ bool authority_knows_code(struct authority *a, struct blob code_hash);
  * method_right. */
 unsigned authority_roles(struct authority *a, struct blob person, struct blob cursor,
                          struct mp_writer *w, struct mp_doc *d);
+
+/* The user who has signed an admitted call, with the organization whose share the call counts against. */
+struct share_party authority_share_party(struct authority *a, struct blob person);
 
 /* Whether that node is a member and has this role, by the state as it is applied here. */
 bool authority_has_role(struct authority *a, const struct uuid *node_id, const char *role);

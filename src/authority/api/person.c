@@ -502,6 +502,26 @@ static void put_peers(struct authority *a, struct blob device_key, struct mp_wri
     }
 }
 
+/* A user of several organizations counts against the first, and one with a cluster-wide role against none. */
+struct share_party authority_share_party(struct authority *a, struct blob person)
+{
+    struct device_owner o;
+    struct person_call c;
+    char organization[ORGANIZATION_MAX_BYTES + 1];
+    CHECK(msg_decode(&person_call_desc, MSG_LENIENT, person, &c) == 0);
+    (void)device_owner(a->fsm, c.device_key, &o);
+    text_copy(organization, sizeof organization, blob_str(o.reach));
+    struct db_stmt *st = user_roles(state_db(a), o.user, o.reach);
+    for (bool is_first = true; db_step(st) == 1; is_first = false) {
+        const char *id = db_col_text(st, "organization_id");
+        if (is_first || strcmp(id, organization) < 0) {
+            text_copy(organization, sizeof organization, blob_str(id));
+        }
+    }
+    db_done(st);
+    return share_party_of_user(organization, blob_str(o.login));
+}
+
 unsigned authority_roles(struct authority *a, struct blob person, struct blob cursor,
                          struct mp_writer *w, struct mp_doc *d)
 {

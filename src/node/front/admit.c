@@ -24,7 +24,8 @@ static size_t open_bytes; /* of all calls, including those of earlier processes 
 
 void front_calls_init(struct front_calls *all, struct node *n)
 {
-    *all = (struct front_calls){.n = n, .terminals.n = n};
+    *all = (struct front_calls){.n = n};
+    terminals_init(&all->terminals, n);
     LIST_INIT(&all->open);
 }
 
@@ -42,7 +43,8 @@ static void send_answer(const struct remote_call *r, int rc, struct blob doc)
 {
     AUTO_BUF(ticket, 1024);
     if (rc == 0 && strcmp(r->call.method, METHOD(person, terminal)->name) == 0) {
-        rc = terminals_issue_ticket(&r->all->terminals, r->call.actor_id, &ticket);
+        const struct share_party user = authority_share_party(r->all->n->authority, r->call.person);
+        rc = terminals_issue_ticket(&r->all->terminals, &user, &ticket);
         doc = buf_blob(&ticket);
     } else if (doc.len > SERVER_DOC_MAX) {
         rc = -ERR_TOO_LARGE;

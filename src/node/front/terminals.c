@@ -1,10 +1,10 @@
 #include "node/front/terminals.h"
 
 #include "admin/server/terminal/shell.h"
+#include "admin/server/web_proxy/session_quota.h"
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/text.h"
 #include "node/front/channel.h"
 
 #include <unistd.h>
@@ -19,7 +19,8 @@ struct terminal {
     enum { TERMINAL_TICKET_ISSUED, TERMINAL_USED, TERMINAL_WAITS, TERMINAL_ENDS } state;
     struct terminals *all;
     uint64_t ticket, issued_ms;
-    char login[NAME_MAX_BYTES + 9];
+    struct share_party user;
+    struct share_hold share;
     struct terminal *prev, *next;
 };
 
@@ -34,6 +35,7 @@ static void on_closed(uv_handle_t *handle)
 static void forget(struct terminal *t)
 {
     DL_DELETE(t->all->list, t);
+    share_release(&t->share);
     if (t->state == TERMINAL_TICKET_ISSUED) {
         free(t);
         return;
@@ -42,24 +44,40 @@ static void forget(struct terminal *t)
     uv_close((uv_handle_t *)&t->line, on_closed);
 }
 
-/* A tab that was closed looks like one that is loaded again. Of too many shells that wait, the one
- * that has waited longest ends. login: NULL for everybody's. */
-static void limit_waiting(struct terminals *all, const char *login, size_t max)
+static void end_waiting(struct terminal *t)
 {
-    struct terminal *t, *first = NULL;
-    size_t count = 0;
+    char end = SHELL_END;
+    const uv_buf_t said = uv_buf_init(&end, 1);
+    t->state = TERMINAL_ENDS;
+    (void)uv_try_write((uv_stream_t *)&t->line, &said, 1); /* else it has ended already */
+}
+
+/* A tab that was closed looks like one that is loaded again. Of too many shells that wait, the one that has waited longest ends:
+ * first of this user, and then of the organization that has the most. */
+static void limit_waiting(struct terminals *all, const char *login)
+{
+    struct session_use waiting[TERMINALS_MAX + 1];
+    struct terminal *t, *own_first = NULL;
+    size_t count = 0, own = 0;
     DL_FOREACH(all->list, t)
     {
-        if (t->state == TERMINAL_WAITS && (login == NULL || strcmp(t->login, login) == 0) &&
-            count++ == 0) {
-            first = t;
+        if (t->state != TERMINAL_WAITS) {
+            continue;
+        }
+        CHECK(count < ARRAY_SIZE(waiting));
+        waiting[count] = (struct session_use){
+            .holder = t->user.group, .used_ms = count, .session = t};
+        count++;
+        if (strcmp(t->user.name, login) == 0 && own++ == 0) {
+            own_first = t;
         }
     }
-    if (count > max) {
-        char end = SHELL_END;
-        const uv_buf_t said = uv_buf_init(&end, 1);
-        first->state = TERMINAL_ENDS;
-        (void)uv_try_write((uv_stream_t *)&first->line, &said, 1); /* else it has ended already */
+    if (own > TERMINALS_OF_ONE_MAX) {
+        end_waiting(own_first);
+    } else if (count > TERMINALS_MAX) {
+        struct terminal *first = waiting[0].session;
+        t = session_quota_pick_victim(waiting, count, TERMINALS_MAX / 2);
+        end_waiting(t != NULL ? t : first);
     }
 }
 
@@ -81,10 +99,11 @@ static void on_told(uv_stream_t *line, ssize_t n, const uv_buf_t *said)
         t->state = TERMINAL_WAITS;
         DL_DELETE(all->list, t); /* those that wait stand in the order in which they began to */
         DL_APPEND(all->list, t);
-        limit_waiting(all, t->login, TERMINALS_OF_ONE_MAX);
-        limit_waiting(all, NULL, TERMINALS_MAX);
+        share_release(&t->share);
+        limit_waiting(all, t->user.name);
     } else if (n > 0) {
         t->state = TERMINAL_USED;
+        share_count(&all->shares, &t->user, &t->share);
     }
 }
 
@@ -112,43 +131,38 @@ void terminals_drop_tickets(struct terminals *all)
     drop_tickets(all, 0);
 }
 
-/* NULL: the user may have another terminal. */
-static const char *find_limit(const struct terminals *all, const char *login)
+void terminals_init(struct terminals *all, struct node *n)
 {
-    size_t used = 0, own = 0;
-    for (const struct terminal *t = all->list; t != NULL; t = t->next) {
-        if (t->state == TERMINAL_TICKET_ISSUED || t->state == TERMINAL_USED) {
-            used++;
-            own += strcmp(t->login, login) == 0;
-        }
-    }
-    return own >= TERMINALS_OF_ONE_MAX ? "you have reached the limit of 8 open terminals on this "
-                                         "authority: close a terminal first"
-           : used >= TERMINALS_MAX     ? "this authority has reached its limit of 64 open terminals"
-                                       : NULL;
+    *all = (struct terminals){.n = n,
+                              .shares = {.what = "open terminals on this authority",
+                                         .limit = TERMINALS_MAX,
+                                         .party_max = TERMINALS_OF_ONE_MAX}};
 }
 
-int terminals_issue_ticket(struct terminals *all, const char *login, struct buf *out)
+int terminals_issue_ticket(struct terminals *all, const struct share_party *user, struct buf *out)
 {
     struct mp_writer w;
     struct mp_doc d;
     drop_tickets(all, TICKET_LIFE_MS);
-    const char *limit = find_limit(all, login);
+    struct errmsg em = ERRMSG_INIT;
+    struct share_hold share = {.holder = NULL};
+    const int rc = share_take(&all->shares, user, &share, &em);
     mp_writer_init(&w, out);
     mp_doc_begin(&w, &d);
-    if (limit != NULL) {
-        mp_doc_str(&w, &d, "detail", limit);
+    if (rc != 0) {
+        mp_doc_str(&w, &d, "detail", em.text);
     } else {
         struct terminal *t = xcalloc(1, sizeof *t);
         t->all = all;
         t->ticket = ++all->last_ticket;
         t->issued_ms = clock_mono_ms();
-        text_copy(t->login, sizeof t->login, blob_str(login));
+        t->user = *user;
+        t->share = share;
         DL_APPEND(all->list, t);
         mp_doc_int(&w, &d, ADMIN_TERMINAL_TICKET, (int64_t)t->ticket);
     }
     mp_doc_end(&w, &d);
-    return limit != NULL ? -ERR_BUSY : 0;
+    return rc;
 }
 
 static void spawn(struct terminal *t, int fd, const struct addr *from)
@@ -174,7 +188,7 @@ static void spawn(struct terminal *t, int fd, const struct addr *from)
     int rv;
     if ((rv = uv_spawn(&n->loop, &t->process, &options)) != 0 ||
         (rv = uv_read_start((uv_stream_t *)&t->line, on_alloc, on_told)) != 0) {
-        log_warn(LOG_ADMIN, "cannot start web terminal", "login=%s why=\"%s\"", t->login,
+        log_warn(LOG_ADMIN, "cannot start web terminal", "login=%s why=\"%s\"", t->user.name,
                  uv_strerror(rv));
         forget(t);
     }

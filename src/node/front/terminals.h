@@ -14,10 +14,12 @@ struct terminals {
     struct node *n;
     struct terminal *list;
     uint64_t last_ticket;
+    struct share_table shares; /* of tickets and of terminals that have a browser */
 };
 
+void terminals_init(struct terminals *all, struct node *n);
 /* Appends the answer to person.terminal, or the document of the error. */
-int terminals_issue_ticket(struct terminals *all, const char *login, struct buf *out);
+int terminals_issue_ticket(struct terminals *all, const struct share_party *user, struct buf *out);
 /* For FRONT_TERMINAL. Takes fd, which may be -1. */
 void terminals_start(struct terminals *all, const struct front_msg *m, int fd);
 void terminals_drop_tickets(struct terminals *all);

@@ -26,13 +26,14 @@ const struct http_daemon mock_daemon = {.open_relay = open_relay, .start_termina
 void mock_daemon_open(void)
 {
     member = (struct member){.data_dir = host_data_dir(), .node_id = test_uuid(1)};
-    terminals = (struct terminals){.n = &node};
+    terminals_init(&terminals, &node);
     CHECK(uv_loop_init(&node.loop) == 0 && addr_parse("192.0.2.1:7443", &relays.node, NULL) == 0);
 }
 
 int mock_daemon_issue_ticket(struct buf *out)
 {
-    return terminals_issue_ticket(&terminals, "ana", out);
+    const struct share_party ana = share_party_of_user("", blob_str("ana"));
+    return terminals_issue_ticket(&terminals, &ana, out);
 }
 
 bool mock_daemon_turn(void)
