@@ -53,6 +53,7 @@ static void say_secret(int worker, struct blob secret)
 struct shown {
     struct access *a;
     struct desk_pin pin;
+    struct share_hold share;
 };
 
 /* The first thing that a worker hears, if its server was seen before. */
@@ -94,8 +95,20 @@ static void on_shown(void *data, const uint8_t sha256[PKI_HASH_BYTES])
 static void on_ended(void *data)
 {
     struct shown *v = data;
+    share_release(&v->share);
     access_release(v->a);
     free(v);
+}
+
+static int take_desktop_share(const struct stream *st, struct share_hold *share, struct errmsg *em)
+{
+    const struct session *s = st->session;
+    struct adapters *all = s->a->desks;
+    const struct share_party user = share_party_of_user(s->organization,
+                                                        blob_str(s->person->login));
+    const int rc = share_take(strcmp(st->desk, "rdp") == 0 ? &all->rdp_shares : &all->vnc_shares,
+                              &user, share, em);
+    return rc == 0 ? 0 : -ERR_TOO_LARGE; /* the code that scripts know for a full node */
 }
 
 int egress_desk(struct stream *st, struct blob secret, struct errmsg *em)
@@ -106,6 +119,7 @@ int egress_desk(struct stream *st, struct blob secret, struct errmsg *em)
     struct config_lease l;
     char runtime[PROTOCOL_MAX_BYTES + 8];
     int worker = -1, page = -1;
+    struct share_hold share = {.holder = NULL};
     st->tcp = NULL;
     int target = take_fd(a, tcp);
     int rc = target < 0 ? errmsg_set(em, -ERR_IO, "out of file descriptors")
@@ -116,10 +130,8 @@ int egress_desk(struct stream *st, struct blob secret, struct errmsg *em)
         rc = errmsg_set(em, -ERR_LEASE_ENDED, "%s", err_text(-ERR_LEASE_ENDED));
     }
     (void)snprintf(runtime, sizeof runtime, "%s-worker", st->desk);
-    if (rc == 0 && adapters_count_open(a->desks, runtime) >= ADAPTER_OPEN_MAX) {
-        rc = errmsg_set(em, -ERR_TOO_LARGE,
-                        "the serving node has reached its limit of %d open %s desktops",
-                        ADAPTER_OPEN_MAX, st->desk);
+    if (rc == 0) {
+        rc = take_desktop_share(st, &share, em);
     }
     if (rc != 0) {
         if (target >= 0) {
@@ -129,10 +141,12 @@ int egress_desk(struct stream *st, struct blob secret, struct errmsg *em)
     }
     rc = launch_worker(blob_str(st->desk), target, &worker, em);
     if (rc != 0) {
+        share_release(&share);
         return rc;
     }
     struct shown *v = xcalloc(1, sizeof *v);
     v->a = a;
+    v->share = share;
     desk_pin_init(&v->pin, &l);
     send_policy(worker, &l);
     say_pin(worker, v);
@@ -153,6 +167,7 @@ int egress_desk(struct stream *st, struct blob secret, struct errmsg *em)
                                          .ended = on_ended},
                    &page, em);
     if (rc != 0) {
+        share_release(&v->share);
         free(v);
     } else {
         access_hold(a);

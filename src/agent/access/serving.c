@@ -8,6 +8,10 @@
 static void serving_open(struct access *a)
 {
     a->desks = xcalloc(1, sizeof *a->desks);
+    a->desks->vnc_shares = (struct share_table){.what = "open vnc desktops on the serving node",
+                                                .limit = ADAPTER_OPEN_MAX};
+    a->desks->rdp_shares = (struct share_table){.what = "open rdp desktops on the serving node",
+                                                .limit = ADAPTER_OPEN_MAX};
     egress_take(a);
     reports_open(a);
     egress_serve(a);

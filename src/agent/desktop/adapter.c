@@ -47,17 +47,6 @@ struct adapter_session *adapter_find(const struct adapters *all, const char *id)
     return NULL;
 }
 
-unsigned adapters_count_open(const struct adapters *all, const char *runtime)
-{
-    unsigned count = 0;
-    for (size_t i = 0; i < ADAPTER_SESSIONS_MAX; i++) {
-        const struct adapter_session *s = all->session[i];
-        count += s != NULL && !s->probe && !adapter_is_over(s->state) &&
-                 strcmp(s->runtime, runtime) == 0;
-    }
-    return count;
-}
-
 /* A free place, or that of the session which is over for longest. */
 static struct adapter_session **find_place(struct adapters *all)
 {

@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "base/id.h"
+#include "base/share_table.h"
 #include "wire/limits.h"
 #include "wire/mp.h"
 #include "wire/messages/workspace_batch.h"
@@ -118,13 +119,12 @@ struct adapters {
     char control_action[8], control_session[33];
     enum adapter_state control_state; /* of that session, after it */
     struct adapter_reading read;
-    struct adapter_session *over;    /* that ended last; NULL: none did */
-    struct adapter_session *current; /* that was last active; NULL: none is */
+    struct adapter_session *over;              /* that ended last; NULL: none did */
+    struct adapter_session *current;           /* that was last active; NULL: none is */
+    struct share_table vnc_shares, rdp_shares; /* of the desktops that workers serve */
 };
 
 void adapters_fini(struct adapters *all);
-/* Counts the desktops that a worker of this runtime, such as "vnc-worker", is serving. */
-unsigned adapters_count_open(const struct adapters *all, const char *runtime);
 
 struct adapter_binding {
     struct uuid lease_id, resource_id, route_id;
