@@ -41,6 +41,7 @@
     P(services)  /* the state of the built-in roles, for heartbeats */                       \
     P(keyless_ssh) /* the state of the SSH trust anchor, for heartbeats */                   \
     P(load)      /* CPU, memory, connections and traffic, for heartbeats */                  \
+    P(shares)    /* limits that are divided into shares, for heartbeats and metrics */        \
     P(calls)     /* the API, and its local socket */                                         \
     P(front)     /* the HTTPS process */                                                     \
     P(installer) /* the install script and the packages for new hosts */                     \

@@ -97,6 +97,7 @@ struct node {
     struct resource_checks *resource_checks; /* health/resource_checks.c */
     struct resource_probes *resource_probes; /* health/resource_probes.c */
     struct services *services;               /* health/services.c */
+    struct buf share_samples;                /* health/shares.c */
     struct node_load *load;                  /* health/load.c */
     bool overlay_on, synthetic_on; /* by options, whatever the configuration of the cluster says */
     struct route_id routes[ROUTE_IDS_MAX];

@@ -33,6 +33,7 @@
 #include "wire/messages/person_msg.h"
 #include "wire/messages/recovery_msg.h"
 #include "wire/messages/release_msg.h"
+#include "wire/messages/share_msg.h"
 #include "wire/messages/trust_msg.h"
 #include "wire/messages/vpn_msg.h"
 #include "wire/messages/wireguard_msg.h"
@@ -113,6 +114,7 @@ MSG_DECLARE(clock_answer, CLOCK_ANSWER_FIELDS)
     X(T, 52, STR, failing_channels, 32, 0) /* of alert notifications, such as "mail, webhook" */ \
     X(T, 53, STR, delivery_error, DELIVERY_ERROR_MAX_BYTES, 0) /* the cause, for the first of them */ \
     X(T, 54, U64, recording_storage_percent, 0, 0) /* of a node's limit for session recordings */ \
+    X(T, 60, LIST, shares, SHARE_SAMPLES_MAX, 0) /* of bin: share_sample */ \
     X(T, 70, STR, recording_top_login, NAME_MAX_BYTES + 8, 0) /* the user whose recordings take the most space */ \
     X(T, 71, U64, recordings_held, 0, 0) /* kept only because the log's time had a long gap */ \
     X(T, 72, STR, gate_key_id, GATE_KEY_ID_MAX, 0) /* of the key that it has stored, or "none"; absent before 0.4.0 */ \

@@ -112,6 +112,7 @@ const struct msg_catalog_entry msg_catalog[] = {
     {&config_wireguard_device_desc, false},
     {&config_wireguard_service_desc, false},
     {&load_report_desc, false},
+    {&share_sample_desc, false},
     {&workload_log_ask_desc, false},
     {&workload_log_desc, false},
     {&release_keys_desc, false},

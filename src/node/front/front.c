@@ -8,6 +8,7 @@
 #include "node/front/admit.h"
 #include "node/front/broker.h"
 #include "node/front/channel.h"
+#include "wire/messages/share_msg.h"
 
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -47,7 +48,8 @@ struct front {
     const char *killed_for;
     uint64_t started_ms, certificate_version;
     unsigned silent_ticks;
-    bool ready; /* it has obeyed its first orders */
+    struct front_shares shares; /* as last reported */
+    bool ready;                 /* it has obeyed its first orders */
 };
 
 static void start(struct front *f);
@@ -61,6 +63,7 @@ static void disconnect(struct front *f)
         f->broker = NULL;
         frame_pipe_close(&f->channel);
         front_calls_reset(&f->calls);
+        memset(&f->shares, 0, sizeof f->shares);
         f->ingress->gone(f->n);
     }
 }
@@ -213,6 +216,26 @@ static void note_ready(struct front *f)
     }
 }
 
+static bool has_valid_name(const struct share_status *s)
+{
+    const size_t len = strnlen(s->name, sizeof s->name);
+    return len < sizeof s->name && text_is_clean(s->name, len);
+}
+
+static bool note_shares(struct front *f, struct blob body)
+{
+    struct front_shares s;
+    if (body.len != sizeof s) {
+        return false;
+    }
+    memcpy(&s, body.data, sizeof s);
+    if (!has_valid_name(&s.proxy) || !has_valid_name(&s.ingress) || !has_valid_name(&s.downloads)) {
+        return false;
+    }
+    f->shares = s;
+    return true;
+}
+
 static bool take_request(void *data, const struct front_msg *m, int fd)
 {
     struct front *f = data;
@@ -223,7 +246,7 @@ static bool take_request(void *data, const struct front_msg *m, int fd)
     switch ((enum front_request)m->verb) {
         case FRONT_PONG:
             note_ready(f);
-            return true;
+            return m->body.len == 0 || note_shares(f, m->body);
         case FRONT_CALL:
             return front_calls_take(&f->calls, m);
         case FRONT_TERMINAL:
@@ -481,6 +504,17 @@ static void on_tick(uv_timer_t *timer)
 void front_attach_ingress(struct node *n, const struct front_ingress_hooks *hooks)
 {
     n->front->ingress = hooks;
+}
+
+void front_read_shares(const struct node *n, struct share_status *ret)
+{
+    const struct front *f = n->front;
+    if (f != NULL) {
+        ret[SHARED_PROXY] = f->shares.proxy;
+        ret[SHARED_INGRESS] = f->shares.ingress;
+        ret[SHARED_DOWNLOADS] = f->shares.downloads;
+        share_table_status(&f->calls.terminals.shares, &ret[SHARED_TERMINALS]);
+    }
 }
 
 const char *front_problem(const struct node *n)

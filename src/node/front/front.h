@@ -29,6 +29,9 @@ void front_send(struct node *n, struct front_msg m, int fd);
 /* To be called when n->chain has changed. */
 void front_chain_renewed(struct node *n);
 
+/* Sets the elements, by enum shared_limit, of the limits that the process and the terminals have. */
+void front_read_shares(const struct node *n, struct share_status *ret);
+
 /* Why the process cannot start; NULL: it runs, is starting, or is not needed. */
 const char *front_problem(const struct node *n);
 /* The same for the listener of the option `api`. */

@@ -44,6 +44,14 @@ static void send_terminal(uint64_t ticket, int fd, const struct addr *client)
         fd);
 }
 
+static void send_pong(void)
+{
+    struct front_shares shares;
+    http_read_shares(server, &shares.proxy, &shares.downloads);
+    ingress_proxy_read_shares(proxy, &shares.ingress);
+    send_request((struct front_msg){.verb = FRONT_PONG, .body = blob_of(&shares, sizeof shares)});
+}
+
 static void send_call(void *data, struct call *call)
 {
     const struct admin_call *c = &call->pub;
@@ -94,7 +102,7 @@ static int obey(const struct front_msg *m, int fd, struct errmsg *em)
 {
     switch ((enum front_order)m->verb) {
         case FRONT_PING:
-            send_request((struct front_msg){.verb = FRONT_PONG});
+            send_pong();
             return 0;
         case FRONT_OWN_CHAIN:
             return https_identity_set(identity, m->body, brokered_sign, NULL, em);
