@@ -1,4 +1,6 @@
 /* Tokens and join requests: every way in, every refusal (S6). */
+#include "authority/maintenance/alerts.h"
+#include "authority/node_api/serve.h"
 #include "authority/nouns/membership/request.h"
 #include "lib/fsm_fixture.h"
 
@@ -413,27 +415,29 @@ static void test_race_for_a_token_in_one_batch_admits_exactly_max_uses(void **st
     assert_int_equal(fsm_count(w, USES), 3);
 }
 
+/* Adds pending requests with the names r<first> to r<last>, and counts them as a restart does. */
+static void add_pending(struct fsm_world *w, const char *token_id, int first, int last)
+{
+    struct errmsg em = ERRMSG_INIT;
+    AUTO_BUF(image, IMAGE_MAX_BYTES);
+    char *sql = xasprintf(
+        "WITH RECURSIVE n (i) AS (SELECT %d UNION ALL SELECT i + 1 FROM n WHERE i < %d)"
+        " INSERT INTO node_join_requests (id, cluster_id, node_name, node_fingerprint,"
+        " public_key, reported_capabilities, requested_roles, status, join_token_id,"
+        " created_at, expires_at) SELECT 'r' || i, 'c', 'r' || i, 'f' || i, x'00', '[]',"
+        " '[]', 'pending', '%s', 0, 9000000000000 FROM n",
+        first, last, token_id);
+    assert_int_equal(db_exec(fsm_db(w->fsm), sql, &em), 0);
+    free(sql);
+    assert_int_equal(fsm_image(w->fsm, &image), 0);
+    assert_int_equal(fsm_restore(w->fsm, buf_blob(&image), &em), 0);
+}
+
 static void test_waiting_requests_are_bounded_and_busy_may_be_retried(void **state)
 {
     struct fsm_world *w = *state;
-    struct errmsg em;
     (void)fsm_make_token(w, 1, TOKEN_USES_MAX);
-    /* Filling it by joins would take a minute: rows are put there, and the count is taken when the
-     * image is read. */
-    assert_int_equal(
-        db_exec(fsm_db(w->fsm),
-                "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 19999)"
-                " INSERT INTO node_join_requests (id, cluster_id, node_name, node_fingerprint,"
-                " public_key, reported_capabilities, requested_roles, status, join_token_id,"
-                " created_at, expires_at) SELECT 'r' || i, 'c', 'r' || i, 'f' || i, x'00', '[]',"
-                " '[]', 'pending', 't', 0, 9000000000000 FROM n",
-                &em),
-        0);
-    struct buf image;
-    buf_init(&image, IMAGE_MAX_BYTES);
-    assert_int_equal(fsm_image(w->fsm, &image), 0);
-    assert_int_equal(fsm_restore(w->fsm, buf_blob(&image), &em), 0);
-    buf_fini(&image);
+    add_pending(w, "t", 1, JOIN_PENDING_MAX - 1); /* Real joins would take a minute. */
     (void)fsm_make_request(w, 50, "the-last", 1);
     struct join_submit b = fsm_submit(w, 51, "one-too-many", 1);
     struct cmd c = fsm_envelope(w, CMD_JOIN_SUBMIT);
@@ -447,6 +451,45 @@ static void test_waiting_requests_are_bounded_and_busy_may_be_retried(void **sta
     assert_false(w->replayed);
 }
 
+static bool has_share_alert(struct fsm_world *w, const char *token_id)
+{
+    static struct authority a;
+    static struct serving serve;
+    static struct findings f;
+    a.fsm = w->fsm;
+    a.serve = &serve;
+    f.count = 0;
+    alert_find_shares(&a, &f);
+    return f.count == 1 && strcmp(f.all[0].kind, "share_pending_joins") == 0 &&
+           strstr(f.all[0].title, token_id) != NULL;
+}
+
+static void test_one_token_cannot_take_all_pending_requests(void **state)
+{
+    enum { ALERT_FROM = 13125, SHARE = 17500 };
+    struct fsm_world *w = *state;
+    char id[UUID_TEXT_MAX];
+    const struct uuid token = fsm_make_token(w, 1, TOKEN_USES_MAX);
+    (void)fsm_make_token(w, 2, 1);
+    uuid_format(&token, id);
+    add_pending(w, id, 1, ALERT_FROM - 1);
+    assert_false(has_share_alert(w, id));
+    const struct uuid first = fsm_make_request(w, 50, "first", 1);
+    assert_true(has_share_alert(w, id));
+    fsm_must(w, fsm_do(w, CMD_JOIN_REJECT,
+                       &(struct join_reject){.join_id = first, .reason = blob_str("no")}));
+    assert_false(has_share_alert(w, id));
+
+    add_pending(w, id, ALERT_FROM, SHARE - 1);
+    (void)fsm_make_request(w, 51, "last", 1);
+    const struct join_submit refused = fsm_submit(w, 52, "one-too-many", 1);
+    fsm_check_refused(w, "share", fsm_do(w, CMD_JOIN_SUBMIT, &refused), -ERR_BUSY);
+    assert_string_equal(fsm_doc_text(w, "reason"), "join_token_share_used");
+    (void)fsm_make_request(w, 51, "last", 1); /* A waiting host may ask again. */
+    (void)fsm_make_request(w, 53, "with-another-token", 2);
+    assert_int_equal(fsm_count(w, PENDING), SHARE + 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -457,6 +500,7 @@ int main(void)
         FSM_TEST(test_join_submitted_again_is_the_same_request),
         FSM_TEST(test_race_for_a_token_in_one_batch_admits_exactly_max_uses),
         FSM_TEST(test_waiting_requests_are_bounded_and_busy_may_be_retried),
+        FSM_TEST_RAISED(test_one_token_cannot_take_all_pending_requests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -529,6 +529,7 @@ void alert_find(struct authority *a, struct findings *ret)
     alert_find_time_zones(a->fsm, authority_now_ms(a), ret);
     release_alerts_find(a, ret);
     find_waiting(a, ret);
+    alert_find_shares(a, ret);
     for (size_t i = 0; i < ARRAY_SIZE(unwell); i++) {
         find_nodes(a, ret, unwell[i].health, unwell[i].kind, unwell[i].is);
     }
@@ -577,5 +578,6 @@ bool alert_lasts(struct authority *a, const char *kind, const char *subject_id)
             return heartbeat_lasts(a, subject_id, &troubles[i]);
         }
     }
-    return alert_recording_share_lasts(a, kind) || alert_observed_lasts(a, kind, subject_id);
+    return alert_recording_share_lasts(a, kind) || alert_share_lasts(a, kind, subject_id) ||
+           alert_observed_lasts(a, kind, subject_id);
 }

@@ -45,6 +45,9 @@ void alert_find_recording_shares(struct authority *a, struct findings *f);
 bool alert_recording_share_lasts(struct authority *a, const char *kind);
 /* alert_scim.c */
 void alert_find_scim(struct fsm *fsm, int64_t now_ms, struct findings *f);
+/* alert_shares.c. The second function is as alert_lasts, and returns false for other kinds. */
+void alert_find_shares(struct authority *a, struct findings *f);
+bool alert_share_lasts(struct authority *a, const char *kind, const char *subject_id);
 /* alert_time_zones.c */
 void alert_find_time_zones(struct fsm *fsm, int64_t now_ms, struct findings *f);
 /* alert_workload_data.c */

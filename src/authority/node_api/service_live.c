@@ -24,6 +24,7 @@ void service_report_fini(struct service_report *r)
         free(r->checks[i].detail);
     }
     free(r->checks);
+    free(r->shares);
     free(r->recording_top_login);
     buf_fini(&r->recording_shares);
     *r = (struct service_report){.checks = NULL};
@@ -52,6 +53,29 @@ static void store_checks(struct service_report *r, const struct mp_list *list)
     qsort(r->checks, r->checks_count, sizeof *r->checks, by_resource);
 }
 
+static bool is_valid_share(const struct share_sample *s)
+{
+    return s->limit < SHARED_LIMITS_COUNT && s->kind >= SHARE_USER && s->kind <= SHARE_NETWORK &&
+           text_is_clean((const char *)s->name.data, s->name.len);
+}
+
+static void store_shares(struct service_report *r, const struct mp_list *list)
+{
+    struct mp_reader in;
+    mp_reader_init(&in, list->raw);
+    r->shares = xcalloc(SHARED_LIMITS_COUNT, sizeof *r->shares);
+    for (uint32_t i = 0; i < list->count; i++) {
+        struct share_sample s;
+        const struct blob one = mp_get_bin(&in, SIZE_MAX);
+        if (in.err == 0 && msg_decode(&share_sample_desc, MSG_LENIENT, one, &s) == 0 &&
+            is_valid_share(&s)) {
+            struct share_status *to = &r->shares[s.limit];
+            *to = (struct share_status){.kind = s.kind, .held = s.held, .share = s.share};
+            text_copy(to->name, sizeof to->name, s.name);
+        }
+    }
+}
+
 void service_report_store(struct service_report *r, const struct heartbeat *hb)
 {
     service_report_fini(r);
@@ -71,6 +95,9 @@ void service_report_store(struct service_report *r, const struct heartbeat *hb)
         text_is_clean((const char *)hb->delivery_error.data, hb->delivery_error.len)) {
         r->delivery_error = xasprintf("%.*s", (int)hb->delivery_error.len,
                                       (const char *)hb->delivery_error.data);
+    }
+    if (hb->shares.count > 0) {
+        store_shares(r, &hb->shares);
     }
     if (hb->checks.count > 0) {
         store_checks(r, &hb->checks);

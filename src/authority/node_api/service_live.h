@@ -22,6 +22,7 @@ struct service_report {
     char *recording_top_login;   /* NULL: none is reported */
     struct buf recording_shares; /* of bin: recording_share */
     uint64_t recording_storage_percent, recordings_held;
+    struct share_status *shares; /* by enum shared_limit; NULL: no party is near its share */
     char failing_channels[33];
 };
 

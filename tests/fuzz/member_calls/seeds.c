@@ -122,6 +122,8 @@ static void seed_health(void)
          .page_ends_ms = scene->now_ms + 1000, .failing_channels = blob_str("mail"),
          .delivery_error = blob_str("refused"), .recording_storage_percent = 99,
          .recording_top_login = blob_str("ana"), .recordings_held = 1,
+         .shares = LIST(MESSAGE(share_sample, .limit = SHARED_VNC, .kind = SHARE_USER,
+                                .name = blob_str("ana"), .held = 11, .share = 14)),
          .keyless_ssh = blob_str("broken"));
     act(WAIT, 20);
     act(WAIT, 20);
