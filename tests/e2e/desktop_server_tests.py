@@ -15,6 +15,7 @@ from desktop_tests import start_display, start_xrdp
 from lib import OK, expect, free_port, need_root, wait_until
 from secret_tests import PASSWORD, VncServer, need_programs
 from services import Person, spawn
+from shares import FAST_HEARTBEAT, expect_share_alert, share_metric, wait_for_no_share_alert
 from workspace_tests import HANDSHAKE, Desk, open_desk, rdp_worker, rubbish
 
 DISPLAY, INPUT, CONTROL, CLIPBOARD = 1, 2, 3, 5
@@ -233,7 +234,7 @@ def test_a_failed_rdp_login_names_its_cause(env):
 
 
 def test_the_limits_of_screen_size_and_open_desktops_are_named(env):
-    a1 = env.cluster(authorities=1, nodes=0).a1
+    a1 = env.cluster(authorities=1, nodes=0, run_args=FAST_HEARTBEAT).a1
     offer(a1, "desk1", a1, rubbish(HANDSHAKE, reads=True), "vnc")
     offer(a1, "wide", a1, rubbish(HANDSHAKE[:18] + struct.pack(">HH", 11520, 2160) + HANDSHAKE[22:]), "vnc")
     a1.ok("workspace", "open", a1.name, "vnc")
@@ -241,9 +242,20 @@ def test_the_limits_of_screen_size_and_open_desktops_are_named(env):
     wide = wait_until(lambda: open_desk(ana, "wide"), "the node to enable desktops")
     expect(b"limit of 8192 pixels" in (state := wide.until(b"\x10closed")), "the size limit is named", state)
     wide.end()
-    desks = [wait_until(lambda: open_desk(ana, "desk1"), "a desktop to open") for _ in range(16)]
-    refused = Desk(ana, "desk1").process
-    expect(refused.wait(20) != OK, "the 17th desktop is refused")
-    expect(b"limit of 16 open vnc desktops" in (error := refused.stderr.read()), "the limit is named", error)
-    desks.pop().end()
-    wait_until(lambda: open_desk(ana, "desk1"), "a desktop to open in the free place")
+    wait_until(lambda: share_metric(a1, "used", "vnc_desktops") == 0, "the closed desktop to free its place")
+
+    def expect_refusal(person, text):
+        refused = Desk(person, "desk1").process
+        expect(refused.wait(20) != OK, f"the desktop of {person.name} is refused")
+        expect(text in (error := refused.stderr.read()), "the limit is named", error)
+    desks = [open_desk(ana, "desk1") for _ in range(11)]
+    expect_share_alert(a1, "vnc_desktops", "User ana")
+    desks += [open_desk(ana, "desk1") for _ in range(3)]
+    expect_refusal(ana, b"you have used your share of the 16 open vnc desktops")
+    bob, cy = (Person(env, name, a1).log_in(a1, "desk1") for name in ("bob", "cy"))
+    others = [open_desk(person, "desk1") for person in (bob, cy)]
+    expect_refusal(cy, b"limit of 16 open vnc desktops")
+    for desk in desks + others:
+        desk.end()
+    wait_for_no_share_alert(a1)
+    open_desk(ana, "desk1")

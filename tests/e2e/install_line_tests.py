@@ -13,6 +13,7 @@ from api_tests import Laptop
 from lib import CONFLICT, LIMIT, USAGE, clean_env, expect, free_port, wait_until
 from release_file_tests import bundle, program, write
 from releasing import Signers, number_of
+from shares import FAST_HEARTBEAT, share_alerts, wait_for_no_share_alert
 
 DOWNLOADS_PER_ADDRESS = 4
 
@@ -111,6 +112,28 @@ def test_the_install_line_trusts_only_the_pinned_key_and_a_whole_script(env):
 
     truncated, whole = commands_run_by_prefixes(script, authority.folder)
     expect(whole and not truncated, "only the whole script runs a command", truncated[:5], whole[:5])
+
+
+def test_one_network_cannot_take_all_package_downloads(env):
+    authority = Authority(env, *FAST_HEARTBEAT)
+    name, content = "rap_1.10+deb12_amd64.deb", bytes(range(251)) * 20000
+    write(authority.packages / name, content)
+    expect(authority.offered() == [name], "the package is offered", authority.offer())
+    stalled = []
+
+    def stall(addresses):
+        """The authority ends a stalled download after 15 seconds, so each call takes the places that have become free."""
+        for host in range(1, addresses + 1):
+            while (response := authority.request(f"/install/{name}", source=f"127.0.1.{host}")).status == 200:
+                stalled.append(response)
+        return response.read().decode()
+    title = wait_until(lambda: stall(6) and share_alerts(authority.a1).get("downloads"), "an alert at 24 of 28 downloads", 30, 1)
+    expect(title.startswith("Network 127.0.1.0/24 "), "the alert names the network", title)
+    expect("your network has used its share of the 32 concurrent package downloads" in (text := stall(8)), "the network is refused", text)
+    expect(authority.request(f"/install/{name}", source="127.0.2.1").read() == content, "another network gets the package")
+    for response in stalled:
+        response.close()
+    wait_for_no_share_alert(authority.a1)
 
 
 def test_the_install_line_serves_only_listed_packages_within_limits(env):

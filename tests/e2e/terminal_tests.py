@@ -12,12 +12,13 @@ import threading
 
 import crashes
 from access_tests import offer
-from browser import Browser, frames, signed_ask
+from browser import Browser, QuickKey, frames, signed_ask
 from console_tests import Site
 from lib import expect, free_port, items, need_root, wait_until
 from refusing import refusing
 from sandbox_probe import Probe
 from services import Echo, Person, Sshd, spawn
+from shares import FAST_HEARTBEAT, expect_share_alert, wait_for_no_share_alert
 
 PASSWORD = "correct horse"
 TARGET = "/v1/person/terminal"
@@ -92,6 +93,39 @@ def test_a_person_has_8_terminals_though_they_ask_for_more_at_once(env):
         sock.sendall(request)
     seen = [status_of(sock) for sock, _ in tabs]
     expect(seen.count(101) == 8 and seen.count(503) == len(tabs) - 8, "8 of them are opened", seen)
+
+
+def test_one_organization_cannot_take_all_terminals(env):
+    port = free_port()
+    a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}", *FAST_HEARTBEAT)).a1
+    origin = f"https://127.0.0.1:{port}"
+
+    class QuickBrowser(Browser):
+        KEY = QuickKey
+
+    def log_in(login, organization, role="organization_user"):
+        browser = QuickBrowser(env.folder, port)
+        code = a1.ok("user", "create", login, "--role", role, "--organization", organization)["code"]
+        expect(browser.log_in(code)[0] == 200, f"{login} logs in")
+        return browser
+    users = [log_in(f"user{i}", "acme") for i in range(8)]
+    boss, rival = log_in("boss", "acme", "organization_admin"), log_in("rival", "globex", "organization_admin")
+    tabs = [ask_for_shell(user, origin) for _ in range(6) for user in users]
+    expect_share_alert(a1, "terminals", "Organization acme")
+    status, answer = rival.ask("GET", "/v1/alerts")
+    expect(status == 403 and "acme" not in str(answer), "another organization does not see the alert", status, answer)
+
+    tabs += [ask_for_shell(user, origin) for user in users[:7]] + [ask_for_shell(boss, origin)]
+    expect([status for status, _ in tabs] == [101] * 56, "the organization gets 56 of 64 terminals", tabs)
+    with connect(boss) as sock:
+        sock.sendall(request_for_shell(boss, origin))
+        refusal = http.client.HTTPResponse(sock)
+        refusal.begin()
+        expect(refusal.status == 503 and b"the organization has used its share" in refusal.read(), "it gets no more", refusal.status)
+    expect(ask_for_shell(rival, origin)[0] == 101, "another organization gets a terminal")
+    for _, sock in tabs:
+        sock.close()
+    wait_for_no_share_alert(a1)
 
 
 def test_who_speaks_before_the_answer_gets_no_shell_and_the_authority_goes_on(env):
