@@ -103,6 +103,13 @@ enum lease_cover stream_rights_cover(const struct stream *st, const struct lease
     return cover;
 }
 
+static bool needs_role(const struct session *s, const struct config_lease *l)
+{
+    struct lease_use use = {.opened_at_ms = s->opened_at_ms, .without_accounts = true};
+    return lease_family(l) != FAMILY_KUBERNETES && lease_lists_grants(l) &&
+           !find_record(l->grants, &use, clock_wall_ms());
+}
+
 struct buf session_describe_login(const struct session *s, const struct config_lease *l)
 {
     const struct lease_use use = {.opened_at_ms = s->opened_at_ms, .record = RECORD_MUST};
@@ -117,6 +124,7 @@ struct buf session_describe_login(const struct session *s, const struct config_l
         mp_doc_begin(&w, &d);
         mp_doc_bool(&w, &d, "injects_credential", true);
         mp_doc_str(&w, &d, "roles", roles);
+        mp_doc_bool(&w, &d, "needs_role", needs_role(s, l));
         mp_doc_end(&w, &d);
     }
     return doc;

@@ -438,6 +438,7 @@ static void on_answer(struct talk *k, struct blob frame)
         t->injects_credential = mp_find_bool(m.doc, "injects_credential");
         t->offers_tls = tunnel_tls_family(t, &m) != FAMILY_OTHER;
         mp_find_str(m.doc, "roles", t->roles, sizeof t->roles);
+        t->needs_role = mp_find_bool(m.doc, "needs_role");
         buf_add(&t->web_settings, m.web_settings.data, m.web_settings.len);
         t->cfg.opened(t->cfg.data, 0, "", &t->lease_id);
     }

@@ -87,6 +87,8 @@ bool tunnel_injects_credential(const struct tunnel *t);
 bool tunnel_offers_tls(const struct tunnel *t);
 /* The database roles or Kubernetes groups that the user had at that time, separated by commas. */
 const char *tunnel_roles(const struct tunnel *t);
+/* The one database role that the user could log in with at that time, or NULL. */
+const char *tunnel_only_role(const struct tunnel *t);
 /* With web_host, once the tunnel is open: an encoded web_settings. Empty: the local node does not know the resource. */
 struct blob tunnel_web_settings(const struct tunnel *t);
 /* Once a stream is open: the subnet that the signed lease names, or "internet". "": the cluster is below level 30. */

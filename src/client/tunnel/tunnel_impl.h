@@ -51,6 +51,7 @@ struct tunnel {
     char protocol[PROTOCOL_MAX_BYTES + 1];
     bool injects_credential, offers_tls;
     char roles[SSH_LOGINS_MAX_BYTES + 1];
+    bool needs_role; /* no grant allows the database's default role */
     char web_host[WEB_PUBLIC_HOST_MAX + 1];
     struct buf web_settings;
     struct tls_identity *tls_identity; /* NULL until a client begins a handshake */

@@ -21,6 +21,11 @@ const char *tunnel_roles(const struct tunnel *t)
     return t->roles;
 }
 
+const char *tunnel_only_role(const struct tunnel *t)
+{
+    return t->needs_role && t->roles[0] != '\0' && strchr(t->roles, ',') == NULL ? t->roles : NULL;
+}
+
 struct blob tunnel_web_settings(const struct tunnel *t)
 {
     return buf_blob(&t->web_settings);

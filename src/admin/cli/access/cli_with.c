@@ -142,11 +142,11 @@ static void on_opened(void *data, int rc, const char *detail, const struct uuid 
     const char *port = strrchr(r->port.text, ':') + 1;
     uv_stdio_container_t io[3];
     struct errmsg em = ERRMSG_INIT;
-    (void)rc;
     (void)detail;
     (void)lease_id;
-    if (client_program_prepare(r->with->argv, r->tunnel, port, &r->program, &em) != 0) {
-        r->rc = cli_fail(r->c, -ERR_IO, NULL, "%s", em.text);
+    rc = client_program_prepare(r->c, r->with->argv, r->tunnel, port, &r->program, &em);
+    if (rc != 0) {
+        r->rc = cli_fail(r->c, rc == -ERR_INVALID ? rc : -ERR_IO, NULL, "%s", em.text);
         close_all(r);
         return;
     }

@@ -3,13 +3,16 @@
 #include "admin/cli/access/kubeconfig.h"
 #include "base/file.h"
 #include "base/os/files.h"
+#include "base/os/process.h"
+#include "base/process/subprocess.h"
 #include "base/text.h"
 #include "wire/protocol.h"
 
 #include <strings.h>
 
 #define HOST "127.0.0.1"
-#define MYSQL_OPTION_COUNT 5
+#define MYSQL_OPTION_COUNT 6
+#define VERSION_MS 5000
 
 static enum protocol_family family_of(const struct tunnel *tunnel)
 {
@@ -43,10 +46,11 @@ static char *fill_in(const char *arg, const char *port)
 
 static bool is_mysql_client(const char *path)
 {
-    static const char *const programs[] = {"mysql",        "mysqladmin",     "mysqlcheck",
-                                           "mysqldump",    "mysqlimport",    "mysqlshow",
-                                           "mariadb",      "mariadb-admin",  "mariadb-check",
-                                           "mariadb-dump", "mariadb-import", "mariadb-show"};
+    static const char *const programs[] = {
+        "mysql",         "mysqladmin",     "mysqlbinlog",   "mysqlcheck",   "mysqldump",
+        "mysqlimport",   "mysqlpump",      "mysqlshow",     "mysqlslap",    "mariadb",
+        "mariadb-admin", "mariadb-binlog", "mariadb-check", "mariadb-dump", "mariadb-import",
+        "mariadb-show",  "mariadb-slap"};
     const char *name = os_path_name(path);
     for (size_t i = 0; i < ARRAY_SIZE(programs); i++) {
         const size_t len = strlen(programs[i]);
@@ -71,10 +75,41 @@ static bool selects_option_files(const char *arg)
     return false;
 }
 
-/* With a password, MariaDB's clients require TLS since 11.4. A node that injects a credential does not offer it. */
-static bool needs_skip_ssl(const char *path)
+/* MariaDB also installs its programs under MySQL's names, so only their version shows the vendor. */
+static bool is_mariadb_client(const char *path)
 {
-    return strncasecmp(os_path_name(path), "mariadb", strlen("mariadb")) == 0;
+    if (strncasecmp(os_path_name(path), "mariadb", strlen("mariadb")) == 0) {
+        return true;
+    }
+    const char *const argv[] = {path, "--no-defaults", "--version", NULL};
+    AUTO_BUF(version, 4096);
+    struct errmsg em = ERRMSG_INIT;
+    (void)subprocess_run(
+        &(struct subprocess){
+            .argv = argv, .out = SUBPROCESS_CAPTURE, .output = &version, .timeout_ms = VERSION_MS},
+        &em);
+    return text_contains(buf_blob(&version), "MariaDB");
+}
+
+/* An option file may require the server's own certificate, and so do MariaDB's clients since 11.4 if they have a password. RAP
+ * encrypts the connection, and the serving node verifies the server. Returns the number of options. */
+static size_t add_mysql_options(const char *program, const struct tunnel *tunnel, const char *port,
+                                char *ret[MYSQL_OPTION_COUNT])
+{
+    size_t count = 0;
+    ret[count++] = xstrdup("--protocol=tcp");
+    ret[count++] = xstrdup("--host=" HOST);
+    ret[count++] = xasprintf("--port=%s", port);
+    if (tunnel_only_role(tunnel) != NULL) {
+        ret[count++] = xasprintf("--user=%s", tunnel_only_role(tunnel));
+    }
+    if (is_mariadb_client(program)) {
+        ret[count++] = xstrdup("--skip-ssl");
+        ret[count++] = xstrdup("--skip-ssl-verify-server-cert");
+    } else {
+        ret[count++] = xstrdup("--loose-ssl-mode=DISABLED");
+    }
+    return count;
 }
 
 /* An option file overrides MYSQL_HOST and MYSQL_TCP_PORT, and some of these programs ignore MYSQL_HOST. They would then reach a local
@@ -92,17 +127,27 @@ static char **build_arguments(char *const *argv, const struct tunnel *tunnel, co
     for (size_t i = 0; i < count; i++) {
         all[added++] = fill_in(argv[i], port);
         if (needs_options && (i + 1 == count || !selects_option_files(argv[i + 1]))) {
-            all[added++] = xstrdup("--protocol=tcp");
-            all[added++] = xstrdup("--host=" HOST);
-            all[added++] = xasprintf("--port=%s", port);
-            if (needs_skip_ssl(argv[0])) {
-                all[added++] = xstrdup("--skip-ssl");
-                all[added++] = xstrdup("--skip-ssl-verify-server-cert");
-            }
+            added += add_mysql_options(argv[0], tunnel, port, all + added);
             needs_options = false;
         }
     }
     return all;
+}
+
+/* Without a credential, MySQL's programs get the address only from the environment. */
+static void warn_of_option_files(struct cli *c, char *const *argv, const struct tunnel *tunnel)
+{
+    if (!is_mysql_client(argv[0]) || tunnel_injects_credential(tunnel)) {
+        return;
+    }
+    for (char *const *arg = argv; *arg != NULL; arg++) {
+        if (strstr(*arg, "{port}") != NULL) {
+            return;
+        }
+    }
+    cli_note(
+        c,
+        "this program may connect to another server: add `-h {host} -P {port}` to its arguments");
 }
 
 /* --- the environment --- */
@@ -115,6 +160,68 @@ static void set_addresses(const char *port)
         CHECK(setenv(hosts[i], HOST, 1) == 0 && setenv(ports[i], port, 1) == 0);
     }
     (void)unsetenv("PGHOSTADDR"); /* it would override PGHOST */
+}
+
+/* The host of a service or a connection string overrides PGHOST. Such a setting may also require a verified certificate, which must
+ * not be lost if the client itself logs in to the server. */
+static int drop_other_server(struct cli *c, const struct tunnel *tunnel, const char *name,
+                             struct errmsg *em)
+{
+    const bool is_empty = getenv(name)[0] == '\0';
+    if (!is_empty && family_of(tunnel) == FAMILY_POSTGRES && !tunnel_injects_credential(tunnel)) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "%s could send the program to another server: unset it, and use an "
+                          "argument such as 'service=NAME host={host} port={port}'",
+                          name);
+    }
+    if (!is_empty) {
+        cli_note(c, "ignoring %s, which could send the program to another server", name);
+    }
+    (void)unsetenv(name);
+    return 0;
+}
+
+static bool is_connection_string(const char *text)
+{
+    return text != NULL && (strchr(text, '=') != NULL || strstr(text, "://") != NULL);
+}
+
+/* The node logs in and verifies the server, so the client's demands for a certificate or a method cannot be met. */
+static void drop_login_demands(void)
+{
+    static const char *const names[] = {"PGSSLMODE",        "PGREQUIRESSL",  "PGSSLNEGOTIATION",
+                                        "PGSSLROOTCERT",    "PGSSLCERTMODE", "PGGSSENCMODE",
+                                        "PGCHANNELBINDING", "PGREQUIREAUTH"};
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        const char *value = getenv(names[i]);
+        if (value != NULL && strcmp(value, "disable") != 0) {
+            (void)unsetenv(names[i]);
+        }
+    }
+}
+
+/* With another known protocol, these variables are meant for a database that the program reaches by itself. Programs such as pgbench
+ * expand a connection string in PGDATABASE. */
+static int prepare_libpq(struct cli *c, const struct tunnel *tunnel, struct errmsg *em)
+{
+    const char *protocol = tunnel_protocol(tunnel), *user = getenv("PGUSER");
+    int rc;
+    if (family_of(tunnel) != FAMILY_POSTGRES && protocol[0] != '\0' &&
+        strcmp(protocol, "tcp") != 0) {
+        return 0;
+    }
+    if (tunnel_only_role(tunnel) != NULL && (user == NULL || user[0] == '\0')) {
+        CHECK(setenv("PGUSER", tunnel_only_role(tunnel), 1) == 0);
+    }
+    if (tunnel_injects_credential(tunnel)) {
+        drop_login_demands();
+    }
+    if (getenv("PGSERVICE") != NULL && (rc = drop_other_server(c, tunnel, "PGSERVICE", em)) != 0) {
+        return rc;
+    }
+    return is_connection_string(getenv("PGDATABASE"))
+               ? drop_other_server(c, tunnel, "PGDATABASE", em)
+               : 0;
 }
 
 /* Returns the value of `name` with the loopback address, or that of `fallback` if `name` is unset. The caller frees it. */
@@ -177,12 +284,13 @@ static int set_kubeconfig(struct client_program *p, const char *port, struct err
     return rc;
 }
 
-int client_program_prepare(char *const *argv, const struct tunnel *tunnel, const char *port,
-                           struct client_program *ret, struct errmsg *em)
+int client_program_prepare(struct cli *c, char *const *argv, const struct tunnel *tunnel,
+                           const char *port, struct client_program *ret, struct errmsg *em)
 {
     *ret = (struct client_program){.argv = build_arguments(argv, tunnel, port)};
     set_addresses(port);
-    return impersonates(tunnel) ? set_kubeconfig(ret, port, em) : 0;
+    warn_of_option_files(c, argv, tunnel);
+    return impersonates(tunnel) ? set_kubeconfig(ret, port, em) : prepare_libpq(c, tunnel, em);
 }
 
 void client_program_fini(struct client_program *p)

@@ -12,8 +12,8 @@ struct client_program {
 
 /* Builds the arguments, and changes the environment of this process for the program to inherit. The tunnel is open. The caller calls
  * client_program_fini after the program has exited, and after a failure. */
-int client_program_prepare(char *const *argv, const struct tunnel *tunnel, const char *port,
-                           struct client_program *ret, struct errmsg *em);
+int client_program_prepare(struct cli *c, char *const *argv, const struct tunnel *tunnel,
+                           const char *port, struct client_program *ret, struct errmsg *em);
 void client_program_fini(struct client_program *p);
 
 /* Prints an example command for a port without a program, if the protocol has one. */
