@@ -11,8 +11,9 @@ import subprocess
 
 from database_drivers import PGJDBC, PSYCOPG
 from database_lab import DatabaseLab, start_pgbouncer
-from lib import LIMIT, OK, expect, wait_until
-from services import spawn
+from lib import LIMIT, OK, expect, free_port, wait_until
+from pg import binary
+from services import offer, spawn
 
 OWN_NAME = "SELECT application_name FROM pg_stat_activity WHERE pid = pg_backend_pid()"
 # The query of the manual.
@@ -73,6 +74,32 @@ def check_application_name_behind_pooler(s):
            "PgBouncer passes each client's name to the server", names)
 
 
+def check_environment(lab):
+    """Nothing listens on the port of the other server. libpq 15 ignores the variables of later versions, so the shell prints them."""
+    def psql(resource, *options, **environ):
+        return lab.user.rap("connect", resource, "--", binary("psql"), "-XAtwc", "SELECT current_user", *options, **environ)
+    other = free_port()
+    pathlib.Path(lab.user.home, ".pg_service.conf").write_text(f"[prod]\nhost=127.0.0.1\nport={other}\nuser=app\npassword=Pa55:write\n")
+    lab.publish("single", roles="app")
+    demands = {"PGSSLMODE": "verify-full", "PGREQUIRESSL": "1", "PGSSLROOTCERT": "system", "PGSSLNEGOTIATION": "direct",
+               "PGSSLCERTMODE": "require", "PGGSSENCMODE": "require", "PGCHANNELBINDING": "require", "PGREQUIREAUTH": "scram-sha-256"}
+    r = psql("single", PGSERVICE="prod", PGHOST="127.0.0.1,127.0.0.1", PGHOSTADDR="127.0.0.1,127.0.0.1", PGPORT=f"{other},{other}", **demands)
+    expect(r.out == "app\n" and "ignoring PGSERVICE" in r.err, "psql reaches the resource, with the only role", r)
+    r = lab.user.rap("connect", "single", "--", "env", PGDATABASE=f"postgresql://127.0.0.1:{other}/shop", **demands)
+    expect(r.rc == OK and not any(f"{name}=" in r.out for name in (*demands, "PGDATABASE")), "the program inherits none of them", r)
+    lab.admin.ok("grant", "create", "--user", "ana", "--resource", "single")
+    wait_until(lambda: psql("single").out == "reader\n", "psql without -U to get the default role if a grant allows it")
+
+    offer(lab.admin, "bare", lab.c.n2, f"127.0.0.1:{lab.pg.port}", "postgres")
+    lab.admin.ok("grant", "create", "--user", "ana", "--resource", "bare")
+    r = psql("bare", PGSERVICE="prod")
+    expect(r.rc != OK and "PGSERVICE could send" in r.err, "a service's TLS settings are not dropped if the client logs in", r)
+    advised = "service=prod host={host} port={port}"
+    expect(psql("bare", advised).out == "app\n", "the advice works")
+    r = psql("bare", advised, PGSSLMODE="verify-full")
+    expect("server does not support SSL" in r.err, "PGSSLMODE is not weakened either", r)
+
+
 def expect_cause(s, words, warns=False, role="app", **environ):
     """`rap doctor` reports the node's login_failures."""
     r = s.psql("SELECT 1", role=role, **environ)
@@ -126,6 +153,7 @@ def check_pooler_errors(lab, s):
 def test_postgres_knows_the_user_and_a_login_does_not_blame_the_wrong_party(env):
     lab = DatabaseLab(env)
     check_application_name(lab)
+    check_environment(lab)
     lab.store_secret("pooler", b"app:Pa55:write")
     lab.publish("pooler", credential="file:pooler", roles="app", target=f"127.0.0.1:{start_pgbouncer(lab, 'transaction')}")
     pooler = lab.open("pooler")

@@ -50,13 +50,19 @@ def check_logins(lab):
     # MariaDB's clients verify the certificate by default since version 11.4.
     pathlib.Path(lab.user.home, "tls.cnf").write_text("[client]\nssl-verify-server-cert\npassword=own\n")
     lab.user.ok(lab.env.client, "connect", "plain", "--", program("mariadb"), "--defaults-file=tls.cnf", "-uapp", "-e", "DO 1")
+    lab.publish("single", roles="reader")
+    for client, demand in ((program("mysql"), "ssl-mode=VERIFY_IDENTITY"), ("/usr/bin/mysql", "ssl-verify-server-cert")):
+        pathlib.Path(lab.user.home, ".my.cnf").write_text(f"[client]\n{demand}\nssl-ca={lab.server.ca}\nuser=root\nport=1\n")
+        seen = lab.user.ok(lab.env.client, "connect", "single", "--", client, "-BNe", "SELECT current_user()")
+        expect(seen == "reader@127.0.0.1\n", "an option file breaks neither vendor's mysql, and the only role needs no -u", client, seen)
+    pathlib.Path(lab.user.home, ".my.cnf").unlink()
 
     offer(lab.admin, "bare", lab.c.n2, lab.server.target, "mysql")
     lab.grant("bare", "none")
     (echo := pathlib.Path(lab.user.home, "mysql")).write_text('#!/bin/sh\necho "$@"\n')
     echo.chmod(0o755)
-    seen = lab.user.ok(lab.env.client, "connect", "bare", "--", str(echo), "shop")
-    expect(seen.strip() == "shop", "without a credential, the arguments stay as they are", seen)
+    r = lab.user.rap("connect", "bare", "--", str(echo), "shop")
+    expect(r.out == "shop\n" and "another server" in r.err, "without a credential, the arguments stay as they are", r)
 
     def is_sleeping():
         return lab.server.sql("SELECT count(*) FROM information_schema.processlist WHERE info = 'SELECT sleep(600)'") == "1"
