@@ -47,7 +47,7 @@ MSG_DECLARE(recording_upload, RECORDING_UPLOAD_FIELDS)
 #define RECORDING_RECEIPT_FIELDS(X, T)                                                      \
     X(T, 1, U64, size, 0, 0)      /* the offset of the next upload */                       \
     X(T, 2, ID, stored_at, 0, 0)  /* the authority that the state names; nil: none yet */   \
-    X(T, 3, FLAG, finished, 0, 0) /* the state has the digest, so the sender deletes its copy */ \
+    X(T, 3, FLAG, finished, 0, 0) /* it is finished or deleted, so the sender deletes its copy */ \
     X(T, 4, U64, refusal, 0, 0)   /* enum recording_gap: why the lines were not stored */
 MSG_DECLARE(recording_receipt, RECORDING_RECEIPT_FIELDS)
 
