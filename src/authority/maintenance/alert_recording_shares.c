@@ -3,7 +3,7 @@
 #include "authority/maintenance/alerts.h"
 
 #include "authority/node_api/serve.h"
-#include "authority/nouns/membership/node.h"
+#include "authority/nouns/membership/cluster.h"
 #include "base/text.h"
 #include "wire/messages/recording_share.h"
 
