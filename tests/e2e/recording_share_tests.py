@@ -10,6 +10,8 @@ from doctor_checks import doctor
 from lib import OK, UnixConnection, expect, free_port, wait_until
 from pg import binary
 from services import Person, offer
+from ssh_host import AnchoredHost
+from upgrading import old_cluster, upgrade, wait_for_the_level
 
 USER_IS_FULL = "your share of the storage is full: ask an administrator to raise --recording-storage-mib"
 ORGANIZATION_IS_FULL = "your organization's share is full: ask an administrator to raise --recording-storage-mib"
@@ -111,3 +113,59 @@ def test_a_user_who_fills_their_share_of_the_recording_storage_blocks_no_other_u
     wait_until(lambda: all(s["recording_sha256"] for s in recorded_sessions(admin)), "the waiting lines to be stored")
     wait_until(lambda: not share_alerts(admin), "the alerts to be resolved")
     expect_recorded(admin, ana, "acme/db")
+
+
+def test_recording_shares_hold_with_a_serving_node_of_76be9ee4_and_on_a_small_disk(env):
+    c = old_cluster(env, "76be9ee4", 1, 1)
+    admin, server = c.a1, c.n1
+    ana, ben = (Person(env, name, server).log_in(admin) for name in ("ana", "ben"))
+    host = AnchoredHost(env, server)
+    host.share_accounts()
+    server.prefix = host.inside
+    host.install(server.rap)
+    host.turn("on")
+    host.publish(admin, "db1", "--record", "must")
+    admin.ok("grant", "create", "--user", "ben", "--resource", "db1", "--login", "dev", "--record", "must")
+    admin.ok("cluster", "update", "--recording-storage-mib", "16")
+
+    def show(user, size_mib):
+        """Only the output to a terminal is recorded in full."""
+        r = user.rap("ssh", "dev@db1", "-o", "BatchMode=yes", "-tt", f"head -c {size_mib << 20} /dev/zero | tr '\\0' x; echo")
+        return r.rc, r.out[-200:] + r.err
+
+    def finished(login):
+        return [s for s in recorded_sessions(admin) if s["login"] == login and s["recording_status"] == "complete"]
+
+    expect(show(ana, 10)[0] == OK, "release 0.3.0 records a long session")
+    wait_until(lambda: finished("ana"), "its upload")
+    upgrade(admin)
+    wait_for_the_level(admin)
+    expect(show(ana, 7)[0] == OK, "the older node keeps what exceeds her share")
+    wait_until(lambda: share_alerts(admin).get("ana", {}).get("severity") == "bad", "the authority to stop at her share")
+    expect(show(ben, 1)[0] == OK, "the older node still serves other users")
+    wait_until(lambda: finished("ben"), "ben's recording to be stored")
+
+    upgrade(server)
+    host.install(server.rap)
+    host.turn("on")
+
+    def is_refused():
+        expect(USER_IS_FULL in (text := show(ana, 1)[1]), "the message names the cause and the remedy", text)
+        return True
+    wait_until(is_refused, "the upgraded node to refuse ana")
+    admin.ok("cluster", "update", "--recording-storage-mib", "4096")
+    spool = f"{server.dir}/recording-spool"
+    wait_until(lambda: os.listdir(spool) == [], "all uploads")
+    expect(len(finished("ana")) >= 2, "nothing that the older node kept is lost")
+
+    # Recordings leave 64 MiB of a disk free, so 16 MiB remain. During the outage, nothing leaves the spool.
+    server.stop()
+    server.prefix = [*host.inside, "unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=80m tmpfs "$0" && exec "$@"', spool]
+    server.start()
+    expect(show(ana, 0)[0] == OK and show(ben, 0)[0] == OK, "both users have a lease")
+    admin.stop()
+    expect(show(ana, 10)[0] == OK, "a session is recorded during an outage")
+    wait_until(lambda: used_ratio(server, "spool", "user") > 0.7, "the node to measure its disk")
+    rc, text = show(ana, 10)
+    expect(rc != OK and "your share of the disk is full" in text, "her share of the spool follows the free disk space", rc, text)
+    expect(show(ben, 1)[0] == OK, "ben has room in the spool")
