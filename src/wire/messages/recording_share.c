@@ -20,7 +20,8 @@ struct recording_share_texts recording_share_describe(const struct recording_sha
         [RECORDING_POOL_SPOOL] = "the recording spool",
         [RECORDING_POOL_SESSIONS] = "the recorded sessions"};
     struct recording_share_texts t = {
-        .remedy = "Raise the limit, or shorten the retention period.",
+        .remedy = "Raise the limit, shorten the retention period, or delete large recordings with "
+                  "`rap session delete-recording`.",
         .command = "sudo rap cluster update --recording-storage-mib N"};
     CHECK(s->pool < RECORDING_POOLS);
     (void)snprintf(t.title, sizeof t.title, "%s %.*s has %s %s share of %s",
