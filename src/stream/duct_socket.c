@@ -35,7 +35,7 @@ bool duct_is_delivered(const struct duct *d)
 {
     const int fd = tcp_socket_of(d->out);
     const int undelivered = fd < 0 ? 0 : os_tcp_undelivered_bytes(fd);
-    return d->writing == 0 &&
+    return d->writes == 0 &&
            (undelivered < 0 ? uv_now(d->cfg.loop) - d->written_ms >= UNKNOWN_DELIVERY_MS
                             : undelivered == 0);
 }

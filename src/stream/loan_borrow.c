@@ -1,4 +1,4 @@
-/* The node's side of a loan. The node reads the shared state once, and afterwards only writes it. */
+/* The node's side of a loan. The node reads the shared state once, and afterwards only writes it. It trusts no byte in the buffers. */
 #include "stream/loan.h"
 
 #include "stream/duct_data.h"
@@ -31,6 +31,7 @@ struct loan {
     struct duct_window window;
     struct duct_charge ring_charge, unwritten_charge;
     uint64_t told, active_ms;
+    void *read_cipher, *write_cipher; /* NULL without TLS */
 };
 
 static void put_position(uint8_t *to, uint64_t position)
@@ -67,14 +68,13 @@ static ssize_t transfer(struct loan *l, enum loan_call call, struct blob bytes)
     l->memory->result = 0;
     l->state.call = call;
     publish(l);
-    const int count = call == LOAN_CALL_READ
+    const int count = call == LOAN_CALL_READ || call == LOAN_CALL_READ_RECORDS
                           ? recvmmsg(l->fd, header, 1, MSG_DONTWAIT, NULL)
                           : sendmmsg(l->fd, header, 1, MSG_DONTWAIT | MSG_NOSIGNAL);
     const size_t done = count == 1 ? duct_min(*(volatile uint32_t *)&l->memory->result, bytes.len)
                                    : 0;
     header->msg_hdr.msg_iov = NULL;
-    *(call == LOAN_CALL_READ ? &l->state.read : &l->state.written) += done;
-    l->state.call = LOAN_CALL_NONE;
+    loan_end_call(&l->state, (uint32_t)done);
     l->state.failed |= count != 1 && errno != EAGAIN && errno != EINTR;
     publish(l);
     l->active_ms = uv_now(l->cfg.loop);
@@ -104,16 +104,23 @@ static void send_confirmation(struct loan *l)
     }
 }
 
-/* How many more bytes the peer's window and the budget allow the node to read. */
+static size_t span_bytes(struct loan_span span)
+{
+    return span.end - span.begin;
+}
+
+/* How many more bytes the peer's window and the budget allow the node to read. The ring must also hold a partial record's data. */
 static size_t read_allowance(const struct loan *l)
 {
     const struct loan_state *s = &l->state;
     const uint64_t end = duct_min(duct_max(s->allowed, s->confirmed + DUCT_FIRST),
                                   s->confirmed + duct_charge_limit(&l->ring_charge));
-    return end - duct_min(end, s->read);
+    const uint64_t ring_room = DUCT_WINDOW - (s->read - s->confirmed);
+    return duct_min(end - duct_min(end, s->read),
+                    ring_room - duct_min(ring_room, span_bytes(s->records_in)));
 }
 
-/* Doubles the full ring. The published state stays valid, because no byte of the old ring changes. */
+/* Doubles the ring. The published state stays valid, because no byte of the old ring changes. */
 static void grow_ring(struct loan *l)
 {
     struct loan_state *s = &l->state;
@@ -143,6 +150,113 @@ static bool send_data(struct loan *l)
     return true;
 }
 
+/* --- TLS --- */
+
+static void append_to_ring(struct loan *l, struct blob bytes)
+{
+    struct loan_state *s = &l->state;
+    if (s->read == s->confirmed) {
+        s->base = s->read;
+    }
+    while (s->ring_bytes - (s->read - s->confirmed) < bytes.len) {
+        grow_ring(l);
+    }
+    publish(l); /* the previous state may use the bytes that are overwritten now */
+    const size_t at = ring_offset(l, s->read), first = duct_min(bytes.len, s->ring_bytes - at);
+    memcpy(l->memory->ring + at, bytes.data, first);
+    memcpy(l->memory->ring, bytes.data + first, bytes.len - first);
+    s->read += bytes.len;
+}
+
+/* Returns false at a record that the client must handle. */
+static bool decrypt_records(struct loan *l)
+{
+    uint8_t plain[TLS_RECORD_MAX] __attribute__((uninitialized));
+    struct loan_state *s = &l->state;
+    while (span_bytes(s->records_in) >= TLS_RECORD_HEADER_BYTES) {
+        const uint8_t *record = l->memory->records_in + s->records_in.begin;
+        const uint32_t size = TLS_RECORD_HEADER_BYTES + ((uint32_t)record[3] << 8 | record[4]);
+        if (size > TLS_RECORD_MAX) {
+            return false;
+        }
+        if (size > span_bytes(s->records_in)) {
+            break;
+        }
+        const ssize_t len = l->cfg.cipher->decrypt(l->read_cipher, s->sequences.read,
+                                                   blob_of(record, size), plain);
+        if (len < 0) {
+            return false;
+        }
+        append_to_ring(l, blob_of(plain, (size_t)len));
+        s->sequences.read++;
+        s->records_in.begin += size;
+    }
+    return true;
+}
+
+/* A partial record moves to the front only if that leaves the published bytes intact. Otherwise it is near the front. */
+static bool read_records(struct loan *l, size_t allowance)
+{
+    struct loan_span *in = &l->state.records_in;
+    uint8_t *buffer = l->memory->records_in;
+    if (span_bytes(*in) <= in->begin) {
+        publish(l);
+        memcpy(buffer, buffer + in->begin, span_bytes(*in));
+        *in = (struct loan_span){.end = in->end - in->begin};
+    }
+    const size_t room = duct_min(LOAN_RECORDS_BYTES - in->end, allowance);
+    const bool continues = transfer(l, LOAN_CALL_READ_RECORDS, blob_of(buffer + in->end, room)) !=
+                               0 &&
+                           decrypt_records(l);
+    publish(l); /* the peer must not get more than the published state has read */
+    return continues;
+}
+
+/* Returns true if no record waits any more. */
+static bool flush_records(struct loan *l)
+{
+    const struct loan_span *out = &l->state.records_out;
+    if (span_bytes(*out) > 0) {
+        (void)transfer(l, LOAN_CALL_WRITE_RECORDS, /* it notes a failure in the state */
+                       blob_of(l->memory->records_out + out->begin, span_bytes(*out)));
+    }
+    return span_bytes(*out) == 0;
+}
+
+/* No record is sent before its sequence number is published, so the client never uses that number again. */
+static size_t write_records(struct loan *l, struct blob bytes)
+{
+    struct loan_state *s = &l->state;
+    size_t done = 0;
+    if (!flush_records(l)) {
+        return 0;
+    }
+    s->records_out = (struct loan_span){0};
+    while (done < bytes.len && s->records_out.end + TLS_RECORD_MAX <= LOAN_RECORDS_BYTES) {
+        const struct blob part = blob_of(bytes.data + done,
+                                         duct_min(bytes.len - done, TLS_PLAINTEXT_MAX));
+        s->records_out.end += (uint32_t)l->cfg.cipher->encrypt(
+            l->write_cipher, s->sequences.write++, part,
+            l->memory->records_out + s->records_out.end);
+        done += part.len;
+    }
+    s->written += done;
+    (void)flush_records(l);
+    return done;
+}
+
+/* --- the socket --- */
+
+/* Returns how many of the bytes count as written. */
+static size_t write_bytes(struct loan *l, struct blob bytes)
+{
+    if (l->write_cipher != NULL) {
+        return write_records(l, bytes);
+    }
+    const ssize_t n = transfer(l, LOAN_CALL_WRITE, bytes);
+    return n > 0 ? (size_t)n : 0;
+}
+
 static void on_socket(uv_poll_t *poll, int status, int events);
 
 static void on_confirm(uv_timer_t *timer)
@@ -169,7 +283,8 @@ void loan_writable(struct loan *l)
         CHECK(uv_timer_start(&l->confirm, on_confirm, CONFIRM_AFTER_MS, 0) == 0);
     }
     const bool reads = send_data(l) && s->in_ended == 0 && read_allowance(l) > 0;
-    const int events = (reads ? UV_READABLE : 0) | (l->unwritten.len > 0 ? UV_WRITABLE : 0);
+    const bool writes = l->unwritten.len > 0 || span_bytes(s->records_out) > 0;
+    const int events = (reads ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0);
     if (events != l->events) {
         l->events = events;
         CHECK(uv_poll_start(&l->poll, events, on_socket) == 0);
@@ -183,6 +298,9 @@ static bool read_socket(struct loan *l)
     const size_t allowance = duct_min(read_allowance(l), DUCT_READ_MAX);
     if (allowance == 0) { /* other streams have used the budget since the poll began */
         return true;
+    }
+    if (l->read_cipher != NULL) {
+        return read_records(l, allowance);
     }
     if (s->read - s->confirmed == s->ring_bytes) {
         grow_ring(l);
@@ -199,9 +317,8 @@ static void on_socket(uv_poll_t *poll, int status, int events)
 {
     struct loan *l = poll->data;
     events &= l->events;
-    if (status == 0 && (events & UV_WRITABLE) != 0) {
-        const ssize_t n = transfer(l, LOAN_CALL_WRITE, duct_ring_view(&l->unwritten, 0, SIZE_MAX));
-        duct_ring_drop(&l->unwritten, n > 0 ? (size_t)n : 0);
+    if (status == 0 && (events & UV_WRITABLE) != 0 && flush_records(l) && l->unwritten.len > 0) {
+        duct_ring_drop(&l->unwritten, write_bytes(l, duct_ring_view(&l->unwritten, 0, SIZE_MAX)));
     }
     if (status != 0 || ((events & UV_READABLE) != 0 && !read_socket(l)) || l->state.failed != 0) {
         l->cfg.stopped(l->cfg.data);
@@ -212,8 +329,7 @@ static void on_socket(uv_poll_t *poll, int status, int events)
 
 static void write_socket(struct loan *l, struct blob bytes)
 {
-    const ssize_t n = l->unwritten.len == 0 ? transfer(l, LOAN_CALL_WRITE, bytes) : 0;
-    const size_t done = n > 0 ? (size_t)n : 0;
+    const size_t done = l->unwritten.len == 0 ? write_bytes(l, bytes) : 0;
     duct_ring_add(&l->unwritten, blob_of(bytes.data + done, bytes.len - done), DUCT_WINDOW);
     duct_charge_set(&l->unwritten_charge, l->unwritten.cap);
 }
@@ -283,7 +399,21 @@ static bool read_state(struct loan *l)
     const struct loan_state *s = &l->state;
     return s->confirmed <= s->sent && s->sent <= s->read && loan_ring_is_valid(s) &&
            DUCT_WINDOW % s->ring_bytes == 0 && s->read <= INT64_MAX && s->written <= INT64_MAX &&
-           s->call == LOAN_CALL_NONE;
+           s->call == LOAN_CALL_NONE &&
+           (s->records_in.begin | s->records_in.end | s->records_out.begin | s->records_out.end) ==
+               0;
+}
+
+static bool open_ciphers(struct loan *l)
+{
+    if (l->memory->uses_tls == 0) {
+        return true;
+    }
+    if (l->cfg.cipher != NULL) {
+        l->read_cipher = l->cfg.cipher->open(&l->memory->keys.read);
+        l->write_cipher = l->cfg.cipher->open(&l->memory->keys.write);
+    }
+    return l->read_cipher != NULL && l->write_cipher != NULL;
 }
 
 /* A linger time would block the last close. A duct's socket already has this setting (duct_reset_on_close). */
@@ -292,6 +422,10 @@ static void release_resources(struct loan *l)
     const struct linger reset = {.l_onoff = 1};
     (void)setsockopt(l->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset); /* it may be no socket */
     close(l->fd);
+    if (l->cfg.cipher != NULL) {
+        l->cfg.cipher->close(l->read_cipher);
+        l->cfg.cipher->close(l->write_cipher);
+    }
     if (l->mapping != NULL) {
         CHECK(munmap(l->mapping, l->page_bytes + sizeof *l->memory) == 0);
     }
@@ -306,7 +440,7 @@ struct loan *loan_borrow(const struct loan_config *cfg, int socket_fd, int memor
                        .page_bytes = (size_t)sysconf(_SC_PAGESIZE),
                        .active_ms = uv_now(cfg->loop)};
     const bool usable = is_tcp(socket_fd) && map_memory(l, memory_fd) && read_state(l) &&
-                        uv_poll_init(cfg->loop, &l->poll, socket_fd) == 0;
+                        open_ciphers(l) && uv_poll_init(cfg->loop, &l->poll, socket_fd) == 0;
     close(memory_fd);
     if (!usable) {
         release_resources(l);

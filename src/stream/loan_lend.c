@@ -15,9 +15,9 @@
 bool loan_is_possible(const struct duct *d)
 {
     return d->in != NULL && d->in == d->out && d->in->type == UV_TCP && d->exact && d->linked &&
-           d->admit == NULL && d->filter == NULL && d->written == d->received && !d->over &&
-           !d->last && !d->broken && !d->deaf && !d->peer_ended &&
-           d->in_ended == d->end_confirmed && !d->has_gap &&
+           d->admit == NULL && (d->filter == NULL || d->filter->is_lendable) &&
+           d->written == d->received && !d->over && !d->last && !d->broken && !d->deaf &&
+           !d->peer_ended && d->in_ended == d->end_confirmed && !d->has_gap &&
            duct_charge_limit(&d->kept_charge) >= SPARE_MIN_BYTES && d->kept.len <= DUCT_WINDOW &&
            uv_stream_get_write_queue_size(d->out) == 0;
 }
@@ -50,6 +50,10 @@ struct loan_memory *loan_lend(struct duct *d, int *ret_fd)
                                        .granted = d->granted,
                                        .ring_bytes = ring_bytes,
                                        .in_ended = d->in_ended};
+    if (d->filter != NULL) {
+        m->uses_tls = true;
+        d->filter->export_keys(d->filter, &m->keys, &m->states[0].sequences);
+    }
     for (size_t at = 0; at < d->kept.len;) {
         const struct blob part = duct_ring_view(&d->kept, at, SIZE_MAX);
         memcpy(m->ring + at, part.data, part.len);
@@ -72,12 +76,27 @@ static bool was_reset(const struct duct *d)
            getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 && info.tcpi_state == TCP_CLOSE;
 }
 
+static bool span_is_valid(struct loan_span span)
+{
+    return span.begin <= span.end && span.end <= LOAN_RECORDS_BYTES;
+}
+
+/* The filter continues with the records that the node has not written, or has not decrypted. */
+static void resume_filter(struct duct *d, const struct loan_memory *m, const struct loan_state *s)
+{
+    const struct loan_span in = s->records_in, out = s->records_out;
+    d->filter->resume(d->filter, s->sequences);
+    duct_write_local(d, blob_of(m->records_out + out.begin, out.end - out.begin), 0);
+    const ssize_t result = duct_filter_read(d, in.end - in.begin,
+                                            (const char *)m->records_in + in.begin);
+    d->in_ended = d->in_ended || (result == UV_EOF && !d->deaf);
+}
+
 static void load_state(struct duct *d, const struct loan_memory *m, bool returned)
 {
     struct loan_state s = m->states[m->current % 2];
-    s.read += s.call == LOAN_CALL_READ ? m->result : 0;
-    s.written += s.call == LOAN_CALL_WRITE ? m->result : 0;
-    if (!loan_ring_is_valid(&s)) {
+    loan_end_call(&s, m->result);
+    if (!loan_ring_is_valid(&s) || !span_is_valid(s.records_in) || !span_is_valid(s.records_out)) {
         duct_end(d, -ERR_MALFORMED, "the local node returned an invalid stream position");
         return;
     }
@@ -102,6 +121,9 @@ static void load_state(struct duct *d, const struct loan_memory *m, bool returne
     d->retell = true;
     d->reading = false;
     d->deaf = !d->in_ended && (s.failed != 0 || was_reset(d));
+    if (d->filter != NULL) {
+        resume_filter(d, m, &s);
+    }
 }
 
 uint64_t loan_written(const struct loan_memory *memory)

@@ -2,6 +2,7 @@
 #include "agent/access/entry_impl.h"
 
 #include "base/clock.h"
+#include "fabric/https/tls_record.h"
 #include "fabric/stream_offer.h"
 #include "stream/loan.h"
 
@@ -83,7 +84,8 @@ static void borrow(struct client *c)
                                     .offer_to_peer = offer_to_peer,
                                     .to_client = send_to_client,
                                     .stopped = on_stopped,
-                                    .account = c->queue.account};
+                                    .account = c->queue.account,
+                                    .cipher = &tls_record_cipher};
     if (socket_fd >= 0 && memory_fd >= 0) {
         c->loan = loan_borrow(&cfg, socket_fd, memory_fd);
     } else if (socket_fd >= 0 || memory_fd >= 0) {
