@@ -90,20 +90,24 @@ def check_verification(lab, s, other_ca):
 
 
 def check_restarts(lab):
-    """The rows are large enough for the node to borrow the socket."""
     lab.publish("kept", roles="")
     psql = spawn(lab.env, lab.open("kept").command("psql", "-XAtwq"), env=lab.user.environ, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def echo():
-        text = random.randbytes(1 << 20).hex()
+        text = random.randbytes(200_000).hex()
         psql.stdin.write(f"SELECT pg_backend_pid(), md5(t), t FROM (SELECT '{text}' AS t) AS x;\n".encode())
         psql.stdin.flush()
         pid, *rest = psql.stdout.readline().decode().strip().split("|")
         expect(rest == [hashlib.md5(text.encode()).hexdigest(), text], "the text arrives whole in both directions")
         return pid
+
+    def is_lent():
+        return echo() and "rap-loan" in pathlib.Path(f"/proc/{lab.c.n1.process.pid}/maps").read_text()
     pid = echo()
-    for node in (lab.c.n2, lab.c.n1):
-        node.stop()
+    for node, end in ((lab.c.n2, lab.c.n2.stop), (lab.c.n1, lab.c.n1.kill9)):
+        if not lab.env.other_client:
+            wait_until(is_lent, "the node to borrow the socket")
+        end()
         node.start()
         expect(echo() == pid, f"the connection survives a restart of {node.name}")
 

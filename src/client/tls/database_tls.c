@@ -27,6 +27,7 @@ static int decrypt(struct database_tls *d, struct blob bytes, struct errmsg *em)
 {
     const int rc = tls_server_receive(d->server, bytes, &d->filter.to_peer, em);
     d->filter.local_ended = tls_server_state(d->server) == TLS_CLIENT_CLOSED;
+    d->filter.is_lendable = tls_server_can_export(d->server);
     return rc;
 }
 
@@ -156,13 +157,27 @@ static void close_tls(struct duct_filter *f)
     }
 }
 
+static void export_keys(struct duct_filter *f, struct tls_traffic_keys *ret_keys,
+                        struct tls_sequences *ret_sequences)
+{
+    tls_server_export(of_filter(f)->server, ret_keys, ret_sequences);
+}
+
+static void resume_tls(struct duct_filter *f, struct tls_sequences sequences)
+{
+    tls_server_resume(of_filter(f)->server, sequences);
+}
+
 void database_tls_init(struct database_tls *d, enum protocol_family family,
                        const struct tls_identity *(*begin)(struct database_tls *d))
 {
-    *d = (struct database_tls){
-        .filter = {.from_local = read_client, .from_peer = read_node, .finish = close_tls},
-        .family = family,
-        .begin = begin};
+    *d = (struct database_tls){.filter = {.from_local = read_client,
+                                          .from_peer = read_node,
+                                          .finish = close_tls,
+                                          .export_keys = export_keys,
+                                          .resume = resume_tls},
+                               .family = family,
+                               .begin = begin};
     buf_init(&d->filter.to_peer, OUTPUT_MAX);
     buf_init(&d->filter.to_local, OUTPUT_MAX);
 }

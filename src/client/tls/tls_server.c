@@ -1,12 +1,13 @@
 #include "client/tls/tls_server.h"
 
+#include "base/cursor.h"
+
 #include <errno.h>
 #include <gnutls/gnutls.h>
 
 #define PRIORITIES                                                                       \
     "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-CIPHER-ALL:+AES-128-GCM:+AES-256-GCM:" \
     "+CHACHA20-POLY1305:%SERVER_PRECEDENCE"
-#define RECORD_MAX_BYTES 16384
 
 struct tls_server {
     struct tls_server_config cfg;
@@ -14,6 +15,7 @@ struct tls_server {
     enum tls_server_state state;
     struct blob input; /* during tls_server_receive */
     size_t handshake_bytes;
+    bool is_between_records;
 };
 
 static ssize_t pull_input(gnutls_transport_ptr_t data, void *room, size_t size)
@@ -128,9 +130,10 @@ static int continue_handshake(struct tls_server *t, struct errmsg *em)
 /* A request for a renegotiation is an error. */
 static int read_records(struct tls_server *t, struct buf *plain, struct errmsg *em)
 {
-    uint8_t record[RECORD_MAX_BYTES] __attribute__((uninitialized));
+    uint8_t record[TLS_PLAINTEXT_MAX] __attribute__((uninitialized));
     while (t->state == TLS_OPEN && t->input.len > 0) {
         const ssize_t len = gnutls_record_recv(t->session, record, sizeof record);
+        t->is_between_records = len > 0; /* GnuTLS does not read ahead */
         if (len > 0) {
             buf_add(plain, record, (size_t)len);
         } else if (len == 0) {
@@ -175,4 +178,46 @@ void tls_server_close(struct tls_server *t)
     if (t->state != TLS_HANDSHAKE) {
         (void)gnutls_bye(t->session, GNUTLS_SHUT_WR); /* the socket's end follows anyway */
     }
+}
+
+bool tls_server_can_export(const struct tls_server *t)
+{
+    return t->is_between_records && gnutls_protocol_get_version(t->session) == GNUTLS_TLS1_3 &&
+           gnutls_cipher_get(t->session) == GNUTLS_CIPHER_AES_128_GCM &&
+           gnutls_record_get_max_size(t->session) == TLS_PLAINTEXT_MAX;
+}
+
+/* Returns the sequence number. */
+static uint64_t export_direction(const struct tls_server *t, bool read, struct tls_traffic_key *ret)
+{
+    gnutls_datum_t iv, key;
+    uint8_t sequence[8];
+    CHECK(gnutls_record_get_state(t->session, read, NULL, &iv, &key, sequence) == 0);
+    CHECK(key.size == sizeof ret->key && iv.size == sizeof ret->iv);
+    memcpy(ret->key, key.data, key.size);
+    memcpy(ret->iv, iv.data, iv.size);
+    return cursor_take_be(&(struct cursor){.rest = blob_of(sequence, sizeof sequence)},
+                          sizeof sequence);
+}
+
+void tls_server_export(const struct tls_server *t, struct tls_traffic_keys *ret_keys,
+                       struct tls_sequences *ret_sequences)
+{
+    ret_sequences->read = export_direction(t, true, &ret_keys->read);
+    ret_sequences->write = export_direction(t, false, &ret_keys->write);
+}
+
+static void set_sequence(struct tls_server *t, bool read, uint64_t sequence)
+{
+    uint8_t bytes[8];
+    for (size_t i = 0; i < sizeof bytes; i++) {
+        bytes[i] = (uint8_t)(sequence >> 8 * (sizeof bytes - 1 - i));
+    }
+    CHECK(gnutls_record_set_state(t->session, read, bytes) == 0);
+}
+
+void tls_server_resume(struct tls_server *t, struct tls_sequences sequences)
+{
+    set_sequence(t, true, sequences.read);
+    set_sequence(t, false, sequences.write);
 }

@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "client/tls/local_ca.h"
+#include "stream/duct_filter.h"
 
 #define TLS_HANDSHAKE_MAX_BYTES (32u << 10) /* that a client may send */
 
@@ -29,5 +30,12 @@ int tls_server_receive(struct tls_server *t, struct blob bytes, struct buf *plai
 int tls_server_send(struct tls_server *t, struct blob plain, struct errmsg *em);
 /* Sends close_notify. */
 void tls_server_close(struct tls_server *t);
+
+/* Whether another party could continue with the keys now. */
+bool tls_server_can_export(const struct tls_server *t);
+void tls_server_export(const struct tls_server *t, struct tls_traffic_keys *ret_keys,
+                       struct tls_sequences *ret_sequences);
+/* Continues after that party's records. */
+void tls_server_resume(struct tls_server *t, struct tls_sequences sequences);
 
 #endif
