@@ -129,6 +129,8 @@ def test_postgres_clients_that_require_tls_use_the_local_port(env):
     s.value("SELECT 'TLS 1.2'", PGSSLMAXPROTOCOLVERSION="TLSv1.2")
     PGJDBC.ok(lab.user, s.port, "SELECT 'pgjdbc'", sslmode="require")
     PSYCOPG.ok(lab.user, s.port, "SELECT 'psycopg'", sslmode="require")
+    refusal = s.psql("SELECT 1", role="root", PGSSLMODE="prefer").err
+    expect(refusal.count("the roles that you can use now") == 1, "libpq does not repeat a refused login without TLS", refusal)
     check_cancellation(lab, s)
 
     cert, key = f"{lab.pg.dir}/server.crt", f"{lab.pg.dir}/server.key"

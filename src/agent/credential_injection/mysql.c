@@ -495,7 +495,7 @@ static int read_greeting(struct sign_in *s, struct errmsg *em)
     put_packet(&s->to_client, &m->client_sequence, parts, ARRAY_SIZE(parts));
     drop_packet(&s->from_service);
     s->state = SIGN_IN_CLIENT;
-    s->advice = "the client did not log in; if it was offered no TLS, " TLS_ADVICE;
+    s->advice = "the client did not log in; if it failed at TLS, " TLS_ADVICE;
     return sign_in_next(s, read_reply);
 }
 

@@ -134,11 +134,44 @@ static bool advertise_tls(struct database_tls *d, uint8_t *bytes, size_t len)
     return true;
 }
 
+/* Whether the bytes begin with an ErrorResponse of the SQLSTATE class 28, an invalid authorization. */
+static bool refuses_login(struct blob bytes)
+{
+    struct cursor c = {.rest = bytes};
+    if (cursor_take_be(&c, 1) != 'E') {
+        return false;
+    }
+    cursor_take(&c, 4);
+    for (struct blob field; (field = cursor_take_text(&c)).len > 0;) {
+        if (field.len > 3 && memcmp(field.data, "C28", 3) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* With sslmode=prefer, libpq and pgjdbc repeat a refused login without TLS, which would double the message and the failed logins at
+ * the server. They take an error after AuthenticationOk as final. */
+static int encrypt_answer(struct database_tls *d, struct blob bytes, struct errmsg *em)
+{
+    static const uint8_t authentication_ok[] = {'R', 0, 0, 0, 8, 0, 0, 0, 0};
+    const bool is_refusal = d->family == FAMILY_POSTGRES && !d->has_answered &&
+                            refuses_login(bytes);
+    int rc;
+    d->has_answered = true;
+    if (is_refusal &&
+        (rc = tls_server_send(d->server, blob_of(authentication_ok, sizeof authentication_ok),
+                              em)) != 0) {
+        return rc;
+    }
+    return tls_server_send(d->server, bytes, em);
+}
+
 static int read_node(struct duct_filter *f, struct blob bytes, struct errmsg *em)
 {
     struct database_tls *d = of_filter(f);
     if (d->server != NULL) {
-        return tls_server_send(d->server, bytes, em);
+        return encrypt_answer(d, bytes, em);
     }
     const size_t begin = f->to_local.len;
     buf_add(&f->to_local, bytes.data, bytes.len);
