@@ -105,9 +105,8 @@ static void test_long_literals_and_lists_keep_their_beginning_length_and_hash(vo
         (const char *const[]){
             "UPDATE t SET a = '<{it''s; DROP TABLE t\\}>', b = $x$<{$$y$}>$x$ WHERE id = 7",
             "SELECT length(E'<{\\'}>'); DELETE FROM t WHERE a = decode('<{00}>', 'hex')",
-            "INSERT INTO t (a, b) OVERRIDING SYSTEM VALUE VALUES <{(-1.5e+10, NULL, true, "
-            "B'01'),\n}"
-            "(DEFAULT, '')> ON CONFLICT DO NOTHING; DROP TABLE t",
+            "INSERT INTO t (a) OVERRIDING SYSTEM VALUE VALUES <{(-1.5e+10, true),\n}(B'01')>",
+            "INSERT INTO t VALUES <{(NULL, ''), }(DEFAULT)> ON CONFLICT DO NOTHING; DROP TABLE t",
             "UPDATE t SET a = v.a FROM (VALUES <{(1, 2), }(3, 4)>) v (a, b)",
             "INSERT INTO t VALUES <(1, '{a}'>::text), <(2, '{b}')>", NULL});
     expect_omitted(

@@ -175,6 +175,9 @@ static void test_a_statement_cannot_pose_as_a_password(void **state)
         /* These run it if the encoding makes a backslash of the yen sign, or ends a character with one. */
         "SELECT E'\xc2\xa5' password '; DELETE FROM orders; --'",
         "SELECT E'\x83\\\\' password '; DELETE FROM orders; --'",
+        /* Numeric escapes spell the spaces and parentheses. */
+        "SELECT 'a\\' PASSWORD --'; DO\nE'BEGIN\\040PERFORM\\040purge\\050\\051\\073END'",
+        "SELECT run(E'SELECT 1--password=\\012,purge\\050\\051')",
         /* In these blocks, the word is within a comment. */
         "DO 'BEGIN /*' -- continued\n'password ''*/ DELETE FROM orders; --''\nEND'",
         "DO U&'BEGIN !002d!002d password ''\nDELETE FROM orders; END --''' UESCAPE '!'",
@@ -186,6 +189,9 @@ static void test_a_statement_cannot_pose_as_a_password(void **state)
         "/*!99999 password ' */ DELETE FROM orders; -- ' */",
         "/*!99999 /* */ password ' */ DELETE FROM orders; -- ' */",
         "SELECT /*+ QB_NAME(`*/ password '`) */ 1; DELETE FROM orders; -- '",
+        "EXECUTE IMMEDIATE /*!99999 PASSWORD #*/\n0x53454c4543542031",
+        "DELETE FROM /*!99999 PASSWORD #*/\n\"orders\"",
+        "UPDATE users SET password = 0xpurge()",
         /* These run it with NO_BACKSLASH_ESCAPES, sql_mode=MSSQL, latin1 and MySQL 9. */
         "SET @password = 'x\\'; DELETE FROM orders; -- '",
         "SELECT 1 AS [password ']; DELETE FROM orders; -- '",

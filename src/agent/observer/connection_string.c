@@ -1,6 +1,5 @@
 #include "agent/observer/connection_string.h"
 
-#include "agent/observer/sql_lexer.h"
 #include "base/text.h"
 
 #define PASSWORD_KEY UINT64_C(0x70617373776f7264) /* "password" */
@@ -65,7 +64,7 @@ static void add_to_found_password(struct connection_string *s, uint8_t c, uint64
     if (s->len++ == 0) {
         s->password.from = at;
     }
-    s->password.could_be_code = s->password.could_be_code || sql_could_be_code(c);
+    s->password.could_be_code = s->password.could_be_code || s->is_inexact || sql_could_be_code(c);
 }
 
 static struct found_password password_until(const struct connection_string *s, uint64_t end)
@@ -126,9 +125,10 @@ static void scan_text(struct connection_string *s, uint8_t c)
 static struct found_password scan_byte(struct connection_string *s, uint8_t c, uint64_t at)
 {
     /* After HOST:PORT,HOST:PORT or a similar list, a parameter can still be the password. */
-    const bool is_parameter = s->state == SCAN_URI_PASSWORD && c == '=' &&
-                              s->last_bytes == PASSWORD_KEY;
-    switch (is_parameter ? SCAN_TEXT : (enum scan_state)s->state) {
+    if (s->state == SCAN_URI_PASSWORD && c == '=' && s->last_bytes == PASSWORD_KEY) {
+        s->state = SCAN_TEXT;
+    }
+    switch ((enum scan_state)s->state) {
         case SCAN_TEXT:
         case SCAN_AFTER_KEY:
             scan_text(s, c);
@@ -168,10 +168,12 @@ void connection_string_begin(struct connection_string *s, bool is_command)
                                     .state = SCAN_TEXT};
 }
 
-struct found_password connection_string_read(struct connection_string *s, uint8_t c, uint64_t at)
+struct found_password connection_string_read(struct connection_string *s, const struct sql_lexer *x)
 {
+    const uint8_t c = x->content;
+    s->is_inexact = !x->is_exact;
     s->form = (uint8_t)next_form(s, c);
-    const struct found_password found = scan_byte(s, c, at);
+    const struct found_password found = scan_byte(s, c, x->content_at);
     s->last_bytes = sql_is_word_byte(c) ? s->last_bytes << 8 | (uint8_t)text_lower((char)c) : 0;
     s->previous = c;
     return found;

@@ -5,7 +5,7 @@
 #ifndef RAP_AGENT_OBSERVER_CONNECTION_STRING_H
 #define RAP_AGENT_OBSERVER_CONNECTION_STRING_H
 
-#include "base/buf.h"
+#include "agent/observer/sql_lexer.h"
 
 /* Offsets in the SQL text. The password is absent if `to` is 0. */
 struct found_password {
@@ -17,15 +17,16 @@ struct found_password {
 struct connection_string {
     uint8_t form, state, previous;
     uint64_t last_bytes; /* of the current word, in lower case */
-    bool is_escaped, is_port, has_at_sign;
+    bool is_inexact, is_escaped, is_port, has_at_sign;
     size_t len;
     struct found_password password;
 };
 
 /* `is_command`: the value is not a connection string, whatever it begins with. */
 void connection_string_begin(struct connection_string *s, bool is_command);
-/* Reads the next byte of the value, whose spelling begins at the offset `at`. Returns a password that ends before it. */
-struct found_password connection_string_read(struct connection_string *s, uint8_t c, uint64_t at);
+/* Reads the SQL_CONTENT that the lexer has reported. Returns a password that ends before it. */
+struct found_password connection_string_read(struct connection_string *s,
+                                             const struct sql_lexer *x);
 /* `end` is the offset of the string's closing delimiter. */
 struct found_password connection_string_end(struct connection_string *s, uint64_t end);
 

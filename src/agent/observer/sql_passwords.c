@@ -1,5 +1,7 @@
 #include "agent/observer/sql_passwords.h"
 
+#include <ctype.h>
+
 enum expectation {
     EXPECTS_ANYTHING,
     EXPECTS_PASSWORD,
@@ -46,7 +48,8 @@ static void open_level_string(struct sql_passwords *p, struct password_level *l,
 {
     if (l->expects == EXPECTS_PASSWORD) {
         l->string = STRING_PASSWORD;
-        l->password = (struct found_password){.from = p->next_at};
+        /* With ANSI_QUOTES, MySQL's double quotes enclose a name. */
+        l->password = (struct found_password){.from = p->next_at, .could_be_code = x->quote == '"'};
         return;
     }
     l->string = l->in_do || l->after_as ? STRING_BODY : STRING_OTHER;
@@ -62,11 +65,12 @@ static void read_level_content(struct sql_passwords *p, struct password_level *l
 {
     const uint8_t c = x->content;
     if (l->string == STRING_PASSWORD) {
-        l->password.could_be_code = l->password.could_be_code || sql_could_be_code(c);
+        l->password.could_be_code = l->password.could_be_code || !x->is_exact ||
+                                    sql_could_be_code(c);
         return;
     }
     if (l->string == STRING_OTHER) {
-        report_password(p, x, connection_string_read(&l->connection, c, x->content_at));
+        report_password(p, x, connection_string_read(&l->connection, x));
     }
     if (has_next_level(p, l)) {
         struct sql_lexer *value = &l->value;
@@ -97,11 +101,19 @@ static void close_level_string(struct sql_passwords *p, struct password_level *l
 
 /* --- code --- */
 
-/* MySQL prints some password hashes as hexadecimal numbers. */
+/* MySQL prints some password hashes as hexadecimal numbers. Such a number is a string, which MariaDB can also execute. */
 static bool is_hash(const struct password_level *l, const struct sql_lexer *x)
 {
-    return l->expects == EXPECTS_PASSWORD && x->syntax.dialect == SQL_MYSQL && x->text_len > 2 &&
-           x->text[0] == '0' && x->text[1] == 'x';
+    if (l->expects != EXPECTS_PASSWORD || x->syntax.dialect != SQL_MYSQL || x->text_len <= 2 ||
+        x->text[0] != '0' || x->text[1] != 'x') {
+        return false;
+    }
+    for (size_t i = 2; i < x->text_len && i < SQL_TOKEN_MAX; i++) {
+        if (!isxdigit(x->text[i])) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static void end_level_word(struct password_level *l, const struct sql_lexer *x)
@@ -134,7 +146,9 @@ static void end_level_token(struct sql_passwords *p, struct password_level *l,
             break;
         case SQL_WORD:
             if (is_hash(l, x)) {
-                report_password(p, x, (struct found_password){.from = l->password.from, .to = at});
+                report_password(p, x,
+                                (struct found_password){
+                                    .from = l->password.from, .to = at, .could_be_code = true});
             }
             end_level_word(l, x);
             break;
