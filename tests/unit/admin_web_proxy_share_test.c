@@ -1,4 +1,5 @@
-/* The reverse proxy divides its connections among source addresses until a request shows the user. */
+/* The HTTPS process divides the connections of the reverse proxy and of the HTTPS fallback among source addresses. */
+#include "admin/server/carry.h"
 #include "admin/server/web_proxy/gate.h"
 #include "base/file.h"
 
@@ -74,10 +75,57 @@ static void test_one_address_cannot_take_all_connections(void **state)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
+static int open_no_relay(const struct addr *client)
+{
+    (void)client;
+    return -ERR_IO;
+}
+
+static void close_socket(void *data)
+{
+    assert_int_equal(close(*(int *)data), 0);
+}
+
+static void test_one_ipv6_site_cannot_take_all_fallback_connections(void **state)
+{
+    static int sockets[CARRY_MAX];
+    struct share_status status;
+    struct addr from;
+    uv_loop_t loop;
+    size_t count = 0;
+    (void)state;
+    file_allow_many();
+    assert_int_equal(uv_loop_init(&loop), 0);
+    struct carry *fallback = carry_new(&loop, open_no_relay, &UUID_NIL);
+    for (unsigned i = 0; i < 2 * CARRY_MAX; i++) {
+        char text[ADDR_TEXT_MAX];
+        (void)snprintf(text, sizeof text, "[2001:db8:1:%x::1]:5000", i);
+        assert_int_equal(addr_parse(text, &from, NULL), 0);
+        if (carry_has_room(fallback, &from)) {
+            int *fd = &sockets[count++];
+            *fd = socket(AF_UNIX, SOCK_STREAM, 0);
+            carry_begin(fallback, *fd, blob_str(""), &from, fd, close_socket);
+        }
+    }
+    assert_int_equal(count, 896);
+    carry_read_shares(fallback, &status);
+    assert_string_equal(status.name, "2001:db8:1::/48");
+    assert_int_equal(addr_parse("[2001:db8:2::1]:5000", &from, NULL), 0);
+    assert_true(carry_has_room(fallback, &from));
+
+    carry_close(fallback);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    carry_read_shares(fallback, &status);
+    assert_int_equal(status.used, 0);
+    carry_free(fallback);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_address_cannot_take_all_connections),
+        cmocka_unit_test(test_one_ipv6_site_cannot_take_all_fallback_connections),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,7 +20,7 @@
 
 struct carried {
     struct carry *c;
-    int crowd;
+    struct share_hold share;
     int fd, relay;
     uv_poll_t fd_poll, relay_poll;
     int fd_events, relay_events;
@@ -47,7 +47,8 @@ struct carry {
     uv_loop_t *loop;
     int (*open_relay)(const struct addr *client);
     char node_id[UUID_TEXT_MAX];
-    size_t count, queued_bytes;
+    struct share_table shares;
+    size_t queued_bytes;
     uint8_t burst[CARRIER_BURST_MAX], read[SOCKET_BYTES];
     LIST_HEAD(, carried) all;
 };
@@ -58,6 +59,8 @@ struct carry *carry_new(uv_loop_t *loop, int (*open_relay)(const struct addr *cl
     struct carry *c = xcalloc(1, sizeof *c);
     c->loop = loop;
     c->open_relay = open_relay;
+    c->shares = (struct share_table){
+        .what = "HTTPS fallback connections", .limit = CARRY_MAX, .party_max = CARRY_FROM_ONE_MAX};
     uuid_format(node_id, c->node_id);
     LIST_INIT(&c->all);
     return c;
@@ -65,20 +68,22 @@ struct carry *carry_new(uv_loop_t *loop, int (*open_relay)(const struct addr *cl
 
 void carry_free(struct carry *c)
 {
-    CHECK(c == NULL || c->count == 0);
+    CHECK(c == NULL || c->shares.used == 0);
     free(c);
 }
 
-bool carry_has_room(const struct carry *c, const struct addr *from)
+bool carry_has_room(struct carry *c, const struct addr *from)
 {
-    const struct carried *k;
-    size_t same = 0;
-    int crowd = addr_crowd(from);
-    LIST_FOREACH(k, &c->all, link)
-    {
-        same += k->crowd == crowd;
-    }
-    return c->count < CARRY_MAX && same < CARRY_FROM_ONE_MAX;
+    const struct share_party source = share_party_of_address(from);
+    struct share_hold trial = {.holder = NULL};
+    const int rc = share_take(&c->shares, &source, &trial, NULL);
+    share_release(&trial);
+    return rc == 0;
+}
+
+void carry_read_shares(const struct carry *c, struct share_status *ret)
+{
+    share_table_status(&c->shares, ret);
 }
 
 /* --- the end --- */
@@ -94,7 +99,7 @@ static void on_handle_closed(uv_handle_t *h)
         k->c->queued_bytes -= k->queue.bytes;
         record_queue_fini(&k->queue);
         record_queue_fini(&k->unsent);
-        k->c->count--;
+        share_release(&k->share);
         free(k);
     }
 }
@@ -331,7 +336,8 @@ void carry_begin(struct carry *c, int fd, struct blob first, const struct addr *
     const int bytes = SOCKET_BYTES;
     struct carried *k = xcalloc(1, sizeof *k);
     k->c = c;
-    k->crowd = addr_crowd(from);
+    const struct share_party source = share_party_of_address(from);
+    share_count(&c->shares, &source, &k->share);
     k->fd = fd;
     k->data = data;
     k->ended = ended;
@@ -351,5 +357,4 @@ void carry_begin(struct carry *c, int fd, struct blob first, const struct addr *
     k->fd_poll.data = k->relay_poll.data = k->timer.data = k;
     CHECK(uv_timer_start(&k->timer, on_begin, 0, 0) == 0);
     LIST_INSERT_HEAD(&c->all, k, link);
-    c->count++;
 }

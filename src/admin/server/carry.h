@@ -4,7 +4,7 @@
  *
  *     WebSocket (fd) ── carry ── the daemon's relay ── a UDP socket for this connection alone ── the node
  *
- * Bounds: connections, in all and from one address; of each what one message holds. What cannot go on soon is lost, as on any
+ * Bounds: connections, in all, from one network and from one address; of each what one message holds. What cannot go on soon is lost, as on any
  * link. Whoever the node says nothing to is sent away. */
 #ifndef RAP_ADMIN_CARRY_H
 #define RAP_ADMIN_CARRY_H
@@ -12,6 +12,7 @@
 #include "base/net/addr.h"
 #include "base/buf.h"
 #include "base/id.h"
+#include "base/share_table.h"
 
 #include <uv.h>
 
@@ -29,7 +30,8 @@ struct carry *carry_new(uv_loop_t *loop, int (*open_relay)(const struct addr *cl
 /* When it has closed, and the loop has turned. NULL-safe. */
 void carry_free(struct carry *c);
 
-bool carry_has_room(const struct carry *c, const struct addr *from);
+bool carry_has_room(struct carry *c, const struct addr *from);
+void carry_read_shares(const struct carry *c, struct share_status *ret);
 /* fd: a local stream that is a WebSocket from now on; first: what came already. The caller closes it after ended(), which runs
  * once, later, perhaps inside carry_close. */
 void carry_begin(struct carry *c, int fd, struct blob first, const struct addr *from, void *data,

@@ -87,7 +87,7 @@ void http_answer(struct http *h, struct call *c); /* takes c */
 void http_stop(struct http *h);
 void http_pump(struct http *h);
 void http_read_shares(const struct http *h, struct share_status *ret_proxy,
-                      struct share_status *ret_downloads);
+                      struct share_status *ret_downloads, struct share_status *ret_fallback);
 /* Any thread, until http_free. */
 void http_doors(struct http *h, struct admin_door ret[ADMIN_DOORS_COUNT]);
 /* Any thread, until config.ending. */

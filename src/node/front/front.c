@@ -229,7 +229,8 @@ static bool note_shares(struct front *f, struct blob body)
         return false;
     }
     memcpy(&s, body.data, sizeof s);
-    if (!has_valid_name(&s.proxy) || !has_valid_name(&s.ingress) || !has_valid_name(&s.downloads)) {
+    if (!has_valid_name(&s.proxy) || !has_valid_name(&s.ingress) || !has_valid_name(&s.downloads) ||
+        !has_valid_name(&s.fallback)) {
         return false;
     }
     f->shares = s;
@@ -513,6 +514,7 @@ void front_read_shares(const struct node *n, struct share_status *ret)
         ret[SHARED_PROXY] = f->shares.proxy;
         ret[SHARED_INGRESS] = f->shares.ingress;
         ret[SHARED_DOWNLOADS] = f->shares.downloads;
+        ret[SHARED_FALLBACK] = f->shares.fallback;
         share_table_status(&f->calls.terminals.shares, &ret[SHARED_TERMINALS]);
     }
 }

@@ -83,7 +83,7 @@ struct front_settings {
 };
 
 struct front_shares {
-    struct share_status proxy, ingress, downloads;
+    struct share_status proxy, ingress, downloads, fallback;
 };
 
 struct front_ingress {

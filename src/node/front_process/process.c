@@ -47,7 +47,7 @@ static void send_terminal(uint64_t ticket, int fd, const struct addr *client)
 static void send_pong(void)
 {
     struct front_shares shares;
-    http_read_shares(server, &shares.proxy, &shares.downloads);
+    http_read_shares(server, &shares.proxy, &shares.downloads, &shares.fallback);
     ingress_proxy_read_shares(proxy, &shares.ingress);
     send_request((struct front_msg){.verb = FRONT_PONG, .body = blob_of(&shares, sizeof shares)});
 }

@@ -13,7 +13,8 @@
     X(DOWNLOADS, "downloads", "concurrent package downloads")                 \
     X(TERMINALS, "terminals", "browser terminals")                            \
     X(VNC, "vnc_desktops", "VNC desktops")                                    \
-    X(RDP, "rdp_desktops", "RDP desktops")
+    X(RDP, "rdp_desktops", "RDP desktops")                                    \
+    X(FALLBACK, "fallback_connections", "HTTPS fallback connections")
 #define X(id, name, words) SHARED_##id,
 enum shared_limit { SHARED_LIMITS(X) SHARED_LIMITS_COUNT };
 #undef X

@@ -114,11 +114,14 @@ void http_take(struct http *h, const struct admin_guest *g)
 }
 
 void http_read_shares(const struct http *h, struct share_status *ret_proxy,
-                      struct share_status *ret_downloads)
+                      struct share_status *ret_downloads, struct share_status *ret_fallback)
 {
-    *ret_proxy = (struct share_status){.used = 0};
+    *ret_proxy = *ret_fallback = (struct share_status){.used = 0};
     if (h->gate != NULL) {
         gate_read_shares(h->gate, ret_proxy);
+    }
+    if (h->carry != NULL) {
+        carry_read_shares(h->carry, ret_fallback);
     }
     share_table_status(&h->download_shares, ret_downloads);
 }
