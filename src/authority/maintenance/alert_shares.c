@@ -1,7 +1,7 @@
 /* Alerts about parties that have nearly used their share of a limit (base/share.h). */
 #include "authority/maintenance/alerts.h"
 #include "authority/node_api/serve.h"
-#include "authority/nouns/membership/node.h"
+#include "authority/nouns/membership/cluster.h"
 #include "authority/nouns/membership/request.h"
 #include "base/share.h"
 
