@@ -5,6 +5,7 @@ import hashlib
 import hmac
 import pathlib
 import re
+import select
 import socket
 import struct
 import subprocess
@@ -21,11 +22,17 @@ BLOCKERS = """SELECT blocker.pid, blocker.application_name
 FROM pg_stat_activity waiter JOIN pg_stat_activity blocker ON blocker.pid = ANY (pg_blocking_pids(waiter.pid))"""
 
 
+def begin_login(port, *parameters, role="app"):
+    """Sends a startup message with exactly these further names and values, and a Terminate."""
+    body = b"\0\3\0\0" + b"".join(p.encode() + b"\0" for p in ("user", role, "database", "shop", *parameters)) + b"\0"
+    s = socket.create_connection(("127.0.0.1", port), LIMIT)
+    s.sendall(struct.pack(">I", 4 + len(body)) + body + b"X\0\0\0\4")
+    return s
+
+
 def log_in_with(port, *parameters):
-    """Sends a startup message with exactly these names and values. Returns the server's messages."""
-    body = b"\0\3\0\0" + b"".join(p.encode() + b"\0" for p in ("user", "app", "database", "shop", *parameters)) + b"\0"
-    with socket.create_connection(("127.0.0.1", port), LIMIT) as s:
-        s.sendall(struct.pack(">I", 4 + len(body)) + body + b"X\0\0\0\4")
+    """Returns the server's messages."""
+    with begin_login(port, *parameters) as s:
         return s.makefile("rb").read()
 
 
@@ -130,6 +137,12 @@ def check_server_errors(lab):
     alter_reader("LOGIN")
     set_readers_verifier(lab, 600_000, stated=600_000)
     expect(s.value("SELECT current_user", role="reader") == "reader", "600,000 SCRAM iterations work")
+    burst = [begin_login(s.port, role="reader") for _ in range(30)]
+    expect(select.select(burst, [], [], LIMIT)[0] and b"server_version" in log_in_with(s.port), "logins work during a burst")
+    finished = len(select.select(burst, [], [], 0)[0])
+    expect(finished < 20, "a cheap login does not wait for the costly ones", finished)
+    for client in burst:
+        client.close()
     set_readers_verifier(lab, 1, stated=2_000_000_000)
     expect_cause(s, "more than 1,000,000 SCRAM iterations", warns=True, role="reader")
     s.value("SELECT 1")

@@ -177,7 +177,8 @@ struct access {
     struct leases leases;
     int64_t rechecked_at_ms; /* wall clock: when sessions were last compared with their leases */
     LIST_HEAD(, signing)
-    asks, queued_asks; /* those that wait for a secret, or for their turn to ask */
+    asks, queued_asks;             /* those that wait for a secret, or for their turn to ask */
+    struct signing *costly_logins; /* the first is hashing its password, and the others wait */
     struct login_failure *login_failures; /* the newest first */
     struct login_history login_history;   /* of probes */
     LIST_HEAD(, target_lookup) lookups;   /* in progress */

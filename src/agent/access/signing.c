@@ -339,23 +339,6 @@ static void turn_away(struct signing *g)
     }
 }
 
-static void work(uv_work_t *rq)
-{
-    sign_in_work(&container_of(rq, struct signing, work)->talk);
-}
-
-static void on_worked(uv_work_t *rq, int status)
-{
-    struct signing *g = container_of(rq, struct signing, work);
-    (void)status;
-    g->working = false;
-    if (g->stream == NULL) {
-        signing_free(g);
-    } else if (!g->stream->duct.over) {
-        go_on(g);
-    }
-}
-
 /* --- steps --- */
 
 static void start_tls(struct signing *g);
@@ -419,8 +402,7 @@ static void go_on(struct signing *g)
     } else if (g->talk.state == SIGN_IN_REFUSED) {
         turn_away(g);
     } else if (g->talk.work != NULL) {
-        g->working = true;
-        CHECK(uv_queue_work(g->a->cfg.loop, &g->work, work, on_worked) == 0);
+        signing_start_work(g, go_on);
     }
 }
 

@@ -17,6 +17,8 @@ struct signing {
     struct uuid ask_resource_id;
     uv_work_t work; /* runs talk.work */
     bool working;
+    void (*on_worked)(struct signing *g);
+    struct signing *next_costly; /* in access.costly_logins */
     struct sign_in talk;
     struct buf secret, ca;
     char credential[RESOURCE_REF_MAX_BYTES + 1];
@@ -53,6 +55,9 @@ void signing_refuse(struct signing *g, enum sign_in_fault fault, int rc, const c
 /* Logs the details, and refuses with the general message of the fault. */
 void signing_fail(struct signing *g, enum sign_in_fault fault, int rc, const struct errmsg *em);
 void signing_take_secret(struct signing *g, struct blob secret, struct blob ca);
+
+/* signing_work.c: runs talk.work, and then calls `on_worked` unless the stream has ended. */
+void signing_start_work(struct signing *g, void (*on_worked)(struct signing *g));
 
 /* signing_rights.c */
 int signing_find_lease(const struct signing *g, struct config_lease *ret);
