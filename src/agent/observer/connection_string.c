@@ -64,7 +64,8 @@ static void add_to_found_password(struct connection_string *s, uint8_t c, uint64
     if (s->len++ == 0) {
         s->password.from = at;
     }
-    s->password.could_be_code = s->password.could_be_code || s->is_inexact || sql_could_be_code(c);
+    s->password.could_be_code = s->password.could_be_code || s->may_spell_code ||
+                                sql_could_be_code(c);
 }
 
 static struct found_password password_until(const struct connection_string *s, uint64_t end)
@@ -171,7 +172,7 @@ void connection_string_begin(struct connection_string *s, bool is_command)
 struct found_password connection_string_read(struct connection_string *s, const struct sql_lexer *x)
 {
     const uint8_t c = x->content;
-    s->is_inexact = !x->is_exact;
+    s->may_spell_code = x->may_spell_code;
     s->form = (uint8_t)next_form(s, c);
     const struct found_password found = scan_byte(s, c, x->content_at);
     s->last_bytes = sql_is_word_byte(c) ? s->last_bytes << 8 | (uint8_t)text_lower((char)c) : 0;

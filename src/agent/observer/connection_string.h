@@ -17,7 +17,7 @@ struct found_password {
 struct connection_string {
     uint8_t form, state, previous;
     uint64_t last_bytes; /* of the current word, in lower case */
-    bool is_inexact, is_escaped, is_port, has_at_sign;
+    bool may_spell_code, is_escaped, is_port, has_at_sign;
     size_t len;
     struct found_password password;
 };

@@ -114,7 +114,9 @@ static enum sql_role open_quotes(struct sql_lexer *x, uint8_t quote, uint8_t pre
     } else {
         x->backslash = x->syntax.backslash;
     }
-    x->is_exact = !x->follows_string && previous != '&'; /* U&'' has escapes of its own */
+    /* U&'' has escapes of its own. */
+    x->may_spell_code = previous == '&' || (x->follows_string && x->may_spell_code);
+    x->is_exact = !x->follows_string && !x->may_spell_code;
     x->state = IN_QUOTES;
     x->text_len = 0;
     x->backslashes = 0;
@@ -138,6 +140,9 @@ static bool quote_is_doubtful(const struct sql_lexer *x, uint8_t previous)
 static void watch_quotes(struct sql_lexer *x, uint8_t c, uint8_t previous)
 {
     doubt_if(x, c == x->quote && quote_is_doubtful(x, previous));
+    if (x->backslashes % 2 == 1 && x->backslash != BACKSLASH_LITERAL && sql_is_word_byte(c)) {
+        x->may_spell_code = true;
+    }
     x->backslashes = c == '\\' ? x->backslashes + 1 : 0;
     if (c >= 0x80) {
         x->near_high_byte = is_mysql(x) ? 1 : 2;
@@ -291,6 +296,7 @@ static enum sql_role read_in_dollar_tag(struct sql_lexer *x, uint8_t c)
         x->state = IN_DOLLAR_STRING;
         x->quote = c;
         x->is_exact = true;
+        x->may_spell_code = false;
         x->matched = 0;
         return SQL_OPENS_STRING;
     }

@@ -46,8 +46,10 @@ struct sql_lexer {
 
     /* The current string. */
     uint8_t quote;
-    bool is_exact;        /* the server's value consists of exactly the bytes that were reported */
-    uint8_t content;      /* for SQL_CONTENT: the byte of the value */
+    bool is_exact; /* the server's value consists of exactly the bytes that were reported */
+    bool
+        may_spell_code; /* it may have had an escape such as \040, which can stand for any character */
+    uint8_t content;    /* for SQL_CONTENT: the byte of the value */
     uint64_t content_at;  /* for SQL_CONTENT: the offset at which its spelling begins */
     uint64_t content_end; /* the closing delimiter begins here or later */
 

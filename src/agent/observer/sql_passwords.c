@@ -65,7 +65,7 @@ static void read_level_content(struct sql_passwords *p, struct password_level *l
 {
     const uint8_t c = x->content;
     if (l->string == STRING_PASSWORD) {
-        l->password.could_be_code = l->password.could_be_code || !x->is_exact ||
+        l->password.could_be_code = l->password.could_be_code || x->may_spell_code ||
                                     sql_could_be_code(c);
         return;
     }
