@@ -20,7 +20,8 @@ void application_name_make(const char *user, const struct uuid *session_id, stru
                    id + strlen(id) - ID_DIGITS);
     size_t len = strlen(ret);
     /* A connection pool restores the name that it has read from the server. */
-    const bool repeats = client_name.len >= len && memcmp(client_name.data, ret, len) == 0 &&
+    const bool repeats = client_name.len > 0 && client_name.len >= len &&
+                         memcmp(client_name.data, ret, len) == 0 &&
                          (client_name.len == len || client_name.data[len] == ' ');
     size_t at = repeats ? len + 1 : 0;
     if (at < client_name.len && len + 1 < APPLICATION_NAME_MAX) {

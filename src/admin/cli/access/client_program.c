@@ -167,7 +167,8 @@ static void set_addresses(const char *port)
 static int drop_other_server(struct cli *c, const struct tunnel *tunnel, const char *name,
                              struct errmsg *em)
 {
-    const bool is_empty = getenv(name)[0] == '\0';
+    const char *value = getenv(name);
+    const bool is_empty = value == NULL || value[0] == '\0';
     if (!is_empty && family_of(tunnel) == FAMILY_POSTGRES && !tunnel_injects_credential(tunnel)) {
         return errmsg_set(em, -ERR_INVALID,
                           "%s could send the program to another server: unset it, and use an "
@@ -216,7 +217,7 @@ static int prepare_libpq(struct cli *c, const struct tunnel *tunnel, struct errm
     if (tunnel_injects_credential(tunnel)) {
         drop_login_demands();
     }
-    if (getenv("PGSERVICE") != NULL && (rc = drop_other_server(c, tunnel, "PGSERVICE", em)) != 0) {
+    if ((rc = drop_other_server(c, tunnel, "PGSERVICE", em)) != 0) {
         return rc;
     }
     return is_connection_string(getenv("PGDATABASE"))
