@@ -75,6 +75,16 @@ def check_application_name(lab):
     expect(b"application_name\0standby1\0" in answer, "a standby keeps the name that synchronous_standby_names has", answer)
 
 
+def check_ending_by_name(lab):
+    s = lab.open("db1")
+    client = spawn(lab.env, s.command("psql", "-XAtwc", "SELECT pg_sleep(600)"), env=lab.user.environ, stderr=subprocess.DEVNULL)
+    sleepers = "SELECT application_name FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+    session_id = wait_until(lambda: lab.pg.value(sleepers, db="shop"), "the statement to run").split()[1]
+    wait_until(lambda: lab.admin.cli("session", "show", session_id).rc == OK, "the session to be reported")
+    lab.admin.ok("session", "end", session_id, "--yes")
+    wait_until(lambda: client.poll() is not None and not lab.pg.value(sleepers, db="shop"), "rap session end to stop the statement")
+
+
 def check_application_name_behind_pooler(s):
     names = {s.value(OWN_NAME), s.value(OWN_NAME, PGAPPNAME="report")}
     expect({re.sub("[0-9a-f]{12}", "ID", name) for name in names} == {"rap:ana ID psql", "rap:ana ID report"},
@@ -166,6 +176,7 @@ def check_pooler_errors(lab, s):
 def test_postgres_knows_the_user_and_a_login_does_not_blame_the_wrong_party(env):
     lab = DatabaseLab(env)
     check_application_name(lab)
+    check_ending_by_name(lab)
     check_environment(lab)
     lab.store_secret("pooler", b"app:Pa55:write")
     lab.publish("pooler", credential="file:pooler", roles="app", target=f"127.0.0.1:{start_pgbouncer(lab, 'transaction')}")
