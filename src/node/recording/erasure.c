@@ -134,6 +134,7 @@ static void on_files_erased(uv_work_t *work, int status)
         erasure_end(e, ERASE_AGAIN_MS);
         return;
     }
+    ledger_remove(&e->n->recordings.ledgers[RECORDING_POOL_STORAGE], &e->id);
     e->step = ERASURE_UNREPORTED;
     report_erasure(e);
 }
