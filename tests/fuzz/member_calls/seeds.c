@@ -124,6 +124,8 @@ static void seed_health(void)
          .recording_top_login = blob_str("ana"), .recordings_held = 1,
          .shares = LIST(MESSAGE(share_sample, .limit = SHARED_VNC, .kind = SHARE_USER,
                                 .name = blob_str("ana"), .held = 11, .share = 14)),
+         .recording_shares = LIST(
+             MESSAGE(recording_share, .name = blob_str("ana"), .held = 3 << 20, .size = 4 << 20)),
          .keyless_ssh = blob_str("broken"));
     act(WAIT, 20);
     act(WAIT, 20);
