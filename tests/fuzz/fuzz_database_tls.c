@@ -46,6 +46,8 @@ static void converse(struct database_tls *d, enum protocol_family family, struct
     CHECK(feed(d, false, client, piece_max) || d->server != NULL);
     const struct blob passed = buf_blob(&d->filter.to_peer);
     CHECK(d->server == NULL || passed.len == 0);
+    CHECK(!d->filter.is_transparent ||
+          passed.len == client.len - (d->declined_gss ? sizeof GSS_REQUEST - 1 : 0));
     CHECK(passed.len == 0 ||
           blob_equal(passed, blob_of(client.data + client.len - passed.len, passed.len)));
 }
