@@ -255,7 +255,7 @@ def check_every_ending(lab, engine, new_user):
     admin.ok("cluster", "update", "--recording-size-mib", "1")
     s = Scene(lab, engine, "--record", "must").start()
     with contextlib.suppress(ConnectionError):
-        s.connect().send(f"SELECT '{'x' * 2_000_000}'")
+        s.connect().send(f"SELECT 1 /* {'x' * 2_000_000} */")
     s.expect_cancelled()
     with contextlib.closing(Balancer(engine.server.port)) as proxy:
         Scene(lab, engine, port=proxy.port).start(engine.slow, QUICK).revoke().expect_cancelled()
