@@ -133,6 +133,24 @@ static void test_all_text_between_runs_of_constants_is_kept(void **state)
             "INSERT INTO t VALUES <{(1),}(2)>{ },(3)", NULL});
 }
 
+static void test_only_the_casts_that_psycopg_adds_continue_a_run(void **state)
+{
+    (void)state;
+    expect_omitted(
+        postgres, (const char *const[]){
+                      "INSERT INTO t VALUES <{('2027-01-05'::date, '\\x00'::bytea), }(NULL::UUID)>",
+                      "INSERT INTO t VALUES <{(1),}(2,'a'>::purge), <{(3),}(4)>",
+                      "INSERT INTO t VALUES <{(1),}(2,'a'>::date::purge), <{(3),}(4)>",
+                      "INSERT INTO t VALUES <{(1),}(2,'a'>::date.true), <{(3),}(4)>",
+                      "INSERT INTO t VALUES <{(1),}(2,'a'>::date(1)), <{(3),}(4)>",
+                      "INSERT INTO t VALUES <{(1),}(2,'a'>::true), <{(3),}(4)>",
+                      "INSERT INTO t VALUES <{(1),}(2,'a'>:date), <{(3),}(4)>",
+                      "INSERT INTO t VALUES <{(1),}(2,>e::date), <{(3),}(4)>",
+                      "INSERT INTO t VALUES <{(1),}(2,'a'::date,>date), <{(3),}(4)>", NULL});
+    expect_omitted(mysql, (const char *const[]){
+                              "INSERT INTO t VALUES <{(1),}(2,'a'>::date), <{(3),}(4)>", NULL});
+}
+
 static void test_literals_that_may_be_code_are_kept(void **state)
 {
     (void)state;
@@ -236,6 +254,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_long_literals_and_lists_keep_their_beginning_length_and_hash),
         cmocka_unit_test(test_all_text_between_runs_of_constants_is_kept),
+        cmocka_unit_test(test_only_the_casts_that_psycopg_adds_continue_a_run),
         cmocka_unit_test(test_literals_that_may_be_code_are_kept),
         cmocka_unit_test(test_omission_stops_where_the_server_may_end_the_literal),
         cmocka_unit_test(test_the_beginning_has_whole_characters_and_no_password),

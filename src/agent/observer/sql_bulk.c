@@ -10,6 +10,8 @@ enum previous_token {
 
 enum number_state { NUMBER_NONE, NUMBER_DECIMAL, NUMBER_EXPONENT, NUMBER_HEXADECIMAL };
 
+enum cast_state { CAST_NONE, CAST_AFTER_COLON, CAST_IN_TYPE, CAST_AFTER_TYPE };
+
 enum template_state {
     TEMPLATE_BEFORE_LIST,
     TEMPLATE_IN_LIST,
@@ -94,6 +96,39 @@ static void add_to_template(struct sql_bulk *b, uint8_t c)
     }
 }
 
+/* --- casts --- */
+
+/* psycopg appends a cast to the literals of these built-in types, as in '2027-01-05'::date. */
+static bool is_type_of_literal(const struct sql_lexer *x)
+{
+    static const char *const types[] = {"bytea",       "date",   "float",   "inet", "interval",
+                                        "json",        "jsonb",  "numeric", "time", "timestamp",
+                                        "timestamptz", "timetz", "uuid",    NULL};
+    return sql_token_is_any(x, types);
+}
+
+static bool is_colon_of_cast(const struct sql_bulk *b, const struct sql_lexer *x)
+{
+    return x->syntax.dialect != SQL_MYSQL && b->is_run && is_in_row(b) &&
+           b->previous != PREVIOUS_PREFIX && (b->cast == CAST_NONE || b->cast == CAST_AFTER_COLON);
+}
+
+/* A cast continues a run only if the value ends with the type, because the word could also be the name of a schema. */
+static void read_cast(struct sql_bulk *b, const struct sql_lexer *x, enum sql_role role, uint8_t c)
+{
+    if (role == SQL_SYMBOL && c == ':' && is_colon_of_cast(b, x)) {
+        b->cast = b->cast == CAST_NONE ? CAST_AFTER_COLON : CAST_IN_TYPE;
+        return;
+    }
+    if (b->cast == CAST_NONE || (b->cast == CAST_IN_TYPE && role == SQL_IN_WORD)) {
+        return;
+    }
+    if (b->cast != CAST_AFTER_TYPE || role != SQL_SYMBOL || (c != ',' && c != ')')) {
+        read_non_constant(b);
+    }
+    b->cast = CAST_NONE;
+}
+
 /* --- symbols --- */
 
 static void open_parenthesis(struct sql_bulk *b, bool is_data, uint64_t at)
@@ -149,7 +184,7 @@ static void read_bulk_symbol(struct sql_bulk *b, const struct sql_lexer *x, bool
         b->has_variable = false;
     } else if (c == '/') {
         interrupt_run(b);
-    } else if (c != '-' && c != '+' && c != '.') {
+    } else if (c != '-' && c != '+' && c != '.' && b->cast == CAST_NONE) {
         read_non_constant(b);
         /* A MySQL variable can pass a literal to PREPARE. */
         b->has_variable = b->has_variable || (c == '@' && x->syntax.dialect == SQL_MYSQL);
@@ -203,7 +238,11 @@ static void end_bulk_word(struct sql_bulk *b, const struct sql_lexer *x)
     const bool is_prefix = sql_token_is_prefix(x);
     const bool is_constant = b->number != NUMBER_NONE || is_prefix ||
                              sql_token_is_any(x, constants);
-    const bool continues_list = is_in_row(b) ? is_constant : sql_token_is(x, "row");
+    const bool is_type = b->cast == CAST_IN_TYPE && is_type_of_literal(x);
+    const bool continues_list = is_in_row(b) ? is_constant || is_type : sql_token_is(x, "row");
+    if (is_type) {
+        b->cast = CAST_AFTER_TYPE;
+    }
     if (!continues_list || b->previous == PREVIOUS_PREFIX) {
         read_non_constant(b);
     } else if (!b->is_run) {
@@ -273,6 +312,7 @@ void sql_bulk_read(struct sql_bulk *b, const struct sql_statement *s, const stru
     if (b->growing.to != 0 && (!is_data || at - b->growing.to >= SQL_BULK_LAG_MAX)) {
         end_span(b);
     }
+    read_cast(b, x, role, c);
     switch (role) {
         case SQL_SPACE:
         case SQL_QUOTING:

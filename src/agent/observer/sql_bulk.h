@@ -27,7 +27,7 @@ struct sql_bulk {
     struct sql_span ended;   /* bulk data that has ended; the caller clears it */
 
     /* The other fields are private. */
-    uint8_t previous, number, template_state;
+    uint8_t previous, number, cast, template_state;
     bool is_run, in_list, has_variable;
     size_t depth, list_depth; /* of parentheses */
     size_t code_depth;        /* of the outermost call or subquery; 0: none */
