@@ -134,7 +134,8 @@ static bool advertise_tls(struct database_tls *d, uint8_t *bytes, size_t len)
     return true;
 }
 
-/* Whether the bytes begin with an ErrorResponse of the SQLSTATE class 28, an invalid authorization. */
+/* Whether the bytes begin with an ErrorResponse other than cannot_connect_now. Before AuthenticationOk, that error makes libpq try its
+ * next host, and pg_isready report that the server rejects connections. */
 static bool refuses_login(struct blob bytes)
 {
     struct cursor c = {.rest = bytes};
@@ -143,8 +144,8 @@ static bool refuses_login(struct blob bytes)
     }
     cursor_take(&c, 4);
     for (struct blob field; (field = cursor_take_text(&c)).len > 0;) {
-        if (field.len > 3 && memcmp(field.data, "C28", 3) == 0) {
-            return true;
+        if (field.data[0] == 'C') {
+            return !blob_equal(field, blob_str("C57P03"));
         }
     }
     return false;
