@@ -8,7 +8,7 @@
 /* The CA's certificate in device_dir, for clients that verify the server. */
 #define LOCAL_CA_FILE "database-ca.pem"
 
-/* Creates the CA if there is none, and returns the path of its certificate, which the caller frees. */
+/* Creates the CA if there is none, and returns the path of its certificate, which the caller frees. ret_path may be NULL. */
 int local_ca_prepare(char **ret_path, struct errmsg *em);
 
 struct tls_identity;

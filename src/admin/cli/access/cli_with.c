@@ -5,6 +5,7 @@
 #include "admin/cli/identity/login_warning.h"
 #include "base/os/consumer.h"
 #include "base/os/process.h"
+#include "client/tls/local_ca.h"
 #include "client/tunnel/client_stream.h"
 #include "client/tunnel/ending.h"
 #include "client/tunnel/port.h"
@@ -149,6 +150,9 @@ static void on_opened(void *data, int rc, const char *detail, const struct uuid 
         r->rc = cli_fail(r->c, rc == -ERR_INVALID ? rc : -ERR_IO, NULL, "%s", em.text);
         close_all(r);
         return;
+    }
+    if (tunnel_offers_tls(r->tunnel)) {    /* some programs read the CA's file when they start */
+        (void)local_ca_prepare(NULL, &em); /* only a program that verifies needs it */
     }
     char **argv = r->program.argv;
     consumer_unwatch(); /* From now on, this command lasts as long as the program. */
