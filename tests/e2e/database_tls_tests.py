@@ -59,6 +59,13 @@ def read_message(answers, wanted):
             return body
 
 
+def check_refusals(s):
+    for text, settings in (("the roles that you can use now", {"role": "root"}), ("does not exist", {"PGDATABASE": "shpo"}),
+                           ("invalid value", {"PGOPTIONS": "-c work_mem=64M"})):
+        refusal = s.psql("SELECT 1", PGSSLMODE="prefer", **settings).err
+        expect(refusal.count(text) == 1, "libpq does not repeat a refused login without TLS", refusal)
+
+
 def check_cancellation(lab, s):
     def wait_for_sleep():
         wait_until(lambda: lab.pg.value("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'", db="shop") == "1", "the sleep")
@@ -112,6 +119,25 @@ def check_restarts(lab):
         expect(echo() == pid, f"the connection survives a restart of {node.name}")
 
 
+def check_replacement_of_ca(lab):
+    path = pathlib.Path(ca_file(lab))
+    earlier = path.read_text()
+    path.with_suffix(".private").unlink()
+    seen = lab.user.ok(lab.env.client, "connect", "kept", "--", "cat", path)
+    expect(seen.strip() == path.read_text().strip() != earlier.strip(), "a program finds the new CA before its first connection")
+
+
+def check_shutdown(lab):
+    """A smart shutdown waits for the open connection, and refuses new ones."""
+    s = lab.open("kept")
+    with secure(lab, s.port) as connection, connection.makefile("rb") as answers:
+        connection.sendall(STARTUP)
+        read_message(answers, b"Z")
+        lab.pg.process.terminate()
+        wait_until(lambda: "rejecting connections" in lab.user.run(*s.command("pg_isready")).out, "pg_isready to report the shutdown")
+        lab.pg.stop()
+
+
 def check_without_credential(lab, server_certificate):
     lab.publish("bare", credential="none", roles="")
     seen = lab.open("bare").value("SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()", PGSSLMODE="verify-ca",
@@ -129,8 +155,7 @@ def test_postgres_clients_that_require_tls_use_the_local_port(env):
     s.value("SELECT 'TLS 1.2'", PGSSLMAXPROTOCOLVERSION="TLSv1.2")
     PGJDBC.ok(lab.user, s.port, "SELECT 'pgjdbc'", sslmode="require")
     PSYCOPG.ok(lab.user, s.port, "SELECT 'psycopg'", sslmode="require")
-    refusal = s.psql("SELECT 1", role="root", PGSSLMODE="prefer").err
-    expect(refusal.count("the roles that you can use now") == 1, "libpq does not repeat a refused login without TLS", refusal)
+    check_refusals(s)
     check_cancellation(lab, s)
 
     cert, key = f"{lab.pg.dir}/server.crt", f"{lab.pg.dir}/server.key"
@@ -139,9 +164,10 @@ def test_postgres_clients_that_require_tls_use_the_local_port(env):
     check_verification(lab, s, pathlib.Path(cert).read_bytes())
     expect_recorded(lab.statements(s.finish()), "psql", "TLS 1.2", "pgjdbc", "psycopg")
     check_restarts(lab)
+    check_replacement_of_ca(lab)
+    check_shutdown(lab)
 
     lab.pg.own(key)
-    lab.pg.stop()
     lab.pg.start(ssl="on", ssl_cert_file=cert, ssl_key_file=key)
     check_without_credential(lab, cert)
 
