@@ -79,6 +79,8 @@ void fuzz_generate_seeds(void)
               "client NS|handshake");
     fuzz_seed("postgres_direct", BYTES("p\0\x16\3\1\0\4\1\0\0\0"), "handshake");
     fuzz_seed("postgres_repeated", BYTES("p\0" GSS_REQUEST GSS_REQUEST), "client N|cleartext");
+    fuzz_seed("postgres_direct_too_late", BYTES("p\0" GSS_REQUEST "\x16\3\1\0\4\1\0\0\0"),
+              "client N|cleartext");
     fuzz_seed("mysql", BYTES("m\x1a" GREETING "\x20\0\0\1\0\x8a\0\0\0\0\0\1\x21" ZEROS_23),
               "AIAA|handshake");
     fuzz_seed("mysql_without_flag",

@@ -67,7 +67,8 @@ static bool collect_request(struct database_tls *d, struct cursor *input, size_t
 
 static int read_postgres_request(struct database_tls *d, struct cursor input, struct errmsg *em)
 {
-    if (d->request_len == 0 && input.rest.len > 0 && input.rest.data[0] == TLS_HANDSHAKE_RECORD) {
+    const bool is_first_byte = d->request_len == 0 && !d->declined_gss;
+    if (is_first_byte && input.rest.len > 0 && input.rest.data[0] == TLS_HANDSHAKE_RECORD) {
         return begin_handshake(d, input.rest, true, em);
     }
     while (collect_request(d, &input, POSTGRES_REQUEST_BYTES)) {
