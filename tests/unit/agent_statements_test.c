@@ -9,6 +9,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <time.h>
 
 #include <cmocka.h>
 
@@ -375,6 +376,38 @@ static void test_a_search_finds_words_in_any_spelling(void **state)
                      -ERR_INVALID);
 }
 
+/* Returns the CPU time of a search. Each parameter is a numeric with 2,000 decimal places. */
+static clock_t search_portal(unsigned executions)
+{
+    enum { PARAMETERS = 100 };
+    begin("postgres");
+    for (unsigned i = 0; i < PARAMETERS; i++) {
+        record("types  1700");
+    }
+    record("prepare  A");
+    for (unsigned i = 0; i < PARAMETERS; i++) {
+        record("parameter hex 00000000000007d0");
+    }
+    record("bind|prepared|bound");
+    for (unsigned i = 0; i < executions; i++) {
+        record("execute|result");
+    }
+    w.ask.search = blob_str("absent");
+    const clock_t began = clock();
+    assert_string_equal(read_all(false), "");
+    return clock() - began;
+}
+
+static void test_a_search_decodes_the_parameters_of_a_portal_once(void **state)
+{
+    (void)state;
+    assert_in_range(search_portal(200), 0, 20 * search_portal(1));
+    record("types  21|prepare  B|parameter hex 0011|bind|execute|execute");
+    w.ask.search = blob_str("17");
+    w.ask.ended = false;
+    assert_string_equal(read_all(false), "execute:B $0011 =17 running;execute:B $0011 =17 running;");
+}
+
 static void test_a_text_of_20_mb_is_searched_and_read_in_full(void **state)
 {
     struct buf text, line;
@@ -494,6 +527,7 @@ int main(void)
         cmocka_unit_test(test_a_statement_has_its_time_role_and_database),
         cmocka_unit_test(test_an_open_recording_shows_what_is_running),
         cmocka_unit_test(test_a_search_finds_words_in_any_spelling),
+        cmocka_unit_test(test_a_search_decodes_the_parameters_of_a_portal_once),
         cmocka_unit_test(test_a_text_of_20_mb_is_searched_and_read_in_full),
         cmocka_unit_test(test_no_limit_hides_a_statement),
         cmocka_unit_test(test_a_large_directory_is_not_measured_for_each_recording),

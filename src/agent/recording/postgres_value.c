@@ -86,7 +86,11 @@ static void put_numeric(struct numeric_groups n, bool is_negative, int64_t scale
     const bool is_zero = first == top - stored_digits || first < -scale;
     buf_add_str(out, is_negative && !is_zero ? "-" : "");
     for (int64_t e = is_zero || first < 0 ? 0 : first; e >= -scale && out->err == 0; e--) {
-        buf_addf(out, "%s%u", e == -1 ? "." : "", numeric_digit(n, e));
+        const char digit = (char)('0' + numeric_digit(n, e));
+        if (e == -1) {
+            buf_add_str(out, ".");
+        }
+        buf_add(out, &digit, 1);
     }
 }
 

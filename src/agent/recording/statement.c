@@ -178,14 +178,13 @@ static void scan_url(struct search_scan *scan, const struct statement_search *se
 bool statement_matches(const struct statement *s, const struct statement_search *search)
 {
     const struct statement_field *fields[] = {s->text, s->parameters, s->results};
-    struct search_scan scan = {.found = 0};
+    struct search_scan scan = {.found = s->found_in_binary};
     if (search->count == 0 || s->verb == EVENT_CLOSE) {
         return true;
     }
     for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
         scan.found |= fields[i] == NULL ? 0 : fields[i]->found;
     }
-    statement_scan_parameters(s, search, &scan);
     search_scan_add(&scan, search, blob_of(s->code, strlen(s->code) + 1));
     if (s->verb == EVENT_REQUEST) {
         const struct statement_field *parts[] = {s->name, s->audit_id, s->text};

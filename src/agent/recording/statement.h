@@ -56,6 +56,7 @@ struct statement {
     struct statement_field *name;   /* as in the event */
     struct statement_field *source; /* the prepared statement that it runs */
     struct statement_field *types;  /* of the parameters */
+    uint32_t found_in_binary;       /* the words of the search that the binary parameters have */
     /* For the reader: */
     uint64_t batch;    /* the number of the connection's earlier SYNC requests */
     bool is_confirmed; /* the server is known to have these types for the name */

@@ -103,13 +103,14 @@ static void scan_binary_value(const struct listed_parameter *p,
     (void)search_scan_break(scan, search); /* the result stays in the scan */
 }
 
-void statement_scan_parameters(const struct statement *s, const struct statement_search *search,
-                               struct search_scan *scan)
+uint32_t statement_scan_parameters(const struct statement *s, const struct statement_search *search)
 {
+    struct search_scan scan = {.found = 0};
     struct listed_parameter p;
     for (struct parameter_walk walk = walk_parameters(s); next_listed_parameter(&walk, &p);) {
-        scan_binary_value(&p, search, scan);
+        scan_binary_value(&p, search, &scan);
     }
+    return scan.found;
 }
 
 /* --- building a list --- */

@@ -15,9 +15,9 @@ void parameters_builder_add(struct field_builder *b, const struct statement_sear
 /* Adds the OIDs of an EVENT_TYPES or an EVENT_DESCRIBED to a builder of its own. */
 void parameters_builder_add_types(struct field_builder *b, const struct recording_event *e);
 
-/* Adds the words of the binary values to the scan. */
-void statement_scan_parameters(const struct statement *s, const struct statement_search *search,
-                               struct search_scan *scan);
+/* Returns the words of the search that the binary values have. */
+uint32_t statement_scan_parameters(const struct statement *s,
+                                   const struct statement_search *search);
 /* Writes the members `parameters` and `parameters_omitted`. */
 void statement_put_parameters(const struct statement *s, struct mp_writer *w, struct mp_doc *d);
 

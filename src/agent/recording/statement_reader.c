@@ -197,6 +197,15 @@ static void inherit(struct statement *s, const struct statement *definition)
     if (s->verb == EVENT_EXECUTE) {
         statement_field_set(&s->parameters, definition == NULL ? NULL : definition->parameters);
         statement_field_set(&s->source, definition == NULL ? NULL : definition->source);
+        s->found_in_binary = definition == NULL ? 0 : definition->found_in_binary;
+    }
+}
+
+/* Needs the inherited types. An EXECUTE inherits the result instead, because a portal can have any number of them. */
+static void search_parameters(const struct statement_reader *r, struct statement *s)
+{
+    if (s->verb != EVENT_EXECUTE && r->search->count > 0) {
+        s->found_in_binary = statement_scan_parameters(s, r->search);
     }
 }
 
@@ -233,6 +242,7 @@ static void settle_request(struct statement_reader *r, struct recorded_connectio
         statement_field_set(&s->database, c->database); /* an earlier request may have changed it */
     }
     resolve_name(r, c, s);
+    search_parameters(r, s);
     if (s->verb == EVENT_PREPARE && r->family == FAMILY_MYSQL) {
         statement_field_set(&c->last_id, s->result == RESULT_ERROR ? NULL : s->name);
     }
@@ -568,7 +578,7 @@ struct statement *statement_reader_take(struct statement_reader *r)
 }
 
 /* Assumes that the queued requests succeed, and leaves everything as it was. */
-static void visit_queue(struct recorded_connection *c, void *data,
+static void visit_queue(const struct statement_reader *r, struct recorded_connection *c, void *data,
                         void (*visit)(void *data, const struct statement *s))
 {
     void *assumed = NULL;
@@ -579,6 +589,7 @@ static void visit_queue(struct recorded_connection *c, void *data,
         if (definition != NULL) {
             inherit(s, definition);
         }
+        search_parameters(r, s);
         if (verb_is(s, DEFINES_NAME)) {
             struct statement **entry = tsearch(s, &assumed, compare_names);
             CHECK(entry != NULL);
@@ -611,7 +622,7 @@ void statement_reader_visit_pending(struct statement_reader *r, bool with_prepar
 {
     const struct statement *s;
     for (struct recorded_connection *c = r->connections; c != NULL; c = c->hh.next) {
-        visit_queue(c, data, visit);
+        visit_queue(r, c, data, visit);
     }
     TAILQ_FOREACH(s, &r->named, link)
     {
