@@ -177,6 +177,7 @@ def run_clients(lab, s):
     rows.write_text(("private row".rjust(126, "\3") + "\n") * 40_000)
     for client in CLIENTS:
         s.value("shop", "--local-infile", "--delimiter=//", client=client, stdin=f"""
+            CREATE USER {client}_first IDENTIFIED BY 'caf\u00e9\\'s key'//
             LOAD DATA LOCAL INFILE 'rows' INTO TABLE imports//
             SELECT '{client}' FROM orders; DELETE FROM imports//
             CREATE USER {client}_user IDENTIFIED BY 'hunter2'; DO 1//
@@ -199,6 +200,7 @@ def check_recording(lab):
     statements, stored = s.statements()
     for client in CLIENTS:
         expect_statement(statements, f"SELECT '{client}' FROM orders; DELETE", rows=40_005, role="app", database="shop")
+        expect_statement(statements, f"CREATE USER {client}_first IDENTIFIED BY '***'", result="ok")
         expect_statement(statements, f"CREATE USER {client}_user IDENTIFIED BY '***'; DO 1", result="ok")
         expect_statement(statements, f"DO '{client}'", database="archive")
         expect_statement(statements, f"DO 'after {client}'", database="shop")

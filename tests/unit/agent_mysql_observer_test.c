@@ -124,10 +124,13 @@ static void test_only_a_plain_set_changes_the_known_meaning_of_a_backslash(void 
                      "query  set sql_mode=a\nquery  password ';\\x5c''\n" DONE DONE
                      "query  set sql_mode=b\n" DONE "query  password '***' a\n" DONE
                      "query  select f()\n" DONE "query  password ';\\x5c''\n");
-    COMMAND("\3select $$"), ANSWER("\xff\x28\x04#42000syntax");
+    COMMAND("\3select $$"), ANSWER(NO_TABLE);
+    COMMAND("\3password ';\\''"), ANSWER(OK("\0"));
+    expect_events(0, "query  select $$\nerror 42S02\nready\nquery  password '***'\n" DONE);
+    COMMAND("\3set sql_mode"), ANSWER("\xff\x28\x04#42000syntax");
     COMMAND("\3set names a"), ANSWER(OK("\0"));
     COMMAND("\3password ';\\''");
-    expect_events(0, "query  select $$\nerror 42000\nready\nquery  set names a\n" DONE
+    expect_events(0, "query  set sql_mode\nerror 42000\nready\nquery  set names a\n" DONE
                      "query  password '***'\n");
     COMMAND("\3set sql_mode=b, c=d"), ANSWER(NO_TABLE);
     COMMAND("\3password ';\\''");

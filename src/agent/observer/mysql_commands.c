@@ -91,6 +91,15 @@ static void add_query(struct mysql_observer *o, struct blob bytes)
     }
 }
 
+/* The mysql client tests for dollar quotes before the user's first statement. The text is ambiguous, but changes no setting. */
+static struct sql_changes changes_of_query(const struct mysql_observer *o)
+{
+    if (blob_equal(read_head(o).rest, blob_str("select $$"))) {
+        return (struct sql_changes){.mode = false, .charset = false};
+    }
+    return sql_text_changes(&o->text);
+}
+
 static void end_query(struct mysql_observer *o)
 {
     if (o->parameters.on_field != NULL) {
@@ -98,7 +107,7 @@ static void end_query(struct mysql_observer *o)
         return;
     }
     sql_text_end(&o->text, EVENT_QUERY, blob_str(""));
-    mysql_settings_add_command(&o->settings, sql_text_changes(&o->text),
+    mysql_settings_add_command(&o->settings, changes_of_query(o),
                                sql_text_is_plain_set(&o->text) && o->answers.queue.len == 0);
     mysql_answer_expect(o, ANSWER_RESULTS, database_of_use(o));
 }

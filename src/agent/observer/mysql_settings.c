@@ -59,8 +59,7 @@ void mysql_settings_add_status(struct mysql_settings *s, uint64_t flags)
     s->flag_is_outdated = false;
 }
 
-/* A statement that fails may have set the mode already, unless it could not be parsed. The mysql client provokes a syntax error with
- * SELECT $$ on every connection. */
+/* A statement that fails may have set the mode already, unless it could not be parsed. */
 void mysql_settings_add_error(struct mysql_settings *s, uint64_t code)
 {
     if (s->mode_may_change && code != ER_PARSE_ERROR) {
