@@ -148,6 +148,8 @@ static void test_passwords_in_connection_strings_are_masked(void **state)
         "CREATE FUNCTION f(p text) RETURNS void AS $$UPDATE u SET password=p_new$$ LANGUAGE sql",
         "SELECT dblink_exec('c', 'UPDATE u SET password=purge_orders()')",
         "COPY t FROM PROGRAM 'password=x;halt'",
+        "COPY t FROM PROGRAM 'dump --password=<abc>|halt; PGPASSWORD=<def>&&halt'",
+        "COPY t FROM PROGRAM 'true a://b:c&halt&@'",
     };
     static const char *const mysql[] = {
         "CREATE TABLE t (a INT) ENGINE=FEDERATED CONNECTION='mysql://u:<a/b \\'c>@h:3306/db/t'",

@@ -59,13 +59,18 @@ static void begin_found_password(struct connection_string *s, enum scan_state st
     s->password = no_password;
 }
 
+static bool ends_command(const struct connection_string *s, uint8_t c)
+{
+    return s->is_command && (c == '&' || c == '|');
+}
+
 static void add_to_found_password(struct connection_string *s, uint8_t c, uint64_t at)
 {
     if (s->len++ == 0) {
         s->password.from = at;
     }
     s->password.could_be_code = s->password.could_be_code || s->may_spell_code ||
-                                sql_could_be_code(c);
+                                sql_could_be_code(c) || ends_command(s, c);
 }
 
 static struct found_password password_until(const struct connection_string *s, uint64_t end)
@@ -82,7 +87,8 @@ static bool ends_value(const struct connection_string *s, uint8_t c)
     if (s->state == SCAN_QUOTED_VALUE) {
         return c == '\'';
     }
-    return c <= ' ' || (s->form != FORM_CONNECTION && (c == '\'' || c == '"' || c == ';'));
+    return c <= ' ' || ends_command(s, c) ||
+           (s->form != FORM_CONNECTION && (c == '\'' || c == '"' || c == ';'));
 }
 
 static struct found_password scan_value(struct connection_string *s, uint8_t c, uint64_t at)
@@ -96,7 +102,7 @@ static struct found_password scan_value(struct connection_string *s, uint8_t c, 
     return no_password;
 }
 
-/* People forget to encode a password's @ and /, so it extends to the last @ before the path. Digits alone may be a port. */
+/* Users forget to encode a password's @ and /, so it extends to the last @ before the path. Digits alone may be a port. */
 static struct found_password scan_uri_password(struct connection_string *s, uint8_t c, uint64_t at)
 {
     const struct found_password found = c == '@' ? password_until(s, at) : no_password;
@@ -165,8 +171,8 @@ static struct found_password scan_byte(struct connection_string *s, uint8_t c, u
 
 void connection_string_begin(struct connection_string *s, bool is_command)
 {
-    *s = (struct connection_string){.form = is_command ? FORM_OTHER : FORM_BLANK,
-                                    .state = SCAN_TEXT};
+    *s = (struct connection_string){
+        .form = is_command ? FORM_OTHER : FORM_BLANK, .state = SCAN_TEXT, .is_command = is_command};
 }
 
 struct found_password connection_string_read(struct connection_string *s, const struct sql_lexer *x)

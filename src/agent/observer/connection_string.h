@@ -17,12 +17,12 @@ struct found_password {
 struct connection_string {
     uint8_t form, state, previous;
     uint64_t last_bytes; /* of the current word, in lower case */
-    bool may_spell_code, is_escaped, is_port, has_at_sign;
+    bool is_command, may_spell_code, is_escaped, is_port, has_at_sign;
     size_t len;
     struct found_password password;
 };
 
-/* `is_command`: the value is not a connection string, whatever it begins with. */
+/* `is_command`: the value is a shell command, whatever it begins with. */
 void connection_string_begin(struct connection_string *s, bool is_command);
 /* Reads the SQL_CONTENT that the lexer has reported. Returns a password that ends before it. */
 struct found_password connection_string_read(struct connection_string *s,

@@ -1,8 +1,8 @@
 /* Finds the bulk data in SQL text: long literals, and long runs of constants in a VALUES list.
  *
- * No statement may hide in that data. A run therefore ends before any name, call, operator or comment, and wherever the lexer has
- * doubts. Literals count only in statements that read or change rows, and not as the arguments of most functions. The literals of DO,
- * PREPARE, SET or dblink() are code. */
+ * No statement may hide in that data. A run therefore ends before any name, call, comment or operator other than + and -, and
+ * wherever the lexer has doubts. Literals count only in statements that read or change rows, and not as the arguments of most
+ * functions. The literals of DO, PREPARE, SET or dblink() are code. */
 #ifndef RAP_AGENT_OBSERVER_SQL_BULK_H
 #define RAP_AGENT_OBSERVER_SQL_BULK_H
 
