@@ -61,7 +61,7 @@ struct duct_plug {
 
 struct duct {
     struct duct_config cfg;
-    uv_stream_t *in, *out; /* closed by the duct; may be the same */
+    uv_stream_t *in, *out;      /* closed by the duct; may be the same */
     struct duct_filter *filter; /* duct_filter.h; the caller's, or NULL */
     struct duct_plug *plug;
     bool plugged, crowded; /* plugged: since it was; crowded: the plug waits for room */

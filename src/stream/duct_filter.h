@@ -35,7 +35,8 @@ struct duct_filter {
     bool is_lendable;    /* it uses tls_traffic_keys, and holds no part of a record */
     bool local_ended;    /* the filter has read the end of the local side's data */
     bool is_transparent; /* all further bytes pass unchanged, so the duct drops the filter */
-    bool has_trailer;    /* private: `finish` has written something that the local side need not read */
+    /* Private: `finish` has written something that the local side need not read. */
+    bool has_trailer;
 };
 
 /* --- for duct.c and loan_lend.c --- */

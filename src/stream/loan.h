@@ -53,10 +53,10 @@ struct loan_state {
     uint64_t base, confirmed, sent, read, allowed; /* from the socket */
     uint64_t written, granted;                     /* to the socket */
     uint32_t ring_bytes; /* the part of the ring that is in use; it doubles when it is full */
-    uint32_t
-        call; /* enum loan_call: loan_memory.result is still to be counted */
+    uint32_t call;       /* enum loan_call: loan_memory.result is still to be counted */
     struct tls_sequences sequences;
-    struct loan_span records_in, records_out; /* `read` lacks the former, and `written` includes the latter */
+    /* `read` lacks the former, and `written` includes the latter. */
+    struct loan_span records_in, records_out;
     uint8_t in_ended, failed;
 };
 
@@ -126,7 +126,7 @@ struct loan_config {
     void (*to_client)(void *data, struct blob frame);
     /* The loan cannot continue, and the callback must call loan_return. It runs only from the loop. */
     void (*stopped)(void *data);
-    struct duct_account *account; /* must last until loan_return; may be NULL */
+    struct duct_account *account;     /* must last until loan_return; may be NULL */
     const struct loan_cipher *cipher; /* NULL: a socket with TLS is not borrowed */
 };
 

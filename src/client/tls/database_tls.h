@@ -19,11 +19,11 @@ struct database_tls {
     enum protocol_family family;
     /* Called when the handshake begins. Returns NULL if there is no certificate. */
     const struct tls_identity *(*begin)(struct database_tls *d);
-    struct tls_server *server; /* NULL until then */
+    struct tls_server *server;                 /* NULL until then */
     uint8_t request[DATABASE_TLS_REQUEST_MAX]; /* the beginning of the client's first message */
     size_t request_len;
     bool declined_gss;
-    bool has_answered; /* the node, inside TLS */
+    bool has_answered;   /* the node, inside TLS */
     size_t greeting_len; /* the bytes of MySQL's greeting that have passed */
     size_t flag_offset;  /* of the greeting's byte with CLIENT_SSL; 0: not known yet */
 };
