@@ -1,5 +1,6 @@
 #include "base/share_table.h"
 
+#include "base/net/addr.h"
 #include "base/share.h"
 #include "base/text.h"
 

@@ -3,7 +3,10 @@
 #ifndef RAP_BASE_SHARE_TABLE_H
 #define RAP_BASE_SHARE_TABLE_H
 
-#include "base/net/addr.h"
+#include "base/base.h"
+#include "base/err.h"
+
+struct addr;
 
 #define SHARE_NAME_MAX_BYTES 71
 
