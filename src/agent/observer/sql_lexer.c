@@ -341,6 +341,9 @@ enum sql_role sql_lexer_read(struct sql_lexer *x, uint8_t c, uint64_t at)
     if (in_quotes) {
         watch_quotes(x, c, previous);
     }
+    if (x->doubtful && previous == '\\' && sql_is_word_byte(c)) {
+        x->may_spell_code = true; /* the server may be in another kind of string */
+    }
     if (x->in_conditional) {
         watch_conditional(x, c, previous);
     }
