@@ -52,8 +52,9 @@ class PostgresGenerator(Generator):
         """Code in the place where a mistaken lexer expects a password."""
         with self.nested():
             query = f"SELECT 1 --{self.pick('password=', 'uri://u:')}\n,{self.call()}--@"
-        if self.message.prepared or not self.has_backslashes():
-            return f"{self.begin('SELECT')}run({self.numeric(query)})"
+        if self.message.prepared or not self.has_backslashes() or self.chance(0.5):
+            decoy = self.pick(self.standard("' $$"), f"${'t' * 70}$ $$ ${'t' * 70}$", "1")
+            return f"{self.begin('SELECT')}{decoy}, run({self.numeric(query)})"
         return f"{self.begin('SELECT')}'\\' PASSWORD --'; DO\n{self.numeric(f'BEGIN EXECUTE $q${query}$q$; END')}"
 
     def standard(self, text):
