@@ -136,6 +136,9 @@ def check_shutdown(lab):
         lab.pg.process.terminate()
         wait_until(lambda: "rejecting connections" in lab.user.run(*s.command("pg_isready")).out, "pg_isready to report the shutdown")
         lab.pg.stop()
+    for mode in "require", "prefer", "disable":
+        refusal = s.psql("SELECT 1", PGSSLMODE=mode).err
+        expect(refusal.count("FATAL:  rap: ") == 1 and "SSL" not in refusal, "the client shows that the server is down", mode, refusal)
 
 
 def check_without_credential(lab, server_certificate):

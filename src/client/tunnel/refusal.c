@@ -1,16 +1,17 @@
-/* HTTP, PostgreSQL: read a message ──> reply ──> discard input until the client closes
- * MySQL, SSH:                          reply ──> the same
+/* HTTP:                 read a message ──> reply ──> discard input until the client closes
+ * PostgreSQL: [TLS] ──> read a message ──> reply ──> the same
+ * MySQL, SSH:                              reply ──> the same
  *
  * Closing with unread input would reset the connection, and the client could lose the reply. */
 #include "client/tunnel/refusal.h"
 
 #include "base/err.h"
+#include "client/tls/database_tls.h"
 #include "stream/duct.h"
 #include "wire/protocol.h"
 
 #define PATIENCE_MS 5000
 #define REPLY_MAX 4096
-#define POSTGRES_ENCRYPTION_REQUEST_BYTES 8 /* SSLRequest and GSSENCRequest; a startup message is longer */
 #define MYSQL_ER_UNKNOWN_ERROR 1105
 #define TLS_RECORD_HANDSHAKE 0x16
 #define SSH_MSG_DISCONNECT 1
@@ -27,6 +28,9 @@ struct refusal {
     uv_timer_t timer;
     const struct dialect *dialect;
     struct buf reply; /* empty once it is sent */
+    /* For PostgreSQL. libpq hides an error that answers its SSLRequest, and one that requires TLS stops if that is declined. */
+    struct database_tls tls;
+    struct tls_identity *identity;
     char input[1024];
 };
 
@@ -132,6 +136,8 @@ static void free_client(uv_handle_t *handle)
 static void free_refusal(uv_handle_t *timer)
 {
     struct refusal *r = timer->data;
+    database_tls_fini(&r->tls);
+    tls_identity_free(r->identity);
     buf_fini(&r->reply);
     free(r);
 }
@@ -157,6 +163,31 @@ static void send_reply(struct refusal *r)
     buf_clear(&r->reply);
 }
 
+static const struct tls_identity *on_refusal_handshake(struct database_tls *tls)
+{
+    struct refusal *r = container_of(tls, struct refusal, tls);
+    r->identity = tls_identity_new((const char *const[]){NULL});
+    return r->identity;
+}
+
+static void read_postgres_client(struct refusal *r, struct blob bytes)
+{
+    struct duct_filter *f = &r->tls.filter;
+    struct errmsg em = ERRMSG_INIT;
+    int rc = f->from_local(f, bytes, &em);
+    if (rc == 0 && f->to_peer.len > 0) {
+        duct_reset_on_close(r->client, false);
+        rc = f->from_peer(f, buf_blob(&r->reply), &em);
+        f->finish(f);
+        buf_clear(&r->reply);
+    }
+    write_bytes(r, buf_blob(&f->to_local));
+    buf_clear(&f->to_local);
+    if (rc != 0) {
+        close_refusal(&r->timer);
+    }
+}
+
 static void lend_input(uv_handle_t *client, size_t suggested, uv_buf_t *ret)
 {
     struct refusal *r = client->data;
@@ -171,11 +202,10 @@ static void on_client_input(uv_stream_t *client, ssize_t count, const uv_buf_t *
     if (count == 0 || (count > 0 && r->reply.len == 0)) {
         return;
     }
-    if (count < 0 || r->input[0] == TLS_RECORD_HANDSHAKE) {
+    if (count > 0 && r->dialect->put == put_postgres_error) {
+        read_postgres_client(r, blob_of(r->input, (size_t)count));
+    } else if (count < 0 || r->input[0] == TLS_RECORD_HANDSHAKE) {
         close_refusal(&r->timer);
-    } else if (r->dialect->put == put_postgres_error &&
-               count == POSTGRES_ENCRYPTION_REQUEST_BYTES) {
-        write_bytes(r, blob_str("N")); /* libpq hides an error that answers this request. */
     } else {
         send_reply(r);
     }
@@ -191,6 +221,7 @@ void refusal_send(uv_stream_t *client, const char *protocol, int rc, const char 
     struct refusal *r = xcalloc(1, sizeof *r);
     *r = (struct refusal){.client = client, .dialect = dialect};
     buf_init(&r->reply, REPLY_MAX);
+    database_tls_init(&r->tls, FAMILY_POSTGRES, on_refusal_handshake);
     dialect->put(rc, text, &r->reply);
     CHECK(uv_timer_init(client->loop, &r->timer) == 0);
     r->timer.data = client->data = r;
