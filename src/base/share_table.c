@@ -15,6 +15,7 @@ struct share_holder {
     struct share_party party; /* the key, padded with zeros */
     struct share_table *table;
     struct share_holder *group; /* NULL for a group, and for a party without one */
+    struct share_holder *user;  /* for a user within an organization: what the user holds in all */
     uint64_t held;
     UT_hash_handle hh;
 };
@@ -111,6 +112,10 @@ void share_count(struct share_table *t, const struct share_party *party, struct 
         const struct share_party group = group_of(party);
         hold->holder->group = add_unit(t, &group);
     }
+    if (party->group[0] != '\0' && party->kind == SHARE_USER) {
+        const struct share_party user = share_party_of_user("", blob_str(party->name));
+        hold->holder->user = add_unit(t, &user);
+    }
     t->used++;
 }
 
@@ -124,6 +129,9 @@ void share_release(struct share_hold *hold)
     h->table->used--;
     if (h->group != NULL) {
         remove_unit(h->group);
+    }
+    if (h->user != NULL) {
+        remove_unit(h->user);
     }
     remove_unit(h);
 }
@@ -157,7 +165,8 @@ static int refuse_holder(const struct share_holder *h, struct errmsg *em)
 static int check_holder(const struct share_holder *h, struct errmsg *em)
 {
     const struct share_table *t = h->table;
-    if (t->party_max != 0 && h->held > t->party_max) {
+    const struct share_holder *whole = h->user != NULL ? h->user : h;
+    if (t->party_max != 0 && whole->held > t->party_max) {
         const bool is_user = h->party.kind == SHARE_USER;
         return errmsg_set(em, -ERR_BUSY, "%s reached the limit of %" PRIu64 " %s: %s",
                           is_user ? "you have" : "your address has", t->party_max, t->what,
@@ -170,7 +179,7 @@ static int check_holder(const struct share_holder *h, struct errmsg *em)
     if (h->group != NULL && h->group->held > share_of(h->group)) {
         return refuse_holder(h->group, em);
     }
-    return h->held > share_of(h) ? refuse_holder(h, em) : 0;
+    return h->held > share_of(h) || whole->held > share_of(whole) ? refuse_holder(h, em) : 0;
 }
 
 int share_take(struct share_table *t, const struct share_party *party, struct share_hold *hold,

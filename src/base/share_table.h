@@ -19,7 +19,8 @@ struct share_party {
     char name[SHARE_NAME_MAX_BYTES + 1];
 };
 
-/* An empty organization is the cluster itself, whose users together may take the whole limit. */
+/* An empty organization is the cluster itself, whose users together may take the whole limit. A user has a share of each
+ * organization's share, and one share of the limit for all of them. */
 struct share_party share_party_of_user(const char *organization, struct blob login);
 /* An IPv4 address within its /24, or an IPv6 /64 within its /48. */
 struct share_party share_party_of_address(const struct addr *from);

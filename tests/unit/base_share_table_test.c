@@ -82,6 +82,17 @@ static void test_users_outside_organizations_together_reach_the_limit(void **sta
     assert_string_equal(s->em.text, "the limit of 64 desktops is reached: try again later");
 }
 
+static void test_a_user_has_one_share_for_the_resources_of_all_organizations(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(take_up_to(s, user("acme", "ana"), LIMIT), 49);
+    assert_int_equal(take_up_to(s, user("globex", "ana"), LIMIT), 7);
+    assert_non_null(strstr(s->em.text, "you have used your share"));
+    assert_int_equal(take_up_to(s, user("initech", "ana"), LIMIT), 0);
+    assert_int_equal(take_up_to(s, user("", "ana"), LIMIT), 0);
+    assert_int_equal(take_up_to(s, user("", "bob"), LIMIT), 7);
+}
+
 static void test_the_addresses_of_one_network_have_one_share(void **state)
 {
     struct scene *s = *state;
@@ -143,6 +154,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         IN_SCENE(test_a_user_leaves_room_for_colleagues_and_they_for_other_organizations),
         IN_SCENE(test_users_outside_organizations_together_reach_the_limit),
+        IN_SCENE(test_a_user_has_one_share_for_the_resources_of_all_organizations),
         IN_SCENE(test_the_addresses_of_one_network_have_one_share),
         IN_SCENE(test_a_unit_moves_to_another_party_only_within_its_share),
         IN_SCENE(test_the_status_names_the_party_that_is_closest_to_its_share),
