@@ -109,6 +109,7 @@ static void on_timer(uv_timer_t *t)
     storage_tick(n);
     statements_tick(n);
     scan_spool(n);
+    uploads_forget_removed(n);
     uploads_note_refusals(n);
 }
 

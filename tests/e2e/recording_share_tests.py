@@ -1,7 +1,9 @@
 """Each user and each organization has a share of the recording storage."""
 
 import contextlib
+import glob
 import os
+import shutil
 
 import prom
 from browser import Browser
@@ -113,6 +115,38 @@ def test_a_user_who_fills_their_share_of_the_recording_storage_blocks_no_other_u
     wait_until(lambda: all(s["recording_sha256"] for s in recorded_sessions(admin)), "the waiting lines to be stored")
     wait_until(lambda: not share_alerts(admin), "the alerts to be resolved")
     expect_recorded(admin, ana, "acme/db")
+
+
+def test_a_restore_leaves_no_refusal_and_no_share_of_recordings_that_it_forgets(env):
+    lab = DatabaseLab(env)
+    admin, server, ana = lab.admin, lab.c.n2, lab.user
+    owner, file, copy = (f"{env.folder}/{name}" for name in ("owner", "backup", "copy"))
+    shutil.copytree(lab.c.owner_dir(), owner)
+    lab.publish("db", "--record", "must")
+    admin.ok("cluster", "update", "--recording-storage-mib", "16")
+    expect(psql(ana, "db", statements_of(12)).rc == OK, "one user can use most of the storage")
+    large, = wait_until(lambda: [s for s in recorded_sessions(admin) if s["recording_sha256"] and s["closed_at"]], "the recording")
+    wait_until(lambda: used_ratio(server, "spool", "user") == 0, "the recording to leave the spool")
+    admin.ok("authority", "backup", file)
+    shutil.copytree(f"{admin.dir}/recordings", copy)
+    psql(ana, "db", statements_of(3))
+    wait_for_refusal(ana, "db", USER_IS_FULL)
+    wait_until(lambda: all(s["closed_at"] for s in recorded_sessions(admin)), "the node to report the end of each session")
+
+    admin.kill9()
+    shutil.rmtree(admin.dir)
+    admin.ok("authority", "restore", file, "--listen", admin.address, "--owner-dir", owner, "--as", admin.name, "--yes")
+    os.rename(copy, f"{admin.dir}/recordings")
+    admin.start()
+    deleted = admin.ok("session", "delete-recording", large["id"], "--yes")
+    expect(deleted["recording_status"] == "deleted" and not os.listdir(f"{admin.dir}/recordings"), "the restored copy is erased", deleted)
+    wait_until(lambda: psql(ana, "db", "SELECT 1").rc == OK, "the refusal of a forgotten session's upload to end")
+
+    expect(used_ratio(server, "spool", "user") > 0.1, "the forgotten recording stays in the spool")
+    for path in glob.glob(f"{server.dir}/recording-spool/*"):
+        with contextlib.suppress(FileNotFoundError):  # The node deletes the last session's files itself.
+            os.unlink(path)
+    wait_until(lambda: used_ratio(server, "spool", "user") < 0.01, "the removed files to free her share of the spool")
 
 
 def test_recording_shares_hold_with_a_serving_node_of_76be9ee4_and_on_a_small_disk(env):

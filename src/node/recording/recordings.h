@@ -55,6 +55,8 @@ struct recordings {
 /* --- upload.c --- */
 /* Continues the upload of the spooled recording with this state file. */
 void upload_continue(struct node *n, const struct uuid *id, const char *state_path);
+/* Ends the uploads whose files an administrator has removed, which frees their shares. */
+void uploads_forget_removed(struct node *n);
 /* Enters the uploads that an authority refuses into the ledger of the spool. Their owners record nothing meanwhile. */
 void uploads_note_refusals(struct node *n);
 uint64_t uploads_count(const struct node *n);

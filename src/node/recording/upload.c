@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "wire/messages/recording_gap.h"
 
+#include <errno.h>
 #include <unistd.h>
 #include <uthash.h>
 
@@ -94,6 +95,10 @@ static bool take_receipt(struct upload *u, int rc, const struct recording_receip
         log_allow(&unknown_limit, 5)) {
         log_warn(LOG_AGENT, "keeping a recording whose session the cluster does not know",
                  "state_file=\"%s\"", u->state_path);
+    }
+    /* After a restore or the retention period, no receipt would ever end the refusal. */
+    if (rc == -ERR_NOT_FOUND) {
+        u->refusal = 0;
     }
     if (rc != 0) {
         u->to = UUID_NIL;
@@ -225,6 +230,18 @@ void upload_continue(struct node *n, const struct uuid *id, const char *state_pa
     }
     /* An authority stores its own uploads without a call, so it must return to its loop in between. */
     for (unsigned sent = 0; sent < 64 && send_next(u); sent++) {
+    }
+}
+
+void uploads_forget_removed(struct node *n)
+{
+    struct upload *next;
+    for (struct upload *u = n->recordings.uploads; u != NULL; u = next) {
+        next = u->hh.next;
+        if (!u->running && access(u->state_path, F_OK) != 0 && errno == ENOENT) {
+            ledger_remove(spool_ledger(n), &u->id);
+            upload_free(u);
+        }
     }
 }
 
