@@ -253,6 +253,9 @@ static void on_refused(struct attempt *t, const struct enroll_status *st)
     errmsg_set(j->em, rc, "%s%s%.*s", err_text(rc), len > 0 ? ": " : "", len,
                len > 0 ? (const char *)st->detail.data : "");
     if (err_retryable(rc)) {
+        if (st->retry_after_ms == 0 && strcmp(j->deferral.text, j->em->text) != 0) {
+            report_progress(j, JOIN_DEFERRED, j->em->text);
+        }
         j->deferral = *j->em;
         not_before(j, st->retry_after_ms);
         attempt_failed(t, rc);

@@ -51,7 +51,8 @@ struct fixture {
     struct join_options o;
     enum join_event events[32];
     size_t events_count;
-    size_t connects;
+    size_t connects, deferrals;
+    char deferral[256];
     char fingerprint[65];
     struct errmsg em;
     struct uuid node_id;
@@ -83,7 +84,10 @@ static void progress(void *data, enum join_event ev, const char *fingerprint_hex
 {
     struct fixture *f = data;
     (void)join_id;
-    (void)detail;
+    if (ev == JOIN_DEFERRED) {
+        f->deferrals++;
+        (void)snprintf(f->deferral, sizeof f->deferral, "%s", detail);
+    }
     if (f->events_count < ARRAY_SIZE(f->events)) {
         f->events[f->events_count++] = ev;
     }
@@ -390,9 +394,12 @@ static void test_retryable_refusal_is_asked_again(void **state)
     struct fixture *f = *state;
     play(f, (enum fake_enroll[]){FAKE_ENROLL_REFUSE, FAKE_ENROLL_REFUSE, FAKE_ENROLL_APPROVE}, 3);
     f->authority.refuse_rc = -ERR_NO_QUORUM;
+    f->authority.refuse_detail = "the cause";
     start(f);
     assert_int_equal(join(f), 0);
     stop(f);
+    assert_int_equal(f->deferrals, 1);
+    assert_non_null(strstr(f->deferral, "cause"));
     assert_int_equal(f->authority.enrolled, 3);
     assert_true(uuid_equal(&f->authority.request_ids[0], &f->authority.request_ids[2]));
 }

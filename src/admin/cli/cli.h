@@ -88,6 +88,7 @@ enum cli_join_event {
     CLI_JOIN_WAITING,
     CLI_JOIN_AUTO_APPROVING, /* replaces CLI_JOIN_SUBMITTED when no administrator has to act */
     CLI_JOIN_GETTING_ID_TOKEN,
+    CLI_JOIN_DEFERRED,
     CLI_JOIN_OVER_HTTPS, /* the detail says how */
 };
 /* Why the HTTPS fallback failed. */

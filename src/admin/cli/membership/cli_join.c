@@ -72,6 +72,9 @@ static void on_progress(void *data, int event, const char *fingerprint, const ch
                                                                       : "no response over UDP, ",
                      detail);
             break;
+        case CLI_JOIN_DEFERRED:
+            cli_note(c, "retrying after a refusal: %s", detail);
+            break;
         case CLI_JOIN_WAITING:
             cli_note(c, "too many join attempts from this address; retrying in %s", detail);
             break;
