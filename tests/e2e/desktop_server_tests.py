@@ -248,6 +248,7 @@ def test_the_limits_of_screen_size_and_open_desktops_are_named(env):
         refused = Desk(person, "desk1").process
         expect(refused.wait(20) != OK, f"the desktop of {person.name} is refused")
         expect(text in (error := refused.stderr.read()), "the limit is named", error)
+        expect(b"next: close a desktop" in error, "the remedy follows", error)
     desks = [open_desk(ana, "desk1") for _ in range(11)]
     expect_share_alert(a1, "vnc_desktops", "User ana")
     desks += [open_desk(ana, "desk1") for _ in range(3)]

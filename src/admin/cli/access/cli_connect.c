@@ -48,12 +48,21 @@ void connect_close(void *data)
     }
 }
 
+static int report_end(struct cli *c, int rc, const char *detail)
+{
+    if (rc == -ERR_TOO_LARGE && detail[0] != '\0' && getenv(SHELL_OF_DESK) != NULL) {
+        return cli_fail(c, rc, "close a desktop that you no longer need, or try again later", "%s",
+                        detail);
+    }
+    return use_failed(c, rc, detail);
+}
+
 static void on_ended(void *data, int rc, const char *detail, const struct uuid *lease_id)
 {
     struct connection *n = data;
     (void)lease_id;
     if (rc != 0 && !n->ended) {
-        n->rc = use_failed(n->c, rc, detail);
+        n->rc = report_end(n->c, rc, detail);
     }
     connect_close(n);
 }
