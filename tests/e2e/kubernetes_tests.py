@@ -284,6 +284,10 @@ def check_record(scene, k):
     stored = json.dumps([recording, audited, shown])
     for secret in (SECRET_VALUE, base64.b64encode(SECRET_VALUE.encode()).decode(), scene.token):
         expect(secret not in stored, "no body and no token is stored")
+    scene.admin.ok("session", "delete-recording", k.id, "--yes")
+    shown, played = (run_rap(scene.env.rap, "session", verb, k.id, "--data-dir", scene.admin.dir) for verb in ("show", "watch"))
+    expect("/clusterroles" not in shown.out and "tty-42" not in played.out and "deleted the recording" in played.err and
+           not os.path.exists(f"{scene.admin.dir}/recordings/{k.id}.cast"), "a deletion removes the requests and the output", shown, played)
 
 
 def check_failures(scene):

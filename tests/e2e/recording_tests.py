@@ -84,6 +84,12 @@ def test_a_desktop_that_was_recorded_is_seen_again_by_the_same_page(env):
     expect(head["desktop"] and 1 in channels and channels <= {1, 4}, "pictures, and nothing else", head, channels)
     by = [e["actor_id"] for e in items(a1.cli("audit", "list", "--event-type", "recording_watched"))]
     expect(by and set(by) == {"user:boss"}, "the audit has who watched", by)
+    session, = wait_until(lambda: [s for s in items(a1.cli("session", "list", "--all")) if s["recording_sha256"] and s["closed_at"]],
+                          "the finished recording")
+    a1.ok("session", "delete-recording", session["id"], "--yes")
+    expect(not recordings(a1), "a desktop's recording can be deleted")
+    marks = {e["recorded"] for e in a1.get(f"/v1/audit?names=true&subject_id={session['id']}")["items"]}
+    expect(marks == {False}, "the audit log offers no playback of it", marks)
 
 
 def test_who_may_not_watch_does_not_and_nobody_watches_unseen(env):

@@ -154,12 +154,26 @@ static int find_subject(struct db *db, const char *text, char ret[QUERY_FOUND_MA
 #define NAMED_END ") q ORDER BY q.seq"
 
 #define RECORDED "(SELECT recording IS NOT NULL FROM access_sessions WHERE id = q.subject_id)"
+#define RECORDED_AND_KEPT                                                                \
+    "(SELECT recording IS NOT NULL AND recording_deleted_at IS NULL FROM access_sessions" \
+    " WHERE id = q.subject_id)"
 
 /* Recordings and segments both exist from LEVEL_29 on. */
 static bool has_segments(struct db *db)
 {
     return fsm_exists(
                db_prepare(db, "SELECT 1 FROM sqlite_schema WHERE name = 'audit_segments'")) == 1;
+}
+
+static const char *named_begin(struct db *db)
+{
+    if (!has_segments(db)) {
+        return NAMED_BEGIN("NULL");
+    }
+    /* The index exists from LEVEL_RECORDING_DELETION on. */
+    const int has_deletions = fsm_exists(
+        db_prepare(db, "SELECT 1 FROM sqlite_schema WHERE name = 'access_sessions_deleted'"));
+    return has_deletions == 1 ? NAMED_BEGIN(RECORDED_AND_KEPT) : NAMED_BEGIN(RECORDED);
 }
 
 /* The first event from which on the audit says who passed a command on. */
@@ -270,9 +284,7 @@ static struct db_stmt *prepare(struct db *db, const struct query_args *args,
 {
     char sql[8192], searched[3072];
     add_words(searched, sizeof searched, s);
-    const char *named = !args->names       ? ""
-                        : has_segments(db) ? NAMED_BEGIN(RECORDED)
-                                           : NAMED_BEGIN("NULL");
+    const char *named = args->names ? named_begin(db) : "";
     const char *about = plan->count == 0     ? ""
                         : plan->ends         ? ENDS
                         : args->node != NULL ? OF_NODE
