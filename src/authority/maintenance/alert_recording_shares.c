@@ -47,8 +47,7 @@ static void read_reported_shares(const struct live_node *n, struct reported_shar
         struct reported_share r = {.node = n};
         const struct blob encoded = mp_get_bin(&in, SIZE_MAX);
         if (msg_decode(&recording_share_desc, MSG_LENIENT, encoded, &r.share) == 0 &&
-            r.share.pool < RECORDING_POOLS && r.share.name.len > 0 &&
-            text_is_clean((const char *)r.share.name.data, r.share.name.len)) {
+            r.share.pool < RECORDING_POOLS && r.share.name.len > 0) {
             add_reported_share(list, &r);
         }
     }

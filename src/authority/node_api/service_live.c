@@ -55,8 +55,7 @@ static void store_checks(struct service_report *r, const struct mp_list *list)
 
 static bool is_valid_share(const struct share_sample *s)
 {
-    return s->limit < SHARED_LIMITS_COUNT && s->kind >= SHARE_USER && s->kind <= SHARE_NETWORK &&
-           text_is_clean((const char *)s->name.data, s->name.len);
+    return s->limit < SHARED_LIMITS_COUNT && s->kind >= SHARE_USER && s->kind <= SHARE_NETWORK;
 }
 
 static void store_shares(struct service_report *r, const struct mp_list *list)
