@@ -255,7 +255,10 @@ static void test_only_its_own_organization_sees_the_deletion_and_not_who_asked(v
             fsm_count(&s->w, "SELECT count(recording_deleted_at) FROM access_sessions"), i == 0);
         assert_int_equal(
             fsm_count(&s->w, "SELECT count(recording_deleted_by) FROM access_sessions"), 0);
+        assert_int_equal(count_events(s, "recording_deleted", "instr(details, 'a password')"),
+                         i == 0);
         assert_int_equal(count_events(s, "recording_deleted", "1"), i == 0);
+        assert_int_equal(count_events(s, "recording_deleted", "instr(details, 'sha256')"), 0);
         assert_int_equal(
             count_events(s, "recording_deleted", "(actor_id IS NOT NULL OR instr(details, 'pat'))"),
             0);
