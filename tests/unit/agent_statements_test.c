@@ -405,7 +405,8 @@ static void test_a_search_decodes_the_parameters_of_a_portal_once(void **state)
     record("types  21|prepare  B|parameter hex 0011|bind|execute|execute");
     w.ask.search = blob_str("17");
     w.ask.ended = false;
-    assert_string_equal(read_all(false), "execute:B $0011 =17 running;execute:B $0011 =17 running;");
+    assert_string_equal(read_all(false),
+                        "execute:B $0011 =17 running;execute:B $0011 =17 running;");
 }
 
 static void test_a_text_of_20_mb_is_searched_and_read_in_full(void **state)
