@@ -1,3 +1,4 @@
+#include "base/net/addr.h"
 #include "base/share_table.h"
 
 #include <setjmp.h>
