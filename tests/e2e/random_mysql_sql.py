@@ -66,6 +66,8 @@ class MysqlGenerator(Generator):
 
     def alias(self):
         name = "n" + self.text() + "n" * self.pick(0, 1)
+        if not self.devious and b"`" in self.letters().encode(self.settings.encoding):  # as the end of a character
+            name = name.encode("ascii", "ignore").decode()
         names = ["`" + name.replace("`", "``") + "`", self.quote(name), "a$$", "password", self.foreign_name()]
         if self.settings.mode and (self.devious or "\\" not in name):
             names += ['"' + name.replace('"', '""') + '"'] * 2
@@ -195,8 +197,9 @@ class MariadbGenerator(MysqlGenerator):
                            lambda: f"{self.insert()} RETURNING {self.call()}")
 
     def vendor_password_command(self):
+        database = "shop\\_test" if self.may_use_backslashes() else "shop"
         return self.one_of(
-            lambda: f"GRANT ALL ON `shop\\_test`.* TO m IDENTIFIED BY {self.quote(self.password())}",
+            lambda: f"GRANT ALL ON `{database}`.* TO m IDENTIFIED BY {self.quote(self.password())}",
             lambda: f"ALTER USER m IDENTIFIED VIA mysql_native_password USING PASSWORD({self.quote(self.password())})",
             lambda: f"ALTER USER m IDENTIFIED {self.pick('BY PASSWORD', 'WITH mysql_native_password AS')} '*{self.hash_digits()}'",
             lambda: f"SET PASSWORD FOR 'm'@'%' = PASSWORD({self.quote(self.password())})")
