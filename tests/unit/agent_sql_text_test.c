@@ -181,6 +181,7 @@ static void test_a_statement_cannot_pose_as_a_password(void **state)
         "SELECT 'a\\' PASSWORD --'; DO\nE'BEGIN\\040PERFORM\\040purge\\050\\051\\073END'",
         "SELECT run(E'SELECT 1--password=\\012,purge\\050\\051')",
         "SELECT '\\' $$', run(E'SELECT 1--password=\\012,purge\\050\\051')",
+        "SELECT '\\' $$', password=purge (1)",
         /* In these blocks, the word is within a comment. */
         "DO 'BEGIN /*' -- continued\n'password ''*/ DELETE FROM orders; --''\nEND'",
         "DO U&'BEGIN !002d!002d password ''\nDELETE FROM orders; END --''' UESCAPE '!'",

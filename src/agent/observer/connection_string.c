@@ -178,7 +178,8 @@ void connection_string_begin(struct connection_string *s, bool is_command)
 struct found_password connection_string_read(struct connection_string *s, const struct sql_lexer *x)
 {
     const uint8_t c = x->content;
-    s->may_spell_code = x->may_spell_code;
+    /* After a doubt, the value may be code, and no quote separates it from a name. */
+    s->may_spell_code = x->may_spell_code || x->doubtful;
     s->form = (uint8_t)next_form(s, c);
     const struct found_password found = scan_byte(s, c, x->content_at);
     s->last_bytes = sql_is_word_byte(c) ? s->last_bytes << 8 | (uint8_t)text_lower((char)c) : 0;
