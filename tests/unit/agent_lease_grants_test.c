@@ -2,6 +2,7 @@
 #include "agent/access/egress_impl.h"
 #include "agent/access/session_recording.h"
 #include "agent/behind.h"
+#include "agent/recording/ledger.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/text.h"
@@ -38,6 +39,7 @@ struct world {
     char *dir;
     uv_loop_t loop;
     struct access a;
+    struct ledger spool_ledger;
     struct config config;
     struct config_lease lease;
     struct buf leases, grants, authorities;
@@ -153,6 +155,7 @@ static int setup(void **state)
     assert_int_equal(uv_loop_init(&w->loop), 0);
     assert_int_equal(member_create(w->dir, &settings, &member, NULL), 0);
     w->a = (struct access){.cfg = {.member = member,
+                                   .spool_ledger = &w->spool_ledger,
                                    .loop = &w->loop,
                                    .fabric = ((struct echo_world *)w->echo)->a->f,
                                    .data = w,
@@ -193,6 +196,7 @@ static int teardown(void **state)
     reports_close(&w->a);
     leases_free(&w->a.leases);
     member_free((struct member *)(uintptr_t)w->a.cfg.member);
+    ledger_clear(&w->spool_ledger);
     assert_int_equal(uv_loop_close(&w->loop), 0);
     assert_int_equal(close(w->listener), 0);
     fake_rmdir(w->dir);
