@@ -45,6 +45,13 @@ struct blob __wrap_tunnel_web_settings(const struct tunnel *t)
     return buf_blob(&t->settings);
 }
 
+WRAPPED(tunnel_organization);
+const char *__wrap_tunnel_organization(const struct tunnel *t)
+{
+    (void)t;
+    return "acme";
+}
+
 WRAPPED(tunnel_add);
 void __wrap_tunnel_add(struct tunnel *t, const struct tunnel_stream *owner)
 {
