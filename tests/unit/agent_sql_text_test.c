@@ -136,8 +136,7 @@ static void test_passwords_in_connection_strings_are_masked(void **state)
         "CREATE SUBSCRIPTION s CONNECTION 'host=h password=<a*(b;\\ c> user=u' PUBLICATION p",
         "ALTER SYSTEM SET primary_conninfo = 'sslpassword = <a> Password=''<b \\'' c>'' user=u'",
         "SELECT dblink_connect($$password=<a\"b>$$), dblink_connect('c', E'password=\\'<a b>\\'')",
-        "ALTER SUBSCRIPTION s CONNECTION "
-        "'postgresql://rep:<a*@b%2F>@h:5432/db?application_name=a@b'",
+        "ALTER SUBSCRIPTION s CONNECTION 'postgresql://rep:<a*@b%2F>@h:5432/db?user=a@b'",
         "SELECT dblink('postgres://h:5432/db?password=<a;b>', 'SELECT 1') AS t(a int)",
         "SELECT dblink_connect('postgres://h:1,g:2/db?password=<ab>')",
         "DO $$ BEGIN PERFORM dblink_connect('host=h password=<a*b>'); END $$",

@@ -96,6 +96,7 @@ void mysql_statements_confirm(struct mysql_statements *all, uint32_t id, size_t 
     struct mysql_statement *s = all->unanswered > 0 ? NULL
                                                     : find_exactly(all, MYSQL_LAST_STATEMENT);
     if (s != NULL && s->bindings.count == count) {
+        CHECK(all->by_id != NULL);
         HASH_DEL(all->by_id, s);
         s->id = id;
         HASH_ADD(hh, all->by_id, id, sizeof s->id, s);
