@@ -45,4 +45,8 @@ struct db_stmt *recordings_to_erase(struct db *db, const char *node_id);
 /* From LEVEL_RECORDING_DELETION on: the time of the latest deletion, or 0. */
 int64_t recordings_last_deletion_ms(struct db *db);
 
+/* Adds an audit event about a session's recording, and frees `j`, which has its details. `organization` may be empty. */
+int recording_audit(struct fsm_ctx *x, const char *session_id, const char *organization,
+                    const char *event, struct fsm_json *j);
+
 #endif

@@ -70,19 +70,6 @@ static void describe_recording(const struct marked_session *s, struct fsm_json *
     fsm_json_text(j, "recording", s->recording);
 }
 
-static int audit_recording(struct fsm_ctx *x, const struct marked_session *s, const char *event,
-                           struct fsm_json *j)
-{
-    const struct fsm_audit a = {.event = event,
-                                .subject_type = "session",
-                                .subject_id = s->id,
-                                .organization_id = s->organization[0] == '\0' ? NULL
-                                                                              : s->organization};
-    const int rc = fsm_audit_add(x, &a, fsm_json_end(j));
-    fsm_json_fini(j);
-    return rc;
-}
-
 /* --- the administrator's command --- */
 
 /* A session that continued would be unrecorded from then on. Sessions of one browser terminal can share a recording. */
@@ -131,7 +118,7 @@ static int audit_deletion(struct fsm_ctx *x, const struct marked_session *s, str
     if (x->person.id[0] != '\0' && strcmp(x->person.id, s->user_id) == 0) {
         fsm_json_raw(&j, "own_session", "true");
     }
-    return audit_recording(x, s, "recording_deleted", &j);
+    return recording_audit(x, s->id, s->organization, "recording_deleted", &j);
 }
 
 static void warn_of_remaining_copies(struct fsm_ctx *x, const struct marked_session *s)
@@ -210,7 +197,7 @@ int fsm_recording_erased(struct fsm_ctx *x, const char *node_id, const struct re
         fsm_json_text(&j, "sha256", fsm_hex(b->sha256, digest));
     }
     fsm_json_int(&j, "bytes", b->size_bytes);
-    return audit_recording(x, &s, "recording_erased", &j);
+    return recording_audit(x, s.id, s.organization, "recording_erased", &j);
 }
 
 int session_recording_check_kept(struct db *db, unsigned level, const char *id, struct errmsg *em)

@@ -71,14 +71,13 @@ static void begin_event(const struct recorded_session *s, struct fsm_json *j)
     fsm_json_text(j, "resource", s->resource);
 }
 
-static int add_event(struct fsm_ctx *x, const struct recorded_session *s, const char *event,
-                     struct fsm_json *j)
+int recording_audit(struct fsm_ctx *x, const char *session_id, const char *organization,
+                    const char *event, struct fsm_json *j)
 {
     const struct fsm_audit a = {.event = event,
                                 .subject_type = "session",
-                                .subject_id = s->id,
-                                .organization_id = s->organization[0] == '\0' ? NULL
-                                                                              : s->organization};
+                                .subject_id = session_id,
+                                .organization_id = organization[0] == '\0' ? NULL : organization};
     const int rc = fsm_audit_add(x, &a, fsm_json_end(j));
     fsm_json_fini(j);
     return rc;
@@ -106,7 +105,7 @@ static int add_gaps(struct fsm_ctx *x, struct recorded_session *s, uint64_t gaps
         (void)snprintf(s->gaps + len, sizeof s->gaps - len, "%s%s", len > 0 ? "," : "", name);
         begin_event(s, &j);
         fsm_json_text(&j, "reason", name);
-        rc = add_event(x, s, "recording_gap", &j);
+        rc = recording_audit(x, s->id, s->organization, "recording_gap", &j);
         if (rc == 0) {
             rc = set_column(x, "UPDATE access_sessions SET recording_gaps = ? WHERE id = ?",
                             s->gaps, s->id);
@@ -244,7 +243,8 @@ static int audit_commands(struct fsm_ctx *x, const struct recorded_session *s,
         fsm_json_int(&j, "omitted", (int64_t)b->ssh_omitted);
     }
     buf_fini(&list);
-    const int rc = add_event(x, s, kubernetes ? "kubernetes_requests" : "ssh_commands", &j);
+    const int rc = recording_audit(x, s->id, s->organization,
+                                   kubernetes ? "kubernetes_requests" : "ssh_commands", &j);
     if (rc != 0) {
         return rc;
     }
@@ -347,7 +347,7 @@ static int finish_recording(struct fsm_ctx *x, const struct recorded_session *s,
     fsm_json_text(&j, "sha256", fsm_hex(b->sha256, digest));
     fsm_json_int(&j, "bytes", b->size_bytes);
     fsm_json_raw(&j, "complete", s->gaps[0] == '\0' ? "true" : "false");
-    int rc = add_event(x, s, "recording_finished", &j);
+    int rc = recording_audit(x, s->id, s->organization, "recording_finished", &j);
     if (rc == 0) {
         rc = fsm_recording_mark_end(x, s->id);
     }
@@ -390,7 +390,7 @@ static int adopt_recording(struct fsm_ctx *x, const struct recorded_session *s, 
     begin_event(s, &j);
     fsm_json_text(&j, "recording", s->recording);
     fsm_json_text(&j, "from_node_id", storing_node(s));
-    const int rc = add_event(x, s, "recording_moved", &j);
+    const int rc = recording_audit(x, s->id, s->organization, "recording_moved", &j);
     if (rc != 0) {
         return rc;
     }
