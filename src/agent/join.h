@@ -13,7 +13,7 @@ enum join_event {
     JOIN_WAITING,        /* an authority asked to come again later */
     JOIN_AUTO_APPROVING, /* replaces JOIN_SUBMITTED when no administrator has to act */
     JOIN_GETTING_ID_TOKEN,
-    JOIN_DEFERRED, /* an authority refuses for now; the detail is its reason */
+    JOIN_DEFERRED, /* an authority has asked for a retry; the detail is its reason */
 };
 
 struct join_options {

@@ -205,9 +205,9 @@ bool access_choose_egress(const struct access *a, const struct config_lease *l,
 int access_no_egress(const struct access *a, const struct config_lease *l,
                      const struct uuid *wanted, uint32_t nth, bool forbidden, struct errmsg *em);
 
-/* Why it is not opened yet, or not at all, where the grant asks for a recording: "must" and "try" are for the terminal that asks.
- * uid: of whoever asks on this host. Of a recording rq says only what a program of this node's own said.
- * If the user has no room for the browser recording in rq, refuses with `must`, and otherwise removes the recording from rq. */
+/* Returns an error if the grant requires a recording and the session cannot open yet, or at all. The messages "must" and "try" are for
+ * the requesting terminal. `uid` is the local caller. Only this node's own programs can name a recording in `rq`.
+ * If the user has no room for that browser recording, `must` refuses the session, and otherwise the recording is removed from `rq`. */
 int lease_check_recording(const struct access *a, const struct config_lease *l,
                           struct access_request *rq, uid_t uid, struct errmsg *em);
 /* The client installs routes according to the serving node's answer, so the lease overrides that answer: whether the resource is

@@ -106,9 +106,11 @@ static int take_desktop_share(const struct stream *st, struct share_hold *share,
     struct adapters *all = s->a->desks;
     const struct share_party user = share_party_of_user(s->organization,
                                                         blob_str(s->person->login));
-    const int rc = share_take(strcmp(st->desk, "rdp") == 0 ? &all->rdp_shares : &all->vnc_shares,
-                              &user, share, em);
-    return rc == 0 ? 0 : -ERR_TOO_LARGE; /* the code that scripts know for a full node */
+    if (share_take(strcmp(st->desk, "rdp") == 0 ? &all->rdp_shares : &all->vnc_shares, &user, share,
+                   em) != 0) {
+        return -ERR_TOO_LARGE; /* the code that scripts know for a full node */
+    }
+    return 0;
 }
 
 int egress_desk(struct stream *st, struct blob secret, struct errmsg *em)

@@ -132,7 +132,7 @@ bool postgres_scram_answer(struct sign_in *s, struct blob said)
     return good;
 }
 
-/* Whoever does not know the password is not the service. */
+/* The server must prove that it knows the password. */
 bool postgres_scram_end(struct sign_in *s, struct blob said)
 {
     struct blob text;
