@@ -24,8 +24,12 @@ static void remove_failure(struct login_failure **link)
     free(f);
 }
 
-void login_failures_note(const struct session *s, const char *cause)
+void login_failures_note(const struct session *s, const struct serving_outcome *outcome)
 {
+    if (!outcome->with_secret) {
+        return;
+    }
+    const char *cause = outcome->fault == MEMBER_FAULT_NONE ? NULL : outcome->cause;
     struct login_failure **link = &s->a->login_failures;
     login_history_compare(&s->a->login_history, &s->resource_id, cause == NULL, clock_mono_ms());
     for (size_t count = cause != NULL; *link != NULL;) {

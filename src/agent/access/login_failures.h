@@ -2,13 +2,20 @@
 #ifndef RAP_AGENT_ACCESS_LOGIN_FAILURES_H
 #define RAP_AGENT_ACCESS_LOGIN_FAILURES_H
 
+#include "wire/member_fault.h"
 #include "wire/mp.h"
 
 struct access;
 struct session;
 
-/* Replaces the entry of the session's resource. `cause` is NULL after a successful login. */
-void login_failures_note(const struct session *s, const char *cause);
+/* What a user's connection has shown about this node's ability to serve a resource. */
+struct serving_outcome {
+    enum member_fault fault; /* MEMBER_FAULT_NONE: the connection works */
+    const char *cause;       /* with a fault: for the node's operator, as it may quote the target */
+    bool with_secret;        /* the node logs in with the resource's secret */
+};
+/* Replaces the entry of the session's resource. */
+void login_failures_note(const struct session *s, const struct serving_outcome *outcome);
 /* Whether the last login to the session's resource has just failed with this cause. */
 bool login_failures_repeat(const struct session *s, const char *cause);
 /* Adds the member `login_failures` to the node's status, unless the list is empty. */

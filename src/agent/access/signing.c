@@ -146,6 +146,13 @@ bool egress_is_opening(const struct stream *st)
     return st->dial != NULL || (st->signing != NULL && !st->signing->open);
 }
 
+static void note_outcome(const struct signing *g, enum member_fault fault, const char *cause)
+{
+    const struct serving_outcome outcome = {
+        .fault = fault, .cause = cause, .with_secret = g->has_secret};
+    login_failures_note(g->stream->session, &outcome);
+}
+
 void signing_log_failure(const struct signing *g, int rc, const struct errmsg *em)
 {
     static struct log_limit limit;
@@ -154,7 +161,7 @@ void signing_log_failure(const struct signing *g, int rc, const struct errmsg *e
     const bool repeats = g->family == FAMILY_KUBERNETES && login_failures_repeat(s, em->text);
     const bool by_client = g->open && (rc == -ERR_MALFORMED || rc == -ERR_TOO_LARGE);
     if (g->has_secret && !by_client && g->talk.fault != SIGN_IN_FAULT_DATABASE) {
-        login_failures_note(s, em->text);
+        note_outcome(g, MEMBER_FAULT_UNABLE, em->text);
     }
     if (!repeats && log_allow(&limit, 20)) {
         log_warn(LOG_AGENT,
@@ -205,7 +212,7 @@ static void report_outcome(struct signing *g)
     } else if (talk->fault == SIGN_IN_FAULT_DATABASE) {
         signing_audit_refusal(g, sign_in_fault_name(talk->fault));
     } else if (talk->state == SIGN_IN_OVER && !cancels) {
-        login_failures_note(st->session, NULL);
+        note_outcome(g, MEMBER_FAULT_NONE, NULL);
         if (st->outcome_follows) {
             egress_audit_success(st->session);
         }
@@ -590,8 +597,8 @@ static void show_desk(struct signing *g, struct blob secret)
     struct stream *st = g->stream;
     st->tcp = g->tcp;
     st->signing = NULL;
+    note_outcome(g, MEMBER_FAULT_NONE, NULL);
     signing_free(g);
-    login_failures_note(st->session, NULL);
     int rc = egress_desk(st, secret, &em);
     egress_opened(st, rc, em.text);
 }
@@ -618,9 +625,7 @@ void signing_take_secret(struct signing *g, struct blob secret, struct blob ca)
 
 static void refuse_without_service(struct signing *g, int rc, const char *detail)
 {
-    if (g->has_secret) {
-        login_failures_note(g->stream->session, detail);
-    }
+    note_outcome(g, MEMBER_FAULT_UNREACHABLE, detail);
     signing_audit_refusal(g, err_slug(rc));
     if (g->family != FAMILY_KUBERNETES) {
         egress_opened(g->stream, rc, detail);

@@ -103,7 +103,9 @@ enum access_verb {
     X(T, 149, U64, recorder, 0, 0)         /* OPEN, of the entry node's own terminal: enum access_recorder */ \
     X(T, 150, ID, recording_id, 0, 0)      /* OPEN: what the entry node calls its recording */ \
     X(T, 155, STR, client_address, IP_TEXT_MAX_BYTES, 0) /* of the browser or WireGuard device that the entry node serves; an authority overwrites it */ \
-    X(T, 156, STR, claimed_address, IP_TEXT_MAX_BYTES, 0) /* LEASE: set by an authority, to the entry node's client_address */
+    X(T, 156, STR, claimed_address, IP_TEXT_MAX_BYTES, 0) /* LEASE: set by an authority, to the entry node's client_address */ \
+    X(T, 157, FLAG, has_alternative, 0, 0) /* OPEN, set by the entry node: another member may serve it, so a fault refuses the request */ \
+    X(T, 158, FLAG, fault_notices, 0, 0)   /* OPEN, set by the entry node: it reads the notices of wire/member_fault.h */
 MSG_DECLARE(access_request, ACCESS_REQUEST_FIELDS) /* NOLINT(*.Padding): key order */
 
 /* A frame of one byte that the entry node inserts between the frames of an open stream. */
@@ -135,7 +137,8 @@ enum access_recorder { RECORDER_NONE = 0, RECORDER_THERE = 1, RECORDER_TRIED = 2
     X(T, 165, STR, dns_more, SPLIT_DNS_TEXT_MAX_BYTES, 0) /* OPEN: the rest of `dns` (split_dns_parts) */ \
     X(T, 169, STR, network6, IP6_PREFIX_TEXT_MAX - 1, 0) /* OPEN: like `network` */ \
     X(T, 170, FLAG, recorded, 0, 0)        /* OPEN: the serving node enforces the lease's ssh_record */ \
-    X(T, 171, STR, injected_protocol, PROTOCOL_MAX_BYTES, 0) /* OPEN of a session or a new stream: the serving node answers the client's login */
+    X(T, 171, STR, injected_protocol, PROTOCOL_MAX_BYTES, 0) /* OPEN of a session or a new stream: the serving node answers the client's login */ \
+    X(T, 172, U64, member_fault, 0, 0)     /* OPEN, with `error`: enum member_fault */
 MSG_DECLARE(access_answer, ACCESS_ANSWER_FIELDS)
 
 /* Parses the fields `dns` and `dns_more` of a message. Returns false if they have no valid settings. */
