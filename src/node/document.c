@@ -137,6 +137,27 @@ bool node_is_ready(const struct node *n)
     return is_ready(n, &as, &st);
 }
 
+static void put_role_readiness(const struct node *n, bool with_reasons, struct mp_writer *w,
+                               struct mp_doc *doc)
+{
+    const struct config *cfg = agent_in_force(n->agent);
+    struct mp_doc roles, item;
+    mp_doc_key(w, doc, "role_readiness");
+    mp_doc_begin(w, &roles);
+    for (const struct part *const *part = n->kind->parts; *part != NULL; part++) {
+        if ((*part)->role == NULL || cfg == NULL || !config_has_role(cfg, (*part)->role)) {
+            continue;
+        }
+        const char *reason = (*part)->not_ready(n);
+        mp_doc_key(w, &roles, (*part)->role);
+        mp_doc_begin(w, &item);
+        mp_doc_bool(w, &item, "ready", reason == NULL);
+        mp_doc_str(w, &item, "reason", with_reasons ? reason : NULL);
+        mp_doc_end(w, &item);
+    }
+    mp_doc_end(w, &roles);
+}
+
 int here_status_show(struct node *n, struct admin_call *c, struct mp_writer *w, struct errmsg *em)
 {
     (void)em;
@@ -146,6 +167,7 @@ int here_status_show(struct node *n, struct admin_call *c, struct mp_writer *w, 
     if (c->ready) { /* anyone may ask, so this must stay cheap */
         mp_doc_begin(w, &doc);
         mp_doc_bool(w, &doc, "ready", node_is_ready(n));
+        put_role_readiness(n, false, w, &doc);
         mp_doc_end(w, &doc);
         return 0;
     }
@@ -163,6 +185,7 @@ int here_status_show(struct node *n, struct admin_call *c, struct mp_writer *w, 
     put_authority(n, w, &doc, &st);
     put_membership(w, &doc, cfg, st.revoked || (!st.member && strcmp(as.health, "revoked") == 0));
     mp_doc_bool(w, &doc, "ready", ready);
+    put_role_readiness(n, true, w, &doc);
     mp_doc_str(w, &doc, "health",
                st.member && st.quorum && st.known            ? "healthy"
                : st.revoked                                  ? "revoked"

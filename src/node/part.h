@@ -25,6 +25,11 @@ struct part {
     /* Members of what `rap status` shows. */
     void (*document)(struct node *n, struct mp_writer *w, struct mp_doc *doc);
     void (*metrics)(struct node *n, struct prom *p);
+    /* For a part that implements one of HEALTH_ROLES (wire/http/health_check.h): that role, and why this node cannot serve its
+     * users now, or NULL if it can. The hook is called only while the node has the role. Anyone may ask, so it must be cheap. An
+     * outage of the control plane alone must not fail it, because all nodes of the role would then lose their floating address. */
+    const char *role;
+    const char *(*not_ready)(const struct node *n);
     /* The node stops: nothing new begins. What needs more turns of the loop is between node_hold and node_let_go. */
     void (*close)(struct node *n);
     /* Authority and agent speak over it: it closes when both have ended. */

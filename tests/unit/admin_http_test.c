@@ -365,6 +365,25 @@ static void test_probes(void **state)
     fake_admin_close(f);
 }
 
+static void test_a_role_is_ready_independently_of_its_node(void **state)
+{
+    struct fake_admin *f = fake_admin_open(0);
+    (void)state;
+    fake_admin_rule(f, "status.show", 0,
+                    "{\"ready\":false,\"role_readiness\":{\"wireguard-gateway\":{\"ready\":true}}}",
+                    3);
+    fake_admin_rule(f, "status.show", 0,
+                    "{\"ready\":true,\"role_readiness\":{\"wireguard-gateway\":{\"ready\":false}}}",
+                    2);
+    assert_int_equal(get(f, "GET", "/readyz/wireguard-gateway"), 200);
+    assert_int_equal(get(f, "GET", "/readyz/web-ingress"), 503);
+    assert_int_equal(get(f, "GET", "/readyz"), 503);
+    assert_int_equal(get(f, "GET", "/readyz/wireguard-gateway"), 503);
+    assert_int_equal(get(f, "GET", "/readyz"), 200);
+    assert_int_equal(get(f, "GET", "/readyz/relay"), 404);
+    fake_admin_close(f);
+}
+
 static void test_stale_socket_is_replaced_and_a_live_one_is_not(void **state)
 {
     struct fake_admin *f = fake_admin_open(0);
@@ -539,6 +558,7 @@ int main(void)
         cmocka_unit_test(test_close_with_idle_connections),
         cmocka_unit_test(test_keep_alive_serves_many),
         cmocka_unit_test(test_probes),
+        cmocka_unit_test(test_a_role_is_ready_independently_of_its_node),
         cmocka_unit_test(test_stale_socket_is_replaced_and_a_live_one_is_not),
         cmocka_unit_test(test_metrics_are_text_on_the_port_and_on_the_socket),
         cmocka_unit_test(test_the_metrics_port_serves_nothing_else),

@@ -93,7 +93,9 @@ static void set_answer(struct request *r, int rc, struct blob doc)
 {
     /* A signed request keeps the reason why it was refused. */
     if (r->api.method->kind == METHOD_READY && (rc == 0 || r->health_check)) {
-        set_readiness(r, rc == 0 && status_is_ready(doc));
+        const char *role = r->checked_role;
+        const struct blob checked = role == NULL ? doc : status_role_readiness(doc, role);
+        set_readiness(r, rc == 0 && status_is_ready(checked));
         return;
     }
     if (rc != 0) {
@@ -423,6 +425,7 @@ static void finish_request(struct request *r, const char *method)
     }
     const char *health = health_check_path(blob_str(method), blob_str(r->target));
     r->health_check = health != NULL;
+    r->checked_role = health == NULL ? NULL : health_check_role(health);
     const bool is_public = health != NULL || is_anonymous_jwks(r, method) ||
                            download_is_asked(r, method);
     if (!is_public && take_person(r, method) != 0) {
@@ -438,7 +441,8 @@ static void finish_request(struct request *r, const char *method)
     }
     struct api_input in = {
         .method = health != NULL ? "GET" : method,
-        .target = health != NULL           ? health
+        .target = r->checked_role != NULL  ? HEALTH_READY_PATH
+                  : health != NULL         ? health
                   : r->conn->door->metrics ? "/v1/metrics"
                                            : r->target,
         .content_type = header(r, "Content-Type"),

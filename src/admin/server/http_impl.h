@@ -83,6 +83,7 @@ struct request {
     char *target;                               /* NULL: over API_TARGET_MAX */
     bool page;                                  /* a browser asks for it, who has not signed */
     bool health_check;                          /* needs no signature */
+    const char *checked_role;                   /* of a health check; NULL: the whole node */
     bool carries;                               /* a WebSocket for packets */
     bool tunnels;                               /* a WebSocket for the API */
     struct MHD_UpgradeResponseHandle *upgraded; /* that it has become */

@@ -110,6 +110,21 @@ static bool is_replaced(const struct gateway_device *revoked)
     return false;
 }
 
+/* A new member cannot ask for leases before the authorities have its delegated keys. The flag stays set, because every new device
+ * lacks its keys for a moment, on all members at once. */
+static void note_delegations(struct gateway *g)
+{
+    const struct gateway_device *d;
+    bool some_registered = false, some_pending = false;
+    LIST_FOREACH(d, &g->devices, link)
+    {
+        some_registered = some_registered || (d->listed && d->registered);
+        some_pending = some_pending || (d->listed && !d->registered);
+    }
+    g->status.delegated = g->status.registered &&
+                          (g->status.delegated || some_registered || !some_pending);
+}
+
 void devices_update(struct gateway *g)
 {
     struct config_iter it;
@@ -139,6 +154,7 @@ void devices_update(struct gateway *g)
                            blob_equal(g->listed.service_network, g->settings.service_network) &&
                            blob_equal(g->listed.public_key,
                                       blob_of(g->public_key, sizeof g->public_key));
+    note_delegations(g);
 }
 
 void devices_tick(struct gateway *g)

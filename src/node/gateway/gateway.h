@@ -8,6 +8,7 @@
 #define GATEWAY_COMMAND "__gateway"
 #define GATEWAY_FRAME_MAX_BYTES (WIREGUARD_CONFIG_MAX_BYTES + 4096)
 #define GATEWAY_ERROR_MAX_BYTES 400
+#define GATEWAY_STALLED_MS 3000 /* a process that is silent for this long fails the readiness check */
 
 /* From the node, at the start and after each change of `config`. */
 #define GATEWAY_INPUT_FIELDS(X, T)                                         \
@@ -37,7 +38,9 @@ MSG_DECLARE(gateway_input, GATEWAY_INPUT_FIELDS)
     X(T, 13, U64, dns_queries, 0, 0)                                                 \
     X(T, 14, U64, exit_devices, 0, 0)                                                \
     X(T, 15, U64, devices_without_exit, 0, 0) /* their exit node is granted, but does not answer */ \
-    X(T, 16, FLAG, endpoint_unresolved, 0, 0)
+    X(T, 16, FLAG, endpoint_unresolved, 0, 0)                                        \
+    X(T, 17, FLAG, stalled, 0, 0) /* rap-net or WireGuard has left a request unanswered */ \
+    X(T, 18, FLAG, delegated, 0, 0) /* see note_delegations in devices.c */
 MSG_DECLARE(gateway_status, GATEWAY_STATUS_FIELDS)
 
 /* `rap __gateway DATA-DIR`. Returns the exit code. */

@@ -14,6 +14,7 @@
 #define RESTART_MAX_MS 8000
 #define SILENT_MS 15000
 #define FIRST_STATUS_MS (NET_HELPER_NODE_WAIT_S * 1000 + SILENT_MS)
+#define NO_ENDPOINT "the gateway has no endpoint; set `wireguard: HOST:PORT` in rap.yaml"
 
 struct gateway_supervisor {
     struct node *node;
@@ -26,6 +27,7 @@ struct gateway_supervisor {
     bool closing;
     uint64_t pause_ms;            /* before the last restart; 0: the process has served since */
     struct gateway_status status; /* without its blobs */
+    uint64_t status_ms;           /* when it arrived, by the loop's clock */
     char error[GATEWAY_ERROR_MAX_BYTES + 1];
 };
 
@@ -92,6 +94,7 @@ static void on_status(void *data, struct blob frame)
     }
     status.error = status.report = blob_of(NULL, 0);
     s->status = status;
+    s->status_ms = uv_now(&s->node->loop);
 }
 
 static void on_timer_closed(uv_handle_t *handle)
@@ -221,7 +224,7 @@ enum service_state gateway_service_state(const struct node *n, const char **ret_
         return SERVICE_STOPPED;
     }
     if (n->options->wireguard == NULL) {
-        problem = "the gateway has no endpoint; set `wireguard: HOST:PORT` in rap.yaml";
+        problem = NO_ENDPOINT;
     } else if (s->error[0] != '\0') {
         problem = s->error;
     } else if (s->status.services_omitted) {
@@ -232,6 +235,36 @@ enum service_state gateway_service_state(const struct node *n, const char **ret_
         return SERVICE_DEGRADED;
     }
     return s->status.serving && s->status.registered ? SERVICE_RUNNING : SERVICE_STARTING;
+}
+
+static const char *not_ready(const struct node *n)
+{
+    const struct gateway_supervisor *s = n->gateway;
+    if (s == NULL) {
+        return "the node is stopping";
+    }
+    if (n->options->wireguard == NULL) {
+        return NO_ENDPOINT;
+    }
+    if (!node_may_serve(n)) {
+        return "the node's services are suspended";
+    }
+    if (s->error[0] != '\0') {
+        return s->error;
+    }
+    if (!s->status.serving) {
+        return "the gateway is starting";
+    }
+    if (uv_now(&n->loop) - s->status_ms >= GATEWAY_STALLED_MS) {
+        return "the gateway process does not respond";
+    }
+    if (s->status.stalled) {
+        return "rap-net or wireguard-go does not respond";
+    }
+    if (!s->status.registered) {
+        return "the authorities have not accepted the gateway's settings";
+    }
+    return s->status.delegated ? NULL : "the authorities have not registered this node's keys yet";
 }
 
 static bool has_role(const struct node *n)
@@ -316,4 +349,6 @@ const struct part gateway_part = {.open = part_open,
                                   .configure = configure,
                                   .document = document,
                                   .metrics = metrics,
+                                  .role = WIREGUARD_ROLE,
+                                  .not_ready = not_ready,
                                   .close = part_close};

@@ -118,6 +118,7 @@ static void on_tick(uv_timer_t *timer)
     if (report.len > 0 || now_ms >= p->status_due_ms) {
         struct gateway_status status = g->status;
         status.report = buf_blob(&report);
+        status.stalled = p->helper_busy && now_ms - p->asked_ms >= GATEWAY_STALLED_MS;
         p->status_due_ms = now_ms + STATUS_MS;
         send_status(p, &status);
     }

@@ -8,8 +8,13 @@
 #define HEALTH_READY_PATH "/readyz"
 #define HEALTH_METHODS "GET, HEAD, OPTIONS"
 
-/* Returns HEALTH_LIVE_PATH or HEALTH_READY_PATH if the request is a health check, and NULL otherwise.
+/* The roles that have a readiness check of their own, at HEALTH_READY_PATH/ROLE. */
+#define HEALTH_ROLES(X) X("wireguard-gateway") X("web-ingress")
+
+/* Returns the path of the health check as a constant, or NULL if the request is not one.
  * `OPTIONS /`, which is the default of HAProxy, and `OPTIONS *` are liveness checks. */
 const char *health_check_path(struct blob method, struct blob target);
+/* For a result of health_check_path: the role that it checks, or NULL if it checks the node as a whole. */
+const char *health_check_role(const char *path);
 
 #endif

@@ -115,7 +115,8 @@ const struct cli_cmd cli_cluster_commands[] = {
      "With --check, the exit status is 0 if the node is ready, 8 if it is degraded, and 6 if the daemon does not "
      "answer.",
      CLI_READS, cli_run_status,
-     {{"check", NULL, "Report the node's readiness in the exit status", false, false}}},
+     {{"check", NULL, "Report the node's readiness in the exit status", false, false},
+      {"role", "ROLE", "With --check, test only whether the node serves this role: wireguard-gateway or web-ingress", false, false}}},
 
     {"doctor", NULL, "", "Diagnose problems on this host and suggest fixes",
      "Checks the disk, files, certificates and configuration. It also sends real packets to each authority to test "

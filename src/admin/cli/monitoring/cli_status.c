@@ -10,6 +10,7 @@
 #include "admin/ready.h"
 #include "client/login/computer.h"
 #include "base/clock.h"
+#include "wire/http/health_check.h"
 
 #define DAY_MS 86400000
 
@@ -278,10 +279,51 @@ static int fail_with_login(struct cli *c, const struct login_status *login, int 
     return exit_code;
 }
 
+static int check_role_option(struct cli *c)
+{
+#define ROLE_IN_HINT(role) " " role
+    const char *role = cli_get(c, "role");
+    char path[64];
+    if (role == NULL) {
+        return CLI_OK;
+    }
+    if (cli_get(c, "check") == NULL) {
+        return cli_usage(c, "add --check", "--role selects what --check tests");
+    }
+    (void)snprintf(path, sizeof path, HEALTH_READY_PATH "/%s", role);
+    if (health_check_path(blob_str("GET"), blob_str(path)) == NULL) {
+        return cli_usage(c, "choose one of:" HEALTH_ROLES(ROLE_IN_HINT),
+                         "--role: this role has no readiness check");
+    }
+    return CLI_OK;
+}
+
+static int check_readiness(struct cli *c, struct blob doc)
+{
+    const char *role = cli_get(c, "role");
+    const struct blob checked = role == NULL ? doc : status_role_readiness(doc, role);
+    char reason[512];
+    if (status_is_ready(checked)) {
+        return CLI_OK;
+    }
+    if (role == NULL) {
+        cli_note(c, "this node is not ready; run `rap doctor` for the cause and the fix");
+        return CLI_DEGRADED;
+    }
+    mp_find_str(checked, "reason", reason, sizeof reason);
+    cli_note(c, "%s is not ready: %s", role,
+             checked.len == 0 ? "this node does not have the role" : reason);
+    return CLI_DEGRADED;
+}
+
 int cli_run_status(struct cli *c)
 {
     struct buf doc;
     struct login_status found;
+    int rc = check_role_option(c);
+    if (rc != CLI_OK) {
+        return rc;
+    }
     const bool has_login = c->remote != NULL && login_status_find(c, c->remote->at.name, &found);
     const struct login_status *login = has_login ? &found : NULL;
     if (has_login && !c->json) {
@@ -293,8 +335,7 @@ int cli_run_status(struct cli *c)
         }
         return fail_with_login(c, login, login_report_expiry(c, &found.state));
     }
-    bool check = cli_get(c, "check") != NULL;
-    int rc = find_host(c);
+    rc = find_host(c);
     if (rc != CLI_OK) {
         return fail_with_login(c, login, rc);
     }
@@ -305,9 +346,8 @@ int cli_run_status(struct cli *c)
         } else {
             show_host(c, buf_blob(&doc), has_login);
         }
-        if (check && !status_is_ready(buf_blob(&doc))) {
-            cli_note(c, "this node is not ready; run `rap doctor` for the cause and the fix");
-            rc = CLI_DEGRADED;
+        if (cli_get(c, "check") != NULL) {
+            rc = check_readiness(c, buf_blob(&doc));
         }
     } else if (OS_HAS_TUN && !c->json) {
         say_kept(c, false);
