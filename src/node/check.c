@@ -78,6 +78,7 @@ void node_check(const struct cli_run *o, cli_door_closed closed, void *data)
     try_port(&k, "api", o->api, SOCK_STREAM);
     try_port(&k, "web", o->web, SOCK_STREAM);
     try_port(&k, "metrics", o->metrics, SOCK_STREAM);
+    try_port(&k, "health", o->health, SOCK_STREAM);
     try_page(&k);
     try_file(&k, "secrets-dir", o->secrets_dir, R_OK | X_OK);
     try_file(&k, "secrets-program", o->secrets_program, X_OK);

@@ -137,15 +137,30 @@ bool node_is_ready(const struct node *n)
     return is_ready(n, &as, &st);
 }
 
+static bool has_role_of(const struct node *n, const struct part *part)
+{
+    const struct config *cfg = agent_in_force(n->agent);
+    return part->role != NULL && cfg != NULL && config_has_role(cfg, part->role);
+}
+
+bool node_role_is_ready(const struct node *n, const char *role)
+{
+    for (const struct part *const *part = n->kind->parts; *part != NULL; part++) {
+        if (has_role_of(n, *part) && strcmp((*part)->role, role) == 0) {
+            return (*part)->not_ready(n) == NULL;
+        }
+    }
+    return false;
+}
+
 static void put_role_readiness(const struct node *n, bool with_reasons, struct mp_writer *w,
                                struct mp_doc *doc)
 {
-    const struct config *cfg = agent_in_force(n->agent);
     struct mp_doc roles, item;
     mp_doc_key(w, doc, "role_readiness");
     mp_doc_begin(w, &roles);
     for (const struct part *const *part = n->kind->parts; *part != NULL; part++) {
-        if ((*part)->role == NULL || cfg == NULL || !config_has_role(cfg, (*part)->role)) {
+        if (!has_role_of(n, *part)) {
             continue;
         }
         const char *reason = (*part)->not_ready(n);

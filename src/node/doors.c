@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "node/front/front.h"
+#include "node/health/check_listener.h"
 
 struct door {
     const char *name, *at, *why; /* why NULL: it is open */
@@ -27,6 +28,10 @@ static void each_door(struct node *n, void (*cb)(void *data, const struct door *
                                     .at = state[i].at,
                                     .why = state[i].open ? NULL : state[i].why.text});
         }
+    }
+    if (n->options->health != NULL) {
+        cb(data, &(struct door){
+                     .name = "health", .at = n->options->health, .why = check_listener_problem(n)});
     }
     if (n->options->api != NULL) {
         cb(data, &(struct door){.name = "api", .at = n->options->api, .why = front_api_problem(n)});

@@ -96,6 +96,7 @@ struct node {
     struct gateway_supervisor *gateway; /* gateway/part.c */
     struct resource_checks *resource_checks; /* health/resource_checks.c */
     struct resource_probes *resource_probes; /* health/resource_probes.c */
+    struct check_listener *check_listener;   /* health/check_listener.c; NULL without --health */
     struct services *services;               /* health/services.c */
     struct buf share_samples;                /* health/shares.c */
     struct node_load *load;                  /* health/load.c */
@@ -152,6 +153,8 @@ int workspaces_check(void *data, struct blob kind,
 /* --- document.c --- */
 /* As `rap status --check` has it: it is in contact with what decides. */
 bool node_is_ready(const struct node *n);
+/* Whether the node has one of HEALTH_ROLES, and serves it now. */
+bool node_role_is_ready(const struct node *n, const char *role);
 
 /* --- vpns.c --- */
 /* access_config.network. data: the node. */

@@ -58,13 +58,22 @@ def expect_checks(name, connect, ready):
 def test_health_checks_pass_on_every_listener_and_readiness_follows_the_quorum(env):
     # A short pause of either authority must not cost the quorum.
     c = env.cluster(authorities=2, nodes=0, run_args=("--heartbeat", "300ms", "--election", "3s"))
-    api, metrics = free_port(), free_port()
+    api, metrics, health = free_port(), free_port(), free_port()
     c.a1.stop()
-    c.a1.start(args=("--api", f"127.0.0.1:{api}", "--metrics", f"127.0.0.1:{metrics}"))
+    c.a1.start(args=("--api", f"127.0.0.1:{api}", "--metrics", f"127.0.0.1:{metrics}", "--health", f"127.0.0.1:{health}"))
     c.settle()
-    listeners = {"HTTPS": tls(api), "metrics": plain(metrics), "local socket": local_socket(c.a1)}
+    listeners = {"HTTPS": tls(api), "metrics": plain(metrics), "local socket": local_socket(c.a1), "health": plain(health)}
     for name, connect in listeners.items():
         expect_checks(name, connect, ready=True)
+        expect(request(connect, "GET", "/readyz/wireguard-gateway")[::2] == (503, '{"ready":false}'), f"{name}: a role that the node lacks")
+    idle = [plain(health)() for _ in range(100)]
+    for target in ("/metrics", "/v1/status", "/readyz/relay"):
+        expect(request(plain(health), "GET", target)[0] == 404, f"the health listener answers beside idle connections, but not {target}")
+    expect(idle[0].recv(1) == b"", "the health listener closes the oldest of too many connections")
+    for s in idle:
+        s.close()
+    for args, code in ((("--check", "--role", "wireguard-gateway"), 8), (("--check", "--role", "relay"), 2), (("--role", "web-ingress"), 2)):
+        expect((r := c.a1.cli("status", *args)).rc == code, "the exit status", args, r)
     for name, target in (("HTTPS", "/"), ("metrics", "/metrics")):
         by_get, by_head = (request(listeners[name], method, target) for method in ("GET", "HEAD"))
         expect((by_head[0], by_head[2]) == (by_get[0], ""), f"HEAD {target} is GET without the body", by_head)

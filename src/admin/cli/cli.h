@@ -47,6 +47,7 @@ struct cli_run {
     bool synthetic;                     /* answer test traffic */
     uint32_t enroll_per_second;         /* from one source address; 0 = default */
     const char *metrics;                /* loopback address for GET /metrics; NULL: off */
+    const char *health;                 /* IP:PORT for health checks in plain HTTP; NULL: off */
     const char *api;                    /* IP:PORT for the API over HTTPS; NULL: off */
     const char *api_cert, *api_key; /* PEM files for browsers; NULL: the node's own certificate */
     const char *apps_domain;        /* of web applications; NULL: by the certificate */

@@ -35,6 +35,7 @@ const char *cli_yaml_example(const struct cli_opt *o)
         {"listen", "192.0.2.11:7400"},
         {"advertise", "a1.example:7400"},
         {"metrics", "127.0.0.1:9464"},
+        {"health", "0.0.0.0:9465"},
         {"mirror-check", "1h"},
         {"audit-kept", "8192"},
         {"enroll-rate", "64"},

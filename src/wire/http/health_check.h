@@ -17,4 +17,11 @@ const char *health_check_path(struct blob method, struct blob target);
 /* For a result of health_check_path: the role that it checks, or NULL if it checks the node as a whole. */
 const char *health_check_role(const char *path);
 
+struct health_request {
+    const char *path; /* as from health_check_path */
+    bool omits_body;  /* the method is HEAD */
+};
+/* Looks only at the request line. Returns false until `in` has the empty line that ends the head of a request. */
+bool health_request_read(struct blob in, struct health_request *ret);
+
 #endif

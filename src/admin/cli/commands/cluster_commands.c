@@ -66,6 +66,7 @@ const struct cli_cmd cli_cluster_commands[] = {
        "HTTPS addresses for when UDP fails, or auto, always or off (default: the value of `rap join`, else auto)", false, false},
       {"overlay", NULL, "Join the overlay, regardless of the cluster's setting", false, false},
       {"metrics", "IP:PORT", "Loopback address that serves GET /metrics (default: off)", false, false},
+      {"health", "IP:PORT", "Address that serves only health checks, in plain HTTP (default: off)", false, false},
       {"api", "IP:PORT", "On an authority, the HTTPS address for logins, the API and the web console (default: off)",
        false, false},
       {"api-cert", "F", "PEM certificate for browsers, reloaded when it changes", false, false},

@@ -236,6 +236,10 @@ static int read_options(struct cli *c, struct cli_run *o, struct buf *authority)
     if (rc == CLI_OK && o->metrics != NULL && listen_parse_loopback(o->metrics, &at, &em) != 0) {
         return cli_usage(c, "for example --metrics 127.0.0.1:9464", "--metrics: %s", em.text);
     }
+    o->health = cli_get(c, "health");
+    if (rc == CLI_OK && o->health != NULL && addr_parse(o->health, &at, &em) != 0) {
+        return cli_usage(c, "for example --health 0.0.0.0:9465", "--health: %s", em.text);
+    }
     rc = rc != CLI_OK ? rc : api_options(c, o);
     rc = rc != CLI_OK ? rc : cli_check_https_fallback(c);
     o->https_fallback = cli_get(c, "https-fallback");
