@@ -108,6 +108,7 @@ const struct msg_catalog_entry msg_catalog[] = {
     {&probe_answer_desc, false},
     {&wireguard_delegation_desc, true},
     {&wireguard_handshake_desc, true},
+    {&wireguard_proposal_desc, true},
     {&config_wireguard_desc, false},
     {&config_wireguard_device_desc, false},
     {&config_wireguard_service_desc, false},

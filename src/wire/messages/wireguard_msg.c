@@ -7,6 +7,7 @@
 /* cmd.c defines wireguard_report, which is a command. */
 MSG_DEFINE(wireguard_delegation, WIREGUARD_DELEGATION_FIELDS)
 MSG_DEFINE(wireguard_handshake, WIREGUARD_HANDSHAKE_FIELDS)
+MSG_DEFINE(wireguard_proposal, WIREGUARD_PROPOSAL_FIELDS)
 MSG_DEFINE(config_wireguard, CONFIG_WIREGUARD_FIELDS)
 MSG_DEFINE(config_wireguard_device, CONFIG_WIREGUARD_DEVICE_FIELDS)
 MSG_DEFINE(config_wireguard_service, CONFIG_WIREGUARD_SERVICE_FIELDS)
