@@ -127,7 +127,7 @@ void egress_session_look(struct session *s)
     free(s);
 }
 
-static void stream_end(struct stream *st, int rc, const char *why)
+void egress_stream_end(struct stream *st, int rc, const char *why)
 {
     struct way *w = st->way;
     if (st->left) { /* the client hears nothing, and looks for another way */
@@ -162,7 +162,7 @@ void egress_session_end(struct session *s, int rc, const char *reason, const cha
     bool none = LIST_EMPTY(&s->streams);
     for (st = LIST_FIRST(&s->streams); st != NULL; st = next) {
         next = LIST_NEXT(st, entry_);
-        stream_end(st, rc, why);
+        egress_stream_end(st, rc, why);
     }
     if (none) {
         egress_session_look(s);
@@ -537,7 +537,7 @@ void way_frame(struct way *w, struct blob frame)
 {
     struct stream *st = w->stream;
     if (st != NULL && egress_is_opening(st)) {
-        stream_end(st, -ERR_MALFORMED, "data was sent before the connection was open");
+        egress_stream_end(st, -ERR_MALFORMED, "data was sent before the connection was open");
     } else if (st != NULL && duct_frame(&st->duct, frame) != 0) {
         duct_end(&st->duct, -ERR_MALFORMED, "malformed frame");
     } else if (st != NULL) {
@@ -565,7 +565,7 @@ void way_gone(struct way *w, int rc)
         if (duct_said_all(&st->duct)) {
             duct_end(&st->duct, 0, "");
         } else if (rc == 0) {
-            stream_end(st, -ERR_CLOSED, "");
+            egress_stream_end(st, -ERR_CLOSED, "");
         }
     }
     if (s != NULL) {
@@ -601,48 +601,11 @@ static void look_at_waiting(struct access *a, uint64_t now_ms)
     } while (w != NULL);
 }
 
-/* The grants that keep the lease may allow less than the one under which a stream opened. */
-static void end_uncovered_streams(struct session *s, const struct lease_line *l, int64_t now_ms)
-{
-    for (struct stream *st = LIST_FIRST(&s->streams), *next; st != NULL; st = next) {
-        next = LIST_NEXT(st, entry_);
-        const char *why = egress_stream_refusal(st, l, now_ms);
-        if (why != NULL) {
-            stream_end(st, -ERR_LEASE_ENDED, why);
-        }
-    }
-}
-
 void egress_recheck(struct access *a)
 {
-    struct session *s;
-    struct session *next;
-    int64_t now_ms = clock_wall_ms();
     leases_refresh(&a->leases, a->cfg.config(a->cfg.data));
     look_at_waiting(a, clock_mono_ms());
-    bool cut_off = a->cfg.cut_off(a->cfg.data);
-    for (s = LIST_FIRST(&a->sessions); s != NULL; s = next) {
-        const struct lease_line *l;
-        next = LIST_NEXT(s, entry_);
-        int rc = lease_look(&a->leases, &s->lease_id, now_ms, &l);
-        const bool has_terms = rc == 0 || (rc == -ERR_EXPIRED && l->grants.count > 0);
-        const enum lease_cover cover = has_terms ? egress_session_cover(s, l, now_ms)
-                                                 : COVER_APPLIES;
-        if (cover != COVER_APPLIES) {
-            const struct egress_ending e = egress_ending_of(s, cover);
-            egress_session_end(s, e.rc, e.reason, e.why);
-        } else if (rc == 0 && l->serves && !cut_off) {
-            s->expires_at_ms = l->expires_at_ms;
-            end_uncovered_streams(s, l, now_ms);
-        } else {
-            egress_session_end(s, -ERR_LEASE_ENDED,
-                               rc == -ERR_EXPIRED ? "lease_expired" : "lease_ended",
-                               cut_off              ? "the serving node cannot reach an authority"
-                               : rc == -ERR_EXPIRED ? "the lease has expired"
-                                                    : "the lease was revoked");
-        }
-    }
-    a->rechecked_at_ms = now_ms;
+    egress_check_sessions(a);
 }
 
 void egress_tick(struct access *a, uint64_t now_ms)
@@ -658,7 +621,7 @@ void egress_tick(struct access *a, uint64_t now_ms)
             if (st->way == NULL && st->lost_ms != 0 &&
                 !egress_still_waits(s, now_ms - st->lost_ms)) {
                 set_reason(s, "network_lost");
-                stream_end(st, -ERR_TIMEOUT, "the client was unreachable for five minutes");
+                egress_stream_end(st, -ERR_TIMEOUT, "the client was unreachable for five minutes");
             }
         }
         if (s->held && s->hold == NULL && now_ms - s->hold_lost_ms > ACCESS_WAIT_MS) {

@@ -127,3 +127,45 @@ const char *egress_stream_refusal(const struct stream *st, const struct lease_li
     }
     return cover == COVER_APPLIES ? NULL : egress_ending_of(st->session, cover).why;
 }
+
+/* The grants that keep the lease may allow less than the one under which a stream opened. */
+static void end_uncovered_streams(struct session *s, const struct lease_line *l, int64_t now_ms)
+{
+    for (struct stream *st = LIST_FIRST(&s->streams), *next; st != NULL; st = next) {
+        next = LIST_NEXT(st, entry_);
+        const char *why = egress_stream_refusal(st, l, now_ms);
+        if (why != NULL) {
+            egress_stream_end(st, -ERR_LEASE_ENDED, why);
+        }
+    }
+}
+
+void egress_check_sessions(struct access *a)
+{
+    struct session *s;
+    struct session *next;
+    int64_t now_ms = clock_wall_ms();
+    bool cut_off = a->cfg.cut_off(a->cfg.data);
+    for (s = LIST_FIRST(&a->sessions); s != NULL; s = next) {
+        const struct lease_line *l;
+        next = LIST_NEXT(s, entry_);
+        int rc = lease_look(&a->leases, &s->lease_id, now_ms, &l);
+        const bool has_terms = rc == 0 || (rc == -ERR_EXPIRED && l->grants.count > 0);
+        const enum lease_cover cover = has_terms ? egress_session_cover(s, l, now_ms)
+                                                 : COVER_APPLIES;
+        if (cover != COVER_APPLIES) {
+            const struct egress_ending e = egress_ending_of(s, cover);
+            egress_session_end(s, e.rc, e.reason, e.why);
+        } else if (rc == 0 && l->serves && !cut_off) {
+            s->expires_at_ms = l->expires_at_ms;
+            end_uncovered_streams(s, l, now_ms);
+        } else {
+            egress_session_end(s, -ERR_LEASE_ENDED,
+                               rc == -ERR_EXPIRED ? "lease_expired" : "lease_ended",
+                               cut_off              ? "the serving node cannot reach an authority"
+                               : rc == -ERR_EXPIRED ? "the lease has expired"
+                                                    : "the lease was revoked");
+        }
+    }
+    a->rechecked_at_ms = now_ms;
+}

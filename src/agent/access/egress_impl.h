@@ -7,6 +7,7 @@
 #include "agent/desktop/adapter.h"
 #include "fabric/in_use.h"
 #include "wire/http/http1.h"
+#include "wire/member_fault.h"
 #include "wire/ssh_obstacle.h"
 
 struct way {
@@ -162,6 +163,8 @@ bool egress_still_waits(const struct session *s, uint64_t lost_ms);
 void egress_session_look(struct session *s);
 /* Closes all streams of the session, which may be freed. `reason` is for the audit log, and `why` for the user. */
 void egress_session_end(struct session *s, int rc, const char *reason, const char *why);
+/* Refuses the stream if its client waits for an answer, and otherwise closes it. It is freed later. */
+void egress_stream_end(struct stream *st, int rc, const char *why);
 /* Makes a stream without a way and without a connection. */
 struct stream *egress_stream_new(struct session *s, uint64_t number);
 
@@ -240,6 +243,8 @@ struct egress_ending egress_ending_of(const struct session *s, enum lease_cover 
 /* Why a stream of a covered session must close, or NULL. */
 const char *egress_stream_refusal(const struct stream *st, const struct lease_line *l,
                                   int64_t now_ms);
+/* Ends the sessions and streams that their leases no longer cover. */
+void egress_check_sessions(struct access *a);
 
 /* egress_keep.c */
 void egress_leave(struct access *a);

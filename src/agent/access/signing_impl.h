@@ -47,14 +47,21 @@ struct signing {
 
 /* signing.c */
 void signing_free(struct signing *g);
-void signing_log_failure(const struct signing *g, int rc, const struct errmsg *em);
-/* Only the first refusal of a stream counts. `reason` is static. */
-void signing_audit_refusal(struct signing *g, const char *reason);
 /* Audits the fault, and ends the login with a message for the user. */
 void signing_refuse(struct signing *g, enum sign_in_fault fault, int rc, const char *why);
 /* Logs the details, and refuses with the general message of the fault. */
 void signing_fail(struct signing *g, enum sign_in_fault fault, int rc, const struct errmsg *em);
 void signing_take_secret(struct signing *g, struct blob secret, struct blob ca);
+
+/* signing_outcome.c */
+void signing_note_outcome(const struct signing *g, enum member_fault fault, const char *cause);
+void signing_log_failure(const struct signing *g, int rc, const struct errmsg *em);
+/* Only the first refusal of a stream counts. `reason` is static. */
+void signing_audit_refusal(struct signing *g, const char *reason);
+/* Call after each step of the login. */
+void signing_report_outcome(struct signing *g);
+/* Call when the stream ends before the login does. */
+void signing_note_unfinished_login(const struct signing *g);
 
 /* signing_work.c: runs talk.work, and then calls `on_worked` unless the stream has ended. */
 void signing_start_work(struct signing *g, void (*on_worked)(struct signing *g));
