@@ -234,6 +234,11 @@ static const char *identity_refusal(const struct http1_head *h)
     return NULL;
 }
 
+bool kubernetes_secret_is_valid(struct blob secret)
+{
+    return secret.len > 0 && text_is_clean((const char *)secret.data, secret.len);
+}
+
 static int forward_request(struct sign_in *s, struct errmsg *em)
 {
     struct exchange *x = s->own;
@@ -275,9 +280,8 @@ static int forward_request(struct sign_in *s, struct errmsg *em)
         return refuse(s, BAD_GATEWAY, s->failure);
     }
     CHECK(s->by_tls);
-    if (s->secret.len == 0 || !text_is_clean((const char *)s->secret.data, s->secret.len)) {
-        return fail(s, SIGN_IN_FAULT_SECRET,
-                    "a Kubernetes secret must be a single line with a token");
+    if (!kubernetes_secret_is_valid(s->secret)) {
+        return fail(s, SIGN_IN_FAULT_SECRET, KUBERNETES_SECRET_INVALID);
     }
     x->websocket = h.websocket;
     x->spdy = h.spdy;

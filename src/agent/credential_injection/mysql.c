@@ -21,6 +21,8 @@
 #define REPLY_FIXED_BYTES 32
 #define REQUIRED_CAPABILITIES (CLIENT_PROTOCOL_41 | CLIENT_SECURE_CONNECTION)
 #define CLIENT_CAN_HANDLE_EXPIRED_PASSWORDS (UINT64_C(1) << 22)
+#define ER_HOST_IS_BLOCKED 1129
+#define ER_HOST_NOT_PRIVILEGED 1130
 #define ER_MUST_CHANGE_PASSWORD_LOGIN 1862
 #define AUTH_SWITCH 0xfe
 #define FAST_AUTH_SUCCESS "\x01\x03"
@@ -462,6 +464,8 @@ static int read_greeting(struct sign_in *s, struct errmsg *em)
     const struct blob greeting = c.rest;
     const uint64_t version = cursor_take_le(&c, 1);
     if (version == MYSQL_ERR) {
+        const uint64_t code = cursor_take_le(&c, 2);
+        s->refuses_node = code == ER_HOST_IS_BLOCKED || code == ER_HOST_NOT_PRIVILEGED;
         return pass_error(s, greeting);
     }
     cursor_take_text(&c); /* the server's version */

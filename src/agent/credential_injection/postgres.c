@@ -100,6 +100,7 @@ static int read_hba_error(struct sign_in *s, struct blob text, struct errmsg *em
                                                       : blob_str(s->postgres_database),
                       database));
     s->fault = SIGN_IN_FAULT_DATABASE;
+    s->refuses_node = true;
     sign_in_put_refusal(s, why);
     return refused(s, em, "the PostgreSQL server rejected the login", text);
 }

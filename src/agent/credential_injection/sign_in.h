@@ -55,6 +55,7 @@ struct sign_in {
     enum sign_in_state state;
     enum sign_in_need need;
     enum sign_in_fault fault; /* after an error, or with `refusal` */
+    bool refuses_node; /* with SIGN_IN_FAULT_DATABASE: the reason may be this node's address */
     bool requires_tls; /* the resource has a CA file, so nothing secret may be sent without TLS */
     bool by_tls;
     /* Kubernetes: NULL, or the caller cannot log in. The steps continue, in order to refuse the client's request with this message. */
@@ -143,6 +144,8 @@ struct blob sign_in_password(const struct sign_in *s);
 int mysql_begin(struct sign_in *s, struct errmsg *em);
 int postgres_begin(struct sign_in *s, struct errmsg *em);
 int kubernetes_begin(struct sign_in *s, struct errmsg *em);
+#define KUBERNETES_SECRET_INVALID "a Kubernetes secret must be a single line with a token"
+bool kubernetes_secret_is_valid(struct blob secret);
 int http_begin(struct sign_in *s, struct errmsg *em);
 /* Returns NULL if the request may be sent with the node's credential. Otherwise returns the reason, and sets the status line. */
 const char *http_request_refusal(const struct sign_in *s, const struct http1_head *h,

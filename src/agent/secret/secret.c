@@ -7,6 +7,8 @@
 #include "wire/credential.h"
 #include "wire/limits.h"
 
+#include <unistd.h>
+
 struct secret_ask {
     struct wake wake;
     pthread_t thread;
@@ -17,7 +19,7 @@ struct secret_ask {
     char resource_id[UUID_TEXT_MAX], target[RESOURCE_REF_MAX_BYTES + 1];
     char protocol[RESOURCE_REF_MAX_BYTES + 1];
     char role[SSH_LOGIN_MAX_BYTES + 1];
-    bool elsewhere, with_ca, only_ca, confirms_role;
+    bool elsewhere, with_ca, only_ca, checks_program, confirms_role;
     atomic_bool cancelled;
     struct buf secret, ca;
     int rc;
@@ -96,7 +98,12 @@ static void *thread_main(void *arg)
     if (a->with_ca && a->from.dir != NULL && a->kind != CREDENTIAL_POD) {
         a->rc = secret_file_ca(a->from.dir, a->name, &a->ca, &a->em);
     }
-    a->rc = a->rc != 0 || a->only_ca ? a->rc : fetch(a);
+    /* A program that cannot be executed is asked in any case, which yields the usual error. */
+    const bool lacks_program = a->checks_program && a->kind == CREDENTIAL_EXEC &&
+                               (a->from.program == NULL || access(a->from.program, X_OK) != 0);
+    if (a->rc == 0 && (!a->only_ca || lacks_program)) {
+        a->rc = fetch(a);
+    }
     wake_send(&a->wake);
     return NULL;
 }
@@ -147,6 +154,7 @@ struct secret_ask *secret_ask(uv_loop_t *loop, const struct secret_source *from,
     a->elsewhere = q->elsewhere;
     a->with_ca = q->with_ca;
     a->only_ca = q->only_ca;
+    a->checks_program = q->checks_program;
     text_copy(a->role, sizeof a->role, q->role);
     buf_add_str(&a->question, "}\n");
     wake_init(&a->wake, loop, on_done);

@@ -29,6 +29,7 @@ struct secret_question {
     struct blob role;                /* of a database; may be empty */
     bool with_ca;                    /* also read the CA file NAME.ca, if it exists */
     bool only_ca;                    /* the secret stays empty */
+    bool checks_program;             /* with only_ca: fail unless the program can be executed */
 };
 
 struct secret_ask;
