@@ -113,7 +113,7 @@ static int take_desktop_share(const struct stream *st, struct share_hold *share,
     return 0;
 }
 
-int egress_desk(struct stream *st, struct blob secret, struct errmsg *em)
+static int start_desktop(struct stream *st, struct blob secret, struct errmsg *em)
 {
     struct access *a = st->session->a;
     uv_tcp_t *tcp = st->tcp;
@@ -176,6 +176,15 @@ int egress_desk(struct stream *st, struct blob secret, struct errmsg *em)
         st->tcp = xcalloc(1, sizeof *st->tcp);
         CHECK(uv_tcp_init(a->cfg.loop, st->tcp) == 0 && uv_tcp_open(st->tcp, page) == 0);
         st->by_tls = true;
+    }
+    return rc;
+}
+
+int egress_desk(struct stream *st, struct blob secret, struct errmsg *em)
+{
+    const int rc = start_desktop(st, secret, em);
+    if (rc != 0 && rc != -ERR_LEASE_ENDED) {
+        egress_set_fault(st, rc == -ERR_TOO_LARGE ? MEMBER_FAULT_BUSY : MEMBER_FAULT_UNABLE);
     }
     return rc;
 }

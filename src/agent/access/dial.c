@@ -30,6 +30,7 @@ struct dial {
     uint64_t began_ms, attempt_ms;
     int rc;
     struct errmsg em;
+    enum member_fault refusal_fault; /* with -ERR_TARGET_REFUSED */
 };
 
 /* An SSH server shuts out an address from which somebody failed to log in a few times. So that this befalls nobody else, and for
@@ -59,6 +60,24 @@ static void note_own_address(const struct dial *d, struct stream *st)
     }
 }
 
+static enum member_fault fault_of_dial(const struct dial *d, int rc)
+{
+    if (rc == -ERR_TARGET_UNREACHABLE) {
+        return MEMBER_FAULT_UNREACHABLE;
+    }
+    if (rc == -ERR_BUSY) {
+        return MEMBER_FAULT_BUSY;
+    }
+    if (rc != -ERR_TARGET_REFUSED) {
+        return d->stream->fault;
+    }
+    /* Each member has its own resolver. The fault must not show an organization whether the name exists. */
+    const bool is_restricted_name = d->target.restricted && d->lookup.lookup != NULL &&
+                                    strchr(d->target.host, ':') == NULL &&
+                                    d->target.ranges[0] != '\0';
+    return is_restricted_name ? MEMBER_FAULT_UNREACHABLE : d->refusal_fault;
+}
+
 static void finish(struct dial *d, int rc)
 {
     struct stream *st = d->stream;
@@ -71,6 +90,9 @@ static void finish(struct dial *d, int rc)
     if (st != NULL && rc == 0) {
         st->is_ssh = d->ssh;
         note_own_address(d, st);
+    }
+    if (st != NULL && fault_of_dial(d, rc) != MEMBER_FAULT_NONE) {
+        egress_note_outcome(st, fault_of_dial(d, rc), em.text);
     }
     ssh_account_cancel(d->account);
     target_lookup_leave(&d->lookup);
@@ -168,6 +190,9 @@ static bool admits(struct dial *d, const struct addrinfo *ai, struct addr *ret)
                         "this resource requires session recording, but its target has no IPv4 "
                         "loopback address: open the resource in the web console");
     }
+    if (rc != 0 && target_admits(&d->target, ret, NULL, 0, NULL) == 0) {
+        d->refusal_fault = MEMBER_FAULT_UNABLE; /* the address is local only for this member */
+    }
     if (rc != 0 && d->rc == 0) {
         d->rc = rc;
         d->em = em;
@@ -261,6 +286,7 @@ static void enter_network(struct stream *st, const struct config_lease *l)
     int rc = a->cfg.network == NULL
                  ? errmsg_set(&em, -ERR_TARGET_REFUSED, "this node cannot act as a subnet router")
                  : a->cfg.network(a->cfg.data, l, &st->plug, &em);
+    egress_set_fault(st, rc == 0 ? MEMBER_FAULT_NONE : MEMBER_FAULT_UNABLE);
     egress_dialled(st, rc, em.text);
 }
 

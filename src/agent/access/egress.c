@@ -51,9 +51,10 @@ static void way_close(struct way *w)
 
 static void refuse(struct way *w, int rc, const char *detail)
 {
-    answer(w,
-           &(struct access_answer){.error = (uint64_t)-rc,
-                                   .detail = blob_str(detail[0] == '\0' ? err_text(rc) : detail)});
+    answer(w, &(struct access_answer){
+                  .error = (uint64_t)-rc,
+                  .member_fault = rc == -ERR_CANCELED ? MEMBER_FAULT_UNABLE : w->fault,
+                  .detail = blob_str(detail[0] == '\0' ? err_text(rc) : detail)});
     way_close(w);
 }
 
@@ -138,6 +139,7 @@ void egress_stream_end(struct stream *st, int rc, const char *why)
         w->stream = NULL;
         refuse(w, rc, why);
     }
+    egress_abandon_tentative(st);
     egress_dial_cancel(st);
     egress_sign_in_cancel(st);
     duct_end(&st->duct, rc, why);
@@ -295,6 +297,21 @@ void egress_dialled(struct stream *st, int rc, const char *detail)
     }
 }
 
+static void report_stream(struct stream *st)
+{
+    struct session *s = st->session;
+    st->is_tentative = false;
+    if (!st->outcome_follows) {
+        egress_audit_success(s);
+    }
+    if (st->signing == NULL && !s->network) {
+        egress_note_outcome(st, MEMBER_FAULT_NONE, NULL);
+    }
+    session_opened(s);
+    ssh_server_connected(st);
+    s->streams_total++;
+}
+
 void egress_opened(struct stream *st, int rc, const char *detail)
 {
     struct session *s = st->session;
@@ -307,18 +324,18 @@ void egress_opened(struct stream *st, int rc, const char *detail)
         st->way = NULL;
         if (w != NULL) {
             w->stream = NULL;
+            w->fault = st->fault;
             refuse(w, rc, detail);
         }
         egress_sign_in_cancel(st);
         duct_end(&st->duct, rc, "");
         return;
     }
-    if (!st->outcome_follows) {
-        egress_audit_success(s);
+    st->is_answered = true;
+    st->is_tentative = egress_awaits_choice(st);
+    if (!st->is_tentative) {
+        report_stream(st);
     }
-    session_opened(s);
-    ssh_server_connected(st);
-    s->streams_total++;
     if (w != NULL) {
         put_open_answer(w, s, 0, s->network ? blob_str("network") : blob_str(""), blob_str(""));
     }
@@ -328,7 +345,8 @@ void egress_opened(struct stream *st, int rc, const char *detail)
     } else if (st->signing == NULL) {
         duct_attach(&st->duct, (uv_stream_t *)st->tcp, (uv_stream_t *)st->tcp);
     }
-    if (w != NULL) {
+    /* A client must not receive the target's data in a session that the audit log lacks. */
+    if (w != NULL && (!st->is_tentative || st->signing != NULL)) {
         (void)duct_link(&st->duct, 0, w->speaks);
     }
 }
@@ -357,16 +375,20 @@ static void open_stream(struct way *w, struct session *s, const struct access_re
                         const struct config_lease *l)
 {
     struct stream *st = egress_stream_new(s, rq->stream);
+    struct errmsg em = ERRMSG_INIT;
     st->way = w;
     st->clipboard_shut = l->clipboard_shut;
+    st->has_alternative = rq->has_alternative;
+    st->is_mysql = protocol_family(l->protocol) == FAMILY_MYSQL;
     w->stream = st;
     if (rq->desk) {
         text_copy(st->desk, sizeof st->desk, l->protocol);
     }
     text_copy(st->ssh_login, sizeof st->ssh_login, access_request_ssh_login(rq));
-    if (rq->desk && !launch_knows(l->protocol)) {
-        struct errmsg em = ERRMSG_INIT;
-        const int rc = errmsg_set(&em, -ERR_UNSUPPORTED, "%s is not a desktop protocol", st->desk);
+    const int rc = rq->desk && !launch_knows(l->protocol)
+                       ? errmsg_set(&em, -ERR_UNSUPPORTED, "%s is not a desktop protocol", st->desk)
+                       : egress_check_recording_space(st, l, &em);
+    if (rc != 0) {
         egress_opened(st, rc, em.text);
         return;
     }
@@ -388,6 +410,9 @@ static void resume_stream(struct way *w, struct session *s, const struct access_
     st->lost_ms = 0;
     if (egress_is_opening(st)) { /* egress_opened answers */
         return;
+    }
+    if (st->is_tentative) {
+        report_stream(st);
     }
     put_open_answer(w, s, st->duct.received, blob_str(""), blob_str(""));
     if (duct_link(&st->duct, rq->received, w->speaks) != 0) {
@@ -439,6 +464,7 @@ static int decide(struct way *w)
         return 0;
     }
     if (a->cfg.cut_off(a->cfg.data)) {
+        w->fault = MEMBER_FAULT_UNABLE;
         refuse(w, -ERR_DENIED,
                "the serving node has been disconnected from the authorities for too long to allow "
                "access: run `rap doctor` on that node to find the cause");
@@ -455,11 +481,12 @@ static int decide(struct way *w)
     rc = rc != 0 || rq.resume ? rc : egress_check_grants(s, &l, &em);
     if (rc == 0 && !rq.resume && rq.stream != 0) {
         rc = egress_check_clipboard(&rq, &l, &em);
-        rc = rc != 0 ? rc : person_check_share(a, s, l.login, &em);
+        rc = rc != 0 ? rc : person_check_share(w, s, l.login, &em);
     }
     w->wait_until_ms = 0;
     w->speaks = rc == 0 ? agree_on_frames(w, &rq, &l) : 0;
     w->egress_count = rq.egress_count;
+    w->fault_notices = rq.fault_notices;
     LIST_REMOVE(w, entry_);
     if (rc != 0) {
         a->counts.refused++;
@@ -536,6 +563,12 @@ void way_begin(struct way *w)
 void way_frame(struct way *w, struct blob frame)
 {
     struct stream *st = w->stream;
+    if (st != NULL && st->is_tentative) {
+        report_stream(st);
+        if (st->signing == NULL) {
+            (void)duct_link(&st->duct, 0, w->speaks); /* position 0 is always valid here */
+        }
+    }
     if (st != NULL && egress_is_opening(st)) {
         egress_stream_end(st, -ERR_MALFORMED, "data was sent before the connection was open");
     } else if (st != NULL && duct_frame(&st->duct, frame) != 0) {
@@ -564,7 +597,7 @@ void way_gone(struct way *w, int rc)
         duct_unlink(&st->duct);
         if (duct_said_all(&st->duct)) {
             duct_end(&st->duct, 0, "");
-        } else if (rc == 0) {
+        } else if (rc == 0 || (st->has_alternative && !st->is_answered)) {
             egress_stream_end(st, -ERR_CLOSED, "");
         }
     }

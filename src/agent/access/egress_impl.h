@@ -14,11 +14,13 @@ struct way {
     struct access *a;
     struct access_link link;
     struct uuid entry;
-    struct buf request;     /* as it came */
-    uint64_t wait_until_ms; /* monotonic: for the lease, and in the list of those; 0: decided */
-    uint64_t looked;        /* the last of access.looks at it */
-    uint64_t speaks;        /* access_request */
-    uint64_t egress_count;  /* likewise */
+    struct buf request;      /* as it came */
+    uint64_t wait_until_ms;  /* monotonic: for the lease, and in the list of those; 0: decided */
+    uint64_t looked;         /* the last of access.looks at it */
+    uint64_t speaks;         /* access_request */
+    uint64_t egress_count;   /* likewise */
+    bool fault_notices;      /* likewise */
+    enum member_fault fault; /* for its refusal */
     struct stream *stream;
     struct session *session; /* that it holds open */
     LIST_ENTRY(way) entry_;
@@ -51,7 +53,12 @@ struct stream {
                     1]; /* ssh.c: sshd let it in as one of these, by its lease; "": it did not */
     /* The account for which sshd has accepted a restricted key on this stream, or "". */
     char restricted_login[SSH_LOGIN_MAX_BYTES + 1];
-    bool is_ssh;
+    bool is_ssh, is_mysql;
+    bool has_alternative; /* access_request */
+    bool is_answered;     /* the client was sent the answer that opens it */
+    bool
+        is_tentative; /* the entry node may have chosen another member, so nothing is reported yet */
+    enum member_fault fault;         /* the first one */
     enum ssh_obstacle ssh_obstacle;  /* for ssh_login */
     struct ssh_attempt *ssh_attempt; /* ssh_audit.c; may be NULL */
     struct {                         /* of a Kubernetes or database connection */
@@ -87,8 +94,8 @@ struct person {
 struct person *person_join(struct access *a, struct blob login);
 void person_leave(struct person *p);
 /* Whether a person may open another stream, by their share of all and by what one session may have. s NULL: the
- * session is new. */
-int person_check_share(struct access *a, const struct session *s, struct blob login,
+ * session is new. Sets the way's fault if the limit is this node's own. */
+int person_check_share(struct way *w, const struct session *s, struct blob login,
                        struct errmsg *em);
 
 /* What the audit log receives about a recorded database session. Commas separate the names. */
@@ -245,6 +252,19 @@ const char *egress_stream_refusal(const struct stream *st, const struct lease_li
                                   int64_t now_ms);
 /* Ends the sessions and streams that their leases no longer cover. */
 void egress_check_sessions(struct access *a);
+
+/* egress_pool.c */
+/* The stream's refusal carries the fault. If the stream is open already, the entry node gets a notice. */
+void egress_set_fault(struct stream *st, enum member_fault fault);
+/* As egress_set_fault, and updates the node's status. MEMBER_FAULT_NONE: the connection works. */
+void egress_note_outcome(struct stream *st, enum member_fault fault, const char *cause);
+/* Refuses a database or Kubernetes stream that another member could record, if this node cannot. */
+int egress_check_recording_space(struct stream *st, const struct config_lease *l,
+                                 struct errmsg *em);
+/* Whether the stream is tentative after its answer. */
+bool egress_awaits_choice(const struct stream *st);
+/* Call before a stream ends. */
+void egress_abandon_tentative(struct stream *st);
 
 /* egress_keep.c */
 void egress_leave(struct access *a);

@@ -72,7 +72,8 @@ static void leave_stream(struct leaving *l, struct stream *st, struct buf *raw, 
     AUTO_BUF(database, DATABASE_SAVED_MAX_BYTES);
     buf_init(&kept, DUCT_WINDOW);
     if (st->tcp != NULL && !st->duct.over && l->count < KEEP_FDS_MAX && !st->by_tls &&
-        uv_fileno((uv_handle_t *)st->tcp, &fd) == 0 && duct_save(&st->duct, &kept, &s) == 0 &&
+        !st->is_tentative && uv_fileno((uv_handle_t *)st->tcp, &fd) == 0 &&
+        duct_save(&st->duct, &kept, &s) == 0 &&
         (st->database == NULL || database_connection_save(st, &database) == 0)) {
         const struct kept_stream m = {.number = st->number,
                                       .kept = s.kept,

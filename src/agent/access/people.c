@@ -37,9 +37,9 @@ void person_leave(struct person *p)
     }
 }
 
-int person_check_share(struct access *a, const struct session *s, struct blob login,
-                       struct errmsg *em)
+int person_check_share(struct way *w, const struct session *s, struct blob login, struct errmsg *em)
 {
+    struct access *a = w->a;
     const struct person *p = find_person(a, login);
     if (s != NULL && s->streams_now >= SESSION_STREAMS_MAX) {
         return errmsg_set(
@@ -47,9 +47,11 @@ int person_check_share(struct access *a, const struct session *s, struct blob lo
             "the limit of %d connections per session is reached: close some connections",
             SESSION_STREAMS_MAX);
     }
-    return quota_check(&(struct quota){.what = "connections through the serving node",
-                                       .limit = STREAMS_MAX,
-                                       .used = a->counts.streams,
-                                       .mine = p == NULL ? 0 : p->streams},
-                       em);
+    const int rc = quota_check(&(struct quota){.what = "connections through the serving node",
+                                               .limit = STREAMS_MAX,
+                                               .used = a->counts.streams,
+                                               .mine = p == NULL ? 0 : p->streams},
+                               em);
+    w->fault = rc == 0 ? MEMBER_FAULT_NONE : MEMBER_FAULT_BUSY;
+    return rc;
 }

@@ -132,6 +132,12 @@ bool egress_is_opening(const struct stream *st)
 static void go_on(struct signing *g);
 static void prepare_talk(struct signing *g);
 
+/* The entry node then tries another member, so the client needs no error in its own protocol. */
+static bool may_refuse_early(const struct signing *g)
+{
+    return !g->open && g->stream->has_alternative && g->stream->fault != MEMBER_FAULT_NONE;
+}
+
 /* A Kubernetes client gets the failure as the response to its request, which is recorded like any other. */
 static void refuse_request(struct signing *g, int rc, const char *why)
 {
@@ -150,7 +156,7 @@ void signing_refuse(struct signing *g, enum sign_in_fault fault, int rc, const c
     struct stream *st = g->stream;
     signing_audit_refusal(g, sign_in_fault_name(fault));
     if (g->family == FAMILY_KUBERNETES && g->talk.failure == NULL &&
-        g->talk.state != SIGN_IN_OVER) {
+        g->talk.state != SIGN_IN_OVER && !may_refuse_early(g)) {
         refuse_request(g, -ERR_SECRET, why);
     } else if (!g->open) {
         egress_opened(st, -ERR_SECRET, why);
@@ -166,7 +172,7 @@ void signing_refuse(struct signing *g, enum sign_in_fault fault, int rc, const c
 
 void signing_fail(struct signing *g, enum sign_in_fault fault, int rc, const struct errmsg *em)
 {
-    signing_log_failure(g, rc, em);
+    signing_log_failure(g, fault, rc, em);
     if (g->open && !g->paused && rc == -ERR_MALFORMED && g->family != FAMILY_KUBERNETES) {
         duct_end(&g->stream->duct, rc, em->text); /* the client's fault */
     } else {
@@ -307,9 +313,18 @@ static void go_on(struct signing *g)
                         "credential injection failed: the service sent more data than the client "
                         "is reading during the login, which filled the buffer; connect again");
     }
+    /* The entry node must know of a fault before the client can connect again. */
+    if (rc == -ERR_SECRET || g->talk.fault != SIGN_IN_FAULT_SERVICE) {
+        egress_set_fault(st, signing_member_fault(g, g->talk.fault));
+    }
+    if (rc == 0 && g->talk.refuses_node && may_refuse_early(g)) {
+        rc = errmsg_set(&em, -ERR_SECRET,
+                        "the server has blocked this host, or has no account for it");
+    }
     send_service(g, &g->talk.to_service);
     send_client(g, &g->talk.to_client);
-    if (rc == 0 && !g->open && g->talk.state != SIGN_IN_SERVICE) {
+    const bool verifies_first = st->has_alternative && g->talk.need == SIGN_IN_NEEDS_TLS;
+    if (rc == 0 && !g->open && g->talk.state != SIGN_IN_SERVICE && !verifies_first) {
         g->open = true;
         g->until_ms = g->family == FAMILY_MYSQL ? clock_mono_ms() + MYSQL_CLIENT_MS : 0;
         duct_hear(&st->duct, &g->talk.from_client);
@@ -469,22 +484,6 @@ static int put_identity(struct sign_in *talk, struct buf *out)
                                          : cfg->identity_headers(cfg->data, &lease, &s->id, out);
 }
 
-/* These faults refuse the connection before the client has sent anything. */
-static int check_secret(struct signing *g, struct errmsg *em)
-{
-    if (g->family == FAMILY_KUBERNETES && g->ca.len == 0) {
-        return errmsg_set(em, -ERR_SECRET,
-                          "the API server cannot be verified: put the cluster's CA certificate "
-                          "into the secrets directory, under the secret's name with .ca appended");
-    }
-    if (g->family == FAMILY_OTHER || g->family == FAMILY_KUBERNETES || g->secret.len == 0) {
-        return 0;
-    }
-    const int rc = sign_in_select_role(&g->talk, "", em);
-    g->talk.secret = buf_blob(&g->secret);
-    return rc;
-}
-
 static void prepare_talk(struct signing *g)
 {
     CHECK(sign_in_begin(&g->talk, blob_str(g->protocol), buf_blob(&g->secret)));
@@ -503,7 +502,7 @@ static void begin_talk(struct signing *g)
 {
     struct errmsg em = ERRMSG_INIT;
     prepare_talk(g);
-    const int rc = check_secret(g, &em);
+    const int rc = signing_check_secret(g, &em);
     if (rc != 0) {
         signing_fail(g, SIGN_IN_FAULT_SECRET, rc, &em);
         return;
@@ -519,9 +518,9 @@ static void show_desk(struct signing *g, struct blob secret)
 {
     struct errmsg em = ERRMSG_INIT;
     struct stream *st = g->stream;
+    egress_note_outcome(st, MEMBER_FAULT_NONE, NULL);
     st->tcp = g->tcp;
     st->signing = NULL;
-    signing_note_outcome(g, MEMBER_FAULT_NONE, NULL);
     signing_free(g);
     int rc = egress_desk(st, secret, &em);
     egress_opened(st, rc, em.text);
@@ -549,9 +548,8 @@ void signing_take_secret(struct signing *g, struct blob secret, struct blob ca)
 
 static void refuse_without_service(struct signing *g, int rc, const char *detail)
 {
-    signing_note_outcome(g, MEMBER_FAULT_UNREACHABLE, detail);
     signing_audit_refusal(g, err_slug(rc));
-    if (g->family != FAMILY_KUBERNETES) {
+    if (g->family != FAMILY_KUBERNETES || may_refuse_early(g)) {
         egress_opened(g->stream, rc, detail);
         return;
     }

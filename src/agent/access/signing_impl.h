@@ -54,8 +54,9 @@ void signing_fail(struct signing *g, enum sign_in_fault fault, int rc, const str
 void signing_take_secret(struct signing *g, struct blob secret, struct blob ca);
 
 /* signing_outcome.c */
-void signing_note_outcome(const struct signing *g, enum member_fault fault, const char *cause);
-void signing_log_failure(const struct signing *g, int rc, const struct errmsg *em);
+enum member_fault signing_member_fault(const struct signing *g, enum sign_in_fault fault);
+void signing_log_failure(const struct signing *g, enum sign_in_fault fault, int rc,
+                         const struct errmsg *em);
 /* Only the first refusal of a stream counts. `reason` is static. */
 void signing_audit_refusal(struct signing *g, const char *reason);
 /* Call after each step of the login. */
@@ -76,6 +77,8 @@ void signing_ask_secret(struct signing *g);
 /* As secret_ask. It adds the session's user and resource to the question, and whether the secret is pinned to another target. */
 struct secret_ask *session_ask_secret(const struct session *s, struct secret_question question,
                                       secret_cb cb, void *data);
+/* Finds the faults of a secret that can refuse the stream before the client has sent anything. */
+int signing_check_secret(struct signing *g, struct errmsg *em);
 /* Call before the secret is sent. */
 int signing_pin_target(const struct signing *g, struct errmsg *em);
 /* Returns true if the question has yet to end, and `g` will be freed then. */

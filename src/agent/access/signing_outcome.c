@@ -9,7 +9,7 @@ void signing_note_unfinished_login(const struct signing *g)
 {
     struct session *s = g->stream->session;
     const bool is_database = g->family == FAMILY_POSTGRES || g->family == FAMILY_MYSQL;
-    if (g->has_outcome || !g->stream->outcome_follows) {
+    if (g->has_outcome || !g->stream->outcome_follows || g->stream->is_tentative) {
         return;
     }
     if (g->talk.passing) {
@@ -19,22 +19,35 @@ void signing_note_unfinished_login(const struct signing *g)
     }
 }
 
-void signing_note_outcome(const struct signing *g, enum member_fault fault, const char *cause)
+enum member_fault signing_member_fault(const struct signing *g, enum sign_in_fault fault)
 {
-    const struct serving_outcome outcome = {
-        .fault = fault, .cause = cause, .with_secret = g->has_secret};
-    login_failures_note(g->stream->session, &outcome);
+    switch (fault) {
+        case SIGN_IN_FAULT_SERVICE:
+            return MEMBER_FAULT_UNRESPONSIVE;
+        case SIGN_IN_FAULT_SECRET:
+            return MEMBER_FAULT_SECRET;
+        case SIGN_IN_FAULT_TLS:
+            return MEMBER_FAULT_TLS;
+        case SIGN_IN_FAULT_CREDENTIAL:
+            return MEMBER_FAULT_CREDENTIAL;
+        case SIGN_IN_FAULT_DATABASE:
+            break;
+    }
+    return g->talk.refuses_node ? MEMBER_FAULT_UNREACHABLE : MEMBER_FAULT_NONE;
 }
 
-void signing_log_failure(const struct signing *g, int rc, const struct errmsg *em)
+void signing_log_failure(const struct signing *g, enum sign_in_fault fault, int rc,
+                         const struct errmsg *em)
 {
     static struct log_limit limit;
     const struct session *s = g->stream->session;
     /* The many requests of one kubectl command must not use up the limit, which would hide the next cause. */
     const bool repeats = g->family == FAMILY_KUBERNETES && login_failures_repeat(s, em->text);
     const bool by_client = g->open && (rc == -ERR_MALFORMED || rc == -ERR_TOO_LARGE);
-    if (g->has_secret && !by_client && g->talk.fault != SIGN_IN_FAULT_DATABASE) {
-        signing_note_outcome(g, MEMBER_FAULT_UNABLE, em->text);
+    /* Once the stream is open, a user can cause the database's refusal, which must not change the node's status. */
+    const bool by_database = fault == SIGN_IN_FAULT_DATABASE && (g->open || !g->talk.refuses_node);
+    if (!by_client && !by_database) {
+        egress_note_outcome(g->stream, signing_member_fault(g, fault), em->text);
     }
     if (!repeats && log_allow(&limit, 20)) {
         log_warn(LOG_AGENT,
@@ -63,13 +76,13 @@ void signing_report_outcome(struct signing *g)
     const bool is_database = g->family == FAMILY_POSTGRES || g->family == FAMILY_MYSQL;
     const bool cancels = is_database && st->rights.accounts == NULL;
     if (st->outcome_follows && talk->refusal != NULL) {
-        signing_log_failure(g, errmsg_set(&em, -ERR_SECRET, "%s", talk->refusal), &em);
+        signing_log_failure(g, talk->fault, errmsg_set(&em, -ERR_SECRET, "%s", talk->refusal), &em);
         signing_audit_refusal(g, sign_in_fault_name(talk->fault));
         talk->refusal = NULL;
     } else if (talk->fault == SIGN_IN_FAULT_DATABASE) {
         signing_audit_refusal(g, sign_in_fault_name(talk->fault));
     } else if (talk->state == SIGN_IN_OVER && !cancels) {
-        signing_note_outcome(g, MEMBER_FAULT_NONE, NULL);
+        egress_note_outcome(st, MEMBER_FAULT_NONE, NULL);
         if (st->outcome_follows) {
             egress_audit_success(st->session);
         }

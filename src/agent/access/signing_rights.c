@@ -46,7 +46,7 @@ static int prepare_database_login(struct signing *g, struct errmsg *em)
         rc = sign_in_select_role(&g->talk, "", em);
     }
     if (rc != 0) {
-        signing_log_failure(g, rc, em);
+        signing_log_failure(g, SIGN_IN_FAULT_SECRET, rc, em);
         return errmsg_set(em, rc, "%s", sign_in_fault_text(SIGN_IN_FAULT_SECRET));
     }
     g->talk.has_wanted_role = role[0] != '\0';

@@ -4,6 +4,7 @@
 #include "agent/access/secret_pin.h"
 #include "base/clock.h"
 #include "base/share.h"
+#include "base/text.h"
 #include "wire/credential.h"
 
 #define ASKS_MAX 128 /* shared by the resources: each is a thread, and may be a process */
@@ -98,7 +99,7 @@ static void refuse_without_secret(struct signing *g, int rc, const struct errmsg
         signing_fail(g, SIGN_IN_FAULT_SECRET, rc, em);
         return;
     }
-    signing_log_failure(g, rc, em);
+    signing_log_failure(g, SIGN_IN_FAULT_SECRET, rc, em);
     signing_refuse(g, SIGN_IN_FAULT_SECRET, rc,
                    "the resource's secret is missing on the serving node: ask an administrator to "
                    "run `rap access explain`, which shows where it belongs");
@@ -142,12 +143,18 @@ void signing_ask_secret(struct signing *g)
         return;
     }
     LIST_INSERT_HEAD(&g->a->asks, g, ask_link);
+    /* A program may create an account for each question, so it runs only once the role is known. */
+    struct blob name;
+    const bool is_program = credential_kind(blob_str(g->credential), &name) == CREDENTIAL_EXEC;
+    const bool postpones = g->role_follows && role == NULL &&
+                           (is_program || !g->stream->has_alternative);
     const struct secret_question question = {.credential = blob_str(g->credential),
                                              .protocol = blob_str(g->protocol),
                                              .target = blob_str(g->target),
                                              .role = blob_str(role == NULL ? "" : role),
                                              .with_ca = role == NULL,
-                                             .only_ca = g->role_follows && role == NULL};
+                                             .only_ca = postpones,
+                                             .checks_program = g->stream->has_alternative};
     g->ask = session_ask_secret(s, question, on_secret, g);
 }
 
@@ -172,9 +179,61 @@ void signing_check_queue(struct signing *g, uint64_t now_ms)
         leave_queue(g);
         signing_ask_secret(g);
     } else if (now_ms > g->queued_ms + QUEUE_MS && g->open) {
+        egress_set_fault(g->stream, MEMBER_FAULT_BUSY);
         duct_end(&g->stream->duct, -ERR_BUSY, why);
     } else if (now_ms > g->queued_ms + QUEUE_MS) {
+        egress_set_fault(g->stream, MEMBER_FAULT_BUSY);
         signing_audit_refusal(g, err_slug(-ERR_BUSY));
         egress_opened(g->stream, -ERR_BUSY, why);
     }
+}
+
+static int check_role(struct signing *g, struct blob role, struct errmsg *em)
+{
+    char name[SSH_LOGIN_MAX_BYTES + 1];
+    text_copy(name, sizeof name, role);
+    const int rc = sign_in_select_role(&g->talk, name, em);
+    g->talk.secret = buf_blob(&g->secret);
+    return rc;
+}
+
+/* The client names its role only after the answer, when the connection can no longer move to another member. */
+static int check_granted_roles(struct signing *g, struct errmsg *em)
+{
+    const struct lease_use use = {.opened_at_ms = g->stream->session->opened_at_ms,
+                                  .record = RECORD_MUST};
+    char roles[SSH_LOGINS_MAX_BYTES + 1];
+    struct config_lease lease;
+    if (signing_find_lease(g, &lease) != 0) {
+        return 0; /* the end of the lease closes the stream */
+    }
+    lease_grants_accounts(lease.grants, &use, clock_wall_ms(), roles);
+    for (struct blob rest = blob_str(roles), role; account_list_next(&rest, &role);) {
+        const int rc = check_role(g, role, em);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return 0;
+}
+
+int signing_check_secret(struct signing *g, struct errmsg *em)
+{
+    if (g->family == FAMILY_KUBERNETES && g->ca.len == 0) {
+        return errmsg_set(em, -ERR_SECRET,
+                          "the API server cannot be verified: put the cluster's CA certificate "
+                          "into the secrets directory, under the secret's name with .ca appended");
+    }
+    if (g->family == FAMILY_KUBERNETES && g->stream->has_alternative) {
+        return kubernetes_secret_is_valid(buf_blob(&g->secret))
+                   ? 0
+                   : errmsg_set(em, -ERR_SECRET, KUBERNETES_SECRET_INVALID);
+    }
+    if (g->family == FAMILY_OTHER || g->family == FAMILY_KUBERNETES || g->secret.len == 0) {
+        return 0;
+    }
+    if (g->role_follows) {
+        return check_granted_roles(g, em);
+    }
+    return check_role(g, blob_str(""), em);
 }

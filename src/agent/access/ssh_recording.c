@@ -104,7 +104,7 @@ enum access_record ssh_recording_mode(const struct session *s)
 
 #define REFUSE(...) errmsg_set(em, -ERR_RECORDED, "this resource requires session recording, but " __VA_ARGS__)
 
-static int check_host(const struct stream *st, const struct target *target, struct errmsg *em)
+static int check_host(struct stream *st, const struct target *target, struct errmsg *em)
 {
     static const uint8_t no_key[PKI_KEY_BYTES];
     const struct session *s = st->session;
@@ -114,6 +114,7 @@ static int check_host(const struct stream *st, const struct target *target, stru
                       "resource in the web console");
     }
     const enum listing port = find_in_rap_conf(s->a, SSHD_RECORDED_PORTS, blob_str(target->port));
+    egress_set_fault(st, port == LIST_HAS ? MEMBER_FAULT_NONE : MEMBER_FAULT_RECORDING);
     if (port == LIST_MISSING) {
         return REFUSE("sshd on its host is not set up for it: ask an administrator to run `sudo "
                       "rap ssh-server on` on that host, or open the resource in the web console");
@@ -135,6 +136,7 @@ static int check_host(const struct stream *st, const struct target *target, stru
     }
     const uint64_t stopped_by = s->own_recording->state.stopped_by;
     const uint64_t gap = stopped_by != 0 ? stopped_by : session_recording_check_space(s);
+    egress_set_fault(st, gap == 0 ? MEMBER_FAULT_NONE : MEMBER_FAULT_RECORDING);
     return gap == 0 ? 0 : REFUSE("%s", recording_gap_text(gap));
 }
 

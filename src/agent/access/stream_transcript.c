@@ -107,6 +107,7 @@ int stream_transcript_flush(struct stream *st, struct errmsg *em)
         /* The session then closes, so that the user's next connection begins a new recording. */
         r->state.mode = must ? RECORD_MUST : r->state.mode;
         session_recording_stop(r, gap);
+        egress_set_fault(st, must ? MEMBER_FAULT_RECORDING : MEMBER_FAULT_NONE);
     } else if (from_base(st->transcript)->unreadable) {
         gap = RECORDING_GAP_UNREADABLE;
     }

@@ -1,0 +1,78 @@
+/* What a serving node does as one member of a pool (decision 0343).
+ *
+ * If the entry node has another member, a fault of this node refuses the stream before any application data has passed. The entry
+ * node may also ask two members at once and close the slower stream. An answered stream is therefore tentative until the client's
+ * first frame shows that it was chosen. */
+#include "agent/access/egress_impl.h"
+
+#include "agent/access/login_failures.h"
+#include "agent/access/mysql_abandon.h"
+#include "agent/access/session_recording.h"
+#include "wire/messages/recording_gap.h"
+
+void egress_set_fault(struct stream *st, enum member_fault fault)
+{
+    struct way *w = st->way;
+    uint8_t notice[MEMBER_FAULT_NOTICE_BYTES];
+    if (fault == MEMBER_FAULT_NONE || st->fault != MEMBER_FAULT_NONE) {
+        return;
+    }
+    st->fault = fault;
+    if (w != NULL && w->fault_notices && st->is_answered) {
+        /* Without the notice, the entry node learns of the fault from its next connection. */
+        (void)w->link.send(w->link.data, member_fault_put_notice(fault, notice));
+    }
+}
+
+void egress_note_outcome(struct stream *st, enum member_fault fault, const char *cause)
+{
+    const struct serving_outcome outcome = {
+        .fault = fault, .cause = cause, .with_secret = egress_injected_protocol(st).len > 0};
+    egress_set_fault(st, fault);
+    login_failures_note(st->session, &outcome);
+}
+
+static bool has_grant_that_must_record(const struct config_lease *l)
+{
+    struct mp_list rest = l->grants;
+    for (struct lease_grant grant; lease_grants_next(&rest, &grant);) {
+        if (grant.ssh_record >= RECORD_MUST) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int egress_check_recording_space(struct stream *st, const struct config_lease *l, struct errmsg *em)
+{
+    const struct session_recording *r = st->session->own_recording;
+    if (!st->has_alternative || lease_family(l) == FAMILY_OTHER ||
+        (r != NULL && cast_is_open(&r->cast)) || !has_grant_that_must_record(l)) {
+        return 0;
+    }
+    const uint64_t gap = session_recording_check_space(st->session);
+    if (gap == 0) {
+        return 0;
+    }
+    const int rc = errmsg_set(em, -ERR_RECORDED, "session recording is required, and %s",
+                              recording_gap_text(gap));
+    egress_note_outcome(st, MEMBER_FAULT_RECORDING, em->text);
+    return rc;
+}
+
+/* A desktop's login precedes the answer, and a subnet's client uses several gateways at once. A client that knows no positions may
+ * send no frame until it has data. */
+bool egress_awaits_choice(const struct stream *st)
+{
+    return st->has_alternative && st->way != NULL && st->way->speaks >= DUCT_EXACT &&
+           !st->session->network && st->desk[0] == '\0' &&
+           !blob_equal(egress_injected_protocol(st), blob_str("vnc"));
+}
+
+void egress_abandon_tentative(struct stream *st)
+{
+    if (st->is_tentative && st->is_mysql && st->tcp != NULL && !st->duct.over) {
+        (void)uv_read_stop((uv_stream_t *)st->tcp); /* always 0 */
+        mysql_abandon(st->tcp);
+    }
+}
