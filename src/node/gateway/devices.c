@@ -5,7 +5,6 @@
 #include "base/clock.h"
 #include "base/rng.h"
 #include "base/text.h"
-#include "pki/derived/gateway_key.h"
 #include "wire/messages/gateway_host.h"
 
 #define RESET_MS 2000         /* a revoked device keeps its peer for this long */
@@ -49,21 +48,21 @@ struct gateway_device *devices_find(const struct gateway *g, uint32_t address)
     return host < ARRAY_SIZE(g->by_host) ? g->by_host[host] : NULL;
 }
 
-static struct gateway_device *find_or_add(struct gateway *g, const struct uuid *id)
+static struct gateway_device *find_or_add(struct gateway *g, const struct config_wireguard_device *row)
 {
     struct gateway_device *d;
     LIST_FOREACH(d, &g->devices, link)
     {
-        if (uuid_equal(&d->id, id)) {
+        if (uuid_equal(&d->id, &row->device_id)) {
             return d;
         }
     }
     d = xcalloc(1, sizeof *d);
     *d = (struct gateway_device){.gateway = g,
-                                 .id = *id,
+                                 .id = row->device_id,
                                  .next_ip_id = (uint16_t)rng_u64(),
                                  .identity = {.cluster_id = g->settings.cluster_id,
-                                              .key = gateway_key_delegated(g->secret, id)}};
+                                              .key = keys_delegated(g, row)}};
     pki_key_public(d->identity.key, d->identity.public_key);
     LIST_INSERT_HEAD(&g->devices, d, link);
     return d;
@@ -71,7 +70,7 @@ static struct gateway_device *find_or_add(struct gateway *g, const struct uuid *
 
 static void apply_row(struct gateway *g, const struct config_wireguard_device *row)
 {
-    struct gateway_device *d = find_or_add(g, &row->device_id);
+    struct gateway_device *d = find_or_add(g, row);
     const uint64_t host = row->address - g->device_network.base;
     memcpy(d->public_key, row->public_key.data, sizeof d->public_key);
     (void)snprintf(d->label, sizeof d->label, "%.*s/%.*s", (int)row->login.len,

@@ -40,7 +40,8 @@ MSG_DECLARE(gateway_input, GATEWAY_INPUT_FIELDS)
     X(T, 15, U64, devices_without_exit, 0, 0) /* their exit node is granted, but does not answer */ \
     X(T, 16, FLAG, endpoint_unresolved, 0, 0)                                        \
     X(T, 17, FLAG, stalled, 0, 0) /* rap-net or WireGuard has left a request unanswered */ \
-    X(T, 18, FLAG, delegated, 0, 0) /* see note_delegations in devices.c */
+    X(T, 18, FLAG, delegated, 0, 0) /* see note_delegations in devices.c */ \
+    X(T, 19, STR, key_problem, GATEWAY_ERROR_MAX_BYTES, 0) /* the process serves with the key that it has */
 MSG_DECLARE(gateway_status, GATEWAY_STATUS_FIELDS)
 
 /* `rap __gateway DATA-DIR`. Returns the exit code. */

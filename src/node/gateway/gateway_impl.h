@@ -67,7 +67,9 @@ struct gateway {
     struct config_wireguard listed;
     struct vpn_network device_network, service_network;
     struct gateway_endpoint endpoint;
-    struct pki_key *secret;
+    struct pki_key *secret, *member_secret; /* see keys.c */
+    struct errmsg key_problem;              /* why the key file is unusable now */
+    uint64_t reread_key_ms;                 /* of the loop */
     uint8_t public_key[WIREGUARD_KEY_BYTES];
     int tun, listener;
     struct tun_reader tun_reader;
@@ -102,6 +104,14 @@ static inline uint32_t gateway_listener_address(const struct gateway *g)
  * has them read, and then calls connections_resume and devices_tick. A session waits for this, so that its records have
  * the address of a device that has just connected or roamed. */
 bool gateway_has_endpoints(struct gateway *g, uint64_t since_ms);
+
+/* --- keys.c --- */
+/* Reads the secrets, and creates those that do not exist. */
+int keys_load(struct gateway *g, struct errmsg *em);
+/* Whether the key file now holds another valid key. Also updates g->key_problem. */
+bool keys_were_replaced(struct gateway *g);
+/* The key with which this node asks for the device's leases. The caller frees it. */
+struct pki_key *keys_delegated(const struct gateway *g, const struct config_wireguard_device *row);
 
 /* --- catalog.c --- */
 /* Replaces the services with those of g->listed. A service keeps its address, also across restarts. */

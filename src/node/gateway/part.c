@@ -29,6 +29,7 @@ struct gateway_supervisor {
     struct gateway_status status; /* without its blobs */
     uint64_t status_ms;           /* when it arrived, by the loop's clock */
     char error[GATEWAY_ERROR_MAX_BYTES + 1];
+    char key_problem[GATEWAY_ERROR_MAX_BYTES + 1];
 };
 
 static void on_timer(uv_timer_t *timer);
@@ -92,7 +93,8 @@ static void on_status(void *data, struct blob frame)
                    &request);
         (void)node_ask_authority(s->node, buf_blob(&request), on_report_answered, NULL);
     }
-    status.error = status.report = blob_of(NULL, 0);
+    text_copy(s->key_problem, sizeof s->key_problem, status.key_problem);
+    status.error = status.report = status.key_problem = blob_of(NULL, 0);
     s->status = status;
     s->status_ms = uv_now(&s->node->loop);
 }
@@ -227,6 +229,8 @@ enum service_state gateway_service_state(const struct node *n, const char **ret_
         problem = NO_ENDPOINT;
     } else if (s->error[0] != '\0') {
         problem = s->error;
+    } else if (s->status.serving && s->key_problem[0] != '\0') {
+        problem = s->key_problem;
     } else if (s->status.services_omitted) {
         problem = "the devices have more services than the gateway can list";
     }

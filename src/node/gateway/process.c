@@ -97,6 +97,10 @@ static void on_tick(uv_timer_t *timer)
     struct process *p = timer->data;
     struct gateway *g = &p->gateway;
     const uint64_t now_ms = uv_now(&g->loop);
+    if (keys_were_replaced(g)) {
+        fail(p, GATEWAY_KEY_FILE " was replaced, so the gateway restarts");
+        return;
+    }
     connections_resume(g);
     endpoint_tick(g);
     devices_tick(g);
@@ -118,6 +122,8 @@ static void on_tick(uv_timer_t *timer)
     if (report.len > 0 || now_ms >= p->status_due_ms) {
         struct gateway_status status = g->status;
         status.report = buf_blob(&report);
+        status.key_problem = blob_of(g->key_problem.text,
+ strnlen(g->key_problem.text, GATEWAY_ERROR_MAX_BYTES));
         status.stalled = p->helper_busy && now_ms - p->asked_ms >= GATEWAY_STALLED_MS;
         p->status_due_ms = now_ms + STATUS_MS;
         send_status(p, &status);
@@ -183,23 +189,6 @@ static void on_tun(uv_poll_t *poll, int status, int events)
 
 /* --- start --- */
 
-static int load_secret(struct gateway *g, struct errmsg *em)
-{
-    uint8_t private_key[PKI_KEY_BYTES];
-    char *path = path_join(g->data_dir, GATEWAY_KEY_FILE);
-    int rc = pki_key_load(path, NULL, &g->secret, em);
-    if (rc == -ERR_NOT_FOUND) {
-        g->secret = pki_key_generate();
-        rc = pki_key_save(g->secret, path, NULL, em);
-    }
-    if (rc == 0) {
-        gateway_key_wireguard(g->secret, private_key, g->public_key);
-        pki_wipe(private_key, sizeof private_key);
-    }
-    free(path);
-    return rc;
-}
-
 static int open_interfaces(struct process *p, uint16_t listener_port, struct errmsg *em)
 {
     const struct gateway_input *s = &p->gateway.settings;
@@ -236,7 +225,7 @@ static int start(struct process *p, struct blob frame, struct errmsg *em)
     CHECK(vpn_subnet_parse(g->settings.service_network, &g->service_network, em) == 0);
     CHECK(g->settings.resolvers.len == 0 ||
           dns_servers_parse(g->settings.resolvers, &g->resolvers));
-    int rc = load_secret(g, em);
+    int rc = keys_load(g, em);
     if (rc == 0) {
         rc = connections_listen(g, &listener_port, em);
     }

@@ -37,11 +37,13 @@ void gateway_key_probe(const struct pki_key *secret, uint8_t ret_private[PKI_KEY
     derive_x25519(secret, "rap-gateway-probe-key", ret_private, ret_public);
 }
 
-/* A device id is shorter than the labels above, so the derivations cannot collide. */
-struct pki_key *gateway_key_delegated(const struct pki_key *secret, const struct uuid *device_id)
+/* No label above has the length of one id or of two, so the derivations cannot collide. */
+struct pki_key *gateway_key_delegated(const struct pki_key *secret, const struct uuid *node_id,
+                                      const struct uuid *device_id)
 {
+    const struct uuid ids[] = {*device_id, node_id == NULL ? UUID_NIL : *node_id};
     uint8_t seed[PKI_HASH_BYTES];
-    derive(secret, blob_of(device_id->b, sizeof device_id->b), seed);
+    derive(secret, blob_of(ids, node_id == NULL ? sizeof ids[0] : sizeof ids), seed);
     struct pki_key *key = pki_key_from_seed(seed);
     pki_wipe(seed, sizeof seed);
     return key;

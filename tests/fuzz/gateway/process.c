@@ -94,7 +94,7 @@ static void list_device(uint8_t host, struct uuid exit_id)
                                                 .delegated_key = blob_of(key, sizeof key),
                                                 .services = blob_str("\xff"),
                                                 .exit_id = exit_id};
-    struct pki_key *delegated = gateway_key_delegated(gateway.secret, &row.device_id);
+    struct pki_key *delegated = gateway_key_delegated(gateway.secret, NULL, &row.device_id);
     pki_key_public(delegated, key);
     pki_key_free(delegated);
     msg_list_add(&config_wireguard_device_desc, &row, &raw, &device_rows.count);
