@@ -51,6 +51,16 @@ static void add_guard(struct nft_step to_listener)
     NFT_APPEND(GUARD("forward"), FROM_DEVICE, nft_not(TO_TUN), nft_drop());
 }
 
+/* WireGuard falls back to the host's primary address when the floating address has moved away, and when it repeats a handshake. A
+ * device would roam to that address, and never return to the endpoint in its file. The gateway may therefore only answer. The
+ * interface outlives a killed node, so the rule belongs to the guard. */
+static void add_roaming_guard(uint16_t port)
+{
+    nft_add_chain(GUARD("output"), &(struct nft_hook){"filter", NF_INET_LOCAL_OUT, 0});
+    NFT_APPEND(GUARD("output"), nft_equals(FIELD_L4PROTO, IPPROTO_UDP),
+               nft_equals(FIELD_SPORT, port), nft_any_bit(FIELD_CT_STATE, CT_NEW), nft_drop());
+}
+
 /* An address of this host may be in a granted subnet, so its packets must reach the TUN device too. The kernel consults
  * the local routing table before any routing rule. The destination therefore waits in the packet's mark during the route
  * lookup. No other chain sees the substitute, and the checksums are valid again afterwards.
@@ -144,6 +154,7 @@ int gateway_rules_set(const struct gateway_settings *settings, uid_t node_uid)
     NFT_APPEND(CHAIN("output"), TO_EITHER, nft_drop());
     add_detour(gateway_detour_address(settings));
     add_guard(to_listener);
+    add_roaming_guard((uint16_t)settings->port);
     return nft_commit();
 }
 
