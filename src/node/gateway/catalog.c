@@ -9,13 +9,17 @@
 #include "wire/dns.h"
 #include "wire/messages/access_msg.h"
 
+#include <unistd.h>
+
 #define ADDRESS_FILE "wireguard.addresses"
 
-/* The file is an array of these. It is only a cache: without it, an address changes only after a hash collision. */
+/* The file is an array of these. Below LEVEL_GATEWAY_GROUPS it keeps the addresses that resulted from hash collisions. From that level
+ * it is only read, until the authorities have assigned its addresses. */
 struct stored_address {
     struct uuid resource_id;
     uint32_t address;
 };
+#define ADDRESS_FILE_MAX_BYTES ((WIREGUARD_SERVICES_MAX + 1) * sizeof(struct stored_address))
 
 static bool is_subnet(const struct gateway_service *s)
 {
@@ -50,7 +54,8 @@ static void restore_addresses(struct gateway *g, struct blob file, bool *taken)
         const uint32_t host = stored.address & ~g->service_network.mask;
         for (size_t i = 0; i < g->service_count && !taken[host]; i++) {
             struct gateway_service *s = &g->services[i];
-            if (uuid_equal(&s->row.resource_id, &stored.resource_id) && !is_subnet(s)) {
+            if (uuid_equal(&s->row.resource_id, &stored.resource_id) && !is_subnet(s) &&
+                s->address == 0) {
                 s->address = g->service_network.base | host;
                 taken[host] = true;
             }
@@ -71,35 +76,82 @@ static void assign_address(const struct gateway *g, struct gateway_service *s, b
     }
 }
 
+static void take_assigned_addresses(struct gateway *g, bool *taken)
+{
+    for (struct gateway_service *s = g->services; s < g->services + g->service_count; s++) {
+        if (!is_subnet(s) && s->row.host <= ~g->service_network.mask && !taken[s->row.host]) {
+            s->address = g->service_network.base | (uint32_t)s->row.host;
+            taken[s->row.host] = true;
+        }
+    }
+}
+
+static bool is_provisional(const struct gateway_service *s)
+{
+    return s->address != 0 && s->row.host == 0;
+}
+
+static void save_addresses(const struct gateway *g, const char *path, struct blob before)
+{
+    struct errmsg em = ERRMSG_INIT;
+    AUTO_BUF(after, ADDRESS_FILE_MAX_BYTES);
+    for (const struct gateway_service *s = g->services; s < g->services + g->service_count; s++) {
+        if (s->address != 0) {
+            const struct stored_address stored = {s->row.resource_id, s->address};
+            buf_add(&after, &stored, sizeof stored);
+        }
+    }
+    if (!blob_equal(before, buf_blob(&after)) &&
+        file_write_atomic(path, buf_blob(&after), 0600, &em) != 0) {
+        log_warn(LOG_AGENT, "cannot save the gateway's service addresses", "why=\"%s\"", em.text);
+    }
+}
+
+static bool has_only_assigned_addresses(const struct gateway *g)
+{
+    for (const struct gateway_service *s = g->services; s < g->services + g->service_count; s++) {
+        if (is_provisional(s)) {
+            return false;
+        }
+    }
+    return g->listed.supports_groups && g->listed.problem.len == 0;
+}
+
 static void assign_addresses(struct gateway *g)
 {
     const uint32_t last = ~g->service_network.mask;
     bool *taken = xcalloc((size_t)last + 1, sizeof *taken);
     char *path = path_join(g->data_dir, ADDRESS_FILE);
-    struct errmsg em = ERRMSG_INIT;
-    AUTO_BUF(before, (WIREGUARD_SERVICES_MAX + 1) * sizeof(struct stored_address));
-    AUTO_BUF(after, (WIREGUARD_SERVICES_MAX + 1) * sizeof(struct stored_address));
+    AUTO_BUF(file, ADDRESS_FILE_MAX_BYTES);
     taken[0] = taken[last] = true;
-    (void)file_read(path, &before, &em); /* there is none at first */
-    restore_addresses(g, buf_blob(&before), taken);
+    take_assigned_addresses(g, taken);
+    const bool has_file = file_read(path, &file, NULL) == 0;
+    restore_addresses(g, buf_blob(&file), taken);
     for (struct gateway_service *s = g->services; s < g->services + g->service_count; s++) {
-        if (is_subnet(s)) {
-            continue;
-        }
-        assign_address(g, s, taken);
-        if (s->address == 0) {
-            g->status.services_omitted = true;
-        } else {
-            const struct stored_address stored = {s->row.resource_id, s->address};
-            buf_add(&after, &stored, sizeof stored);
+        if (!is_subnet(s)) {
+            assign_address(g, s, taken);
+            g->status.services_omitted = g->status.services_omitted || s->address == 0;
         }
     }
-    if (!blob_equal(buf_blob(&before), buf_blob(&after)) &&
-        file_write_atomic(path, buf_blob(&after), 0600, &em) != 0) {
-        log_warn(LOG_AGENT, "cannot save the gateway's service addresses", "why=\"%s\"", em.text);
+    if (!g->listed.level_32) {
+        save_addresses(g, path, buf_blob(&file));
+    } else if (has_file && has_only_assigned_addresses(g)) {
+        (void)unlink(path); /* a file that remains is harmless */
     }
     free(path);
     free(taken);
+}
+
+void catalog_put_proposals(const struct gateway *g, struct buf *out, struct mp_list *ret)
+{
+    for (const struct gateway_service *s = g->services; s < g->services + g->service_count; s++) {
+        if (g->listed.level_32 && is_provisional(s) && ret->count < WIREGUARD_PROPOSALS_MAX) {
+            const struct wireguard_proposal proposal = {
+                .resource_id = s->row.resource_id, .host = s->address & ~g->service_network.mask};
+            msg_list_add(&wireguard_proposal_desc, &proposal, out, &ret->count);
+        }
+    }
+    ret->raw = buf_blob(out);
 }
 
 void catalog_update(struct gateway *g)

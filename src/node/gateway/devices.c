@@ -48,7 +48,8 @@ struct gateway_device *devices_find(const struct gateway *g, uint32_t address)
     return host < ARRAY_SIZE(g->by_host) ? g->by_host[host] : NULL;
 }
 
-static struct gateway_device *find_or_add(struct gateway *g, const struct config_wireguard_device *row)
+static struct gateway_device *find_or_add(struct gateway *g,
+                                          const struct config_wireguard_device *row)
 {
     struct gateway_device *d;
     LIST_FOREACH(d, &g->devices, link)
@@ -58,11 +59,11 @@ static struct gateway_device *find_or_add(struct gateway *g, const struct config
         }
     }
     d = xcalloc(1, sizeof *d);
-    *d = (struct gateway_device){.gateway = g,
-                                 .id = row->device_id,
-                                 .next_ip_id = (uint16_t)rng_u64(),
-                                 .identity = {.cluster_id = g->settings.cluster_id,
-                                              .key = keys_delegated(g, row)}};
+    *d = (struct gateway_device){
+        .gateway = g,
+        .id = row->device_id,
+        .next_ip_id = (uint16_t)rng_u64(),
+        .identity = {.cluster_id = g->settings.cluster_id, .key = keys_delegated(g, row)}};
     pki_key_public(d->identity.key, d->identity.public_key);
     LIST_INSERT_HEAD(&g->devices, d, link);
     return d;
@@ -120,7 +121,7 @@ static void note_delegations(struct gateway *g)
         some_registered = some_registered || (d->listed && d->registered);
         some_pending = some_pending || (d->listed && !d->registered);
     }
-    g->status.delegated = g->status.registered &&
+    g->status.delegated = g->status.registered && g->listed.problem.len == 0 &&
                           (g->status.delegated || some_registered || !some_pending);
 }
 
@@ -148,6 +149,7 @@ void devices_update(struct gateway *g)
         d->has_peer = d->has_peer && (d->listed || !is_replaced(d));
     }
     g->status.registered = g->listed.supports_exits == g->listed.level_31 &&
+                           g->listed.supports_groups == g->listed.level_32 &&
                            blob_equal(g->listed.endpoint, g->settings.endpoint) &&
                            blob_equal(g->listed.device_network, g->settings.device_network) &&
                            blob_equal(g->listed.service_network, g->settings.service_network) &&
@@ -291,7 +293,8 @@ void devices_put_report(struct gateway *g, struct buf *out)
                                       .public_key = blob_of(g->public_key, sizeof g->public_key),
                                       .device_network = g->settings.device_network,
                                       .service_network = g->settings.service_network,
-                                      .supports_exits = g->listed.level_31};
+                                      .supports_exits = g->listed.level_31,
+                                      .supports_groups = g->listed.level_32};
     if (!g->status.serving || uv_now(&g->loop) - g->reported_ms < REPORT_RETRY_MS) {
         return;
     }
@@ -300,11 +303,15 @@ void devices_put_report(struct gateway *g, struct buf *out)
     }
     AUTO_BUF(delegations, GATEWAY_FRAME_MAX_BYTES);
     AUTO_BUF(handshakes, GATEWAY_FRAME_MAX_BYTES);
+    AUTO_BUF(proposals, GATEWAY_FRAME_MAX_BYTES);
     put_delegations(g, &delegations, &report.delegations);
-    put_handshakes(g, &handshakes, &report.handshakes);
+    catalog_put_proposals(g, &proposals, &report.proposals);
+    if (report.proposals.count == 0) { /* three full lists would exceed the size of a command */
+        put_handshakes(g, &handshakes, &report.handshakes);
+    }
     if (!g->status.registered ||
         !blob_equal(report.endpoint_addresses, g->listed.endpoint_addresses) ||
-        report.delegations.count + report.handshakes.count > 0) {
+        report.delegations.count + report.proposals.count + report.handshakes.count > 0) {
         g->reported_ms = uv_now(&g->loop);
         msg_encode(&wireguard_report_desc, &report, out);
     }

@@ -41,7 +41,8 @@ MSG_DECLARE(gateway_input, GATEWAY_INPUT_FIELDS)
     X(T, 16, FLAG, endpoint_unresolved, 0, 0)                                        \
     X(T, 17, FLAG, stalled, 0, 0) /* rap-net or WireGuard has left a request unanswered */ \
     X(T, 18, FLAG, delegated, 0, 0) /* see note_delegations in devices.c */ \
-    X(T, 19, STR, key_problem, GATEWAY_ERROR_MAX_BYTES, 0) /* the process serves with the key that it has */
+    X(T, 19, STR, problem, GATEWAY_ERROR_MAX_BYTES, 0) /* with which the process continues */ \
+    X(T, 20, FLAG, excluded, 0, 0) /* the authorities give this node no devices; `problem` is set */
 MSG_DECLARE(gateway_status, GATEWAY_STATUS_FIELDS)
 
 /* `rap __gateway DATA-DIR`. Returns the exit code. */

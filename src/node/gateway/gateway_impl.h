@@ -114,8 +114,11 @@ bool keys_were_replaced(struct gateway *g);
 struct pki_key *keys_delegated(const struct gateway *g, const struct config_wireguard_device *row);
 
 /* --- catalog.c --- */
-/* Replaces the services with those of g->listed. A service keeps its address, also across restarts. */
+/* Replaces the services with those of g->listed. A service has the address that the authorities have assigned, and a
+ * provisional one until then. */
 void catalog_update(struct gateway *g);
+/* Lists the provisional addresses, for wireguard_report.proposals. */
+void catalog_put_proposals(const struct gateway *g, struct buf *out, struct mp_list *ret);
 /* The following functions consider only the services that the device may use now, and return NULL if none matches. */
 const struct gateway_service *catalog_find_id(const struct gateway_device *d,
                                               const struct uuid *id);

@@ -65,7 +65,7 @@ bool keys_were_replaced(struct gateway *g)
         return false;
     }
     g->reread_key_ms = uv_now(&g->loop) + KEY_REREAD_MS;
-    g->key_problem = (struct errmsg)ERRMSG_INIT;
+    g->key_problem = ERRMSG_INIT;
     char *path = path_join(g->data_dir, GATEWAY_KEY_FILE);
     const int rc = read_key_file(path, &stored, &g->key_problem);
     if (rc == -ERR_NOT_FOUND) {

@@ -29,7 +29,7 @@ struct gateway_supervisor {
     struct gateway_status status; /* without its blobs */
     uint64_t status_ms;           /* when it arrived, by the loop's clock */
     char error[GATEWAY_ERROR_MAX_BYTES + 1];
-    char key_problem[GATEWAY_ERROR_MAX_BYTES + 1];
+    char problem[GATEWAY_ERROR_MAX_BYTES + 1]; /* of `status` */
 };
 
 static void on_timer(uv_timer_t *timer);
@@ -93,8 +93,8 @@ static void on_status(void *data, struct blob frame)
                    &request);
         (void)node_ask_authority(s->node, buf_blob(&request), on_report_answered, NULL);
     }
-    text_copy(s->key_problem, sizeof s->key_problem, status.key_problem);
-    status.error = status.report = status.key_problem = blob_of(NULL, 0);
+    text_copy(s->problem, sizeof s->problem, status.problem);
+    status.error = status.report = status.problem = blob_of(NULL, 0);
     s->status = status;
     s->status_ms = uv_now(&s->node->loop);
 }
@@ -229,8 +229,8 @@ enum service_state gateway_service_state(const struct node *n, const char **ret_
         problem = NO_ENDPOINT;
     } else if (s->error[0] != '\0') {
         problem = s->error;
-    } else if (s->status.serving && s->key_problem[0] != '\0') {
-        problem = s->key_problem;
+    } else if (s->status.serving && s->problem[0] != '\0') {
+        problem = s->problem;
     } else if (s->status.services_omitted) {
         problem = "the devices have more services than the gateway can list";
     }
@@ -264,6 +264,9 @@ static const char *not_ready(const struct node *n)
     }
     if (s->status.stalled) {
         return "rap-net or wireguard-go does not respond";
+    }
+    if (s->status.excluded) {
+        return s->problem;
     }
     if (!s->status.registered) {
         return "the authorities have not accepted the gateway's settings";
@@ -305,7 +308,8 @@ static void metrics(struct node *n, struct prom *p)
         return;
     }
     const struct gateway_status *s = &n->gateway->status;
-    prom_gauge(p, "rap_wireguard_up", "Whether the WireGuard gateway serves devices.", s->serving);
+    prom_gauge(p, "rap_wireguard_up", "Whether the WireGuard gateway serves devices.",
+               s->serving && !s->excluded);
     prom_family(p, PROM_GAUGE, "rap_wireguard_devices", "WireGuard devices of this gateway.");
     prom_labelled(p, "state", "active", s->active_devices);
     prom_labelled(p, "state", "expired", s->expired_devices);

@@ -20,6 +20,8 @@
 #define HELPER_SLOW_MS 500
 #define HANDSHAKES "handshakes"
 
+_Static_assert(sizeof ERRMSG_INIT.text <= GATEWAY_ERROR_MAX_BYTES, "a status must hold an error");
+
 MSG_DEFINE(gateway_input, GATEWAY_INPUT_FIELDS)
 MSG_DEFINE(gateway_status, GATEWAY_STATUS_FIELDS)
 
@@ -122,8 +124,10 @@ static void on_tick(uv_timer_t *timer)
     if (report.len > 0 || now_ms >= p->status_due_ms) {
         struct gateway_status status = g->status;
         status.report = buf_blob(&report);
-        status.key_problem = blob_of(g->key_problem.text,
- strnlen(g->key_problem.text, GATEWAY_ERROR_MAX_BYTES));
+        status.excluded = g->listed.problem.len > 0;
+        /* An unusable key file is often why the node has another key than its gateway. */
+        status.problem = g->key_problem.text[0] != '\0' ? blob_str(g->key_problem.text)
+                                                        : g->listed.problem;
         status.stalled = p->helper_busy && now_ms - p->asked_ms >= GATEWAY_STALLED_MS;
         p->status_due_ms = now_ms + STATUS_MS;
         send_status(p, &status);
