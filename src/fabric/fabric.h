@@ -154,6 +154,8 @@ void fabric_peer_keep(struct fabric *f, const struct uuid *id, bool keep);
 bool fabric_peer_connected(const struct fabric *f, const struct uuid *id);
 /* Whether a control session with the peer goes by no relay. */
 bool fabric_peer_is_direct(const struct fabric *f, const struct uuid *id);
+/* The round trip of the path that data takes to the peer, through relays too. Returns false without a session that answers. */
+bool fabric_peer_rtt(const struct fabric *f, const struct uuid *id, uint32_t *ret_us);
 /* The peer's current IP address on a direct path, for the audit log. "" if all its sessions are relayed. */
 void fabric_peer_ip(const struct fabric *f, const struct uuid *id, char ret[ADDR_TEXT_MAX]);
 

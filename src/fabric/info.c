@@ -21,6 +21,29 @@ void fabric_peer_ip(const struct fabric *f, const struct uuid *id, char ret[ADDR
     }
 }
 
+/* Samples include the peer's delay of acknowledgements and its load, so the minimum describes the path best. It is out of date if
+ * the recent samples exceed it by more than that delay. */
+bool fabric_peer_rtt(const struct fabric *f, const struct uuid *id, uint32_t *ret_us)
+{
+    struct peer *p = peer_find((struct fabric *)(uintptr_t)f, id);
+    const struct session *ss = p == NULL ? NULL : peer_session(p, true);
+    if (p != NULL && ss == NULL) {
+        ss = peer_session(p, false);
+    }
+    if (ss == NULL || !session_answers(ss)) {
+        return false;
+    }
+    ngtcp2_conn_info ci;
+    ngtcp2_conn_get_conn_info(ss->conn, &ci);
+    if (ci.min_rtt == UINT64_MAX) { /* no sample yet */
+        return false;
+    }
+    const uint64_t recent_ns = ci.latest_rtt < ci.smoothed_rtt ? ci.latest_rtt : ci.smoothed_rtt;
+    const bool has_grown = recent_ns > ci.min_rtt + NGTCP2_DEFAULT_MAX_ACK_DELAY;
+    *ret_us = (uint32_t)((has_grown ? recent_ns : ci.min_rtt) / 1000);
+    return true;
+}
+
 void fabric_stream_limit(struct fabric_stream *s, size_t frame_max_bytes)
 {
     s->rx.max = frame_max_bytes < s->rx.max ? frame_max_bytes : s->rx.max;
