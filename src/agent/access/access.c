@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/os/local.h"
 #include "base/rng.h"
-#include "wire/protocol.h"
 
 #include <unistd.h>
 
@@ -18,6 +17,7 @@ void access_release(struct access *a)
         a->cfg.serving->release(a);
     }
     leases_free(&a->leases);
+    member_history_prune(&a->member_history, UINT64_MAX);
     free(a);
     if (cb != NULL) {
         cb(data);
@@ -119,129 +119,4 @@ void access_close(struct access *a, void (*cb)(void *data), void *data)
         uv_close((uv_handle_t *)&a->listener, on_closed);
     }
     access_release(a);
-}
-
-static const struct mesh_intent *find_restriction(const struct access *a,
-                                                  const struct config_lease *l,
-                                                  const struct uuid *egress)
-{
-    const bool network = blob_equal(l->protocol, blob_str("network"));
-    if (a->cfg.restriction == NULL || uuid_equal(egress, &a->node_id)) {
-        return NULL;
-    }
-    return a->cfg.restriction(a->cfg.data, egress, network ? "vpn_packet" : "remote_workspace");
-}
-
-/* The fabric cannot enforce an intent for a service, because the streams of all leases have one name there. It also lets an
- * authority or a relay use a session that a denied node has opened. */
-static bool is_denied(const struct access *a, const struct config_lease *l,
-                      const struct uuid *egress)
-{
-    const struct mesh_intent *i = find_restriction(a, l, egress);
-    return i != NULL && i->kind == MESH_INTENT_DENY && i->via == MESH_VIA_ANY;
-}
-
-/* A database client cancels a statement through a second connection, and each node of a pool may have its own server. */
-static bool has_database_connection(const struct access *a, const struct config_lease *l,
-                                    const struct uuid *egress)
-{
-    const enum protocol_family family = protocol_family(l->protocol);
-    const struct client *c;
-    if (l->egress.count < 2 || (family != FAMILY_POSTGRES && family != FAMILY_MYSQL)) {
-        return false;
-    }
-    LIST_FOREACH(c, &a->clients, entry_)
-    {
-        const bool has_path = c->way != NULL ||
-                              (c->stream != NULL && fabric_stream_away_ms(c->stream) == 0);
-        if (c->connection && c->state == CL_RELAYING && has_path &&
-            uuid_equal(&c->lease_id, &l->lease_id) &&
-            uuid_equal(c->way != NULL ? &a->node_id : &c->egress, egress)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Among those that an intent denies, or among the others. */
-static bool choose(const struct access *a, const struct config_lease *l, const struct uuid *wanted,
-                   uint32_t nth, bool denied, struct uuid *ret)
-{
-    struct uuid ids[LEASE_EGRESS_MAX];
-    uint32_t n = 0;
-    struct mp_reader r;
-    mp_reader_init(&r, l->egress.raw);
-    for (uint32_t i = 0; i < l->egress.count && n < ARRAY_SIZE(ids); i++) {
-        ids[n++] = mp_get_uuid(&r);
-    }
-    uint32_t place = 0;
-    for (int pass = 0; pass < 4; pass++) {
-        for (uint32_t i = 0; i < n; i++) {
-            bool self = uuid_equal(&ids[i], &a->node_id);
-            bool connected = !self && fabric_peer_connected(a->cfg.fabric, &ids[i]);
-            int order = has_database_connection(a, l, &ids[i]) ? 0 : self ? 1 : connected ? 2 : 3;
-            bool possible = (wanted == NULL || uuid_equal(wanted, &ids[i])) &&
-                            (!self || a->cfg.serving != NULL);
-            if (order == pass && possible && is_denied(a, l, &ids[i]) == denied && place++ == nth) {
-                *ret = ids[i];
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-bool access_choose_egress(const struct access *a, const struct config_lease *l,
-                          const struct uuid *wanted, uint32_t nth, struct uuid *ret)
-{
-    return choose(a, l, wanted, nth, false, ret);
-}
-
-/* An intent blocks whole nodes, so it can belong to another tenant. The user learns its name only if it has the resource's owner. */
-static int blame_intent(const struct config_lease *l, const struct mesh_intent *i, int rc,
-                        const char *effect, struct errmsg *em)
-{
-    const bool named = l->organization_id.len == 0
-                           ? i->of_cluster
-                           : blob_equal(l->organization_id, blob_str(i->organization));
-    return errmsg_set(em, rc, "%s%s %s: ask an administrator to check `rap intent list`",
-                      named ? "the routing intent " : "a routing intent", named ? i->name : "",
-                      effect);
-}
-
-int access_no_egress(const struct access *a, const struct config_lease *l,
-                     const struct uuid *wanted, uint32_t nth, bool forbidden, struct errmsg *em)
-{
-    struct uuid egress;
-    if (nth == 0 && choose(a, l, wanted, 0, true, &egress)) {
-        return blame_intent(l, find_restriction(a, l, &egress), -ERR_DENIED,
-                            "blocks the path from this host to the serving node", em);
-    }
-    if (nth == 0 && wanted != NULL) {
-        return errmsg_set(em, -ERR_LEASE_ENDED,
-                          "the serving node was revoked or no longer serves this resource: run the "
-                          "command again");
-    }
-    if (l->egress.count == 0) {
-        return errmsg_set(em, -ERR_UNREACHABLE,
-                          "this resource has no serving node: ask an administrator to "
-                          "assign a node with `rap resource set`");
-    }
-    for (uint32_t n = 0; access_choose_egress(a, l, wanted, n, &egress); n++) {
-        const struct mesh_intent *i = find_restriction(a, l, &egress);
-        if (i != NULL) {
-            return blame_intent(l, i, -ERR_UNREACHABLE,
-                                "restricts the paths to the serving node, which is unreachable on "
-                                "the remaining ones",
-                                em);
-        }
-    }
-    if (forbidden) {
-        return errmsg_set(em, -ERR_UNREACHABLE,
-                          "a routing intent of the serving node refuses this host: ask an "
-                          "administrator to run `rap access explain`");
-    }
-    return errmsg_set(em, -ERR_UNREACHABLE,
-                      "the serving node is offline or unreachable from this host: ask an "
-                      "administrator to check the node, or run `rap doctor` to check connectivity");
 }

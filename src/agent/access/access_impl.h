@@ -3,6 +3,7 @@
 #define RAP_AGENT_ACCESS_ACCESS_IMPL_H
 
 #include "agent/access/access.h"
+#include "agent/access/pool/member_history.h"
 #include "agent/access/lease.h"
 #include "agent/access/login_history.h"
 #include "agent/access/target.h"
@@ -168,6 +169,7 @@ struct access {
     struct person_list people; /* of these sessions */
     struct client_list clients;
     LIST_HEAD(, entry_user) entry_users; /* of these clients */
+    struct member_history member_history;
     struct duct_budget serving_budget, entry_budget;
     struct budget users; /* of this host: what each may ask the authorities for */
     struct reports reports;
@@ -196,14 +198,6 @@ static inline void access_hold(struct access *a)
     a->open++;
 }
 void access_release(struct access *a);
-
-/* The nth of the nodes that serve the lease's resource: this one first, then those with a session, then the others;
- * each once, and none that an intent denies. wanted: no other one; NULL: any. */
-bool access_choose_egress(const struct access *a, const struct config_lease *l,
-                          const struct uuid *wanted, uint32_t nth, struct uuid *ret);
-/* Where that finds none: returns the error for the user. forbidden: an intent closed the stream to a node that was tried. */
-int access_no_egress(const struct access *a, const struct config_lease *l,
-                     const struct uuid *wanted, uint32_t nth, bool forbidden, struct errmsg *em);
 
 /* Returns an error if the grant requires a recording and the session cannot open yet, or at all. The messages "must" and "try" are for
  * the requesting terminal. `uid` is the local caller. Only this node's own programs can name a recording in `rq`.

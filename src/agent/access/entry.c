@@ -5,7 +5,7 @@
  *    ├ ──a later end of the lease──> ASKING ──> answered
  *    └ ──open──> lease in our configuration? ──no──> ASKING ──> WAITING for the configuration that has it
  *                     │ yes                                        │
- *                     └──────────────> OPENING at the egress node <┘ ──> RELAYING frames both ways
+ *                     └──────────────> OPENING (entry_attempt.c) <─┘ ──> RELAYING frames both ways
  *
  * What a person may do is in the signatures of the device, never in this socket: whoever opens it is nobody. Only a
  * request in the name of the host itself, or to the local API, is for root and the user that runs this node. */
@@ -19,9 +19,9 @@
 #include "fabric/datagram/datagram.h"
 #include "stream/datagram_batch.h"
 #include "stream/loan.h"
+#include "wire/member_fault.h"
 #include "wire/messages/ssh_login.h"
 
-#define OPENING_MS 20000
 #define NEW_MS 10000
 
 static void client_free(struct client *c)
@@ -42,6 +42,7 @@ static void drop_egress(struct client *c)
     if (OS_HAS_LOANS) {
         entry_loan_return(c);
     }
+    entry_attempts_stop(c);
     if (c->stream != NULL && c->a->closing) { /* the client finds another way: its stream is kept */
         fabric_stream_reset(c->stream, -ERR_CANCELED);
     } else if (c->stream != NULL) {
@@ -97,21 +98,7 @@ static void refuse(struct client *c, int rc, const char *detail)
 
 /* --- at the egress node --- */
 
-static void open_next(struct client *c);
 static bool ask_anew(struct client *c);
-static int send_request(struct client *c);
-
-/* The first frame that comes back says whether it is open. */
-static int take_answer(struct client *c, struct blob frame)
-{
-    struct access_answer m;
-    int rc = msg_decode(&access_answer_desc, MSG_LENIENT, frame, &m);
-    rc = rc != 0 ? rc : err_from_wire(m.error);
-    rc = rc == 0 && c->needs_recording && !m.recorded ? -ERR_NO_GRANT : rc;
-    c->state = rc == 0 ? CL_RELAYING : c->state;
-    entry_network_answered(c, &m);
-    return rc;
-}
 
 static int send_first_answer(struct client *c, struct blob frame)
 {
@@ -120,31 +107,37 @@ static int send_first_answer(struct client *c, struct blob frame)
     return frame_pipe_send(&c->pipe, buf_blob(&named));
 }
 
-/* Else it is a stream that began by a lease that was over, and keeps the way there warm until there is another lease. */
-static bool is_at_egress(const struct client *c)
+void entry_opened(struct client *c, const struct access_answer *answer, struct blob frame)
 {
-    return c->state != CL_ASKING && c->state != CL_WAITING;
+    c->state = CL_RELAYING;
+    c->may_move = c->is_pooled && !c->connection && answer->hold_may_move;
+    entry_network_answered(c, answer);
+    if (send_first_answer(c, frame) != 0 &&
+        c->way == NULL) { /* a way is still in use by the caller */
+        end(c);
+    }
+}
+
+static bool take_fault_notice(const struct client *c, struct blob frame)
+{
+    if (member_fault_of_notice(frame) == MEMBER_FAULT_NONE) {
+        return false;
+    }
+    entry_member_note(c, &c->egress, MEMBER_FAILED);
+    return true;
 }
 
 static void on_stream_frame(struct fabric_stream *s, void *data, struct blob frame)
 {
     struct client *c = data;
-    (void)s;
-    if (!is_at_egress(c) || (OS_HAS_LOANS && entry_loan_peer_frame(c, frame))) {
+    if (s != c->stream) {
+        entry_attempt_answered(c, s, frame);
         return;
     }
-    const bool first = c->state == CL_OPENING;
-    int refused = first ? take_answer(c, frame) : 0;
-    if (refused == -ERR_LEASE_ENDED && ask_anew(c)) {
+    if (take_fault_notice(c, frame) || (OS_HAS_LOANS && entry_loan_peer_frame(c, frame))) {
         return;
     }
-    if ((refused == -ERR_TARGET_REFUSED || refused == -ERR_NO_GRANT) && c->has_next) {
-        c->tries++;
-        open_next(c);
-        return;
-    }
-    const int rc = first ? send_first_answer(c, frame) : entry_queue_add(c, frame);
-    if (rc != 0 || refused != 0) {
+    if (entry_queue_add(c, frame) != 0) {
         end(c);
     }
 }
@@ -152,23 +145,12 @@ static void on_stream_frame(struct fabric_stream *s, void *data, struct blob fra
 static void on_stream_closed(struct fabric_stream *s, void *data, int rc)
 {
     struct client *c = data;
-    (void)s;
-    c->stream = NULL;
-    if (!is_at_egress(c)) {
+    if (s != c->stream) {
+        entry_attempt_closed(c, s, rc);
         return;
     }
-    /* A dial times out after 2 s, and this stream may have joined it late. A node can stall for that long while it stores the lease. */
-    if (c->state == CL_OPENING && rc == -ERR_UNREACHABLE && c->may_redial) {
-        c->may_redial = false;
-        if (send_request(c) == 0) {
-            return;
-        }
-    }
-    if (c->state == CL_OPENING && rc != 0) {
-        c->forbidden = c->forbidden || rc == -ERR_DENIED;
-        c->tries++;
-        open_next(c);
-    } else if (c->state != CL_ENDED) {
+    c->stream = NULL;
+    if (c->state != CL_ENDED) {
         end(c); /* the client sees a way that ended, and looks for another one */
     }
 }
@@ -176,6 +158,9 @@ static void on_stream_closed(struct fabric_stream *s, void *data, int rc)
 static void on_stream_drained(struct fabric_stream *s, void *data)
 {
     struct client *c = data;
+    if (s != c->stream) {
+        return;
+    }
     if (OS_HAS_LOANS && c->loan != NULL) {
         loan_writable(c->loan);
     } else if (c->held.len > 0 && fabric_stream_send(s, buf_blob(&c->held)) == 0) {
@@ -184,78 +169,50 @@ static void on_stream_drained(struct fabric_stream *s, void *data)
     }
 }
 
+const struct fabric_stream_vtab entry_stream_vtab = {
+    .frame = on_stream_frame, .closed = on_stream_closed, .drained = on_stream_drained};
+
 static int link_send(void *data, struct blob frame)
 {
     struct client *c = data;
-    if (c->state != CL_OPENING) {
-        return frame_pipe_send(&c->pipe, frame);
+    if (c->attempts != NULL) {
+        entry_attempt_answered(c, NULL, frame);
+        return 0;
     }
-    (void)take_answer(c, frame); /* link_close follows a refusal */
-    return send_first_answer(c, frame);
+    return take_fault_notice(c, frame) ? 0 : frame_pipe_send(&c->pipe, frame);
 }
 
 static void link_close(void *data)
 {
     struct client *c = data;
     c->way = NULL;
-    if (c->state != CL_ENDED) {
+    if (c->attempts != NULL) {
+        entry_attempt_closed(c, NULL, 0);
+    } else if (c->state != CL_ENDED) {
         end(c);
     }
 }
 
-/* Refuses c if it exceeds a quota of this host or, unless egress is NULL, of the path to that node. */
-static bool admit(struct client *c, const struct uuid *egress)
+struct access_link entry_local_link(struct client *c)
+{
+    return (struct access_link){.data = c, .send = link_send, .close = link_close};
+}
+
+/* Refuses c if it exceeds a quota of this host. */
+static bool admit(struct client *c)
 {
     struct errmsg em = ERRMSG_INIT;
-    const int rc = egress == NULL ? entry_check_host_quota(c, &em)
-                                  : entry_check_node_quota(c, egress, &em);
+    const int rc = entry_check_host_quota(c, &em);
     if (rc != 0) {
         refuse(c, rc, em.text);
     }
     return rc == 0;
 }
 
-static int send_request(struct client *c)
-{
-    static const struct fabric_stream_vtab vtab = {
-        .frame = on_stream_frame, .closed = on_stream_closed, .drained = on_stream_drained};
-    struct fabric_stream *before = c->stream; /* closed last, so that the session stays in use */
-    c->stream = NULL;
-    int rc = entry_open_stream(c, &vtab);
-    if (before != NULL) {
-        fabric_stream_close(before);
-    }
-    if (rc != 0) {
-        return rc;
-    }
-    return fabric_stream_send(c->stream, buf_blob(&c->request));
-}
-
-static int open_at(struct client *c, const struct uuid *egress)
-{
-    struct access *a = c->a;
-    c->state = CL_OPENING;
-    c->opening_ms = clock_mono_ms();
-    c->until_ms = c->opening_ms + OPENING_MS;
-    if (uuid_equal(egress, &a->node_id)) {
-        drop_egress(c);
-        c->link = (struct access_link){.data = c, .send = link_send, .close = link_close};
-        c->way = c->a->cfg.serving->way_open(a, &a->node_id, buf_blob(&c->request), &c->link);
-        c->a->cfg.serving->way_begin(c->way);
-        return 0;
-    }
-    if (!admit(c, egress)) {
-        return 0;
-    }
-    c->egress = *egress;
-    return send_request(c);
-}
-
 static void open_with(struct client *c, const struct config_lease *l)
 {
     struct access_request rq;
     struct buf out;
-    struct uuid egress;
     CHECK(msg_decode(&access_request_desc, MSG_LENIENT, buf_blob(&c->request), &rq) == 0);
     (void)snprintf(c->resource, sizeof c->resource, "%.*s%s%.*s", (int)l->organization_id.len,
                    (const char *)l->organization_id.data, l->organization_id.len > 0 ? "/" : "",
@@ -271,11 +228,6 @@ static void open_with(struct client *c, const struct config_lease *l)
         refuse(c, -ERR_RECORDED, em.text);
         return;
     }
-    const struct uuid *fixed = uuid_is_nil(&rq.egress_node_id) ? NULL : &rq.egress_node_id;
-    if (!access_choose_egress(c->a, l, fixed, c->tries, &egress)) {
-        refuse(c, access_no_egress(c->a, l, fixed, c->tries, c->forbidden, &em), em.text);
-        return;
-    }
     c->lease_id = rq.lease_id = l->lease_id;
     text_copy(c->login, sizeof c->login, l->login);
     entry_queue_open(c);
@@ -288,17 +240,9 @@ static void open_with(struct client *c, const struct config_lease *l)
     c->ignores_settings = rq.ignores_settings;
     c->needs_recording = l->ssh_record == RECORD_MUST && uuid_is_nil(&rq.recording_id) && !rq.look;
     c->needs_features = l->features != 0 || c->needs_recording;
-    struct uuid next;
-    const bool is_last = fixed != NULL || !access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
-    c->has_next = (c->network || c->self_service || c->needs_features) && !is_last;
-    /* The client itself retries a subnet stream or a resumed connection. */
-    c->may_redial = is_last && !c->network && !rq.resume;
-    int rc = open_at(c, &egress);
-    if (rc != 0 && c->state == CL_OPENING) {
-        c->tries++;
-        drop_egress(c);
-        open_next(c);
-    }
+    c->is_pooled = l->egress.count > 1 && !c->network;
+    c->state = CL_OPENING;
+    entry_attempts_start(c, l);
 }
 
 /* --- the lease --- */
@@ -316,11 +260,21 @@ static int find_lease(const struct client *c, struct config_lease *ret)
                                 clock_wall_ms(), ret);
 }
 
-static void open_next(struct client *c)
+void entry_not_opened(struct client *c, const struct open_failure *failure)
 {
     struct config_lease l;
-    if (find_lease(c, &l) == 0) {
-        open_with(c, &l);
+    struct errmsg em = ERRMSG_INIT;
+    if (failure->rc == -ERR_LEASE_ENDED && ask_anew(c)) {
+        return;
+    }
+    if (failure->refusal.len > 0) {
+        (void)send_first_answer(c, failure->refusal); /* The connection ends either way. */
+        end(c);
+    } else if (failure->is_closed) {
+        end(c); /* the client asks again */
+    } else if (find_lease(c, &l) == 0) {
+        const int rc = entry_members_explain(c, &l, failure->forbidden, &em);
+        refuse(c, rc, em.text);
     } else if (!ask_anew(c)) {
         refuse(c, -ERR_LEASE_ENDED, "the lease was revoked or has expired");
     }
@@ -417,7 +371,6 @@ static bool ask_anew(struct client *c)
     if (c->asked || rq.resume) {
         return false;
     }
-    c->tries = 0;
     if (c->way != NULL) {
         drop_egress(c);
     }
@@ -444,7 +397,7 @@ static void on_ask(struct client *c, const struct access_request *given, bool re
         return;
     }
     c->connection = rq->stream != 0;
-    if (c->connection && !admit(c, NULL)) {
+    if (c->connection && !admit(c)) {
         return;
     }
     buf_init(&c->request, ACCESS_FRAME_MAX);
@@ -621,7 +574,7 @@ void entry_accept(uv_stream_t *listener, int status)
     if (rv != 0 || os_local_peer_is_remote(&c->pipe.pipe)) {
         end(c);
     } else {
-        (void)admit(c, NULL); /* a refused client has its answer */
+        (void)admit(c); /* a refused client has its answer */
     }
 }
 
@@ -658,22 +611,22 @@ void entry_tick(struct access *a, uint64_t now_ms)
 {
     struct client *c;
     struct client *next;
+    member_history_prune(&a->member_history, now_ms);
     for (c = LIST_FIRST(&a->clients); c != NULL; c = next) {
         next = LIST_NEXT(c, entry_);
         if (OS_HAS_LOANS) {
             entry_loan_tick(c);
         }
         entry_queue_charge(c);
-        if (entry_network_must_reopen(c) || entry_queue_must_reopen(c)) {
+        if (entry_network_must_reopen(c) || entry_queue_must_reopen(c) || entry_hold_must_move(c)) {
             interrupt(c);
         }
         entry_notify_path(c);
-        if (entry_serving_node_is_silent(c, now_ms)) {
-            fabric_stream_reset(c->stream, -ERR_CANCELED);
-            on_stream_closed(NULL, c, -ERR_TIMEOUT);
-        } else if (now_ms < c->until_ms) {
+        entry_attempts_tick(c, now_ms);
+        if (now_ms < c->until_ms) {
             continue;
-        } else if (c->state == CL_NEW) {
+        }
+        if (c->state == CL_NEW) {
             refuse(c, -ERR_TIMEOUT, "the local node timed out waiting for the client's request");
         } else if (c->state == CL_WAITING) {
             refuse(c, -ERR_TIMEOUT,

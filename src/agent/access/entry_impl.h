@@ -3,6 +3,7 @@
 #define RAP_AGENT_ACCESS_ENTRY_IMPL_H
 
 #include "agent/access/access_impl.h"
+#include "agent/access/pool/member_rank.h"
 
 #include <unistd.h>
 
@@ -15,7 +16,6 @@ struct client {
     char login[NAME_MAX_BYTES + 9]; /* and to the cluster, once there is a lease */
     enum client_state state;
     uint64_t until_ms;        /* monotonic: of states that have an end */
-    uint64_t opening_ms;      /* monotonic: when CL_OPENING began */
     struct buf request;       /* as it goes to the egress node */
     struct buf held;          /* a frame that the stream had no room for */
     struct duct_charge queue; /* the frames that wait in the pipe */
@@ -28,30 +28,33 @@ struct client {
     bool ignores_settings;                          /* as in the request */
     bool settings_changed;                          /* since the stream was opened */
     char resource[RESOURCE_TEXT_MAX + 1]; /* the lease's NAME or ORG/NAME; "": no lease yet */
-    struct access_link link;              /* of the two ways to an egress node: */
-    struct fabric_stream *stream;         /* another one: */
-    struct uuid egress;                   /* or */
-    struct way *way;                      /* this one */
+    struct attempts *attempts;            /* until a serving node has accepted the request */
+    struct uuid egress;                   /* the node that has accepted it */
+    struct fabric_stream *stream;         /* to that node, if it is another one */
+    struct way *way;                      /* to this node, already during the attempt */
     struct ssh_channel *channel;          /* the client is an SSH recorder */
-    uint32_t tries;                       /* egress nodes that did not answer */
-    bool forbidden;                       /* an intent closed the stream to one of them */
     bool self_service; /* a serving node that cannot enforce the address ranges refuses the lease */
     bool needs_features;  /* a serving node without the lease's features refuses the lease */
     bool needs_recording; /* the serving node must confirm that it records the session */
     char protocol[PROTOCOL_MAX_BYTES + 1]; /* of the lease */
     bool network; /* any of its nodes may be needed at once, and the client has pauses of its own */
-    bool has_next; /* of a network: another node tells who leads there, should this one refuse */
-    bool asked;    /* for a lease: once is enough */
-    bool asking;   /* an authority has our question: the client waits for it even when it is gone */
+    bool is_pooled; /* the lease lists several serving nodes, and is not for a subnet */
+    bool may_move;  /* the hold of a session may leave its serving node */
+    bool asked;     /* for a lease: once is enough */
+    bool asking; /* an authority has our question: the client waits for it even when it is gone */
     bool gone;
     bool confined;     /* by ACCESS_CONFINE */
-    bool may_redial;   /* the last serving node gets a second dial if the first one fails */
     bool path_lost;    /* as the client was last notified */
     bool awaits_loan;  /* the stream is paused until the client has answered LOAN_READY */
     struct loan *loan; /* NULL: the client reads and writes its own socket */
     bool connection;   /* to a service; otherwise a control stream, such as the hold of a session */
     LIST_ENTRY(client) entry_;
 };
+
+static inline void entry_decode_request(const struct client *c, struct access_request *ret)
+{
+    CHECK(msg_decode(&access_request_desc, MSG_LENIENT, buf_blob(&c->request), ret) == 0);
+}
 
 /* Whether the client runs as the node's own user, or as root. */
 static inline bool entry_is_own_user(const struct client *c)
@@ -71,9 +74,13 @@ int entry_check_host_quota(const struct client *c, struct errmsg *em);
 /* Returns -ERR_BUSY unless the RAP user of c may have another stream to that node. Connections and
  * control streams have separate quotas, so that a session does not take the place of a connection. */
 int entry_check_node_quota(const struct client *c, const struct uuid *egress, struct errmsg *em);
-/* Opens c->stream to c->egress. Without a session, it also looks up that node's host name again, because the previous
+/* Opens a stream to a serving node. Without a session, it also looks up that node's host name again, because the previous
  * lookup may have failed, or the address may have changed. */
-int entry_open_stream(struct client *c, const struct fabric_stream_vtab *vtab);
+int entry_open_stream(const struct client *c, const struct uuid *node_id,
+                      const struct fabric_stream_vtab *vtab, void *data,
+                      struct fabric_stream **ret);
+/* Whether the hold of a session should be interrupted, so that the client resumes it at another member of the pool. */
+bool entry_hold_must_move(const struct client *c);
 /* Appends the serving node's answer for the client. The answer to a `look` gets the document {path, reason}. The path is
  * direct, relayed or local. The document names no relay. */
 void entry_encode_answer(const struct client *c, const struct access_answer *answer,
@@ -81,13 +88,52 @@ void entry_encode_answer(const struct client *c, const struct access_answer *ans
 /* Initialises doc with the answer to a HELLO with `look`: {paths: [{resource, path, reason}]} for the open connections of the
  * asker's Unix user, or of all users for root. The document names no node. */
 void entry_paths_document(const struct client *asker, struct buf *doc);
-/* Whether a new connection has waited too long for a session with the serving node. A node that answers has more time,
- * for a handshake on a lossy link or for a slow service. So has a connection that resumes. */
-bool entry_serving_node_is_silent(const struct client *c, uint64_t now_ms);
 /* Notifies the client when its stream has waited for a session with the serving node, and when it resumes. */
 void entry_notify_path(struct client *c);
 /* Explains why no authority answered a request. */
 const char *entry_authority_error(const struct access *a, int rc);
+
+/* entry_members.c. */
+struct member_list {
+    struct uuid id[LEASE_EGRESS_MAX];
+    size_t count;
+};
+/* The nodes that may serve the request. The list omits those that an intent denies. */
+struct member_list entry_members(const struct client *c, const struct config_lease *l);
+struct member_rank entry_member_rank(const struct client *c, const struct uuid *node_id);
+/* Dials the members whose round trip is unknown. Returns false while one of them may still prove to be the nearest. */
+bool entry_members_measure(const struct client *c, const struct member_list *members);
+void entry_member_note(const struct client *c, const struct uuid *node_id, enum member_event event);
+void entry_member_answered(const struct client *c, const struct uuid *node_id);
+/* Returns the error for the user if no member has answered. forbidden: an intent closed the stream to one of them. */
+int entry_members_explain(const struct client *c, const struct config_lease *l, bool forbidden,
+                          struct errmsg *em);
+
+/* entry_attempt.c. Sends the request to the lease's serving nodes until one accepts it, and replaces any earlier attempts. It ends
+ * with entry_opened or entry_not_opened, which may run inside this call. The attempts rest while c is not in CL_OPENING. */
+void entry_attempts_start(struct client *c, const struct config_lease *l);
+/* Cancels and frees the attempts, if there are any. The caller ends c->way. */
+void entry_attempts_stop(struct client *c);
+/* These take the events of a stream other than c->stream, or of c->way if `s` is NULL. */
+void entry_attempt_answered(struct client *c, const struct fabric_stream *s, struct blob frame);
+void entry_attempt_closed(struct client *c, const struct fabric_stream *s, int rc);
+/* Gives up on the members to which no session could be opened. */
+void entry_attempts_tick(struct client *c, uint64_t now_ms);
+/* Whether c has an attempt with a stream to that node. */
+bool entry_attempts_use(const struct client *c, const struct uuid *node_id);
+
+/* entry.c, for entry_attempt.c. The callbacks' data is the client. */
+extern const struct fabric_stream_vtab entry_stream_vtab;
+struct access_link entry_local_link(struct client *c);
+/* c->egress has accepted the request with this frame. */
+void entry_opened(struct client *c, const struct access_answer *answer, struct blob frame);
+struct open_failure {
+    struct blob refusal; /* the most useful answer; empty: no node has answered */
+    int rc;              /* of that answer */
+    bool forbidden;      /* an intent closed a stream */
+    bool is_closed;      /* a node closed the stream without an error */
+};
+void entry_not_opened(struct client *c, const struct open_failure *failure);
 
 /* entry_identity.c. Checks that the request is meant for this node, and removes what this client may not claim. A request in
  * the name of the host is signed here, and then refers to `key` and `signature`. */

@@ -7,7 +7,7 @@
 
 #define PATH_DOC_MAX 96
 #define PATHS_MAX 128 /* pairs of a resource and a serving node in one report */
-#define SILENT_MS 7000
+#define HOLD_AWAY_MS 3000
 #define LOST_AFTER_MS 5000 /* A session that moves to another path takes less. */
 
 struct path_search {
@@ -129,34 +129,28 @@ void entry_paths_document(const struct client *asker, struct buf *doc)
     mp_doc_end(&w, &d);
 }
 
-int entry_open_stream(struct client *c, const struct fabric_stream_vtab *vtab)
+int entry_open_stream(const struct client *c, const struct uuid *node_id,
+                      const struct fabric_stream_vtab *vtab, void *data, struct fabric_stream **ret)
 {
     const struct access_config *cfg = &c->a->cfg;
-    const struct fabric_stream_to to = {.node_id = c->egress,
+    const struct fabric_stream_to to = {.node_id = *node_id,
                                         .service = ACCESS_SERVICE,
                                         .bulk = true,
                                         .eager = c->network,
                                         .frame_max_bytes = ACCESS_FRAME_MAX};
-    const int rc = fabric_stream_open(cfg->fabric, &to, vtab, c, &c->stream);
-    const bool has_no_session = rc == 0 ? fabric_stream_peer(c->stream) == NULL
-                                        : rc == -ERR_UNREACHABLE;
+    const int rc = fabric_stream_open(cfg->fabric, &to, vtab, data, ret);
+    const bool has_no_session = rc == 0 ? fabric_stream_peer(*ret) == NULL : rc == -ERR_UNREACHABLE;
     if (!has_no_session || cfg->resolve == NULL) {
         return rc;
     }
-    cfg->resolve(cfg->data, &c->egress);
-    return rc == 0 ? 0 : fabric_stream_open(cfg->fabric, &to, vtab, c, &c->stream);
+    cfg->resolve(cfg->data, node_id);
+    return rc == 0 ? 0 : fabric_stream_open(cfg->fabric, &to, vtab, data, ret);
 }
 
-bool entry_serving_node_is_silent(const struct client *c, uint64_t now_ms)
+bool entry_hold_must_move(const struct client *c)
 {
-    struct access_request request;
-    if (c->state != CL_OPENING || c->stream == NULL || now_ms < c->opening_ms + SILENT_MS ||
-        fabric_stream_is_connecting(c->stream) ||
-        (fabric_stream_peer(c->stream) != NULL && fabric_stream_away_ms(c->stream) == 0)) {
-        return false;
-    }
-    CHECK(msg_decode(&access_request_desc, MSG_LENIENT, buf_blob(&c->request), &request) == 0);
-    return !request.resume;
+    return c->state == CL_RELAYING && c->may_move && c->stream != NULL &&
+           fabric_stream_away_ms(c->stream) > HOLD_AWAY_MS;
 }
 
 void entry_notify_path(struct client *c)

@@ -26,8 +26,9 @@ int entry_check_node_quota(const struct client *c, const struct uuid *egress, st
                                             : "sessions from this host to the serving node"};
     LIST_FOREACH(o, &c->a->clients, entry_)
     {
-        const bool counts = o != c && o->stream != NULL && o->connection == c->connection &&
-                            uuid_equal(&o->egress, egress);
+        const bool counts = o != c && o->connection == c->connection &&
+                            (o->stream != NULL ? uuid_equal(&o->egress, egress)
+                                               : entry_attempts_use(o, egress));
         q.used += counts;
         q.mine += counts && strcmp(o->login, c->login) == 0;
     }

@@ -138,7 +138,8 @@ enum access_recorder { RECORDER_NONE = 0, RECORDER_THERE = 1, RECORDER_TRIED = 2
     X(T, 169, STR, network6, IP6_PREFIX_TEXT_MAX - 1, 0) /* OPEN: like `network` */ \
     X(T, 170, FLAG, recorded, 0, 0)        /* OPEN: the serving node enforces the lease's ssh_record */ \
     X(T, 171, STR, injected_protocol, PROTOCOL_MAX_BYTES, 0) /* OPEN of a session or a new stream: the serving node answers the client's login */ \
-    X(T, 172, U64, member_fault, 0, 0)     /* OPEN, with `error`: enum member_fault */
+    X(T, 172, U64, member_fault, 0, 0)     /* OPEN, with `error`: enum member_fault */ \
+    X(T, 173, FLAG, hold_may_move, 0, 0)   /* OPEN: the session's streams outlive a hold that does not return */
 MSG_DECLARE(access_answer, ACCESS_ANSWER_FIELDS)
 
 /* Parses the fields `dns` and `dns_more` of a message. Returns false if they have no valid settings. */
