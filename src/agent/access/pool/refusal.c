@@ -8,8 +8,11 @@ static enum member_fault infer_fault(int rc, enum refusal_context context)
     if (rc == -ERR_NO_GRANT && context != REFUSAL_PLAIN) {
         return MEMBER_FAULT_UNABLE;
     }
+    if (rc == -ERR_TARGET_REFUSED && context == REFUSAL_OF_SUBNET) {
+        return MEMBER_FAULT_UNABLE;
+    }
     if (context == REFUSAL_OF_SUBNET) { /* The client itself retries after other errors. */
-        return rc == -ERR_TARGET_REFUSED ? MEMBER_FAULT_UNABLE : MEMBER_FAULT_NONE;
+        return MEMBER_FAULT_NONE;
     }
     if (rc == -ERR_TARGET_UNREACHABLE) {
         return MEMBER_FAULT_UNREACHABLE;
@@ -17,7 +20,10 @@ static enum member_fault infer_fault(int rc, enum refusal_context context)
     if (rc == -ERR_SECRET) { /* The code does not show whether the target has seen the secret. */
         return MEMBER_FAULT_CREDENTIAL;
     }
-    return rc == -ERR_BUSY || rc == -ERR_CANCELED ? MEMBER_FAULT_BUSY : MEMBER_FAULT_NONE;
+    if (rc == -ERR_BUSY || rc == -ERR_CANCELED) {
+        return MEMBER_FAULT_BUSY;
+    }
+    return MEMBER_FAULT_NONE;
 }
 
 /* An error from a member that reaches the target says more than one from a member that does not. */
