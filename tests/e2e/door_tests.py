@@ -6,14 +6,7 @@ import subprocess
 import urllib.request
 
 from lib import OK, expect, free_port, need_root, wait_until
-
-
-def make_certificate(folder, name, *more, days=3):
-    """NAME.crt and NAME.key, self-signed or as `more` has it."""
-    cert, key = (os.path.join(folder, f"{name}.{kind}") for kind in ("crt", "key"))
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", str(days),
-                    "-subj", f"/CN={name}", "-keyout", key, "-out", cert, *more], check=True, capture_output=True)
-    return cert, key
+from services import make_certificate
 
 
 def restart_with(node, *args):

@@ -35,6 +35,14 @@ def keep_secret(folder, name, text, mode=0o600):
     os.chmod(f"{folder}/{name}", mode)
 
 
+def make_certificate(folder, name, *more, days=3):
+    """NAME.crt and NAME.key, self-signed or as `more` has it."""
+    cert, key = (os.path.join(folder, f"{name}.{kind}") for kind in ("crt", "key"))
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", str(days),
+                    "-subj", f"/CN={name}", "-keyout", key, "-out", cert, *more], check=True, capture_output=True)
+    return cert, key
+
+
 def make_key(path):
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", path], check=True)
     return path
