@@ -12,9 +12,8 @@
 #include <netinet/tcp.h>
 
 #define TABLE "rap_gateway"
-#define GUARD_TABLE "rap_gateway_guard"
 #define CHAIN(name) ((struct nft_name){NFPROTO_INET, TABLE, name})
-#define GUARD(name) ((struct nft_name){NFPROTO_INET, GUARD_TABLE, name})
+#define GUARD(name) ((struct nft_name){NFPROTO_INET, GATEWAY_GUARD_TABLE, name})
 #define PRIORITY_RAW (-300)
 #define PRIORITY_BEFORE_DNAT (-110)
 #define PRIORITY_FILTER (-10)
@@ -41,9 +40,9 @@ static void add_filter(struct nft_name chain, uint32_t hook)
 /* The kernel's WireGuard interface survives a killed rap-net, and the owned table does not. */
 static void add_guard(struct nft_step to_listener)
 {
-    nft_add_table(NFPROTO_INET, GUARD_TABLE);
-    nft_delete_table(NFPROTO_INET, GUARD_TABLE);
-    nft_add_table(NFPROTO_INET, GUARD_TABLE);
+    nft_add_table(NFPROTO_INET, GATEWAY_GUARD_TABLE);
+    nft_delete_table(NFPROTO_INET, GATEWAY_GUARD_TABLE);
+    nft_add_table(NFPROTO_INET, GATEWAY_GUARD_TABLE);
     nft_add_chain(GUARD("input"), &(struct nft_hook){"filter", NF_INET_LOCAL_IN, 0});
     nft_add_chain(GUARD("forward"), &(struct nft_hook){"filter", NF_INET_FORWARD, 0});
     NFT_APPEND(GUARD("input"), FROM_DEVICE, to_listener, IS_TRANSLATED, nft_accept());
@@ -160,6 +159,6 @@ int gateway_rules_set(const struct gateway_settings *settings, uid_t node_uid)
 
 void gateway_rules_delete_guard(void)
 {
-    nft_delete_table(NFPROTO_INET, GUARD_TABLE);
+    nft_delete_table(NFPROTO_INET, GATEWAY_GUARD_TABLE);
     (void)nft_commit(); /* fails if there is no such table */
 }

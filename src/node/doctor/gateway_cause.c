@@ -415,3 +415,20 @@ bool gateway_find_blocked_port(const struct gateway_probe *p, struct cli_check *
     }
     return blocked;
 }
+
+bool gateway_find_former_rules(struct cli_check *ret)
+{
+    AUTO_BUF(rules, OUTPUT_MAX_BYTES);
+    if (!capture((const char *[]){"nft", "list", "table", "inet", GATEWAY_GUARD_TABLE, NULL},
+                 &rules) ||
+        strstr(buf_cstr(&rules), "udp sport") != NULL) {
+        return false;
+    }
+    doctor_check_set(
+        ret, "wireguard_standby", CLI_CHECK_WARN, "wireguard_helper_outdated",
+        "the gateway's rap-net is from an earlier release, so devices may not follow a "
+        "floating address to a standby");
+    (void)snprintf(ret->next, sizeof ret->next,
+                   "before you add a standby, upgrade the package and reboot this host");
+    return true;
+}

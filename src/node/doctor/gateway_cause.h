@@ -13,6 +13,8 @@ bool gateway_find_cause(struct gateway_probe *p, const struct probe_target *targ
 bool gateway_find_overlap(const struct gateway_plan *plan, struct cli_check *ret);
 /* Returns true if the firewall's rules block WireGuard's port for other hosts, which no local packet can show. */
 bool gateway_find_blocked_port(const struct gateway_probe *p, struct cli_check *ret);
+/* Returns true if the running rap-net has not installed the rule that keeps devices on the floating address. */
+bool gateway_find_former_rules(struct cli_check *ret);
 
 void gateway_format_address(uint32_t address, char ret[INET_ADDRSTRLEN]);
 

@@ -2,6 +2,7 @@
 #include "base/file.h"
 #include "base/net/interface.h"
 #include "node/doctor/gateway_cause.h"
+#include "node/gateway/gateway.h"
 #include "node/node.h"
 #include "wire/messages/gateway_host.h"
 
@@ -137,6 +138,9 @@ static void check_running_gateway(const struct cli_doctor *o)
     if (gateway_find_blocked_port(&t.probe, &c)) {
         o->found(o->data, &c);
     }
+    if (gateway_find_former_rules(&c)) {
+        o->found(o->data, &c);
+    }
     if (!gateway_find_overlap(&t.probe.plan, &t.result)) {
         test_paths(&t);
     }
@@ -197,7 +201,7 @@ static void check_endpoint_name(const struct cli_doctor *o)
 void node_doctor_gateway(const struct cli_doctor *o)
 {
     struct cli_check c = {.check = NULL};
-    char problem[256];
+    char problem[GATEWAY_ERROR_MAX_BYTES + 1];
     if (o->gateway.len == 0) {
         return;
     }

@@ -12,6 +12,7 @@
 
 #define GATEWAY_WIREGUARD "rapgw"
 #define GATEWAY_TUN "rapgwtun"
+#define GATEWAY_GUARD_TABLE "rap_gateway_guard" /* of nftables */
 #define GATEWAY_ROUTING_TABLE 7402
 /* A device's IPv6 address is this /96 and its IPv4 address. The address exists so that the gateway can refuse IPv6. */
 #define GATEWAY_IPV6_PREFIX "fd72:6170:7767::"
