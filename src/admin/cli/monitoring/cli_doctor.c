@@ -6,6 +6,7 @@
 #include "admin/cli/cli_features.h"
 #include "admin/cli/identity/login_status.h"
 #include "admin/cli/monitoring/doctor_fallback.h"
+#include "admin/cli/monitoring/doctor_mirror.h"
 #include "admin/cli/monitoring/doctor_programs.h"
 #include "admin/cli/monitoring/doctor_sandbox.h"
 #include "admin/cli/monitoring/doctor_recording.h"
@@ -303,48 +304,6 @@ static void check_contact(struct doctor_run *r, struct blob doc)
     }
 }
 
-static void check_mirror(struct doctor_run *r)
-{
-    struct buf doc;
-    char mode[16], state[16], alarm[32], error[256], text[400];
-    buf_init(&doc, CLIENT_DOC_MAX);
-    if (client_once(r->c, "GET", "/v1/mirror", blob_of(NULL, 0), NULL, ASK_MS, &doc) == 0) {
-        struct blob d = buf_blob(&doc);
-        mp_find_str(d, "mode", mode, sizeof mode);
-        mp_find_str(d, "state", state, sizeof state);
-        mp_find_str(d, "alarm", alarm, sizeof alarm);
-        (void)snprintf(text, sizeof text,
-                       "the PostgreSQL mirror is %lld entries and %lld s behind (%s)",
-                       (long long)mp_find_int(d, "lag_entries"),
-                       (long long)(mp_find_int(d, "lag_ms") / 1000), state);
-        bool follows = strcmp(state, "following") == 0 || strcmp(state, "verifying") == 0;
-        mp_find_str(d, "last_error", error, sizeof error);
-        if (!follows &&
-            error[0] != '\0') { /* how far it is behind says little when nothing is decided */
-            (void)snprintf(text, sizeof text, "the PostgreSQL mirror is not replicating (%s): %s",
-                           state, error);
-            for (size_t n = strlen(text); !text_is_utf8(text, n);) {
-                text[--n] = '\0'; /* cut within a letter */
-            }
-        }
-        if (alarm[0] != '\0') {
-            add_result(r, "mirror", CLI_CHECK_FAIL, "mirror_alarm",
-                       "the PostgreSQL mirror has an alarm and cannot be trusted",
-                       "run `rap mirror status`, and see docs/operate/postgresql.md#mirror-alarms");
-        } else if (strcmp(mode, "disabled") == 0) {
-            add_result(r, "mirror", CLI_CHECK_PASS, "ok", "no mirror is configured", "");
-        } else if (!mp_find_bool(d, "available")) {
-            add_result(r, "mirror", CLI_CHECK_FAIL, "mirror_unavailable", text,
-                       "run `rap mirror status`, and restore the connection to PostgreSQL");
-        } else if (!follows || mp_find_int(d, "lag_ms") > 10000) {
-            add_result(r, "mirror", CLI_CHECK_WARN, "mirror_lagging", text, "rap mirror status");
-        } else {
-            add_result(r, "mirror", CLI_CHECK_PASS, "ok", text, "");
-        }
-    }
-    buf_fini(&doc);
-}
-
 /* What was begun and waits for its owner. */
 static void look_at_split(struct doctor_run *r, struct blob split)
 {
@@ -604,7 +563,7 @@ static void check_daemon_status(struct doctor_run *r)
             check_cluster(r);
             check_leftovers(r);
         }
-        check_mirror(r);
+        doctor_check_mirror(r->c, take, r);
         check_splits(r);
         check_rotation(r);
     }
