@@ -60,7 +60,7 @@ const char *const capability_names[] = {
     NULL,
 };
 
-static const struct role_kind *find(struct blob role)
+const struct role_kind *role_kind_named(struct blob role)
 {
     const struct role_kind *k = role_kinds;
     while (k->name != NULL && !blob_equal(blob_str(k->name), role)) {
@@ -71,7 +71,7 @@ static const struct role_kind *find(struct blob role)
 
 bool role_is_known(struct blob role)
 {
-    return find(role) != NULL;
+    return role_kind_named(role) != NULL;
 }
 
 bool role_is_known_at(struct blob role, unsigned level)
@@ -113,7 +113,7 @@ bool capability_is_known(struct blob capability)
 
 const char *role_capability(struct blob role)
 {
-    const struct role_kind *k = find(role);
+    const struct role_kind *k = role_kind_named(role);
     return k == NULL ? "" : k->capability;
 }
 

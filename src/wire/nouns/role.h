@@ -130,6 +130,8 @@ struct role_kind {
     " 'wireguard-gateway', 'config-storage', 'version-storage'"
 #define ROLE_KINDS_COUNT 18
 extern const struct role_kind role_kinds[];
+/* NULL if there is no such role. */
+const struct role_kind *role_kind_named(struct blob role);
 /* The role that stands for both desktop adapters. Their own roles are accepted, but not offered. */
 #define DESKTOP_ROLE "desktop"
 #define DESKTOP_ADAPTERS_SQL "'rdp-worker', 'vnc-worker'"

@@ -22,26 +22,55 @@ static bool is_same_host(const char *host, const char *other)
                                                      : strcasecmp(host, other) == 0;
 }
 
-/* Compares the host with the advertised address and the hostname of each serving node. */
-static int find_place(struct db *db, const char *resource_id, const char *host, enum place *ret)
+static enum place place_of_host(const char *host)
 {
     struct addr ip;
     const char *dot = strrchr(host, '.');
-    *ret = parse_ip(host, &ip) ? place_of(&ip, NULL, 0)
-           : strcasecmp(dot == NULL ? host : dot + 1, "localhost") == 0 ? PLACE_HERE
-                                                                        : PLACE_ELSEWHERE;
+    if (parse_ip(host, &ip)) {
+        return place_of(&ip, NULL, 0);
+    }
+    return strcasecmp(dot == NULL ? host : dot + 1, "localhost") == 0 ? PLACE_HERE
+                                                                      : PLACE_ELSEWHERE;
+}
+
+bool host_is_loopback(const char *host)
+{
+    return place_of_host(host) == PLACE_HERE;
+}
+
+#define SELECT_NODE_HOSTS                                                                     \
+    "SELECT address, iif(json_valid(facts), json_extract(facts, '$.hostname'), NULL) AS hostname" \
+    " FROM nodes"
+
+static bool row_has_host(struct db_stmt *node, const char *host)
+{
+    char advertised[RESOURCE_REF_MAX_BYTES + 1];
+    protocol_target_host(blob_str(db_col_text(node, "address")), advertised);
+    return is_same_host(host, advertised) || is_same_host(host, db_col_text(node, "hostname"));
+}
+
+bool node_has_host(struct db *db, const char *node_id, const char *host)
+{
+    struct db_stmt *st = fsm_select(db, SELECT_NODE_HOSTS " WHERE id = ?", node_id);
+    const bool found = db_step(st) == 1 && row_has_host(st, host);
+    db_done(st);
+    return found;
+}
+
+/* Compares the host with the advertised address and the hostname of each serving node. */
+static int find_place(struct db *db, const char *resource_id, const char *host, enum place *ret)
+{
+    *ret = place_of_host(host);
     struct db_stmt *st = fsm_select(
         db,
-        "SELECT address, iif(json_valid(facts), json_extract(facts, '$.hostname'), NULL) AS"
-        " hostname FROM nodes WHERE id IN (SELECT node_id FROM organization_resources WHERE id = ?1"
+        SELECT_NODE_HOSTS
+        " WHERE id IN (SELECT node_id FROM organization_resources WHERE id = ?1"
         " UNION SELECT m.node_id FROM organization_resources r JOIN egress_pool_members m ON"
         " m.pool_id = r.egress_pool_id WHERE r.id = ?1)",
         resource_id);
     int rc = 0;
     while (*ret == PLACE_ELSEWHERE && (rc = db_step(st)) == 1) {
-        char advertised[RESOURCE_REF_MAX_BYTES + 1];
-        protocol_target_host(blob_str(db_col_text(st, "address")), advertised);
-        if (is_same_host(host, advertised) || is_same_host(host, db_col_text(st, "hostname"))) {
+        if (row_has_host(st, host)) {
             *ret = PLACE_HERE;
         }
     }
