@@ -114,6 +114,9 @@ components:
     cluster_summary: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/cluster_summary'}}}}
+    single_points: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/single_points'}}}}
     gate_key: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/gate_key'}}}}
@@ -848,6 +851,14 @@ components:
       capacity: {type: [array, 'null'], items: {type: object}, description: "name, used and limit of each cluster-wide
       limit"}, workloads: {type: [array, 'null'], items: {type: object}, description: "name, desired, places, and the
       assigned, running and degraded instances, or null"}}}
+    single_points: {type: object, properties: {evaluated: {type: [boolean, 'null'], description: "False if the cluster
+      has fewer than three authorities, and then the list is empty"},
+      items: {type: [array, 'null'], items: {type: object}, description: "kind, node_id, node_name, subjects,
+      subjects_count, detail, next and command of each single point of failure"}, omitted: {type: [integer, 'null'],
+      description: "The number of entries beyond the limit of their kind"},
+      host_services_count: {type: [integer, 'null'], description: "The number of resources that are not listed because
+      their target is their serving node"}, unreported_count: {type: [integer, 'null'], description: "The number of
+      nodes that count as working, but have not reported to the current leader yet"}}}
     gate_key: {type: object, properties: {gate_key: {type: [string, 'null'], description: "In hex; null if the cluster
       has none yet"}}}
     leftover: {type: object, properties: {kind: {type: [string, 'null']}, detail: {type: [string, 'null']},
@@ -1876,6 +1887,11 @@ paths:
       description: "Fail at once with no_quorum if this authority has no quorum"},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/cluster_summary'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/cluster/single-points:
+    get: {operationId: cluster.single_points, tags: [cluster], x-right: auditor, summary: "List the nodes whose loss
+      alone would cause an outage", parameters: [{$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/single_points'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/gate-key:
     get: {operationId: cluster.gate_key, tags: [cluster], x-right: auditor, summary: "Get the gate key, which is a

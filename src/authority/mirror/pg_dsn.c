@@ -191,6 +191,23 @@ int pg_dsn_hosts(const char *dsn, struct pg_hosts *ret, struct errmsg *em)
     return rc;
 }
 
+void pg_dsn_files(const char *dsn, char *ret[PG_DSN_FILES_MAX + 1])
+{
+    static const char *const keywords[PG_DSN_FILES_MAX] = {"passfile", "sslrootcert", "sslcert",
+                                                           "sslkey", "sslcrl"};
+    struct errmsg em = ERRMSG_INIT;
+    PQconninfoOption *list = parse(dsn, &em);
+    size_t count = 0;
+    for (size_t i = 0; list != NULL && i < PG_DSN_FILES_MAX; i++) {
+        const char *path = value_of(list, keywords[i]);
+        if (path != NULL && path[0] != '\0' && strcmp(path, "system") != 0) {
+            ret[count++] = xstrdup(path);
+        }
+    }
+    ret[count] = NULL;
+    PQconninfoFree(list);
+}
+
 int pg_dsn_check(const char *dsn, bool allow_insecure, struct buf *out, struct errmsg *em)
 {
     struct pg_hosts hosts;

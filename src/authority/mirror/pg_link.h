@@ -28,6 +28,10 @@ int pg_dsn_check(const char *dsn, bool allow_insecure, struct buf *out, struct e
 /* Whether a string that pg_dsn_check made has one of them. */
 bool pg_dsn_has_new_words(const char *dsn);
 
+#define PG_DSN_FILES_MAX 5
+/* The paths of the files that a string specifies, NULL-terminated. The caller frees each. */
+void pg_dsn_files(const char *dsn, char *ret[PG_DSN_FILES_MAX + 1]);
+
 struct pg_hosts;
 /* The servers a string names (pg_hosts.h). -ERR_INVALID with words in em. */
 int pg_dsn_hosts(const char *dsn, struct pg_hosts *ret, struct errmsg *em);

@@ -49,6 +49,15 @@ CALL(cluster, summary, LOCAL, READ, AUDITOR, "GET", "/v1/cluster/summary", 200,
     .fields = {FILTER("quorum", "required", "Fail at once with no_quorum if this authority has no quorum")},
     .bare = true, .answer = "cluster_summary")
 
+ANSWER(single_points, KEYS(FLAG, "evaluated", "False if the cluster has fewer than three authorities, and then the list is empty")
+       KEYS(DOCS, "items", "kind, node_id, node_name, subjects, subjects_count, detail, next and command of each single point of failure")
+       KEYS(NUMBER, "omitted", "The number of entries beyond the limit of their kind")
+       KEYS(NUMBER, "host_services_count", "The number of resources that are not listed because their target is their serving node")
+       KEYS(NUMBER, "unreported_count", "The number of nodes that count as working, but have not reported to the current leader yet"))
+
+CALL(cluster, single_points, LEADER, READ, AUDITOR, "GET", "/v1/cluster/single-points", 200,
+    "List the nodes whose loss alone would cause an outage", .bare = true, .answer = "single_points")
+
 ANSWER(gate_key, KEYS(TEXT, "gate_key", "In hex; null if the cluster has none yet"))
 
 QUERY(cluster, gate_key, gate_key, AUDITOR, "/v1/cluster/gate-key", "Get the gate key, which is a part of a join token",
