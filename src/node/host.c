@@ -40,6 +40,7 @@
     P(resource_probes) /* tries connections for `rap access explain` */                      \
     P(services)  /* the state of the built-in roles, for heartbeats */                       \
     P(keyless_ssh) /* the state of the SSH trust anchor, for heartbeats */                   \
+    P(duties)    /* the settings and files of an authority, for heartbeats */                \
     P(load)      /* CPU, memory, connections and traffic, for heartbeats */                  \
     P(shares)    /* limits that are divided into shares, for heartbeats and metrics */        \
     P(calls)     /* the API, and its local socket */                                         \

@@ -98,6 +98,7 @@ struct node {
     struct resource_probes *resource_probes; /* health/resource_probes.c */
     struct check_listener *check_listener;   /* health/check_listener.c; NULL without --health */
     struct services *services;               /* health/services.c */
+    struct duties *duties;                   /* health/duties.c */
     struct buf share_samples;                /* health/shares.c */
     struct node_load *load;                  /* health/load.c */
     bool overlay_on, synthetic_on; /* by options, whatever the configuration of the cluster says */

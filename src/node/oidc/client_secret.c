@@ -11,11 +11,16 @@
 #define FOLDER "idp-secrets"
 
 /* The file is named after the provider's id, so a new provider with the same name does not get the secret. */
+char *client_secret_stored_path(const struct node *n, const char *provider_id)
+{
+    return xasprintf("%s/" FOLDER "/%s", n->member->data_dir, provider_id);
+}
+
 static char *stored_path(const struct node *n, struct blob provider)
 {
     char id[UUID_TEXT_MAX];
     mp_find_str(provider, "idp_id", id, sizeof id);
-    return xasprintf("%s/" FOLDER "/%s", n->member->data_dir, id);
+    return client_secret_stored_path(n, id);
 }
 
 char *client_secret_find(const struct node *n, struct blob provider)
@@ -114,6 +119,7 @@ int here_idp_secret_set(struct node *n, struct admin_call *c, struct mp_writer *
         mp_find_str(buf_blob(&provider), "idp_name", name, sizeof name);
         log_info(LOG_ADMIN, "changed the client secret of an identity provider",
                  "idp=%s by=%s stored=%d", name, c->actor_id, secret.len > 0);
+        node_report_soon(n); /* health/duties.c reports which secrets exist */
         mp_doc_begin(w, &d);
         mp_doc_str(w, &d, "node_name", n->member->node_name);
         mp_doc_bool(w, &d, "stored", secret.len > 0);

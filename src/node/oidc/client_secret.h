@@ -7,6 +7,8 @@
 
 /* The path of the secret of a provider, which is a document of authority_idp_asked. The caller frees it. NULL: none. */
 char *client_secret_find(const struct node *n, struct blob provider);
+/* Where `rap sso set` stores the secret, whether or not it exists. The caller frees it. */
+char *client_secret_stored_path(const struct node *n, const char *provider_id);
 /* Removes the stored secrets of deleted providers. */
 void client_secrets_prune(struct node *n);
 
