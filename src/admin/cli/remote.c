@@ -29,6 +29,21 @@ static int check_login(struct cli *c)
     return remote_open(c);
 }
 
+int remote_attach(struct cli *c, const struct context *context, struct errmsg *em)
+{
+    struct remote *r = xcalloc(1, sizeof *r);
+    const int rc = context_key(context, &r->key, em);
+    if (rc != 0) {
+        free(r);
+        return rc;
+    }
+    r->at = *context;
+    r->kept = true;
+    pki_key_public(r->key, r->public_key);
+    c->remote = r;
+    return 0;
+}
+
 int remote_open(struct cli *c)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -41,18 +56,11 @@ int remote_open(struct cli *c)
     if (rc == -ERR_NOT_FOUND && name == NULL) {
         return CLI_OK;
     }
-    struct remote *r = xcalloc(1, sizeof *r);
-    rc = rc != 0 ? rc : context_key(&x, &r->key, &em);
-    if (rc != 0) {
-        free(r);
+    if (rc != 0 || (rc = remote_attach(c, &x, &em)) != 0) {
         const char *next = "check `rap context list`, or log in again with `rap login HOST`";
         return rc == -ERR_NOT_FOUND ? cli_fail_no_login(c, rc, next, em.text)
                                     : cli_fail(c, rc, next, "%s", em.text);
     }
-    r->at = x;
-    r->kept = true;
-    pki_key_public(r->key, r->public_key);
-    c->remote = r;
     context_renew(c);
     return check_login(c);
 }

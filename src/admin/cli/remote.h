@@ -52,6 +52,8 @@ const char *remote_chosen(const struct cli *c);
 /* By --context, RAP_CONTEXT, or the context in use unless a data directory was named; c->remote stays NULL when it is
  * the node of this host. Exit code. */
 int remote_open(struct cli *c);
+/* As remote_open, for this context, but prints nothing, and neither renews nor checks the login. Returns 0 or an error. */
+int remote_attach(struct cli *c, const struct context *context, struct errmsg *em);
 void remote_close(struct cli *c);
 
 #define REMOTE_TOUCH_MAX (PERSON_TOUCH_MAX + 1)

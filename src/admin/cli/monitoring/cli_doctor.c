@@ -10,6 +10,7 @@
 #include "admin/cli/monitoring/doctor_programs.h"
 #include "admin/cli/monitoring/doctor_sandbox.h"
 #include "admin/cli/monitoring/doctor_recording.h"
+#include "admin/cli/monitoring/doctor_redundancy.h"
 #include "admin/cli/monitoring/doctor_relay.h"
 #include "admin/cli/remote.h"
 #include "admin/cli/vpn/cli_keep.h"
@@ -36,6 +37,7 @@ struct doctor_run {
     enum cli_check_result worst;
     struct buf status; /* empty: no daemon answers */
     struct buf trust;
+    struct buf single_points; /* empty: the list is not available here */
 };
 
 static void take(void *data, const struct cli_check *check)
@@ -598,6 +600,10 @@ static void finish(struct doctor_run *r)
     mp_doc_key(&b.w, &b.d, "items");
     mp_put_array(&b.w, r->count);
     mp_put_raw(&b.w, buf_blob(&r->rows));
+    if (r->single_points.len > 0) {
+        mp_doc_key(&b.w, &b.d, "single_points");
+        mp_put_raw(&b.w, buf_blob(&r->single_points));
+    }
     out_json(r->c, util_body_end(&b));
     util_body_fini(&b);
 }
@@ -613,6 +619,7 @@ int doctor_run_with(struct cli *c, doctor_checks more)
     }
     buf_init(&r.rows, CHECKS_MAX_BYTES);
     buf_init(&r.trust, TRUST_SIGNED_MAX);
+    buf_init(&r.single_points, CLIENT_DOC_MAX);
     mp_writer_init(&r.w, &r.rows);
     struct cli_doctor o = {
         .data_dir = c->data_dir, .token = has_token ? &token : NULL, .data = &r, .found = take};
@@ -643,7 +650,10 @@ int doctor_run_with(struct cli *c, doctor_checks more)
     if (OS_HAS_TUN && !has_token) {
         use_names_check(c, take, &r);
     }
+    doctor_redundancy_fetch(c, buf_blob(&r.status), &r.single_points);
+    doctor_redundancy_report(buf_blob(&r.single_points), take, &r);
     finish(&r);
+    buf_fini(&r.single_points);
     buf_fini(&r.rows);
     buf_fini(&r.status);
     buf_fini(&r.trust);

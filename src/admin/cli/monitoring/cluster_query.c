@@ -43,17 +43,6 @@ static int fetch(struct query *q, const char *path)
     return rc;
 }
 
-static bool may_call(struct blob person, const char *method)
-{
-    struct mp_reader r;
-    for (uint32_t n = survey_list(person, "can", &r); n > 0 && r.err == 0; n--) {
-        if (blob_equal(mp_get_str(&r, SIZE_MAX), blob_str(method))) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static int put_summary(struct query *q)
 {
     char health[16];
@@ -185,10 +174,11 @@ static int query_cluster(struct query *q, bool nodes)
     if (q->c->remote != NULL) {
         guest_contexts_create(&q->c->remote->at, person);
     }
-    if (!may_call(person, "cluster.show")) {
+    if (!survey_may_call(person, "cluster.show")) {
         return 0;
     }
-    rc = may_call(person, "cluster.summary") ? put_summary(q) : put_summary_of_old_release(q);
+    rc = survey_may_call(person, "cluster.summary") ? put_summary(q)
+                                                    : put_summary_of_old_release(q);
     return rc == 0 && nodes ? put_nodes(q) : rc;
 }
 

@@ -41,6 +41,17 @@ uint32_t survey_list(struct blob doc, const char *key, struct mp_reader *ret)
     return mp_peek(ret) == MP_ARRAY ? mp_get_array(ret, UINT32_MAX) : 0;
 }
 
+bool survey_may_call(struct blob person, const char *method)
+{
+    struct mp_reader r;
+    for (uint32_t n = survey_list(person, "can", &r); n > 0 && r.err == 0; n--) {
+        if (blob_equal(mp_get_str(&r, SIZE_MAX), blob_str(method))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- the processes --- */
 
 struct reader {

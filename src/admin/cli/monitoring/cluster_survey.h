@@ -46,5 +46,7 @@ void survey_fini(struct survey *survey);
 
 /* Starts reading the list under a key, and returns its length; 0 if there is no list. */
 uint32_t survey_list(struct blob doc, const char *key, struct mp_reader *ret);
+/* person: the response of GET /v1/person. */
+bool survey_may_call(struct blob person, const char *method);
 
 #endif
