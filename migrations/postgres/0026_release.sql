@@ -54,3 +54,36 @@ ALTER TABLE rap.access_sessions ADD COLUMN "recording_deleted_at" bigint;
 ALTER TABLE rap.access_sessions ADD COLUMN "recording_deleted_by" text;
 ALTER TABLE rap.access_sessions ADD COLUMN "recording_erased_at" bigint;
 ALTER TABLE rap.access_sessions ADD COLUMN "recording_organization" text;
+CREATE TABLE rap.wireguard_addresses (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "gateway_id" text COLLATE "C" NOT NULL,
+    "resource_id" text COLLATE "C" NOT NULL,
+    "host" bigint,
+    PRIMARY KEY ("cluster_id", "gateway_id", "resource_id")
+);
+SELECT rap.protect('wireguard_addresses');
+CREATE TABLE rap.wireguard_delegations (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "node_id" text COLLATE "C" NOT NULL,
+    "device_id" text COLLATE "C" NOT NULL,
+    "public_key" text,
+    PRIMARY KEY ("cluster_id", "node_id", "device_id")
+);
+SELECT rap.protect('wireguard_delegations');
+ALTER TABLE rap.wireguard_gateways ADD COLUMN "name" text;
+CREATE TABLE rap.wireguard_members (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "node_id" text COLLATE "C" NOT NULL,
+    "gateway_id" text,
+    "difference" text,
+    "endpoint" text,
+    "public_key" text,
+    "device_network" text,
+    "device_base" bigint,
+    "service_network" text,
+    "supports_exits" bigint,
+    "endpoint_addresses" bytea,
+    "supports_groups" bigint,
+    PRIMARY KEY ("cluster_id", "node_id")
+);
+SELECT rap.protect('wireguard_members');

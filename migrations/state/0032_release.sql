@@ -89,3 +89,39 @@ ALTER TABLE access_sessions ADD COLUMN recording_deleted_at INTEGER;
 ALTER TABLE access_sessions ADD COLUMN recording_deleted_by TEXT;
 ALTER TABLE access_sessions ADD COLUMN recording_erased_at INTEGER; -- by the authority that stored it
 CREATE INDEX access_sessions_deleted ON access_sessions (recording_deleted_at) WHERE recording_deleted_at IS NOT NULL;
+
+-- Gateways with several members (nouns/identity/wireguard/wireguard_group.h). wireguard_gateways.node_id and
+-- admin_devices.gateway_node_id are now the id of a gateway, and admin_devices.delegated_key is always NULL.
+ALTER TABLE wireguard_gateways ADD COLUMN name TEXT; -- NULL: that of the node with the gateway's id
+CREATE TABLE wireguard_members (
+    node_id TEXT PRIMARY KEY NOT NULL,
+    cluster_id TEXT NOT NULL,
+    gateway_id TEXT, -- NULL: the node has the key and endpoint of a gateway, and waits to be added
+    difference TEXT, -- from the gateway: a column's name or 'release'; NULL: none
+    endpoint TEXT NOT NULL,
+    public_key TEXT NOT NULL,
+    device_network TEXT NOT NULL,
+    device_base INTEGER NOT NULL,
+    service_network TEXT NOT NULL,
+    supports_exits INTEGER,
+    endpoint_addresses BLOB,
+    supports_groups INTEGER
+) STRICT, WITHOUT ROWID;
+CREATE INDEX wireguard_members_by_gateway ON wireguard_members (gateway_id, node_id);
+CREATE TABLE wireguard_delegations (
+    node_id TEXT NOT NULL,
+    device_id TEXT NOT NULL,
+    cluster_id TEXT NOT NULL,
+    public_key TEXT NOT NULL, -- the member's signing key for the device, in hex
+    PRIMARY KEY (node_id, device_id)
+) STRICT, WITHOUT ROWID;
+CREATE UNIQUE INDEX wireguard_delegations_by_key ON wireguard_delegations (public_key);
+CREATE INDEX wireguard_delegations_by_device ON wireguard_delegations (device_id, node_id);
+CREATE TABLE wireguard_addresses (
+    gateway_id TEXT NOT NULL,
+    resource_id TEXT NOT NULL,
+    cluster_id TEXT NOT NULL,
+    host INTEGER NOT NULL, -- in the gateway's service network
+    PRIMARY KEY (gateway_id, resource_id)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX wireguard_addresses_by_resource ON wireguard_addresses (resource_id, gateway_id);

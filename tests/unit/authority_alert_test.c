@@ -337,8 +337,8 @@ static void test_a_degraded_or_full_wireguard_gateway_raises_an_alert(void **sta
     assert_int_equal(
         db_exec(
             fsm_db(l->w.fsm),
-            "INSERT INTO wireguard_gateways SELECT id, '', '', '', '', 0, '', 0, NULL, NULL FROM "
-            "nodes WHERE"
+            "INSERT INTO wireguard_gateways SELECT id, '', '', '', '', 0, '', 0, NULL, NULL, NULL"
+            " FROM nodes WHERE"
             " name = 'n0'; WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE"
             " i < 250) INSERT INTO admin_devices (id, cluster_id, user_id, name, public_key,"
             " trust_state, created_at, gateway_node_id) SELECT i, '', i, 'phone', i, 'known', 1,"
