@@ -100,8 +100,9 @@ extern const char *const query_events[]; /* NULL-terminated */
  * are found (struct query_finder), which may learn more. */
 struct naming {
     const char *by_name, *by_part;
-    const char *by_name_30; /* replaces by_name from level 30 */
-    bool hosts;             /* they are called as their host is, too */
+    const char *by_name_30;              /* replaces by_name from level 30 */
+    bool hosts;                          /* they are called as their host is, too */
+    const char *by_name_32, *by_part_32; /* replace the others from level 32 */
 };
 #define PART_OF(table, column)                                                              \
     "SELECT " column " AS id FROM " table " WHERE " column " GLOB ?1 || '*' OR " column     \
@@ -115,6 +116,7 @@ struct rows_query {
     const char *status,
         *some;          /* the same of those alone that the argument `status` is this word for */
     const char *cursor; /* the column that pages go by; NULL: id */
+    const struct query_finder *find; /* replaces that of the rows; NULL: none */
     int (*run)(struct db *db, const struct query_args *args, struct mp_writer *w,
                struct errmsg *em); /* in place of all these */
 };

@@ -22,7 +22,16 @@ static bool finds_only(struct said *s, const char *sql, const char *text, const 
 
 static const char *sql_by_name(const struct said *s, const struct naming *n)
 {
+    if (n->by_name_32 != NULL && s->x->v->level >= LEVEL_GATEWAY_GROUPS) {
+        return n->by_name_32;
+    }
     return n->by_name_30 != NULL && s->x->v->level >= LEVEL_30 ? n->by_name_30 : n->by_name;
+}
+
+static const char *sql_by_part(const struct said *s, const struct naming *n)
+{
+    return n->by_part_32 != NULL && s->x->v->level >= LEVEL_GATEWAY_GROUPS ? n->by_part_32
+                                                                           : n->by_part;
 }
 
 /* Whatever else has that name. */
@@ -69,5 +78,5 @@ bool said_is_called(struct said *s, const char *text, const struct naming *n,
         return true;
     }
     return len >= PART_MIN && strspn(low, "0123456789abcdef-") == len &&
-           !is_a_name(s, text, low, n) && finds_only(s, n->by_part, low, id);
+           !is_a_name(s, text, low, n) && finds_only(s, sql_by_part(s, n), low, id);
 }

@@ -103,12 +103,17 @@ static const struct rows *const all[] = {
 #include "wire/method_rows.h"
 };
 
+static const struct query_finder *finder_of(const struct rows *r, const struct rows_query *q)
+{
+    return q->find != NULL ? q->find : &r->find;
+}
+
 static int put_listed_row(struct db *db, const struct rows *r, const struct rows_query *q,
                           const char *text, struct mp_writer *w, struct errmsg *em)
 {
     struct buf sql;
     query_list_row_sql(q, &sql);
-    const int rc = query_one(db, &r->find, buf_cstr(&sql), text, w, em);
+    const int rc = query_one(db, finder_of(r, q), buf_cstr(&sql), text, w, em);
     buf_fini(&sql);
     return rc;
 }
@@ -123,7 +128,7 @@ static int run(struct fsm *f, const struct rows *r, const struct rows_query *q,
         return q->run(db, args, w, em);
     }
     if (args->id != NULL && q->one != NULL) {
-        return query_one(db, &r->find, q->one, args->id, w, em);
+        return query_one(db, finder_of(r, q), q->one, args->id, w, em);
     }
     if (q->all != NULL) {
         return args->id != NULL && r->find.noun != NULL ? put_listed_row(db, r, q, args->id, w, em)
