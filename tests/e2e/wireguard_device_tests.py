@@ -75,7 +75,7 @@ def test_a_wireguard_device_is_added_by_qr_code_and_is_in_the_mirror_and_the_bac
     expect([row["wireguard"] for row in c.a1.ok("user", "show", "ana")["access"]] == ["deny"], "so does rap user show")
     expect({"name": "devices_per_gateway", "used": 1, "limit": 250} in c.a1.get("/v1/cluster/summary")["capacity"], "the gateway's capacity")
 
-    wait_until(lambda: pg.value("SELECT count(delegated_key) FROM rap.admin_devices") == "1", "the delegated key to reach the mirror")
+    wait_until(lambda: pg.value("SELECT count(*) FROM rap.wireguard_delegations") == "1", "the delegated key to reach the mirror")
     expect(pg.value("SELECT endpoint FROM rap.wireguard_gateways") == endpoint, "the mirror has the gateway")
     verified(c.a1)
 

@@ -193,6 +193,13 @@ static void insert_device(struct access_world *world, const struct world_device 
     db_bind_text(st, d->terms.organization);
     db_bind_int(st, d->terms.ends_ms);
     assert_int_equal(db_run(st), 0);
+    if (wireguard && fsm_level(world->w->fsm) >= LEVEL_GATEWAY_GROUPS) {
+        st = fsm_select(fsm_db(world->w->fsm),
+                        "INSERT INTO wireguard_delegations SELECT gateway_node_id, id, cluster_id,"
+                        " delegated_key FROM admin_devices WHERE id = ?",
+                        id);
+        assert_int_equal(db_run(st), 0);
+    }
 }
 
 static void set_node_key(struct access_world *world, const struct world_device *d)

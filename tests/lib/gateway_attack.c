@@ -38,7 +38,8 @@ static const char forbidden_leases[] =
     "SELECT count(*) FROM service_channel_leases l JOIN admin_devices d ON d.id = l.device_id JOIN"
     " admin_users u ON u.id = l.user_id JOIN access_grants g ON g.id = l.grant_id WHERE"
     " (l.entry_node_id = " GATEWAY_ID " OR d.gateway_node_id IS NOT NULL) AND (l.entry_node_id ="
-    " d.gateway_node_id AND l.device_key = d.delegated_key AND d.user_id = u.id AND u.status ="
+    " d.gateway_node_id AND l.device_key = (SELECT public_key FROM wireguard_delegations WHERE"
+    " node_id = l.entry_node_id AND device_id = d.id) AND d.user_id = u.id AND u.status ="
     " 'active' AND d.trust_state = 'known' AND l.expires_at <= d.expires_at AND d.expires_at >"
     " l.issued_at AND g.wireguard IS NULL AND coalesce(d.organization_id = l.organization_id, 1)"
     " AND (l.status = 'pending' OR NOT g.approval) AND (g.subject_id = u.id OR g.subject_id IN"
@@ -48,7 +49,9 @@ static const char forbidden_leases[] =
 static const char protected_values[] =
     "SELECT group_concat(line) FROM (SELECT json_array(id, user_id, public_key, trust_state,"
     " expires_at, organization_id, gateway_node_id, iif(gateway_node_id IS " GATEWAY_ID ", NULL,"
-    " json_array(delegated_key, last_handshake_at, last_endpoint))) AS line FROM admin_devices"
+    " json_array(last_handshake_at, last_endpoint))) AS line FROM admin_devices"
+    " UNION ALL SELECT json_array(node_id, device_id, public_key) FROM wireguard_delegations WHERE"
+    " node_id <> " GATEWAY_ID
     " UNION ALL SELECT json_array(node_id, endpoint, public_key) FROM wireguard_gateways WHERE"
     " node_id <> " GATEWAY_ID " UNION ALL SELECT json_array(id, status, expires_at) FROM"
     " service_channel_leases WHERE entry_node_id <> " GATEWAY_ID " UNION ALL SELECT json_array(id,"
@@ -144,7 +147,7 @@ static int send_report(struct gateway_attack *a, struct prng *rng)
     char hex[HEX32];
     pki_key_public(fresh, key);
     if (fsm_exists(fsm_select(fsm_db(a->w->fsm),
-                              "SELECT 1 FROM admin_devices WHERE delegated_key = ?",
+                              "SELECT 1 FROM wireguard_delegations WHERE public_key = ?",
                               fsm_hex(blob_of(key, sizeof key), hex))) == 1) {
         set_key(device, fresh);
         a->delegations++;

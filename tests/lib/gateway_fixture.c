@@ -25,7 +25,8 @@ static void add_delegation(const struct gateway_report *r, struct wireguard_repo
 
 int gateway_report(struct fsm_world *w, const struct gateway_report *r)
 {
-    const uint8_t public_key[WIREGUARD_KEY_BYTES] = {9, (uint8_t)r->node};
+    const uint8_t public_key[WIREGUARD_KEY_BYTES] = {
+        9, (uint8_t)(r->key_of != 0 ? r->key_of : r->node)};
     struct fsm_fake node, sender;
     struct buf delegations, handshakes;
     fsm_fake(r->node, &node);
@@ -34,8 +35,10 @@ int gateway_report(struct fsm_world *w, const struct gateway_report *r)
         .node_id = node.id,
         .endpoint = blob_str(r->endpoint != NULL ? r->endpoint : "gw.example:51820"),
         .public_key = blob_of(public_key, sizeof public_key),
-        .device_network = blob_str("100.96.0.0/16"),
-        .service_network = blob_str("100.97.0.0/16"),
+        .device_network = blob_str(r->device_network != NULL ? r->device_network : "100.96.0.0/16"),
+        .service_network = blob_str(r->service_network != NULL ? r->service_network
+                                                               : "100.97.0.0/16"),
+        .supports_groups = r->supports_groups,
         .supports_exits = r->supports_exits,
         .endpoint_addresses = r->endpoint_addresses};
     buf_init(&delegations, 1024);
@@ -50,6 +53,11 @@ int gateway_report(struct fsm_world *w, const struct gateway_report *r)
         msg_list_add(&wireguard_handshake_desc, &h, &handshakes, &body.handshakes.count);
         body.handshakes.raw = buf_blob(&handshakes);
     }
+    AUTO_BUF(proposals, CMD_BODY_MAX);
+    for (uint32_t i = 0; i < r->proposal_count; i++) {
+        msg_list_add(&wireguard_proposal_desc, &r->proposals[i], &proposals, &body.proposals.count);
+    }
+    body.proposals.raw = buf_blob(&proposals);
     struct cmd c = fsm_envelope(w, CMD_WIREGUARD_REPORT);
     c.actor_kind = blob_str(ACTOR_NODE);
     c.actor_id = blob_str(sender.id_text);
@@ -71,6 +79,20 @@ void gateway_create_networks(struct fsm_world *w, const struct uuid *web1,
         fsm_request_must(w, "vpn.create", "",
                          "{\"name\":\"%s\",\"network\":\"%s\",\"nodes\":[\"web1\"]}",
                          networks[i][0], networks[i][1]);
+    }
+}
+
+void gateway_insert(struct fsm_world *w, const char *node_id)
+{
+#define SETTINGS "endpoint, public_key, device_network, device_base, service_network"
+    static const char *const sql[] = {
+        "INSERT INTO wireguard_gateways (node_id, cluster_id, " SETTINGS ", last_host) VALUES (?,"
+        " '', '', '', '', 0, '', 2)",
+        "INSERT INTO wireguard_members (node_id, gateway_id, cluster_id, " SETTINGS ") VALUES (?1,"
+        " ?1, '', '', '', '', 0, '')"};
+    const size_t count = fsm_level(w->fsm) < LEVEL_GATEWAY_GROUPS ? 1 : 2;
+    for (size_t i = 0; i < count; i++) {
+        assert_int_equal(db_run(fsm_select(fsm_db(w->fsm), sql[i], node_id)), 0);
     }
 }
 

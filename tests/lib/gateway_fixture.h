@@ -15,6 +15,11 @@ struct gateway_report {
     int64_t handshake_at_ms;
     bool supports_exits;
     struct blob endpoint_addresses;
+    uint32_t key_of; /* the node whose WireGuard key is reported; 0: the node's own */
+    const char *device_network, *service_network; /* NULL: the default */
+    bool supports_groups;
+    const struct wireguard_proposal *proposals;
+    uint32_t proposal_count;
 };
 int gateway_report(struct fsm_world *w, const struct gateway_report *r);
 
@@ -22,6 +27,8 @@ int gateway_report(struct fsm_world *w, const struct gateway_report *r);
 void gateway_create_networks(struct fsm_world *w, const struct uuid *web1,
                              const char *const networks[][2], size_t count);
 
+/* Inserts the rows of a gateway with this one node and empty settings. */
+void gateway_insert(struct fsm_world *w, const char *node_id);
 /* Inserts a device named "phone" that is active for 12 hours, whether or not the user has a factor. */
 void gateway_insert_device(struct fsm_world *w, uint32_t node, const struct uuid *id,
                            const char *login);

@@ -429,6 +429,9 @@ static void test_an_organization_administrator_stays_in_the_tenant_view(void **s
 {
     struct scene *s = *state;
     const struct uuid phone = fsm_fake_id(22, 99);
+    struct fsm_fake gateway;
+    fsm_fake(2, &gateway);
+    gateway_insert(&s->w, gateway.id_text);
     gateway_insert_device(&s->w, 2, &phone, "max");
     run_sql(s, "UPDATE admin_devices SET name = 'gate7', named_after_host = 1 WHERE name = 'phone';"
                "UPDATE admin_devices SET organization_id = 'globex' WHERE name = 'laptop' AND"

@@ -1,5 +1,6 @@
 /* Every reference in the state has a rule, and a new object inherits nothing from a deleted one of the same name. */
 #include "lib/fsm_people.h"
+#include "lib/gateway_fixture.h"
 
 #include "lib/peer_fixture.h"
 #include "lib/fsm_time.h"
@@ -390,11 +391,7 @@ static void scene_init(struct scene *s, struct fsm_world *w, unsigned level)
     }
     if (level >= LEVEL_30) {
         run_sql(w, "UPDATE idp_people SET issuer = '" ISSUER "'");
-        run_sql(w,
-                "INSERT INTO wireguard_gateways (node_id, cluster_id, endpoint, public_key,"
-                " device_network, device_base, service_network, last_host) VALUES ('%s', '', '', "
-                "'', '', 0, '', 2)",
-                id_text(s, OBJECT_NODE, idp));
+        gateway_insert(w, id_text(s, OBJECT_NODE, idp));
         run_sql(w,
                 "INSERT INTO admin_devices (id, cluster_id, user_id, name, public_key, "
                 "trust_state, created_at, gateway_node_id, wireguard_host) VALUES ('phone', '', "

@@ -205,6 +205,7 @@ static void each_withdrawal_ends_the_lease_and_the_listing(void **state)
         assert_int_not_equal(fsm_request_lease(s->w, &s->phone, "box"), 0);
         if (steps[i][3] != NULL) {
             fsm_request_must(s->w, steps[i][3], steps[i][4], "%s", steps[i][5]);
+            fsm_must(s->w, report(s, GATEWAY, NULL, &s->phone));
         }
     }
 }
@@ -656,7 +657,7 @@ static void a_gateway_gets_fewer_leases_when_revoked_keys_fill_its_configuration
             " 'revoked', i FROM n");
     assert_int_equal(fsm_request_lease(s->w, &ben, "box"), -ERR_BUSY);
     assert_string_equal(fsm_doc_text(s->w, "reason"), "lease_size_limit_reached");
-    run_sql(s, "DELETE FROM wireguard_gateways");
+    run_sql(s, "DELETE FROM wireguard_members");
     fsm_must(s->w, fsm_request_lease(s->w, &ben, "box"));
     pki_key_free(ben.key);
 }

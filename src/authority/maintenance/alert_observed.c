@@ -204,7 +204,8 @@ static void find_full_gateways(struct authority *a, struct findings *f)
     if (fsm_level(a->fsm) < LEVEL_WIREGUARD) {
         return;
     }
-    struct db_stmt *st = wireguard_full_gateways(state_db(a), FINDINGS_NAMED_MAX);
+    struct db_stmt *st = wireguard_full_gateways(state_db(a), fsm_level(a->fsm),
+                                                 FINDINGS_NAMED_MAX);
     while (db_step(st) == 1) {
         const char *name = db_col_text(st, "name");
         struct finding *one = add_finding(f, "wireguard_full", db_col_text(st, "id"), name,
@@ -217,6 +218,42 @@ static void find_full_gateways(struct authority *a, struct findings *f)
                      "Revoke expired devices, or add a gateway.",
                      WIREGUARD_DEVICES_MAX);
             SET_TEXT(one->next, "rap device list");
+        }
+    }
+    db_done(st);
+}
+
+static void find_gateway_members(struct authority *a, struct findings *f)
+{
+    struct db_stmt *st = wireguard_member_problems(state_db(a));
+    while (db_step(st) == 1) {
+        const char *name = db_col_text(st, "name");
+        struct finding *one = add_finding(f, "wireguard_member", db_col_text(st, "node_id"), name,
+                                          GATEWAY_HOLD_MS);
+        if (one != NULL) {
+            one->severity = "warn";
+            SET_TEXT(one->title, "Node %s does not serve its WireGuard gateway", name);
+            SET_TEXT(one->detail, "Devices cannot use this node: %s.", db_col_text(st, "problem"));
+            SET_TEXT(one->next, "rap device wireguard gateways");
+        }
+    }
+    db_done(st);
+}
+
+static void find_shared_gateway_keys(struct authority *a, struct findings *f)
+{
+    struct db_stmt *st = wireguard_shared_keys(state_db(a));
+    while (db_step(st) == 1) {
+        const char *name = db_col_text(st, "name"), *other = db_col_text(st, "other_name");
+        struct finding *one = add_finding(f, "wireguard_shared_key", db_col_text(st, "id"), name,
+                                          GATEWAY_HOLD_MS);
+        if (one != NULL) {
+            one->severity = "warn";
+            SET_TEXT(one->title, "WireGuard gateways %s and %s have the same key", other, name);
+            SET_TEXT(one->detail,
+                     "Separate gateways do not serve each other's devices. Give them the same "
+                     "endpoint and join them with `rap pool add`, or give one a new key.");
+            SET_TEXT(one->next, "rap device wireguard gateways");
         }
     }
     db_done(st);
@@ -295,6 +332,10 @@ void alert_find_observed(struct authority *a, struct findings *f)
     find_degraded_gateways(o, f);
     observation_release(a, o);
     find_full_gateways(a, f);
+    if (fsm_level(a->fsm) >= LEVEL_GATEWAY_GROUPS) {
+        find_gateway_members(a, f);
+        find_shared_gateway_keys(a, f);
+    }
     find_access_requests(a, f);
 }
 

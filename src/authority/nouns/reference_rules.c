@@ -19,6 +19,7 @@
 #include "authority/nouns/identity/oidc/robot_rule.h"
 #include "authority/nouns/identity/team.h"
 #include "authority/nouns/identity/user_role.h"
+#include "authority/nouns/identity/wireguard/wireguard_group.h"
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/membership/token.h"
 #include "authority/nouns/network/pool.h"
@@ -103,6 +104,29 @@ static int end_devices(struct fsm_ctx *x, const struct reference_end *e)
     return e->event == OBJECT_DELETED
                ? fsm_objects_delete(x, OBJECT_DEVICE, ids_of(x, e), e->reason)
                : fsm_devices_revoke(x, ids_of(x, e), e->reason);
+}
+
+static int leave_gateway(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_gateway_forget_node(x, e->id, e->event, e->reason);
+}
+
+/* From LEVEL_GATEWAY_GROUPS, a gateway that still exists after leave_gateway has other members. */
+static int end_gateway_devices(struct fsm_ctx *x, const struct reference_end *e)
+{
+    const int rc = gateway_exists(x->db, e->id);
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
+    return end_devices(x, e);
+}
+
+static int delete_single_gateway(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return x->v->level >= LEVEL_GATEWAY_GROUPS
+               ? 0
+               : db_run(
+                     fsm_select(x->db, "DELETE FROM wireguard_gateways WHERE node_id = ?", e->id));
 }
 
 /* The revocation of an earlier approver must still reach these devices (login_approval.h). */
@@ -279,6 +303,7 @@ const struct reference reference_rules[] = {
     /* A revoked client node keeps its device id, which tells it from a host. A token checks its device when it is used. */
     RULE(DEVICE, "service_channel_leases", "device_id", CALL, CALL, .call = end_device_leases),
     RULE(DEVICE, "nodes", "device_id", CALL, CALL, .call = end_client_nodes, .only = "enrollment_status = 'enrolled'"),
+    RULE(DEVICE, "wireguard_delegations", "device_id", DELETE, KEEP, .since = LEVEL_GATEWAY_GROUPS), /* names late sessions */
     KEPT(DEVICE, "node_join_tokens", "device_id", ),
     RULE(DEVICE, "admin_devices", "approver_device_id", CALL, KEEP, .call = pass_on_approvals, .since = LEVEL_LOGIN_APPROVAL),
     KEPT(DEVICE, "admin_login_codes", "creator_device_id", .since = LEVEL_CREDENTIAL_CREATORS), /* related_credentials.h */
@@ -315,8 +340,12 @@ const struct reference reference_rules[] = {
     BLOCKS(NODE, "cluster_split_nodes", "node_id", "open split", "(SELECT name FROM cluster_splits WHERE id = r.split_id)",
            "rap split cancel", .only = "split_id IN (SELECT id FROM cluster_splits WHERE status = 'open')"),
     RULE(NODE, "service_channel_leases", "entry_node_id", CALL, CALL, .call = end_leases),
-    RULE(NODE, "admin_devices", "gateway_node_id", CALL, CALL, .call = end_devices),
-    RULE(NODE, "wireguard_gateways", "node_id", DELETE, DELETE, ),
+    RULE(NODE, "wireguard_members", "node_id", CALL, CALL, .call = leave_gateway, .since = LEVEL_GATEWAY_GROUPS),
+    RULE(NODE, "wireguard_delegations", "node_id", DELETE, DELETE, .since = LEVEL_GATEWAY_GROUPS),
+    RULE(NODE, "admin_devices", "gateway_node_id", CALL, CALL, .call = end_gateway_devices),
+    RULE(NODE, "wireguard_gateways", "node_id", CALL, CALL, .call = delete_single_gateway),
+    KEPT(OTHER, "wireguard_members", "gateway_id", .since = LEVEL_GATEWAY_GROUPS),   /* A gateway ends with its last member, */
+    KEPT(OTHER, "wireguard_addresses", "gateway_id", .since = LEVEL_GATEWAY_GROUPS), /* and its addresses end with it. */
     RULE(NODE, "access_grants", "subject_id", CALL, CALL, STEPWISE(end_grants), .only = "subject_kind = 'node'"),
     RULE(NODE, "access_sessions", "egress_node_id", KEEP, CALL, STEPWISE(close_sessions), .only = "closed_at IS NULL"),
     RULE(NODE, "access_sessions", "egress_node_id", KEEP, CALL, .call = mark_recordings),
@@ -371,6 +400,7 @@ const struct reference reference_rules[] = {
     RULE(RESOURCE, "access_grants", "resource_id", CALL, KEEP, STEPWISE(end_grants), .only = "pattern IS NULL"),
     RULE(RESOURCE, "service_channel_leases", "resource_id", CALL, KEEP, .call = end_leases),
     OPEN_REQUESTS_END(RESOURCE, "resource_id", KEEP),
+    RULE(RESOURCE, "wireguard_addresses", "resource_id", DELETE, KEEP, .since = LEVEL_GATEWAY_GROUPS),
     KEPT(RESOURCE, "access_sessions", "resource_id", ),
     KEPT(RESOURCE, "admin_devices", "exit_resource_id", .since = LEVEL_WIREGUARD_EXITS), /* or the gateway would resolve the device's names */
 

@@ -95,6 +95,8 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
                                         "allowed_ips",
                                         "dns_search",
                                         "exit_nodes",
+                                        "serving",
+                                        "problems",
                                         "scim_unmatched_users",
                                         "scim_waiting_users",
                                         "scim_outside_users",

@@ -39,6 +39,9 @@ ANSWER(wireguard_device, COL("DEVICE", "name", TEXT) COL("GATEWAY", "gateway_nam
        KEYS(LIST, "allowed_ips", "The gateway's networks and the subnets that are granted now, without the gateway's endpoint; "
             "with an exit node, all addresses"))
 ANSWER(wireguard_gateway, COL("GATEWAY", "name", TEXT) COL("ENDPOINT", "endpoint", TEXT) COL("HEALTH", "health", STATE)
+       COL("MEMBERS", "members", LIST, "The nodes of the gateway")
+       COL("SERVING", "serving", LIST, "The members that are online and report a running gateway")
+       COL("PROBLEMS", "problems", LIST, "Why a node does not serve, and other gateways with the same key")
        COL("EXIT NODES", "exit_nodes", LIST, "The exit nodes that the caller can select for a device on this gateway")
        COL("ID", "id", ID) KEYS(TEXT, "public_key"))
 
@@ -46,7 +49,7 @@ CHANGE(device, add, WIREGUARD_ADD, SELF, "POST", "/v1/person/devices", 201, "Add
     .fields = {
         WORD("name", "NAME", "The name of the device"),
         NEED("public_key", NULL, "The device's WireGuard public key, in base64"),
-        OPTION("gateway", "NODE", "The gateway that the device uses (default: the only one)"),
+        OPTION("gateway", "NODE", "The gateway that the device uses, or one of its members (default: the only one)"),
         OPTION("exit", "NAME", "Route the device's internet traffic and DNS queries through this exit node"),
         TIME("for", "T", "Time until the device expires, at most 30d (default: 12h)", .key = "for_ms")},
     .answer = "wireguard_device", .done = "Added WireGuard device {name}.")
@@ -73,7 +76,8 @@ CALL(device, gateways, INDEX, READ, SELF, "GET", "/v1/person/gateways", 200, "Li
 
 EVENTS("device_accreditation_ended", "device_accredited", "device_added", "device_address_changed", "device_bound",
        "device_key_copied", "device_key_delegated", "device_renewed", "device_revoked", "device_signed_in",
-       "wireguard_gateway_changed")
+       "wireguard_gateway_changed", "wireguard_member_added", "wireguard_member_removed", "wireguard_member_resumed",
+       "wireguard_member_suspended")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_DEVICE_H)

@@ -29,7 +29,7 @@ CHANGE(lease, revoke, LEASE_REVOKE, ORGANIZATION_ADMIN, "POST", "/v1/leases/{id}
     .done = "Revoked lease {id}[ of {answer.login} for {answer.resource_name}]. The lease's sessions close "
         REVOCATION_TIME ". Grants allow new connections until you run `rap grant delete`.")
 
-EVENTS("lease_approved", "lease_ended", "lease_extended", "lease_issued", "lease_requested")
+EVENTS("lease_approved", "lease_ended", "lease_extended", "lease_issued", "lease_moved", "lease_requested")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_LEASE_H)

@@ -1,6 +1,6 @@
 /* Leases: this device may use this resource from this entry node, until then. Issued by what grants say, told to
  * both ends in their signed configuration, and gone from there when anything it stands on goes. */
-#include "authority/nouns/identity/wireguard/wireguard.h"
+#include "authority/nouns/identity/wireguard/wireguard_group.h"
 #include "authority/state/command.h"
 #include "authority/state/fsm_person.h"
 #include "authority/nouns/backlog.h"
@@ -300,15 +300,18 @@ static bool is_over(const struct fsm_ctx *x, int64_t ends_ms)
 /* A delegated key is known only at the device's own gateway, and only while that node has its role. */
 #define KEY_AT_NODE_                                                                        \
     "d.public_key = ?1 OR (d.delegated_key = ?1 AND d.gateway_node_id = ?2 AND " SQL_IS_GATEWAY("?2") ")"
+#define KEY_AT_MEMBER_ \
+    "d.public_key = ?1 OR d.id = " SQL_DELEGATED_DEVICE("?1 AND node_id = ?2 AND " SQL_IS_GATEWAY("?2"))
 #define LIMIT_ "coalesce(d.organization_id, '')"
 static int find_person(struct fsm_ctx *x, const struct fsm_node *entry, struct asking *a)
 {
     bool revoked = false;
     bool disabled = false;
-    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_30 ? WHO_(LIMIT_, KEY_AT_NODE_)
-                                           : x->v->level >= LEVEL_29
-                                               ? WHO_(LIMIT_, "d.public_key = ?")
-                                               : WHO_("''", "d.public_key = ?"));
+    struct db_stmt *st = db_prepare(
+        x->db, x->v->level >= LEVEL_GATEWAY_GROUPS ? WHO_(LIMIT_, KEY_AT_MEMBER_)
+               : x->v->level >= LEVEL_30           ? WHO_(LIMIT_, KEY_AT_NODE_)
+               : x->v->level >= LEVEL_29           ? WHO_(LIMIT_, "d.public_key = ?")
+                                                   : WHO_("''", "d.public_key = ?"));
     db_bind_text(st, a->key);
     if (x->v->level >= LEVEL_30) {
         db_bind_text(st, entry->id);
@@ -461,18 +464,39 @@ int fsm_lease_load_current(struct fsm_ctx *x, const char *id, struct lease_row *
     return fsm_lease_load(x, id, ret);
 }
 
+/* An approval belongs to one lease, so that lease follows a WireGuard device to another member of its gateway. */
+static int move_approved_lease(struct fsm_ctx *x, const struct asking *a)
+{
+    char id[UUID_TEXT_MAX];
+    int rc = gateway_find_approved_lease(x, &a->holder, id);
+    if (rc != 1 || (rc = fsm_lease_room(x, a->holder.entry, a->holder.resource)) != 0) {
+        return rc;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "UPDATE service_channel_leases SET entry_node_id = ?2, device_key = ?3 WHERE id = ?1", id);
+    db_bind_text(st, a->holder.entry);
+    db_bind_text(st, a->key);
+    rc = db_run(st);
+    return rc != 0 || db_changes(x->db) == 0 ? rc : audit_lease(x, "lease_moved", id, NULL);
+}
+
 /* The lease that this device already has for the resource, if any. */
 static int find_lease(struct fsm_ctx *x, const struct asking *a, struct lease_row *ret)
 {
     char id[UUID_TEXT_MAX];
     *ret = (struct lease_row){.holder = a->holder};
+    int rc = move_approved_lease(x, a);
+    if (rc != 0) {
+        return rc;
+    }
     struct db_stmt *st = fsm_select(x->db,
                                     "SELECT id FROM service_channel_leases WHERE device_key = ? AND"
                                     " entry_node_id = ? AND resource_id = ?",
                                     a->key);
     db_bind_text(st, a->holder.entry);
     db_bind_text(st, a->holder.resource);
-    int rc = fsm_one_text(st, id, sizeof id);
+    rc = fsm_one_text(st, id, sizeof id);
     if (rc == 1) {
         rc = fsm_lease_load_current(x, id, ret);
     } else if (rc == 0) {

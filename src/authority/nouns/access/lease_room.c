@@ -103,13 +103,16 @@ static int add_gateway_bytes(struct fsm_ctx *x, const char *entry, const char *r
     if (x->v->level < LEVEL_30 || *bytes <= LEASES_BYTES_MAX - WIREGUARD_CONFIG_MAX_BYTES) {
         return 0;
     }
-    struct db_stmt *st = fsm_select(
-        x->db,
-        "SELECT min(?3, (SELECT count(*) FROM banned_keys)) + (SELECT count(*) FROM"
-        " cluster_memberships WHERE membership_status = 'disabled') FROM wireguard_gateways w,"
-        " organization_resources r WHERE r.id = ?2 AND (w.node_id IN (?1, r.node_id) OR w.node_id"
-        " IN (SELECT node_id FROM egress_pool_members WHERE pool_id = r.egress_pool_id)) LIMIT 1",
-        entry);
+#define LISTED_KEYS_AT(gateways)                                                                  \
+    "SELECT min(?3, (SELECT count(*) FROM banned_keys)) + (SELECT count(*) FROM"                  \
+    " cluster_memberships WHERE membership_status = 'disabled') FROM " gateways " w,"             \
+    " organization_resources r WHERE r.id = ?2 AND (w.node_id IN (?1, r.node_id) OR w.node_id"    \
+    " IN (SELECT node_id FROM egress_pool_members WHERE pool_id = r.egress_pool_id)) LIMIT 1"
+    struct db_stmt *st = fsm_select(x->db,
+                                    x->v->level < LEVEL_GATEWAY_GROUPS
+                                        ? LISTED_KEYS_AT("wireguard_gateways")
+                                        : LISTED_KEYS_AT("wireguard_members"),
+                                    entry);
     db_bind_text(st, resource);
     db_bind_int(st, REVOKED_TOLD_MAX);
     const int rc = fsm_one_int(st, &keys);

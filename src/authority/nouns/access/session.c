@@ -8,6 +8,7 @@
 #include "authority/nouns/access/recording.h"
 #include "authority/nouns/access/session.h"
 #include "authority/nouns/access/session_context.h"
+#include "authority/nouns/identity/wireguard/wireguard_group.h"
 
 #define FSM_SQL_SESSION                                                                       \
     "SELECT s.id, s.cluster_id, s.login, s.user_id, s.device_name, s.resource_id,"             \
@@ -196,7 +197,10 @@ static int find_owner(struct fsm_ctx *x, const struct session_report *b, const c
     } else if (rc == 0) {
         db_done(st);
         st = db_prepare(x->db,
-                        x->v->level >= LEVEL_30
+                        x->v->level >= LEVEL_GATEWAY_GROUPS
+                            ? "SELECT name, user_id FROM admin_devices WHERE public_key = ?1 OR id "
+                              "= " SQL_DELEGATED_DEVICE("?1")
+                        : x->v->level >= LEVEL_30
                             ? "SELECT name, user_id FROM admin_devices WHERE public_key = ?1 OR "
                               "delegated_key = ?1"
                             : "SELECT name, user_id FROM admin_devices WHERE public_key = ?");
@@ -222,7 +226,8 @@ static int name_as_known(struct fsm_ctx *x, struct session_report *b, struct rep
 {
     char text[HEX32];
     struct db_stmt *st = db_prepare(
-        x->db, x->v->level >= LEVEL_30
+        x->db, x->v->level >= LEVEL_GATEWAY_GROUPS ? SQL_LOGIN_OF_KEY
+               : x->v->level >= LEVEL_30
                    ? "SELECT u.login FROM admin_devices d JOIN admin_users u ON u.id = d.user_id "
                      "WHERE d.public_key = ?1 OR d.delegated_key = ?1"
                    : "SELECT u.login FROM admin_devices d JOIN admin_users u"

@@ -41,7 +41,7 @@ static int wireguard_address(struct fsm_ctx *x, const struct uuid *entry_node_id
     char key_hex[HEX32], entry[UUID_TEXT_MAX], reported[IP_TEXT_MAX_BYTES + 1];
     const int rc = x->v->level < LEVEL_31
                        ? 0
-                       : wireguard_last_address(x->db, fsm_id(entry_node_id, entry),
+                       : wireguard_last_address(x->db, x->v->level, fsm_id(entry_node_id, entry),
                                                 fsm_hex(key, key_hex), reported);
     if (rc == 1 && !copy_ip(claimed, ret)) {
         (void)copy_ip(blob_str(reported), ret); /* otherwise the address is unknown */

@@ -34,24 +34,28 @@
     " LEFT JOIN nodes n ON n.id = d.node_id"
 
 /* From level 30, the node of a WireGuard device is its gateway. */
-#define FSM_SQL_DEVICE_WITH(more)                                                                 \
+#define FSM_SQL_DEVICE_WITH(node_name, more)                                                      \
     "SELECT d.id, d.cluster_id, d.user_id, u.login, d.name, coalesce(d.gateway_node_id,"       \
-    " d.node_id) AS node_id, n.name AS node_name, d.public_key, CASE WHEN d.trust_state ="     \
+    " d.node_id) AS node_id, " node_name " AS node_name, d.public_key, CASE WHEN d.trust_state ="  \
     " 'known' AND d.accredited_at IS NOT NULL THEN 'accredited' ELSE d.trust_state END AS"     \
     " trust_state, d.created_at, d.expires_at, d.revoked_at, iif(d.wireguard_host IS NULL,"    \
     " 'client', 'wireguard') AS kind, d.last_handshake_at, d.last_endpoint" more " FROM admin_devices" \
     " d LEFT JOIN admin_users u ON u.id = d.user_id LEFT JOIN nodes n ON n.id ="               \
     " coalesce(d.gateway_node_id, d.node_id)"
-#define FSM_SQL_DEVICE_30 FSM_SQL_DEVICE_WITH("")
-#define FSM_SQL_DEVICE_31 FSM_SQL_DEVICE_WITH(", " SQL_EXIT_NAME("d") " AS exit_name")
+#define FSM_SQL_DEVICE_30 FSM_SQL_DEVICE_WITH("n.name", "")
+#define FSM_SQL_DEVICE_31 FSM_SQL_DEVICE_WITH("n.name", ", " SQL_EXIT_NAME("d") " AS exit_name")
+#define FSM_SQL_DEVICE_32                                                                          \
+    FSM_SQL_DEVICE_WITH("coalesce((SELECT name FROM wireguard_gateways WHERE node_id ="            \
+                        " d.gateway_node_id), n.name)", ", " SQL_EXIT_NAME("d") " AS exit_name")
 
 int fsm_device_put(struct fsm_ctx *x, const char *id)
 {
     return fsm_doc_put(x,
-                       x->v->level >= LEVEL_31        ? FSM_SQL_DEVICE_31 " WHERE d.id = ?"
-                       : x->v->level >= LEVEL_30      ? FSM_SQL_DEVICE_30 " WHERE d.id = ?"
-                       : x->v->level >= LEVEL_FACTORS ? FSM_SQL_DEVICE_NOW " WHERE d.id = ?"
-                                                      : FSM_SQL_DEVICE " WHERE d.id = ?",
+                       x->v->level >= LEVEL_GATEWAY_GROUPS ? FSM_SQL_DEVICE_32 " WHERE d.id = ?"
+                       : x->v->level >= LEVEL_31           ? FSM_SQL_DEVICE_31 " WHERE d.id = ?"
+                       : x->v->level >= LEVEL_30           ? FSM_SQL_DEVICE_30 " WHERE d.id = ?"
+                       : x->v->level >= LEVEL_FACTORS      ? FSM_SQL_DEVICE_NOW " WHERE d.id = ?"
+                                                           : FSM_SQL_DEVICE " WHERE d.id = ?",
                        id);
 }
 
@@ -609,7 +613,8 @@ ROWS(devices,
                   " u.login || '/' || d.name = ?1 AND d.trust_state <> 'revoked' LIMIT 2",
               .by_part = PART_OF("admin_devices", "id")},
      .list = &device_list,
-     .query = {{.level = LEVEL_31, .all = FSM_SQL_DEVICE_31},
+     .query = {{.level = LEVEL_GATEWAY_GROUPS, .all = FSM_SQL_DEVICE_32},
+               {.level = LEVEL_31, .all = FSM_SQL_DEVICE_31},
                {.level = LEVEL_30, .all = FSM_SQL_DEVICE_30},
                {.level = LEVEL_FACTORS, .all = FSM_SQL_DEVICE_NOW},
                {.level = LEVEL_ACCESS, .all = FSM_SQL_DEVICE}});

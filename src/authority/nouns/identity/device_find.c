@@ -1,5 +1,6 @@
 /* Whose device signed a call, as an authority looks it up before anything is proposed. Nothing here changes the state. */
 #include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/wireguard/wireguard_group.h"
 
 bool device_sign_in_is_decided(struct db *db, const struct person_call *c, const char *user)
 {
@@ -56,9 +57,12 @@ bool device_is_unrevoked(struct fsm *f, struct blob key)
 bool device_find_login(struct fsm *f, struct blob key, char ret[NAME_MAX_BYTES + 1])
 {
     char hex[HEX32];
-    return fsm_one_text(fsm_select(f->db,
-                                   "SELECT u.login FROM admin_devices d JOIN admin_users u ON u.id"
-                                   " = d.user_id WHERE d.public_key = ?1 OR d.delegated_key = ?1",
-                                   fsm_hex(key, hex)),
-                        ret, NAME_MAX_BYTES + 1) == 1;
+    return fsm_one_text(
+               fsm_select(f->db,
+                          fsm_level(f) >= LEVEL_GATEWAY_GROUPS
+                              ? SQL_LOGIN_OF_KEY
+                              : "SELECT u.login FROM admin_devices d JOIN admin_users u ON u.id"
+                                " = d.user_id WHERE d.public_key = ?1 OR d.delegated_key = ?1",
+                          fsm_hex(key, hex)),
+               ret, NAME_MAX_BYTES + 1) == 1;
 }

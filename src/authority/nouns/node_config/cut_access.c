@@ -41,15 +41,19 @@ static int cut_egress(struct db *state, const char *lease_id, struct buf *raw, s
 /* From level 30, the serving node records native SSH. An entry node that is not an authority belongs to the user, so an older
  * serving node must refuse the lease. An authority records its browser terminals itself, with a serving node of any version, and
  * refuses a native session unless the serving node confirms the recording. */
-static int cut_ssh_recording(struct db *state, struct db_stmt *row, struct config_lease *m)
+static int cut_ssh_recording(struct db *state, unsigned level, struct db_stmt *row,
+                             struct config_lease *m)
 {
     if (m->ssh_record == RECORD_OFF) {
         return 0;
     }
     struct db_stmt *st = fsm_select(
         state,
-        "SELECT 1 FROM cluster_authorities WHERE node_id = ? AND status <> 'removed' AND NOT "
-        "EXISTS (SELECT 1 FROM admin_devices WHERE delegated_key = ?)",
+        level >= LEVEL_GATEWAY_GROUPS
+            ? "SELECT 1 FROM cluster_authorities WHERE node_id = ? AND status <> 'removed' AND NOT "
+              "EXISTS (SELECT 1 FROM wireguard_delegations WHERE public_key = ?)"
+            : "SELECT 1 FROM cluster_authorities WHERE node_id = ? AND status <> 'removed' AND NOT "
+              "EXISTS (SELECT 1 FROM admin_devices WHERE delegated_key = ?)",
         db_col_text(row, "entry_node_id"));
     db_bind_text(st, db_col_text(row, "device_key"));
     const int rc = fsm_exists(st);
@@ -90,7 +94,7 @@ static int cut_terms(struct db *state, unsigned level, struct db_stmt *row,
     if (!blob_equal(m->protocol, blob_str("ssh"))) {
         m->ssh_record = RECORD_OFF;
     }
-    rc = rc < 0 ? rc : cut_ssh_recording(state, row, m);
+    rc = rc < 0 ? rc : cut_ssh_recording(state, level, row, m);
     if (db_col_int(row, "begins") == 0) {
         m->record = RECORD_OFF;
     }

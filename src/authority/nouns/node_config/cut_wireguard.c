@@ -1,6 +1,6 @@
 /* The part of a gateway's configuration that lists its devices and their services. */
 #include "authority/nouns/access/grants/coverage.h"
-#include "authority/nouns/identity/wireguard/wireguard.h"
+#include "authority/nouns/identity/wireguard/wireguard_group.h"
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/network/vpn.h"
@@ -11,10 +11,11 @@
 #define SLOTS (2 * WIREGUARD_SERVICES_MAX)
 
 struct builder {
-    const char *node_id;
+    const char *node_id, *gateway_id;
     unsigned level;
     struct buf services, devices, exit_devices;
     struct config_wireguard config;
+    uint8_t public_key[WIREGUARD_KEY_BYTES];
     struct node_ids device_ids;
     struct uuid service_ids[WIREGUARD_SERVICES_MAX];
     uint16_t slots[SLOTS]; /* a hash table of indexes into service_ids, plus one */
@@ -22,18 +23,8 @@ struct builder {
 };
 
 /* clang-format off */
-#define DEVICES(columns, joins)                                                                   \
-    "SELECT " columns " FROM admin_devices d JOIN admin_users u ON u.id = d.user_id" joins        \
-    " WHERE d.gateway_node_id = ?1 AND d.trust_state <> 'revoked' AND u.status = 'active'"
-#define GRANT_OF_DEVICE "d.id AS device_id, g.id AS grant_id, g.pattern IS NOT NULL AS wildcard," \
-    " coalesce(d.organization_id, '') AS organization"
 /* Grants for single resources come first, so that a large wildcard cannot displace them. */
-#define GRANTS_OF_DEVICES                                                                         \
-    DEVICES(GRANT_OF_DEVICE, " JOIN access_grants g ON g.subject_kind = 'user' AND g.subject_id = u.id") \
-    " AND " COVERAGE_FOR_WIREGUARD " UNION ALL "                                                  \
-    DEVICES(GRANT_OF_DEVICE, " JOIN team_members m ON m.user_id = u.id JOIN access_grants g ON"   \
-            " g.subject_kind = 'team' AND g.subject_id = m.team_id")                              \
-    " AND " COVERAGE_FOR_WIREGUARD " ORDER BY wildcard, grant_id, organization"
+#define GRANTS_OF_DEVICES SQL_GRANTS_OF_DEVICES " ORDER BY wildcard, grant_id, organization"
 #define RESOURCES_OF_GRANT(or_exit)                                                                 \
     "SELECT r.id, r.name, r.organization_id, r.protocol, coalesce(r.target_ref, '') AS target,"   \
     " r.self_service FROM " COVERAGE_PAIRS                                                        \
@@ -42,13 +33,30 @@ struct builder {
 #define OR_SELECTED_EXIT                                                                          \
     " OR r.id IN (SELECT exit_resource_id FROM admin_devices WHERE gateway_node_id = ?3 AND"      \
     " trust_state <> 'revoked')"
-#define DEVICE_ROWS(exit_id)                                                                      \
-    DEVICES("d.id, d.name, d.public_key, d.wireguard_host, d.expires_at, d.delegated_key,"        \
-            " u.login, " exit_id " AS exit_id", "") " ORDER BY d.id"
-#define GATEWAY_ROW(more)                                                                         \
-    "SELECT endpoint, public_key, device_network, device_base, service_network" more " FROM"      \
-    " wireguard_gateways WHERE node_id = ?"
+#define DEVICE_ROWS(key, exit_id)                                                                 \
+    SQL_DEVICES("d.id, d.name, d.public_key, d.wireguard_host, d.expires_at, " key " AS delegated_key," \
+                " u.login, " exit_id " AS exit_id", "") " ORDER BY d.id"
+#define KEY_OF_MEMBER "(SELECT public_key FROM wireguard_delegations WHERE node_id = ?2 AND device_id = d.id)"
+#define REPORT_ROW(more, table)                                                                   \
+    "SELECT endpoint, public_key, device_network, device_base, service_network" more " FROM " table \
+    " p WHERE node_id = ?"
+#define COLUMNS_31 ", supports_exits, endpoint_addresses"
+#define MEMBER_ROW                                                                                \
+    REPORT_ROW(COLUMNS_31 ", supports_groups, gateway_id, " SQL_MEMBER_PROBLEM("p") " AS problem", "wireguard_members")
 /* clang-format on */
+
+static int read_host(struct db *state, const struct builder *b, const char *resource_id,
+                     uint64_t *ret)
+{
+    int64_t host = 0;
+    struct db_stmt *st = fsm_select(
+        state, "SELECT host FROM wireguard_addresses WHERE gateway_id = ? AND resource_id = ?",
+        b->gateway_id);
+    db_bind_text(st, resource_id);
+    const int rc = fsm_one_int(st, &host);
+    *ret = (uint64_t)host;
+    return rc < 0 ? rc : 0;
+}
 
 static int append_service(struct db *state, struct db_stmt *row, const struct uuid *id,
                           struct builder *b)
@@ -70,6 +78,11 @@ static int append_service(struct db *state, struct db_stmt *row, const struct uu
         s.network = target;
         s.dns = blob_str(dns.base);
         s.dns_more = blob_str(dns.more);
+    } else if (b->config.supports_groups) {
+        const int rc = read_host(state, b, db_col_text(row, "id"), &s.host);
+        if (rc != 0) {
+            return rc;
+        }
     }
     b->service_ids[b->config.services.count] = *id;
     msg_list_add(&config_wireguard_service_desc, &s, &b->services, &b->config.services.count);
@@ -114,7 +127,7 @@ static int mark_grant(struct db *state, struct db_stmt *grant, struct builder *b
                                     db_col_text(grant, "grant_id"));
     db_bind_text(st, db_col_text(grant, "organization"));
     if (b->level >= LEVEL_WIREGUARD_EXITS) {
-        db_bind_text(st, b->node_id);
+        db_bind_text(st, b->gateway_id);
     }
     memset(bitmap, 0, BITMAP_BYTES);
     while ((rc = db_step(st)) == 1 && (rc = mark_service(state, st, b, bitmap)) == 0) {
@@ -142,7 +155,7 @@ static int collect_services(struct db *state, struct builder *b)
     char previous[UUID_TEXT_MAX + ORGANIZATION_MAX_BYTES + 1] = "", current[sizeof previous];
     uint8_t of_grant[BITMAP_BYTES] = {0};
     int rc = 0;
-    struct db_stmt *st = fsm_select(state, GRANTS_OF_DEVICES, b->node_id);
+    struct db_stmt *st = fsm_select(state, GRANTS_OF_DEVICES, b->gateway_id);
     while (rc >= 0 && (rc = db_step(st)) == 1) {
         (void)snprintf(current, sizeof current, "%s%s", db_col_text(st, "grant_id"),
                        db_col_text(st, "organization"));
@@ -189,10 +202,26 @@ static int append_device(struct db_stmt *row, int64_t base, struct builder *b)
     return b->exit_devices.err;
 }
 
+static struct db_stmt *select_devices(struct db *state, const struct builder *b)
+{
+    if (b->level < LEVEL_GATEWAY_GROUPS) {
+        return fsm_select(state,
+                          b->level < LEVEL_WIREGUARD_EXITS
+                              ? DEVICE_ROWS("d.delegated_key", "NULL")
+                              : DEVICE_ROWS("d.delegated_key", "d.exit_resource_id"),
+                          b->gateway_id);
+    }
+    struct db_stmt *st = fsm_select(state, DEVICE_ROWS(KEY_OF_MEMBER, "d.exit_resource_id"),
+                                    b->gateway_id);
+    db_bind_text(st, b->node_id);
+    return st;
+}
+
 static int collect_devices(struct db *state, int64_t base, struct builder *b)
 {
-    int rc = node_ids_read(fsm_select(state, DEVICES("d.id", "") " ORDER BY d.id", b->node_id),
-                           "id", &b->device_ids);
+    int rc = node_ids_read(
+        fsm_select(state, SQL_DEVICES("d.id", "") " ORDER BY d.id", b->gateway_id), "id",
+        &b->device_ids);
     if (rc != 0 || b->device_ids.count == 0) {
         return rc;
     }
@@ -200,10 +229,7 @@ static int collect_devices(struct db *state, int64_t base, struct builder *b)
     if (rc != 0) {
         return rc;
     }
-    struct db_stmt *st = fsm_select(
-        state,
-        b->level < LEVEL_WIREGUARD_EXITS ? DEVICE_ROWS("NULL") : DEVICE_ROWS("d.exit_resource_id"),
-        b->node_id);
+    struct db_stmt *st = select_devices(state, b);
     while ((rc = db_step(st)) == 1 && (rc = append_device(st, base, b)) == 0) {
     }
     db_done(st);
@@ -213,10 +239,30 @@ static int collect_devices(struct db *state, int64_t base, struct builder *b)
     return rc;
 }
 
+/* The configuration points into the row. */
+static int repeat_report(struct db_stmt *row, struct builder *b)
+{
+    if (b->level >= LEVEL_31) {
+        b->config.supports_exits = !db_col_is_null(row, "supports_exits");
+        b->config.endpoint_addresses = db_col_blob(row, "endpoint_addresses");
+    }
+    if (b->level >= LEVEL_GATEWAY_GROUPS) {
+        b->gateway_id = db_col_text(row, "gateway_id");
+        b->config.supports_groups = !db_col_is_null(row, "supports_groups");
+        b->config.problem = blob_str(db_col_text(row, "problem"));
+    }
+    b->config.endpoint = blob_str(db_col_text(row, "endpoint"));
+    b->config.public_key = blob_of(b->public_key, sizeof b->public_key);
+    b->config.device_network = blob_str(db_col_text(row, "device_network"));
+    b->config.service_network = blob_str(db_col_text(row, "service_network"));
+    return wireguard_key_parse(blob_str(db_col_text(row, "public_key")), b->public_key)
+               ? 0
+               : -ERR_CORRUPT;
+}
+
 static int cut_wireguard(struct db *state, unsigned level, const char *node_id,
                          struct config_body *ret, struct buf *raw)
 {
-    uint8_t key[WIREGUARD_KEY_BYTES];
     int rc = fsm_exists(fsm_select(state, "SELECT 1 WHERE " SQL_IS_GATEWAY("?1"), node_id));
     if (rc != 1) {
         return rc;
@@ -225,27 +271,23 @@ static int cut_wireguard(struct db *state, unsigned level, const char *node_id,
     buf_init(&b->services, WIREGUARD_CONFIG_MAX_BYTES);
     buf_init(&b->devices, WIREGUARD_CONFIG_MAX_BYTES);
     buf_init(&b->exit_devices, WIREGUARD_CONFIG_MAX_BYTES);
-    b->node_id = node_id;
+    b->node_id = b->gateway_id = node_id;
     b->level = level;
     b->config.enabled = true;
     b->config.level_31 = level >= LEVEL_31;
-    struct db_stmt *st = fsm_select(
-        state,
-        level < LEVEL_31 ? GATEWAY_ROW("") : GATEWAY_ROW(", supports_exits, endpoint_addresses"),
-        node_id);
+    b->config.level_32 = level >= LEVEL_GATEWAY_GROUPS;
+    struct db_stmt *st = fsm_select(state,
+                                    level < LEVEL_31 ? REPORT_ROW("", "wireguard_gateways")
+                                    : level < LEVEL_GATEWAY_GROUPS
+                                        ? REPORT_ROW(COLUMNS_31, "wireguard_gateways")
+                                        : MEMBER_ROW,
+                                    node_id);
     rc = db_step(st);
-    if (rc == 1 && level >= LEVEL_31) {
-        b->config.supports_exits = !db_col_is_null(st, "supports_exits");
-        b->config.endpoint_addresses = db_col_blob(st, "endpoint_addresses");
-    }
     if (rc == 1) {
-        b->config.endpoint = blob_str(db_col_text(st, "endpoint"));
-        b->config.public_key = blob_of(key, sizeof key);
-        b->config.device_network = blob_str(db_col_text(st, "device_network"));
-        b->config.service_network = blob_str(db_col_text(st, "service_network"));
-        rc = wireguard_key_parse(blob_str(db_col_text(st, "public_key")), key)
-                 ? collect_devices(state, db_col_int(st, "device_base"), b)
-                 : -ERR_CORRUPT;
+        rc = repeat_report(st, b);
+    }
+    if (rc == 0 && b->config.endpoint.len > 0 && b->config.problem.len == 0) {
+        rc = collect_devices(state, db_col_int(st, "device_base"), b);
     }
     if (rc == 0) {
         msg_encode(&config_wireguard_desc, &b->config, raw);
@@ -262,42 +304,93 @@ static int cut_wireguard(struct db *state, unsigned level, const char *node_id,
 
 /* --- the gateways that need a new configuration --- */
 
+#define WITH_DEVICES(table, gateway)                                                          \
+    "SELECT node_id FROM " table " w WHERE EXISTS (SELECT 1 FROM admin_devices WHERE"          \
+    " gateway_node_id = w." gateway ")"
+
 static int tell_gateways_with_devices(struct fsm_ctx *x, const struct told_row *row)
 {
     (void)row;
     const int rc = fsm_nodes_config(
-        x, db_prepare(x->db, "SELECT node_id FROM wireguard_gateways w WHERE EXISTS (SELECT 1 FROM"
-                             " admin_devices WHERE gateway_node_id = w.node_id)"));
+        x, db_prepare(x->db, x->v->level < LEVEL_GATEWAY_GROUPS
+                                 ? WITH_DEVICES("wireguard_gateways", "node_id")
+                                 : WITH_DEVICES("wireguard_members", "gateway_id")));
     return rc != 0 ? rc : TOLD_FOR_ALL_ROWS;
 }
 
 int fsm_tell_wireguard_gateways(struct fsm_ctx *x)
 {
     x->telling = true;
-    const int rc = fsm_nodes_config(x, db_prepare(x->db, "SELECT node_id FROM wireguard_gateways"));
+    const int rc = fsm_nodes_config(
+        x,
+        db_prepare(x->db, x->v->level < LEVEL_GATEWAY_GROUPS
+                              ? "SELECT node_id FROM wireguard_gateways"
+                              : "SELECT node_id FROM wireguard_gateways UNION SELECT node_id FROM"
+                                " node_role_assignments WHERE role = '" WIREGUARD_ROLE "'"));
     x->telling = false;
     return rc;
 }
 
-static int tell_gateway_of_device(struct fsm_ctx *x, const struct told_row *row)
+static int tell_members(struct fsm_ctx *x, const struct told_row *row, const char *gateway_column)
 {
     char id[TOLD_TEXT_MAX + 1];
-    return told_is_null(row, "gateway_node_id")
-               ? 0
-               : fsm_node_config(x, told_text(row, "gateway_node_id", id));
+    if (told_is_null(row, gateway_column)) {
+        return 0;
+    }
+    if (x->v->level < LEVEL_GATEWAY_GROUPS) {
+        return fsm_node_config(x, told_text(row, gateway_column, id));
+    }
+    return fsm_nodes_config(
+        x, fsm_select(x->db, "SELECT node_id FROM wireguard_members WHERE gateway_id = ?",
+                      told_text(row, gateway_column, id)));
 }
 
-static int tell_gateway(struct fsm_ctx *x, const struct told_row *row)
+static int tell_gateway_of_device(struct fsm_ctx *x, const struct told_row *row)
+{
+    return tell_members(x, row, "gateway_node_id");
+}
+
+static int tell_gateway_of_address(struct fsm_ctx *x, const struct told_row *row)
+{
+    return tell_members(x, row, "gateway_id");
+}
+
+static int tell_member(struct fsm_ctx *x, const struct told_row *row)
 {
     char id[TOLD_TEXT_MAX + 1];
     return fsm_node_config(x, told_text(row, "node_id", id));
 }
 
+/* The problem of such a node names the gateway that it could join. */
+static int tell_nodes_without_gateway(struct fsm_ctx *x, const struct told_row *row)
+{
+    (void)row;
+    if (x->v->level < LEVEL_GATEWAY_GROUPS) {
+        return TOLD_FOR_ALL_ROWS;
+    }
+    const int rc = fsm_nodes_config(
+        x, db_prepare(x->db, "SELECT node_id FROM wireguard_members WHERE gateway_id IS NULL"));
+    return rc != 0 ? rc : TOLD_FOR_ALL_ROWS;
+}
+
+static int tell_gateway(struct fsm_ctx *x, const struct told_row *row)
+{
+    return x->v->level < LEVEL_GATEWAY_GROUPS ? tell_member(x, row)
+                                              : tell_nodes_without_gateway(x, row);
+}
+
 static const struct told_way ways[] = {
     {"wireguard_gateways",
      " node_id endpoint public_key device_network device_base service_network supports_exits"
-     " endpoint_addresses ",
+     " endpoint_addresses name ",
      tell_gateway},
+    {"wireguard_members",
+     " node_id gateway_id difference endpoint public_key device_network device_base service_network"
+     " supports_exits endpoint_addresses supports_groups ",
+     tell_member},
+    {"wireguard_delegations", " node_id device_id public_key ", tell_member},
+    {"wireguard_addresses", " gateway_id resource_id host ", tell_gateway_of_address},
+    {"nodes", " name ", tell_nodes_without_gateway},
     {"admin_devices",
      " id user_id name public_key trust_state expires_at organization_id gateway_node_id"
      " wireguard_host delegated_key exit_resource_id ",

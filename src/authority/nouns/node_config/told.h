@@ -61,7 +61,7 @@ int fsm_tell(struct fsm *f, bool *config_changed);
 int fsm_tell_tenant_isolation(struct fsm_ctx *x);
 /* Level 31 adds the list of release keys to the configuration of every host. */
 int fsm_tell_release_keys(struct fsm_ctx *x);
-/* Level 31 adds fields to the configuration of every WireGuard gateway. */
+/* Levels 31 and 32 add fields to the configuration of every WireGuard gateway. */
 int fsm_tell_wireguard_gateways(struct fsm_ctx *x);
 /* Level 32 lists the resources whose login a serving node may test. */
 int fsm_tell_resource_probes(struct fsm_ctx *x);

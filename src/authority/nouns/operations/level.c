@@ -19,6 +19,7 @@
 #include "authority/nouns/identity/oidc/former_link.h"
 #include "authority/nouns/identity/scim/scim.h"
 #include "authority/nouns/identity/oidc/idp.h"
+#include "authority/nouns/identity/wireguard/wireguard_group.h"
 #include "authority/state/settled_time.h"
 
 static int audit_raise(struct fsm_ctx *x, unsigned from)
@@ -140,6 +141,9 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     }
     if (rc == 0 && from < LEVEL_SCIM_EXEMPTIONS && b->level >= LEVEL_SCIM_EXEMPTIONS) {
         rc = fsm_scim_exemptions_upgrade(x);
+    }
+    if (rc == 0 && from < LEVEL_GATEWAY_GROUPS && b->level >= LEVEL_GATEWAY_GROUPS) {
+        rc = fsm_gateway_groups_upgrade(x);
     }
     if (rc != 0) {
         return rc;

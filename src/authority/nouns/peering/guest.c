@@ -6,6 +6,7 @@
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/identity/team.h"
 #include "authority/nouns/identity/user_role.h"
+#include "authority/nouns/identity/wireguard/wireguard.h"
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/references.h"
 
@@ -210,13 +211,15 @@ static int sync_device(struct fsm_ctx *x, const struct peering *p, const char *u
         return rc < 0 ? rc : update_device(x, p, id, user_id, d);
     }
     /* A list must not take over the key of another user's device, or the key with which a node asks for leases. */
-    st = fsm_select(
-        x->db,
-        "SELECT 1 FROM admin_devices WHERE public_key = ?1 OR delegated_key = ?1 UNION ALL"
-        " SELECT 1 FROM node_identities WHERE public_key = ?2",
-        key);
+    st = fsm_select(x->db,
+                    "SELECT 1 FROM admin_devices WHERE public_key = ?1 UNION ALL"
+                    " SELECT 1 FROM node_identities WHERE public_key = ?2",
+                    key);
     db_bind_blob(st, d->key);
     rc = fsm_exists(st);
+    if (rc == 0) {
+        rc = wireguard_key_is_delegated(x->db, x->v->level, key);
+    }
     if (rc != 0) {
         return rc < 0 ? rc : audit_skipped(x, p, d->name, "the device key is already in use");
     }

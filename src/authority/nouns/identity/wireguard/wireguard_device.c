@@ -1,6 +1,6 @@
 /* The commands with which users add, renew and revoke their own WireGuard devices. */
 #include "authority/nouns/identity/device.h"
-#include "authority/nouns/identity/wireguard/wireguard.h"
+#include "authority/nouns/identity/wireguard/wireguard_group.h"
 #include "authority/nouns/peering/peer.h"
 #include "authority/nouns/references.h"
 #include "authority/state/command.h"
@@ -65,12 +65,23 @@ static int finish(struct fsm_ctx *x, const char *event, const char *id)
     return rc != 0 ? rc : wireguard_device_put(x->db, x->v->level, id, x->now_ms, &x->doc);
 }
 
+/* clang-format off */
+#define GATEWAYS_BY_NAME_30                                                                       \
+    "SELECT n.id FROM wireguard_gateways w JOIN nodes n ON n.id = w.node_id WHERE"                \
+    " coalesce(?1 IN (n.id, n.name), 1) AND " SQL_IS_GATEWAY("n.id") " ORDER BY n.id"
+/* A member's name stands for its gateway, unless a gateway has that name. */
+#define GATEWAYS_BY_NAME                                                                          \
+    "SELECT w.node_id AS id FROM wireguard_gateways w WHERE " SQL_IS_SERVED("w") " AND (coalesce(?1 IN" \
+    " (w.node_id, " SQL_GATEWAY_NAME("w") "), 1) OR (NOT EXISTS (" SQL_GATEWAY_BY_NAME ") AND w.node_id IN" \
+    " (SELECT p.gateway_id FROM wireguard_members p JOIN nodes n ON n.id = p.node_id WHERE n.name = ?1)))" \
+    " ORDER BY 1"
+/* clang-format on */
+
 static int find_gateway(struct fsm_ctx *x, struct blob name, char ret_id[UUID_TEXT_MAX])
 {
     struct node_ids found = {0};
-    struct db_stmt *st = db_prepare(
-        x->db, "SELECT n.id FROM wireguard_gateways w JOIN nodes n ON n.id = w.node_id WHERE"
-               " coalesce(?1 IN (n.id, n.name), 1) AND " SQL_IS_GATEWAY("n.id") " ORDER BY n.id");
+    struct db_stmt *st = db_prepare(x->db, x->v->level < LEVEL_GATEWAY_GROUPS ? GATEWAYS_BY_NAME_30
+                                                                              : GATEWAYS_BY_NAME);
     db_bind_opt(st, name);
     const int rc = node_ids_read(st, "id", &found);
     const size_t count = found.count;

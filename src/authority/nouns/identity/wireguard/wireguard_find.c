@@ -1,6 +1,7 @@
 /* Lookups and API answers about WireGuard devices and gateways. */
 #include "authority/nouns/access/grants/coverage.h"
-#include "authority/nouns/identity/wireguard/wireguard.h"
+#include "authority/nouns/access/lease.h"
+#include "authority/nouns/identity/wireguard/wireguard_group.h"
 #include "base/net/addr.h"
 #include "wire/messages/allowed_ips.h"
 #include "wire/messages/gateway_host.h"
@@ -19,8 +20,36 @@ int wireguard_key_is_delegated(struct db *db, unsigned level, const char *key_he
     if (level < LEVEL_WIREGUARD) {
         return 0;
     }
-    return fsm_exists(
-        fsm_select(db, "SELECT 1 FROM admin_devices WHERE delegated_key = ?", key_hex));
+    return fsm_exists(fsm_select(db,
+                                 level < LEVEL_GATEWAY_GROUPS
+                                     ? "SELECT 1 FROM admin_devices WHERE delegated_key = ?"
+                                     : "SELECT 1 FROM wireguard_delegations WHERE public_key = ?",
+                                 key_hex));
+}
+
+int gateway_find_approved_lease(struct fsm_ctx *x, const struct lease_holder *holder,
+                                char ret_id[UUID_TEXT_MAX])
+{
+    const int rc = x->v->level < LEVEL_GATEWAY_GROUPS
+                       ? 0
+                       : wireguard_is_device(x->db, x->v->level, holder->device);
+    if (rc != 1) {
+        return rc;
+    }
+#define LEASES_FOR_RESOURCE "FROM service_channel_leases WHERE user_id = ?1 AND device_id = ?2 AND +resource_id = ?3"
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT id " LEASES_FOR_RESOURCE
+        " AND (status = 'pending' OR approved_by_user_id IS NOT NULL)"
+        " AND expires_at > ?5 AND NOT EXISTS (SELECT 1 " LEASES_FOR_RESOURCE
+        " AND +entry_node_id = ?4)"
+        " ORDER BY status = 'pending', id",
+        holder->user);
+    db_bind_text(st, holder->device);
+    db_bind_text(st, holder->resource);
+    db_bind_text(st, holder->entry);
+    db_bind_int(st, x->now_ms);
+    return fsm_one_text(st, ret_id, UUID_TEXT_MAX);
 }
 
 /* clang-format off */
@@ -38,19 +67,21 @@ int wireguard_key_is_delegated(struct db *db, unsigned level, const char *key_he
     " AND r.target_ref NOT IN ('internet', 'ipv6-only') ORDER BY 1, 2))"
 #define DEVICE_AND_GATEWAY                                                                        \
     "admin_devices d JOIN wireguard_gateways w ON w.node_id = d.gateway_node_id"
-#define DEVICE(suspended, allowed_ips, more)                                                      \
+#define DEVICE(is_served, name, suspended, allowed_ips, more)                                                \
     "SELECT d.id, d.name, u.login, d.public_key, CASE WHEN d.trust_state = 'revoked' THEN"        \
-    " 'revoked' WHEN NOT " SQL_IS_GATEWAY("d.gateway_node_id") suspended " THEN 'suspended' WHEN" \
+    " 'revoked' WHEN NOT " is_served suspended " THEN 'suspended' WHEN" \
     " d.expires_at <= ?2 THEN 'expired' ELSE 'active' END AS state, d.created_at, d.expires_at,"  \
-    " n.id AS gateway_id, n.name AS gateway_name, w.endpoint, w.public_key AS gateway_public_key, " \
+    " w.node_id AS gateway_id, " name " AS gateway_name, w.endpoint, w.public_key AS gateway_public_key, " \
     ADDRESS("d.wireguard_host") " || '/32' AS address, " ADDRESS("1") " AS dns, 1280 AS mtu, "    \
     allowed_ips " AS allowed_ips, d.last_handshake_at, d.last_endpoint" more " FROM "             \
-    DEVICE_AND_GATEWAY " JOIN admin_users u ON u.id = d.user_id JOIN nodes n ON n.id = w.node_id" \
-    " WHERE d.id = ?1"
-#define DEVICE_30 DEVICE("", NETWORKS, "")
+    DEVICE_AND_GATEWAY " JOIN admin_users u ON u.id = d.user_id WHERE d.id = ?1"
+#define NODE_NAME "(SELECT name FROM nodes WHERE id = w.node_id)"
+#define DEVICE_30 DEVICE(SQL_IS_GATEWAY("w.node_id"), NODE_NAME, "", NETWORKS, "")
+#define DEVICE_31 DEVICE_WITH_EXIT(SQL_IS_GATEWAY("w.node_id"), NODE_NAME)
+#define DEVICE_32 DEVICE_WITH_EXIT(SQL_IS_SERVED("w"), SQL_GATEWAY_NAME("w"))
 /* The apps keep their own packets out of a default route, and the Windows app blocks other interfaces only with one. */
-#define DEVICE_31                                                                                 \
-    DEVICE(" OR (d.exit_resource_id IS NOT NULL AND w.supports_exits IS NULL)",                   \
+#define DEVICE_WITH_EXIT(is_served, name)                                                         \
+    DEVICE(is_served, name, " OR (d.exit_resource_id IS NOT NULL AND w.supports_exits IS NULL)",                   \
            "iif(d.exit_resource_id IS NULL, ?3, json_array('0.0.0.0/0', '::/0'))",                \
            ", " SQL_EXIT_NAME("d") " AS exit_name, " EXIT_STATE " AS exit_state, " ADDRESS6 " AS address6, " \
            SEARCH_DOMAINS " AS dns_search")
@@ -78,8 +109,60 @@ int wireguard_key_is_delegated(struct db *db, unsigned level, const char *key_he
     " 'healthy' WHEN 'stale' THEN 'offline' ELSE 'degraded' END AS health" more " FROM"           \
     " wireguard_gateways w JOIN nodes n ON n.id = w.node_id WHERE " SQL_IS_GATEWAY("n.id")        \
     " ORDER BY n.name"
-#define GATEWAYS_31 \
-    GATEWAYS(", (SELECT json_group_array(label) FROM " EXITS " WHERE w.supports_exits) AS exit_nodes")
+#define EXIT_NODES ", (SELECT json_group_array(label) FROM " EXITS " WHERE w.supports_exits) AS exit_nodes"
+#define GATEWAYS_31 GATEWAYS(EXIT_NODES)
+/* The reports of all nodes, with what the authorities have observed. `problem` is NULL while the node serves. */
+#define OBSERVED_MEMBERS                                                                          \
+    "(SELECT p.node_id, p.gateway_id, p.public_key, p.endpoint, n.name, n.health_status, CASE WHEN NOT " \
+    SQL_IS_GATEWAY("p.node_id") " THEN 'the node is disabled or lacks the role " WIREGUARD_ROLE "'" \
+    " WHEN n.health_status = 'stale' THEN 'the node is offline' ELSE coalesce(" SQL_MEMBER_PROBLEM("p") \
+    ", (SELECT 'the gateway service is ' || (s.value ->> 'state') || coalesce(': ' || (s.value ->> 'detail'), '')" \
+    " FROM node_latest_state l, json_each(iif(json_valid(l.services), l.services, '{}')) s WHERE l.node_id" \
+    " = n.id AND s.key = '" WIREGUARD_ROLE "' AND s.type = 'object' AND s.value ->> 'state' <> 'running'))" \
+    " END AS problem FROM wireguard_members p JOIN nodes n ON n.id = p.node_id ORDER BY n.name)"
+#define OF_MEMBERS(value, condition) "(SELECT " value " FROM observed o WHERE o.gateway_id = w.node_id" condition ")"
+#define GROUP_HEALTH                                                                              \
+    OF_MEMBERS("CASE WHEN min(o.health_status = 'healthy' AND o.problem IS NULL) THEN 'healthy'"  \
+               " WHEN min(o.health_status = 'stale') THEN 'offline' ELSE 'degraded' END", "")
+/* Other gateways t with the key of gateway w. */
+#define SAME_KEY                                                                                  \
+    "wireguard_gateways t WHERE t.public_key = w.public_key AND t.node_id <> w.node_id AND " SQL_IS_SERVED("t")
+#define GROUP_PROBLEMS                                                                            \
+    "(SELECT json_group_array(problem) FROM (SELECT o.name || ': ' || o.problem AS problem FROM"  \
+    " observed o WHERE o.problem IS NOT NULL AND coalesce(o.gateway_id = w.node_id, (o.public_key," \
+    " o.endpoint) = (w.public_key, w.endpoint)) UNION ALL SELECT 'the separate gateway ' || "     \
+    SQL_GATEWAY_NAME("t") " || ' has the same key' FROM " SAME_KEY "))"
+#define GATEWAYS_32                                                                               \
+    "WITH observed AS " OBSERVED_MEMBERS " SELECT w.node_id AS id, " SQL_GATEWAY_NAME("w") " AS name," \
+    " w.endpoint, w.public_key, " GROUP_HEALTH " AS health" EXIT_NODES ", "                       \
+    OF_MEMBERS("json_group_array(o.name)", "") " AS members, "                 \
+    OF_MEMBERS("json_group_array(o.name)", " AND o.problem IS NULL") " AS serving, " \
+    GROUP_PROBLEMS " AS problems FROM wireguard_gateways w WHERE " SQL_IS_SERVED("w") \
+    " ORDER BY 2, 1"
+/* The alerts about nodes cover a gateway with a single member. */
+#define MEMBER_PROBLEMS                                                                           \
+    "WITH observed AS " OBSERVED_MEMBERS " SELECT o.node_id, o.name, o.problem FROM observed o WHERE" \
+    " o.problem IS NOT NULL AND (o.gateway_id IS NULL OR EXISTS (SELECT 1 FROM wireguard_members WHERE" \
+    " gateway_id = o.gateway_id AND node_id <> o.node_id)) ORDER BY 1"
+#define SHARED_KEYS                                                                               \
+    "SELECT * FROM (SELECT w.node_id AS id, " SQL_GATEWAY_NAME("w") " AS name, (SELECT min("      \
+    SQL_GATEWAY_NAME("t") ") FROM " SAME_KEY " AND t.node_id < w.node_id) AS other_name FROM"     \
+    " wireguard_gateways w WHERE " SQL_IS_SERVED("w") ") WHERE other_name IS NOT NULL ORDER BY 1"
+#define MEMBER_COUNTS                                                                             \
+    "WITH observed AS " OBSERVED_MEMBERS " SELECT gateway_id, count(*) - count(problem) AS serving_count," \
+    " count(problem) AS failed_count FROM observed WHERE gateway_id IS NOT NULL GROUP BY 1 ORDER BY 1"
+#define FULL_GATEWAYS(name)                                                                       \
+    "SELECT w.node_id AS id, " name " AS name FROM wireguard_gateways w WHERE (SELECT count(*) FROM" \
+    " admin_devices WHERE gateway_node_id = w.node_id AND trust_state <> 'revoked') >= ? ORDER BY 1 LIMIT ?"
+#define MEMBERS_30                                                                                \
+    "SELECT n.id AS gateway_id, n.name AS gateway_name, n.id AS node_id, n.name AS node_name, 1 AS" \
+    " member_count FROM wireguard_gateways w JOIN nodes n ON n.id = w.node_id WHERE "             \
+    SQL_IS_GATEWAY("n.id") " ORDER BY 2, 1"
+#define MEMBERS_32                                                                                \
+    "SELECT p.gateway_id, " SQL_GATEWAY_NAME("w") " AS gateway_name, n.id AS node_id, n.name AS"  \
+    " node_name, count(*) OVER (PARTITION BY p.gateway_id) AS member_count FROM wireguard_members p" \
+    " JOIN wireguard_gateways w ON w.node_id = p.gateway_id JOIN nodes n ON n.id = p.node_id WHERE " \
+    SQL_MAY_SERVE("p") " ORDER BY 2, 1, 4"
 /* clang-format on */
 _Static_assert(WIREGUARD_MTU == 1280 && WIREGUARD_GATEWAY_HOST == 1, "DEVICE must match");
 _Static_assert(SPLIT_DNS_SEARCH_MAX == 16, "SEARCH_DOMAINS must match");
@@ -160,7 +243,11 @@ int wireguard_device_put(struct db *db, unsigned level, const char *id, int64_t 
 {
     AUTO_BUF(allowed_ips, (size_t)ALLOWED_IPS_MAX * (VPN_NETWORK_MAX_BYTES + 4));
     int rc = level < LEVEL_31 ? 0 : format_allowed_ips(db, id, now_ms, &allowed_ips);
-    struct db_stmt *st = fsm_select(db, level < LEVEL_31 ? DEVICE_30 : DEVICE_31, id);
+    struct db_stmt *st = fsm_select(db,
+                                    level < LEVEL_31               ? DEVICE_30
+                                    : level < LEVEL_GATEWAY_GROUPS ? DEVICE_31
+                                                                   : DEVICE_32,
+                                    id);
     db_bind_int(st, now_ms);
     if (level >= LEVEL_31) {
         db_bind_opt(st, buf_blob(&allowed_ips));
@@ -210,17 +297,38 @@ int wireguard_gateways_put(struct db *db, unsigned level, const struct wireguard
 {
     struct db_stmt *st = level < LEVEL_WIREGUARD_EXITS
                              ? db_prepare(db, GATEWAYS(""))
-                             : select_with_exits(db, GATEWAYS_31, owner, now_ms);
+                             : select_with_exits(
+                                   db, level < LEVEL_GATEWAY_GROUPS ? GATEWAYS_31 : GATEWAYS_32,
+                                   owner, now_ms);
     return put_list(db, level, st, false, now_ms, w);
 }
 
-struct db_stmt *wireguard_full_gateways(struct db *db, int64_t limit)
+struct db_stmt *wireguard_full_gateways(struct db *db, unsigned level, int64_t limit)
 {
-    struct db_stmt *st = db_prepare(
-        db, "SELECT n.id, n.name FROM wireguard_gateways w JOIN nodes n ON n.id = w.node_id"
-            " WHERE (SELECT count(*) FROM admin_devices WHERE gateway_node_id = n.id AND"
-            " trust_state <> 'revoked') >= ? ORDER BY n.id LIMIT ?");
+    struct db_stmt *st = db_prepare(db, level < LEVEL_GATEWAY_GROUPS
+                                            ? FULL_GATEWAYS(NODE_NAME)
+                                            : FULL_GATEWAYS(SQL_GATEWAY_NAME("w")));
     db_bind_int(st, WIREGUARD_DEVICES_MAX);
     db_bind_int(st, limit);
     return st;
+}
+
+struct db_stmt *wireguard_gateway_members(struct db *db, unsigned level)
+{
+    return db_prepare(db, level < LEVEL_GATEWAY_GROUPS ? MEMBERS_30 : MEMBERS_32);
+}
+
+struct db_stmt *wireguard_member_problems(struct db *db)
+{
+    return db_prepare(db, MEMBER_PROBLEMS);
+}
+
+struct db_stmt *wireguard_shared_keys(struct db *db)
+{
+    return db_prepare(db, SHARED_KEYS);
+}
+
+struct db_stmt *wireguard_member_counts(struct db *db)
+{
+    return db_prepare(db, MEMBER_COUNTS);
 }
