@@ -39,11 +39,13 @@ CHANGE(pool, delete, POOL_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/egress-pools/{id
     .fields = {ID("P")}, .done = "Deleted pool {id}.")
 
 CHANGE(pool, add, POOL_MEMBER, CLUSTER_ADMIN, "POST", "/v1/egress-pools/{id}/members", 200,
-    "Add a node to a pool, or a router to a subnet", .fields = {ID("P"), WORD("node", "N", "")},
+    "Add a node to a pool, a subnet or a WireGuard gateway", .fields = {ID("P"), WORD("node", "N", "")},
+    .details = "If no pool has the name, P can be a gateway from `rap device wireguard gateways`. The node needs the role "
+        "wireguard-gateway, a copy of the gateway's wireguard.key, and the same endpoint and address ranges.",
     .done = "Added node {node} to pool {id}.")
 
 CHANGE(pool, remove, POOL_MEMBER, CLUSTER_ADMIN, "POST", "/v1/egress-pools/{id}/members/remove", 200,
-    "Remove a node from a pool, or a router from a subnet", .fields = {ID("P"), WORD("node", "N", "")},
+    "Remove a node from a pool, a subnet or a WireGuard gateway", .fields = {ID("P"), WORD("node", "N", "")},
     .done = "Removed node {node} from pool {id}.")
 
 EVENTS("egress_pool_changed", "egress_pool_created", "egress_pool_deleted", "egress_pool_node_added",

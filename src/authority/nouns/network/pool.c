@@ -9,6 +9,7 @@
 #include "authority/nouns/access/resource.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/identity/organization.h"
+#include "authority/nouns/identity/wireguard/wireguard_group.h"
 #include "authority/nouns/network/pool.h"
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/references.h"
@@ -21,6 +22,15 @@
     "SELECT p.id, p.cluster_id, p.name, p.organization_id," more                               \
     " (SELECT json_group_array(node_id) FROM (SELECT node_id FROM egress_pool_members"         \
     "  WHERE pool_id = p.id ORDER BY node_id)) AS members, p.created_at FROM egress_pools p"
+
+#define GATEWAY_AS_POOL                                                                        \
+    "SELECT w.node_id AS id, w.cluster_id, " SQL_GATEWAY_NAME("w") " AS name, NULL AS organization_id," \
+    " (SELECT json_group_array(node_id) FROM (SELECT node_id FROM wireguard_members WHERE"     \
+    " gateway_id = w.node_id ORDER BY node_id)) AS members, NULL AS created_at FROM wireguard_gateways w"
+#define POOL_BY_NAME "SELECT id FROM egress_pools WHERE name = ?1"
+#define POOL_FINDER(ids)                                                                       \
+    .noun = "pool", .reason = "pool_not_found", .list = "rap pool list", QUERY_IDS(ids, "id"), \
+    .by_name = POOL_BY_NAME, .names = "SELECT name FROM egress_pools"
 
 struct pool_row {
     char id[UUID_TEXT_MAX];
@@ -159,13 +169,18 @@ static int check_member(struct fsm_ctx *x, const struct pool_row *pool, const st
     return rc < 0 ? rc : removed ? 0 : fsm_vpn_has_room(x, pool->id, pool->name, count);
 }
 
-/* A deny intent for a pool stops applying to a node that leaves the pool, and so does an exit's refusal of a subnet. */
+/* A deny intent for a pool stops applying to a node that leaves the pool, and so does an exit's refusal of a subnet. A gateway can
+ * take the settings of the members that remain. */
 static int member_change_widens(struct db *db, const void *body, bool *ret)
 {
     const struct pool_member *b = body;
     char id[UUID_TEXT_MAX];
-    if (b->removed) {
-        const int rc = intents_restrict_pool(db, fsm_id(&b->pool_id, id), ret);
+    const int is_gateway = gateway_exists(db, fsm_id(&b->pool_id, id));
+    if (is_gateway < 0) {
+        return is_gateway;
+    }
+    if (b->removed && is_gateway == 0) {
+        const int rc = intents_restrict_pool(db, id, ret);
         return rc != 0 || *ret ? rc : vpn_restricts_exit(db, id, ret);
     }
     *ret = true;
@@ -185,17 +200,47 @@ static int end_local_approvals(struct fsm_ctx *x, const char *pool_id)
     return access_requests_end_for_resources(x, st, "pool_node_added");
 }
 
+static int change_gateway(struct fsm_ctx *x, const struct pool_member *b, const char *id)
+{
+    struct fsm_node n;
+    int rc = b->removed ? fsm_node_get(x, &b->node_id, &n) : fsm_node_get_host(x, &b->node_id, &n);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = b->removed ? fsm_gateway_remove_member(x, id, &n) : fsm_gateway_add_member(x, id, &n);
+    return rc != 0 ? rc : fsm_doc_put(x, GATEWAY_AS_POOL " WHERE w.node_id = ?", id);
+}
+
+/* A pool is preferred to a WireGuard gateway of the same name. */
+#define POOL_OR_GATEWAY_IDS "(SELECT id FROM egress_pools UNION ALL SELECT node_id FROM wireguard_gateways)"
+static const struct query_finder pool_or_gateway = {POOL_FINDER(POOL_OR_GATEWAY_IDS),
+                                                    .by_name2 = SQL_GATEWAY_BY_NAME};
+static ROWS(pools_and_gateways, .find = {POOL_FINDER("egress_pools")},
+            .said = {.by_name = POOL_BY_NAME,
+                     .by_name_32 = POOL_BY_NAME " UNION ALL " SQL_GATEWAY_BY_NAME
+                                                " AND NOT EXISTS (" POOL_BY_NAME ")",
+                     .by_part = PART_OF("egress_pools", "id"),
+                     .by_part_32 = PART_OF(POOL_OR_GATEWAY_IDS, "id")},
+            .query = {{.level = LEVEL_GATEWAY_GROUPS,
+                       .all = "SELECT p.id FROM " POOL_OR_GATEWAY_IDS " p",
+                       .find = &pool_or_gateway},
+                      {.level = LEVEL_INTENTS, .all = FSM_SQL_POOL}});
+
 COMMAND(pool_member, IN_CLUSTER, WIDENS_WHEN(member_change_widens),
-        .asked = {ASKED(pool_member, pool, add, AT(pool_id, pools), NAMED(node_id, "node", nodes),
-                        IS(removed, 0)),
-                  ASKED(pool_member, pool, remove, AT(pool_id, pools),
+        .asked = {ASKED(pool_member, pool, add, AT(pool_id, pools_and_gateways),
+                        NAMED(node_id, "node", nodes), IS(removed, 0)),
+                  ASKED(pool_member, pool, remove, AT(pool_id, pools_and_gateways),
                         NAMED(node_id, "node", nodes), IS(removed, 1))});
 
 int fsm_pool_member(struct fsm_ctx *x, const struct pool_member *b)
 {
     struct pool_row pool;
     struct fsm_node n;
-    int rc = get_pool(x, &b->pool_id, &pool);
+    int rc = gateway_exists(x->db, fsm_id(&b->pool_id, pool.id));
+    if (rc != 0) {
+        return rc < 0 ? rc : change_gateway(x, b, pool.id);
+    }
+    rc = get_pool(x, &b->pool_id, &pool);
     if (rc == 0) {
         rc = b->removed ? fsm_node_get(x, &b->node_id, &n) : fsm_node_get_host(x, &b->node_id, &n);
     }
@@ -269,15 +314,8 @@ int fsm_pool_put(struct fsm_ctx *x, const char *pool_id)
     return fsm_doc_put(x, POOLS_NAMED(FSM_SQL_POOL_30) " WHERE p.id = ?", pool_id);
 }
 
-ROWS(pools,
-     .find = {.noun = "pool",
-              .reason = "pool_not_found",
-              .list = "rap pool list",
-              QUERY_IDS("egress_pools", "id"),
-              .by_name = "SELECT id FROM egress_pools WHERE name = ?",
-              .names = "SELECT name FROM egress_pools"},
-     .said = {.by_name = "SELECT id FROM egress_pools WHERE name = ?1",
-              .by_part = PART_OF("egress_pools", "id")},
+ROWS(pools, .find = {POOL_FINDER("egress_pools")},
+     .said = {.by_name = POOL_BY_NAME, .by_part = PART_OF("egress_pools", "id")},
      .list = &query_named_list,
      .query = {{.level = LEVEL_30, .all = POOLS_NAMED(FSM_SQL_POOL_30)},
                {.level = LEVEL_INTENTS, .all = POOLS_NAMED(FSM_SQL_POOL)}});
