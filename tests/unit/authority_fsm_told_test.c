@@ -6,7 +6,9 @@
 
 #include "lib/fsm_any.h"
 #include "lib/fsm_people.h"
+#include "lib/fsm_request.h"
 #include "lib/fsm_signed.h"
+#include "lib/gateway_fixture.h"
 #include "lib/releases.h"
 #include "lib/test_size.h"
 
@@ -311,6 +313,18 @@ static void serve_a_database(struct fsm_world *w)
     fsm_must(w, fsm_do(w, CMD_RESOURCE_CREATE, &database));
 }
 
+/* One gateway has reported its settings, and the other has not. */
+static void run_gateways(struct fsm_world *w)
+{
+    (void)fsm_make_node(w, 3, "gateway");
+    (void)fsm_make_node(w, 4, "new-gateway");
+    fsm_request_must(w, "role.assign", "",
+                     "{\"node\":\"gateway\",\"role\":\"" WIREGUARD_ROLE "\"}");
+    fsm_request_must(w, "role.assign", "",
+                     "{\"node\":\"new-gateway\",\"role\":\"" WIREGUARD_ROLE "\"}");
+    fsm_must(w, gateway_report(w, &(struct gateway_report){.node = 3}));
+}
+
 /* A level that adds to a node's configuration must also mark that configuration as changed. */
 static void test_configurations_stay_signed_after_an_upgrade_from_the_last_release(void **state)
 {
@@ -322,6 +336,7 @@ static void test_configurations_stay_signed_after_an_upgrade_from_the_last_relea
                      0);
     play(x, seed_of_play(0), 200, decided);
     serve_a_database(&x->w);
+    run_gateways(&x->w);
     assert_true(is_as_the_rows_say(&x->w));
     fsm_world_raise(&x->w);
     assert_true(is_as_the_rows_say(&x->w));
