@@ -514,6 +514,7 @@ static void arm(struct agent *a)
 {
     uint64_t wait = WAKE_MAX_MS;
     int64_t copy_at = (int64_t)neighbour_tick(a);
+    int64_t dial_at = (int64_t)first_contact_tick(a);
     int64_t mono = (int64_t)agent_mono_ms();
     int64_t wall = clock_wall_ms();
     if (a->authority_news) {
@@ -521,6 +522,9 @@ static void arm(struct agent *a)
     }
     if (a->store_put_off) {
         wait = sooner(wait, until((int64_t)a->disk_rests_ms, mono));
+    }
+    if (dial_at != 0) {
+        wait = sooner(wait, until(dial_at, mono));
     }
     if (copy_at != 0) {
         wait = sooner(wait, until(copy_at, mono));
@@ -683,5 +687,6 @@ void agent_close(struct agent *a, void (*cb)(void *data), void *data)
     agent_rpc_drop(&a->copy_rpc);
     directory_cancel(a);
     seek_cancel(a);
+    first_contact_cancel(a);
     uv_close((uv_handle_t *)&a->timer, on_timer_closed);
 }

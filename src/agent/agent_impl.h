@@ -7,6 +7,7 @@
  *   renew.c      renewal of our certificate
  *   directory.c  addresses from the configuration into the fabric, look-ups of names
  *   seek.c       authorities at addresses that somebody gave this node
+ *   first_contact.c  the other authorities, if the first one that a starting node dials is silent
  *   service.c    the rpcs "issuer" and "here"
  *   report.c     forgeries, told to the authorities
  *   neighbour.c  a newer configuration, while no authority answers
@@ -57,6 +58,12 @@ struct agent_seek {
     struct fabric_stream *stream;
     struct agent_sought found[AUTHORITIES_MAX];
     size_t found_count;
+};
+
+struct agent_first_contact {
+    bool done;
+    uint64_t dial_at_ms; /* monotonic; 0 before the first try */
+    struct fabric_stream *streams[AUTHORITIES_MAX];
 };
 
 struct agent {
@@ -126,6 +133,7 @@ struct agent {
     uint64_t probed_ms; /* when the host was looked at */
 
     struct agent_seek seek;
+    struct agent_first_contact first_contact;
     struct agent_lookup *lookups;
     size_t lookups_count;
     size_t rpcs_count; /* with the fabric */
@@ -214,6 +222,10 @@ void seek_cancel(struct agent *a);
 const struct addr *seek_found(struct agent *a, const struct uuid *id);
 /* A newer configuration says where this authority is. */
 void seek_forget(struct agent *a, const struct uuid *id, struct blob address);
+
+/* Returns the monotonic time at which it must run again, or 0. */
+uint64_t first_contact_tick(struct agent *a);
+void first_contact_cancel(struct agent *a);
 
 void service_open(struct agent *a);
 /* What the cluster's policy says of an authority's own certificate; 0: the default. */

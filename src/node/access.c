@@ -6,6 +6,7 @@
 
 #define ASK_MS 12000
 #define ASK_TRIES 8
+#define REDIRECT_EVERY_MS 100
 
 /* The configuration in force; NULL for a revoked node. Such a node gets no newer configuration that says so, and its
  * old one lists leases that are over. */
@@ -49,6 +50,8 @@ struct question {
     struct uuid to;
     uint64_t began_ms;
     unsigned tries;
+    uv_timer_t timer;
+    bool redirected; /* the call was cancelled in favour of another authority */
     access_answered cb;
     void *data;
 };
@@ -113,10 +116,36 @@ static bool missed_the_carrier(const struct question *q)
            !uuid_equal(&carried, &q->to) && may_repeat(q);
 }
 
+/* A request does not wait for the dial of an authority that may be down, once this node follows another one. */
+static void redirect_if_dialling(uv_timer_t *timer)
+{
+    struct question *q = container_of(timer, struct question, timer);
+    struct uuid best;
+    if (q->n->stopping || q->n->agent == NULL || fabric_peer_connected(q->n->fabric, &q->to) ||
+        !may_repeat(q)) {
+        return;
+    }
+    if (choose_authority(q->n, &UUID_NIL, &best) && fabric_peer_connected(q->n->fabric, &best)) {
+        (void)uv_timer_stop(timer);
+        q->redirected = true;
+        fabric_call_cancel(&q->call);
+    }
+}
+
+static void free_question(uv_handle_t *timer)
+{
+    free(container_of(timer, struct question, timer));
+}
+
 static void answered(struct fabric_call *call, int rc, struct blob body)
 {
     struct question *q = container_of(call, struct question, call);
     bool goes_on = !q->n->stopping && q->n->agent != NULL;
+    if (q->redirected && rc == -ERR_CANCELED) {
+        q->redirected = false;
+        q->tries--;
+        rc = -ERR_UNREACHABLE;
+    }
     /* The authority has not heard the question, or has died over it: another one may be in reach. */
     bool again = rc == -ERR_UNREACHABLE ||
                  ((rc == -ERR_TIMEOUT || rc == -ERR_CLOSED) && may_repeat(q));
@@ -128,7 +157,7 @@ static void answered(struct fabric_call *call, int rc, struct blob body)
     }
     q->cb(q->data, rc, body);
     buf_wipe(&q->request);
-    free(q);
+    uv_close((uv_handle_t *)&q->timer, free_question);
 }
 
 int node_ask_authority(void *data, struct blob request, access_answered cb, void *cb_data)
@@ -152,8 +181,12 @@ int node_ask_authority(void *data, struct blob request, access_answered cb, void
     if (rc != 0) {
         buf_wipe(&q->request);
         free(q);
+        return rc;
     }
-    return rc;
+    CHECK(uv_timer_init(&n->loop, &q->timer) == 0);
+    CHECK(uv_timer_start(&q->timer, redirect_if_dialling, REDIRECT_EVERY_MS, REDIRECT_EVERY_MS) ==
+          0);
+    return 0;
 }
 
 /* --- open and close --- */

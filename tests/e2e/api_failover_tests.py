@@ -2,14 +2,17 @@
 
 import http.server
 import os
+import pathlib
+import re
 import socket
 import ssl
 import threading
 import time
 
 from api_tests import Laptop
+from computers import Computer
 from lib import OK, expect, free_port, run_rap, wait_until
-from services import Web
+from services import Echo, Web, offer
 
 WARNING = "only one authority serves the HTTPS API"
 
@@ -97,3 +100,31 @@ def test_administration_continues_without_the_authority_of_the_login(env):
     wait_until(lambda: learned(laptop) == {address[c.a2], address[c.a3]}, "the removed authority to leave the list")
     laptop.ok("logout", "--yes")
     expect(not os.path.exists(f"{laptop.home}/.config/rap/demo.addresses"), "the logout removes the addresses")
+
+
+def test_a_starting_client_does_not_wait_for_its_dead_authority(env):
+    """The client last followed a1, which is also the first of the list. Its subscription and its first request begin there."""
+    c, port = env.cluster(authorities=3, nodes=0), free_port()
+    serve_api(c.a3, port)
+    for name in ("echo", "unleased"):
+        offer(c.a3, name, c.a3, Echo(env).target)
+    ana = Computer(env)
+    ana.environ["RAP_COMPUTER_IDLE"] = "10m"
+    ana.log_in(c.a3, port, "ana", "echo", "unleased")
+    ana.ok("connect", "echo", "--stdio", stdin="")
+
+    def followed():
+        log = "".join(path.read_text() for path in pathlib.Path(ana.home).glob(".local/share/rap/**/*.log"))
+        return (re.findall(r'"authority connected" authority=(\S+)', log) or [None])[-1]
+    while (current := wait_until(followed, "the client to follow an authority")) != c.a1.id:
+        other, = [node for node in c.authorities() if node.id == current]
+        other.stop()
+        wait_until(lambda: followed() not in (None, current), "the client to follow the next authority")
+        other.start(args=("--api", f"127.0.0.1:{port}") if other is c.a3 else ())
+    ana.end()
+    c.a1.kill9()
+    c.settle()
+    began = time.monotonic()
+    expect(ana.ok("connect", "unleased", "--stdio", stdin="hello").out == "hello", "the echo")
+    expect((took := time.monotonic() - began) < 4, "the connection does not wait for a dial timeout of 5 s", took)
+    print(f"    connected after {took:.1f} s")
