@@ -118,7 +118,8 @@ MSG_DECLARE(clock_answer, CLOCK_ANSWER_FIELDS)
     X(T, 70, STR, recording_top_login, NAME_MAX_BYTES + 8, 0) /* the user whose recordings take the most space */ \
     X(T, 71, U64, recordings_held, 0, 0) /* kept only because the log's time had a long gap */ \
     X(T, 72, STR, gate_key_id, GATE_KEY_ID_MAX, 0) /* of the key that it has stored, or "none"; absent before 0.4.0 */ \
-    X(T, 73, LIST, recording_shares, RECORDING_SHARES_MAX, 0) /* of bin: recording_share */
+    X(T, 73, LIST, recording_shares, RECORDING_SHARES_MAX, 0) /* of bin: recording_share */ \
+    X(T, 80, LIST, faults, RESOURCE_FAULTS_MAX, 0) /* of bin: check_sample; the resources that the node cannot serve */
 MSG_DECLARE(heartbeat, HEARTBEAT_FIELDS)
 enum disk_room { DISK_ROOM_UNKNOWN, DISK_ROOM_GOOD, DISK_ROOM_LOW, DISK_ROOM_NONE };
 
@@ -148,7 +149,8 @@ MSG_DECLARE(route_sample, ROUTE_SAMPLE_FIELDS)
     X(T, 1, U64, interval_ms, 0, MSG_REQUIRED) \
     X(T, 2, I64, received_at_ms, 0, 0)         \
     X(T, 3, STR, twin_address, 64, 0) /* another process with this node's identity calls from there */ \
-    X(T, 4, FLAG, lost, 0, 0) /* the node holds what was decided after all that the authorities have */
+    X(T, 4, FLAG, lost, 0, 0) /* the node holds what was decided after all that the authorities have */ \
+    X(T, 8, LIST, obsolete_faults, OBSOLETE_FAULTS_MAX, 0) /* of bin: check_sample; their resources have changed or moved */
 MSG_DECLARE(heartbeat_ack, HEARTBEAT_ACK_FIELDS)
 
 #define RENEW_REQUEST_FIELDS(X, T)                    \

@@ -102,6 +102,7 @@ const struct msg_catalog_entry msg_catalog[] = {
     {&service_sample_desc, false},
     {&config_check_desc, false},
     {&check_sample_desc, false},
+    {&saved_fault_desc, false},
     {&config_probe_desc, false},
     {&probe_ask_desc, false},
     {&probe_finding_desc, false},

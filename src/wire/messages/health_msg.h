@@ -57,13 +57,29 @@ MSG_DECLARE(config_check, CONFIG_CHECK_FIELDS)
     X(T, 8, STR, accounts, SSH_LOGINS_MAX_BYTES, 0) /* that the health check of an SSH resource looks up */
 MSG_DECLARE(config_probe, CONFIG_PROBE_FIELDS)
 
-/* A check without a result has no sample. */
+/* The result of a health check, or a fault that a serving node has found without one. A check without a result has no sample. */
+#define RESOURCE_FAULTS_MAX 512 /* in one heartbeat */
+#define OBSOLETE_FAULTS_MAX 64  /* in the answer to one */
 #define CHECK_SAMPLE_FIELDS(X, T)                              \
     X(T, 1, ID, resource_id, 0, MSG_REQUIRED)                  \
     X(T, 2, FLAG, failing, 0, 0)                               \
     X(T, 3, STR, detail, HEALTH_DETAIL_MAX, 0) /* the failure, or what a passing check leaves open */ \
-    X(T, 4, FLAG, probed, 0, 0)                /* an older node only opens a TCP connection */
+    X(T, 4, FLAG, probed, 0, 0)                /* an older node only opens a TCP connection */ \
+    X(T, 5, U64, code, 0, 0)       /* of a failure: enum probe_code; an older node sends none */ \
+    X(T, 6, U64, definition, 0, 0) /* of a fault: resource_definition; 0 if it follows from a config_probe */
 MSG_DECLARE(check_sample, CHECK_SAMPLE_FIELDS)
+
+/* A fault that a serving node keeps across a restart. */
+#define SAVED_FAULT_FIELDS(X, T)                               \
+    X(T, 1, BIN, sample, 512, MSG_REQUIRED) /* check_sample */ \
+    X(T, 2, BIN, ask, 4096, MSG_REQUIRED)   /* probe_ask */    \
+    X(T, 3, U64, depth, 0, 0)               /* enum probe_depth (agent/access/target_probe.h) */
+MSG_DECLARE(saved_fault, SAVED_FAULT_FIELDS)
+
+/* A digest of the settings that decide whether a node can serve a resource. A fault that was found under other settings is obsolete.
+ * It is never 0. */
+struct probe_ask;
+uint64_t resource_definition(const struct probe_ask *ask);
 
 const char *service_state_word(enum service_state state);
 /* Copies a report's text, and cuts it before the first character that is incomplete or not printable. */
