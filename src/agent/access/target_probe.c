@@ -19,8 +19,10 @@ struct target_probe {
     struct target target;
     enum probe_protocol protocol;
     enum credential_kind credential;
-    bool periodic;
-    target_probe_cb cb; /* NULL: called or canceled */
+    enum probe_depth depth;
+    bool periodic, stops_at_fault;
+    struct login_rejection rejection; /* zero: none */
+    target_probe_cb cb;               /* NULL: called or canceled */
     void *data;
     uv_timer_t timer;
     uint64_t began_ms;
@@ -42,6 +44,13 @@ struct target_probe {
 
 /* --- the report --- */
 
+void probe_detail_clean(char *text)
+{
+    for (char *c = text; *c != '\0'; c++) {
+        *c = (char)(*c >= ' ' && *c < 0x7f ? *c : '?');
+    }
+}
+
 static void add_probe_finding(struct target_probe *p, enum probe_code code, struct blob account,
                               const char *detail)
 {
@@ -55,9 +64,7 @@ static void add_probe_finding(struct target_probe *p, enum probe_code code, stru
         return;
     }
     char *copy = xasprintf("%.*s", PROBE_DETAIL_MAX, detail);
-    for (char *c = copy; *c != '\0'; c++) { /* it may quote the service or a secrets program */
-        *c = (char)(*c >= ' ' && *c < 0x7f ? *c : '?');
-    }
+    probe_detail_clean(copy);
     p->details[r->count] = copy;
     r->findings[r->count++] = (struct probe_finding){
         .code = code, .account = account, .detail = blob_str(copy)};
@@ -287,9 +294,19 @@ static bool avoids_target(const struct target_probe *p)
     return p->protocol == PROBE_SPEAKS_VNC && !p->periodic;
 }
 
+static bool has_reached_depth(const struct target_probe *p)
+{
+    for (size_t i = 0; p->stops_at_fault && i < p->report.count; i++) {
+        if (probe_meaning(p->report.findings[i].code)->result == PROBE_FAILED) {
+            return true;
+        }
+    }
+    return p->depth == PROBE_TO_SECRET;
+}
+
 static void connect_probe(struct target_probe *p)
 {
-    if (avoids_target(p)) {
+    if (avoids_target(p) || has_reached_depth(p)) {
         finish_target_probe(p);
         return;
     }
@@ -343,6 +360,25 @@ static bool recall_login(struct target_probe *p)
     return known != NULL;
 }
 
+/* Returns true if a user's rejected login stands in for this one. */
+static bool adopt_rejection(struct target_probe *p)
+{
+    uint8_t hash[PKI_HASH_BYTES];
+    pki_sha256(p->login, hash);
+    if (memcmp(hash, p->rejection.secret_hash, sizeof hash) != 0) {
+        return false;
+    }
+    make_login_key(p);
+    const struct login_outcome *known = login_history_recall(&p->a->login_history, &p->key,
+                                                             p->periodic, clock_mono_ms());
+    /* Each stored rejection lengthens the pause, so users' repeated attempts count once. */
+    if (known == NULL || known->code != PROBE_LOGIN_REFUSED) {
+        store_login_outcome(p, PROBE_LOGIN_REFUSED, p->rejection.detail);
+    }
+    add_probe_finding(p, PROBE_LOGIN_REFUSED, p->account, p->rejection.detail);
+    return true;
+}
+
 /* Applies the rules of signing.c, and sets p->login. */
 static enum probe_code select_login(struct target_probe *p, bool confirms_role, struct errmsg *em)
 {
@@ -389,7 +425,9 @@ static void use_probe_secret(struct target_probe *p, enum probe_code code, const
 {
     if (code == PROBE_SECRET_READ) {
         add_general_finding(p, code, "");
-        if (p->credential != CREDENTIAL_EXEC) {
+        if (p->depth != PROBE_TO_LOGIN || adopt_rejection(p)) {
+            p->login = blob_str("");
+        } else if (p->credential != CREDENTIAL_EXEC) {
             (void)recall_login(p);
         }
     } else if (p->credential == CREDENTIAL_EXEC) {
@@ -517,7 +555,7 @@ static void begin_target_probe(uv_timer_t *timer)
         p->credential = CREDENTIAL_NONE;
     }
     CHECK(uv_timer_start(timer, on_probe_deadline, left_ms, 0) == 0);
-    if (parse_probe_target(p, &em) != 0) {
+    if (p->depth != PROBE_TO_SECRET && parse_probe_target(p, &em) != 0) {
         add_general_finding(p, PROBE_TARGET_REFUSED, em.text);
         finish_target_probe(p);
         return;
@@ -526,21 +564,24 @@ static void begin_target_probe(uv_timer_t *timer)
         add_general_finding(p, PROBE_NOT_RUN,
                             "a VNC server may block a client that does not log in");
     }
-    if (p->credential == CREDENTIAL_NONE) {
+    if (probes_database(p) && p->credential != CREDENTIAL_NONE) {
+        (void)account_list_next(&p->accounts, &p->account);
+    }
+    const bool runs_program = p->credential == CREDENTIAL_EXEC && p->a->cfg.secrets.program != NULL;
+    if (p->credential == CREDENTIAL_NONE || (runs_program && p->depth != PROBE_TO_LOGIN)) {
+        p->credential = CREDENTIAL_NONE;
         connect_probe(p);
-    } else if (p->credential == CREDENTIAL_EXEC && p->periodic) {
-        p->defers_secret = true;
+    } else if (p->credential == CREDENTIAL_EXEC && p->periodic && p->depth == PROBE_TO_LOGIN) {
+        p->defers_secret = !p->stops_at_fault || !recall_login(p);
         connect_probe(p);
     } else {
-        if (probes_database(p)) {
-            (void)account_list_next(&p->accounts, &p->account);
-        }
         ask_probe_secret(p);
     }
 }
 
 struct target_probe *target_probe_start(struct access *a, const struct probe_ask *ask,
-                                        bool periodic, target_probe_cb cb, void *data)
+                                        const struct probe_options *options, target_probe_cb cb,
+                                        void *data)
 {
     struct blob name;
     struct target_probe *p = xcalloc(1, sizeof *p);
@@ -551,7 +592,12 @@ struct target_probe *target_probe_start(struct access *a, const struct probe_ask
     p->protocol = probe_protocol_of(ask->protocol);
     p->credential = credential_fits(ask->protocol) ? credential_kind(ask->credential, &name)
                                                    : CREDENTIAL_NONE;
-    p->periodic = periodic;
+    p->depth = options->depth;
+    p->periodic = options->periodic;
+    p->stops_at_fault = options->stops_at_fault;
+    if (options->rejection != NULL) {
+        p->rejection = *options->rejection;
+    }
     p->cb = cb;
     p->data = data;
     p->began_ms = clock_mono_ms();

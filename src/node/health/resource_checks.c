@@ -26,6 +26,7 @@ struct resource_check_state {
     unsigned failures;            /* in a row, up to FAILURES_TO_REPORT */
     bool has_passed, configured;
     char detail[HEALTH_DETAIL_MAX + 1]; /* the failure, or what a passing check leaves open */
+    uint64_t code;                      /* of that finding */
     TAILQ_ENTRY(resource_check_state) link;
 };
 
@@ -53,7 +54,7 @@ static enum probe_result result_for_health(const struct probe_report *report,
     return f->code == PROBE_NOT_RUN ? PROBE_FAILED : m->result;
 }
 
-static void describe_for_health(const struct probe_finding *f, char ret[HEALTH_DETAIL_MAX + 1])
+void resource_checks_describe(const struct probe_finding *f, char ret[HEALTH_DETAIL_MAX + 1])
 {
     const struct probe_meaning *m = probe_meaning(f->code);
     AUTO_BUF(text, 2 * PROBE_DETAIL_MAX);
@@ -78,12 +79,14 @@ static void record_result(void *data, const struct probe_report *report)
 {
     struct resource_check_state *c = data;
     enum probe_result worst = PROBE_PASSED;
+    uint64_t code = PROBE_NO_FINDING;
     char detail[HEALTH_DETAIL_MAX + 1] = "";
     for (const struct probe_finding *f = report->findings; f < report->findings + report->count;
          f++) {
         if (result_for_health(report, f) > worst) {
             worst = result_for_health(report, f);
-            describe_for_health(f, detail);
+            resource_checks_describe(f, detail);
+            code = f->code;
         }
     }
     const bool passed = worst != PROBE_FAILED;
@@ -96,6 +99,7 @@ static void record_result(void *data, const struct probe_report *report)
     c->due_ms = clock_mono_ms() + (c->failures == 1 ? RETRY_MS : c->interval_ms);
     if (c->failures != 1) {
         memcpy(c->detail, detail, sizeof detail);
+        c->code = code;
     }
     if (first_pass || was_failing != (c->failures == FAILURES_TO_REPORT)) {
         node_report_soon(c->all->node);
@@ -107,7 +111,8 @@ static void attempt_start(struct resource_checks *all, struct resource_check_sta
 {
     struct probe_ask ask;
     CHECK(msg_decode(&probe_ask_desc, MSG_LENIENT, buf_blob(&c->ask), &ask) == 0);
-    c->attempt = target_probe_start(all->node->access, &ask, true, record_result, c);
+    const struct probe_options options = {.depth = PROBE_TO_LOGIN, .periodic = true};
+    c->attempt = target_probe_start(all->node->access, &ask, &options, record_result, c);
     all->attempts++;
 }
 
@@ -265,7 +270,8 @@ static void report(struct node *n, struct heartbeat *hb, struct buf *links, stru
             const struct check_sample sample = {.resource_id = c->resource_id,
                                                 .failing = failing,
                                                 .detail = blob_str(c->detail),
-                                                .probed = true};
+                                                .probed = true,
+                                                .code = failing ? c->code : 0};
             msg_list_add(&check_sample_desc, &sample, &all->samples, &hb->checks.count);
         }
     }

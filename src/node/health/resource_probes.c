@@ -125,7 +125,8 @@ int resource_probes_ask(void *data, struct blob encoded,
     text_copy(q->caller, sizeof q->caller, ask.caller);
     log_probe(&ask, q->caller);
     ask.timeout_ms = ask.timeout_ms < PROBE_TIMEOUT_MS ? ask.timeout_ms : PROBE_TIMEOUT_MS;
-    q->probe = target_probe_start(n->access, &ask, false, on_asked_probe_done, q);
+    q->probe = target_probe_start(n->access, &ask, &(struct probe_options){.depth = PROBE_TO_LOGIN},
+                                  on_asked_probe_done, q);
     LIST_INSERT_HEAD(&n->resource_probes->running, q, link);
     return 0;
 }

@@ -2,10 +2,10 @@
 #ifndef RAP_NODE_HEALTH_RESOURCE_PROBES_H
 #define RAP_NODE_HEALTH_RESOURCE_PROBES_H
 
-#include "base/base.h"
+#include "wire/messages/health_msg.h"
+#include "wire/messages/probe_msg.h"
 
 struct node;
-struct uuid;
 
 /* authority_config.probe. data: the node. */
 int resource_probes_ask(void *data, struct blob encoded,
@@ -13,5 +13,7 @@ int resource_probes_ask(void *data, struct blob encoded,
 
 /* resource_checks.c. Repeats the resource's health check soon if its result is not the one that a probe has just found. */
 void resource_checks_compare(struct node *n, const struct uuid *resource_id, bool has_failed);
+/* resource_checks.c. Words a finding for the status of the resource. */
+void resource_checks_describe(const struct probe_finding *f, char ret[HEALTH_DETAIL_MAX + 1]);
 
 #endif
