@@ -52,6 +52,8 @@ struct authority_config {
     /* This node's own links and routes, for its heartbeat: fills them in with what it appends to the two
      * buffers. False: the node is stopping, so no heartbeat is sent. May be NULL. */
     bool (*mesh_report)(void *data, struct heartbeat *hb, struct buf *links, struct buf *routes);
+    /* Receives heartbeat_ack.obsolete_faults for this node's own heartbeat. May be NULL. */
+    void (*drop_faults)(void *data, const struct mp_list *obsolete);
     /* What the service "fault" does on other nodes, here. May be NULL. */
     int (*fault)(void *data, const struct fault_ask *ask, struct errmsg *em);
     /* What the service "workload.log" does on other nodes, here: 0, and cb exactly once, never inside this call. May be NULL. */

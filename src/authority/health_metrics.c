@@ -76,12 +76,21 @@ static void put_data_copies(struct authority *a, struct prom *p)
 static void put_checks(const struct observation *o, struct prom *p)
 {
     prom_family(p, PROM_GAUGE, "rap_resource_check_failing",
-                "Serving nodes on which a resource's health check fails. Absent while the result "
-                "is unknown. Reported by the leader.");
-    for (size_t i = 0; i < o->checks.count; i++) {
-        const struct tally *t = &o->checks.all[i];
-        if (t->running + t->degraded > 0) {
-            prom_labelled(p, "resource_id", t->id, t->degraded);
+                "Serving nodes that cannot serve a resource. Absent while the resource has neither "
+                "a fault nor a result of its health check. Reported by the leader.");
+    for (size_t i = 0; i < o->resources.count; i++) {
+        const struct resource_health *h = &o->resources.all[i];
+        if (resource_health_is_known(h)) {
+            prom_labelled(p, "resource_id", h->id, h->failing_count);
+        }
+    }
+    prom_family(p, PROM_GAUGE, "rap_resource_working_nodes",
+                "The other serving nodes of these resources, without those that are offline. "
+                "Reported by the leader.");
+    for (size_t i = 0; i < o->resources.count; i++) {
+        const struct resource_health *h = &o->resources.all[i];
+        if (resource_health_is_known(h)) {
+            prom_labelled(p, "resource_id", h->id, h->working + h->awaited);
         }
     }
 }

@@ -572,7 +572,7 @@ static void test_many_failing_checks_are_one_alert(void **state)
                  fsm_do(&l->w, CMD_RESOURCE_CHECK, &(struct resource_check){.resource_id = id}));
         assert_int_equal(found(&l->a, "resource_check", &one), i <= FINDINGS_NAMED_MAX ? i : 1);
     }
-    assert_string_equal(one.title, "21 resources fail their health check");
+    assert_string_equal(one.title, "21 resources are failing");
     buf_fini(&raw);
 }
 

@@ -2,6 +2,7 @@
 #include "authority/api/call_impl.h"
 #include "authority/node_api/observation.h"
 #include "authority/node_api/serve.h"
+#include "authority/nouns/access/resource_check.h"
 #include "authority/nouns/access/resource_list.h"
 #include "authority/nouns/operations/cluster_health.h"
 #include "authority/nouns/operations/config.h"
@@ -46,7 +47,7 @@ static void put_checks_observation(struct authority *a, const struct observation
     struct mp_doc d, ingress;
     AUTO_BUF(doc, RPC_FRAME_MAX);
     mp_writer_init(&inner, &doc);
-    observation_put_checks(o, &inner);
+    resource_healths_put(&o->resources, &inner);
     mp_doc_begin(w, &d);
     mp_doc_copy(w, &d, buf_blob(&doc));
     mp_doc_key(w, &d, "ingress");
@@ -93,26 +94,73 @@ void observed_put_role(struct pending_call *pc, struct blob row, struct mp_write
     role_coverage_put(&coverage, w, d);
 }
 
+/* Also appends them to the summary of the problem. */
+static void put_offline_members(struct pending_call *pc, struct blob row, struct buf *problem,
+                                struct mp_writer *w, struct mp_doc *d)
+{
+    char pool_id[UUID_TEXT_MAX];
+    uint32_t count = 0;
+    mp_find_str(row, "egress_pool_id", pool_id, sizeof pool_id);
+    mp_doc_key(w, d, "offline_nodes");
+    const size_t at = mp_list_begin(w);
+    if (pool_id[0] != '\0') {
+        struct db_stmt *st = pool_offline_members(state_db(pc->a), pool_id);
+        for (; db_step(st) == 1; count++) {
+            mp_put_str(w, db_col_text(st, "name"));
+            if (count < RESOURCE_NODES_NAMED_MAX) {
+                buf_addf(problem, "%s%s (offline)", problem->len > 0 ? ", " : "",
+                         db_col_text(st, "name"));
+            }
+        }
+        db_done(st);
+    }
+    mp_list_end(w, at, count);
+    if (count > RESOURCE_NODES_NAMED_MAX) {
+        buf_addf(problem, " and %u more offline", count - RESOURCE_NODES_NAMED_MAX);
+    }
+}
+
+/* The leader omits the details when very many resources fail. */
+static void put_resource_health(struct blob result, bool checked, struct mp_writer *w,
+                                struct mp_doc *d)
+{
+    static const char *const keys[] = {"health", "health_detail", "health_note", "failing_nodes"};
+    const char *const missing_detail = result.len > 0 ? "too many resources fail to list each cause"
+                                       : checked      ? "this authority has no result of the check"
+                                                      : "the resource has no health check";
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        const struct blob value = mp_find(result, keys[i]);
+        mp_doc_key(w, d, keys[i]);
+        if (value.len > 0) {
+            mp_put_raw(w, value);
+        } else if (strcmp(keys[i], "failing_nodes") == 0) {
+            mp_put_array(w, 0);
+        } else if (strcmp(keys[i], "health_note") == 0) {
+            mp_put_nil(w);
+        } else {
+            mp_put_str(w, strcmp(keys[i], "health") == 0 ? "unknown" : missing_detail);
+        }
+    }
+}
+
 void observed_put_resource(struct pending_call *pc, struct blob row, struct mp_writer *w,
                            struct mp_doc *d)
 {
     char id[UUID_TEXT_MAX];
     const bool checked = mp_find_int(row, "check_interval_ms") != 0;
     mp_find_str(row, "id", id, sizeof id);
-    const struct blob result = checked ? mp_find(buf_blob(&pc->observed), id) : blob_of(NULL, 0);
+    const struct blob result = mp_find(buf_blob(&pc->observed), id);
     if (fsm_level(pc->a->fsm) >= LEVEL_29) {
         const int rc = resource_put_status(pc->a->fsm, id, result, w, d);
         w->out->err = w->out->err != 0 ? w->out->err : rc;
     }
-    if (result.len > 0) {
-        mp_doc_copy(w, d, result);
-        return;
-    }
-    mp_doc_str(w, d, "health", "unknown");
-    mp_doc_str(w, d, "health_detail",
-               checked ? "this authority has no result of the check"
-                       : "the resource has no health check");
-    mp_doc_str(w, d, "health_note", NULL);
+    char failing[RESOURCE_PROBLEM_MAX + 1];
+    AUTO_BUF(problem, 2 * RESOURCE_PROBLEM_MAX);
+    mp_find_str(result, "problem", failing, sizeof failing);
+    buf_add_str(&problem, failing);
+    put_resource_health(result, checked, w, d);
+    put_offline_members(pc, row, &problem, w, d);
+    mp_doc_str(w, d, "problem", problem.len == 0 ? NULL : buf_cstr(&problem));
 }
 
 /* --- rap config placement --- */

@@ -436,7 +436,7 @@ static void put_resources(struct authority *a, struct blob device_key, struct bl
 {
     struct buf doc;
     struct mp_writer own;
-    const struct check_source checks = observation_check_source(a);
+    const struct check_source checks = resource_health_source(a);
     buf_init(&doc, CALL_DOC_MAX);
     mp_writer_init(&own, &doc);
     if (fsm_level(a->fsm) >= LEVEL_ACCESS &&

@@ -3,6 +3,7 @@
 #include "authority/duties.h"
 #include "authority/mirror/pg_link.h"
 #include "authority/node_api/serve.h"
+#include "authority/nouns/access/resource_check.h"
 #include "authority/nouns/redundancy/single_points.h"
 #include "base/text.h"
 #include "wire/messages/authority_facts.h"
@@ -70,7 +71,15 @@ static void observe_resource(void *data, const struct uuid *node_id, const struc
 {
     const struct leader_view *view = data;
     struct service_status status;
-    service_live_check(view->a, node_id, resource_id, &status);
+    struct served_resource resource = {.id = *resource_id};
+    char id[UUID_TEXT_MAX];
+    uuid_format(resource_id, id);
+    if (fsm_level(view->a->fsm) < LEVEL_RESOURCE_CHECKS ||
+        !resource_read_definition(state_db(view->a), id, NULL, &resource.definition,
+                                  &resource.is_checked)) {
+        return;
+    }
+    service_live_resource(view->a, node_id, &resource, &status);
     if (status.state == SERVICE_DEGRADED) {
         set_failing(&status, ret);
     }

@@ -68,7 +68,7 @@ static void find_role_gaps(struct authority *a, const struct observation *o, str
     }
 }
 
-/* --- workloads and health checks --- */
+/* --- workloads --- */
 
 static bool is_degraded(const struct tally *t)
 {
@@ -98,29 +98,17 @@ static void describe_approval(const struct tally *t, struct finding *one)
     SET_TEXT(one->next, "rap %s show %s", t->rollout_unapproved ? "rollout" : "workload", t->name);
 }
 
-static void describe_check(const struct tally *t, struct finding *one)
-{
-    one->severity = t->running == 0 ? "bad" : "warn";
-    SET_TEXT(one->title, "The health check of resource %s is failing", t->name);
-    SET_TEXT(one->detail, "The check fails on %u of %u serving nodes (%s).", t->degraded, t->nodes,
-             t->detail);
-    SET_TEXT(one->next, "rap resource show %s", t->name);
-}
-
 static const struct condition {
     const char *kind;
-    bool of_checks; /* otherwise of workloads */
     bool (*holds)(const struct tally *t);
     void (*describe)(const struct tally *t, struct finding *one);
     const char *plural, *list_command;
     uint32_t hold_ms;
 } conditions[] = {
-    {"workload_short", false, is_degraded, describe_workload, "workloads are short of instances",
+    {"workload_short", is_degraded, describe_workload, "workloads are short of instances",
      "rap workload list", WORKLOAD_HOLD_MS},
-    {"workload_approval", false, is_unapproved, describe_approval,
-     "workloads are waiting for approval", "rap workload list", BRIEF_HOLD_MS},
-    {"resource_check", true, is_degraded, describe_check, "resources fail their health check",
-     "rap resource list", BRIEF_HOLD_MS},
+    {"workload_approval", is_unapproved, describe_approval, "workloads are waiting for approval",
+     "rap workload list", BRIEF_HOLD_MS},
 };
 
 static void add_summary(struct findings *f, const char *kind, size_t count, const char *plural,
@@ -137,7 +125,7 @@ static void add_summary(struct findings *f, const char *kind, size_t count, cons
 static void find_condition(struct authority *a, const struct observation *o,
                            const struct condition *c, struct findings *f)
 {
-    const struct tallies *list = c->of_checks ? &o->checks : &o->workloads;
+    const struct tallies *list = &o->workloads;
     size_t count = 0, awaited = 0;
     for (size_t i = 0; i < list->count; i++) {
         count += c->holds(&list->all[i]);
@@ -159,6 +147,65 @@ static void find_condition(struct authority *a, const struct observation *o,
             c->describe(t, one);
         }
     }
+}
+
+/* --- resources --- */
+
+/* An open alert is rewritten only when its title or severity changes, so the title has the nodes and their reasons. */
+static void describe_resource(const struct resource_health *h, struct finding *one)
+{
+    AUTO_BUF(text, SIZE_MAX);
+    one->severity = h->working + h->awaited == 0 ? "bad" : "warn";
+    buf_addf(&text, "Resource %s is failing on ", h->name);
+    resource_health_name_nodes(h, &text);
+    text_copy(one->title, sizeof one->title, buf_blob(&text));
+    buf_clear(&text);
+    if (h->working + h->awaited == 0) {
+        buf_add_str(&text, "No node can serve the resource (");
+    } else {
+        buf_addf(&text, "The resource still works on %u of %u serving nodes (",
+                 h->working + h->awaited, h->nodes);
+    }
+    resource_health_describe(h, &text);
+    buf_add_str(&text, ").");
+    text_copy(one->detail, sizeof one->detail, buf_blob(&text));
+    SET_TEXT(one->next, "rap resource show %s", h->name);
+}
+
+/* An open alert stays as it is while a new leader lacks the report of one of its nodes. */
+static void find_failing_resources(struct authority *a, const struct resource_healths *list,
+                                   struct findings *f)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        count += list->all[i].failing_count > 0;
+    }
+    if (count > FINDINGS_NAMED_MAX) {
+        add_summary(f, RESOURCE_ALERT, count, "resources are failing",
+                    "rap resource list --status failing", BRIEF_HOLD_MS);
+        return;
+    }
+    if (list->lacks_reports && alert_is_open_for_many(state_db(a), RESOURCE_ALERT)) {
+        (void)add_finding(f, RESOURCE_ALERT, "", "", 0);
+        return;
+    }
+    for (const struct resource_health *h = list->all; h < list->all + list->count; h++) {
+        struct finding *one = h->failing_count > 0 && h->former_health == NULL
+                                  ? add_finding(f, RESOURCE_ALERT, h->id, h->name, BRIEF_HOLD_MS)
+                                  : NULL;
+        if (one != NULL) {
+            describe_resource(h, one);
+        }
+    }
+}
+
+static bool resource_alert_lasts(struct authority *a, const char *resource_id)
+{
+    struct resource_health h;
+    resource_health_observe(a, resource_id, &h);
+    const bool lasts = h.failing_count > 0 || h.awaited > 0;
+    resource_health_fini(&h);
+    return lasts;
 }
 
 /* --- other conditions --- */
@@ -328,6 +375,7 @@ void alert_find_observed(struct authority *a, struct findings *f)
     for (size_t i = 0; i < ARRAY_SIZE(conditions); i++) {
         find_condition(a, o, &conditions[i], f);
     }
+    find_failing_resources(a, &o->resources, f);
     find_copies(o, f);
     find_degraded_gateways(o, f);
     observation_release(a, o);
@@ -342,7 +390,7 @@ void alert_find_observed(struct authority *a, struct findings *f)
 static bool condition_lasts(struct authority *a, const struct condition *c, const char *subject_id)
 {
     struct observation *o = observation_acquire(a);
-    const struct tallies *list = c->of_checks ? &o->checks : &o->workloads;
+    const struct tallies *list = &o->workloads;
     bool lasts = false;
     for (size_t i = 0; i < list->count; i++) {
         const struct tally *t = &list->all[i];
@@ -359,6 +407,9 @@ bool alert_observed_lasts(struct authority *a, const char *kind, const char *sub
         if (strcmp(conditions[i].kind, kind) == 0) {
             return condition_lasts(a, &conditions[i], subject_id);
         }
+    }
+    if (strcmp(kind, RESOURCE_ALERT) == 0) {
+        return resource_alert_lasts(a, subject_id);
     }
     if (strcmp(kind, "access_request") == 0) {
         struct db_stmt *st = access_requests_pending(state_db(a), fsm_level(a->fsm),

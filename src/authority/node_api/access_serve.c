@@ -52,7 +52,7 @@ static int whoami(struct authority *a, const struct access_request *rq, struct b
                   struct errmsg *em)
 {
     struct mp_writer w;
-    const struct check_source checks = observation_check_source(a);
+    const struct check_source checks = resource_health_source(a);
     mp_writer_init(&w, out);
     if (fsm_level(a->fsm) < LEVEL_ACCESS) {
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm), "logging in",

@@ -199,6 +199,7 @@ void health_seen(struct authority *a, const struct heartbeat *hb)
         work_report_take(&n->work, hb);
         a->serve->work_changed = a->serve->work_changed || n->work.changed;
         service_report_store(&n->services, hb);
+        resource_faults_review(a, n);
         release_seen_take(&n->release, hb);
         load_seen_store(&n->load, hb, n->seen_mono_ms);
         n->observed_ms = time_clamp_ms(hb->sent_at_ms);
@@ -368,6 +369,13 @@ static void note_clock(struct authority *a, int64_t leader_ms)
                         leader_ms;
 }
 
+static void drop_own_faults(struct authority *a, struct mp_list obsolete)
+{
+    if (a->cfg.drop_faults != NULL) {
+        a->cfg.drop_faults(a->cfg.data, &obsolete);
+    }
+}
+
 static void self_answered(struct fabric_call *call, int rc, struct blob body)
 {
     struct authority *a = call->data;
@@ -380,6 +388,7 @@ static void self_answered(struct fabric_call *call, int rc, struct blob body)
         a->serve->self_report_at_ms = authority_mono_ms() + SELF_RETRY_MS;
     } else if (msg_decode(&heartbeat_ack_desc, MSG_LENIENT, body, &ack) == 0) {
         note_clock(a, time_clamp_ms(ack.received_at_ms));
+        drop_own_faults(a, ack.obsolete_faults);
     }
 }
 
@@ -427,6 +436,8 @@ static void report_self(struct authority *a, const struct core_status *s)
         a->clock_ahead_ms = 0;
         hb.node_id = a->cfg.node_id;
         health_seen(a, &hb);
+        AUTO_BUF(obsolete, RPC_FRAME_MAX);
+        drop_own_faults(a, resource_faults_obsolete(find_live(a, &hb.node_id), &obsolete));
     } else {
         struct buf body;
         buf_init(&body, RPC_FRAME_MAX);
@@ -508,51 +519,6 @@ void health_fini(struct authority *a)
 
 /* --- the service --- */
 
-/* A node's configuration is made of what a majority decided, which whoever leads has: unless authorities were put
- * back from snapshots of their machines. Reads add entries to the Raft log, which soon hides the loss there, but they add
- * no audit events. Later changes add other events, with other hashes. */
-static bool has_lost(const struct authority *a, const struct core_status *s,
-                     const struct heartbeat *hb)
-{
-    static struct log_limit limit;
-    struct fsm_position pos;
-    fsm_position(a->fsm, &pos);
-    const struct witnessed *d = &a->serve->witness.done;
-    const bool is_signed_head = d->have && hb->audit_seq == d->what.audit_seq &&
-                                blob_equal(hb->audit_head,
-                                           blob_of(d->what.audit_head, sizeof d->what.audit_head));
-    const bool lacks_events = hb->config_version <= s->applied_index &&
-                              hb->audit_seq > pos.audit_seq;
-    const bool lost = authority_is_current(a) && hb->epoch == authority_epoch(a) &&
-                      (hb->config_version > s->last_index || lacks_events ||
-                       (!is_signed_head &&
-                        fsm_audit_differs(a->fsm, hb->audit_seq, hb->audit_head)));
-    if (lost && log_allow(&limit, 1)) {
-        log_error(LOG_AUTHORITY, "committed changes have been lost",
-                  "here=%llu a_node_has=%llu why=\"a node has seen Raft log entries or audit "
-                  "events that this authority lacks\" next=\"run rap doctor on a degraded node\"",
-                  (unsigned long long)s->last_index, (unsigned long long)hb->config_version);
-    }
-    return lost;
-}
-
-static void answer_ack(struct authority *a, struct fabric_request *rq, const struct core_status *s,
-                       const struct heartbeat *hb)
-{
-    const struct live_node *n = find_live(a, &hb->node_id);
-    struct heartbeat_ack ack = {.interval_ms = health_interval_ms(a),
-                                .received_at_ms = authority_now_ms(a),
-                                .lost = has_lost(a, s, hb)};
-    if (n != NULL && n->twin != NULL) {
-        ack.twin_address = blob_str(n->twin->source);
-    }
-    struct buf body;
-    buf_init(&body, 256);
-    msg_encode(&heartbeat_ack_desc, &ack, &body);
-    fabric_answer(rq, 0, buf_blob(&body));
-    buf_fini(&body);
-}
-
 /* What a peer may not have is noted; what it may have later is not. */
 static void refuse(struct authority *a, struct fabric_request *rq, const char *service, int rc)
 {
@@ -630,7 +596,7 @@ static void on_heartbeat(void *data, struct fabric_request *rq, struct blob body
     }
     if (rc == 0 && s.role == CORE_LEADER) {
         health_seen(a, &hb);
-        answer_ack(a, rq, &s, &hb);
+        heartbeat_answer(a, rq, &s, &hb);
         return;
     } else if (rc == 0) {
         rc = forwarded ? -ERR_NOT_LEADER : relay(a, rq, &hb);

@@ -1,11 +1,9 @@
 #include "authority/node_api/observation.h"
 
 #include "authority/node_api/serve.h"
-#include "authority/nouns/access/resource_check.h"
 #include "authority/nouns/deployment/workload.h"
 #include "authority/nouns/membership/cluster.h"
 #include "authority/nouns/membership/role.h"
-#include "authority/nouns/operations/alert.h"
 #include "authority/nouns/operations/cluster_health.h"
 #include "authority/nouns/operations/config.h"
 
@@ -76,30 +74,6 @@ static void observe_workload(struct authority *a, struct tally *t)
         }
     }
     db_done(st);
-}
-
-static void observe_check(struct authority *a, struct tally *t)
-{
-    struct uuid resource_id, node_id;
-    if (uuid_parse(t->id, &resource_id) != 0) {
-        return;
-    }
-    struct db_stmt *st = resource_serving_nodes(state_db(a), t->id);
-    while (db_step(st) == 1) {
-        struct service_status s;
-        if (uuid_parse(db_col_text(st, "id"), &node_id) == 0) {
-            service_live_check(a, &node_id, &resource_id, &s);
-            tally_add(t, db_col_text(st, "name"), &s);
-            if (s.state == SERVICE_RUNNING && s.detail[0] != '\0') {
-                (void)snprintf(t->note, sizeof t->note, "node %s: %s", db_col_text(st, "name"),
-                               s.detail);
-            }
-        }
-    }
-    db_done(st);
-    if (t->nodes == 0) {
-        (void)snprintf(t->detail, sizeof t->detail, "the resource has no active serving node");
-    }
 }
 
 void copy_status_read(struct authority *a, const char *node_id, uint64_t config_index,
@@ -180,14 +154,7 @@ static struct observation *observe(struct authority *a)
         observe_workload(a, t);
     }
     db_done(st);
-    if (fsm_level(a->fsm) < LEVEL_RESOURCE_CHECKS) {
-        return o;
-    }
-    st = resources_checked(state_db(a));
-    while (db_step(st) == 1) {
-        observe_check(a, tally_begin(&o->checks, st));
-    }
-    db_done(st);
+    resource_healths_observe(a, &o->resources);
     return o;
 }
 
@@ -195,7 +162,7 @@ static void observation_free(struct observation *o)
 {
     if (o != NULL) {
         free(o->workloads.all);
-        free(o->checks.all);
+        resource_healths_fini(&o->resources);
         free(o);
     }
 }
@@ -311,47 +278,4 @@ void observation_put_cluster(const struct observation *o, struct mp_writer *w)
     mp_doc_key(w, &d, "reasons");
     put_reasons(o, w);
     mp_doc_end(w, &d);
-}
-
-const char *check_health_word(const struct tally *check)
-{
-    if (check->degraded > 0) {
-        return check->running > 0 ? "degraded" : "unhealthy";
-    }
-    return check->running > 0 ? "healthy" : "unknown";
-}
-
-static const char *health_of_check(void *data, const char *resource_id)
-{
-    struct authority *a = data;
-    struct core_status status;
-    struct tally check = {.nodes = 0};
-    core_status(a->core, &status);
-    if (status.role != CORE_LEADER) {
-        return alert_is_open(state_db(a), "resource_check", resource_id) ? "unhealthy" : "unknown";
-    }
-    (void)snprintf(check.id, sizeof check.id, "%s", resource_id);
-    observe_check(a, &check);
-    return check_health_word(&check);
-}
-
-struct check_source observation_check_source(struct authority *a)
-{
-    return (struct check_source){.health = health_of_check, .data = a};
-}
-
-void observation_put_checks(const struct observation *o, struct mp_writer *w)
-{
-    struct mp_doc all, d;
-    mp_doc_begin(w, &all);
-    for (size_t i = 0; i < o->checks.count; i++) {
-        const struct tally *t = &o->checks.all[i];
-        mp_doc_key(w, &all, t->id);
-        mp_doc_begin(w, &d);
-        mp_doc_str(w, &d, "health", check_health_word(t));
-        mp_doc_str(w, &d, "health_detail", t->detail[0] == '\0' ? NULL : t->detail);
-        mp_doc_str(w, &d, "health_note", t->note[0] == '\0' ? NULL : t->note);
-        mp_doc_end(w, &d);
-    }
-    mp_doc_end(w, &all);
 }

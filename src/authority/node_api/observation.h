@@ -3,11 +3,11 @@
 #ifndef RAP_AUTHORITY_OBSERVATION_H
 #define RAP_AUTHORITY_OBSERVATION_H
 
+#include "authority/node_api/resource_health.h"
 #include "authority/node_api/service_live.h"
-#include "authority/nouns/identity/user_resources.h"
 #include "wire/cmd.h"
 
-/* The reports of all nodes about one role, workload or resource. */
+/* The reports of all nodes about one role or workload. */
 struct tally {
     char id[UUID_TEXT_MAX];
     char name[ORGANIZATION_MAX_BYTES + NAME_MAX_BYTES + 2];
@@ -18,7 +18,6 @@ struct tally {
     bool rollout_unapproved;            /* its next manifest does */
     char node_name[NAME_MAX_BYTES + 1]; /* of one node that is not running */
     char detail[NAME_MAX_BYTES + HEALTH_DETAIL_MAX + 16]; /* "node N: why" */
-    char note[NAME_MAX_BYTES + HEALTH_DETAIL_MAX + 16];   /* the same, of a check that passes */
 };
 
 struct tallies {
@@ -42,7 +41,7 @@ struct observation {
     struct tally
         roles[ROLE_KINDS_COUNT]; /* in the order of role_kinds; only eligible nodes count */
     struct tallies workloads;    /* that should run; an offline node counts as degraded */
-    struct tallies checks;
+    struct resource_healths resources;
     struct {
         uint32_t requested, lowest; /* both 0 if no node has a storage node */
         bool awaited;
@@ -58,12 +57,6 @@ void observation_forget(struct authority *a);
 
 /* Writes the document for query_live.observed. */
 void observation_put_cluster(const struct observation *o, struct mp_writer *w);
-/* Writes a map from the id of each resource with a check to its health, health_detail and health_note. */
-void observation_put_checks(const struct observation *o, struct mp_writer *w);
-/* healthy, degraded (the check fails on some serving nodes), unhealthy or unknown. */
-const char *check_health_word(const struct tally *check);
-/* For the lists of users, which any authority answers. A follower knows only the failures that have raised an alert. */
-struct check_source observation_check_source(struct authority *a);
 
 /* config_index is that of the node's row. Needs level 29. */
 void copy_status_read(struct authority *a, const char *node_id, uint64_t config_index,

@@ -304,6 +304,9 @@ void call_nodes_unheard(struct authority *a, const struct uuid *node_id);
 int64_t health_last_seen(const struct authority *a, const struct uuid *node_id);
 uint64_t health_config_version(const struct authority *a, const struct uuid *node_id);
 void health_seen(struct authority *a, const struct heartbeat *hb);
+/* heartbeat_ack.c: call after health_seen. */
+void heartbeat_answer(struct authority *a, struct fabric_request *rq, const struct core_status *s,
+                      const struct heartbeat *hb);
 /* gate_reports.c: for the heartbeats of hosts and of client devices. */
 void gate_report_take(struct authority *a, const struct heartbeat *hb);
 

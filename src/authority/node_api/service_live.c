@@ -16,25 +16,39 @@ static int by_resource(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct uuid));
 }
 
+const struct check_outcome *check_outcomes_find(const struct check_outcomes *list,
+                                                const struct uuid *resource_id)
+{
+    return list->count == 0
+               ? NULL
+               : bsearch(resource_id, list->all, list->count, sizeof *list->all, by_resource);
+}
+
+static void check_outcomes_fini(struct check_outcomes *list)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        free(list->all[i].detail);
+    }
+    free(list->all);
+}
+
 void service_report_fini(struct service_report *r)
 {
     buf_fini(&r->services);
     free(r->delivery_error);
-    for (uint32_t i = 0; i < r->checks_count; i++) {
-        free(r->checks[i].detail);
-    }
-    free(r->checks);
+    check_outcomes_fini(&r->checks);
+    check_outcomes_fini(&r->faults);
     free(r->shares);
     free(r->recording_top_login);
     buf_fini(&r->recording_shares);
-    *r = (struct service_report){.checks = NULL};
+    *r = (struct service_report){.shares = NULL};
 }
 
-static void store_checks(struct service_report *r, const struct mp_list *list)
+static void store_checks(struct check_outcomes *to, const struct mp_list *list)
 {
     struct mp_reader in;
     mp_reader_init(&in, list->raw);
-    r->checks = xcalloc(list->count, sizeof *r->checks);
+    to->all = xcalloc(list->count, sizeof *to->all);
     for (uint32_t i = 0; i < list->count; i++) {
         struct check_sample s;
         char detail[HEALTH_DETAIL_MAX + 1];
@@ -44,13 +58,15 @@ static void store_checks(struct service_report *r, const struct mp_list *list)
                                s.probed || s.failing
                                    ? s.detail
                                    : blob_str("its version checks only the TCP connection"));
-            r->checks[r->checks_count++] = (struct check_outcome){
+            to->all[to->count++] = (struct check_outcome){
                 .resource_id = s.resource_id,
                 .failing = s.failing,
+                .code = s.code,
+                .definition = s.definition,
                 .detail = detail[0] == '\0' ? NULL : xstrdup(detail)};
         }
     }
-    qsort(r->checks, r->checks_count, sizeof *r->checks, by_resource);
+    qsort(to->all, to->count, sizeof *to->all, by_resource);
 }
 
 static bool is_valid_share(const struct share_sample *s)
@@ -99,7 +115,10 @@ void service_report_store(struct service_report *r, const struct heartbeat *hb)
         store_shares(r, &hb->shares);
     }
     if (hb->checks.count > 0) {
-        store_checks(r, &hb->checks);
+        store_checks(&r->checks, &hb->checks);
+    }
+    if (hb->faults.count > 0) {
+        store_checks(&r->faults, &hb->faults);
     }
 }
 
@@ -316,24 +335,39 @@ void service_live_role(struct authority *a, const struct uuid *node_id,
     db_done(st);
 }
 
-void service_live_check(const struct authority *a, const struct uuid *node_id,
-                        const struct uuid *resource_id, struct service_status *ret)
+static const struct check_outcome *find_fault(const struct service_report *r,
+                                              const struct served_resource *resource)
+{
+    const struct check_outcome *f = check_outcomes_find(&r->faults, &resource->id);
+    return f != NULL && f->failing && (f->definition == 0 || f->definition == resource->definition)
+               ? f
+               : NULL;
+}
+
+void service_live_resource(const struct authority *a, const struct uuid *node_id,
+                           const struct served_resource *resource, struct service_status *ret)
 {
     const struct live_node *n = reporting_node(a, node_id, ret);
     if (n == NULL) {
         return;
     }
     const struct service_report *r = &n->services;
-    const struct check_outcome *found = r->checks_count == 0
-                                            ? NULL
-                                            : bsearch(resource_id, r->checks, r->checks_count,
-                                                      sizeof *r->checks, by_resource);
-    if (found == NULL) {
+    const struct check_outcome *fault = find_fault(r, resource);
+    const struct check_outcome *found = resource->is_checked
+                                            ? check_outcomes_find(&r->checks, &resource->id)
+                                            : NULL;
+    if (fault != NULL && (found == NULL || !found->failing)) {
+        found = fault;
+    }
+    if (found != NULL) {
+        set_status(ret, found->failing ? SERVICE_DEGRADED : SERVICE_RUNNING,
+                   found->detail == NULL ? "" : found->detail);
+        ret->code = found->code;
+    } else if (resource->is_checked) {
         set_status(ret, SERVICE_UNKNOWN,
                    r->services_count == 0 ? "the node's version does not run health checks"
                                           : "the check has no result yet");
     } else {
-        set_status(ret, found->failing ? SERVICE_DEGRADED : SERVICE_RUNNING,
-                   found->detail == NULL ? "" : found->detail);
+        ret->state = SERVICE_RUNNING;
     }
 }

@@ -9,15 +9,25 @@ struct authority;
 struct live_node;
 struct role_kind;
 
+struct check_outcome {
+    struct uuid resource_id;
+    bool failing;
+    bool is_obsolete;          /* of a fault: see resource_faults_review */
+    uint64_t code, definition; /* as in check_sample */
+    char *detail;              /* the failure, or a note on a passing check; may be NULL */
+};
+struct check_outcomes {
+    struct check_outcome *all; /* sorted by id */
+    uint32_t count;
+};
+/* May return NULL. */
+const struct check_outcome *check_outcomes_find(const struct check_outcomes *list,
+                                                const struct uuid *resource_id);
+
 struct service_report {
     struct buf services; /* encoded service_samples */
     uint32_t services_count;
-    uint32_t checks_count;
-    struct check_outcome {
-        struct uuid resource_id;
-        bool failing;
-        char *detail;            /* the failure, or a note on a passing check; may be NULL */
-    } *checks;                   /* sorted by id */
+    struct check_outcomes checks, faults;
     char *delivery_error;        /* NULL: none is reported */
     char *recording_top_login;   /* NULL: none is reported */
     struct buf recording_shares; /* of bin: recording_share */
@@ -37,6 +47,7 @@ struct service_status {
     /* Both imply SERVICE_UNKNOWN. awaited: the node has not reported to this leader yet. */
     bool awaited, offline;
     uint64_t config_version; /* see service_sample */
+    uint64_t code;           /* see check_sample */
     char detail[HEALTH_DETAIL_MAX + 1];
 };
 
@@ -49,7 +60,14 @@ void service_live_role(struct authority *a, const struct uuid *node_id,
 /* For an instance that should run. An instance that has finished counts as running, and one that crashes repeatedly as degraded. */
 void service_live_workload(const struct authority *a, const struct uuid *node_id,
                            const struct uuid *workload_id, struct service_status *ret);
-void service_live_check(const struct authority *a, const struct uuid *node_id,
-                        const struct uuid *resource_id, struct service_status *ret);
+/* The result of the resource's health check, unless that passes and the node reports a fault. Without a check, a node without a
+ * fault counts as running. A fault counts only if it was found under `definition` (resource_definition). */
+struct served_resource {
+    struct uuid id;
+    bool is_checked;
+    uint64_t definition;
+};
+void service_live_resource(const struct authority *a, const struct uuid *node_id,
+                           const struct served_resource *resource, struct service_status *ret);
 
 #endif

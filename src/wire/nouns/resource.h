@@ -15,10 +15,14 @@ ANSWER(resource, COL("NAME", "name", TEXT) COL("PROTOCOL", "protocol", TEXT) COL
        COL("POOL", "egress_pool_name", TEXT) COL("TARGET", "target_ref", TEXT)
        COL("LABELS", "labels", LIST, "The labels, as KEY=VALUE")
        KEYS(FLAG, "published", "A join token published the resource, which is deleted with its node")
-       KEYS(STATE, "health", "The result of the health check: healthy, degraded, unhealthy or unknown")
+       KEYS(STATE, "health", "degraded if some serving nodes fail, unhealthy if none works, healthy if the health check passes, "
+            "otherwise unknown")
        COL("STATUS", "status|health", STATE,
-           "offline if no serving node is up; otherwise healthy or failing by the health check, or online without a "
-           "result")
+           "offline if no serving node is up, failing if one cannot serve, healthy if the health check passes, "
+           "otherwise online")
+       COL("PROBLEM", "problem", TEXT, "A summary of the failing and offline serving nodes; null if there are none")
+       KEYS(DOCS, "failing_nodes", "The nodes that cannot serve the resource: node_id, node_name, reason and detail")
+       KEYS(LIST, "offline_nodes", "The names of the pool's members that are offline")
        KEYS(TEXT, "health_detail", "The reason that the resource is not healthy")
        KEYS(TEXT, "health_note", "What a passing health check could not check, or warns about")
        KEYS(NUMBER, "check_interval_ms", "The interval of the health check; null if the resource has no check")

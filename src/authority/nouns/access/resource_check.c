@@ -7,6 +7,7 @@
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/node_config/told.h"
 #include "authority/state/command.h"
+#include "wire/messages/probe_msg.h"
 
 static int audit_check(struct fsm_ctx *x, const char *id, int64_t interval_ms)
 {
@@ -94,11 +95,50 @@ int fsm_resource_check(struct fsm_ctx *x, const struct resource_check *b)
                      id);
 }
 
-struct db_stmt *resources_checked(struct db *db)
+struct db_stmt *resources_checked(struct db *db, const char *other_ids)
 {
-    return db_prepare(
-        db, "SELECT id, iif(organization_id = '', name, organization_id || '/' || name) AS name"
-            " FROM organization_resources WHERE check_interval_ms IS NOT NULL ORDER BY id");
+    return fsm_select(
+        db,
+        "SELECT id, iif(organization_id = '', name, organization_id || '/' || name) AS name"
+        " FROM organization_resources WHERE id IN (SELECT id FROM organization_resources WHERE"
+        " check_interval_ms IS NOT NULL UNION ALL SELECT value FROM json_each(?)) ORDER BY id",
+        other_ids);
+}
+
+/* The columns are those that a lease gives the serving node (node_config/cut_access.c). */
+bool resource_read_definition(struct db *db, const char *resource_id, const char *node_id,
+                              uint64_t *ret_definition, bool *ret_is_checked)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT protocol, target_ref, credential_ref, local_allowed, "
+        "check_interval_ms, " SELF_SERVICE_TARGETS
+        " AS allowed_targets FROM main.organization_resources r WHERE id = ?1"
+        " AND (?2 = '' OR node_id = ?2 OR EXISTS (SELECT 1 FROM main.egress_pool_members WHERE"
+        " pool_id = r.egress_pool_id AND node_id = ?2))",
+        resource_id);
+    db_bind_text(st, node_id == NULL ? "" : node_id);
+    const bool found = db_step(st) == 1;
+    if (found) {
+        *ret_is_checked = !db_col_is_null(st, "check_interval_ms");
+        *ret_definition = resource_definition(
+            &(struct probe_ask){.protocol = blob_str(db_col_text(st, "protocol")),
+                                .target = blob_str(db_col_text(st, "target_ref")),
+                                .credential = blob_str(db_col_text(st, "credential_ref")),
+                                .allowed_targets = blob_str(db_col_text(st, "allowed_targets")),
+                                .local_allowed = db_col_int(st, "local_allowed") != 0});
+    }
+    db_done(st);
+    return found;
+}
+
+struct db_stmt *pool_offline_members(struct db *db, const char *pool_id)
+{
+    return fsm_select(db,
+                      "SELECT n.name FROM egress_pool_members p JOIN nodes n ON n.id = p.node_id"
+                      " JOIN cluster_memberships m ON m.node_id = n.id WHERE p.pool_id = ? AND"
+                      " m.membership_status = 'active' AND n.health_status = 'stale' ORDER BY 1",
+                      pool_id);
 }
 
 struct db_stmt *resource_serving_nodes(struct db *db, const char *resource_id)

@@ -23,16 +23,14 @@
     " (SELECT 1 FROM main.egress_pool_members p WHERE p.pool_id = " r ".egress_pool_id AND "     \
     is_up("p.node_id") ")) OR " r ".id IN (SELECT id FROM main.vpn_connections WHERE"            \
     " desired_state = 'disabled') THEN 'offline'" cases " ELSE 'online' END"
-/* ?1 is a JSON object with the result of each health check. */
-#define CHECK_IS(r, result)                                                                      \
-    r ".check_interval_ms IS NOT NULL AND " r ".id IN (SELECT key FROM json_each(?1) WHERE"      \
-    " value " result ")"
+/* ?1 is a JSON object with the health of each resource that has a check or a fault. */
+#define CHECK_IS(r, result) r ".id IN (SELECT key FROM json_each(?1) WHERE value " result ")"
 /* No node serves a self-service resource whose pool is no longer delegated. */
 #define CASES_30(r)                                                                              \
     " WHEN " r ".self_service AND NOT EXISTS (SELECT 1 FROM main.egress_pools WHERE id = "       \
     r ".egress_pool_id AND targets IS NOT NULL) THEN 'offline'"                                  \
     " WHEN " CHECK_IS(r, "IN ('degraded', 'unhealthy')") " THEN 'failing'"                       \
-    " WHEN " CHECK_IS(r, "= 'healthy'") " THEN 'healthy'"
+    " WHEN " r ".check_interval_ms IS NOT NULL AND " CHECK_IS(r, "= 'healthy'") " THEN 'healthy'"
 #define STATUS_OF(id, cases)                                                                     \
     "(SELECT " STATUS_BY("r", NODE_IS_UP, cases) " FROM main.organization_resources r WHERE"     \
     " r.id = " id ") AS status"

@@ -79,16 +79,20 @@ static void put_address(const struct access_entry *e, struct blob target, struct
     }
 }
 
-static int put_status(const struct page *page, const char *id, bool is_checked, struct mp_doc *d)
+static int put_status(const struct page *page, const char *id, struct mp_doc *d)
 {
     struct mp_writer w;
     struct mp_doc result;
     AUTO_BUF(check, 64);
-    if (is_checked && page->checks != NULL) {
+    if (page->checks != NULL) {
+        const char *health = page->checks->health(page->checks->data, id);
         mp_writer_init(&w, &check);
         mp_doc_begin(&w, &result);
-        mp_doc_str(&w, &result, "health", page->checks->health(page->checks->data, id));
+        mp_doc_str(&w, &result, "health", health);
         mp_doc_end(&w, &result);
+        if (strcmp(health, "unknown") != 0) {
+            mp_doc_str(page->w, d, "health", health);
+        }
     }
     return resource_put_status(page->fsm, id, buf_blob(&check), page->w, d);
 }
@@ -112,7 +116,7 @@ static int put_observations(const struct page *page, const struct access_entry *
     }
     struct db_stmt *st = fsm_select(
         page->db,
-        "SELECT r.check_interval_ms IS NOT NULL AS checked, (SELECT min(CASE coalesce(iif("
+        "SELECT (SELECT min(CASE coalesce(iif("
         "json_valid(n.facts), json_extract(n.facts, '$.keyless_ssh'), NULL), '') WHEN '' THEN ''"
         " WHEN 'off' THEN 'off' WHEN 'broken' THEN 'off' ELSE 'on' END) FROM main.nodes n WHERE"
         " n.id IN (SELECT r.node_id UNION ALL SELECT node_id FROM main.egress_pool_members WHERE"
@@ -125,7 +129,7 @@ static int put_observations(const struct page *page, const struct access_entry *
                         is_on_serving_node(target) ? db_col_text(st, "keyless") : "unavailable");
     }
     if (rc == 1) {
-        rc = put_status(page, id, db_col_int(st, "checked") != 0, d);
+        rc = put_status(page, id, d);
     }
     db_done(st);
     return rc;

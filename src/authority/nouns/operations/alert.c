@@ -280,6 +280,17 @@ bool alert_is_open(struct db *db, const char *kind, const char *subject_id)
     return fsm_exists(st) == 1;
 }
 
+struct db_stmt *alerts_open_of_kind(struct db *db, const char *kind, const char *subject_id)
+{
+#define OPEN_OF_KIND "SELECT subject_id, severity FROM cluster_alerts WHERE kind = ? AND ended_at IS NULL"
+    if (subject_id == NULL) {
+        return fsm_select(db, OPEN_OF_KIND, kind);
+    }
+    struct db_stmt *st = fsm_select(db, OPEN_OF_KIND " AND subject_id = ?", kind);
+    db_bind_text(st, subject_id);
+    return st;
+}
+
 bool alert_is_open_for_many(struct db *db, const char *kind)
 {
     return alert_is_open(db, kind, "");

@@ -9,6 +9,8 @@ bool alert_is_open_for_many(struct db *db, const char *kind);
 /* The first 500 open alerts: id, kind, subject_id, severity, title. */
 struct db_stmt *alerts_open(struct db *db);
 bool alert_is_open(struct db *db, const char *kind, const char *subject_id);
+/* The open alert of this kind about the subject, or all of them if `subject_id` is NULL: subject_id, severity. */
+struct db_stmt *alerts_open_of_kind(struct db *db, const char *kind, const char *subject_id);
 /* The number of open alerts of this kind, without the one that stands for many subjects. */
 size_t alerts_open_with_subject(struct db *db, const char *kind);
 
