@@ -44,6 +44,8 @@ struct agent_config {
     /* This node is an authority and was shown a forgery: an encoded forgery_report for it. May be
      * NULL. */
     void (*forgery_seen)(void *data, struct blob report);
+    /* Receives heartbeat_ack.obsolete_faults. May be NULL. */
+    void (*drop_faults)(void *data, const struct mp_list *obsolete);
 };
 
 /* Loads the stored configuration (used even when no authority can be reached or it has expired), sets the

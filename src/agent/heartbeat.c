@@ -66,6 +66,9 @@ static void on_answer(struct agent *a, int rc, struct blob body)
     if (rc == 0) {
         compare_clocks(a, ack.received_at_ms);
         note_twin(a, ack.twin_address);
+        if (a->cfg.drop_faults != NULL) {
+            a->cfg.drop_faults(a->cfg.data, &ack.obsolete_faults);
+        }
         if (ack.lost) { /* until a configuration can be taken: to decide as much anew mends nothing */
             a->refused_rc = -ERR_HISTORY;
             a->refused_by = a->stream_to;

@@ -2,6 +2,7 @@
  * (decision 0014). */
 #include "node/api.h"
 #include "node/front/front.h"
+#include "node/health/resource_faults.h"
 #include "node/health/resource_probes.h"
 
 #include "package/build.h"
@@ -148,6 +149,7 @@ static int start_authority(struct node *n, struct errmsg *em)
         .roots_changed = on_roots_changed,
         .issuer_changed = on_issuer_changed,
         .mesh_report = node_report,
+        .drop_faults = resource_faults_drop,
         .tell = node_tells(n) ? node_tell : NULL,
         .tell_team = node_tell_team,
         .fault = on_fault,

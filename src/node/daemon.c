@@ -156,6 +156,7 @@ static int open_agent(struct node *n, struct errmsg *em)
                                              .authority_installed = n->kind->authority_installed,
                                              .mesh_report = node_report,
                                              .forgery_seen = n->kind->forgery_seen,
+                                             .drop_faults = n->kind->drop_faults,
                                              .lists = n->kind->lists},
                       &n->agent, em);
 }

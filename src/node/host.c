@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "node/front/front.h"
+#include "node/health/resource_faults.h"
 #include "node/web_identity.h"
 
 #define HOST_PARTS(P)                                                                        \
@@ -37,6 +38,7 @@
     P(workload_releases) /* the archives of the releases that workloads run */               \
     P(workloads) /* programs that the cluster wants to run here */                           \
     P(resource_checks) /* health checks of the resources that this node serves */            \
+    P(resource_faults) /* the resources that this node cannot serve */                       \
     P(resource_probes) /* tries connections for `rap access explain` */                      \
     P(services)  /* the state of the built-in roles, for heartbeats */                       \
     P(keyless_ssh) /* the state of the SSH trust anchor, for heartbeats */                   \
@@ -94,6 +96,7 @@ static void add_serving(struct node *n, struct access_config *config)
     config->admit_recording = recording_shares_admit_browser;
     config->web_settings = on_web_settings;
     config->identity_headers = web_identity_headers;
+    config->note_outcome = resource_faults_note;
     config->desk = workspaces_open;
     config->network = vpns_let_in;
 }
@@ -129,6 +132,7 @@ static const struct node_kind host_kind = {.parts = host_parts,
                                            .refused = on_refused,
                                            .lists = on_lists,
                                            .forgery_seen = on_forgery_seen,
+                                           .drop_faults = resource_faults_drop,
                                            .capabilities = host_report_capabilities,
                                            .authority_installed = node_authority_installed,
                                            .class_to = vpns_class_to,

@@ -35,6 +35,7 @@ struct node_kind {
     bool (*lists)(void *data, const struct pki_identity *who);
     void (*forgery_seen)(void *data, struct blob report);
     void (*capabilities)(const char *data_dir, struct buf *raw, uint32_t *count);
+    void (*drop_faults)(void *data, const struct mp_list *obsolete);
     void (*authority_installed)(void *data);
     enum overlay_class (*class_to)(void *data, const struct uuid *to);
     /* n->chain has changed. */

@@ -95,6 +95,7 @@ struct node {
         *client_downloads;              /* install/client_downloads.c; NULL except on authorities */
     struct gateway_supervisor *gateway; /* gateway/part.c */
     struct resource_checks *resource_checks; /* health/resource_checks.c */
+    struct resource_faults *resource_faults; /* health/resource_faults.c */
     struct resource_probes *resource_probes; /* health/resource_probes.c */
     struct check_listener *check_listener;   /* health/check_listener.c; NULL without --health */
     struct services *services;               /* health/services.c */

@@ -19,6 +19,7 @@
 struct access;
 struct adapters;
 struct ledger;
+struct serving_outcome;
 
 /* The code of a serving node. Only a host's program links it. */
 struct access_serving;
@@ -65,6 +66,9 @@ struct access_config {
     /* Returns 0 if the holder of the lease has room for this browser recording. Otherwise stops the recording, and returns the enum
      * recording_gap. May be NULL. */
     uint64_t (*admit_recording)(void *data, const struct uuid *id, const struct config_lease *l);
+    /* Receives what a connection to a resource of this node has shown (login_failures.h). May be NULL. */
+    void (*note_outcome)(void *data, const struct uuid *resource_id, const struct uuid *lease_id,
+                         const struct serving_outcome *outcome);
 };
 
 struct access_counts {

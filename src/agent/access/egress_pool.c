@@ -8,6 +8,7 @@
 #include "agent/access/login_failures.h"
 #include "agent/access/mysql_abandon.h"
 #include "agent/access/session_recording.h"
+#include "agent/access/signing_impl.h"
 #include "wire/messages/recording_gap.h"
 
 void egress_set_fault(struct stream *st, enum member_fault fault)
@@ -26,8 +27,13 @@ void egress_set_fault(struct stream *st, enum member_fault fault)
 
 void egress_note_outcome(struct stream *st, enum member_fault fault, const char *cause)
 {
-    const struct serving_outcome outcome = {
-        .fault = fault, .cause = cause, .with_secret = egress_injected_protocol(st).len > 0};
+    struct serving_outcome outcome = {.fault = fault,
+                                      .cause = cause,
+                                      .with_secret = egress_injected_protocol(st).len > 0,
+                                      .role = st->rights.accounts};
+    if (fault == MEMBER_FAULT_CREDENTIAL && st->signing != NULL) {
+        outcome.secret = st->signing->talk.secret;
+    }
     egress_set_fault(st, fault);
     login_failures_note(st->session, &outcome);
 }

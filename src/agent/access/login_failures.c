@@ -1,6 +1,7 @@
 #include "agent/access/login_failures.h"
 
 #include "agent/access/egress_impl.h"
+#include "agent/access/target_probe.h"
 #include "base/clock.h"
 #include "base/text.h"
 
@@ -26,6 +27,10 @@ static void remove_failure(struct login_failure **link)
 
 void login_failures_note(const struct session *s, const struct serving_outcome *outcome)
 {
+    const struct access_config *cfg = &s->a->cfg;
+    if (cfg->note_outcome != NULL) {
+        cfg->note_outcome(cfg->data, &s->resource_id, &s->lease_id, outcome);
+    }
     if (!outcome->with_secret) {
         return;
     }
@@ -49,9 +54,7 @@ void login_failures_note(const struct session *s, const struct serving_outcome *
                                 .at_ms = clock_wall_ms(),
                                 .older = s->a->login_failures};
     text_copy(f->resource_name, sizeof f->resource_name, blob_str(s->resource_name));
-    for (char *c = f->cause; *c != '\0'; c++) { /* it may quote the service or a secrets program */
-        *c = (char)(*c >= ' ' && *c < 0x7f ? *c : '?');
-    }
+    probe_detail_clean(f->cause);
     s->a->login_failures = f;
 }
 

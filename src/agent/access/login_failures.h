@@ -13,8 +13,10 @@ struct serving_outcome {
     enum member_fault fault; /* MEMBER_FAULT_NONE: the connection works */
     const char *cause;       /* with a fault: for the node's operator, as it may quote the target */
     bool with_secret;        /* the node logs in with the resource's secret */
+    const char *role;        /* of a database login; may be NULL */
+    struct blob secret; /* with MEMBER_FAULT_CREDENTIAL: the secret, or the role's line in it */
 };
-/* Replaces the entry of the session's resource. */
+/* Replaces the entry of the session's resource, and passes the outcome to access_config.note_outcome. */
 void login_failures_note(const struct session *s, const struct serving_outcome *outcome);
 /* Whether the last login to the session's resource has just failed with this cause. */
 bool login_failures_repeat(const struct session *s, const char *cause);

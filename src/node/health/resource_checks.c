@@ -5,6 +5,7 @@
 #include "agent/access/target_probe.h"
 #include "base/clock.h"
 #include "base/text.h"
+#include "node/health/resource_faults.h"
 #include "node/health/resource_probes.h"
 #include "node/node_impl.h"
 
@@ -103,6 +104,7 @@ static void record_result(void *data, const struct probe_report *report)
     }
     if (first_pass || was_failing != (c->failures == FAILURES_TO_REPORT)) {
         node_report_soon(c->all->node);
+        resource_faults_hurry(c->all->node, &c->resource_id);
     }
     start_due_checks(c->all);
 }

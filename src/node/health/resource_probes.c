@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/share.h"
 #include "base/text.h"
+#include "node/health/resource_faults.h"
 #include "node/node_impl.h"
 #include "wire/messages/ssh_login.h"
 
@@ -51,6 +52,7 @@ static void on_asked_probe_done(void *data, const struct probe_report *report)
     answer.findings.raw = buf_blob(&list);
     msg_encode(&probe_answer_desc, &answer, &out);
     resource_checks_compare(q->node, &q->resource_id, has_failed);
+    resource_faults_hurry(q->node, &q->resource_id);
     answer_asked_probe(q, out.err, buf_blob(&out));
 }
 
