@@ -329,7 +329,7 @@ static void test_a_failing_check_shows_its_cause_only_to_the_cluster(void **stat
     expect_obstacles(s, "web1", NULL, "health_check_failed");
     assert_true(mentions(s, "connection refused"));
     EXPECT("allow", "granted", .caller = &s->ana, .resource = "web1");
-    EXPECT_COLUMN("obstacles", "detail", "The health check fails.");
+    EXPECT_COLUMN("obstacles", "detail", "The resource fails.");
 }
 
 static void grant_account_with_own_limit(struct scene *s)

@@ -78,14 +78,19 @@ static void format_notes(struct blob row, struct buf *cell)
                  {"", "hours", OUT_TEXT},
                  {"only to ", "access_rules", OUT_TEXT},
                  {"alias ", "alias", OUT_TEXT}};
-    char verdict[16];
+    char verdict[16], health[16];
     struct listed_resource resource;
     listed_resource_read(row, &resource);
     mp_find_str(row, "verdict", verdict, sizeof verdict);
+    mp_find_str(row, "health", health, sizeof health);
     if (strcmp(verdict, "deny") == 0) {
         buf_add_str(cell, describe_denial(row));
     } else if (resource.needs_request && resource.requestable[0] == '\0') {
         buf_add_str(cell, "on request");
+    }
+    if (strcmp(health, "degraded") == 0) {
+        add_separator(cell, "; ");
+        buf_add_str(cell, "works through another node");
     }
     for (size_t i = 0; i < ARRAY_SIZE(notes); i++) {
         const struct blob value = mp_find(row, notes[i].key);

@@ -165,9 +165,37 @@ static void check_target(struct obstacle_list *l, const char *node_address)
     }
 }
 
+static struct blob reported_health(const struct obstacle_list *l)
+{
+    return mp_find(l->e->query->checks, l->e->resource_id);
+}
+
+static bool health_is(const struct obstacle_list *l, const char *word)
+{
+    char health[16];
+    mp_find_str(reported_health(l), "health", health, sizeof health);
+    return strcmp(health, word) == 0;
+}
+
+/* A failing node is probed first, because the probe shows how to repair it and updates its report. Leaves `ret` empty if none fails. */
+static void find_node_to_probe(const struct obstacle_list *l, char ret[UUID_TEXT_MAX])
+{
+    const struct explain_probe *probe = l->e->query->probe;
+    struct mp_reader r;
+    ret[0] = '\0';
+    mp_reader_init(&r, mp_find(reported_health(l), "failing_nodes"));
+    if (probe != NULL && probe->has_ended) {
+        uuid_format(&probe->node_id, ret);
+    } else if (mp_get_array(&r, UINT32_MAX) > 0) {
+        mp_find_str(mp_skip(&r), "node_id", ret, UUID_TEXT_MAX);
+    }
+}
+
 /* A connection needs only one node of a pool, so the best node counts: an available one, and then the newest. */
 static int check_serving_nodes(struct obstacle_list *l)
 {
+    char preferred[UUID_TEXT_MAX];
+    find_node_to_probe(l, preferred);
     struct db_stmt *node = fsm_select(
         l->e->db,
         "SELECT n.id, n.name, count(*) OVER () AS nodes, n.address,"
@@ -176,9 +204,10 @@ static int check_serving_nodes(struct obstacle_list *l)
         " cluster_memberships m ON m.node_id = n.id WHERE n.id IN (SELECT ?1 UNION SELECT node_id"
         " FROM egress_pool_members WHERE pool_id = ?2) ORDER BY available DESC, "
         "m.membership_status,"
-        " n.agent_version DESC, n.name",
+        " n.id = ?3 DESC, n.agent_version DESC, n.name",
         db_col_text(l->resource, "node_id"));
     db_bind_text(node, db_col_text(l->resource, "egress_pool_id"));
+    db_bind_text(node, preferred);
     const int rc = db_step(node);
     if (rc == 0) {
         put_obstacle(l, "no_serving_node", NO_REMEDY, "No node serves the resource.");
@@ -344,7 +373,8 @@ static int check_connection(struct obstacle_list *l)
         }
     }
     l->node = NULL;
-    note_effect(l, explain_sum_checks(l->e, c));
+    const enum probe_result sum = explain_sum_checks(l->e, c);
+    note_effect(l, sum == PROBE_FAILED && health_is(l, "degraded") ? PROBE_WARNING : sum);
     return rc;
 }
 
@@ -384,18 +414,19 @@ static void check_ingress(struct obstacle_list *l)
 /* A probe is newer than the health check, and more exact, but it covers only one node. */
 static void check_health(struct obstacle_list *l)
 {
-    const struct blob result = mp_find(l->e->query->checks, l->e->resource_id);
-    char health[16], cause[256];
-    mp_find_str(result, "health", health, sizeof health);
-    mp_find_str(result, "health_detail", cause, sizeof cause);
-    const bool degraded = strcmp(health, "degraded") == 0;
+    char cause[1024];
+    mp_find_str(reported_health(l), "health_detail", cause, sizeof cause);
+    const bool degraded = health_is(l, "degraded");
+    const bool is_checked = db_col_int(l->resource, "is_checked") != 0;
     const bool explained = l->e->sees_cluster && cause[0] != '\0';
     const bool is_probed = l->checks.count > 0 && !l->checks.has_other_nodes;
-    if (is_probed && l->worst <= PROBE_WARNING && l->checks.findings[0].code != PROBE_NOT_RUN) {
+    if (is_probed && (l->worst <= PROBE_WARNING || !is_checked) &&
+        l->checks.findings[0].code != PROBE_NOT_RUN) {
         return;
     }
-    if (degraded || strcmp(health, "unhealthy") == 0) {
-        char *detail = xasprintf("The health check fails%s%s%s.",
+    if (degraded || health_is(l, "unhealthy")) {
+        char *detail = xasprintf("%s%s%s%s.",
+                                 is_checked ? "The health check fails" : "The resource fails",
                                  degraded ? " on some serving nodes" : "", explained ? ": " : "",
                                  explained ? cause : "");
         write_obstacle(l, "health_check_failed", NO_REMEDY, detail);
@@ -487,6 +518,7 @@ int explain_put_obstacles(const struct explanation *e, struct mp_writer *w, stru
     l.resource = fsm_select(
         e->db,
         "SELECT r.node_id, r.egress_pool_id, r.target_ref, r.local_allowed, r.identity, r.protocol,"
+        " r.check_interval_ms IS NOT NULL AS is_checked,"
         " (SELECT targets FROM egress_pools WHERE id = r.egress_pool_id) AS pool_targets,"
         " EXISTS (SELECT 1 FROM vpn_connection_route_policies"
         " WHERE vpn_connection_id = r.id AND action = 'refuse') AS refuses_ranges,"
