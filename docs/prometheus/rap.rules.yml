@@ -210,7 +210,16 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The health check of resource {{ $labels.resource_id }} is failing"
+          summary: "Resource {{ $labels.resource_id }} is failing on {{ $value }} of its serving nodes"
+          action: "Run rap resource show with this id."
+      - alert: RapResourceDown
+        expr: |
+          rap_resource_working_nodes == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No node can serve resource {{ $labels.resource_id }}"
           action: "Run rap resource show with this id."
       - alert: RapScimRequestsRefused
         expr: |

@@ -157,6 +157,7 @@ TROUBLE = {
     "RapRoleGap": {"^rap_role_gap{": "1x60"},
     "RapWorkloadShort": {'^rap_workload_instances{.*state="degraded"': "1x60"},
     "RapResourceCheckFailing": {"^rap_resource_check_failing{": "1x60"},
+    "RapResourceDown": {"^rap_resource_working_nodes{": "0x60"},
     "RapScimRequestsRefused": {"^rap_scim_providers_refused{": "1x60"},
     "RapScimLastOwner": {"^rap_scim_last_owner_spared{": "1x60"},
     "RapConfigCopiesMissing": {"^rap_config_copies_missing{": "1x60"},
