@@ -33,6 +33,9 @@ static void try_port(const struct check *k, const char *door, const char *at, in
     if (type == SOCK_STREAM) { /* the service sets it for these sockets, too */
         (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     }
+    if (strcmp(door, "web") == 0) { /* It may be a floating address that another node has. */
+        (void)setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof on);
+    }
     if (fd < 0 || bind(fd, (const struct sockaddr *)&a.ss, a.len) != 0 ||
         (type == SOCK_STREAM && listen(fd, 1) != 0)) {
         int e = errno;

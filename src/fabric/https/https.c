@@ -441,7 +441,7 @@ static void on_connection(uv_poll_t *p, int status, int events)
     }
 }
 
-int https_bind(const char *text, struct errmsg *em)
+static int bind_listener(const char *text, bool floating, struct errmsg *em)
 {
     struct addr a;
     const int on = 1;
@@ -454,6 +454,9 @@ int https_bind(const char *text, struct errmsg *em)
         return errmsg_set(em, -ERR_IO, "cannot create a socket for %s: %s", text, strerror(errno));
     }
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (floating) { /* The option also applies to IPv6. Without it, bind reports the error. */
+        (void)setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof on);
+    }
     if (bind(fd, (const struct sockaddr *)&a.ss, a.len) != 0 ||
         listen(fd, HTTPS_LISTEN_QUEUE) != 0) {
         rc = errno == EADDRINUSE
@@ -464,6 +467,16 @@ int https_bind(const char *text, struct errmsg *em)
         return rc;
     }
     return fd;
+}
+
+int https_bind(const char *text, struct errmsg *em)
+{
+    return bind_listener(text, false, em);
+}
+
+int https_bind_floating(const char *text, struct errmsg *em)
+{
+    return bind_listener(text, true, em);
 }
 
 struct https *https_open(const struct https_config *config)

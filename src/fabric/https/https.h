@@ -77,6 +77,8 @@ struct https;
 struct https *https_open(const struct https_config *config);
 /* Returns a listening socket for IP:PORT. -ERR_INVALID, -ERR_BUSY: the port is taken, -ERR_IO. */
 int https_bind(const char *text, struct errmsg *em);
+/* The same for an address that this host may get later. */
+int https_bind_floating(const char *text, struct errmsg *em);
 #define HTTPS_LISTEN_QUEUE 256
 /* Takes that socket, and accepts its connections. At most once. */
 void https_listen(struct https *h, int fd);

@@ -19,6 +19,7 @@
 
 #define TICK_MS 1000
 #define SILENT_TICKS_MAX 20
+#define RESPONSIVE_TICKS_MAX 2
 #define STOP_MS 2000
 #define PAUSE_MIN_MS 100
 #define PAUSE_MAX_MS 5000
@@ -523,6 +524,13 @@ const char *front_problem(const struct node *n)
 {
     return n->front != NULL && n->front->start_error.text[0] != '\0' ? n->front->start_error.text
                                                                      : NULL;
+}
+
+bool front_is_responsive(const struct node *n)
+{
+    const struct front *f = n->front;
+    return f != NULL && (f->started_ms == 0 || (f->broker != NULL && f->ready &&
+                                                f->silent_ticks <= RESPONSIVE_TICKS_MAX));
 }
 
 const char *front_api_problem(const struct node *n)

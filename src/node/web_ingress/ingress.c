@@ -166,7 +166,15 @@ static void log_applications(struct ingress *in, bool has_domain)
 
 static int open_at(struct ingress *in, enum front_listener which, const char *at, struct errmsg *em)
 {
-    const int fd = https_bind(at, em);
+    int fd = https_bind(at, em);
+    if (fd == -ERR_INVALID && in->n->options->web != NULL) {
+        *em = (struct errmsg)ERRMSG_INIT;
+        fd = https_bind_floating(at, em);
+        if (fd >= 0) {
+            log_warn(LOG_ADMIN, "the web ingress listens on an address that this host lacks",
+                     "at=%s next=\"unless it is a floating address, correct web in rap.yaml\"", at);
+        }
+    }
     if (fd < 0) {
         return fd;
     }
@@ -247,6 +255,21 @@ static bool find_missing(struct ingress *in, struct errmsg *why)
         return true;
     }
     return false;
+}
+
+static const char *not_ready(const struct node *n)
+{
+    const struct ingress *in = n->ingress;
+    if (in == NULL) {
+        return "the node is stopping";
+    }
+    if (!in->listens[FRONT_WEB]) {
+        return in->why[0] != '\0' ? in->why : "starting";
+    }
+    if (!front_is_responsive(n)) {
+        return "the HTTPS process does not respond";
+    }
+    return NULL;
 }
 
 static void look(struct ingress *in)
@@ -396,4 +419,4 @@ static void part_close(struct node *n)
 }
 
 const struct part ingress_part = {
-    .open = part_open, .configure = configure, .report = report, .close = part_close};
+    .open = part_open, .configure = configure, .report = report, .role = "web-ingress", .not_ready = not_ready, .close = part_close};
