@@ -36,7 +36,7 @@ void front_read_shares(const struct node *n, struct share_status *ret);
 const char *front_problem(const struct node *n);
 /* The same for the listener of the option `api`. */
 const char *front_api_problem(const struct node *n);
-/* Whether the process has answered in the last seconds, or has not been needed yet. */
+/* Whether the process has answered each ping within a second, or has not been needed yet. */
 bool front_is_responsive(const struct node *n);
 
 #endif

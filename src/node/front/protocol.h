@@ -86,14 +86,19 @@ struct front_shares {
     struct share_status proxy, ingress, downloads, fallback;
 };
 
+/* How well an authority can serve the users of an ingress node, from worst to best. */
+enum front_standing { STANDING_UNREACHABLE, STANDING_IMPAIRED, STANDING_GOOD };
+
 struct front_ingress {
     char console[512]; /* https://NAME[:PORT]/ */
     char pages[256];   /* apps.example.com; "": no web applications are served */
     char port[8];      /* ":8443"; "": the usual one */
+    bool ready;
+    unsigned round; /* increases every second, so that the process notices a daemon that hangs */
     unsigned authorities_count;
     struct {
         struct uuid id;
-        bool connected;
+        enum front_standing standing;
     } authorities[AUTHORITIES_MAX];
 };
 

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "fabric/https/https.h"
+#include "node/web_ingress/authority_probes.h"
 
 #define LOOK_MS 1000
 #define WAIT_LOOKS 15 /* an authority that is changed for another closes no door, nor ends what people do */
@@ -19,6 +20,7 @@ struct ingress {
     char why[INGRESS_MAX_BYTES + 1]; /* it is closed; "": open */
     struct front_ingress state, sent;
     char logged_applications[256];
+    struct authority_probes probes;
     struct ingress_ways ways;     /* to authorities */
     struct ingress_guests guests; /* of others */
 };
@@ -41,11 +43,10 @@ static unsigned list_authorities(struct ingress *in)
     config_iter_init(&it, cfg->body.authorities);
     while (s->authorities_count < AUTHORITIES_MAX &&
            config_next(&it, &config_authority_desc, &a) == 1) {
-        const bool is_up = uuid_equal(&a.node_id, &n->member->node_id) ||
-                           fabric_peer_connected(n->fabric, &a.node_id);
         s->authorities[s->authorities_count].id = a.node_id;
-        s->authorities[s->authorities_count++].connected = is_up;
-        connected += is_up;
+        s->authorities[s->authorities_count++].standing = authority_probes_standing(&in->probes,
+                                                                                    &a.node_id);
+        connected += authority_probes_connected(&in->probes, &a.node_id);
     }
     return connected;
 }
@@ -66,6 +67,22 @@ static void keep_authorities(const struct node *n, bool keep)
 
 /* --- the HTTPS process --- */
 
+static const char *not_ready(const struct node *n)
+{
+    const struct ingress *in = n->ingress;
+    if (in == NULL) {
+        return "the node is stopping";
+    }
+    if (!in->listens[FRONT_WEB]) {
+        return in->why[0] != '\0' ? in->why : "starting";
+    }
+    if (!front_is_responsive(n)) {
+        return "the HTTPS process does not respond";
+    }
+    return authority_probes_have_quorum(&in->probes) ? NULL
+                                                     : "no authority with a quorum is reachable";
+}
+
 void ingress_describe(struct node *n)
 {
     struct ingress *in = n->ingress;
@@ -73,6 +90,7 @@ void ingress_describe(struct node *n)
         return;
     }
     (void)list_authorities(in);
+    in->state.ready = not_ready(n) == NULL;
     if (memcmp(&in->state, &in->sent, sizeof in->state) != 0) {
         memcpy(&in->sent, &in->state, sizeof in->state);
         front_send(
@@ -257,26 +275,13 @@ static bool find_missing(struct ingress *in, struct errmsg *why)
     return false;
 }
 
-static const char *not_ready(const struct node *n)
-{
-    const struct ingress *in = n->ingress;
-    if (in == NULL) {
-        return "the node is stopping";
-    }
-    if (!in->listens[FRONT_WEB]) {
-        return in->why[0] != '\0' ? in->why : "starting";
-    }
-    if (!front_is_responsive(n)) {
-        return "the HTTPS process does not respond";
-    }
-    return NULL;
-}
-
 static void look(struct ingress *in)
 {
     struct errmsg why = ERRMSG_INIT;
     bool passes = find_missing(in, &why);
     const bool has_domain = name_it(in);
+    authority_probes_round(&in->probes, &in->state);
+    in->state.round++;
     ingress_describe(in->n);
     open_plain(in);
     if (why.text[0] == '\0') {
@@ -342,13 +347,14 @@ static int part_open(struct node *n, struct errmsg *em)
         .started = on_process_started, .gone = on_process_gone, .open_way = on_way_request};
     struct ingress *in = xcalloc(1, sizeof *in);
     (void)em;
-    *in = (struct ingress){.n = n, .why = "starting", .ways.n = n};
+    *in = (struct ingress){.n = n, .why = "starting", .probes.n = n, .ways.n = n};
     LIST_INIT(&in->guests);
     CHECK(uv_timer_init(&n->loop, &in->timer) == 0);
     in->timer.data = in;
     n->ingress = in;
     front_attach_ingress(n, &hooks);
     ingress_serve(n);
+    authority_probes_serve(n);
     return 0;
 }
 
@@ -368,6 +374,7 @@ static void configure(struct node *n, const struct config *cfg, const struct con
         CHECK(uv_timer_start(&in->timer, on_look, 0, LOOK_MS) == 0);
     } else if (!has_role && in->has_role) {
         keep_authorities(n, false);
+        authority_probes_reset(&in->probes);
         close_listener(in, FRONT_WEB);
         close_listener(in, FRONT_WEB_PLAIN);
     }
@@ -414,9 +421,14 @@ static void part_close(struct node *n)
     node_hold(n);
     close_listener(in, FRONT_WEB);
     close_listener(in, FRONT_WEB_PLAIN);
+    authority_probes_reset(&in->probes);
     ingress_ways_close(&in->ways);
     uv_close((uv_handle_t *)&in->timer, on_closed);
 }
 
-const struct part ingress_part = {
-    .open = part_open, .configure = configure, .report = report, .role = "web-ingress", .not_ready = not_ready, .close = part_close};
+const struct part ingress_part = {.open = part_open,
+                                  .configure = configure,
+                                  .report = report,
+                                  .role = "web-ingress",
+                                  .not_ready = not_ready,
+                                  .close = part_close};

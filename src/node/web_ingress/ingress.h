@@ -3,7 +3,8 @@
  *   browser ══ TLS ══ proxy.c: request by request ──── ingress_way.c ══ fabric ══ ingress_serve.c at an authority ── its API
  *   `rap`   ══ TLS ═════════════ passed on as it came ═══════════════════════════════════ ends at the authority
  *
- * proxy.c runs in the HTTPS process, and the other files in the daemon. ingress.c opens the listeners while the node is healthy.
+ * proxy.c runs in the HTTPS process, and the other files in the daemon. ingress.c opens the listeners while the node is healthy,
+ * and authority_probes.c finds the authorities that can serve.
  * Nothing is kept here, and nothing decided: an authority that is lost is followed by another one, which is told again what had no
  * answer yet. */
 #ifndef RAP_NODE_INGRESS_H

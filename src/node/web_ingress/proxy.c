@@ -4,6 +4,7 @@
 #include "node/web_ingress/splice.h"
 #include "client/proxy/visit.h"
 #include "node/web_ingress/ingress_headers.h"
+#include "wire/http/health_check.h"
 #include "wire/messages/access_msg.h"
 
 #include <strings.h>
@@ -14,6 +15,7 @@
 #define GUESTS_MAX 1024
 #define CALLS_MAX 2048
 #define IDLE_MS 120000 /* of a connection between two requests */
+#define STATE_VALID_MS 3000 /* the daemon sends one every second */
 #define ROUNDS 3       /* through all authorities, for one request */
 
 struct caller { /* one connection; that of `rap` has no visit */
@@ -23,7 +25,8 @@ struct caller { /* one connection; that of `rap` has no visit */
     struct guest guest;
     struct share_hold share; /* while it is active */
     unsigned tries;          /* for this request */
-    bool page;
+    unsigned asked;          /* in this round: a bit for each index in front_ingress.authorities */
+    bool page, resumes_terminal;
     int scim_status;    /* ingress_scim_status of this request */
     struct uuid wanted; /* the authority that has the session; nil: any */
     struct uuid at;
@@ -39,6 +42,7 @@ struct way {
 struct ingress_proxy {
     struct ingress_proxy_config config;
     struct front_ingress state;
+    uint64_t state_ms; /* when it arrived, by the loop's clock */
     struct https *listeners[FRONT_LISTENERS];
     uv_timer_t timer;
     struct crowd crowd;
@@ -48,34 +52,19 @@ struct ingress_proxy {
 
 /* --- authorities --- */
 
-/* Each client network has its own order of the authorities, with the connected ones first. The order is stable, because a
- * terminal or a session may wait at the first one. */
-static uint64_t rank(const struct caller *c, const struct uuid *id, bool connected)
+/* Each client network has its own order of the authorities that have the same standing. The order is stable, because a terminal
+ * or a session may wait at the first one. */
+static uint64_t rank(const struct caller *c, const struct uuid *id, enum front_standing standing)
 {
     uint64_t h = (uint32_t)addr_crowd(&c->from) + 1u;
     for (size_t i = 0; i < sizeof id->b; i++) {
         h = (h ^ id->b[i]) * 0x100000001b3u; /* FNV-1a */
     }
-    return (h ^ h >> 32) >> 1 | (uint64_t)connected << 63;
-}
-
-static struct uuid nth_authority(const struct caller *c, unsigned nth)
-{
-    const struct front_ingress *in = &c->proxy->state;
-    struct uuid found = UUID_NIL;
-    uint64_t below = UINT64_MAX;
-    for (unsigned turn = 0; turn <= nth; turn++) {
-        uint64_t best = 0;
-        for (unsigned i = 0; i < in->authorities_count; i++) {
-            const uint64_t r = rank(c, &in->authorities[i].id, in->authorities[i].connected);
-            if (r < below && r > best) {
-                best = r;
-                found = in->authorities[i].id;
-            }
-        }
-        below = best;
+    const bool is_wanted = uuid_equal(id, &c->wanted) && c->tries == 0;
+    if (is_wanted && (standing == STANDING_GOOD || c->resumes_terminal)) {
+        return UINT64_MAX;
     }
-    return found;
+    return (uint64_t)standing << 62 | (uint64_t)is_wanted << 61 | (h ^ h >> 32) >> 3;
 }
 
 /* Sets the next authority to ask. False: each one was asked several times. */
@@ -83,21 +72,26 @@ static bool choose(struct caller *c)
 {
     const struct front_ingress *in = &c->proxy->state;
     const unsigned all = in->authorities_count;
-    const struct uuid before = c->at;
-    for (unsigned i = 0; i < all && c->tries == 0; i++) {
-        if (uuid_equal(&in->authorities[i].id, &c->wanted)) {
-            c->tries++;
-            c->at = c->wanted;
-            return true;
+    unsigned best = all;
+    uint64_t best_rank = 0;
+    if (c->tries >= all * ROUNDS) {
+        return false;
+    }
+    c->asked = c->tries % all == 0 ? 0 : c->asked;
+    for (unsigned i = 0; i < all; i++) {
+        const uint64_t r = rank(c, &in->authorities[i].id, in->authorities[i].standing);
+        if ((c->asked & 1u << i) == 0 && r >= best_rank) {
+            best = i;
+            best_rank = r;
         }
     }
-    while (c->tries < all * ROUNDS) {
-        c->at = nth_authority(c, c->tries++ % all);
-        if (all == 1 || !uuid_equal(&c->at, &before)) {
-            return true;
-        }
+    if (best == all) { /* The list has become shorter. */
+        return false;
     }
-    return false;
+    c->tries++;
+    c->asked |= 1u << best;
+    c->at = in->authorities[best].id;
+    return true;
 }
 
 static void ask_for_way(const struct caller *c, enum web_kind kind, struct way way)
@@ -207,6 +201,26 @@ static bool is_page(const struct front_ingress *in, const char *host)
            (strncasecmp(console, host, len) != 0 || strchr(":/", console[len]) == NULL);
 }
 
+static bool is_readiness_check(const struct web_request *rq)
+{
+    const char *path = health_check_path(rq->head.method, rq->path);
+    return path != NULL && strcmp(path, HEALTH_READY_PATH "/web-ingress") == 0;
+}
+
+/* This check concerns the ingress node itself, so it is not passed to an authority. */
+static void answer_readiness(struct caller *c, const struct web_request *rq)
+{
+    const struct ingress_proxy *p = c->proxy;
+    const bool ready = p->state.ready && uv_now(p->config.loop) - p->state_ms < STATE_VALID_MS;
+    const char *body = ready ? "{\"ready\":true}" : "{\"ready\":false}";
+    buf_addf(visit_out(c->visit),
+             "HTTP/1.1 %s\r\nContent-Type: application/json\r\nCache-Control: no-store\r\n"
+             "Content-Length: %zu\r\nConnection: close\r\n\r\n%s",
+             ready ? "200 OK" : "503 Service Unavailable", strlen(body),
+             blob_equal(rq->head.method, blob_str("HEAD")) ? "" : body);
+    visit_say(c->visit);
+}
+
 static void on_request(void *data, struct visit *v)
 {
     struct caller *c = data;
@@ -219,6 +233,10 @@ static void on_request(void *data, struct visit *v)
         show(c, 400, "This server is not a forward proxy.");
         return;
     }
+    if (!c->page && is_readiness_check(rq)) {
+        answer_readiness(c, rq);
+        return;
+    }
     struct errmsg em = ERRMSG_INIT;
     const struct addr client = ingress_client_address(rq, &c->from, c->proxy->config.proxies);
     if (activate_caller(c, &client, &em) != 0) {
@@ -227,11 +245,15 @@ static void on_request(void *data, struct visit *v)
         free(text);
         return;
     }
-    c->wanted = c->at; /* as long as it answers */
+    c->wanted = UUID_NIL;
     if (c->page) {
         ingress_session_authority(rq, &c->wanted);
     } else {
         ingress_terminal_authority(rq, &c->wanted);
+    }
+    c->resumes_terminal = !c->page && !uuid_is_nil(&c->wanted);
+    if (!c->page && !c->resumes_terminal) {
+        c->wanted = c->at;
     }
     pass(c);
 }
@@ -352,6 +374,7 @@ void ingress_proxy_obey(struct ingress_proxy *p, const struct front_msg *order, 
     struct way *w = (struct way *)(uintptr_t)order->id;
     if (order->verb == FRONT_INGRESS) {
         memcpy(&p->state, order->body.data, sizeof p->state);
+        p->state_ms = uv_now(p->config.loop);
     } else if (order->verb == FRONT_LISTENER) {
         set_listener(p, (enum front_listener)order->number, fd);
     } else if (order->verb == FRONT_WAY_ENDED) {

@@ -21,7 +21,14 @@ struct fabric_stream {
     struct fabric_stream *next;
 };
 
-static struct fabric_service service;
+struct fabric_request {
+    struct fabric_call *call;
+    int rc;
+    struct fabric_request *next;
+};
+
+static struct fabric_service service, probe_service;
+static struct fabric_request *requests;
 static struct fabric_stream *ends;
 
 static struct fabric_stream *add_end(const struct fabric_stream *initial)
@@ -43,7 +50,40 @@ WRAPPED(fabric_serve);
 void __wrap_fabric_serve(struct fabric *f, const struct fabric_service *offered)
 {
     (void)f;
-    service = *offered;
+    *(offered->request != NULL ? &probe_service : &service) = *offered;
+}
+
+WRAPPED(fabric_call_start);
+int __wrap_fabric_call_start(struct fabric *f, struct fabric_call *call, const struct uuid *to,
+                             const char *name, struct blob body, uint32_t deadline_ms,
+                             fabric_call_cb cb)
+{
+    (void)f, (void)name, (void)deadline_ms;
+    struct fabric_request *rq = xmalloc(sizeof *rq);
+    *rq = (struct fabric_request){.call = call, .rc = -ERR_NO_SERVICE};
+    call->cb = cb;
+    call->impl = rq;
+    call->answered = !conditions[OLDER_AUTHORITIES];
+    LL_APPEND(requests, rq);
+    if (conditions[SECOND_REFUSES] && to->b[0] == SECOND_AUTHORITY) {
+        rq->rc = -ERR_NO_QUORUM;
+    } else if (!conditions[OLDER_AUTHORITIES]) {
+        probe_service.request(probe_service.data, rq, body);
+    }
+    return 0;
+}
+
+WRAPPED(fabric_answer);
+void __wrap_fabric_answer(struct fabric_request *rq, int rc, struct blob body)
+{
+    (void)body;
+    rq->rc = rc;
+}
+
+WRAPPED(fabric_call_cancel);
+void __wrap_fabric_call_cancel(struct fabric_call *call)
+{
+    ((struct fabric_request *)call->impl)->rc = -ERR_CANCELED;
 }
 
 WRAPPED(fabric_peer_connected);
@@ -170,7 +210,13 @@ static bool move_end(struct fabric_stream *s)
 
 bool mock_fabric_move(void)
 {
-    bool moved = false;
+    bool moved = requests != NULL;
+    while (requests != NULL) {
+        struct fabric_request *rq = requests;
+        requests = rq->next;
+        rq->call->cb(rq->call, rq->rc, blob_of(NULL, 0));
+        free(rq);
+    }
     for (struct fabric_stream *s = ends, *next; s != NULL; s = next) {
         next = s->next;
         moved |= move_end(s);

@@ -67,6 +67,13 @@ struct node_rights __wrap_node_rights(const struct node *n)
     return (struct node_rights){.cut_off = conditions[CUT_OFF]};
 }
 
+WRAPPED(node_authority_state);
+void __wrap_node_authority_state(const struct node *n, struct authority_state *ret)
+{
+    (void)n;
+    *ret = (struct authority_state){.quorum = !conditions[NO_QUORUM], .known = true};
+}
+
 WRAPPED(node_hold);
 void __wrap_node_hold(struct node *n)
 {

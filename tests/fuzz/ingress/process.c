@@ -71,6 +71,12 @@ const char *__wrap_front_problem(const struct node *n)
     return conditions[PROCESS_FAILS] ? "cannot start" : NULL;
 }
 
+WRAPPED(front_is_responsive);
+bool __wrap_front_is_responsive(const struct node *n)
+{
+    return n != daemon_node || !conditions[PROCESS_HANGS];
+}
+
 WRAPPED(front_send);
 void __wrap_front_send(struct node *n, struct front_msg m, int fd)
 {

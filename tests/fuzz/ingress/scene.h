@@ -26,6 +26,10 @@ enum condition {
     HAS_URL_OPTIONS,
     HAS_PORT_OPTION,
     PROCESS_FAILS, /* the HTTPS process cannot start */
+    PROCESS_HANGS,
+    NO_QUORUM,         /* at any authority */
+    SECOND_REFUSES,    /* only the second authority lacks a quorum */
+    OLDER_AUTHORITIES, /* they do not know probes */
     CONDITIONS
 };
 extern bool conditions[CONDITIONS];
@@ -44,7 +48,7 @@ void mock_process_disconnect(void);
 /* To be called when the listeners and all connections are closed. */
 void mock_process_close(void);
 
-/* --- fabric.c: streams in memory. They all lead to the node that has registered its service last. --- */
+/* --- fabric.c: streams and calls in memory. They all lead to the node that has registered their service last. --- */
 void mock_fabric_send_hello(struct blob frame);
 void mock_fabric_break(void);
 /* Returns whether it has delivered an event. */

@@ -64,6 +64,32 @@ static void seed_failures(void)
          TOGGLE(BEHIND), TOGGLE(CUT_OFF), WAIT(OVER_2_S), CONNECT(0, PORT_443));
 }
 
+static void seed_probes(void)
+{
+#define ROUNDS WAIT(OVER_2_S), WAIT(OVER_2_S), WAIT(OVER_2_S), WAIT(OVER_2_S)
+#define CHECK_READINESS(peer) BROWSER(peer), SEND(peer, REQUEST("GET /readyz/web-ingress", ""))
+#define OPEN_APPLICATION \
+    BROWSER(0), SEND(0, REQUEST_TO("wiki." HOST_APPS, "GET /", "Cookie: " WEB_PAGE_COOKIE "=" SECOND_AUTHORITY_ID ".00\r\n"))
+    SEED("ready", "0< HTTP/1.1 200", ROUNDS, CHECK_READINESS(0));
+    SEED("ready-with-older-authorities", "0< HTTP/1.1 200", TOGGLE(OLDER_AUTHORITIES), ROUNDS,
+         CHECK_READINESS(0));
+    SEED("ready-during-an-election", "0< HTTP/1.1 200", ROUNDS, TOGGLE(NO_QUORUM), WAIT(OVER_2_S),
+         WAIT(OVER_2_S), CHECK_READINESS(0));
+    SEED("unready-without-quorum", "0< HTTP/1.1 503|8< GET /", TOGGLE(NO_QUORUM), ROUNDS,
+         CHECK_READINESS(0), BROWSER(1), SEND(1, REQUEST("GET /", "")));
+    SEED("unready-without-authorities", "0< HTTP/1.1 503", TOGGLE(UNREACHABLE), WAIT(OVER_2_S),
+         CHECK_READINESS(0));
+    SEED("unready-while-process-hangs", "0< HTTP/1.1 503", TOGGLE(PROCESS_HANGS), ROUNDS,
+         CHECK_READINESS(0));
+    SEED("session-leaves-minority", "dial 2", TOGGLE(SECOND_REFUSES), ROUNDS, OPEN_APPLICATION);
+    SEED("session-outlasts-election", "dial 3", TOGGLE(SECOND_REFUSES), WAIT(OVER_2_S),
+         WAIT(OVER_2_S), OPEN_APPLICATION);
+    SEED("session-stays-without-quorum", "dial 3", TOGGLE(NO_QUORUM), ROUNDS, OPEN_APPLICATION);
+    SEED("terminal-stays-in-minority", "dial 3", TOGGLE(SECOND_REFUSES), ROUNDS, BROWSER(0),
+         ASK("GET /v1/person/terminal",
+             UPGRADE "Sec-WebSocket-Protocol: rap-at-" SECOND_AUTHORITY_ID "\r\n"));
+}
+
 static void seed_setups(void)
 {
     SEED("own-authority", "kind 1|hello", TOGGLE(IS_AUTHORITY), TOGGLE(UNREACHABLE), BROWSER(0),
@@ -83,5 +109,6 @@ void fuzz_generate_seeds(void)
     SEED("stream-hello", "kind 2", STEP(DO_HELLO, 0, "\x80"), {DO_HELLO, 0, buf_blob(&frame)});
     seed_requests();
     seed_failures();
+    seed_probes();
     seed_setups();
 }
