@@ -8,6 +8,11 @@ import type { Person } from "./types";
 export type Method = "GET" | "POST" | "PATCH" | "DELETE";
 
 const DEADLINE_MS = 35_000;
+const QUICK_ATTEMPTS = 3;
+const QUICK_MIN_MS = 3000;
+
+let lastReadMs = 0; // how long the last answer of callRepeatable took
+let occupyAgainAtMs = 0;
 
 /** What is signed of a request, as src/pki/person.c writes it. */
 export async function said(cluster: string, request: string, timeMs: number, method: string, target: string,
@@ -35,7 +40,7 @@ export async function signedWords(device: Device, method: Method, target: string
   return [h["Rap-Device"], h["Rap-Time"], h["Idempotency-Key"], h["Rap-Signature"]].join(".");
 }
 
-async function send(method: Method, target: string, headers: Record<string, string>, body: string): Promise<Response> {
+async function send(method: Method, target: string, headers: Record<string, string>, body: string, deadlineMs = DEADLINE_MS): Promise<Response> {
   try {
     return await fetch(new URL(target.slice(1), document.baseURI), { // below a path that a proxy takes away
       method,
@@ -44,7 +49,7 @@ async function send(method: Method, target: string, headers: Record<string, stri
       cache: "no-store",
       credentials: "omit",
       redirect: "error",
-      signal: AbortSignal.timeout(DEADLINE_MS),
+      signal: AbortSignal.timeout(deadlineMs),
     });
   } catch {
     throw new Problem("unreachable", `Cannot connect to ${location.host}.`);
@@ -78,11 +83,41 @@ export const sendPresigned = async (request: Presigned): Promise<unknown> => rea
 /** For the routes that need no signature. */
 export const callUnsigned = async <T>(target: string): Promise<T> => (await read(await send("GET", target, {}, ""))) as T;
 
+/** Chromium would give the next request the connection whose TLS handshake has stalled. A further request makes it open a new one. */
+function occupyStalledConnection(): void {
+  if (performance.now() >= occupyAgainAtMs) {
+    occupyAgainAtMs = performance.now() + QUICK_MIN_MS / 2;
+    send("GET", "/livez", {}, "").catch(() => undefined);
+  }
+}
+
+/** A GET without side effects. A browser waits long on a connection to an ingress node that has lost its floating address, so an
+ * unusually slow request is sent again. Throws a Problem. */
+export async function callRepeatable<T>(device: Device, target: string): Promise<T> {
+  const quickMs = Math.max(QUICK_MIN_MS, 3 * lastReadMs);
+  for (let attempt = 0; ; attempt++) {
+    const headers = await sign(device, "GET", target, "");
+    const isQuick = attempt < QUICK_ATTEMPTS && quickMs < DEADLINE_MS / QUICK_ATTEMPTS;
+    const began = performance.now();
+    try {
+      const answer = await read(await send("GET", target, headers, "", isQuick ? quickMs : DEADLINE_MS));
+      lastReadMs = performance.now() - began;
+      return answer as T;
+    } catch (e) {
+      const isStalled = asProblem(e).code === "unreachable" && performance.now() - began > quickMs / 2;
+      if (!isQuick || !isStalled) {
+        throw e;
+      }
+      occupyStalledConnection();
+    }
+  }
+}
+
 /** The calling user, with every page of their resources. */
 export async function readPerson(device: Device): Promise<Person> {
-  let person = await call<Person>(device, "GET", "/v1/person");
+  let person = await callRepeatable<Person>(device, "/v1/person");
   while (person.resources_cursor != null) {
-    const next = await call<Person>(device, "GET", `/v1/person?resources_cursor=${encodeURIComponent(person.resources_cursor)}`);
+    const next = await callRepeatable<Person>(device, `/v1/person?resources_cursor=${encodeURIComponent(person.resources_cursor)}`);
     person = { ...next, resources: [...person.resources ?? [], ...next.resources ?? []] };
   }
   return person;
