@@ -31,9 +31,11 @@ function chromiumFor(given) {
   return !given.display && given.stores !== false && !given.warns && existsSync(shell) ? shell : given.chromium;
 }
 
+const resolverRules = ({ url, address = "127.0.0.1" }) => `MAP ${new URL(url).hostname} ${address}, MAP *.apps.test ${address}, ${NO_WEB_FONTS}`;
+
 const launchChromium = (given, profile) => chromium.launchPersistentContext(profile, {
   executablePath: chromiumFor(given),
-  args: ["--no-sandbox", `--host-resolver-rules=MAP ${new URL(given.url).hostname} 127.0.0.1, MAP *.apps.test 127.0.0.1, ${NO_WEB_FONTS}`],
+  args: ["--no-sandbox", `--host-resolver-rules=${resolverRules(given)}`],
   env: { ...process.env, HOME: given.home, DISPLAY: given.display },
   headless: !given.display,
   reducedMotion: "reduce", // axe finds too little contrast in whatever is still fading in
