@@ -3,6 +3,7 @@
 #include "authority/nouns/access/self_service.h"
 #include "authority/nouns/access/web_app.h"
 #include "authority/nouns/network/vpn.h"
+#include "authority/nouns/node_config/pool_sample.h"
 #include "authority/state/fsm_cut.h"
 #include "base/buf.h"
 #include "base/db.h"
@@ -11,31 +12,21 @@
 #include "wire/cmd.h"
 #include "wire/protocol.h"
 
-static int cut_egress(struct db *state, const char *lease_id, struct buf *raw, struct mp_list *ret)
+static int cut_egress(struct db *state, unsigned level, const char *lease_id, struct buf *raw,
+                      struct mp_list *ret)
 {
     struct mp_writer w;
-    struct db_stmt *st = db_prepare(
-        state,
-        "SELECT r.node_id AS node_id FROM service_channel_leases l JOIN organization_resources r"
-        " ON r.id = l.resource_id WHERE l.id = ?1 AND r.node_id IS NOT NULL"
-        " UNION SELECT m.node_id FROM service_channel_leases l JOIN organization_resources r"
-        " ON r.id = l.resource_id JOIN egress_pool_members m ON m.pool_id = r.egress_pool_id"
-        " WHERE l.id = ?1 ORDER BY node_id LIMIT ?2");
-    int rc;
-    mp_writer_init(&w, raw);
-    *ret = (struct mp_list){.count = 0};
-    db_bind_text(st, lease_id);
-    db_bind_int(st, LEASE_EGRESS_MAX);
-    while ((rc = db_step(st)) == 1) {
-        struct uuid id;
-        if (uuid_parse(db_col_text(st, "node_id"), &id) == 0) {
-            mp_put_uuid(&w, &id);
-            ret->count++;
-        }
+    struct pool_sample sample;
+    const int rc = pool_sample_of_lease(state, level, lease_id, &sample);
+    if (rc != 0) {
+        return rc;
     }
-    db_done(st);
-    ret->raw = buf_blob(raw);
-    return rc;
+    mp_writer_init(&w, raw);
+    for (size_t i = 0; i < sample.count; i++) {
+        mp_put_uuid(&w, &sample.id[i]);
+    }
+    *ret = (struct mp_list){.raw = buf_blob(raw), .count = (uint32_t)sample.count};
+    return 0;
 }
 
 /* From level 30, the serving node records native SSH. An entry node that is not an authority belongs to the user, so an older
@@ -174,7 +165,9 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
     }
     m.identity = blob_of(identity.data, serves ? identity.len : 0);
     buf_init(&egress, (size_t)LEASE_EGRESS_MAX * 32);
-    rc = rc == 0 && begins ? cut_egress(state, db_col_text(row, "id"), &egress, &m.egress) : rc;
+    if (rc == 0 && begins) {
+        rc = cut_egress(state, level, db_col_text(row, "id"), &egress, &m.egress);
+    }
     if (rc == 0) {
         msg_list_add(&config_lease_desc, &m, &c->buf[CUT_LEASES], &pass->count);
     }

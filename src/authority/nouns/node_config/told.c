@@ -19,6 +19,7 @@
 #include "authority/nouns/access/web_app.h"
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/node_config/peers.h"
+#include "authority/nouns/node_config/pool_sample.h"
 #include "authority/nouns/network/vpn.h"
 #include "base/base.h"
 
@@ -369,6 +370,7 @@ static const struct told_way ways[] = {
     {"nodes", " id name fingerprint ", who_knows_it},
     {"nodes", " id address identity_state ", who_reaches_it},
     {"nodes", " facts ", tell_of_authority_facts},
+    {"nodes", " health_status ", pool_sample_tell_health},
     {"nodes", " id ", who_obeys_about_it},
     {"organization_resources",
      " id organization_id name protocol target_ref credential_ref local_allowed node_id"

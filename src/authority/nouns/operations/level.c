@@ -10,6 +10,7 @@
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/node_config/told.h"
 #include "authority/nouns/node_config/peers.h"
+#include "authority/nouns/node_config/pool_sample.h"
 #include "authority/nouns/identity/accreditation.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/access/workspace.h"
@@ -135,6 +136,9 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     }
     if (rc == 0 && from < LEVEL_SCIM_FORMER_LINKS && b->level >= LEVEL_SCIM_FORMER_LINKS) {
         rc = fsm_former_links_upgrade(x);
+    }
+    if (rc == 0 && from < LEVEL_POOL_SAMPLES && b->level >= LEVEL_POOL_SAMPLES) {
+        rc = pool_sample_upgrade(x);
     }
     if (rc == 0 && from < LEVEL_RESOURCE_PROBES && b->level >= LEVEL_RESOURCE_PROBES) {
         rc = fsm_tell_resource_probes(x);
