@@ -124,6 +124,11 @@ if(RAP_TESTS)
                           -Wl,--wrap=errmsg_set_text -Wl,--wrap=errmsg_wrap_text -Wl,--wrap=err_text
                           -Wl,--wrap=right_givers)
     endif()
+    if(name STREQUAL agent_entry_attempt_test) # it plays the serving nodes
+      foreach(function stream_open stream_send stream_close stream_reset stream_peer stream_away_ms peer_rtt)
+        target_link_options(${name} PRIVATE -Wl,--wrap=fabric_${function})
+      endforeach()
+    endif()
     if(name STREQUAL authority_auto_approve_test)
       target_link_options(${name} PRIVATE -Wl,--wrap=call_internal)
     endif()
