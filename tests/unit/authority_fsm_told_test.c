@@ -325,6 +325,27 @@ static void run_gateways(struct fsm_world *w)
     fsm_must(w, gateway_report(w, &(struct gateway_report){.node = 3}));
 }
 
+/* A lease lists other members of such a pool from level 32. */
+static void lease_a_large_pool(struct fsm_world *w)
+{
+    char name[16], json[64];
+    struct admin user;
+    fsm_request_must(w, "pool.create", "", "{\"name\":\"large\"}");
+    for (uint32_t n = 0; n < 3 * LEASE_EGRESS_MAX; n++) {
+        (void)snprintf(name, sizeof name, "member%u", n);
+        (void)snprintf(json, sizeof json, "{\"node\":\"%s\"}", name);
+        (void)fsm_make_node(w, 9000 + n, name);
+        fsm_request_must(w, "pool.add", "large", json);
+    }
+    (void)fsm_make_node(w, 9100, "pool-client");
+    admin_make(w, 9100, "pool-user", "", "", &user);
+    fsm_request_must(w, "resource.create", "",
+                     "{\"name\":\"pooled\",\"protocol\":\"ssh\",\"pool\":\"large\"}");
+    fsm_request_must(w, "grant.create", "", "{\"user\":\"pool-user\",\"resource\":\"pooled\"}");
+    fsm_must(w, fsm_request_lease_at(w, 9100, &user, "pooled"));
+    pki_key_free(user.key);
+}
+
 /* A level that adds to a node's configuration must also mark that configuration as changed. */
 static void test_configurations_stay_signed_after_an_upgrade_from_the_last_release(void **state)
 {
@@ -336,6 +357,7 @@ static void test_configurations_stay_signed_after_an_upgrade_from_the_last_relea
                      0);
     play(x, seed_of_play(0), 200, decided);
     serve_a_database(&x->w);
+    lease_a_large_pool(&x->w);
     run_gateways(&x->w);
     assert_true(is_as_the_rows_say(&x->w));
     fsm_world_raise(&x->w);

@@ -66,7 +66,7 @@ static int judge_entry_node(const struct explanation *e, const char *entry_id,
         " ON m.node_id = n.id WHERE r.id = ?) SELECT id FROM serving WHERE available ="
         " (SELECT max(available) FROM serving) ORDER BY id LIMIT ?",
         e->resource_id);
-    db_bind_int(st, LEASE_EGRESS_MAX);
+    db_bind_int(st, POOL_MEMBERS_MAX);
     int rc;
     *ret = (struct intent_finding){.effect = INTENT_NO_EFFECT};
     for (bool first = true; (rc = db_step(st)) == 1 &&
