@@ -274,6 +274,28 @@ static void a_node_with_the_key_serves_only_after_an_administrator_adds_it(void 
     s->phone[E2] = s->phone[WEB];
 }
 
+static void a_separate_gateway_does_not_serve_at_the_endpoint_of_devices(void **state)
+{
+    struct scene *s = *state;
+    report(s, .node = E2, .key_of = E2);
+    assert_int_not_equal(config_of(s, E2).problem.len, 0);
+    report(s, .node = E2);
+    assert_int_not_equal(config_of(s, E2).problem.len, 0);
+    assert_int_equal(config_of(s, E1).problem.len, 0);
+
+    int64_t index = config_index_of(s, E2);
+    report(s, .node = E1, .endpoint = "other.example:51820");
+    assert_true(config_index_of(s, E2) > index);
+    assert_int_equal(config_of(s, E2).problem.len, 0);
+    report(s, .node = E1);
+    index = config_index_of(s, E2);
+    fsm_request_must(s->w, "device.revoke", "ana%2Fphone", "{}");
+    assert_true(config_index_of(s, E2) > index);
+    assert_int_equal(config_of(s, E2).problem.len, 0);
+    fsm_must(s->w, add_device(s, "tablet", "e2"));
+    assert_int_not_equal(config_of(s, E1).problem.len, 0);
+}
+
 static void a_refusal_of_a_member_names_the_difference(void **state)
 {
     static const struct {
@@ -628,6 +650,7 @@ int main(void)
 #define TEST(name, setup) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_node_with_the_key_serves_only_after_an_administrator_adds_it, setup_single),
+        TEST(a_separate_gateway_does_not_serve_at_the_endpoint_of_devices, setup_single),
         TEST(a_refusal_of_a_member_names_the_difference, setup_single),
         TEST(a_pool_is_preferred_to_a_gateway_of_the_same_name, setup_single),
         TEST(one_member_cannot_change_the_settings_of_the_gateway, setup_pair),

@@ -345,9 +345,16 @@ static int tell_members(struct fsm_ctx *x, const struct told_row *row, const cha
                       told_text(row, gateway_column, id)));
 }
 
+/* SQL_ENDPOINT_PROBLEM depends on the devices of other gateways. */
 static int tell_gateway_of_device(struct fsm_ctx *x, const struct told_row *row)
 {
-    return tell_members(x, row, "gateway_node_id");
+    const int rc = tell_members(x, row, "gateway_node_id");
+    if (rc != 0 || x->v->level < LEVEL_GATEWAY_GROUPS || told_is_null(row, "gateway_node_id")) {
+        return rc;
+    }
+    return fsm_nodes_config(
+        x, db_prepare(x->db, "SELECT node_id FROM wireguard_members p WHERE EXISTS (SELECT 1 "
+                             "FROM " SQL_SAME_ENDPOINT("p") ")"));
 }
 
 static int tell_gateway_of_address(struct fsm_ctx *x, const struct told_row *row)
@@ -373,10 +380,14 @@ static int tell_nodes_without_gateway(struct fsm_ctx *x, const struct told_row *
     return rc != 0 ? rc : TOLD_FOR_ALL_ROWS;
 }
 
+/* The problem of any node can depend on a gateway's key or endpoint. */
 static int tell_gateway(struct fsm_ctx *x, const struct told_row *row)
 {
-    return x->v->level < LEVEL_GATEWAY_GROUPS ? tell_member(x, row)
-                                              : tell_nodes_without_gateway(x, row);
+    if (x->v->level < LEVEL_GATEWAY_GROUPS) {
+        return tell_member(x, row);
+    }
+    const int rc = fsm_nodes_config(x, db_prepare(x->db, "SELECT node_id FROM wireguard_members"));
+    return rc != 0 ? rc : TOLD_FOR_ALL_ROWS;
 }
 
 static const struct told_way ways[] = {

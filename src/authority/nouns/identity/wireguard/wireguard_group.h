@@ -27,12 +27,23 @@
     " = ?1 OR d.id = " SQL_DELEGATED_DEVICE("?1")
 
 /* clang-format off */
+#define SQL_HAS_DEVICES(gateway_id) \
+    "EXISTS (SELECT 1 FROM admin_devices WHERE gateway_node_id = " gateway_id " AND trust_state <> 'revoked')"
+/* SQL: the other gateways t with the endpoint of row p. */
+#define SQL_SAME_ENDPOINT(p) "wireguard_gateways t WHERE t.endpoint = " p ".endpoint AND t.node_id <> " p ".gateway_id"
+/* SQL: a problem of row p, or NULL. A standby that gets the role before the key founds a gateway of its own. If it counted as
+ * ready, it could take the floating address from the gateway that has the devices. */
+#define SQL_ENDPOINT_PROBLEM(p)                                                                                 \
+    "(SELECT 'another gateway with devices has the endpoint of the node; copy its wireguard.key, and run `rap"  \
+    " pool add GATEWAY NODE`' FROM " SQL_SAME_ENDPOINT(p) " AND " SQL_HAS_DEVICES("t.node_id") " AND NOT "      \
+    SQL_HAS_DEVICES(p ".gateway_id") ")"
 /* SQL: why the node of row p gets no devices, as a sentence about "the node"; NULL if it gets them. */
 #define SQL_MEMBER_PROBLEM(p)                                                                                   \
     "CASE WHEN " p ".gateway_id IS NULL THEN (SELECT printf('the node has the key and endpoint of gateway %s,"  \
     " but is not a member; run `rap pool add %s NODE`', name, iif(length(name) > 36, id, name)) FROM (SELECT "  \
     SQL_GATEWAY_NAME("t") " AS name, t.node_id AS id FROM wireguard_gateways t WHERE (t.public_key, t.endpoint)" \
-    " = (" p ".public_key, " p ".endpoint) ORDER BY t.node_id LIMIT 1)) WHEN " p ".difference = 'release' THEN" \
+    " = (" p ".public_key, " p ".endpoint) ORDER BY t.node_id LIMIT 1)) WHEN " p ".difference IS NULL THEN "     \
+    SQL_ENDPOINT_PROBLEM(p) " WHEN " p ".difference = 'release' THEN"                                           \
     " 'the node needs an upgrade before it can share a gateway' ELSE 'the ' || replace(" p ".difference, '_'," \
     " ' ') || ' of the node differs from that of its gateway; a new value applies when all members report it' END"
 /* clang-format on */
