@@ -1,9 +1,9 @@
 /* The list of single points of failure, for states that the tests write directly, and observations that they choose. */
 #include "authority/nouns/redundancy/single_points.h"
 
-#include "base/clock.h"
 #include "base/text.h"
 #include "lib/fsm_fixture.h"
+#include "lib/gateway_fixture.h"
 #include "lib/test_size.h"
 #include "pki/witness.h"
 #include "wire/messages/vpn_msg.h"
@@ -11,6 +11,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <time.h>
 
 #include <cmocka.h>
 
@@ -471,6 +472,33 @@ static void test_a_subnet_needs_two_routers_with_the_role(void **state)
     assert_listed(s, "");
 }
 
+static void add_gateway(struct scene *s, size_t number)
+{
+    char id[UUID_TEXT_MAX];
+    uuid_format(&s->node[number].id, id);
+    gateway_insert(&s->w, id);
+    add_role(s, s->node[number].name, WIREGUARD_ROLE);
+}
+
+static void test_a_gateway_needs_two_members_that_serve(void **state)
+{
+    struct scene *s = *state;
+    add_gateway(s, 6);
+    add_gateway(s, 7);
+    assert_listed(s, "wireguard_gateway n6 n6; wireguard_gateway n7 n7");
+    assert_string_equal(first(s, "command"), "rap pool add n6 NODE");
+    sql(s,
+        "UPDATE wireguard_members SET gateway_id = " HOST_SQL ";"
+        "DELETE FROM wireguard_gateways WHERE node_id = " HOST_SQL,
+        "n6", "n7");
+    assert_listed(s, "");
+    s->node[6].failing_role = WIREGUARD_ROLE;
+    assert_listed(s, "wireguard_gateway n7 n6");
+    s->node[6].failing_role = NULL;
+    sql(s, "UPDATE wireguard_members SET difference = 'endpoint' WHERE node_id = " HOST_SQL, "n7");
+    assert_listed(s, "wireguard_gateway n6 n6");
+}
+
 /* --- resources --- */
 
 static void test_a_pool_counts_only_the_members_that_work(void **state)
@@ -530,6 +558,14 @@ static void test_facts_that_are_not_json_or_text_are_ignored(void **state)
     assert_listed(s, "resource n6 db");
 }
 
+static const char *listed_and_timed(struct scene *s, const char *what)
+{
+    const clock_t began = clock();
+    const char *text = listed(s);
+    print_message("%s: %ld ms of CPU\n", what, (long)((clock() - began) * 1000 / CLOCKS_PER_SEC));
+    return text;
+}
+
 /* The worst case: every host is the only one that serves a target elsewhere. */
 static void test_a_full_cluster_has_a_short_list_with_the_largest_entries(void **state)
 {
@@ -551,10 +587,7 @@ static void test_a_full_cluster_has_a_short_list_with_the_largest_entries(void *
         "'', " CLUSTER_SQL ", 's' || n, 'tcp', 'db.example:1', " HOST_SQL
         ", 0, 0 FROM h WHERE n <= %d",
         hosts, "n7", on_n7);
-    const uint64_t began_ms = clock_mono_ms();
-    const char *text = listed(s);
-    print_message("%d hosts: %llu ms, %zu bytes\n", hosts,
-                  (unsigned long long)(clock_mono_ms() - began_ms), s->doc.len);
+    const char *text = listed_and_timed(s, "targets on other hosts");
     assert_non_null(strstr(text, "relay n6; resource n7 s1 s2 s3 s4 s5 s6 s7 s8 s9 s10; resource h1"
                                  " r1; resource h10 r10;"));
     assert_int_equal(mp_find_int(buf_blob(&s->doc), "omitted"),
@@ -562,6 +595,9 @@ static void test_a_full_cluster_has_a_short_list_with_the_largest_entries(void *
     char *rest = xasprintf(": s1, s2, s3 and %d more", on_n7 - 3);
     assert_true(text_contains(buf_blob(&s->doc), rest));
     free(rest);
+    sql(s, "UPDATE organization_resources SET target_ref = '127.0.0.1:22'");
+    assert_string_equal(listed_and_timed(s, "services of hosts"), "relay n6");
+    assert_int_equal(mp_find_int(buf_blob(&s->doc), "host_services_count"), hosts + on_n7);
 }
 
 #define SCENE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -579,6 +615,7 @@ int main(void)
         SCENE_TEST(test_relays_count_as_nodes_and_clients_use_them),
         SCENE_TEST(test_required_relays_and_roles_are_listed),
         SCENE_TEST(test_a_subnet_needs_two_routers_with_the_role),
+        SCENE_TEST(test_a_gateway_needs_two_members_that_serve),
         SCENE_TEST(test_a_pool_counts_only_the_members_that_work),
         SCENE_TEST(test_the_services_of_a_host_are_only_counted),
         SCENE_TEST(test_facts_that_are_not_json_or_text_are_ignored),

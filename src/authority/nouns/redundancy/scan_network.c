@@ -141,10 +141,7 @@ static void find_single_gateways(struct redundancy_scan *s)
 {
     char id[UUID_TEXT_MAX] = "", name[NAME_MAX_BYTES + 1] = "";
     struct providers members = {.working = 0};
-    struct db_stmt *st = db_prepare(
-        s->db, "SELECT g.node_id AS gateway_id, n.name AS gateway_name, g.node_id FROM "
-               "wireguard_gateways g"
-               " JOIN nodes n ON n.id = g.node_id WHERE " SQL_IS_GATEWAY("g.node_id"));
+    struct db_stmt *st = wireguard_gateway_members(s->db, fsm_level(s->fsm));
     while (scan_step(s, st)) {
         if (strcmp(id, db_col_text(st, "gateway_id")) != 0) {
             note_gateway(name, &members);
