@@ -1209,10 +1209,14 @@ components:
       node_name: {type: [string, 'null']}, egress_pool_name: {type: [string, 'null']},
       target_ref: {type: [string, 'null']}, labels: {type: [array, 'null'], items: {type: string}, description: "The
       labels, as KEY=VALUE"}, published: {type: [boolean, 'null'], description: "A join token published the resource,
-      which is deleted with its node"}, health: {type: string, description: "The result of the health check: healthy,
-      degraded, unhealthy or unknown"}, status: {type: string, description: "offline if no serving node is up;
-      otherwise healthy or failing by the health check, or online without a result"},
-      health_detail: {type: [string, 'null'], description: "The reason that the resource is not healthy"},
+      which is deleted with its node"}, health: {type: string, description: "degraded if some serving nodes fail,
+      unhealthy if none works, healthy if the health check passes, otherwise unknown"}, status: {type: string,
+      description: "offline if no serving node is up, failing if one cannot serve, healthy if the health check passes,
+      otherwise online"}, problem: {type: [string, 'null'], description: "A summary of the failing and offline serving
+      nodes; null if there are none"}, failing_nodes: {type: [array, 'null'], items: {type: object}, description: "The
+      nodes that cannot serve the resource: node_id, node_name, reason and detail"},
+      offline_nodes: {type: [array, 'null'], items: {type: string}, description: "The names of the pool's members that
+      are offline"}, health_detail: {type: [string, 'null'], description: "The reason that the resource is not healthy"},
       health_note: {type: [string, 'null'], description: "What a passing health check could not check, or warns about"},
       check_interval_ms: {type: [integer, 'null'], description: "The interval of the health check; null if the
       resource has no check"}, organization_id: {type: [string, 'null'], description: "null if the resource belongs to
@@ -1391,9 +1395,12 @@ components:
       gateway's networks and the subnets that are granted now, without the gateway's endpoint; with an exit node, all
       addresses"}}}
     wireguard_gateway: {type: object, properties: {name: {type: [string, 'null']}, endpoint: {type: [string, 'null']},
-      health: {type: string}, exit_nodes: {type: [array, 'null'], items: {type: string}, description: "The exit nodes
-      that the caller can select for a device on this gateway"}, id: {type: [string, 'null']},
-      public_key: {type: [string, 'null']}}}
+      health: {type: string}, members: {type: [array, 'null'], items: {type: string}, description: "The nodes of the
+      gateway"}, serving: {type: [array, 'null'], items: {type: string}, description: "The members that are online and
+      report a running gateway"}, problems: {type: [array, 'null'], items: {type: string}, description: "Why a node
+      does not serve, and other gateways with the same key"},
+      exit_nodes: {type: [array, 'null'], items: {type: string}, description: "The exit nodes that the caller can
+      select for a device on this gateway"}, id: {type: [string, 'null']}, public_key: {type: [string, 'null']}}}
     robot: {type: object, properties: {id: {type: [string, 'null']}, provider: {type: [string, 'null']},
       claims: {type: [array, 'null'], items: {type: string}, description: "The conditions on the token, as NAME=VALUE"},
       last_used_at: {type: [string, 'null'], format: date-time}, last_job: {type: [string, 'null'], description: "The
@@ -2727,15 +2734,16 @@ paths:
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/pool'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/egress-pools/{id}/members:
-    post: {operationId: pool.add, tags: [pool], x-right: cluster_admin, summary: "Add a node to a pool, or a router to
-      a subnet", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [node], properties: {node: {type: string}}}}}},
-      responses: {'200': {$ref: '#/components/responses/pool'}, default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: pool.add, tags: [pool], x-right: cluster_admin, summary: "Add a node to a pool, a subnet or a
+      WireGuard gateway", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [node],
+      properties: {node: {type: string}}}}}}, responses: {'200': {$ref: '#/components/responses/pool'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/egress-pools/{id}/members/remove:
-    post: {operationId: pool.remove, tags: [pool], x-right: cluster_admin, summary: "Remove a node from a pool, or a
-      router from a subnet", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: pool.remove, tags: [pool], x-right: cluster_admin, summary: "Remove a node from a pool, a
+      subnet or a WireGuard gateway", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [node],
@@ -3302,9 +3310,9 @@ paths:
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [name, public_key],
       properties: {name: {type: string, description: "The name of the device"}, public_key: {type: string,
       description: "The device's WireGuard public key, in base64"}, gateway: {type: string, description: "The gateway
-      that the device uses (default: the only one)"}, exit: {type: string, description: "Route the device's internet
-      traffic and DNS queries through this exit node"}, for: {type: string, examples: [15m], description: "Time until
-      the device expires, at most 30d (default: 12h)"}}}}}},
+      that the device uses, or one of its members (default: the only one)"}, exit: {type: string, description: "Route
+      the device's internet traffic and DNS queries through this exit node"}, for: {type: string, examples: [15m],
+      description: "Time until the device expires, at most 30d (default: 12h)"}}}}}},
       responses: {'201': {$ref: '#/components/responses/wireguard_device'},
       default: {$ref: '#/components/responses/problem'}}}
     get: {operationId: device.mine, tags: [device], x-right: self, summary: "List your WireGuard devices",

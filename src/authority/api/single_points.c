@@ -2,6 +2,7 @@
 #include "authority/api/call_impl.h"
 #include "authority/duties.h"
 #include "authority/mirror/pg_link.h"
+#include "authority/node_api/observation.h"
 #include "authority/node_api/serve.h"
 #include "authority/nouns/access/resource_check.h"
 #include "authority/nouns/redundancy/single_points.h"
@@ -66,6 +67,17 @@ static void observe_node_role(void *data, const struct uuid *node_id, const char
     }
 }
 
+/* Most resources have no such report, which spares the query for their definition. */
+static bool reports_failure(const struct live_node *n, const struct uuid *resource_id)
+{
+    if (n == NULL) {
+        return false;
+    }
+    const struct check_outcome *check = check_outcomes_find(&n->services.checks, resource_id);
+    return (check != NULL && check->failing) ||
+           check_outcomes_find(&n->services.faults, resource_id) != NULL;
+}
+
 static void observe_resource(void *data, const struct uuid *node_id, const struct uuid *resource_id,
                              struct service_verdict *ret)
 {
@@ -73,6 +85,9 @@ static void observe_resource(void *data, const struct uuid *node_id, const struc
     struct service_status status;
     struct served_resource resource = {.id = *resource_id};
     char id[UUID_TEXT_MAX];
+    if (!reports_failure(find_report(view->a, node_id), resource_id)) {
+        return;
+    }
     uuid_format(resource_id, id);
     if (fsm_level(view->a->fsm) < LEVEL_RESOURCE_CHECKS ||
         !resource_read_definition(state_db(view->a), id, NULL, &resource.definition,
@@ -92,21 +107,35 @@ static bool subnet_is_running(void *data, const struct uuid *subnet_id)
     return strcmp(vpn_live_state(view->a, subnet_id, detail), "running") == 0;
 }
 
-void call_cluster_single_points(struct pending_call *pc)
+static int find_single_points(struct authority *a, struct buf *out)
 {
-    struct leader_view view = {.a = pc->a};
+    struct leader_view view = {.a = a};
     const struct single_point_observer observer = {.data = &view,
                                                    .node = observe_node,
                                                    .role = observe_node_role,
                                                    .resource = observe_resource,
                                                    .subnet_runs = subnet_is_running};
-    struct errmsg em = ERRMSG_INIT;
     struct mp_writer w;
+    core_status(a->core, &view.raft);
+    mp_writer_init(&w, out);
+    const int rc = single_points_put(a->fsm, &observer, &w);
+    return rc != 0 ? rc : out->err;
+}
+
+/* Every open console asks for the list, so a large cluster keeps it as long as its other observations. */
+void call_cluster_single_points(struct pending_call *pc)
+{
+    struct authority *a = pc->a;
+    struct errmsg em = ERRMSG_INIT;
     AUTO_BUF(doc, RPC_FRAME_MAX);
-    core_status(pc->a->core, &view.raft);
-    mp_writer_init(&w, &doc);
-    const int rc = single_points_put(pc->a->fsm, &observer, &w);
-    call_answer_state(pc, rc != 0 ? rc : doc.err, buf_blob(&doc), &em);
+    struct observation *o = observation_acquire(a);
+    const int rc = o->single_points.len > 0 ? 0 : find_single_points(a, &o->single_points);
+    if (rc != 0) {
+        buf_clear(&o->single_points);
+    }
+    buf_add(&doc, o->single_points.data, o->single_points.len);
+    observation_release(a, o);
+    call_answer_state(pc, rc, buf_blob(&doc), &em);
 }
 
 /* --- for the authority's own node --- */

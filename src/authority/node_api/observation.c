@@ -139,6 +139,7 @@ static struct observation *observe(struct authority *a)
 {
     struct observation *o = xcalloc(1, sizeof *o);
     o->made_ms = authority_mono_ms();
+    buf_init(&o->single_points, RPC_FRAME_MAX);
     for (size_t i = 0; i < ROLE_KINDS_COUNT; i++) {
         observe_role(a, &role_kinds[i], &o->roles[i]);
     }
@@ -163,6 +164,7 @@ static void observation_free(struct observation *o)
     if (o != NULL) {
         free(o->workloads.all);
         resource_healths_fini(&o->resources);
+        buf_fini(&o->single_points);
         free(o);
     }
 }

@@ -47,6 +47,7 @@ struct observation {
         bool awaited;
         char node_name[NAME_MAX_BYTES + 1]; /* of a node with the lowest number */
     } copies;
+    struct buf single_points; /* the document of api/single_points.c; empty until it is requested */
 };
 
 /* In a large cluster, the result is up to five seconds old. Release it before the next turn of the loop. */

@@ -2,7 +2,7 @@
 #include "authority/nouns/redundancy/scan.h"
 
 #include "authority/nouns/access/resource_target.h"
-#include "base/text.h"
+#include "wire/http/feed_url.h"
 #include "wire/messages/authority_facts.h"
 #include "wire/protocol.h"
 
@@ -34,18 +34,14 @@ static struct console_server *add_console_server(struct console_servers *servers
 
 /* --- finding the servers --- */
 
-static void copy_url_address(const char *url, char ret[CONSOLE_ADDRESS_MAX_BYTES + 1])
+/* Leaves `ret` unchanged if the node has reported no valid URL. */
+static void copy_url_address(const char *text, char ret[CONSOLE_ADDRESS_MAX_BYTES + 1])
 {
-    const char *scheme_end = strstr(url, "://");
-    const char *host = scheme_end == NULL ? url : scheme_end + strlen("://");
-    const size_t len = strcspn(host, "/");
-    const char *bracket = memchr(host, ']', len);
-    const char *rest = bracket == NULL ? host : bracket;
-    const bool has_port = memchr(rest, ':', len - (size_t)(rest - host)) != NULL;
-    (void)snprintf(ret, CONSOLE_ADDRESS_MAX_BYTES + 1, "%.*s%s", (int)len, host,
-                   has_port || len == 0 ? "" : ":443");
-    if (!text_is_clean(ret, strlen(ret))) {
-        ret[0] = '\0';
+    struct feed_url url;
+    struct errmsg em = ERRMSG_INIT;
+    if (text != NULL && feed_url_parse(blob_str(text), &url, &em) == 0) {
+        (void)snprintf(ret, CONSOLE_ADDRESS_MAX_BYTES + 1,
+                       strchr(url.host, ':') != NULL ? "[%s]:%u" : "%s:%u", url.host, url.port);
     }
 }
 
@@ -56,8 +52,7 @@ static void load_ingress_nodes(struct redundancy_scan *s, struct console_servers
     while (scan_step(s, st)) {
         struct scanned_node *n = scan_node(s, db_col_text(st, "node_id"));
         if (providers_add_role(s, &ret->providers, n, "web-ingress")) {
-            const char *url = n->observed.ingress_url;
-            copy_url_address(url == NULL ? "" : url, add_console_server(ret, n)->address);
+            copy_url_address(n->observed.ingress_url, add_console_server(ret, n)->address);
         }
     }
     db_done(st);
