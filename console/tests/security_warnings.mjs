@@ -13,6 +13,7 @@ await run(async (given, browser) => {
     const look = async (name) => count > 0 && given.pictures && found.push(...await inspect(page, given, name));
     await signIn(page, link);
     await checklist.waitFor();
+    await page.getByRole("region", { name: "Single points of failure" }).getByText("no authority has an API listener").waitFor();
     assert.equal(await command.count(), count);
     assert.equal(await checklist.getByText("authority a2 serves resources").count(), count);
     await look("security-checklist");

@@ -413,3 +413,27 @@ def test_each_bulk_action_changes_the_selected_rows(env):
     expect([d["login"] for d in items(a1.cli("device", "list", "--status", "revoked"))] == ["dev1"], "only the selected device was revoked")
     tokens = items(a1.cli("token", "list"))
     expect([t["revoked_at"] is not None for t in tokens if t["used_count"] == 0] == [True, True], "the valid tokens were revoked", tokens)
+
+
+def test_overview_follows_the_single_points_of_failure(env):
+    site = Site(env, authorities=3, nodes=1, run_args=("--agent-heartbeat", "500ms"))
+    c, a1 = site.cluster, site.cluster.a1
+    c.settle()
+    a1.ok("node", "role", "add", "n1", "relay-node")
+    a1.ok("pool", "create", "edge")
+    a1.ok("pool", "add", "edge", "n1")
+    for name, *server in (("files", "--pool", "edge"), ("wiki", "--node", "a2"), ("db", "--node", "a3")):
+        a1.ok("resource", "create", name, *server, "--protocol", "tcp", "--target", "192.0.2.7:5432")
+    link = f"{site.url}/#code={a1.ok('user', 'create', 'eva', '--role', 'auditor')['code']}"
+    with ThreadPoolExecutor(1) as pool:
+        browsing = pool.submit(site.browse, "single_points", link=link)
+        with asked(env, browsing, "remedy"):
+            a1.ok("node", "role", "add", "a3", "relay-node")
+            a1.ok("pool", "add", "edge", "a3")
+            for name in ("wiki", "db"):
+                a1.ok("resource", "set", name, "--pool", "edge")
+            c.a2.stop()
+            c.a2.start(args=("--api", f"127.0.0.2:{site.port}", "--api-cert", site.cert, "--api-key", site.key))
+        with asked(env, browsing, "failure"):
+            c.a3.kill9()
+        browsing.result()

@@ -8,6 +8,7 @@ import { href } from "../base/address";
 import { count, number } from "../base/format";
 import { AddMenu } from "../guides/add_menu";
 import { Checklist } from "../guides/checklist";
+import { LazyPart } from "../guides/lazy_part";
 import { Ago } from "../parts/ago";
 import { Fleet } from "../parts/fleet";
 import { Icon, type IconName } from "../parts/icons";
@@ -20,6 +21,7 @@ import { Timeline } from "../parts/timeline";
 import { Words } from "../parts/words";
 
 const DECISIONS_SHOWN = 6;
+const REDUNDANT_AUTHORITIES = 3;
 const SESSIONS_SHOWN = 5;
 const UNWELL_SHOWN = "100";
 
@@ -73,6 +75,7 @@ export const Overview = () => (
                 </Section>
               )}
               <Checklist cluster={cluster} />
+              {(cluster.authorities_count ?? 0) >= REDUNDANT_AUTHORITIES && cluster.health !== "no_quorum" && <LazyPart name="SinglePoints" />}
               <Section title="Recent activity" note={<a href={href("audit")}>Audit log</a>}>
                 <Timeline events={decisions.slice(0, DECISIONS_SHOWN)} />
               </Section>
