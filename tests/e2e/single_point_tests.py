@@ -1,11 +1,16 @@
 """`rap doctor` lists the nodes whose loss alone would cause an outage. authority_single_points_test has the cases of each kind."""
 
+import os
 import socket
+from pathlib import Path
 
 from computers import Computer
 from doctor_checks import doctor
 from lib import OK, expect, free_port, run_rap, wait_until
+from pg import ADMIN, Postgres, postgres
+from services import make_certificate
 
+LAST_RELEASE_WITHOUT_THE_LIST = "76be9ee4"
 ROUTE = "/v1/cluster/single-points"
 
 
@@ -83,3 +88,87 @@ def test_doctor_lists_single_points_until_each_is_remedied(env):
     wait_listed(a1, ("quorum", "a1"), ("quorum", "a3"), ("api_listener", "a1"), ("relay", "n1"), ("pool", "n1", "files", "db"))
     relay, = [p for p in a3.get(ROUTE)["items"] if p["kind"] == "relay"]
     expect("n2 is offline" in relay["detail"] and "bring n2 back online" in relay["next"], "the remedy is the repair", relay)
+
+
+def write_secret(path, text="0123456789abcdef0123456789abcdef"):
+    os.makedirs(os.path.dirname(path), mode=0o700, exist_ok=True)
+    Path(path).touch(mode=0o600)
+    Path(path).write_text(text, encoding="ascii")
+
+
+def test_single_points_include_the_files_that_only_one_authority_has(env):
+    pg = postgres(env)
+    c = env.cluster(3, 0, run_args=("--agent-heartbeat", "500ms"))
+    a1, authorities = c.a1, c.authorities()
+    for a in authorities:
+        a.prefix = ["env", "--chdir", a.dir]  # so each has its own copy of the mirror's relative passfile
+        restart(a, "--secrets-dir", os.path.join(a.dir, "secrets"))
+    c.settle()
+    pg.prepare(a1)
+    for a in authorities:
+        write_secret(os.path.join(a.dir, "pgpass"))
+    nowhere = f"https://127.0.0.1:{free_port()}/"
+    a1.ok("mirror", "enable", "--dsn", pg.dsn(passfile="pgpass"))
+    a1.ok("feed", "create", "siem", "--url", nowhere, "--credential", "file:feed-key")
+    expect(a1.api("POST", "/v1/idps", {"name": "corp", "issuer": nowhere, "client_id": "rap"})[0] == 201, "the provider is created")
+    wait_listed(a1)
+
+    write_secret(os.path.join(a1.dir, "secrets/feed-key"))
+    write_secret(os.path.join(a1.dir, "secrets/idp-corp"))
+    for a in c.others(a1):
+        os.unlink(os.path.join(a.dir, "pgpass"))
+    wait_listed(a1, ("sso", "a1", "corp"), ("audit_feed", "a1", "siem"), ("mirror", "a1"))
+
+    for a in c.others(a1):
+        write_secret(os.path.join(a.dir, "pgpass"))
+        write_secret(os.path.join(a.dir, "secrets/feed-key"))
+        a.ok("sso", "set", "corp", "--secret-file", os.path.join(a1.dir, "secrets/idp-corp"))
+    wait_listed(a1)
+
+
+def test_single_points_follow_the_ingress_the_fallback_and_health_checks(env):
+    c = env.cluster(3, 3, run_args=("--agent-heartbeat", "500ms"))
+    a1, port = c.a1, free_port()
+    cert, key = make_certificate(env.folder, "rap.test", "-addext", "subjectAltName=DNS:rap.test")
+    restart(a1, "--api", f"127.0.0.1:{port}")
+    wait_listed(a1, ("api_listener", "a1"))
+    restart(c.n3, "--https-fallback", f"always,https://127.0.0.1:{port}")
+    wait_listed(a1, ("api_listener", "a1"), ("https_fallback", "a1", "n3"))
+    for name in ("n1", "n2"):
+        a1.ok("node", "role", "add", name, "web-ingress")
+    restart(c.n1, "--web", f"127.0.0.1:{(web := free_port())}", "--api-cert", cert, "--api-key", key)
+    restart(c.a2, "--api", f"127.0.0.1:{free_port()}")
+    wait_listed(a1, ("web_ingress", "n1", f"rap.test:{web}"))
+    expect("n2 cannot take over" in a1.get(ROUTE)["items"][0]["detail"], "n2 has no certificate", a1.get(ROUTE))
+    restart(c.n2, "--web", f"127.0.0.2:{web}", "--api-cert", cert, "--api-key", key)
+    wait_listed(a1)
+
+    a1.ok("pool", "create", "edge")
+    for node in (c.n1, c.n2):
+        a1.ok("pool", "add", "edge", node.name)
+        restart(node, "--secrets-dir", os.path.join(node.dir, "secrets"))
+    pg = Postgres(env, tcp=True).start()
+    pg.psql("CREATE DATABASE rap", db="postgres")
+    write_secret(os.path.join(c.n1.dir, "secrets/db"), f"{ADMIN}:secret")
+    a1.ok("resource", "create", "db", "--pool", "edge", "--protocol", "postgres", "--target", f"127.0.0.1:{pg.port}",
+          "--allow-local", "on", "--credential", "file:db", "--check", "2s")
+    wait_listed(a1, ("pool", "n1", "db"))
+    write_secret(os.path.join(c.n2.dir, "secrets/db"), f"{ADMIN}:secret")
+    wait_listed(a1)
+
+
+def test_doctor_omits_the_single_points_while_an_older_authority_leads(env):
+    c = env.new_cluster()
+    new, env.rap = env.rap, env.release(LAST_RELEASE_WITHOUT_THE_LIST)
+    c.bootstrap(3, 0)
+    env.rap = new
+    c.a1.ok("node", "role", "add", "a1", "relay-node")
+    upgraded, old = c.others(c.settle())
+    upgraded.rap = old.rap = new
+    restart(upgraded)
+    expect(c.settle() is not upgraded, "an older authority still leads")
+    for node in (old, upgraded):
+        failed, checks = doctor(node)
+        expect(not failed and redundancy_checks(checks) == [], f"the doctor on {node.name} claims nothing", checks)
+    c.wait_leader().ok("authority", "transfer", upgraded.name, "--yes")
+    wait_listed(upgraded, ("relay", "a1"))
