@@ -50,6 +50,6 @@ await run(async (given, browser) => {
     await open(wiki, `${given.application}/later`, false);
   }
   const prompts = await countPrompts() - promptsBefore;
-  await signIn();
+  given.signsInAgain && await signIn();
   return { found: [], errors, seconds, prompts, promptsToSignIn: await countPrompts() - promptsBefore - prompts };
 });

@@ -156,7 +156,7 @@ def cause_fault(site, browsing, laptop, name, faults):
 
 
 def work_through_faults(env, names, repairs):
-    """Each fault is repaired before the next one if `repairs` is set. Otherwise the faults add up."""
+    """Each fault is repaired before the next one if `repairs` is set, and the user finally signs in again. Otherwise the faults add up."""
     site = RedundantSite(env)
     c, cli_seconds = site.cluster, {}
     site.floating.start()
@@ -168,7 +168,7 @@ def work_through_faults(env, names, repairs):
     laptop = Computer(env, prefix=["ip", "netns", "exec", site.user_space])
     laptop.ok("login", f"https://{site.floating.address}", "--code", c.a1.ok("user", "create", "ops", "--role", "auditor")["code"])
     given = {"link": f"{site.url}/#code={code}", "login": "ana", "address": site.floating.address, "application": f"https://wiki.{APPS}",
-             "faults": [{"name": name, "mayReload": FAULTS[name][0]} for name in names]}
+             "faults": [{"name": name, "mayReload": FAULTS[name][0]} for name in names], "signsInAgain": repairs}
     with ThreadPoolExecutor(1) as thread:
         browsing = thread.submit(call_in, site.user_space, lambda: site.browse("floating_address", **given))
         for name in names:
@@ -188,7 +188,7 @@ def work_through_faults(env, names, repairs):
         print(f"    {name}: " + ", ".join(f"{what} {s:.1f} s" for what, s in seconds.items()))
         limit = INDIRECT_FAILOVER_MAX_S if name in INDIRECT_FAULTS else FAILOVER_MAX_S
         expect(max(seconds.values()) < limit, f"everything works within {limit} s after {name}", seconds)
-    expect((seen["prompts"], seen["promptsToSignIn"]) == (0, 1), "only a new sign-in asks for the passkey", seen)
+    expect((seen["prompts"], seen["promptsToSignIn"]) == (0, int(repairs)), "only a new sign-in asks for the passkey", seen)
 
 
 def test_a_floating_address_keeps_the_console_and_an_application_working(env):
