@@ -97,6 +97,27 @@ static int end_login(void **state)
     return 0;
 }
 
+static void test_a_test_of_tls_sends_only_the_request_and_then_begins_again(void **state)
+{
+    (void)state;
+    begin("app:secret");
+    login.requires_tls = login.tests_tls = true;
+    SERVER_SENDS(0, GREETING(WITH_TLS, "\xff\xff", "\0\0\0\0", SHA2));
+    SERVER_GETS(1, FIXED("\x01\x8a\x08\0"));
+    provide(SIGN_IN_NEEDS_TLS);
+    assert_int_equal(login.to_service.len + login.to_client.len, 0);
+    assert_int_equal(login.state, SIGN_IN_SERVICE);
+    provide(SIGN_IN_NEEDS_RECONNECT);
+    SERVER_SENDS(0, GREETING(WITH_TLS, "\xff\xff", "\0\0\0\0", SHA2));
+    CLIENT_GETS(0, GREETING("\xdf\xf7", "\xff\x0b", "\0\0\0\0", SHA2));
+
+    begin("app:secret");
+    login.requires_tls = login.tests_tls = true;
+    SERVER_SENDS(0, GREETING(WITHOUT_TLS, "\xff\xff", "\0\0\0\0", SHA2));
+    assert_int_equal(login_rc, -ERR_SECRET);
+    assert_int_equal(login.fault, SIGN_IN_FAULT_TLS);
+}
+
 static void test_full_authentication_runs_inside_tls_with_the_clients_database(void **state)
 {
     (void)state;
@@ -214,6 +235,7 @@ static void test_a_client_that_cannot_log_in_learns_why(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_test_of_tls_sends_only_the_request_and_then_begins_again),
         cmocka_unit_test(test_full_authentication_runs_inside_tls_with_the_clients_database),
         cmocka_unit_test(test_each_side_switches_its_plugin_independently),
         cmocka_unit_test(test_the_password_is_never_sent_without_tls),

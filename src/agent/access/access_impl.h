@@ -7,6 +7,7 @@
 #include "agent/access/lease.h"
 #include "agent/access/login_history.h"
 #include "agent/access/target.h"
+#include "agent/access/verified_servers.h"
 #include "base/budget.h"
 #include "stream/duct.h"
 #include "base/net/frame_pipe.h"
@@ -183,7 +184,8 @@ struct access {
     struct signing *costly_logins; /* the first is hashing its password, and the others wait */
     struct login_failure *login_failures; /* the newest first */
     struct login_history login_history;   /* of probes */
-    LIST_HEAD(, target_lookup) lookups;   /* in progress */
+    struct verified_servers verified_servers;
+    LIST_HEAD(, target_lookup) lookups; /* in progress */
     LIST_HEAD(, ssh_account_lookup) account_lookups;
     LIST_HEAD(, cancellation) cancellations; /* of database statements */
     struct adapters *desks;                  /* that browsers show */

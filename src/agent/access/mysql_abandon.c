@@ -1,6 +1,6 @@
 #include "agent/access/mysql_abandon.h"
 
-#include "base/base.h"
+#include "agent/observer/mysql_protocol.h"
 
 #include <fcntl.h>
 
@@ -55,9 +55,9 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
 }
 
 /* After a failure the server counts the connection, which is the only consequence. */
-void mysql_abandon(const uv_tcp_t *tcp)
+static void send_failing_login(const uv_tcp_t *tcp, const char bytes[sizeof packets])
 {
-    const uv_buf_t all = uv_buf_init((char *)packets, sizeof packets - 1);
+    const uv_buf_t all = uv_buf_init((char *)bytes, sizeof packets - 1);
     uv_os_fd_t fd;
     if (uv_fileno((const uv_handle_t *)tcp, &fd) != 0 || (fd = fcntl(fd, F_DUPFD_CLOEXEC, 0)) < 0) {
         return;
@@ -69,4 +69,20 @@ void mysql_abandon(const uv_tcp_t *tcp)
     const bool waits = uv_try_write((uv_stream_t *)&a->tcp, &all, 1) > 0 &&
                        uv_read_start((uv_stream_t *)&a->tcp, on_alloc, on_read) == 0;
     CHECK(uv_timer_start(&a->timer, finish, waits ? ANSWER_MS : 0, 0) == 0);
+}
+
+void mysql_abandon(const uv_tcp_t *tcp)
+{
+    send_failing_login(tcp, packets);
+}
+
+/* The request for TLS has used one sequence number. */
+void mysql_abandon_in_tls(const uv_tcp_t *tcp)
+{
+    char bytes[sizeof packets];
+    memcpy(bytes, packets, sizeof bytes);
+    bytes[MYSQL_HEADER_BYTES - 1]++;
+    bytes[sizeof bytes - 2]++;
+    bytes[MYSQL_HEADER_BYTES + 1] = (char)(bytes[MYSQL_HEADER_BYTES + 1] | (int)(CLIENT_SSL >> 8));
+    send_failing_login(tcp, bytes);
 }

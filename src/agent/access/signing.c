@@ -63,7 +63,7 @@ static void abandon_service(struct signing *g)
     (void)uv_read_stop((uv_stream_t *)g->tcp);
     if (has_unused_mysql_connection(g)) {
         g->asked = true;
-        mysql_abandon(g->tcp);
+        (g->is_tls_test ? mysql_abandon_in_tls : mysql_abandon)(g->tcp);
     }
 }
 
@@ -173,6 +173,9 @@ void signing_refuse(struct signing *g, enum sign_in_fault fault, int rc, const c
 void signing_fail(struct signing *g, enum sign_in_fault fault, int rc, const struct errmsg *em)
 {
     signing_log_failure(g, fault, rc, em);
+    if (fault == SIGN_IN_FAULT_TLS) {
+        verified_servers_remove(&g->a->verified_servers, g->server_digest);
+    }
     if (g->open && !g->paused && rc == -ERR_MALFORMED && g->family != FAMILY_KUBERNETES) {
         duct_end(&g->stream->duct, rc, em->text); /* the client's fault */
     } else {
@@ -289,6 +292,16 @@ static void resume_on_new_socket(struct signing *g)
     go_on(g);
 }
 
+static void reconnect_service(struct signing *g)
+{
+    if (g->is_tls_test) {
+        abandon_service(g);
+        g->asked = g->is_tls_test = false;
+        g->until_ms = clock_mono_ms() + SERVICE_MS;
+    }
+    signing_reconnect(g, resume_on_new_socket);
+}
+
 static void go_on(struct signing *g)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -342,7 +355,7 @@ static void go_on(struct signing *g)
     } else if (g->talk.need == SIGN_IN_NEEDS_TLS) {
         start_tls(g);
     } else if (g->talk.need == SIGN_IN_NEEDS_RECONNECT) {
-        signing_reconnect(g, resume_on_new_socket);
+        reconnect_service(g);
     } else if (g->talk.state == SIGN_IN_OVER) {
         hand_over(g);
     } else if (g->talk.state == SIGN_IN_REFUSED) {
@@ -384,6 +397,9 @@ static void on_tls_done(struct tls_out_waiter *w, int rc, const struct errmsg *w
     } else if (g->talk.requires_tls && g->secret.len > 0 && signing_pin_target(g, &em) != 0) {
         signing_fail(g, SIGN_IN_FAULT_SECRET, -ERR_SECRET, &em);
     } else {
+        if (g->server_digest != 0) {
+            verified_servers_add(&g->a->verified_servers, g->server_digest);
+        }
         g->talk.by_tls = true;
         resume_on_new_socket(g);
     }
@@ -398,6 +414,7 @@ static void start_tls(struct signing *g)
                                             .waiter = &g->tls,
                                             .verify = g->talk.requires_tls ? TLS_VERIFY_CHAIN
                                                                            : TLS_VERIFY_NOTHING,
+                                            .continues_unverified = g->talk.tests_tls,
                                             .cas = buf_blob(&g->ca)};
     uv_os_fd_t fd;
     int plain;
@@ -423,6 +440,7 @@ static void start_tls(struct signing *g)
     g->tcp = xcalloc(1, sizeof *g->tcp);
     CHECK(uv_tcp_init(g->a->cfg.loop, g->tcp) == 0 && uv_tcp_open(g->tcp, plain) == 0);
     g->stream->by_tls = true;
+    g->is_tls_test = g->talk.tests_tls;
 }
 
 static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
@@ -496,6 +514,11 @@ static void prepare_talk(struct signing *g)
     g->talk.without_secret = !g->has_secret;
     g->until_ms = clock_mono_ms() + SERVICE_MS;
     g->talk.requires_tls = g->ca.len > 0 || g->family == FAMILY_KUBERNETES;
+    if (g->family == FAMILY_MYSQL && g->talk.requires_tls) {
+        g->server_digest = verified_servers_digest(g->target, &g->server_address, buf_blob(&g->ca));
+        g->talk.tests_tls = g->stream->has_alternative &&
+                            !verified_servers_has(&g->a->verified_servers, g->server_digest);
+    }
 }
 
 static void begin_talk(struct signing *g)

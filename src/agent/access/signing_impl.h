@@ -40,6 +40,8 @@ struct signing {
     uint64_t until_ms;       /* the deadline of the current step; 0: none */
     bool open;               /* the client has received the answer to its open request */
     bool asked;              /* something was sent to the service for the client */
+    bool is_tls_test;        /* `tcp` carries the TLS connection of talk.tests_tls */
+    uint64_t server_digest;  /* for access.verified_servers; 0: the server is not listed there */
     struct addr server_address;
     uint16_t local_port;
     char read[4096];

@@ -24,6 +24,7 @@
 #define ER_HOST_IS_BLOCKED 1129
 #define ER_HOST_NOT_PRIVILEGED 1130
 #define ER_MUST_CHANGE_PASSWORD_LOGIN 1862
+#define UTF8MB4_GENERAL_CI 45
 #define AUTH_SWITCH 0xfe
 #define FAST_AUTH_SUCCESS "\x01\x03"
 #define PERFORM_FULL_AUTH "\x01\x04"
@@ -329,6 +330,12 @@ static int send_reply(struct sign_in *s, struct errmsg *em)
     return sign_in_next(s, read_verdict);
 }
 
+static int fail_without_tls(struct sign_in *s, struct errmsg *em)
+{
+    s->fault = SIGN_IN_FAULT_TLS;
+    return fail_openly(s, em, "the MySQL server does not offer TLS, which the CA file requires");
+}
+
 static int choose_tls(struct sign_in *s, struct errmsg *em)
 {
     struct mysql_login *m = s->own;
@@ -340,9 +347,7 @@ static int choose_tls(struct sign_in *s, struct errmsg *em)
         return sign_in_await(s, SIGN_IN_NEEDS_TLS, send_reply);
     }
     if (s->requires_tls) {
-        s->fault = SIGN_IN_FAULT_TLS;
-        return fail_openly(s, em,
-                           "the MySQL server does not offer TLS, which the CA file requires");
+        return fail_without_tls(s, em);
     }
     return sign_in_next(s, send_reply);
 }
@@ -454,6 +459,32 @@ static void limit_capabilities(struct sign_in *s, struct blob field, unsigned sh
     write_int(at, little_endian_value(field) & MYSQL_READABLE_CAPABILITIES >> shift, field.len);
 }
 
+static int read_greeting(struct sign_in *s, struct errmsg *em);
+
+static int end_tls_test(struct sign_in *s, struct errmsg *em)
+{
+    (void)em;
+    s->tests_tls = false;
+    buf_clear(&s->from_service);
+    return sign_in_await(s, SIGN_IN_NEEDS_RECONNECT, read_greeting);
+}
+
+/* The server takes the client's capabilities and character set from the request for TLS. A handshake that precedes the client's reply
+ * therefore cannot be used for its login. */
+static int begin_tls_test(struct sign_in *s, struct errmsg *em)
+{
+    struct mysql_login *m = s->own;
+    uint8_t fixed[REPLY_FIXED_BYTES] = {[7] = 1 /* packets of 16 MiB */, [8] = UTF8MB4_GENERAL_CI};
+    const struct blob request = blob_of(fixed, sizeof fixed);
+    if ((m->offered & CLIENT_SSL) == 0) {
+        return fail_without_tls(s, em);
+    }
+    write_int(fixed, CLIENT_MYSQL | REQUIRED_CAPABILITIES | CLIENT_SSL | CLIENT_PLUGIN_AUTH, 4);
+    put_packet(&s->to_service, &m->server_sequence, &request, 1);
+    drop_packet(&s->from_service);
+    return sign_in_await(s, SIGN_IN_NEEDS_TLS, end_tls_test);
+}
+
 static int read_greeting(struct sign_in *s, struct errmsg *em)
 {
     struct mysql_login *m = s->own;
@@ -485,6 +516,9 @@ static int read_greeting(struct sign_in *s, struct errmsg *em)
     if (c.failed || version != PROTOCOL_VERSION ||
         (m->offered & REQUIRED_CAPABILITIES) != REQUIRED_CAPABILITIES) {
         return fail_as_unknown_server(em);
+    }
+    if (s->tests_tls) {
+        return begin_tls_test(s, em);
     }
     memcpy(m->nonce, nonce_start.data, nonce_start.len);
     memcpy(m->nonce + nonce_start.len, nonce_end.data, sizeof m->nonce - nonce_start.len);

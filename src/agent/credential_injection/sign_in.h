@@ -43,7 +43,7 @@ enum sign_in_need {
     /* The caller checks the lease and sets `transcript`. For Kubernetes, it sets `user` and `groups`. For a database, it sets
      * `user` and `session_id`, and narrows `secret` to the USER:PASSWORD of the role that `wanted_role` selects. */
     SIGN_IN_NEEDS_RIGHTS,
-    /* Only with `fallback_database`: the caller replaces its connection to the service with a new one, without TLS. */
+    /* Only with `fallback_database` or `tests_tls`: the caller replaces its connection to the service with a new one, without TLS. */
     SIGN_IN_NEEDS_RECONNECT,
 };
 #define SIGN_IN_HOSTS_MAX 3
@@ -58,6 +58,8 @@ struct sign_in {
     bool refuses_node; /* with SIGN_IN_FAULT_DATABASE: the reason may be this node's address */
     bool requires_tls; /* the resource has a CA file, so nothing secret may be sent without TLS */
     bool by_tls;
+    /* MySQL: the first connection only tests the server's certificate. Nothing secret is sent on it, and the steps reset this. */
+    bool tests_tls;
     /* Kubernetes: NULL, or the caller cannot log in. The steps continue, in order to refuse the client's request with this message. */
     const char *failure;
     char wanted_role[SSH_LOGIN_MAX_BYTES + 2]; /* a longer name is cut, and matches no role */

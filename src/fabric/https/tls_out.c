@@ -169,12 +169,13 @@ static void shake(struct tls_out *t)
     for (int i = 0; rv == GNUTLS_E_WARNING_ALERT_RECEIVED && i < WARNINGS_MAX; i++) {
         rv = gnutls_handshake(t->p.tls);
     }
-    if (rv == 0 && verify(t, &em) != 0) {
+    const bool is_rejected = rv == 0 && verify(t, &em) != 0;
+    if (is_rejected && !t->options.continues_unverified) {
         fail_handshake(t, &em);
     } else if (rv == 0) {
         t->shaken = true;
         CHECK(uv_timer_stop(&t->deadline) == 0);
-        notify_waiter(t, 0, &em);
+        notify_waiter(t, is_rejected ? -ERR_CRYPTO : 0, &em);
         move(t);
     } else if (rv == GNUTLS_E_FATAL_ALERT_RECEIVED) {
         const char *alert = gnutls_alert_get_name(gnutls_alert_get(t->p.tls));

@@ -35,6 +35,8 @@ struct tls_out_options {
     void (*put_failure)(const char *why, struct buf *out);
     struct tls_out_waiter *waiter; /* may be NULL */
     enum tls_verify verify;
+    /* After a failed verification, the waiter gets the error but the stream stays open. The caller must send nothing secret. */
+    bool continues_unverified;
     struct blob
         cas; /* with TLS_VERIFY_CHAIN: PEM certificates that replace the CAs of this host; may be empty */
     uint8_t fingerprint[32]; /* SHA-256 of the certificate */
