@@ -9,7 +9,10 @@
 #include "agent/access/mysql_abandon.h"
 #include "agent/access/session_recording.h"
 #include "agent/access/signing_impl.h"
+#include "base/file.h"
 #include "wire/messages/recording_gap.h"
+
+#include <unistd.h>
 
 void egress_set_fault(struct stream *st, enum member_fault fault)
 {
@@ -49,6 +52,16 @@ static bool has_grant_that_must_record(const struct config_lease *l)
     return false;
 }
 
+/* A file system that has become read-only still reports free space. */
+static uint64_t check_spool(const struct session *s)
+{
+    const uint64_t gap = session_recording_check_space(s);
+    char *spool = path_join(s->a->cfg.member->data_dir, RECORDING_SPOOL);
+    const bool is_writable = access(spool, W_OK) == 0;
+    free(spool);
+    return gap != 0 || is_writable ? gap : RECORDING_GAP_DISK_FULL;
+}
+
 int egress_check_recording_space(struct stream *st, const struct config_lease *l, struct errmsg *em)
 {
     const struct session_recording *r = st->session->own_recording;
@@ -56,7 +69,7 @@ int egress_check_recording_space(struct stream *st, const struct config_lease *l
         (r != NULL && cast_is_open(&r->cast)) || !has_grant_that_must_record(l)) {
         return 0;
     }
-    const uint64_t gap = session_recording_check_space(st->session);
+    const uint64_t gap = check_spool(st->session);
     if (gap == 0) {
         return 0;
     }
