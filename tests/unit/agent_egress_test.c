@@ -16,6 +16,7 @@ struct world {
     struct uuid lease_id;
     struct pki_key *device, *stranger;
     int answer; /* of the last way: 0 or an error */
+    uint64_t member_fault;
     char detail[384];
     bool closed, cut_off;
 };
@@ -36,6 +37,7 @@ static int on_send(void *data, struct blob frame)
     struct access_answer m;
     assert_int_equal(msg_decode(&access_answer_desc, MSG_STRICT, frame, &m), 0);
     w->answer = -(int)m.error;
+    w->member_fault = m.member_fault;
     (void)snprintf(w->detail, sizeof w->detail, "%.*s", (int)m.detail.len,
                    m.detail.len == 0 ? "" : (const char *)m.detail.data);
     return 0;
@@ -240,6 +242,8 @@ static void test_a_lease_opens_nothing_for_anybody_else(void **state)
         if (rc != rows[i].rc || strstr(w.detail, rows[i].next) == NULL) {
             fail_msg("%s: %s, \"%s\"", rows[i].name, err_slug(rc), w.detail);
         }
+        /* Another member of a pool is tried only if the refusal concerns this node. */
+        assert_int_equal(w.member_fault, w.cut_off ? MEMBER_FAULT_UNABLE : MEMBER_FAULT_NONE);
         world_fini(&w);
     }
 }

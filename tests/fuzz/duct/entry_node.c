@@ -8,6 +8,7 @@
 #include "fabric/stream_offer.h"
 #include "stream/datagram_batch.h"
 #include "vpn/packets.h"
+#include "wire/member_fault.h"
 
 #include <endian.h>
 
@@ -31,7 +32,7 @@ struct fabric_stream {
     fabric_datagrams_cb on_datagrams;
     struct fabric_peer peer;
     uint64_t sent, received; /* positions in the duct */
-    bool is_authorized, is_answered, is_stalled, has_packets, has_received;
+    bool is_authorized, is_answered, is_stalled, has_packets, has_received, has_sent;
 };
 
 static struct fabric_service access_service;
@@ -48,6 +49,8 @@ static void read_open_answer(struct fabric_stream *s, struct blob frame)
     s->sent = answer.received;
     s->has_packets = blob_equal(answer.protocol, blob_str("network"));
     fuzz_observe_bytes(answer.error == 0 ? "opened" : "refused", answer.detail);
+    CHECK(answer.error != 0 || answer.member_fault == MEMBER_FAULT_NONE);
+    fuzz_observe("fault %s", member_fault_name(member_fault_from_wire(answer.member_fault)));
 }
 
 static void read_stream_data(const struct fabric_stream *s, struct blob bytes)
@@ -78,6 +81,8 @@ static void read_duct_frame(struct fabric_stream *s, struct blob frame)
         fuzz_observe("confirmed %llu", (unsigned long long)cursor_take_be(&c, 8));
     } else if (duct_is_bye(frame, &rc, why)) {
         fuzz_observe("ended %s", why);
+    } else if (member_fault_of_notice(frame) != MEMBER_FAULT_NONE) {
+        fuzz_observe("notice %s", member_fault_name(member_fault_of_notice(frame)));
     }
     CHECK(!c.failed);
 }
@@ -188,6 +193,10 @@ static void deliver_frame(struct fabric_stream *s, struct blob frame)
 {
     if (s->vtab == NULL || frame.len > access_service.frame_max_bytes) {
         return;
+    }
+    if (s->is_answered && !s->has_sent) {
+        s->has_sent = true;
+        fuzz_observe("first frame");
     }
     if (s->on_datagrams != NULL && datagram_is_batch(frame)) {
         s->on_datagrams(s, s->data, frame);

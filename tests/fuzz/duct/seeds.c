@@ -64,5 +64,6 @@ void fuzz_generate_seeds(void)
 {
     seed_streams();
     seed_protocols();
+    seed_pools();
     seed_subnets();
 }

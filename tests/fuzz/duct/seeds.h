@@ -22,6 +22,7 @@ void seed_finish(const char *name, const char *expected);
 
 void seed_streams(void);
 void seed_protocols(void);
+void seed_pools(void);
 void seed_subnets(void);
 
 #endif
