@@ -234,6 +234,24 @@ static void test_a_new_leader_keeps_the_alert_about_many_resources(void **state)
     assert_int_equal(find_alerts(l), 0);
 }
 
+static void test_many_failures_leave_another_organization_its_own_alert(void **state)
+{
+    struct leader *l = *state;
+    for (uint32_t i = 2; i <= FINDINGS_NAMED_MAX + 1; i++) {
+        char name[16];
+        (void)snprintf(name, sizeof name, "db%u", i);
+        create_resource(l, fsm_fake_id(8, i), name);
+    }
+    assert_int_equal(db_exec(fsm_db(l->w.fsm),
+                             "UPDATE organization_resources SET organization_id = 'noisy' WHERE"
+                             " name <> 'db'",
+                             NULL),
+                     0);
+    (void)report(l, 1, PROBE_TARGET_UNREACHABLE, FINDINGS_NAMED_MAX + 1);
+    assert_int_equal(find_alerts(l), 2);
+    assert_string_equal(l->alert.title, "Resource db is failing on n1 (target unreachable)");
+}
+
 #define LEADER_TEST(name) cmocka_unit_test_setup_teardown(name, leader_setup, leader_teardown)
 
 int main(void)
@@ -244,6 +262,7 @@ int main(void)
         LEADER_TEST(test_a_fault_ends_when_its_member_is_revoked),
         LEADER_TEST(test_a_new_leader_keeps_the_alert_until_every_member_has_reported),
         LEADER_TEST(test_a_new_leader_keeps_the_alert_about_many_resources),
+        LEADER_TEST(test_many_failures_leave_another_organization_its_own_alert),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

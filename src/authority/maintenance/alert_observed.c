@@ -7,6 +7,7 @@
 #include "authority/nouns/operations/cluster_health.h"
 
 #define BRIEF_HOLD_MS 5000
+#define QUIET_ORGANIZATION_MAX 5 /* failing resources */
 #define ROUTED_REQUESTS_MAX 100
 #define WORKLOAD_HOLD_MS 60000
 #define COPIES_HOLD_MS 60000
@@ -173,30 +174,64 @@ static void describe_resource(const struct resource_health *h, struct finding *o
 }
 
 /* An open alert stays as it is while a new leader lacks the report of one of its nodes. */
+static void add_failing_resource(struct findings *f, const struct resource_health *h)
+{
+    struct finding *one = h->former_health == NULL
+                              ? add_finding(f, RESOURCE_ALERT, h->id, h->name, BRIEF_HOLD_MS)
+                              : NULL;
+    if (one != NULL) {
+        describe_resource(h, one);
+    }
+}
+
+static int by_resource_organization(const void *a, const void *b)
+{
+    const char *x = (*(const struct resource_health *const *)a)->organization;
+    const char *y = (*(const struct resource_health *const *)b)->organization;
+    return strcmp(x, y);
+}
+
+/* One organization's many failures must not take the names out of the alerts about the others. */
+static void add_quiet_organizations(struct findings *f, const struct resource_health **failing,
+                                    size_t count)
+{
+    size_t named = 0;
+    qsort(failing, count, sizeof(struct resource_health *), by_resource_organization);
+    for (size_t first = 0, end = 0; first < count; first = end) {
+        while (end < count && by_resource_organization(&failing[first], &failing[end]) == 0) {
+            end++;
+        }
+        for (size_t i = first;
+             end - first <= QUIET_ORGANIZATION_MAX && i < end && named < FINDINGS_NAMED_MAX;
+             i++, named++) {
+            add_failing_resource(f, failing[i]);
+        }
+    }
+}
+
 static void find_failing_resources(struct authority *a, const struct resource_healths *list,
                                    struct findings *f)
 {
+    const struct resource_health **failing = xcalloc(list->count + 1,
+                                                     sizeof(struct resource_health *));
     size_t count = 0;
     for (size_t i = 0; i < list->count; i++) {
-        count += list->all[i].failing_count > 0;
+        if (list->all[i].failing_count > 0) {
+            failing[count++] = &list->all[i];
+        }
     }
     if (count > FINDINGS_NAMED_MAX) {
         add_summary(f, RESOURCE_ALERT, count, "resources are failing",
                     "rap resource list --status failing", BRIEF_HOLD_MS);
-        return;
-    }
-    if (list->lacks_reports && alert_is_open_for_many(state_db(a), RESOURCE_ALERT)) {
+        add_quiet_organizations(f, failing, count);
+    } else if (list->lacks_reports && alert_is_open_for_many(state_db(a), RESOURCE_ALERT)) {
         (void)add_finding(f, RESOURCE_ALERT, "", "", 0);
-        return;
-    }
-    for (const struct resource_health *h = list->all; h < list->all + list->count; h++) {
-        struct finding *one = h->failing_count > 0 && h->former_health == NULL
-                                  ? add_finding(f, RESOURCE_ALERT, h->id, h->name, BRIEF_HOLD_MS)
-                                  : NULL;
-        if (one != NULL) {
-            describe_resource(h, one);
+    } else {
+        for (size_t i = 0; i < count; i++) {
+            add_failing_resource(f, failing[i]);
         }
     }
+    free(failing);
 }
 
 static bool resource_alert_lasts(struct authority *a, const char *resource_id)

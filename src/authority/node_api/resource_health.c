@@ -197,6 +197,8 @@ void resource_healths_observe(struct authority *a, struct resource_healths *ret)
         struct resource_health *h = &ret->all[ret->count++];
         resource_health_observe(a, db_col_text(st, "id"), h);
         text_copy(h->name, sizeof h->name, blob_str(db_col_text(st, "name")));
+        text_copy(h->organization, sizeof h->organization,
+                  blob_str(db_col_text(st, "organization_id")));
     }
     db_done(st);
 }

@@ -23,6 +23,7 @@ struct failing_node {
 struct resource_health {
     char id[UUID_TEXT_MAX];
     char name[ORGANIZATION_MAX_BYTES + NAME_MAX_BYTES + 2];
+    char organization[ORGANIZATION_MAX_BYTES + 1];
     bool is_checked;
     uint32_t nodes; /* the active serving nodes */
     uint32_t working;
@@ -47,7 +48,7 @@ void resource_healths_fini(struct resource_healths *list);
  * limit, a resource has only its health. */
 void resource_healths_put(const struct resource_healths *list, struct mp_writer *w);
 
-/* Leaves the name empty. A resource that does not exist has no nodes. */
+/* Leaves the name and the organization empty. A resource that does not exist has no nodes. */
 void resource_health_observe(struct authority *a, const char *resource_id,
                              struct resource_health *ret);
 void resource_health_fini(struct resource_health *h);

@@ -99,7 +99,8 @@ struct db_stmt *resources_checked(struct db *db, const char *other_ids)
 {
     return fsm_select(
         db,
-        "SELECT id, iif(organization_id = '', name, organization_id || '/' || name) AS name"
+        "SELECT id, organization_id,"
+        " iif(organization_id = '', name, organization_id || '/' || name) AS name"
         " FROM organization_resources WHERE id IN (SELECT id FROM organization_resources WHERE"
         " check_interval_ms IS NOT NULL UNION ALL SELECT value FROM json_each(?)) ORDER BY id",
         other_ids);

@@ -4,8 +4,8 @@
 
 #include "base/db.h"
 
-/* The resources that have a check, and those in a JSON list of ids: id, and name (ORGANIZATION/NAME for an organization's
- * resource). */
+/* The resources that have a check, and those in a JSON list of ids: id, organization_id, and name (ORGANIZATION/NAME for an
+ * organization's resource). */
 struct db_stmt *resources_checked(struct db *db, const char *other_ids);
 /* Returns false if the resource does not exist, or if `node_id` is not NULL and that node does not serve it. The definition is that
  * of resource_definition (wire/messages/health_msg.h). */
