@@ -1192,6 +1192,7 @@ components:
       id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
       members: {type: [array, 'null'], items: {type: string}}, warnings: {type: [array, 'null'], items: {type: string},
       description: "After a change of a subnet's routers, the problems that keep joined sites apart"},
+      kind: {type: [string, 'null'], description: "After a change of a WireGuard gateway's members, gateway"},
       policy_name: {type: [string, 'null'], description: "The policy that owns the pool (see `rap help apply`); null
       if there is none"}}}
     route: {type: object, properties: {destination: {type: [string, 'null']}, next_hop: {type: [string, 'null']},

@@ -5,6 +5,7 @@
 
 #include "authority/nouns/identity/wireguard/wireguard.h"
 #include "authority/state/fsm_cut.h"
+#include "authority/state/rows.h"
 
 #include <setjmp.h>
 
@@ -336,11 +337,17 @@ static void a_pool_is_preferred_to_a_gateway_of_the_same_name(void **state)
     struct scene *s = *state;
     char id[UUID_TEXT_MAX];
     report(s, .node = E2);
+    struct errmsg em = ERRMSG_INIT;
+    struct uuid pool;
+    assert_int_equal(query_resolve(s->w->fsm, &rows_pools, "e1", &pool, &em), -ERR_NOT_FOUND);
+    assert_non_null(strstr(em.text, "e1 is a WireGuard gateway"));
+    assert_int_equal(fsm_request(s->w, &s->ana, "pool.delete", "e1", ""), -ERR_NOT_FOUND);
+
     fsm_request_must(s->w, "pool.create", "", "{\"name\":\"e1\"}");
     fsm_must(s->w, join(s, E2));
     assert_int_equal(fsm_count(s->w, "SELECT count(*) FROM egress_pool_members"), 1);
-    expect_excluded(s, E2, "rap pool add");
-    fsm_must(s->w, change_pool(s, "pool.add", fsm_id(&s->ids[E1], id), E2));
+    expect_excluded(s, E2, fsm_id(&s->ids[E1], id));
+    fsm_must(s->w, change_pool(s, "pool.add", id, E2));
     assert_int_equal(config_of(s, E2).devices.count, 1);
 }
 

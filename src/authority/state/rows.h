@@ -61,7 +61,9 @@ struct query_finder {
     const char *by_range;   /* ?1 <= id < ?2, two rows */
     const char *by_end;     /* ?1 the end of the id, two rows */
     const char *names;      /* column name: what may have been meant */
-    bool hosts;             /* they are called as their host is: its full name will do */
+    const char *
+        mistaken; /* ?1 a name that is not found: the error text, if the name is that of a related object */
+    bool hosts; /* they are called as their host is: its full name will do */
 };
 #define QUERY_IDS(table, column)                                                              \
     .by_id = "SELECT " column " AS id FROM " table " WHERE " column " = ?",                    \

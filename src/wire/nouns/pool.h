@@ -7,6 +7,7 @@ ANSWER(pool, COL("NAME", "name", TEXT) COL("NODES", "member_names", LIST) COL("O
        COL("TARGETS", "targets", LIST, "The address ranges of self-service resources; empty if the pool is not delegated")
        WIDE("CREATED", "created_at", TIME) COL("ID", "id", ID) KEYS(TEXT, "cluster_id") KEYS(LIST, "members")
        KEYS(LIST, "warnings", "After a change of a subnet's routers, the problems that keep joined sites apart")
+       KEYS(TEXT, "kind", "After a change of a WireGuard gateway's members, gateway")
        WIDE("POLICY", "policy_name", TEXT, "The policy that owns the pool (see `rap help apply`); null if there is none"))
 
 QUERY(pool, list, pools, ORGANIZATION_ADMIN, "/v1/egress-pools", "List pools", .fields = {NAMED_LIST},
@@ -42,11 +43,11 @@ CHANGE(pool, add, POOL_MEMBER, CLUSTER_ADMIN, "POST", "/v1/egress-pools/{id}/mem
     "Add a node to a pool, a subnet or a WireGuard gateway", .fields = {ID("P"), WORD("node", "N", "")},
     .details = "If no pool has the name, P can be a gateway from `rap device wireguard gateways`. The node needs the role "
         "wireguard-gateway, a copy of the gateway's wireguard.key, and the same endpoint and address ranges.",
-    .done = "Added node {node} to pool {id}.")
+    .done = "Added node {node} to [{answer.kind}|pool] {id}.")
 
 CHANGE(pool, remove, POOL_MEMBER, CLUSTER_ADMIN, "POST", "/v1/egress-pools/{id}/members/remove", 200,
     "Remove a node from a pool, a subnet or a WireGuard gateway", .fields = {ID("P"), WORD("node", "N", "")},
-    .done = "Removed node {node} from pool {id}.")
+    .done = "Removed node {node} from [{answer.kind}|pool] {id}.")
 
 EVENTS("egress_pool_changed", "egress_pool_created", "egress_pool_deleted", "egress_pool_node_added",
        "egress_pool_node_removed")

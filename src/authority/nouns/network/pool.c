@@ -26,7 +26,8 @@
 #define GATEWAY_AS_POOL                                                                        \
     "SELECT w.node_id AS id, w.cluster_id, " SQL_GATEWAY_NAME("w") " AS name, NULL AS organization_id," \
     " (SELECT json_group_array(node_id) FROM (SELECT node_id FROM wireguard_members WHERE"     \
-    " gateway_id = w.node_id ORDER BY node_id)) AS members, NULL AS created_at FROM wireguard_gateways w"
+    " gateway_id = w.node_id ORDER BY node_id)) AS members, NULL AS created_at," \
+    " 'gateway' AS kind FROM wireguard_gateways w"
 #define POOL_BY_NAME "SELECT id FROM egress_pools WHERE name = ?1"
 #define POOL_FINDER(ids)                                                                       \
     .noun = "pool", .reason = "pool_not_found", .list = "rap pool list", QUERY_IDS(ids, "id"), \
@@ -314,8 +315,17 @@ int fsm_pool_put(struct fsm_ctx *x, const char *pool_id)
     return fsm_doc_put(x, POOLS_NAMED(FSM_SQL_POOL_30) " WHERE p.id = ?", pool_id);
 }
 
+static const struct query_finder pool_but_no_gateway = {
+    POOL_FINDER("egress_pools"),
+    .mistaken =
+        "SELECT ?1 || ' is a WireGuard gateway, which only `rap pool add` and `rap pool remove`"
+        " treat as a pool: see `rap device wireguard gateways`' FROM (" SQL_GATEWAY_BY_NAME ")"};
+
 ROWS(pools, .find = {POOL_FINDER("egress_pools")},
      .said = {.by_name = POOL_BY_NAME, .by_part = PART_OF("egress_pools", "id")},
      .list = &query_named_list,
-     .query = {{.level = LEVEL_30, .all = POOLS_NAMED(FSM_SQL_POOL_30)},
+     .query = {{.level = LEVEL_GATEWAY_GROUPS,
+                .all = POOLS_NAMED(FSM_SQL_POOL_30),
+                .find = &pool_but_no_gateway},
+               {.level = LEVEL_30, .all = POOLS_NAMED(FSM_SQL_POOL_30)},
                {.level = LEVEL_INTENTS, .all = POOLS_NAMED(FSM_SQL_POOL)}});

@@ -402,6 +402,7 @@ static const struct told_way ways[] = {
     {"wireguard_delegations", " node_id device_id public_key ", tell_member},
     {"wireguard_addresses", " gateway_id resource_id host ", tell_gateway_of_address},
     {"nodes", " name ", tell_nodes_without_gateway},
+    {"egress_pools", " name ", tell_nodes_without_gateway},
     {"admin_devices",
      " id user_id name public_key trust_state expires_at organization_id gateway_node_id"
      " wireguard_host delegated_key exit_resource_id ",

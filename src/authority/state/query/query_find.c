@@ -94,6 +94,13 @@ int query_find(struct db *db, const struct query_finder *f, const char *text,
     if (rc == 0 && strcmp(word, text) != 0) {
         rc = find_as_is(db, f, word, ret);
     }
+    char mistaken[200];
+    if (rc == 0 && f->mistaken != NULL &&
+        fsm_one_text(fsm_select(db, f->mistaken, word), mistaken, sizeof mistaken) == 1) {
+        rc = errmsg_set(em, -ERR_NOT_FOUND, "%s", mistaken);
+        errmsg_set_reason(em, f->reason);
+        return rc;
+    }
     if (rc == 0) {
         char near[QUERY_FOUND_MAX];
         nearest(db, f, word, near);

@@ -40,7 +40,8 @@
 /* SQL: why the node of row p gets no devices, as a sentence about "the node"; NULL if it gets them. */
 #define SQL_MEMBER_PROBLEM(p)                                                                                   \
     "CASE WHEN " p ".gateway_id IS NULL THEN (SELECT printf('the node has the key and endpoint of gateway %s,"  \
-    " but is not a member; run `rap pool add %s NODE`', name, iif(length(name) > 36, id, name)) FROM (SELECT "  \
+    " but is not a member; run `rap pool add %s NODE`', name, iif(length(name) > 36 OR name IN (SELECT name"  \
+    " FROM egress_pools), id, name)) FROM (SELECT "  \
     SQL_GATEWAY_NAME("t") " AS name, t.node_id AS id FROM wireguard_gateways t WHERE (t.public_key, t.endpoint)" \
     " = (" p ".public_key, " p ".endpoint) ORDER BY t.node_id LIMIT 1)) WHEN " p ".difference IS NULL THEN "     \
     SQL_ENDPOINT_PROBLEM(p) " WHEN " p ".difference = 'release' THEN"                                           \
