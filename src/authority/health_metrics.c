@@ -5,6 +5,7 @@
 #include "authority/nouns/backlog.h"
 #include "authority/nouns/deployment/workload_data.h"
 #include "authority/nouns/identity/scim/scim.h"
+#include "authority/nouns/identity/wireguard/wireguard.h"
 #include "authority/nouns/operations/cluster_health.h"
 #include "authority/nouns/operations/cluster_summary.h"
 #include "base/metrics/prom.h"
@@ -71,6 +72,24 @@ static void put_data_copies(struct authority *a, struct prom *p)
                       workload_data_count(workload_data_copies(state_db(a), id)));
     }
     db_done(workloads);
+}
+
+static void put_gateway_members(struct authority *a, struct prom *p)
+{
+    prom_family(p, PROM_GAUGE, "rap_wireguard_gateway_members",
+                "Members of a WireGuard gateway, by whether they serve its devices. Reported by "
+                "the leader.");
+    if (fsm_level(a->fsm) < LEVEL_GATEWAY_GROUPS) {
+        return;
+    }
+    struct db_stmt *st = wireguard_member_counts(state_db(a));
+    while (db_step(st) == 1) {
+        prom_label(p, "gateway_id", db_col_text(st, "gateway_id"));
+        prom_labelled(p, "state", "serving", (uint64_t)db_col_int(st, "serving_count"));
+        prom_label(p, "gateway_id", db_col_text(st, "gateway_id"));
+        prom_labelled(p, "state", "failed", (uint64_t)db_col_int(st, "failed_count"));
+    }
+    db_done(st);
 }
 
 static void put_checks(const struct observation *o, struct prom *p)
@@ -195,6 +214,7 @@ void authority_health_metrics(struct authority *a, struct prom *p)
     put_roles(a, o, p);
     put_workloads(o, p);
     put_data_copies(a, p);
+    put_gateway_members(a, p);
     put_checks(o, p);
     put_approvals(a, o, p);
     put_scim(a, p);
