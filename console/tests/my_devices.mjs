@@ -76,6 +76,7 @@ await run(async (given, browser) => {
   await signIn(admin.page, given.admin);
   await go(admin.page, "Devices");
   await admin.page.getByRole("row", { name: /ana.*phone.*WireGuard/ }).waitFor();
+  await admin.page.getByRole("table", { name: "WireGuard gateways" }).getByRole("link", { name: "a1" }).waitFor();
   await look(admin.page, "devices-wireguard");
   await go(admin.page, "Grants");
   await button(admin.page, "Edit access to office for ana").click();

@@ -1,7 +1,9 @@
 /** The computers and browsers on which users have signed in, and their WireGuard devices. */
 import { revokeDevice } from "../api/acts";
+import { Problem } from "../api/problem";
+import { useReads } from "../api/read";
 import { reads, withFilters } from "../api/reads";
-import type { Device } from "../api/types";
+import type { Device, WireguardGateway } from "../api/types";
 import { href } from "../base/address";
 import { duration, exact, listCommand, until } from "../base/format";
 import { deviceActions } from "../forms/bulk";
@@ -10,10 +12,11 @@ import { PermittedAct } from "../forms/dialog";
 import { Ago } from "../parts/ago";
 import { Filters, filtersOf, NoMatch, Search, ValueFilter } from "../parts/filters";
 import { useLongList } from "../parts/long_list";
-import { Head, With } from "../parts/page";
+import { Head, Section, With } from "../parts/page";
 import { usePerson } from "../parts/signed_in";
 import { serverSort } from "../parts/sorting";
 import { Table, type Column } from "../parts/table";
+import { Words } from "../parts/words";
 
 const isRevoked = (d: Device): boolean => d.trust_state === "revoked";
 const expiry = (d: Device): string =>
@@ -37,6 +40,29 @@ export const DEVICE_COLUMNS: Column<Device>[] = [
   { name: "Actions", cell: (d) => !isRevoked(d) && <PermittedAct act={revokeDevice(d)} />, end: true },
 ];
 
+const GATEWAY_COLUMNS: Column<WireguardGateway>[] = [
+  { name: "Gateway", cell: (g) => g.name, under: (g) => g.endpoint },
+  { name: "Endpoint", cell: (g) => g.endpoint, wide: true },
+  { name: "Health", cell: (g) => g.health },
+  { name: "Members", cell: (g) => (
+    <>
+      {(g.members ?? []).map((name, i) => <span key={name}>{i > 0 && ", "}<a href={href("nodes", name)}>{name}</a></span>)}
+      {(g.problems ?? []).map((problem) => <div key={problem} class="note"><Words text={problem} /></div>)}
+    </>
+  ) },
+];
+
+/** Users without a cluster-wide role receive no members, and neither does a cluster that awaits an upgrade. */
+function Gateways() {
+  const answers = useReads({ gateways: reads.gateways });
+  const gateways = answers === null || answers instanceof Problem ? [] : answers.gateways.items;
+  return !gateways.some((g) => g.members != null) ? null : (
+    <Section title="WireGuard gateways">
+      <Table label="WireGuard gateways" rows={gateways} id={(g) => g.id} columns={GATEWAY_COLUMNS} />
+    </Section>
+  );
+}
+
 const SORT_KEYS = { User: "user", Device: "name", Expiry: "expires", Added: "created" };
 
 export function Devices() {
@@ -55,6 +81,7 @@ export function Devices() {
           <Table label="Devices" rows={devices.items} sortKeys={SORT_KEYS} select={select} id={(d) => d.id} empty={<NoMatch noun="devices" />}
             columns={[{ name: "User", cell: (d) => <a href={href("people", d.login ?? "")}>{d.login}</a> }, ...DEVICE_COLUMNS]} />
           {more(devices)}
+          <Gateways />
         </>
       )}
     </With>
