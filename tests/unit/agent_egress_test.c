@@ -248,6 +248,25 @@ static void test_a_lease_opens_nothing_for_anybody_else(void **state)
     }
 }
 
+static void test_a_session_ends_when_its_lease_moves_to_another_entry_node(void **state)
+{
+    struct world w;
+    struct attempt a;
+    const struct lease_line *line;
+    (void)state;
+    world_init(&w, &a);
+    const struct session s = {.a = &w.a, .lease_id = w.lease_id, .entry = a.from};
+    for (int moves = 0; moves < 2; moves++) {
+        set_lease(&w, &a.lease);
+        leases_refresh(&w.a.leases, &w.config);
+        assert_int_equal(lease_look(&w.a.leases, &w.lease_id, 0, &line), 0);
+        assert_int_equal(egress_session_cover(&s, line, 0),
+                         moves == 0 ? COVER_APPLIES : COVER_NO_GRANT);
+        a.lease.entry_node_id = uuid_new();
+    }
+    world_fini(&w);
+}
+
 static void test_a_shell_waits_for_a_laptop_that_sleeps_and_a_database_does_not(void **state)
 {
     struct world w;
@@ -613,6 +632,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_lease_opens_nothing_for_anybody_else),
+        cmocka_unit_test(test_a_session_ends_when_its_lease_moves_to_another_entry_node),
         cmocka_unit_test(test_a_shell_waits_for_a_laptop_that_sleeps_and_a_database_does_not),
         cmocka_unit_test(test_what_a_device_signed_counts_as_it_is_or_not_at_all),
         cmocka_unit_test(test_reports_outlive_the_process_and_the_loop_waits_for_no_disk),

@@ -134,7 +134,7 @@ void entry_close(struct access *a);
 /* Leases in the order of their ids: each second open connections are checked by them. */
 struct leases {
     struct lease_line {
-        struct uuid id;
+        struct uuid id, entry_node_id;
         int64_t expires_at_ms, max_session_ms; /* the latter as lease_max_session_ms */
         struct mp_list grants;                 /* in text */
         uint64_t ssh_record, clipboard_shut;

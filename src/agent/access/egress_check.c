@@ -69,6 +69,9 @@ enum lease_cover egress_session_cover(const struct session *s, const struct leas
                                       int64_t now_ms)
 {
     struct lease_use use = egress_session_use(s, blob_of(NULL, 0));
+    if (!uuid_equal(&l->entry_node_id, &s->entry)) {
+        return COVER_NO_GRANT; /* the lease has moved to another member of a WireGuard gateway */
+    }
     if (l->family != FAMILY_OTHER) {
         use.record = RECORD_MUST; /* stream_rights_cover checks each connection */
     }

@@ -95,6 +95,7 @@ void leases_refresh(struct leases *all, const struct config *c)
     config_iter_init(&it, c->body.leases);
     while (config_next(&it, &config_lease_desc, &l) == 1) {
         all->line[all->count++] = (struct lease_line){.id = l.lease_id,
+                                                      .entry_node_id = l.entry_node_id,
                                                       .expires_at_ms = l.expires_at_ms,
                                                       .max_session_ms = lease_max_session_ms(&l),
                                                       .ssh_record = l.ssh_record,
