@@ -178,6 +178,7 @@ class WireGuard(Feature):
         self.owner = DeviceOwner(self.env).enrol(d.apis[0], a1.ok("user", "create", "wendy", "--grant", "orders")["code"])
         wait_until(lambda: self.owner.ok("device", "gateways")["items"], "the gateway to report its settings")
         self.phone = Phone(self.env, d.net.host("phone"), self.owner.add_device("phone"))
+        self.address = None
         self.expect_access()
 
     def helper_pids(self):
@@ -209,6 +210,9 @@ class WireGuard(Feature):
 
     def expect_access(self):
         wait_until(self.connects, "the device to reach the resource with the file that the release wrote", 60)
+        address = self.phone.lookup("orders.rap")
+        expect(self.address in (None, address), "the resource keeps its address", self.address, address)
+        self.address = address
 
     def expect_changes(self, via):
         before = self.owner.ok("device", "config", "phone")["expires_at"]

@@ -3,10 +3,11 @@
 import os
 import pty
 import re
+import shutil
 import subprocess
 
 from api_tests import Laptop
-from lib import OK, clean_env, expect, free_port, items, wait_until
+from lib import OK, clean_env, expect, free_port, items, run_rap, wait_until
 from mirror_tests import enable, verified
 from pg import postgres
 from recovery_tests import backup, owner_copy, restore
@@ -42,9 +43,29 @@ def scan_qr_code(screen, path):
                           check=True).stdout
 
 
+def add_member(env, c, endpoint, laptop):
+    """n1 becomes the second member of the gateway a1. Nothing sends packets to the endpoint."""
+    def gateway():
+        only, = items(c.a1.cli("device", "wireguard", "gateways"))
+        return only
+    c.n1.stop()
+    shutil.copy(os.path.join(c.a1.dir, "wireguard.key"), c.n1.dir)
+    c.n1.environment = {"RAP_NET_SOCKET": start_helper(env, "net1")}
+    c.n1.run_args = [*c.n1.run_args, "--wireguard", endpoint]
+    c.n1.start()
+    c.a1.ok("node", "role", "add", "n1", "wireguard-gateway", "--yes")
+    wait_until(lambda: any("run `rap pool add a1 NODE`" in p for p in gateway()["problems"]), "n1 to wait for its membership")
+    added = run_rap(env.rap, "pool", "add", "a1", "n1", "-o", "table", "--data-dir", c.a1.dir)
+    expect("Added node n1 to gateway a1." in added.out + added.err, "rap pool add accepts the gateway", added)
+    wait_until(lambda: gateway()["serving"] == ["a1", "n1"], "both members to serve", 60)
+    expect(items(c.a1.cli("pool", "list")) == [], "the gateway is not among the pools")
+    seen, = laptop.ok("device", "gateways")["items"]
+    expect(seen["name"] == "a1" and not (seen["members"] or seen["serving"]), "a user without a role sees no members", seen)
+
+
 def test_a_wireguard_device_is_added_by_qr_code_and_is_in_the_mirror_and_the_backup(env):
     api, endpoint = f"127.0.0.1:{free_port()}", f"127.0.0.1:{free_port()}"
-    c = env.cluster(authorities=1, nodes=0)
+    c = env.cluster(authorities=1, nodes=1)
     c.a1.stop()
     c.a1.environment = {"RAP_NET_SOCKET": start_helper(env)}
     c.a1.run_args = [*c.a1.run_args, "--api", api, "--wireguard", endpoint]
@@ -75,7 +96,12 @@ def test_a_wireguard_device_is_added_by_qr_code_and_is_in_the_mirror_and_the_bac
     expect([row["wireguard"] for row in c.a1.ok("user", "show", "ana")["access"]] == ["deny"], "so does rap user show")
     expect({"name": "devices_per_gateway", "used": 1, "limit": 250} in c.a1.get("/v1/cluster/summary")["capacity"], "the gateway's capacity")
 
-    wait_until(lambda: pg.value("SELECT count(*) FROM rap.wireguard_delegations") == "1", "the delegated key to reach the mirror")
+    c.a1.ok("resource", "create", "wiki", "--node", "a1", "--protocol", "tcp", "--target", "10.20.0.9:80")
+    c.a1.ok("grant", "create", "--user", "ana", "--resource", "wiki")
+    add_member(env, c, endpoint, laptop)
+    for table, count in (("members", "2"), ("delegations", "2"), ("addresses", "1")):
+        wait_until(lambda table=table, count=count: pg.value(f"SELECT count(*) FROM rap.wireguard_{table}") == count,
+                   f"the gateway's {table} to reach the mirror")
     expect(pg.value("SELECT endpoint FROM rap.wireguard_gateways") == endpoint, "the mirror has the gateway")
     verified(c.a1)
 
@@ -88,3 +114,4 @@ def test_a_wireguard_device_is_added_by_qr_code_and_is_in_the_mirror_and_the_bac
     device, = (d for d in items(new.cli("device", "list")) if d["kind"] == "wireguard")
     expect((device["public_key"], device["node_name"], device["trust_state"], device["expires_at"]) ==
            (public, "a1", "known", before["expires_at"]), "the backup has the device", device)
+    expect([g["members"] for g in items(new.cli("device", "wireguard", "gateways"))] == [["a1", "n1"]], "and the gateway's members")

@@ -7,10 +7,10 @@ from api_tests import Laptop
 from lib import need_root, wait_until
 
 
-def start_helper(env):
+def start_helper(env, name="net"):
     """Runs rap-net in namespaces of its own, so that the gateway's interfaces stay off this host. Returns its socket."""
     need_root()
-    path = os.path.join(env.folder, "net")
+    path = os.path.join(env.folder, name)
     helper = subprocess.Popen(["unshare", "--net", "--mount", "--pid", "--kill-child", "--mount-proc", "sh", "-c",
                                'mount -t tmpfs none /run && exec "$0" --listen "$1"', os.path.join(os.path.dirname(env.rap), "rap-net"), path],
                               preexec_fn=env.child_setup)

@@ -7,6 +7,7 @@
 #include "authority/nouns/membership/heartbeat.h"
 #include "authority/nouns/operations/cluster_health.h"
 #include "lib/fsm_fixture.h"
+#include "lib/gateway_fixture.h"
 #include "lib/fsm_request.h"
 
 #include <setjmp.h>
@@ -334,24 +335,30 @@ static void test_a_degraded_or_full_wireguard_gateway_raises_an_alert(void **sta
     assert_int_equal(found(&l->a, "wireguard_degraded", &one), 1);
     assert_non_null(strstr(one.detail, "1 of 2 gateways (node n1: broken)"));
 
-    assert_int_equal(
-        db_exec(
-            fsm_db(l->w.fsm),
-            "INSERT INTO wireguard_gateways SELECT id, '', '', '', '', 0, '', 0, NULL, NULL, NULL"
-            " FROM nodes WHERE"
-            " name = 'n0'; WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE"
-            " i < 250) INSERT INTO admin_devices (id, cluster_id, user_id, name, public_key,"
-            " trust_state, created_at, gateway_node_id) SELECT i, '', i, 'phone', i, 'known', 1,"
-            " node_id FROM n, wireguard_gateways",
-            NULL),
-        0);
+    struct db *db = fsm_db(l->w.fsm);
+    char id[UUID_TEXT_MAX];
+    gateway_insert(&l->w, fsm_id(&l->nodes[0].node_id, id));
+    static const char fill[] =
+        "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 250) INSERT INTO"
+        " admin_devices (id, cluster_id, user_id, name, public_key, trust_state, created_at,"
+        " gateway_node_id) SELECT i, '', i, 'phone', i, 'known', 1, node_id FROM n, "
+        "wireguard_gateways";
+    assert_int_equal(db_exec(db, fill, NULL), 0);
     assert_int_equal(found(&l->a, "wireguard_full", &one), 1);
     assert_string_equal(one.subject_name, "n0");
-    assert_int_equal(db_exec(fsm_db(l->w.fsm),
-                             "UPDATE admin_devices SET trust_state = 'revoked' WHERE id = '1'",
-                             NULL),
-                     0);
+    assert_int_equal(
+        db_exec(db, "UPDATE admin_devices SET trust_state = 'revoked' WHERE id = '1'", NULL), 0);
     assert_int_equal(found(&l->a, "wireguard_full", &one), 0);
+
+    gateway_insert(&l->w, fsm_id(&l->nodes[1].node_id, id));
+    assert_int_equal(found(&l->a, "wireguard_shared_key", &one), 1);
+    assert_int_equal(found(&l->a, "wireguard_member", &one), 0);
+    assert_int_equal(
+        db_run(fsm_select(
+            db, "UPDATE wireguard_members SET gateway_id = ?1, difference = 'endpoint'", id)),
+        0);
+    assert_int_equal(found(&l->a, "wireguard_member", &one), 2);
+    assert_non_null(strstr(one.detail, "the endpoint of the node differs"));
 }
 
 static void test_each_role_is_a_gap_while_its_service_is_broken(void **state)
