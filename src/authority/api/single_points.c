@@ -119,7 +119,10 @@ static int find_single_points(struct authority *a, struct buf *out)
     core_status(a->core, &view.raft);
     mp_writer_init(&w, out);
     const int rc = single_points_put(a->fsm, &observer, &w);
-    return rc != 0 ? rc : out->err;
+    if (rc != 0) {
+        return rc;
+    }
+    return out->err;
 }
 
 /* Every open console asks for the list, so a large cluster keeps it as long as its other observations. */
