@@ -4,11 +4,10 @@ import { reads } from "../api/reads";
 import type { Alert } from "../api/types";
 import { count, duration, since } from "../base/format";
 import { Ago } from "../parts/ago";
-import { Alerts as AlertList } from "../parts/matters";
+import { Alerts as AlertList, detailOf } from "../parts/matters";
 import { ActButton } from "../parts/deciding";
 import { Empty, Head, Section, With } from "../parts/page";
 import { Table } from "../parts/table";
-import { Words } from "../parts/words";
 
 export const Alerts = () => (
   <With reads={{ open: reads.alerts("open"), over: reads.alerts("over") }}>
@@ -27,8 +26,6 @@ export const Alerts = () => (
     )}
   </With>
 );
-
-const detailOf = (a: Alert) => (a.kind === "access_request" ? a.detail /* It quotes a user. */ : <Words text={a.detail} />);
 
 const Past = ({ alerts, partial }: { alerts: Alert[]; partial: boolean }) => (
   <Table label="Resolved alerts" rows={alerts} partial={partial} id={(a) => a.id} empty={<Empty title="No recently resolved alerts" />} columns={[

@@ -14,15 +14,21 @@ import { Facts } from "../parts/facts";
 import { Labels, nameHosts, shownLabels } from "../parts/labels";
 import { useLongList } from "../parts/long_list";
 import { Empty, Head, Section, With } from "../parts/page";
-import { ResourceStatus, statusDetail } from "../parts/resource_cells";
+import { ResourceStatus, statusMeaning } from "../parts/resource_cells";
 import { usePerson } from "../parts/signed_in";
 import { Table } from "../parts/table";
-import { Words } from "../parts/words";
 import { CheckAccessLink, LastRefusal, useRefusal } from "../why/last_refusal";
 import { ListedState, listedConditions, troubleOf, type Listed } from "../why/listed_access";
 import { Subnet } from "./subnet";
 
 const HTTP_PROTOCOLS = ["http", "grafana", "prometheus", "elasticsearch"];
+
+/** A cause may quote the target, so it is shown as plain text. An earlier release reports only `health_detail`. */
+function failingNodes(r: Resource) {
+  const nodes = (r.failing_nodes ?? []) as { node_name: string; detail: string }[];
+  return nodes.length === 0 ? r.health_detail
+    : nodes.map((n) => <div key={n.node_name}><a href={href("nodes", n.node_name)}>{n.node_name}</a>: {n.detail}</div>);
+}
 
 export function ResourcePage() {
   const { id } = here();
@@ -58,7 +64,9 @@ function Service({ of: r }: { of: Resource }) {
       <LastRefusal key={r.id} of={{ resource: r.id }} />
       <Facts of={[
         ["Protocol", r.protocol],
-        ["Status", <><ResourceStatus of={r} /> <span class="note"><Words text={statusDetail(r)} /></span></>],
+        ["Status", <><ResourceStatus of={r} /> <span class="note">{statusMeaning(r)}</span></>],
+        ["Failing nodes", r.status === "failing" && failingNodes(r)],
+        ["Offline nodes", (r.offline_nodes ?? []).length > 0 && r.offline_nodes?.map((name) => <div key={name}><a href={href("nodes", name)}>{name}</a></div>)],
         ["Serving node", r.node_name != null && <a href={href("nodes", r.node_name)}>{r.node_name}</a>],
         ["Pool", r.egress_pool_name],
         ["Target", r.target_ref],

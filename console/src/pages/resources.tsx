@@ -67,7 +67,7 @@ export function Resources() {
                 { name: "Labels", cell: (r) => shownLabels(r.labels).length > 0 && <Labels of={r.labels} />, wide: true },
                 { name: "Protocol", cell: (r) => r.protocol, wide: true },
                 { name: "Serving node", cell: serverOf, wide: true },
-                { name: "Status", cell: (r) => <ResourceStatus of={r} />, wide: true },
+                { name: "Status", cell: (r) => <><ResourceStatus of={r} />{r.problem != null && <div class="note">{r.problem}</div>}</>, wide: true },
                 { name: "Sessions", cell: (r) => sessions.get(r.id)?.length, wide: true, end: true },
                 { name: "Actions", cell: (r) => <ConnectAction resource={r} service={services.get(r.id)} person={person} />, end: true },
               ]} />

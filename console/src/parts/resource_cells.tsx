@@ -26,15 +26,19 @@ export const TypeIcon = ({ of }: { of: Resource }) => <svg class="icon type" vie
 export const STATUS_MARKS: Record<string, Health> = { failing: "unhealthy", offline: "stale", healthy: "healthy", online: "healthy" };
 const MEANINGS: Record<string, string> = {
   online: "The serving node is online. No health check has tested the target.", healthy: "The health check passes.",
-  failing: "The health check fails.", offline: "No serving node is online.",
+  failing: "No node can serve the resource.", offline: "No serving node is online.",
 };
 
 /** An authority of release 0.2.0 reports only the result of the health check. */
 const statusOf = ({ status, health }: Resource): string => status ?? (health === "healthy" ? health : (health ?? "unknown") === "unknown" ? "not checked" : "failing");
-export const statusDetail = (r: Resource): string | undefined => (statusOf(r) === "failing" ? r.health_detail : null) ?? MEANINGS[statusOf(r)];
+/** Some serving nodes fail, and the others take the connections. */
+export const failsPartly = (r: Resource): boolean => statusOf(r) === "failing" && r.health === "degraded";
+export const statusMeaning = (r: Resource): string | undefined => failsPartly(r) ? "Some serving nodes fail. The resource works through the others." : MEANINGS[statusOf(r)];
 
 export const ResourceStatus = ({ of: r }: { of: Resource }) => (
-  <span class={`status-${r.status}`} title={statusDetail(r)?.replaceAll("`", "")}><State of={STATUS_MARKS[statusOf(r)] ?? "unknown"} label={statusOf(r)} /></span>
+  <span class={`status-${r.status}`} title={r.problem ?? statusMeaning(r)}>
+    <State of={failsPartly(r) ? "degraded" : STATUS_MARKS[statusOf(r)] ?? "unknown"} label={failsPartly(r) ? "partly failing" : statusOf(r)} />
+  </span>
 );
 
 /** `service` is the signed-in user's own access to the resource, with the evaluator's verdict. */

@@ -8,7 +8,7 @@ import { findingsOf } from "./causes";
 /** What blocks every grant for a resource, or undefined. */
 export function troubleOf(id: string, status: string | null | undefined, refused: Explanation | Problem | null): string | undefined {
   const failsAtTarget = !(refused instanceof Problem) && refused?.resource_id === id && findingsOf(refused).some((f) => f.check === "Target");
-  return status === "offline" ? "resource offline" : status === "failing" ? "health check failing" : failsAtTarget ? "target fails" : undefined;
+  return status === "offline" ? "resource offline" : status === "failing" ? "resource failing" : failsAtTarget ? "target fails" : undefined;
 }
 
 export interface Listed {
