@@ -262,7 +262,8 @@ def test_gateway_of_an_earlier_release_serves_no_device_with_an_exit_node(env):
     c.n1.stop()
     c.n1.rap = old
     c.n1.start()
-    wait_until(lambda: cy.tries("db1.rap", DB) == "open" if cy.lookup("db1.rap") else False, "the earlier release to serve other devices")
+    cy.wait_active()  # The release registers another delegated key first.
+    wait_until(lambda: cy.tries("db1.rap", DB) == "open", "the earlier release to serve other devices")
     expect(ana.rcode("www.example.com") is None and ana.browse(timeout=0.5) == "timeout", "the device with an exit node has no peer")
     c.expect_no_leak()
     wait_until(lambda: ana.listed()["state"] == "suspended", "the device to be listed as suspended")
