@@ -139,12 +139,16 @@ int entry_open_stream(const struct client *c, const struct uuid *node_id,
                                         .eager = c->network,
                                         .frame_max_bytes = ACCESS_FRAME_MAX};
     const int rc = fabric_stream_open(cfg->fabric, &to, vtab, data, ret);
-    const bool has_no_session = rc == 0 ? fabric_stream_peer(*ret) == NULL : rc == -ERR_UNREACHABLE;
+    const bool has_no_session = rc == -ERR_UNREACHABLE ||
+                                (rc == 0 && fabric_stream_peer(*ret) == NULL);
     if (!has_no_session || cfg->resolve == NULL) {
         return rc;
     }
     cfg->resolve(cfg->data, node_id);
-    return rc == 0 ? 0 : fabric_stream_open(cfg->fabric, &to, vtab, data, ret);
+    if (rc == 0) {
+        return 0;
+    }
+    return fabric_stream_open(cfg->fabric, &to, vtab, data, ret);
 }
 
 bool entry_hold_must_move(const struct client *c)
