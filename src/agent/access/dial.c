@@ -24,6 +24,7 @@ struct dial {
     const struct addrinfo *list, *next;
     bool ssh, second; /* look at the list once more, for what was put off */
     bool recorded;    /* the session must be recorded, so it comes from SSHD_RECORDED_NET */
+    bool is_checked;  /* the target has accepted the connection of a target check */
     struct ssh_account_lookup *account; /* after the connection is made; or NULL */
     uv_tcp_t *tcp;
     uv_connect_t connect;
@@ -87,7 +88,7 @@ static void finish(struct dial *d, int rc)
         st->dial = NULL;
         st->tcp = rc == 0 ? d->tcp : NULL;
     }
-    if (st != NULL && rc == 0) {
+    if (st != NULL && st->tcp != NULL) {
         st->is_ssh = d->ssh;
         note_own_address(d, st);
     }
@@ -151,13 +152,18 @@ static void on_failed(uv_handle_t *h)
     struct dial *d = h->data;
     free(d->tcp);
     d->tcp = NULL;
-    try_next(d);
+    if (d->is_checked) {
+        finish(d, 0);
+    } else {
+        try_next(d);
+    }
 }
 
 static void on_connected(uv_connect_t *rq, int status)
 {
     struct dial *d = rq->data;
-    if (status == 0 && d->stream != NULL) {
+    d->is_checked = status == 0 && d->stream != NULL && d->stream->is_target_check;
+    if (status == 0 && d->stream != NULL && !d->is_checked) {
         (void)uv_tcp_nodelay(d->tcp, 1);
         (void)uv_tcp_keepalive(d->tcp, 1, 60);
         find_ssh_obstacle(d);
@@ -307,7 +313,7 @@ void egress_dial(struct stream *st, const struct config_lease *l)
     d->lookup.cb = on_looked_up;
     d->own_count = place_own_addresses(d->own);
     int rc = target_parse(l, &d->target, &d->em);
-    if (rc == 0 && lease_family(l) == FAMILY_OTHER) {
+    if (rc == 0 && lease_family(l) == FAMILY_OTHER && !st->is_target_check) {
         rc = ssh_recording_prepare(st, l, &d->target, &d->em);
         d->recorded = session_recording_is_required(st->session);
     }

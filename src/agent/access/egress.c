@@ -278,6 +278,7 @@ static void put_open_answer(struct way *w, const struct session *s, uint64_t rec
                                       .lease_id = s->lease_id,
                                       .speaks = w->speaks,
                                       .recorded = true,
+                                      .hold_may_move = true,
                                       .injected_protocol = injected,
                                       .doc = doc,
                                       .protocol = protocol});
@@ -287,7 +288,9 @@ static void put_open_answer(struct way *w, const struct session *s, uint64_t rec
 void egress_dialled(struct stream *st, int rc, const char *detail)
 {
     struct errmsg em = ERRMSG_INIT;
-    if (st->signing != NULL) {
+    if (rc == 0 && st->is_target_check) {
+        egress_pass_target_check(st);
+    } else if (st->signing != NULL) {
         egress_sign_in(st, rc, detail);
     } else if (rc == 0 && st->desk[0] != '\0') {
         rc = egress_desk(st, blob_of(NULL, 0), &em);
@@ -379,6 +382,7 @@ static void open_stream(struct way *w, struct session *s, const struct access_re
     st->way = w;
     st->clipboard_shut = l->clipboard_shut;
     st->has_alternative = rq->has_alternative;
+    st->is_target_check = rq->look;
     st->is_mysql = protocol_family(l->protocol) == FAMILY_MYSQL;
     w->stream = st;
     if (rq->desk) {
@@ -491,7 +495,7 @@ static int decide(struct way *w)
     if (rc != 0) {
         a->counts.refused++;
         refuse(w, rc, em.text);
-    } else if (rq.look) {
+    } else if (rq.look && !egress_admit_target_check(&rq, &l)) {
         char logins[SSH_LOGINS_MAX_BYTES + 1];
         const struct blob wanted = access_request_ssh_login(&rq);
         answer(w, &(struct access_answer){
@@ -658,8 +662,7 @@ void egress_tick(struct access *a, uint64_t now_ms)
             }
         }
         if (s->held && s->hold == NULL && now_ms - s->hold_lost_ms > ACCESS_WAIT_MS) {
-            egress_session_end(s, -ERR_TIMEOUT, "network_lost",
-                               "the client was unreachable for five minutes");
+            egress_give_up_hold(s);
         } else if (!LIST_EMPTY(&s->ssh_attempts)) {
             egress_session_look(s);
         }

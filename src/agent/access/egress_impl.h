@@ -58,7 +58,8 @@ struct stream {
     bool is_answered;     /* the client was sent the answer that opens it */
     bool
         is_tentative; /* the entry node may have chosen another member, so nothing is reported yet */
-    enum member_fault fault;         /* the first one */
+    bool is_target_check;    /* it ends once the target has accepted, and never carries data */
+    enum member_fault fault; /* the first one */
     enum ssh_obstacle ssh_obstacle;  /* for ssh_login */
     struct ssh_attempt *ssh_attempt; /* ssh_audit.c; may be NULL */
     struct {                         /* of a Kubernetes or database connection */
@@ -263,6 +264,12 @@ int egress_check_recording_space(struct stream *st, const struct config_lease *l
                                  struct errmsg *em);
 /* Whether the stream is tentative after its answer. */
 bool egress_awaits_choice(const struct stream *st);
+/* Whether to connect to the target before a `look` is answered. If so, the request becomes a stream with is_target_check. */
+bool egress_admit_target_check(const struct access_request *rq, const struct config_lease *l);
+/* Answers and ends such a stream, whose target has accepted the connection. */
+void egress_pass_target_check(struct stream *st);
+/* Handles a session whose hold has not returned within ACCESS_WAIT_MS. It may free the session. */
+void egress_give_up_hold(struct session *s);
 /* Call before a stream ends. */
 void egress_abandon_tentative(struct stream *st);
 

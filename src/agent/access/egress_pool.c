@@ -9,6 +9,7 @@
 #include "agent/access/mysql_abandon.h"
 #include "agent/access/session_recording.h"
 #include "agent/access/signing_impl.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "wire/messages/recording_gap.h"
 
@@ -94,4 +95,42 @@ void egress_abandon_tentative(struct stream *st)
         (void)uv_read_stop((uv_stream_t *)st->tcp); /* always 0 */
         mysql_abandon(st->tcp);
     }
+}
+
+/* OpenSSH penalizes an address by one second for each connection without a login, and blocks it at 15 seconds. */
+bool egress_admit_target_check(const struct access_request *rq, const struct config_lease *l)
+{
+    static struct budget checks; /* by resource */
+    static const struct budget_rate rate = {.burst = 10, .per_minute = 40};
+    return rq->has_alternative && rq->stream != 0 && !rq->resume &&
+           blob_equal(l->protocol, blob_str("ssh")) &&
+           budget_take(&checks, blob_of(&l->resource_id, sizeof l->resource_id), &rate,
+                       clock_mono_ms());
+}
+
+void egress_pass_target_check(struct stream *st)
+{
+    const struct way *w = st->way;
+    AUTO_BUF(frame, ACCESS_FRAME_MAX);
+    msg_encode(&access_answer_desc, &(struct access_answer){.node_id = st->session->a->node_id},
+               &frame);
+    if (w != NULL) {
+        (void)w->link.send(w->link.data, buf_blob(&frame)); /* The stream ends either way. */
+    }
+    duct_end(&st->duct, 0, "");
+}
+
+/* The hold may have moved to another member. The session then ends with its last stream. */
+void egress_give_up_hold(struct session *s)
+{
+    const struct stream *st;
+    LIST_FOREACH(st, &s->streams, entry_)
+    {
+        if (st->way != NULL) {
+            s->held = false;
+            return;
+        }
+    }
+    egress_session_end(s, -ERR_TIMEOUT, "network_lost",
+                       "the client was unreachable for five minutes");
 }

@@ -15,6 +15,7 @@
 
 #include "agent/access/pool/refusal.h"
 #include "base/clock.h"
+#include "wire/messages/ssh_login.h"
 
 #define OPENING_MS 20000
 #define SILENT_MS 7000
@@ -43,6 +44,7 @@ struct attempts {
     struct attempt of[LEASE_EGRESS_MAX];
     struct attempt *chosen; /* gets the request next, and no other member does meanwhile */
     bool resumes, must_probe, may_race;
+    bool checks_target; /* a probe also asks whether the member reaches the target */
     bool has_begun, is_over;
     bool is_repeat; /* all members have refused, and one is asked again */
     unsigned failed_logins;
@@ -180,9 +182,9 @@ static void encode_attempt(const struct attempts *all, const struct attempt *t, 
                 (uuid_is_nil(&rq.egress_node_id) || uuid_equal(&rq.egress_node_id, t->node_id));
     if (t->state == ATTEMPT_PROBING) {
         rq.look = true;
-        rq.stream = 0;
+        rq.stream = all->checks_target ? 1 : 0;
     }
-    rq.has_alternative = all->may_race && !all->is_repeat && !rq.look && rq.stream != 0;
+    rq.has_alternative = all->may_race && !all->is_repeat && rq.stream != 0;
     msg_encode(&access_request_desc, &rq, out);
 }
 
@@ -480,6 +482,21 @@ void entry_attempts_stop(struct client *c)
     c->attempts = NULL;
 }
 
+/* A hold is reported at once. For a desktop or VNC, the serving node logs in before it answers. */
+static bool takes_effect_at_once(const struct access_request *rq, const struct config_lease *l)
+{
+    return !rq->look && (rq->stream == 0 || rq->desk || blob_equal(l->protocol, blob_str("vnc")));
+}
+
+/* `rap ssh` must name a host key before it connects, so it binds its connection to the member that answers its `look`. */
+static bool binds_ssh_connection(const struct access_request *rq, const struct config_lease *l)
+{
+    struct access_ask ask;
+    return rq->look && blob_equal(l->protocol, blob_str("ssh")) &&
+           msg_decode(&access_ask_desc, MSG_LENIENT, rq->ask, &ask) == 0 &&
+           (ask.ssh_key.len > 0 || access_request_ssh_login(rq).len > 0);
+}
+
 void entry_attempts_start(struct client *c, const struct config_lease *l)
 {
     struct access_request rq;
@@ -489,9 +506,8 @@ void entry_attempts_start(struct client *c, const struct config_lease *l)
     *all = (struct attempts){
         .a = c->a, .c = c, .members = entry_members(c, l), .resumes = rq.resume};
     all->may_race = c->is_pooled && all->members.count > 1;
-    /* A hold is reported at once. For a desktop or VNC, the serving node logs in before it answers. */
-    all->must_probe = !rq.look &&
-                      (rq.stream == 0 || rq.desk || blob_equal(l->protocol, blob_str("vnc")));
+    all->checks_target = binds_ssh_connection(&rq, l);
+    all->must_probe = all->checks_target || takes_effect_at_once(&rq, l);
     for (size_t i = 0; i < all->members.count; i++) {
         all->of[i].node_id = &all->members.id[i];
         if (uuid_equal(&all->members.id[i], &rq.egress_node_id)) {

@@ -104,7 +104,7 @@ enum access_verb {
     X(T, 150, ID, recording_id, 0, 0)      /* OPEN: what the entry node calls its recording */ \
     X(T, 155, STR, client_address, IP_TEXT_MAX_BYTES, 0) /* of the browser or WireGuard device that the entry node serves; an authority overwrites it */ \
     X(T, 156, STR, claimed_address, IP_TEXT_MAX_BYTES, 0) /* LEASE: set by an authority, to the entry node's client_address */ \
-    X(T, 157, FLAG, has_alternative, 0, 0) /* OPEN, set by the entry node: another member may serve it, so a fault refuses the request */ \
+    X(T, 157, FLAG, has_alternative, 0, 0) /* OPEN, set by the entry node: another member may serve it, so a fault refuses the request; with `look`: connect to an SSH target first */ \
     X(T, 158, FLAG, fault_notices, 0, 0)   /* OPEN, set by the entry node: it reads the notices of wire/member_fault.h */
 MSG_DECLARE(access_request, ACCESS_REQUEST_FIELDS) /* NOLINT(*.Padding): key order */
 
