@@ -254,7 +254,7 @@ const char *egress_stream_refusal(const struct stream *st, const struct lease_li
 /* Ends the sessions and streams that their leases no longer cover. */
 void egress_check_sessions(struct access *a);
 
-/* egress_pool.c */
+/* pool/egress_pool.c */
 /* The stream's refusal carries the fault. If the stream is open already, the entry node gets a notice. */
 void egress_set_fault(struct stream *st, enum member_fault fault);
 /* As egress_set_fault, and updates the node's status. MEMBER_FAULT_NONE: the connection works. */

@@ -93,7 +93,7 @@ void entry_notify_path(struct client *c);
 /* Explains why no authority answered a request. */
 const char *entry_authority_error(const struct access *a, int rc);
 
-/* entry_members.c. */
+/* pool/entry_members.c. */
 struct member_list {
     struct uuid id[LEASE_EGRESS_MAX];
     size_t count;
@@ -109,7 +109,7 @@ void entry_member_answered(const struct client *c, const struct uuid *node_id);
 int entry_members_explain(const struct client *c, const struct config_lease *l, bool forbidden,
                           struct errmsg *em);
 
-/* entry_attempt.c. Sends the request to the lease's serving nodes until one accepts it, and replaces any earlier attempts. It ends
+/* pool/entry_attempt.c. Sends the request to the lease's serving nodes until one accepts it, and replaces any earlier attempts. It ends
  * with entry_opened or entry_not_opened, which may run inside this call. The attempts rest while c is not in CL_OPENING. */
 void entry_attempts_start(struct client *c, const struct config_lease *l);
 /* Cancels and frees the attempts, if there are any. The caller ends c->way. */
