@@ -82,7 +82,8 @@ const struct cli_cmd cli_access_commands[] = {
      "A filter is a label such as env=prod, a protocol such as postgres, or a word in a resource's name, labels, accounts "
      "or description. The words ssh, databases, apps, kubernetes, desktops and subnets select a kind of resource. A "
      "resource must match all filters. The first line shows your user and roles.\n\n"
-     "The status is online or offline, as the serving node is. With a health check, it is healthy or failing. For an "
+     "The status is online or offline, as the serving node is. It is healthy if a health check passes, and failing "
+     "if a serving node cannot serve the resource. For an "
      "account or resource that is on request, see `rap help access request`.",
      CLI_OFFLINE | CLI_TABLE | CLI_MORE, cli_run_whoami,
      {{"search", "TEXT", "List only the resources that contain these words", false, false},
