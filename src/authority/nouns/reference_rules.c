@@ -115,8 +115,11 @@ static int leave_gateway(struct fsm_ctx *x, const struct reference_end *e)
 static int end_gateway_devices(struct fsm_ctx *x, const struct reference_end *e)
 {
     const int rc = gateway_exists(x->db, e->id);
-    if (rc != 0) {
-        return rc < 0 ? rc : 0;
+    if (rc < 0) {
+        return rc;
+    }
+    if (rc == 1) {
+        return 0;
     }
     return end_devices(x, e);
 }

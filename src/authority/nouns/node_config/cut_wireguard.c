@@ -24,7 +24,7 @@ struct builder {
 
 /* clang-format off */
 /* Grants for single resources come first, so that a large wildcard cannot displace them. */
-#define GRANTS_OF_DEVICES SQL_GRANTS_OF_DEVICES " ORDER BY wildcard, grant_id, organization"
+#define GRANTS_OF_DEVICES SQL_GRANTS_OF_DEVICES(COVERAGE_FOR_WIREGUARD) " ORDER BY wildcard, grant_id, organization"
 #define RESOURCES_OF_GRANT(or_exit)                                                                 \
     "SELECT r.id, r.name, r.organization_id, r.protocol, coalesce(r.target_ref, '') AS target,"   \
     " r.self_service FROM " COVERAGE_PAIRS                                                        \
@@ -54,8 +54,11 @@ static int read_host(struct db *state, const struct builder *b, const char *reso
         b->gateway_id);
     db_bind_text(st, resource_id);
     const int rc = fsm_one_int(st, &host);
+    if (rc < 0) {
+        return rc;
+    }
     *ret = (uint64_t)host;
-    return rc < 0 ? rc : 0;
+    return 0;
 }
 
 static int append_service(struct db *state, struct db_stmt *row, const struct uuid *id,
@@ -242,7 +245,7 @@ static int collect_devices(struct db *state, int64_t base, struct builder *b)
 /* The configuration points into the row. */
 static int repeat_report(struct db_stmt *row, struct builder *b)
 {
-    if (b->level >= LEVEL_31) {
+    if (b->level >= LEVEL_WIREGUARD_EXITS) {
         b->config.supports_exits = !db_col_is_null(row, "supports_exits");
         b->config.endpoint_addresses = db_col_blob(row, "endpoint_addresses");
     }
@@ -276,12 +279,12 @@ static int cut_wireguard(struct db *state, unsigned level, const char *node_id,
     b->config.enabled = true;
     b->config.level_31 = level >= LEVEL_31;
     b->config.level_32 = level >= LEVEL_GATEWAY_GROUPS;
-    struct db_stmt *st = fsm_select(state,
-                                    level < LEVEL_31 ? REPORT_ROW("", "wireguard_gateways")
-                                    : level < LEVEL_GATEWAY_GROUPS
-                                        ? REPORT_ROW(COLUMNS_31, "wireguard_gateways")
-                                        : MEMBER_ROW,
-                                    node_id);
+    struct db_stmt *st = fsm_select(
+        state,
+        level < LEVEL_WIREGUARD_EXITS  ? REPORT_ROW("", "wireguard_gateways")
+        : level < LEVEL_GATEWAY_GROUPS ? REPORT_ROW(COLUMNS_31, "wireguard_gateways")
+                                       : MEMBER_ROW,
+        node_id);
     rc = db_step(st);
     if (rc == 1) {
         rc = repeat_report(st, b);
@@ -308,14 +311,22 @@ static int cut_wireguard(struct db *state, unsigned level, const char *node_id,
     "SELECT node_id FROM " table " w WHERE EXISTS (SELECT 1 FROM admin_devices WHERE"          \
     " gateway_node_id = w." gateway ")"
 
+/* For nodes that do not depend on the changed row. */
+static int tell_selected(struct fsm_ctx *x, const char *sql)
+{
+    const int rc = fsm_nodes_config(x, db_prepare(x->db, sql));
+    if (rc != 0) {
+        return rc;
+    }
+    return TOLD_FOR_ALL_ROWS;
+}
+
 static int tell_gateways_with_devices(struct fsm_ctx *x, const struct told_row *row)
 {
     (void)row;
-    const int rc = fsm_nodes_config(
-        x, db_prepare(x->db, x->v->level < LEVEL_GATEWAY_GROUPS
-                                 ? WITH_DEVICES("wireguard_gateways", "node_id")
-                                 : WITH_DEVICES("wireguard_members", "gateway_id")));
-    return rc != 0 ? rc : TOLD_FOR_ALL_ROWS;
+    return tell_selected(x, x->v->level < LEVEL_GATEWAY_GROUPS
+                                ? WITH_DEVICES("wireguard_gateways", "node_id")
+                                : WITH_DEVICES("wireguard_members", "gateway_id"));
 }
 
 int fsm_tell_wireguard_gateways(struct fsm_ctx *x)
@@ -375,9 +386,7 @@ static int tell_nodes_without_gateway(struct fsm_ctx *x, const struct told_row *
     if (x->v->level < LEVEL_GATEWAY_GROUPS) {
         return TOLD_FOR_ALL_ROWS;
     }
-    const int rc = fsm_nodes_config(
-        x, db_prepare(x->db, "SELECT node_id FROM wireguard_members WHERE gateway_id IS NULL"));
-    return rc != 0 ? rc : TOLD_FOR_ALL_ROWS;
+    return tell_selected(x, "SELECT node_id FROM wireguard_members WHERE gateway_id IS NULL");
 }
 
 /* The problem of any node can depend on a gateway's key or endpoint. */
@@ -386,8 +395,7 @@ static int tell_gateway(struct fsm_ctx *x, const struct told_row *row)
     if (x->v->level < LEVEL_GATEWAY_GROUPS) {
         return tell_member(x, row);
     }
-    const int rc = fsm_nodes_config(x, db_prepare(x->db, "SELECT node_id FROM wireguard_members"));
-    return rc != 0 ? rc : TOLD_FOR_ALL_ROWS;
+    return tell_selected(x, "SELECT node_id FROM wireguard_members");
 }
 
 static const struct told_way ways[] = {

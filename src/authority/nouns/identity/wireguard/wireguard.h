@@ -22,13 +22,13 @@
     " WHERE d.gateway_node_id = ?1 AND d.trust_state <> 'revoked' AND u.status = 'active'"
 #define SQL_GRANT_OF_DEVICE "d.id AS device_id, g.id AS grant_id, g.pattern IS NOT NULL AS wildcard," \
     " coalesce(d.organization_id, '') AS organization"
-/* SQL: each of those devices with each of its grants. It needs coverage.h. */
-#define SQL_GRANTS_OF_DEVICES                                                                     \
+/* SQL: each of those devices with each of its grants g that meets the condition. */
+#define SQL_GRANTS_OF_DEVICES(condition)                                                          \
     SQL_DEVICES(SQL_GRANT_OF_DEVICE, " JOIN access_grants g ON g.subject_kind = 'user' AND g.subject_id = u.id") \
-    " AND " COVERAGE_FOR_WIREGUARD " UNION ALL "                                                  \
+    " AND " condition " UNION ALL "                                                               \
     SQL_DEVICES(SQL_GRANT_OF_DEVICE, " JOIN team_members m ON m.user_id = u.id JOIN access_grants g ON" \
                 " g.subject_kind = 'team' AND g.subject_id = m.team_id")                          \
-    " AND " COVERAGE_FOR_WIREGUARD
+    " AND " condition
 /* clang-format on */
 
 /* These two return 1, 0 or an error, and 0 below level 30. device_id may be NULL or "". */

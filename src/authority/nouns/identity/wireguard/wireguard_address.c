@@ -1,6 +1,5 @@
 /* The addresses of a gateway's services. An address stays with its resource, unless the network is full and no device has a grant for
  * that resource (decision 0346). */
-#include "authority/nouns/access/grants/coverage.h"
 #include "authority/nouns/identity/wireguard/wireguard_group.h"
 #include "authority/state/command.h"
 #include "wire/messages/vpn_msg.h"
@@ -61,7 +60,10 @@ int fsm_gateway_trim_addresses(struct fsm_ctx *x, const char *gateway_id)
 {
     uint32_t broadcast_host;
     const int rc = read_broadcast_host(x, gateway_id, &broadcast_host);
-    return rc != 0 ? rc : release_from_host(x, gateway_id, broadcast_host);
+    if (rc != 0) {
+        return rc;
+    }
+    return release_from_host(x, gateway_id, broadcast_host);
 }
 
 int fsm_gateway_delete_addresses(struct fsm_ctx *x, const char *gateway_id)
@@ -103,16 +105,13 @@ static uint16_t next_free_host(const struct allocator *a, uint64_t wanted)
 
 static int reclaim_unused(struct fsm_ctx *x, struct allocator *a)
 {
-    struct db_stmt *st = fsm_select(
-        x->db,
-        "SELECT resource_id AS id FROM wireguard_addresses WHERE gateway_id = ?1 EXCEPT SELECT r.id"
-        " FROM (SELECT DISTINCT grant_id, organization FROM (" SQL_GRANTS_OF_DEVICES
-        ")) e, " COVERAGE_PAIRS
-        " WHERE g.id = e.grant_id AND e.organization IN ('', r.organization_id) ORDER BY 1",
-        a->gateway_id);
-    const int rc = release_addresses(x, a->gateway_id, st);
+    const int rc = release_addresses(x, a->gateway_id,
+                                     gateway_unused_addresses(x->db, a->gateway_id));
+    if (rc != 0) {
+        return rc;
+    }
     a->has_reclaimed = true;
-    return rc != 0 ? rc : read_taken(x, a);
+    return read_taken(x, a);
 }
 
 static int assign_proposed(struct fsm_ctx *x, struct allocator *a, struct blob encoded)

@@ -151,6 +151,10 @@ int gateway_find_approved_lease(struct fsm_ctx *x, const struct lease_holder *ho
 #define MEMBER_COUNTS                                                                             \
     "WITH observed AS " OBSERVED_MEMBERS " SELECT gateway_id, count(*) - count(problem) AS serving_count," \
     " count(problem) AS failed_count FROM observed WHERE gateway_id IS NOT NULL GROUP BY 1 ORDER BY 1"
+#define UNUSED_ADDRESSES                                                                          \
+    "SELECT resource_id AS id FROM wireguard_addresses WHERE gateway_id = ?1 EXCEPT SELECT r.id FROM" \
+    " (SELECT DISTINCT grant_id, organization FROM (" SQL_GRANTS_OF_DEVICES(COVERAGE_FOR_WIREGUARD) ")) e, " \
+    COVERAGE_PAIRS " WHERE g.id = e.grant_id AND e.organization IN ('', r.organization_id) ORDER BY 1"
 #define FULL_GATEWAYS(name)                                                                       \
     "SELECT w.node_id AS id, " name " AS name FROM wireguard_gateways w WHERE (SELECT count(*) FROM" \
     " admin_devices WHERE gateway_node_id = w.node_id AND trust_state <> 'revoked') >= ? ORDER BY 1 LIMIT ?"
@@ -331,4 +335,9 @@ struct db_stmt *wireguard_shared_keys(struct db *db)
 struct db_stmt *wireguard_member_counts(struct db *db)
 {
     return db_prepare(db, MEMBER_COUNTS);
+}
+
+struct db_stmt *gateway_unused_addresses(struct db *db, const char *gateway_id)
+{
+    return fsm_select(db, UNUSED_ADDRESSES, gateway_id);
 }

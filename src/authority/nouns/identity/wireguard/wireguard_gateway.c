@@ -127,7 +127,7 @@ static int store_member(struct fsm_ctx *x, const struct wireguard_report *b, str
     if (x->v->level < LEVEL_GATEWAY_GROUPS) {
         text_copy(r->gateway_id, sizeof r->gateway_id, blob_str(r->node_id));
         if ((rc = store_settings(x, b, r->node_id)) != 0 ||
-            (x->v->level >= LEVEL_31 &&
+            (x->v->level >= LEVEL_WIREGUARD_EXITS &&
              (rc = store_support_and_addresses(x, b, r->node_id)) != 0)) {
             return rc;
         }
@@ -174,7 +174,10 @@ static int check_key_is_unused(struct fsm_ctx *x, struct blob key, const char *k
     if (rc == 0) {
         rc = wireguard_key_is_delegated(x->db, x->v->level, key_hex);
     }
-    return rc == 1 ? fsm_wireguard_refuse_report(x, "a delegated key is already in use") : rc;
+    if (rc != 1) {
+        return rc;
+    }
+    return fsm_wireguard_refuse_report(x, "a delegated key is already in use");
 }
 
 static int replace_key(struct fsm_ctx *x, const struct reporter *r, const char *id, const char *key)
@@ -284,10 +287,14 @@ static int store_handshake(struct fsm_ctx *x, const char *gateway_id, struct blo
         return fsm_wireguard_refuse_report(x, "a handshake is malformed");
     }
     int rc = is_superseded(x, fsm_id(&h.device_id, id), h.at_ms);
-    if (rc != 0) {
-        return rc < 0 ? rc : 0;
+    if (rc == 1) {
+        return 0;
     }
-    if (x->v->level >= LEVEL_31 && (rc = audit_move(x, gateway_id, id, h.endpoint)) != 0) {
+    if (rc < 0) {
+        return rc;
+    }
+    if (x->v->level >= LEVEL_AUDITED_DEVICE_MOVES &&
+        (rc = audit_move(x, gateway_id, id, h.endpoint)) != 0) {
         return rc;
     }
     struct db_stmt *st = fsm_select(x->db,

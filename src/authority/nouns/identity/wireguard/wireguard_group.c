@@ -51,7 +51,10 @@ static int gateway_of(struct fsm_ctx *x, const char *node_id, char ret_id[UUID_T
                    "SELECT coalesce(gateway_id, '') FROM wireguard_members WHERE node_id = ?",
                    node_id),
         ret_id, UUID_TEXT_MAX);
-    return rc < 0 ? rc : 0;
+    if (rc < 0) {
+        return rc;
+    }
+    return 0;
 }
 
 struct gateway_row {
@@ -77,7 +80,10 @@ static int load_gateway(struct fsm_ctx *x, const char *id, struct gateway_row *r
     if (rc < 0) {
         return rc;
     }
-    return rc == 1 ? 0 : -ERR_CORRUPT;
+    if (rc == 0) {
+        return -ERR_CORRUPT;
+    }
+    return 0;
 }
 
 /* The subject is the node. */
@@ -162,7 +168,10 @@ static int revoke_delegations(struct fsm_ctx *x, const char *node_id, const char
                    " ORDER BY l.id",
                    node_id),
         reason);
-    return rc != 0 ? rc : delete_delegations(x, node_id);
+    if (rc != 0) {
+        return rc;
+    }
+    return delete_delegations(x, node_id);
 }
 
 /* --- founding a gateway --- */
@@ -378,7 +387,10 @@ static int reconcile_rest(struct fsm_ctx *x, const char *gateway_id)
         fsm_select(x->db, "SELECT min(node_id) FROM wireguard_members WHERE gateway_id = ?",
                    gateway_id),
         first, sizeof first);
-    return rc < 0 ? rc : reconcile(x, gateway_id, first);
+    if (rc < 0) {
+        return rc;
+    }
+    return reconcile(x, gateway_id, first);
 }
 
 static int delete_report(struct fsm_ctx *x, const char *node_id)

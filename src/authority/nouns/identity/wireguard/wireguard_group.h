@@ -79,6 +79,8 @@ int fsm_gateway_groups_upgrade(struct fsm_ctx *x);
 /* wireguard_address.c: assigns addresses to the services of a member's proposals (decision 0346). */
 int fsm_gateway_assign_addresses(struct fsm_ctx *x, const char *gateway_id,
                                  struct mp_list proposals);
+/* Selects the resources, as `id`, that have an address although none of the gateway's devices has a grant for them. */
+struct db_stmt *gateway_unused_addresses(struct db *db, const char *gateway_id);
 /* Deletes the addresses that the gateway's service network does not have any more. */
 int fsm_gateway_trim_addresses(struct fsm_ctx *x, const char *gateway_id);
 int fsm_gateway_delete_addresses(struct fsm_ctx *x, const char *gateway_id);
