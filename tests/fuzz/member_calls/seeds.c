@@ -369,7 +369,9 @@ static void seed_reports(void)
     const struct blob gateway = MESSAGE(
         wireguard_report, .endpoint = blob_str("gateway.example:51820"), .public_key = device_key(),
         .device_network = blob_str("100.96.0.0/16"), .service_network = blob_str("100.97.0.0/16"),
-        .handshakes = LIST(handshake));
+        .handshakes = LIST(handshake), .supports_groups = true,
+        .proposals = LIST(
+            MESSAGE(wireguard_proposal, .resource_id = scene->resource_id, .host = 7)));
     ACCESS_CALL_OF(ACCESS, SERVER, .verb = ACCESS_WIREGUARD, .report = gateway);
     finish("wireguard-gateway", "access ok");
 }
