@@ -585,3 +585,14 @@ def test_doctor_names_what_keeps_people_from_a_network(env):
     wait_until(answers, "what doctor says to help", 10)
     ip("-n", n5, "route", "add", "10.30.0.0/24", "dev", "lan")
     expect("network_no_way_back" not in said(c.n5), "an address on a wire of the host needs no route", said(c.n5))
+
+
+def test_a_subnet_is_redundant_only_while_its_standby_router_works(env):
+    c = site(env)
+    c.three_authorities()
+
+    def listed():
+        return [(p["kind"], p["node_name"], p["subjects"]) for p in c.a1.get("/v1/cluster/single-points")["items"]]
+    wait_until(lambda: listed() == [], "the standby to count")
+    c.a1.ok("vpn", "fence", "office", "n6", "--yes")
+    wait_until(lambda: listed() == [("subnet", "n5", ["office"])], "the remaining router to be listed")

@@ -173,13 +173,13 @@ static struct providers count_routers(struct redundancy_scan *s, struct db_stmt 
         if (vpn_node_may_route(s->db, n->id, is_exit, organization) != 1) {
             continue;
         }
-        /* A node reports one state for all its subnets, so another subnet may be the cause of a failure. */
-        if (runs && strcmp(n->id, db_col_text(subnet, "owner_node_id")) == 0) {
+        /* A node reports one state for all subnets of a role, so a failure may concern another one. */
+        const bool forwards = runs && strcmp(n->id, db_col_text(subnet, "owner_node_id")) == 0;
+        const char *role = is_exit ? "vpn-exit" : "vpn-connector";
+        if (forwards || !node_has_role(s->db, n->id, role)) {
             providers_add(&p, n, NULL);
-        } else if (is_exit || node_has_role(s->db, n->id, "vpn-connector")) {
-            providers_add_role(s, &p, n, is_exit ? "vpn-exit" : "vpn-connector");
         } else {
-            providers_add(&p, n, NULL); /* its report covers only its exits */
+            providers_add_role(s, &p, n, role);
         }
     }
     db_done(st);
