@@ -8,7 +8,7 @@
 /* Nothing must have been sent on `tcp`. The caller must not read from it again, and still closes it. A duplicate of the socket keeps
  * the loop running until the server has answered, for at most two seconds. */
 void mysql_abandon(const uv_tcp_t *tcp);
-/* The same after the TLS request of a login with `tests_tls`. `tcp` is the plain end of the TLS connection. */
+/* The same after the TLS request of a probe, or of a login with `tests_tls`. `tcp` is the plain end of the TLS connection. */
 void mysql_abandon_in_tls(const uv_tcp_t *tcp);
 
 #endif

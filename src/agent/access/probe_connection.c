@@ -30,6 +30,7 @@ struct probe_connection {
     unsigned references; /* the handles and the work */
     bool is_paused;      /* for the work or for TLS */
     bool in_second_pass, is_over, has_written, has_pinned;
+    bool lacks_verified_tls; /* the handshake has begun, and has not succeeded */
     char read[4096];
 };
 
@@ -68,6 +69,8 @@ static void finish_probe_connection(struct probe_connection *c)
     c->is_over = true;
     if (c->talk->protocol == PROBE_SPEAKS_MYSQL && c->peer.len > 0 && !c->has_written) {
         mysql_abandon(c->tcp);
+    } else if (c->talk->protocol == PROBE_SPEAKS_MYSQL && c->lacks_verified_tls) {
+        mysql_abandon_in_tls(c->tcp); /* a node repeats a failed probe until it succeeds */
     }
     tls_out_stop_waiting(&c->tls);
     target_lookup_leave(&c->lookup);
@@ -158,6 +161,7 @@ static void on_probe_tls(struct tls_out_waiter *w, int rc, const struct errmsg *
         return;
     }
     c->talk->io.by_tls = true;
+    c->lacks_verified_tls = false;
     c->is_paused = false;
     listen_to_target(c);
 }
@@ -165,8 +169,10 @@ static void on_probe_tls(struct tls_out_waiter *w, int rc, const struct errmsg *
 static int start_probe_tls(struct probe_connection *c)
 {
     struct probe_talk *t = c->talk;
-    struct tls_out_options options = {
-        .host = t->target->host, .waiter = &c->tls, .cas = c->options.ca};
+    struct tls_out_options options = {.host = t->target->host,
+                                      .waiter = &c->tls,
+                                      .cas = c->options.ca,
+                                      .continues_unverified = t->protocol == PROBE_SPEAKS_MYSQL};
     uv_os_fd_t fd;
     int plain;
     if (app_fingerprint_parse(t->ask->tls_verify, options.fingerprint)) {
@@ -189,6 +195,7 @@ static int start_probe_tls(struct probe_connection *c)
     close_probe_socket(c, on_probe_socket_closed);
     open_probe_socket(c);
     CHECK(uv_tcp_open(c->tcp, plain) == 0);
+    c->lacks_verified_tls = true;
     return 0;
 }
 
