@@ -1,18 +1,24 @@
 /** A user who has signed in with a passkey keeps working in the console and in a web application, while the Python test causes
  * the faults that `given.faults` names. */
 import { addAuthenticator, run } from "./browser.mjs";
-import { askOutside, button, go, signOut, until } from "./steps.mjs";
+import { askOutside, button, go, signOut } from "./steps.mjs";
 
 const RELOAD_AFTER_MS = 2000;
+const GIVE_UP_MS = 60_000; // The Python test judges the times.
 
 /** A node that holds the floating address without serving refuses requests or ignores them, so the user has to reload. */
 async function open(page, address, mayReload) {
   const load = async (timeout) => {
     await page.goto(address, { timeout, waitUntil: "commit" });
-    await page.getByText(`page ${new URL(address).pathname}`).waitFor({ timeout });
+    await page.getByText(`page ${new URL(address).pathname}`).waitFor({ timeout: timeout && 2 * timeout });
     return true;
   };
-  await (mayReload ? until(address, () => load(RELOAD_AFTER_MS).catch(() => false)) : load());
+  for (const end = Date.now() + GIVE_UP_MS; mayReload && Date.now() < end; await page.waitForTimeout(50)) {
+    if (await load(RELOAD_AFTER_MS).catch(() => false)) {
+      return;
+    }
+  }
+  await load();
 }
 
 await run(async (given, browser) => {
@@ -42,7 +48,7 @@ await run(async (given, browser) => {
     const began = Date.now();
     const timed = async (work) => work.then(() => (Date.now() - began) / 1000);
     const [inConsole, inApplication] = await Promise.all([
-      timed(go(page, "Users").then(() => page.getByRole("link", { name, exact: true }).waitFor())),
+      timed(go(page, "Users").then(() => page.getByRole("link", { name, exact: true }).waitFor({ timeout: GIVE_UP_MS }))),
       timed(open(wiki, `${given.application}/${name}`, mayReload)),
     ]);
     seconds[name] = { console: inConsole, application: inApplication };

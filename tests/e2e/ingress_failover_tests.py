@@ -17,9 +17,12 @@ from services import offer
 from web_apps import APPS, NAME, Recorder, Site, tool
 
 FAILOVER_MAX_S = 10
-# RAP must notice these faults before keepalived or the ingress node can react.
-INDIRECT_FAULTS = {"ingress-https-frozen", "ingress-without-authorities", "authority-https-frozen", "authority-without-quorum"}
-INDIRECT_FAILOVER_MAX_S = 15
+SLOWER_FAULTS_MAX_S = {
+    # RAP must notice these faults before keepalived or the ingress node can react.
+    "ingress-without-authorities": 15, "authority-https-frozen": 15, "authority-without-quorum": 15,
+    # Here the kernel still accepts connections, and the browser may wait until its TLS handshakes time out.
+    "ingress-https-frozen": 45, "ingress-all-frozen": 45,
+}
 READY_PATH = "/readyz/web-ingress"
 
 
@@ -186,7 +189,7 @@ def work_through_faults(env, names, repairs):
     for name, seconds in seen["seconds"].items():
         seconds["CLI"] = cli_seconds[name]
         print(f"    {name}: " + ", ".join(f"{what} {s:.1f} s" for what, s in seconds.items()))
-        limit = INDIRECT_FAILOVER_MAX_S if name in INDIRECT_FAULTS else FAILOVER_MAX_S
+        limit = SLOWER_FAULTS_MAX_S.get(name, FAILOVER_MAX_S)
         expect(max(seconds.values()) < limit, f"everything works within {limit} s after {name}", seconds)
     expect((seen["prompts"], seen["promptsToSignIn"]) == (0, int(repairs)), "only a new sign-in asks for the passkey", seen)
 
