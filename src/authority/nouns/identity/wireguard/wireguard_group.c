@@ -80,7 +80,7 @@ static int load_gateway(struct fsm_ctx *x, const char *id, struct gateway_row *r
     if (rc < 0) {
         return rc;
     }
-    if (rc == 0) {
+    if (rc != 1) {
         return -ERR_CORRUPT;
     }
     return 0;
