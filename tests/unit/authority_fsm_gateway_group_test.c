@@ -483,8 +483,8 @@ static void each_withdrawal_reaches_every_member(void **state)
         }
         if (steps[i][2] != NULL) {
             fsm_request_must(s->w, steps[i][2], steps[i][1], "{}");
-            expect_serving(s, E1);
-            expect_serving(s, E2);
+            /* The next step ends no lease, which would also renew the configuration. */
+            assert_int_equal(config_of(s, E2).devices.count, 1);
         }
     }
     fsm_request_must(s->w, "user.remove", "ana", "{}");
