@@ -271,11 +271,12 @@ static void test_a_fault_after_the_answer_demotes_without_a_retry(void **state)
 static void test_the_user_gets_the_most_useful_error_and_no_member_is_excluded(void **state)
 {
     (void)state;
-    connect_to("tcp");
+    begin_connection("tcp", 4, (struct access_request){.stream = 1});
     respond(await_attempt(0, 0), ERR_BUSY, MEMBER_FAULT_BUSY);
     respond(await_attempt(1, 1), ERR_TARGET_UNREACHABLE, MEMBER_FAULT_UNREACHABLE);
-    disconnect(await_attempt(2, 2));
-    expect_answer(ERR_TARGET_UNREACHABLE, 1, 3);
+    respond(await_attempt(2, 2), ERR_DENIED, MEMBER_FAULT_UNABLE);
+    disconnect(await_attempt(3, 3));
+    expect_answer(ERR_TARGET_UNREACHABLE, 1, 4);
     connect_to("tcp");
     assert_int_equal(scene.opened, 1);
 }

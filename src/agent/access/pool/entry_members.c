@@ -194,8 +194,10 @@ int entry_members_explain(const struct client *c, const struct config_lease *l, 
     const struct member_list allowed = list_members(c, l, false);
     const struct member_list denied = list_members(c, l, true);
     entry_decode_request(c, &rq);
-    if (allowed.count == 0 && denied.count > 0) {
-        return blame_intent(l, find_restriction(c, &denied.id[0]), -ERR_DENIED,
+    const struct mesh_intent *denial = denied.count == 0 ? NULL
+                                                         : find_restriction(c, &denied.id[0]);
+    if (allowed.count == 0 && denial != NULL) {
+        return blame_intent(l, denial, -ERR_DENIED,
                             "blocks the path from this host to the serving node", em);
     }
     if (allowed.count == 0 && is_bound(c, &rq)) {
