@@ -200,9 +200,10 @@ def test_the_faults_of_members_survive_restarts_and_end_with_the_resource(env):
     lab.admin.ok("resource", "set", "down", "--target", f"127.0.0.1:{lab.pg.port}")
     lab.admin.ok("pool", "remove", "edge", "n2", "--yes")
     lab.wait_faults({})
+    # A node forgets an obsolete fault at its next heartbeat, and an alert outlasts several of them.
+    wait_until(lambda: not lab.alerts(), "the alerts to end")
     lab.admin.ok("pool", "add", "edge", "n2")
     lab.admin.ok("resource", "set", "down", "--target", f"127.0.0.1:{port}")
     c.n2.kill9()
     shown = wait_until(lambda: (r := lab.admin.get("/v1/resources/down"))["offline_nodes"] and r, "n2 to be offline")
     expect((shown["status"], shown["problem"]) == ("online", "n2 (offline)"), "n1 has forgotten the former target's fault, and n2 is listed", shown)
-    wait_until(lambda: not lab.alerts(), "the alerts to end")
