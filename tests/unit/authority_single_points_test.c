@@ -439,9 +439,18 @@ static void test_required_relays_and_roles_are_listed(void **state)
         " ('by-n7', 'require', 'node', " HOST_SQL "))",
         "n6", "n7");
     assert_listed(s, "intent n6 eu-only; intent n7 by-n7; required_role n8 update-cache");
+    assert_non_null(strstr(first(s, "next"), "another node"));
+    sql(s, "UPDATE node_role_assignments SET status = 'removed' WHERE role = 'relay-node';"
+           "UPDATE node_mesh_settings SET node_id = (SELECT id FROM nodes WHERE name = 'a1')");
+    assert_listed(s, "intent a1 eu-only; intent n7 by-n7; required_role n8 update-cache");
+    assert_non_null(strstr(first(s, "next"), "two nodes")); /* the first would replace a1 */
     add_role(s, "n9", "update-cache");
     sql(s, "UPDATE cluster_route_intents SET status = 'disabled' WHERE policy = 'require'");
     assert_listed(s, "");
+    sql(s, "UPDATE required_roles SET role = 'desktop'");
+    add_role(s, "n8", "desktop");
+    assert_listed(s, "required_role n8 desktop");
+    assert_string_equal(first(s, "command"), "rap workspace open NODE");
 }
 
 static void test_a_subnet_needs_two_routers_with_the_role(void **state)
@@ -487,6 +496,11 @@ static void test_a_gateway_needs_two_members_that_serve(void **state)
     add_gateway(s, 7);
     assert_listed(s, "wireguard_gateway n6 n6; wireguard_gateway n7 n7");
     assert_string_equal(first(s, "command"), "rap pool add n6 NODE");
+    char id[UUID_TEXT_MAX];
+    uuid_format(&s->node[6].id, id);
+    add_member(s, "n6", "n8"); /* a pool with the gateway's name */
+    evaluate(s);
+    assert_non_null(strstr(first(s, "command"), id));
     sql(s,
         "UPDATE wireguard_members SET gateway_id = " HOST_SQL ";"
         "DELETE FROM wireguard_gateways WHERE node_id = " HOST_SQL,
@@ -528,6 +542,30 @@ static void test_a_pool_counts_only_the_members_that_work(void **state)
     assert_string_equal(first(s, "next"), "rap pool add edge NODE");
     set_health(s, "n6", "stale");
     assert_listed(s, "");
+}
+
+static void test_a_pool_needs_two_members_with_the_desktop_worker(void **state)
+{
+    struct scene *s = *state;
+    add_member(s, "edge", "n6");
+    add_member(s, "edge", "n7");
+    add_resource(s, "web", "edge", "10.9.0.2:80");
+    const struct uuid pc = add_resource(s, "pc", "edge", "10.9.0.1:3389");
+    sql(s, "UPDATE organization_resources SET protocol = 'rdp' WHERE name = 'pc'");
+    assert_listed(s, "");
+    add_role(s, "n6", "rdp-worker");
+    add_role(s, "n7", "vnc-worker");
+    assert_listed(s, "desktop n6 pc");
+    assert_string_equal(first(s, "next"), "rap workspace open n7 rdp");
+    add_role(s, "n7", "rdp-worker");
+    assert_listed(s, "");
+    s->node[6].failing_role = "rdp-worker";
+    assert_listed(s, "desktop n7 pc");
+    s->node[6].failing_role = NULL;
+    s->node[6].failing_resource = pc;
+    assert_listed(s, "pool n7 pc");
+    add_member(s, "edge", "n8");
+    assert_listed(s, "desktop n7 pc");
 }
 
 static void test_the_services_of_a_host_are_only_counted(void **state)
@@ -617,6 +655,7 @@ int main(void)
         SCENE_TEST(test_a_subnet_needs_two_routers_with_the_role),
         SCENE_TEST(test_a_gateway_needs_two_members_that_serve),
         SCENE_TEST(test_a_pool_counts_only_the_members_that_work),
+        SCENE_TEST(test_a_pool_needs_two_members_with_the_desktop_worker),
         SCENE_TEST(test_the_services_of_a_host_are_only_counted),
         SCENE_TEST(test_facts_that_are_not_json_or_text_are_ignored),
         SCENE_TEST(test_a_full_cluster_has_a_short_list_with_the_largest_entries),

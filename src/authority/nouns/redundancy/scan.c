@@ -33,6 +33,7 @@ static const struct {
     [SINGLE_EXIT_NODE] = {"exit_node", "these exit nodes stop"},
     [SINGLE_SITE_LINK] = {"site_link", "these site-to-site links stop"},
     [SINGLE_POOL] = {"pool", "no other pool member serves these resources"},
+    [SINGLE_DESKTOP] = {"desktop", "no other pool member opens these desktops in a browser"},
     [SINGLE_RESOURCE] = {"resource", "these resources on other hosts are unreachable"},
 };
 

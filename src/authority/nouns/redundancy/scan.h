@@ -28,6 +28,7 @@ enum single_point_kind {
     SINGLE_EXIT_NODE,
     SINGLE_SITE_LINK,
     SINGLE_POOL,
+    SINGLE_DESKTOP,
     SINGLE_RESOURCE,
 };
 #define SINGLE_POINT_KINDS (SINGLE_RESOURCE + 1)
@@ -63,14 +64,14 @@ bool scan_step(struct redundancy_scan *s, struct db_stmt *st);
 struct scanned_node *scan_node(struct redundancy_scan *s, const char *node_id);
 /* Copies a text from the facts that the node reports about itself, or "". */
 void scan_fact(struct redundancy_scan *s, const struct scanned_node *n, const char *key, char *out,
-                 size_t size);
+               size_t size);
 
 /* Counts the nodes that can each provide one service. Initialize it to zero. */
 struct providers {
     unsigned working;
     struct scanned_node *last_working;
     const struct scanned_node *broken; /* the first one that could be repaired; may be NULL */
-    char cause[HEALTH_DETAIL_MAX + 1];  /* of `broken`, if that node is online */
+    char cause[HEALTH_DETAIL_MAX + 1]; /* of `broken`, if that node is online */
 };
 /* verdict may be NULL. Returns whether the node works. */
 bool providers_add(struct providers *p, struct scanned_node *n,

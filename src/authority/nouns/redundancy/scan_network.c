@@ -59,13 +59,31 @@ static struct providers count_relays(struct redundancy_scan *s, const struct rel
     return p;
 }
 
+/* A voter relays only while no node has the role relay-node, so a single new relay would replace it. */
+static void advise_relay(struct redundancy_scan *s, struct single_point *point,
+                         const struct providers *relays, bool in_region)
+{
+    if (point == NULL) {
+        return;
+    }
+    struct db_stmt *st = fsm_select(s->db,
+                                    "SELECT 1 FROM node_role_assignments WHERE node_id = ?"
+                                    " AND status = 'active' AND role IN (" CUT_RELAY_ROLES ")",
+                                    relays->last_working->id);
+    const bool has_role = scan_step(s, st);
+    db_done(st);
+    const char *one = in_region ? "choose another node of the intent's region, and run" : "";
+    const char *two = in_region ? "for each of two nodes of the intent's region, run"
+                                : "for each of two nodes, run";
+    single_point_advise(point, has_role ? one : two, "rap node role add NODE relay-node");
+}
+
 /* The relay of an organization is no single point, because that organization also uses the relays of the cluster. */
 static void find_single_relays(struct redundancy_scan *s)
 {
     const struct providers relays = count_relays(s, &(struct relay_choice){.entry_only = false});
     const struct providers entries = count_relays(s, &(struct relay_choice){.entry_only = true});
-    single_point_advise(single_point_if_alone(&relays, SINGLE_RELAY), "",
-                        "rap node role add NODE relay-node");
+    advise_relay(s, single_point_if_alone(&relays, SINGLE_RELAY), &relays, false);
     single_point_advise(single_point_if_alone(&entries, SINGLE_ENTRY_NODE), "",
                         "rap node role add NODE entry-node");
 }
@@ -88,8 +106,7 @@ static void find_single_intents(struct redundancy_scan *s)
         struct single_point *point = single_point_if_alone(&p, SINGLE_INTENT);
         single_point_add_subject(point, name);
         if (by_region) {
-            single_point_advise(point, "choose another node of the intent's region, and run",
-                                "rap node role add NODE relay-node");
+            advise_relay(s, point, &p, true);
         } else {
             single_point_advise(point, "create an intent for a region with two relays, and run",
                                 "rap intent delete %s", name);
@@ -122,19 +139,31 @@ static void find_single_required_roles(struct redundancy_scan *s)
         const struct providers p = count_role_holders(s, role);
         struct single_point *point = single_point_if_alone(&p, SINGLE_REQUIRED_ROLE);
         single_point_add_subject(point, role);
-        single_point_advise(point, "", "rap node role add NODE %s", role);
+        const char *protocol = role_desktop_kind(blob_str(role));
+        if (protocol != NULL) {
+            single_point_advise(point, "", "rap workspace open NODE %s", protocol);
+        } else if (strcmp(role, DESKTOP_ROLE) == 0) {
+            single_point_advise(point, "", "rap workspace open NODE");
+        } else {
+            single_point_advise(point, "", "rap node role add NODE %s", role);
+        }
     }
     db_done(st);
 }
 
 /* --- WireGuard gateways --- */
 
-static void note_gateway(const char *name, const struct providers *members)
+/* `rap pool add` prefers a pool to a gateway of the same name. */
+static void note_gateway(struct redundancy_scan *s, const char *id, const char *name,
+                         const struct providers *members)
 {
     struct single_point *point = single_point_if_alone(members, SINGLE_WIREGUARD_GATEWAY);
+    struct db_stmt *st = fsm_select(s->db, "SELECT 1 FROM egress_pools WHERE name = ?", name);
+    const bool is_ambiguous = scan_step(s, st);
+    db_done(st);
     single_point_add_subject(point, name);
     single_point_advise(point, "give a second node the same key file, settings and role, and run",
-                        "rap pool add %s NODE", name);
+                        "rap pool add %s NODE", is_ambiguous ? id : name);
 }
 
 static void find_single_gateways(struct redundancy_scan *s)
@@ -144,7 +173,7 @@ static void find_single_gateways(struct redundancy_scan *s)
     struct db_stmt *st = wireguard_gateway_members(s->db, fsm_level(s->fsm));
     while (scan_step(s, st)) {
         if (strcmp(id, db_col_text(st, "gateway_id")) != 0) {
-            note_gateway(name, &members);
+            note_gateway(s, id, name, &members);
             members = (struct providers){.working = 0};
             text_copy(id, sizeof id, blob_str(db_col_text(st, "gateway_id")));
             text_copy(name, sizeof name, blob_str(db_col_text(st, "gateway_name")));
@@ -152,7 +181,7 @@ static void find_single_gateways(struct redundancy_scan *s)
         providers_add_role(s, &members, scan_node(s, db_col_text(st, "node_id")), WIREGUARD_ROLE);
     }
     db_done(st);
-    note_gateway(name, &members);
+    note_gateway(s, id, name, &members);
 }
 
 /* --- subnets, exit nodes and site-to-site links --- */

@@ -2,6 +2,7 @@
 #include "authority/nouns/redundancy/scan.h"
 
 #include "authority/nouns/access/resource_target.h"
+#include "authority/nouns/membership/role.h"
 #include "wire/protocol.h"
 
 #define RESOURCE_NAME_SQL "iif(organization_id = '', name, organization_id || '/' || name)"
@@ -26,19 +27,55 @@ static void load_pool_members(struct redundancy_scan *s, const char *pool_id,
 }
 
 /* A member can fail for one resource, for example without its secret, and serve the others. */
+static struct service_verdict observe_member(struct redundancy_scan *s,
+                                             const struct scanned_node *n,
+                                             const struct uuid *resource_id)
+{
+    struct service_verdict verdict = {.failing = false};
+    if (n->presence == PRESENCE_ONLINE) {
+        s->observer->resource(s->observer->data, &n->uuid, resource_id, &verdict);
+    }
+    return verdict;
+}
+
 static struct providers count_servers(struct redundancy_scan *s, const struct pool_members *members,
                                       const struct uuid *resource_id)
 {
     struct providers p = {.working = 0};
     for (size_t i = 0; i < members->count && p.working < 2; i++) {
-        struct scanned_node *n = members->all[i];
-        struct service_verdict verdict = {.failing = false};
-        if (n->presence == PRESENCE_ONLINE) {
-            s->observer->resource(s->observer->data, &n->uuid, resource_id, &verdict);
-        }
-        providers_add(&p, n, &verdict);
+        const struct service_verdict verdict = observe_member(s, members->all[i], resource_id);
+        providers_add(&p, members->all[i], &verdict);
     }
     return p;
+}
+
+/* Any member serves a native client, but a browser needs a member that runs the worker of the protocol. */
+static void find_single_desktop_worker(struct redundancy_scan *s,
+                                       const struct pool_members *members, struct db_stmt *resource,
+                                       const struct uuid *resource_id)
+{
+    char role[PROTOCOL_MAX_BYTES + sizeof "-worker"];
+    const char *protocol = db_col_text(resource, "protocol");
+    const char *candidate = "NODE";
+    struct providers workers = {.working = 0};
+    (void)snprintf(role, sizeof role, "%s-worker", protocol);
+    if (role_desktop_kind(blob_str(role)) == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < members->count && workers.working < 2; i++) {
+        struct scanned_node *n = members->all[i];
+        const struct service_verdict verdict = observe_member(s, n, resource_id);
+        if (!node_has_role(s->db, n->id, role)) {
+            candidate = n->presence == PRESENCE_ONLINE && !verdict.failing ? n->name : candidate;
+        } else if (verdict.failing) {
+            providers_add(&workers, n, &verdict);
+        } else {
+            providers_add_role(s, &workers, n, role);
+        }
+    }
+    struct single_point *point = single_point_if_alone(&workers, SINGLE_DESKTOP);
+    single_point_add_subject(point, db_col_text(resource, "name"));
+    single_point_advise(point, "", "rap workspace open %s %s", candidate, protocol);
 }
 
 static void scan_pool(struct redundancy_scan *s, const char *pool_id, const char *pool_name)
@@ -46,7 +83,7 @@ static void scan_pool(struct redundancy_scan *s, const char *pool_id, const char
     struct pool_members members;
     load_pool_members(s, pool_id, &members);
     struct db_stmt *st = fsm_select(s->db,
-                                    "SELECT id, " RESOURCE_NAME_SQL " AS name"
+                                    "SELECT id, protocol, " RESOURCE_NAME_SQL " AS name"
                                     " FROM organization_resources WHERE egress_pool_id = ?"
                                     " AND id NOT IN (SELECT id FROM vpn_connections)",
                                     pool_id);
@@ -59,6 +96,9 @@ static void scan_pool(struct redundancy_scan *s, const char *pool_id, const char
         struct single_point *point = single_point_if_alone(&servers, SINGLE_POOL);
         single_point_add_subject(point, db_col_text(st, "name"));
         single_point_advise(point, "", "rap pool add %s NODE", pool_name);
+        if (servers.working > 1) {
+            find_single_desktop_worker(s, &members, st, &resource_id);
+        }
     }
     db_done(st);
 }
