@@ -25,6 +25,7 @@ static struct {
     int client_fd;
     struct fabric_stream streams[16]; /* of the current connection, in the order of opening */
     size_t opened;
+    unsigned local_requests, local_open;
 } scene;
 
 static struct uuid member_id(unsigned member)
@@ -89,6 +90,34 @@ bool __wrap_fabric_peer_rtt(const struct fabric *f, const struct uuid *id, uint3
     (void)f;
     *ret_us = 6000u * id->b[0];
     return true;
+}
+
+/* --- this node as a member, which answers each request and leaves its stream open --- */
+
+static struct way *open_local_way(struct access *a, const struct uuid *entry, struct blob request,
+                                  const struct access_link *link)
+{
+    (void)entry;
+    (void)request;
+    (void)link;
+    scene.local_requests++;
+    scene.local_open++;
+    return (struct way *)a;
+}
+
+static void answer_local_way(struct way *w)
+{
+    AUTO_BUF(frame, 256);
+    (void)w;
+    msg_encode(&access_answer_desc, &(struct access_answer){.node_id = scene.a.node_id}, &frame);
+    assert_int_equal(entry_local_link(&scene.c).send(&scene.c, buf_blob(&frame)), 0);
+}
+
+static void close_local_way(struct way *w, int rc)
+{
+    (void)w;
+    assert_int_equal(rc, 0);
+    scene.local_open--;
 }
 
 /* --- the client --- */
@@ -328,6 +357,20 @@ static void test_a_desktop_logs_in_only_at_the_member_that_has_won(void **state)
     assert_true(await_attempt(3, 2)->request.look);
 }
 
+/* A forgotten stream would call back into the client after the client has been freed. */
+static void test_the_local_probe_ends_before_the_request_follows(void **state)
+{
+    static const struct access_serving serving = {
+        .way_open = open_local_way, .way_begin = answer_local_way, .way_gone = close_local_way};
+    (void)state;
+    scene.a.cfg.serving = &serving;
+    scene.a.node_id = member_id(1);
+    begin_connection("rdp", 3, (struct access_request){.stream = 1, .desk = true});
+    expect_answer(0, 1, 0);
+    assert_int_equal(scene.local_requests, 2);
+    assert_int_equal(scene.local_open, 1);
+}
+
 static void test_a_bound_or_resumed_connection_stays_at_its_member(void **state)
 {
     (void)state;
@@ -369,6 +412,7 @@ int main(void)
         TEST(test_a_silent_member_is_raced_and_demoted_although_the_client_gives_up),
         TEST(test_a_slow_member_may_still_win_and_keeps_its_rank),
         TEST(test_a_desktop_logs_in_only_at_the_member_that_has_won),
+        TEST(test_the_local_probe_ends_before_the_request_follows),
         TEST(test_a_bound_or_resumed_connection_stays_at_its_member),
         TEST(test_a_hold_resumes_at_its_member_and_else_at_another),
     };

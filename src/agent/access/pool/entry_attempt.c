@@ -105,19 +105,25 @@ static void drop_attempt_stream(const struct attempts *all, struct attempt *t)
     t->stream = NULL;
 }
 
+static void close_local_way(struct client *c)
+{
+    struct way *w = c->way;
+    if (w != NULL) {
+        c->way = NULL;
+        c->a->cfg.serving->way_gone(w, 0);
+    }
+}
+
 static void cancel_other_attempts(struct attempts *all, const struct attempt *winner)
 {
-    struct client *c = all->c;
     for (struct attempt *t = all->of; t < all->of + all->members.count; t++) {
         if (t == winner || !is_pending(t)) {
             continue;
         }
         t->state = ATTEMPT_UNTRIED;
         drop_attempt_stream(all, t);
-        if (is_local_attempt(all, t) && c->way != NULL) {
-            struct way *w = c->way;
-            c->way = NULL;
-            all->a->cfg.serving->way_gone(w, 0);
+        if (is_local_attempt(all, t)) {
+            close_local_way(all->c);
         }
     }
 }
@@ -296,6 +302,7 @@ static bool take_step(struct attempts *all)
     if (t != NULL) {
         all->chosen = NULL;
         cancel_other_attempts(all, t);
+        close_local_way(all->c); /* a check of the target ends only after its answer */
         begin_attempt(all, t, true);
         return true;
     }
