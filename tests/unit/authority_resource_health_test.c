@@ -1,4 +1,5 @@
 /* What the leader makes of the faults that the members of a pool report. */
+#include "authority/api/call_impl.h"
 #include "authority/authority_impl.h"
 #include "authority/maintenance/alerts.h"
 #include "authority/node_api/resource_health.h"
@@ -252,6 +253,39 @@ static void test_many_failures_leave_another_organization_its_own_alert(void **s
     assert_string_equal(l->alert.title, "Resource db is failing on n1 (target unreachable)");
 }
 
+/* The leader's report and the state of the authority that answers can be of different moments. */
+static void test_a_member_is_not_listed_as_both_failing_and_offline(void **state)
+{
+    struct leader *l = *state;
+    struct pending_call call = {.a = &l->a};
+    struct resource_healths healths;
+    struct mp_writer w;
+    struct mp_doc d;
+    char problem[RESOURCE_PROBLEM_MAX + 1];
+    AUTO_BUF(row, 256);
+    AUTO_BUF(out, 4096);
+    (void)report(l, 1, PROBE_SECRET_MISSING, 1);
+    buf_init(&call.observed, 4096);
+    mp_writer_init(&w, &call.observed);
+    resource_healths_observe(&l->a, &healths);
+    resource_healths_put(&healths, &w);
+    resource_healths_fini(&healths);
+    assert_int_equal(db_exec(state_db(&l->a), "UPDATE nodes SET health_status = 'stale'", NULL), 0);
+
+    mp_writer_init(&w, &row);
+    mp_doc_begin(&w, &d);
+    mp_doc_str(&w, &d, "id", l->db);
+    mp_doc_uuid(&w, &d, "egress_pool_id", &l->pool_id);
+    mp_doc_end(&w, &d);
+    mp_writer_init(&w, &out);
+    mp_doc_begin(&w, &d);
+    observed_put_resource(&call, buf_blob(&row), &w, &d);
+    mp_doc_end(&w, &d);
+    buf_fini(&call.observed);
+    mp_find_str(buf_blob(&out), "problem", problem, sizeof problem);
+    assert_string_equal(problem, "works on 1 of 2: n1 (secret missing), n0 (offline)");
+}
+
 #define LEADER_TEST(name) cmocka_unit_test_setup_teardown(name, leader_setup, leader_teardown)
 
 int main(void)
@@ -263,6 +297,7 @@ int main(void)
         LEADER_TEST(test_a_new_leader_keeps_the_alert_until_every_member_has_reported),
         LEADER_TEST(test_a_new_leader_keeps_the_alert_about_many_resources),
         LEADER_TEST(test_many_failures_leave_another_organization_its_own_alert),
+        LEADER_TEST(test_a_member_is_not_listed_as_both_failing_and_offline),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

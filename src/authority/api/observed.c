@@ -94,9 +94,23 @@ void observed_put_role(struct pending_call *pc, struct blob row, struct mp_write
     role_coverage_put(&coverage, w, d);
 }
 
-/* Also appends them to the summary of the problem. */
-static void put_offline_members(struct pending_call *pc, struct blob row, struct buf *problem,
-                                struct mp_writer *w, struct mp_doc *d)
+static bool lists_failing_node(struct blob result, const char *name)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(result, "failing_nodes"));
+    for (uint32_t left = mp_get_array(&r, POOL_MEMBERS_MAX); left > 0; left--) {
+        char failing[NAME_MAX_BYTES + 1];
+        mp_find_str(mp_skip(&r), "node_name", failing, sizeof failing);
+        if (strcmp(failing, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Also appends them to the summary of the problem. The leader's `result` is of another moment than the state, and takes precedence. */
+static void put_offline_members(struct pending_call *pc, struct blob row, struct blob result,
+                                struct buf *problem, struct mp_writer *w, struct mp_doc *d)
 {
     char pool_id[UUID_TEXT_MAX];
     uint32_t count = 0;
@@ -105,11 +119,14 @@ static void put_offline_members(struct pending_call *pc, struct blob row, struct
     const size_t at = mp_list_begin(w);
     if (pool_id[0] != '\0') {
         struct db_stmt *st = pool_offline_members(state_db(pc->a), pool_id);
-        for (; db_step(st) == 1; count++) {
-            mp_put_str(w, db_col_text(st, "name"));
-            if (count < RESOURCE_NODES_NAMED_MAX) {
-                buf_addf(problem, "%s%s (offline)", problem->len > 0 ? ", " : "",
-                         db_col_text(st, "name"));
+        while (db_step(st) == 1) {
+            const char *name = db_col_text(st, "name");
+            if (lists_failing_node(result, name)) {
+                continue;
+            }
+            mp_put_str(w, name);
+            if (count++ < RESOURCE_NODES_NAMED_MAX) {
+                buf_addf(problem, "%s%s (offline)", problem->len > 0 ? ", " : "", name);
             }
         }
         db_done(st);
@@ -159,7 +176,7 @@ void observed_put_resource(struct pending_call *pc, struct blob row, struct mp_w
     mp_find_str(result, "problem", failing, sizeof failing);
     buf_add_str(&problem, failing);
     put_resource_health(result, checked, w, d);
-    put_offline_members(pc, row, &problem, w, d);
+    put_offline_members(pc, row, result, &problem, w, d);
     mp_doc_str(w, d, "problem", problem.len == 0 ? NULL : buf_cstr(&problem));
 }
 
