@@ -354,11 +354,12 @@ class MysqlService(Service):
 
 
 class RejectingVnc(Service):
-    """The only protocol whose login precedes the member's answer. The server rejects every password."""
+    """The only protocol whose login precedes the member's answer. The server rejects every password with `verdict`, and
+    closes the connection."""
 
     protocol, secret = "vnc", b"wrong"
 
-    def __init__(self, lab):
+    def __init__(self, lab, verdict=b"\0\0\0\1"):
         self.failed_logins = 0
 
         def reject(connection, *_):
@@ -368,5 +369,5 @@ class RejectingVnc(Service):
                 connection.sendall(b"\0\0\0\2" + bytes(16))
                 if len(client.read(16)) == 16:
                     self.failed_logins += 1
-                    connection.sendall(b"\0\0\0\1")
+                    connection.sendall(verdict)
         self.serve(lab, socketserver.TCPServer(("127.0.0.1", 0), reject))

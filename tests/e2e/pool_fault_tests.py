@@ -76,6 +76,9 @@ def check_failed_logins(lab, postgres):
     vnc = RejectingVnc(lab)
     r = lab.user.rap("connect", lab.publish(vnc, members, "three"), "--stdio")
     expect("rejected the credential" in r.err and vnc.failed_logins == 2, "two of three members log in", r, vnc.failed_logins)
+    vnc = RejectingVnc(lab, verdict=b"")
+    r = lab.user.rap("connect", lab.publish(vnc, members, "three"), "--stdio")
+    expect(r.rc != OK and vnc.failed_logins == 2, "a login without a verdict counts as failed", r, vnc.failed_logins)
 
 
 def check_error_when_all_members_fail(lab, postgres):

@@ -46,6 +46,10 @@ void signing_log_failure(const struct signing *g, enum sign_in_fault fault, int 
     const bool by_client = g->open && (rc == -ERR_MALFORMED || rc == -ERR_TOO_LARGE);
     /* Once the stream is open, a user can cause the database's refusal, which must not change the node's status. */
     const bool by_database = fault == SIGN_IN_FAULT_DATABASE && (g->open || !g->talk.refuses_node);
+    /* A server that gives no verdict may still have counted the login, so the entry node must count it too. */
+    if (!g->open && g->talk.has_sent_password) {
+        egress_set_fault(g->stream, MEMBER_FAULT_CREDENTIAL);
+    }
     if (!by_client && !by_database) {
         egress_note_outcome(g->stream, signing_member_fault(g, fault), em->text);
     }

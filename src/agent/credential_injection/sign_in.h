@@ -72,7 +72,7 @@ struct sign_in {
     /* PostgreSQL: the caller's, or NULL. It is tried if the client names no database, and the role has none of its own. */
     const char *fallback_database;
     bool uses_fallback;
-    bool has_sent_password; /* PostgreSQL: or a proof of it, on this connection */
+    bool has_sent_password; /* PostgreSQL, VNC: or a proof of it, and the verdict is due */
     /* The results of a database login. */
     char postgres_database[64]; /* "": the user's default */
     uint32_t mysql_id;

@@ -109,6 +109,7 @@ static int service_result(struct sign_in *s, struct errmsg *em)
     }
     uint32_t result = read_u32(s->from_service.data);
     sign_in_drop(&s->from_service, 4);
+    s->has_sent_password = false;
     if (result == 0) {
         return let_in(s);
     }
@@ -128,6 +129,7 @@ static int service_challenge(struct sign_in *s, struct errmsg *em)
     password_vnc(s->secret, s->from_service.data, answer);
     sign_in_drop(&s->from_service, sizeof answer);
     buf_add(&s->to_service, answer, sizeof answer);
+    s->has_sent_password = true;
     return sign_in_next(s, service_result);
 }
 
