@@ -95,6 +95,18 @@ def test_wireguard_devices_follow_the_floating_address_after_a_cut_link_and_back
     expect_failover(c, devices, "the carrier is lost", lambda: c.floating.cut(first), second)
 
 
+def test_wireguard_guard_against_roaming_returns_after_a_firewall_reload(env):
+    """Debian's nftables.conf begins with `flush ruleset`."""
+    c = GatewayGroup(env)
+    space = c.net.space_of("g1")
+
+    def guard():
+        return run_rap("ip", "netns", "exec", space, "nft", "list", "table", "inet", "rap_gateway_guard").out
+    expect(f"udp sport {PORT}" in (before := guard()), "the guard has the rule against roaming", before)
+    c.net.inside(space, "nft", "flush ruleset")
+    wait_until(lambda: guard() == before, "the guard to return", 10)
+
+
 def health_status(c, node):
     """What a load balancer on another host sees."""
     try:

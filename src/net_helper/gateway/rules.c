@@ -3,6 +3,7 @@
  * that leads to its listener. */
 #include "net_helper/gateway/rules.h"
 
+#include "net_helper/nftables/inspect.h"
 #include "net_helper/nftables/rule.h"
 #include "wire/messages/gateway_host.h"
 
@@ -153,6 +154,16 @@ int gateway_rules_set(const struct gateway_settings *settings, uid_t node_uid)
     NFT_APPEND(CHAIN("output"), TO_EITHER, nft_drop());
     add_detour(gateway_detour_address(settings));
     add_guard(to_listener);
+    add_roaming_guard((uint16_t)settings->port);
+    return nft_commit();
+}
+
+int gateway_rules_restore_guard(const struct gateway_settings *settings)
+{
+    if (nft_chain_exists(GUARD("output"))) {
+        return 0;
+    }
+    add_guard(nft_equals(FIELD_IP_DADDR, settings->services.base));
     add_roaming_guard((uint16_t)settings->port);
     return nft_commit();
 }

@@ -308,6 +308,7 @@ static void run(int mailbox)
         }
         if (keep && links_now_ms() >= mend_at_ms) {
             mend_at_ms = links_now_ms() + MEND_MS;
+            (void)gateway_rules_restore_guard(&settings); /* the next round tries again */
             const int rc = set_routes();
             keep = rc == 0 || refuse("an interface of the gateway is unusable", strerror(-rc));
         }
