@@ -8,7 +8,7 @@ import os
 import subprocess
 import sys
 
-from lib import OK, expect, items, wait_until
+from lib import DENIED, OK, expect, items, wait_until
 from netns import NetCluster, ip
 from services import Person, Sshd, spawn
 
@@ -91,6 +91,37 @@ def test_a_pool_uses_its_nearest_member_until_that_member_fails(env):
     os.set_blocking(scene.last_command.stderr.fileno(), False)
     wait_until(lambda: b"the session continues" in (scene.last_command.stderr.readline() or b""),
                "`rap connect` to move its session to the remaining member")
+
+
+def test_rap_connect_outlasts_the_replacement_of_every_member(env):
+    """The members are an ordinary node, an authority, and the user's own node. Each learns of its removal at another moment."""
+    scene = PoolScene(env, members=2)
+    c, admin = scene.c, scene.admin
+    admin.ok("pool", "remove", "p", "n3", "--yes")
+    ask = scene.connect("ana")
+    command = scene.last_command
+    os.set_blocking(command.stderr.fileno(), False)
+
+    def wait_moved(successor):
+        def has_moved():
+            expect(command.poll() is None, "`rap connect` still runs", command.poll())
+            return b"the session continues" in (command.stderr.readline() or b"")
+        wait_until(has_moved, f"the session to move to {successor.name}")
+        expect((used := ask(3)[0]) == {successor.name: 3}, f"{successor.name} serves", used)
+
+    for former, successor in ((c.n2, c.a1), (c.a1, c.n1), (c.n1, c.n2), (c.n2, c.n3)):
+        admin.ok("pool", "add", "p", successor.name, "--yes")
+        admin.ok("pool", "remove", "p", former.name, "--yes")
+        wait_moved(successor)
+
+    admin.ok("pool", "add", "p", "n2", "--yes")
+    c.n3.kill9()
+    wait_moved(c.n2)
+
+    admin.ok("pool", "add", "p", "a1", "--yes")
+    session = wait_until(lambda: [s for s in items(admin.cli("session", "list")) if s["egress_node_name"] == "n2"], "the session")
+    admin.ok("session", "end", session[0]["id"], "--yes")
+    expect(command.wait(10) == DENIED, "an ended session does not move", command.stderr.read())
 
 
 def test_a_relayed_member_is_ranked_by_its_whole_path(env):

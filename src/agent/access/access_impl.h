@@ -24,6 +24,8 @@
 #define HOST_CONNECTIONS_MAX 4096 /* that begin on this host */
 #define CLIENTS_MAX (2 * HOST_CONNECTIONS_MAX) /* on the local socket: connections and control streams */
 #define TO_ONE_NODE_MAX 2000      /* connections, and as many control streams: both fit in fabric_limits.streams_per_session */
+/* A serving node ends a session with this text if it no longer has the lease. Entry nodes of other releases compare it. */
+#define LEASE_GONE_TEXT "the lease was revoked"
 #define LEASE_WAIT_MS 5000        /* for the configuration that has a lease */
 #define DIAL_MS 10000
 

@@ -167,7 +167,7 @@ void egress_check_sessions(struct access *a)
                                rc == -ERR_EXPIRED ? "lease_expired" : "lease_ended",
                                cut_off              ? "the serving node cannot reach an authority"
                                : rc == -ERR_EXPIRED ? "the lease has expired"
-                                                    : "the lease was revoked");
+                                                    : LEASE_GONE_TEXT);
         }
     }
     a->rechecked_at_ms = now_ms;

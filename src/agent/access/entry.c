@@ -23,6 +23,7 @@
 #include "wire/messages/ssh_login.h"
 
 #define NEW_MS 10000
+#define DISMISSAL_WAIT_MS 2000 /* for the configuration that explains it */
 
 static void client_free(struct client *c)
 {
@@ -110,7 +111,7 @@ static int send_first_answer(struct client *c, struct blob frame)
 void entry_opened(struct client *c, const struct access_answer *answer, struct blob frame)
 {
     c->state = CL_RELAYING;
-    c->may_move = c->is_pooled && !c->connection && answer->hold_may_move;
+    c->may_move = !c->network && !c->connection && answer->hold_may_move;
     entry_network_answered(c, answer);
     if (send_first_answer(c, frame) != 0 &&
         c->way == NULL) { /* a way is still in use by the caller */
@@ -134,7 +135,8 @@ static void on_stream_frame(struct fabric_stream *s, void *data, struct blob fra
         entry_attempt_answered(c, s, frame);
         return;
     }
-    if (take_fault_notice(c, frame) || (OS_HAS_LOANS && entry_loan_peer_frame(c, frame))) {
+    if (take_fault_notice(c, frame) || entry_hold_take_dismissal(c, frame) ||
+        (OS_HAS_LOANS && entry_loan_peer_frame(c, frame))) {
         return;
     }
     if (entry_queue_add(c, frame) != 0) {
@@ -150,7 +152,7 @@ static void on_stream_closed(struct fabric_stream *s, void *data, int rc)
         return;
     }
     c->stream = NULL;
-    if (c->state != CL_ENDED) {
+    if (c->state != CL_ENDED && c->dismissed_ms == 0) {
         end(c); /* the client sees a way that ended, and looks for another one */
     }
 }
@@ -179,7 +181,10 @@ static int link_send(void *data, struct blob frame)
         entry_attempt_answered(c, NULL, frame);
         return 0;
     }
-    return take_fault_notice(c, frame) ? 0 : frame_pipe_send(&c->pipe, frame);
+    if (take_fault_notice(c, frame) || entry_hold_take_dismissal(c, frame)) {
+        return 0;
+    }
+    return frame_pipe_send(&c->pipe, frame);
 }
 
 static void link_close(void *data)
@@ -188,7 +193,7 @@ static void link_close(void *data)
     c->way = NULL;
     if (c->attempts != NULL) {
         entry_attempt_closed(c, NULL, 0);
-    } else if (c->state != CL_ENDED) {
+    } else if (c->state != CL_ENDED && c->dismissed_ms == 0) {
         end(c);
     }
 }
@@ -578,6 +583,17 @@ void entry_accept(uv_stream_t *listener, int status)
     }
 }
 
+static void end_without_lease(struct client *c)
+{
+    uint8_t bye[DUCT_BYE_MAX];
+    size_t len = duct_put_bye(-ERR_LEASE_ENDED, "the lease was revoked or has expired", bye);
+    if (OS_HAS_LOANS) {
+        entry_loan_return(c);
+    }
+    (void)frame_pipe_send_always(&c->pipe, blob_of(bye, len));
+    end(c);
+}
+
 void entry_recheck(struct access *a)
 {
     int64_t now_ms = clock_wall_ms();
@@ -595,14 +611,7 @@ void entry_recheck(struct access *a)
             (void)ask_anew(c);
         } else if (c->state == CL_RELAYING &&
                    lease_look(&a->leases, &c->lease_id, now_ms, &line) != 0) {
-            uint8_t bye[DUCT_BYE_MAX];
-            size_t len = duct_put_bye(-ERR_LEASE_ENDED, "the lease was revoked or has expired",
-                                      bye);
-            if (OS_HAS_LOANS) {
-                entry_loan_return(c);
-            }
-            (void)frame_pipe_send_always(&c->pipe, blob_of(bye, len));
-            end(c);
+            end_without_lease(c);
         }
     }
 }
@@ -620,6 +629,9 @@ void entry_tick(struct access *a, uint64_t now_ms)
         entry_queue_charge(c);
         if (entry_network_must_reopen(c) || entry_queue_must_reopen(c) || entry_hold_must_move(c)) {
             interrupt(c);
+        } else if (c->state == CL_RELAYING && c->dismissed_ms != 0 &&
+                   now_ms > c->dismissed_ms + DISMISSAL_WAIT_MS) {
+            end_without_lease(c);
         }
         entry_notify_path(c);
         entry_attempts_tick(c, now_ms);

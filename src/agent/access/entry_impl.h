@@ -38,9 +38,10 @@ struct client {
     bool needs_recording; /* the serving node must confirm that it records the session */
     char protocol[PROTOCOL_MAX_BYTES + 1]; /* of the lease */
     bool network; /* any of its nodes may be needed at once, and the client has pauses of its own */
-    bool is_pooled; /* the lease lists several serving nodes, and is not for a subnet */
-    bool may_move;  /* the hold of a session may leave its serving node */
-    bool asked;     /* for a lease: once is enough */
+    bool is_pooled;        /* the lease lists several serving nodes, and is not for a subnet */
+    bool may_move;         /* the hold of a session may leave its serving node */
+    uint64_t dismissed_ms; /* when the serving node ended the hold for lack of the lease; or 0 */
+    bool asked;            /* for a lease: once is enough */
     bool asking; /* an authority has our question: the client waits for it even when it is gone */
     bool gone;
     bool confined;     /* by ACCESS_CONFINE */
@@ -81,6 +82,9 @@ int entry_open_stream(const struct client *c, const struct uuid *node_id,
                       struct fabric_stream **ret);
 /* Whether the hold of a session should be interrupted, so that the client resumes it at another member of the pool. */
 bool entry_hold_must_move(const struct client *c);
+/* A node that has left the pool loses the lease, as it would after a revocation, and ends the session. Only this node's configuration
+ * tells the two cases apart, and it may arrive later. Returns true if the frame is such an end, which the client must not get yet. */
+bool entry_hold_take_dismissal(struct client *c, struct blob frame);
 /* Appends the serving node's answer for the client. The answer to a `look` gets the document {path, reason}. The path is
  * direct, relayed or local. The document names no relay. */
 void entry_encode_answer(const struct client *c, const struct access_answer *answer,

@@ -1,6 +1,7 @@
 /* The path of a request to the serving node: whether there is one, and its kind for `rap ping` and `rap status`. */
 #include "agent/access/entry_impl.h"
 
+#include "base/clock.h"
 #include "fabric/carried.h"
 
 #include <unistd.h>
@@ -151,10 +152,52 @@ int entry_open_stream(const struct client *c, const struct uuid *node_id,
     return fabric_stream_open(cfg->fabric, &to, vtab, data, ret);
 }
 
+struct lease_members {
+    bool has_own, has_other; /* `own` is the client's serving node */
+};
+
+/* The pool may have changed since the hold was opened. */
+static struct lease_members current_members(const struct client *c)
+{
+    const struct access_config *cfg = &c->a->cfg;
+    struct lease_members found = {.has_own = false};
+    struct config_lease l;
+    struct mp_reader r;
+    if (lease_find(cfg->config(cfg->data), &(struct lease_wanted){.id = &c->lease_id},
+                   clock_wall_ms(), &l) != 0) {
+        return found;
+    }
+    mp_reader_init(&r, l.egress.raw);
+    for (uint32_t i = 0; i < l.egress.count; i++) {
+        const struct uuid id = mp_get_uuid(&r);
+        found.has_own = found.has_own || uuid_equal(&id, &c->egress);
+        found.has_other = found.has_other || !uuid_equal(&id, &c->egress);
+    }
+    return found;
+}
+
 bool entry_hold_must_move(const struct client *c)
 {
-    return c->state == CL_RELAYING && c->may_move && c->stream != NULL &&
-           fabric_stream_away_ms(c->stream) > HOLD_AWAY_MS;
+    if (c->state != CL_RELAYING || !c->may_move) {
+        return false;
+    }
+    if (c->dismissed_ms != 0) {
+        return !current_members(c).has_own;
+    }
+    return c->stream != NULL && fabric_stream_away_ms(c->stream) > HOLD_AWAY_MS &&
+           current_members(c).has_other;
+}
+
+bool entry_hold_take_dismissal(struct client *c, struct blob frame)
+{
+    char why[DUCT_WHY_MAX];
+    int rc;
+    if (!c->may_move || !duct_is_bye(frame, &rc, why) || rc != -ERR_LEASE_ENDED ||
+        strcmp(why, LEASE_GONE_TEXT) != 0 || !current_members(c).has_other) {
+        return false;
+    }
+    c->dismissed_ms = clock_mono_ms();
+    return true;
 }
 
 void entry_notify_path(struct client *c)

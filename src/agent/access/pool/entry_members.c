@@ -23,10 +23,12 @@ static bool is_denied(const struct client *c, const struct uuid *egress)
     return i != NULL && i->kind == MESH_INTENT_DENY && i->via == MESH_VIA_ANY;
 }
 
-/* A session's hold carries no data, so it may resume at any member. */
-static bool is_bound(const struct client *c, const struct access_request *rq)
+/* A session's hold carries no data, so it may resume at any member, also at the last one of its pool. */
+static bool is_bound(const struct client *c, const struct access_request *rq,
+                     const struct config_lease *l)
 {
-    return !uuid_is_nil(&rq->egress_node_id) && !(c->is_pooled && rq->resume && rq->stream == 0);
+    const bool may_move = !c->network && l->egress.count > 0 && rq->resume && rq->stream == 0;
+    return !uuid_is_nil(&rq->egress_node_id) && !may_move;
 }
 
 static void add_member(const struct client *c, const struct uuid *id, bool denied,
@@ -48,14 +50,14 @@ static struct member_list list_members(const struct client *c, const struct conf
     entry_decode_request(c, &rq);
     /* A full list may be a part of a larger pool. The serving node itself refuses the stream if it has left the pool. */
     if (c->is_pooled && rq.resume && rq.stream != 0 && l->egress.count == LEASE_EGRESS_MAX &&
-        is_bound(c, &rq)) {
+        is_bound(c, &rq, l)) {
         add_member(c, &rq.egress_node_id, denied, &list);
         return list;
     }
     mp_reader_init(&r, l->egress.raw);
     for (uint32_t i = 0; i < l->egress.count; i++) {
         const struct uuid id = mp_get_uuid(&r);
-        if (!is_bound(c, &rq) || uuid_equal(&id, &rq.egress_node_id)) {
+        if (!is_bound(c, &rq, l) || uuid_equal(&id, &rq.egress_node_id)) {
             add_member(c, &id, denied, &list);
         }
     }
@@ -200,7 +202,7 @@ int entry_members_explain(const struct client *c, const struct config_lease *l, 
         return blame_intent(l, denial, -ERR_DENIED,
                             "blocks the path from this host to the serving node", em);
     }
-    if (allowed.count == 0 && is_bound(c, &rq)) {
+    if (allowed.count == 0 && is_bound(c, &rq, l)) {
         return errmsg_set(em, -ERR_LEASE_ENDED,
                           "the serving node was revoked or no longer serves this resource: run the "
                           "command again");
