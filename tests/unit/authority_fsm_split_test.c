@@ -324,6 +324,54 @@ static void test_a_gateway_that_leaves_ends_the_access_of_its_devices(void **sta
     lab_fini(&l);
 }
 
+static void test_a_gateway_continues_with_the_member_that_stays(void **state)
+{
+    (void)state;
+    enum { LEAVES = 3, STAYS = 4 };
+    struct lab l;
+    struct admin ana, phone[STAYS + 1];
+    const struct uuid device = fsm_fake_id(25, 1);
+    lab_init(&l);
+    admin_make(&l.w, 1, "ana", "auditor", "", &ana);
+    fsm_make_resource(&l.w, 1, "db", fsm_make_node(&l.w, 5, "n4"));
+    fsm_request_must(&l.w, "grant.create", "", "{\"user\":\"ana\",\"resource\":\"db\"}");
+    struct gateway_report report = {.key_of = LEAVES, .supports_groups = true, .device = device};
+    for (report.node = LEAVES; report.node <= STAYS; report.node++) {
+        fsm_request_must(&l.w, "role.assign", "",
+                         "{\"node\":\"n%u\",\"role\":\"" WIREGUARD_ROLE "\"}", report.node - 1);
+        fsm_must(&l.w, gateway_report(&l.w, &report));
+    }
+    fsm_request_must(&l.w, "pool.add", "n2", "{\"node\":\"n3\"}");
+    gateway_insert_device(&l.w, LEAVES, &device, "ana");
+    for (report.node = LEAVES; report.node <= STAYS; report.node++) {
+        struct admin *delegated = &phone[report.node];
+        *delegated = (struct admin){.device = device, .key = pki_key_generate()};
+        pki_key_public(delegated->key, delegated->public_key);
+        report.key = delegated->key;
+        fsm_must(&l.w, gateway_report(&l.w, &report));
+        fsm_must(&l.w, fsm_request_lease_at(&l.w, report.node, delegated, "db"));
+    }
+    assert_int_equal(begin(&l, (struct begin){0}), 0);
+    struct report r = good_report(&l);
+    r.role.role = blob_str(WIREGUARD_ROLE);
+    fsm_must(&l.w, finish(&l, r));
+    assert_int_equal(fsm_count(&l.w, "SELECT count(*) FROM service_channel_leases"), 1);
+    assert_int_not_equal(fsm_request_lease_at(&l.w, LEAVES, &phone[LEAVES], "db"), 0);
+    fsm_must(&l.w, fsm_request_lease_at(&l.w, STAYS, &phone[STAYS], "db"));
+
+    /* The node that has left still knows the key. A new key applies once that node is removed. */
+    report.node = report.key_of = STAYS;
+    fsm_must(&l.w, gateway_report(&l.w, &report));
+    assert_int_not_equal(fsm_request_lease_at(&l.w, STAYS, &phone[STAYS], "db"), 0);
+    fsm_request_must(&l.w, "pool.remove", "n2", "{\"node\":\"n2\"}");
+    fsm_must(&l.w, gateway_report(&l.w, &report));
+    fsm_must(&l.w, fsm_request_lease_at(&l.w, STAYS, &phone[STAYS], "db"));
+    pki_key_free(phone[LEAVES].key);
+    pki_key_free(phone[STAYS].key);
+    pki_key_free(ana.key);
+    lab_fini(&l);
+}
+
 /* Early removal is refused, other nodes go as they always did. */
 static void test_the_seed_of_an_open_split_stays_unless_forced(void **state)
 {
@@ -508,6 +556,7 @@ int main(void)
         cmocka_unit_test(test_each_gap_keeps_the_nodes),
         cmocka_unit_test(test_nodes_leave_at_once_and_the_seed_last),
         cmocka_unit_test(test_a_gateway_that_leaves_ends_the_access_of_its_devices),
+        cmocka_unit_test(test_a_gateway_continues_with_the_member_that_stays),
         cmocka_unit_test(test_the_seed_of_an_open_split_stays_unless_forced),
         cmocka_unit_test(test_a_cluster_of_its_seed_alone_takes_nobody),
         cmocka_unit_test(test_a_cancelled_split_lets_everybody_stay_and_the_seed_go),
