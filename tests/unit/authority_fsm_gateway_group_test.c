@@ -204,8 +204,6 @@ static void expect_excluded(struct scene *s, unsigned node, const char *problem)
     assert_true(problem == NULL ||
                 memmem(config.problem.data, config.problem.len, problem, strlen(problem)) != NULL);
     assert_int_equal(leases_at(s, node), 0);
-    assert_int_equal(
-        count_at(s, "SELECT count(*) FROM wireguard_delegations WHERE node_id = ?", node), 0);
     assert_int_not_equal(lease_at(s, node), 0);
 }
 
@@ -399,7 +397,7 @@ static void expect_gateway_without_e1(struct scene *s)
     char id[UUID_TEXT_MAX];
     assert_int_equal(leases_at(s, E1), 0);
     assert_int_equal(leases_at(s, E2), 1);
-    assert_int_equal(fsm_count(s->w, "SELECT count(*) FROM wireguard_delegations"), 1);
+    assert_int_not_equal(lease_at(s, E1), 0);
     expect_serving(s, E2);
     expect_phone(s, "state", "active");
     expect_phone(s, "gateway_name", "e1");
@@ -424,13 +422,13 @@ static void the_gateway_outlives_the_revocation_and_deletion_of_its_first_node(v
     fsm_request_must(s->w, "node.revoke", "e3", "{\"reason\":\"lost\"}");
     assert_int_equal(
         fsm_count(s->w, "SELECT count(*) FROM (SELECT 1 FROM wireguard_gateways UNION ALL SELECT 1"
-                        " FROM wireguard_members UNION ALL SELECT 1 FROM wireguard_delegations"
+                        " FROM wireguard_members"
                         " UNION ALL SELECT 1 FROM wireguard_addresses UNION ALL SELECT 1 FROM"
                         " admin_devices WHERE wireguard_host AND trust_state <> 'revoked')"),
         0);
 }
 
-static void a_removed_member_loses_its_delegations_and_leases(void **state)
+static void a_removed_member_loses_its_leases(void **state)
 {
     struct scene *s = *state;
     s->ana.secret = NULL;
@@ -452,7 +450,7 @@ static void a_removed_member_loses_its_delegations_and_leases(void **state)
     expect_serving(s, E1);
 }
 
-static void a_member_without_the_role_loses_its_delegations_and_leases(void **state)
+static void a_member_without_the_role_loses_its_leases(void **state)
 {
     static const char *const steps[][2] = {{"role.disable", "role.enable"},
                                            {"role.unassign", "role.assign"}};
@@ -464,6 +462,77 @@ static void a_member_without_the_role_loses_its_delegations_and_leases(void **st
         fsm_request_must(s->w, steps[i][1], "", ROLE_OF, "e1");
         report(s, .node = E1);
         expect_serving(s, E1);
+    }
+}
+
+/* The serving node reports a session that it opened while it had no contact with the authorities. */
+static void expect_late_session_of_phone(struct scene *s, unsigned entry)
+{
+    char web[UUID_TEXT_MAX];
+    struct cmd c = fsm_envelope(s->w, CMD_SESSION_REPORT);
+    c.actor_kind = blob_str(ACTOR_NODE);
+    c.actor_id = blob_str(fsm_id(&s->ids[WEB], web));
+    const struct session_report r = {
+        .session_id = fsm_fake_id(25, entry),
+        .event = SESSION_OPENED,
+        .egress_node_id = s->ids[WEB],
+        .entry_node_id = s->ids[entry],
+        .lease_id = fsm_fake_id(26, entry),
+        .resource_id = s->box,
+        .login = blob_str("ana"),
+        .device_key = blob_of(s->phone[entry].public_key, PKI_KEY_BYTES),
+        .opened_at_ms = s->w->now_ms};
+    fsm_must(s->w, fsm_do_cmd(s->w, c, &r));
+    assert_int_equal(count_at(s,
+                              "SELECT count(*) FROM access_sessions WHERE entry_node_id = ? AND"
+                              " device_name = 'phone' AND user_id IS NOT NULL",
+                              entry),
+                     1);
+}
+
+static void a_late_session_of_a_former_member_keeps_its_user_and_device(void **state)
+{
+    struct scene *s = *state;
+    join_and_lease(s, E3);
+    fsm_must(s->w, leave(s, E3));
+    expect_late_session_of_phone(s, E3);
+    fsm_request_must(s->w, "role.disable", "", ROLE_OF, "e2");
+    expect_late_session_of_phone(s, E2);
+    fsm_request_must(s->w, "node.revoke", "e1", "{\"reason\":\"lost\"}");
+    expect_late_session_of_phone(s, E1);
+}
+
+/* After a rollback, a node derives its delegated keys from the shared secret, as the first member once did. */
+static void the_only_member_can_register_the_key_of_a_former_member(void **state)
+{
+    struct scene *s = *state;
+    fsm_must(s->w, leave(s, E1));
+    fsm_must(s->w, gateway_report(s->w, &(struct gateway_report){.node = E2,
+                                                                 .key_of = E1,
+                                                                 .device = s->phone[E1].device,
+                                                                 .key = s->phone[E1].key}));
+    fsm_must(s->w, fsm_request_lease_at(s->w, E2, &s->phone[E1], "box"));
+    assert_int_not_equal(lease_at(s, E1), 0);
+}
+
+static void a_gateway_refuses_a_member_beyond_its_limit(void **state)
+{
+    struct scene *s = *state;
+    char name[16], json[64];
+    for (unsigned count = 2; count <= WIREGUARD_MEMBERS_MAX; count++) {
+        const struct gateway_report r = {
+            .node = NODE_END + count, .key_of = E1, .supports_groups = true};
+        (void)snprintf(name, sizeof name, "m%u", count + 1);
+        (void)snprintf(json, sizeof json, "{\"node\":\"%s\"}", name);
+        (void)fsm_make_node(s->w, r.node, name);
+        fsm_request_must(s->w, "role.assign", "", ROLE_OF, name);
+        fsm_must(s->w, gateway_report(s->w, &r));
+        if (count == WIREGUARD_MEMBERS_MAX) {
+            expect_refusal(s, fsm_request(s->w, &s->ana, "pool.add", "e1", json),
+                           "wireguard_member_limit_reached", "limit of 8 members");
+            fsm_must(s->w, leave(s, E2));
+        }
+        fsm_must(s->w, fsm_request(s->w, &s->ana, "pool.add", "e1", json));
     }
 }
 
@@ -663,8 +732,11 @@ int main(void)
         TEST(one_member_cannot_change_the_settings_of_the_gateway, setup_pair),
         TEST(the_settings_change_when_all_members_report_them, setup_pair),
         TEST(the_gateway_outlives_the_revocation_and_deletion_of_its_first_node, setup_pair),
-        TEST(a_removed_member_loses_its_delegations_and_leases, setup_pair),
-        TEST(a_member_without_the_role_loses_its_delegations_and_leases, setup_pair),
+        TEST(a_removed_member_loses_its_leases, setup_pair),
+        TEST(a_member_without_the_role_loses_its_leases, setup_pair),
+        TEST(a_late_session_of_a_former_member_keeps_its_user_and_device, setup_pair),
+        TEST(the_only_member_can_register_the_key_of_a_former_member, setup_pair),
+        TEST(a_gateway_refuses_a_member_beyond_its_limit, setup_pair),
         TEST(each_withdrawal_reaches_every_member, setup_pair),
         TEST(an_expired_device_gets_no_lease_from_any_member, setup_pair),
         TEST(a_late_handshake_of_another_member_is_ignored, setup_pair),

@@ -344,7 +344,7 @@ const struct reference reference_rules[] = {
            "rap split cancel", .only = "split_id IN (SELECT id FROM cluster_splits WHERE status = 'open')"),
     RULE(NODE, "service_channel_leases", "entry_node_id", CALL, CALL, .call = end_leases),
     RULE(NODE, "wireguard_members", "node_id", CALL, CALL, .call = leave_gateway, .since = LEVEL_GATEWAY_GROUPS),
-    RULE(NODE, "wireguard_delegations", "node_id", DELETE, DELETE, .since = LEVEL_GATEWAY_GROUPS),
+    RULE(NODE, "wireguard_delegations", "node_id", DELETE, KEEP, .since = LEVEL_GATEWAY_GROUPS), /* names late sessions */
     RULE(NODE, "admin_devices", "gateway_node_id", CALL, CALL, .call = end_gateway_devices),
     RULE(NODE, "wireguard_gateways", "node_id", CALL, CALL, .call = delete_single_gateway),
     KEPT(OTHER, "wireguard_members", "gateway_id", .since = LEVEL_GATEWAY_GROUPS),   /* A gateway ends with its last member, */

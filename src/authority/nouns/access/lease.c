@@ -300,8 +300,7 @@ static bool is_over(const struct fsm_ctx *x, int64_t ends_ms)
 /* A delegated key is known only at the device's own gateway, and only while that node has its role. */
 #define KEY_AT_NODE_                                                                        \
     "d.public_key = ?1 OR (d.delegated_key = ?1 AND d.gateway_node_id = ?2 AND " SQL_IS_GATEWAY("?2") ")"
-#define KEY_AT_MEMBER_ \
-    "d.public_key = ?1 OR d.id = " SQL_DELEGATED_DEVICE("?1 AND node_id = ?2 AND " SQL_IS_GATEWAY("?2"))
+#define KEY_AT_MEMBER_ "d.public_key = ?1 OR d.id = " SQL_DEVICE_AT_MEMBER("?1", "?2")
 #define LIMIT_ "coalesce(d.organization_id, '')"
 static int find_person(struct fsm_ctx *x, const struct fsm_node *entry, struct asking *a)
 {

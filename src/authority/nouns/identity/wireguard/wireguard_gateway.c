@@ -163,6 +163,23 @@ static int is_new_delegation(struct fsm_ctx *x, const struct reporter *r, const 
     return fsm_exists(st);
 }
 
+/* A release without groups derives the key from the gateway's shared secret, so a former member may have registered the same one. */
+static int release_key_of_former_member(struct fsm_ctx *x, const struct reporter *r, const char *id,
+                                        const char *key)
+{
+    if (x->v->level < LEVEL_GATEWAY_GROUPS) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "DELETE FROM wireguard_delegations WHERE public_key = ? AND device_id = ? AND node_id NOT"
+        " IN (SELECT node_id FROM wireguard_members WHERE gateway_id = ?)",
+        key);
+    db_bind_text(st, id);
+    db_bind_text(st, r->gateway_id);
+    return db_run(st);
+}
+
 static int check_key_is_unused(struct fsm_ctx *x, struct blob key, const char *key_hex)
 {
     struct db_stmt *st = fsm_select(x->db,
@@ -223,8 +240,8 @@ static int store_delegation(struct fsm_ctx *x, const struct reporter *r, struct 
         return fsm_wireguard_refuse_report(x, "a delegated key did not sign its delegation");
     }
     int rc = is_new_delegation(x, r, fsm_id(&d.device_id, id), fsm_hex(d.key, key));
-    if (rc != 1 || (rc = check_key_is_unused(x, d.key, key)) != 0 ||
-        (rc = replace_key(x, r, id, key)) != 0) {
+    if (rc != 1 || (rc = release_key_of_former_member(x, r, id, key)) != 0 ||
+        (rc = check_key_is_unused(x, d.key, key)) != 0 || (rc = replace_key(x, r, id, key)) != 0) {
         return rc;
     }
     return fsm_device_audit(x, "device_key_delegated", id, blob_of(NULL, 0));

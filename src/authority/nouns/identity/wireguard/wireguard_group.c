@@ -139,28 +139,11 @@ static int for_each_id(struct fsm_ctx *x, struct db_stmt *ids,
     return rc;
 }
 
-static int delete_delegations(struct fsm_ctx *x, const char *node_id)
+/* The node's delegations stay, because they identify the device in a session that is reported later. SQL_DEVICE_AT_MEMBER ignores
+ * them from now on. */
+static int end_device_leases(struct fsm_ctx *x, const char *node_id, const char *reason)
 {
-    struct node_ids devices = {0};
-    int rc = node_ids_read(
-        fsm_select(x->db,
-                   "SELECT device_id FROM wireguard_delegations WHERE node_id = ? ORDER BY 1",
-                   node_id),
-        "device_id", &devices);
-    for (size_t i = 0; rc == 0 && i < devices.count; i++) {
-        struct db_stmt *st = fsm_select(
-            x->db, "DELETE FROM wireguard_delegations WHERE node_id = ? AND device_id = ?",
-            node_id);
-        db_bind_text(st, devices.id[i]);
-        rc = db_run(st);
-    }
-    node_ids_fini(&devices);
-    return rc;
-}
-
-static int revoke_delegations(struct fsm_ctx *x, const char *node_id, const char *reason)
-{
-    const int rc = fsm_leases_end(
+    return fsm_leases_end(
         x,
         fsm_select(x->db,
                    "SELECT l.id FROM service_channel_leases l JOIN admin_devices d ON d.id ="
@@ -168,10 +151,6 @@ static int revoke_delegations(struct fsm_ctx *x, const char *node_id, const char
                    " ORDER BY l.id",
                    node_id),
         reason);
-    if (rc != 0) {
-        return rc;
-    }
-    return delete_delegations(x, node_id);
 }
 
 /* --- founding a gateway --- */
@@ -278,7 +257,7 @@ static int update_difference(struct fsm_ctx *x, const char *node_id)
     if ((rc = audit_member(x, "wireguard_member_suspended", node_id)) != 0) {
         return rc;
     }
-    return revoke_delegations(x, node_id, "gateway_member_suspended");
+    return end_device_leases(x, node_id, "gateway_member_suspended");
 }
 
 static int adopt_support_and_addresses(struct fsm_ctx *x, const char *node_id)
@@ -370,7 +349,7 @@ static int detach(struct fsm_ctx *x, const char *node_id, const char *reason)
 {
     int rc;
     if ((rc = audit_member(x, "wireguard_member_removed", node_id)) != 0 ||
-        (rc = revoke_delegations(x, node_id, reason)) != 0 ||
+        (rc = end_device_leases(x, node_id, reason)) != 0 ||
         (rc = set_gateway(x, node_id, NULL)) != 0) {
         return rc;
     }
@@ -407,7 +386,7 @@ int fsm_gateway_role_lost(struct fsm_ctx *x, const char *node_id, const char *re
         return rc;
     }
     return gateway_id[0] == '\0' ? delete_report(x, node_id)
-                                 : revoke_delegations(x, node_id, reason);
+                                 : end_device_leases(x, node_id, reason);
 }
 
 int fsm_gateway_forget_node(struct fsm_ctx *x, const char *node_id, enum object_event event,
@@ -565,7 +544,7 @@ int fsm_gateway_add_member(struct fsm_ctx *x, const char *gateway_id, const stru
     }
     /* The node's own gateway has no other member, and its devices are revoked. */
     if (own_id[0] != '\0' &&
-        ((rc = revoke_delegations(x, node->id, "gateway_member_removed")) != 0 ||
+        ((rc = end_device_leases(x, node->id, "gateway_member_removed")) != 0 ||
          (rc = delete_gateway(x, own_id, OBJECT_REVOKED, "gateway_member_removed")) != 0)) {
         return rc;
     }

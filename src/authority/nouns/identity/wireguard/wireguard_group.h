@@ -21,6 +21,11 @@
     "EXISTS (SELECT 1 FROM wireguard_members s WHERE s.gateway_id = " w ".node_id AND " SQL_MAY_SERVE("s") ")"
 /* SQL: the id of the device for which a node has registered the key. */
 #define SQL_DELEGATED_DEVICE(key) "(SELECT device_id FROM wireguard_delegations WHERE public_key = " key ")"
+/* SQL: the id of that device, if the key is the node's own and the node may now serve the device's gateway. */
+#define SQL_DEVICE_AT_MEMBER(key, node)                                                                 \
+    "(SELECT k.device_id FROM wireguard_delegations k JOIN admin_devices e ON e.id = k.device_id JOIN"  \
+    " wireguard_members p ON p.node_id = k.node_id AND p.gateway_id = e.gateway_node_id WHERE"          \
+    " k.public_key = " key " AND k.node_id = " node " AND " SQL_MAY_SERVE("p") ")"
 /* SQL: the login of the device with the key ?1, which is its own or a delegated one. */
 #define SQL_LOGIN_OF_KEY                                                                            \
     "SELECT u.login FROM admin_devices d JOIN admin_users u ON u.id = d.user_id WHERE d.public_key" \
@@ -68,7 +73,7 @@ int fsm_gateway_add_member(struct fsm_ctx *x, const char *gateway_id, const stru
 int fsm_gateway_remove_member(struct fsm_ctx *x, const char *gateway_id,
                               const struct fsm_node *node);
 
-/* Ends the leases that the node has for devices, and deletes its delegations. */
+/* Ends the leases that the node has for devices. */
 int fsm_gateway_role_lost(struct fsm_ctx *x, const char *node_id, const char *reason);
 /* Call when a node is revoked or deleted. A gateway and its devices end with the last member. */
 int fsm_gateway_forget_node(struct fsm_ctx *x, const char *node_id, enum object_event event,
