@@ -24,7 +24,11 @@ def wait_for_no_share_alert(authority):
     wait_until(lambda: not share_alerts(authority), "the alerts about shares to be resolved")
 
 
-def share_metric(node, name, limit):
+def metric(node, name, **labels):
     with contextlib.closing(UnixConnection(os.path.join(node.dir, "rap.sock"), LIMIT)) as connection:
         connection.request("GET", "/v1/metrics")
-        return prom.value(prom.parse(connection.getresponse().read().decode()), f"rap_share_{name}", limit=limit)
+        return prom.value(prom.parse(connection.getresponse().read().decode()), name, **labels)
+
+
+def share_metric(node, name, limit):
+    return metric(node, f"rap_share_{name}", limit=limit)

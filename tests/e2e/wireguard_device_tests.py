@@ -11,7 +11,7 @@ from lib import OK, clean_env, expect, free_port, items, run_rap, wait_until
 from mirror_tests import enable, verified
 from pg import postgres
 from recovery_tests import backup, owner_copy, restore
-from restart_tests import metrics
+from shares import metric
 from wireguard_user import start_helper
 
 ROWS_OF_GLYPH = {"\u2588": "00", "\u2580": "01", "\u2584": "10", " ": "11"}  # Glyphs are white, and 1 is a black pixel.
@@ -59,8 +59,7 @@ def add_member(env, c, endpoint, laptop):
     added = run_rap(env.rap, "pool", "add", "a1", "n1", "-o", "table", "--data-dir", c.a1.dir)
     expect("Added node n1 to gateway a1." in added.out + added.err, "rap pool add accepts the gateway", added)
     wait_until(lambda: gateway()["serving"] == ["a1", "n1"], "both members to serve", 60)
-    members = {labels["state"]: count for _, labels, count in metrics(c.a1)["rap_wireguard_gateway_members"][1]
-               if labels["gateway_id"] == gateway()["id"]}
+    members = {state: metric(c.a1, "rap_wireguard_gateway_members", gateway_id=gateway()["id"], state=state) for state in ("serving", "failed")}
     expect(members == {"serving": 2, "failed": 0}, "the metric counts the members", members)
     expect(items(c.a1.cli("pool", "list")) == [], "the gateway is not among the pools")
     seen, = laptop.ok("device", "gateways")["items"]
