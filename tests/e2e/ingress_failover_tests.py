@@ -20,8 +20,9 @@ FAILOVER_MAX_S = 10
 SLOWER_FAULTS_MAX_S = {
     # RAP must notice these faults before keepalived or the ingress node can react.
     "ingress-without-authorities": 15, "authority-https-frozen": 15, "authority-without-quorum": 15,
+    "ingress-https-frozen": 15,
     # Here the kernel still accepts connections, and the browser may wait until its TLS handshakes time out.
-    "ingress-https-frozen": 45, "ingress-all-frozen": 45,
+    "ingress-all-frozen": 45,
 }
 READY_PATH = "/readyz/web-ingress"
 

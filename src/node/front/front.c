@@ -20,6 +20,7 @@
 #define TICK_MS 1000
 #define SILENT_TICKS_MAX 20
 #define RESPONSIVE_TICKS_MAX 1
+#define ACCEPTING_TICKS_MAX 2
 #define STOP_MS 2000
 #define PAUSE_MIN_MS 100
 #define PAUSE_MAX_MS 5000
@@ -263,9 +264,14 @@ static bool take_request(void *data, const struct front_msg *m, int fd)
     return false;
 }
 
+static void restore_listener(int fd);
+
 static void on_frame(void *data, struct blob frame)
 {
     struct front *f = data;
+    if (f->silent_ticks > ACCEPTING_TICKS_MAX && f->listeners[FRONT_WEB] >= 0) {
+        restore_listener(f->listeners[FRONT_WEB]);
+    }
     f->silent_ticks = 0;
     if (!front_channel_receive(&f->channel, frame, take_request)) {
         end_process(f, "sent an invalid message");
@@ -485,6 +491,15 @@ static void bind_api(struct front *f)
     f->bind_error = em;
 }
 
+/* The kernel would queue connections for a process that hangs, and could not reset them once a floating address has moved. The
+ * socket stays bound, and listens again when the process responds or is replaced. */
+static void refuse_browsers_while_silent(const struct front *f)
+{
+    if (f->ready && f->silent_ticks > ACCEPTING_TICKS_MAX && f->listeners[FRONT_WEB] >= 0) {
+        (void)shutdown(f->listeners[FRONT_WEB], SHUT_RD); /* fails if it does not listen */
+    }
+}
+
 /* Silence is counted in ticks, so that a stall of the daemon itself does not count. */
 static void on_tick(uv_timer_t *timer)
 {
@@ -495,6 +510,7 @@ static void on_tick(uv_timer_t *timer)
     if (f->broker != NULL && ++f->silent_ticks > SILENT_TICKS_MAX) {
         end_process(f, "stopped responding");
     } else if (f->broker != NULL) {
+        refuse_browsers_while_silent(f);
         log_output(f->errors);
         send_certificate(f);
         front_send(f->n, (struct front_msg){.verb = FRONT_PING}, -1);
