@@ -16,14 +16,18 @@ MANUAL = "docs/operate/high-availability.md"
 SEGMENTS = itertools.count(1)
 
 
-def configuration(role, replacements):
-    """The manual's keepalived.conf, without the lines that it marks for another role. Each text to replace must occur in it."""
+def manual_block(keyword, replacements):
+    """The manual's only code block with the keyword. Each text to replace must occur in it."""
     with open(os.path.join(CHECKOUT, MANUAL), encoding="utf-8") as f:
-        blocks = [b for b in re.findall(r"(?ms)^ *```text\n(.*?)^ *```$", f.read()) if "vrrp_instance" in b]
-    expect(len(blocks) == 1, f"{MANUAL} has one configuration of keepalived", blocks)
+        blocks = [b for b in re.findall(r"(?ms)^ *```text\n(.*?)^ *```$", f.read()) if keyword in b]
+    expect(len(blocks) == 1, f"{MANUAL} has one block with {keyword}", blocks)
     expect(all(old in blocks[0] for old in replacements), "the configuration has each text to replace", list(replacements))
-    text = re.sub(rf"(?m)^.*# (?!{role} )[\w-]+ only\n", "", blocks[0])
-    return re.sub("|".join(map(re.escape, replacements)), lambda found: replacements[found[0]], text)
+    return re.sub("|".join(map(re.escape, replacements)), lambda found: replacements[found[0]], blocks[0])
+
+
+def configuration(role, replacements):
+    """The manual's keepalived.conf, without the lines that it marks for another role."""
+    return re.sub(rf"(?m)^.*# (?!{role} )[\w-]+ only\n", "", manual_block("vrrp_instance", replacements))
 
 
 class FloatingAddress:
