@@ -328,14 +328,13 @@ static void run_gateways(struct fsm_world *w)
 /* A lease lists other members of such a pool from level 32. */
 static void lease_a_large_pool(struct fsm_world *w)
 {
-    char name[16], json[64];
+    char name[16];
     struct admin user;
     fsm_request_must(w, "pool.create", "", "{\"name\":\"large\"}");
     for (uint32_t n = 0; n < 3 * LEASE_EGRESS_MAX; n++) {
         (void)snprintf(name, sizeof name, "member%u", n);
-        (void)snprintf(json, sizeof json, "{\"node\":\"%s\"}", name);
         (void)fsm_make_node(w, 9000 + n, name);
-        fsm_request_must(w, "pool.add", "large", json);
+        fsm_request_must(w, "pool.add", "large", "{\"node\":\"%s\"}", name);
     }
     (void)fsm_make_node(w, 9100, "pool-client");
     admin_make(w, 9100, "pool-user", "", "", &user);
