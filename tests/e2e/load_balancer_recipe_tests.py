@@ -115,3 +115,13 @@ def test_an_ingress_node_resets_the_connections_that_wait_for_a_frozen_https_pro
     wait_until(lambda: not listens(site.port), "the node to refuse browsers again")
     os.kill(process["pid"], signal.SIGKILL)
     wait_status(site.port, "/readyz/web-ingress", 200)
+    process = site.n1.status()["https_process"]
+    os.kill(process["pid"], signal.SIGSTOP)
+    wait_until(lambda: site.n1.status()["https_process"].get("pid") != process["pid"], "the daemon to replace the process", limit=40)
+    wait_status(site.port, "/readyz/web-ingress", 200)
+    with socket.create_connection(("127.0.0.1", site.port), timeout=1) as slow:
+        try:
+            outcome = slow.recv(1)
+        except OSError as e:
+            outcome = e
+    expect(isinstance(outcome, TimeoutError), "after a long stall, the node waits for a client's first bytes", outcome)

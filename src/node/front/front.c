@@ -317,6 +317,17 @@ static void send_certificate(struct front *f)
     }
 }
 
+/* Linux remembers a shutdown of a socket that does not listen. Accepted connections would inherit it, and read an end of file. */
+static void forget_shutdown(int fd)
+{
+    const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
+    int listens = 0;
+    socklen_t len = sizeof listens;
+    if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &len) == 0 && listens == 0) {
+        (void)connect(fd, &nowhere, sizeof nowhere);
+    }
+}
+
 /* Undoes what the filter lets an earlier process do to the socket. Accepted connections would inherit the options. */
 static void restore_listener(int fd)
 {
@@ -324,6 +335,7 @@ static void restore_listener(int fd)
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &one, sizeof one);
     (void)setsockopt(fd, SOL_SOCKET, SO_BUF_LOCK_, &zero, sizeof zero);
     (void)setsockopt(fd, IPPROTO_TCP, TCP_CORK, &zero, sizeof zero);
+    forget_shutdown(fd);
     (void)listen(fd, HTTPS_LISTEN_QUEUE);
 }
 
