@@ -147,8 +147,9 @@ def check_delegated_key(d, device):
     """Uses the gateway's key for an administrator's device as the key of an ordinary login."""
     def openssl(*args, data):
         return subprocess.run(["openssl", "pkey", *args], input=data, capture_output=True, check=True).stdout
-    secret = openssl("-outform", "DER", data=d.e1.run("cat", f"{DATA}/wireguard.key").out.encode())
-    key = openssl("-inform", "DER", data=secret[:-32] + hmac.digest(secret[-32:], uuid.UUID(device).bytes, "sha256")).decode()
+    secret = openssl("-outform", "DER", data=d.e1.run("cat", f"{DATA}/gateway-member.key").out.encode())
+    label = uuid.UUID(device).bytes + uuid.UUID(d.e1.rap("status").json["node_id"]).bytes
+    key = openssl("-inform", "DER", data=secret[:-32] + hmac.digest(secret[-32:], label, "sha256")).decode()
     cluster = d.a1.rap("status").json["cluster_id"]
     db1 = d.a1.rap("resource", "show", "db1").json["id"]
 
