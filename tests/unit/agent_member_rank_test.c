@@ -40,8 +40,8 @@ static void test_ties_spread_evenly_over_devices(void **state)
     (void)state;
     for (uint32_t device = 0; device < DEVICES; device++) {
         struct member_rank ranks[MEMBERS];
-        for (uint8_t i = 0; i < MEMBERS; i++) {
-            const struct uuid node_id = {.b = {[15] = i}};
+        for (unsigned i = 0; i < MEMBERS; i++) {
+            const struct uuid node_id = {.b = {[15] = (uint8_t)i}};
             ranks[i] = (struct member_rank){
                 .rtt_us = 1000 + 500u * i,
                 .weight = member_rank_weight(blob_of(&device, sizeof device), &node_id)};

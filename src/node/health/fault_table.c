@@ -88,6 +88,7 @@ static void clear_fault_entry(struct fault_table *t, struct fault_entry *e)
 {
     reset_fault_entry(t, e);
     if (!e->is_watched) {
+        CHECK(t->entries != NULL); /* it contains e */
         HASH_DEL(t->entries, e);
         buf_fini(&e->ask);
         free(e);
