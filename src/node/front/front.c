@@ -10,6 +10,7 @@
 #include "node/front/channel.h"
 #include "wire/messages/share_msg.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -323,8 +324,9 @@ static void forget_shutdown(int fd)
     const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
     int listens = 0;
     socklen_t len = sizeof listens;
-    if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &len) == 0 && listens == 0) {
-        (void)connect(fd, &nowhere, sizeof nowhere);
+    if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &len) == 0 && listens == 0 &&
+        connect(fd, &nowhere, sizeof nowhere) != 0) {
+        log_warn(LOG_ADMIN, "cannot reset a listener", "why=\"%s\"", strerror(errno));
     }
 }
 
