@@ -485,7 +485,9 @@ static int decide(struct way *w)
     rc = rc != 0 || rq.resume ? rc : egress_check_grants(s, &l, &em);
     if (rc == 0 && !rq.resume && rq.stream != 0) {
         rc = egress_check_clipboard(&rq, &l, &em);
-        rc = rc != 0 ? rc : person_check_share(w, s, l.login, &em);
+        if (rc == 0) {
+            rc = person_check_share(w, s, l.login, &em);
+        }
     }
     w->wait_until_ms = 0;
     w->speaks = rc == 0 ? agree_on_frames(w, &rq, &l) : 0;

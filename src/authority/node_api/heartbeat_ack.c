@@ -5,8 +5,8 @@
 
 #include "base/log.h"
 
-/* A node's configuration is made of what a majority decided, which whoever leads has: unless authorities were put
- * back from snapshots of their machines. Reads add entries to the Raft log, which soon hides the loss there, but they add
+/* A node's configuration contains only committed state. Every leader has that state, unless the authorities were restored
+ * from snapshots of their machines. Reads add entries to the Raft log, which soon hides the loss there, but they add
  * no audit events. Later changes add other events, with other hashes. */
 static bool has_lost(const struct authority *a, const struct core_status *s,
                      const struct heartbeat *hb)

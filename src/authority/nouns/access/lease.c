@@ -476,8 +476,10 @@ static int move_approved_lease(struct fsm_ctx *x, const struct asking *a)
         "UPDATE service_channel_leases SET entry_node_id = ?2, device_key = ?3 WHERE id = ?1", id);
     db_bind_text(st, a->holder.entry);
     db_bind_text(st, a->key);
-    rc = db_run(st);
-    return rc != 0 || db_changes(x->db) == 0 ? rc : audit_lease(x, "lease_moved", id, NULL);
+    if ((rc = db_run(st)) != 0 || db_changes(x->db) == 0) {
+        return rc;
+    }
+    return audit_lease(x, "lease_moved", id, NULL);
 }
 
 /* The lease that this device already has for the resource, if any. */

@@ -209,7 +209,10 @@ static int change_gateway(struct fsm_ctx *x, const struct pool_member *b, const 
         return rc;
     }
     rc = b->removed ? fsm_gateway_remove_member(x, id, &n) : fsm_gateway_add_member(x, id, &n);
-    return rc != 0 ? rc : fsm_doc_put(x, GATEWAY_AS_POOL " WHERE w.node_id = ?", id);
+    if (rc != 0) {
+        return rc;
+    }
+    return fsm_doc_put(x, GATEWAY_AS_POOL " WHERE w.node_id = ?", id);
 }
 
 /* A pool is preferred to a WireGuard gateway of the same name. */
@@ -238,8 +241,11 @@ int fsm_pool_member(struct fsm_ctx *x, const struct pool_member *b)
     struct pool_row pool;
     struct fsm_node n;
     int rc = gateway_exists(x->db, fsm_id(&b->pool_id, pool.id));
-    if (rc != 0) {
-        return rc < 0 ? rc : change_gateway(x, b, pool.id);
+    if (rc < 0) {
+        return rc;
+    }
+    if (rc > 0) {
+        return change_gateway(x, b, pool.id);
     }
     rc = get_pool(x, &b->pool_id, &pool);
     if (rc == 0) {

@@ -85,7 +85,10 @@ static int cut_terms(struct db *state, unsigned level, struct db_stmt *row,
     if (!blob_equal(m->protocol, blob_str("ssh"))) {
         m->ssh_record = RECORD_OFF;
     }
-    rc = rc < 0 ? rc : cut_ssh_recording(state, level, row, m);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = cut_ssh_recording(state, level, row, m);
     if (db_col_int(row, "begins") == 0) {
         m->record = RECORD_OFF;
     }
