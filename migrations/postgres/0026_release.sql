@@ -87,3 +87,4 @@ CREATE TABLE rap.wireguard_members (
     PRIMARY KEY ("cluster_id", "node_id")
 );
 SELECT rap.protect('wireguard_members');
+ALTER TABLE rap.nodes ADD COLUMN "approved_at" bigint;

@@ -125,3 +125,6 @@ CREATE TABLE wireguard_addresses (
     PRIMARY KEY (gateway_id, resource_id)
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX wireguard_addresses_by_resource ON wireguard_addresses (resource_id, gateway_id);
+
+-- When an administrator approved the node for grants with --devices approved (nouns/identity/device_approval.h).
+ALTER TABLE nodes ADD COLUMN approved_at INTEGER;
