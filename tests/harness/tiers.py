@@ -13,7 +13,8 @@ PLANTED_BUG_SEARCHES = ["sim_bugs", "sim_mesh_bugs", "sim_stolen_bugs"]
 # they take minutes, so the soak runs them there.
 AT_FULL_SIZE = ["authority_answers_test", "authority_fsm_escalation_test"]
 # Together, these take minutes under the sanitizers, so only the soak runs them there. CI runs them in the release build.
-SLOW_UNDER_SANITIZERS = ["authority_fsm_backlog_test", "authority_policy_steps_test"]
+SLOW_UNDER_SANITIZERS = ["authority_fsm_backlog_test", "authority_policy_steps_test", "authority_fsm_references_test",
+                         "authority_policy_revert_test"]
 MACOS_TARGETS = ["macos-arm64", "macos-amd64"]
 
 
