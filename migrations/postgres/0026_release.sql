@@ -2,6 +2,8 @@
 
 ALTER TABLE rap.access_grants ADD COLUMN "db_roles" text;
 ALTER TABLE rap.access_grants ADD COLUMN "kube_groups" text;
+ALTER TABLE rap.access_grants ADD COLUMN "confirm_ms" bigint;
+ALTER TABLE rap.access_grants ADD COLUMN "devices" text;
 
 ALTER TABLE rap.admin_devices ADD COLUMN "copied_at" bigint;
 ALTER TABLE rap.admin_login_codes ADD COLUMN "created_by" text;

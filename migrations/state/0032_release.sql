@@ -4,6 +4,12 @@
 ALTER TABLE access_grants ADD COLUMN db_roles TEXT;    -- 'readonly,app' or 'none'
 ALTER TABLE access_grants ADD COLUMN kube_groups TEXT; -- 'viewers,team:dev' or 'none'
 
+-- The options --confirm and --devices (nouns/access/grants/grant_presence.h).
+ALTER TABLE access_grants ADD COLUMN confirm_ms INTEGER; -- NULL: no confirmation is required
+ALTER TABLE access_grants ADD COLUMN devices TEXT;       -- NULL or 'approved'
+CREATE INDEX access_grants_with_presence ON access_grants (subject_kind, subject_id)
+    WHERE confirm_ms IS NOT NULL OR devices IS NOT NULL;
+
 -- No table changes yet.
 SELECT 1;
 

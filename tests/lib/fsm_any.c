@@ -106,6 +106,7 @@ static const char *const words[][9] = {
     {"ssh_logins", "", "dev", "dev,root"},
     {"db_roles", "", "", "", "app"},
     {"kube_groups", "", "", "", "none"},
+    {"devices", "", "", "", "approved"},
     {"clipboard", "", "in", "none"},
     {"wireguard", "", "", "", "deny"},
     {"record", "", "", "try", "must"},

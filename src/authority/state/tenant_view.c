@@ -31,7 +31,7 @@
 #define GRANT_COLUMNS                                                                        \
     " id cluster_id subject_kind resource_id organization_id pattern expires_at max_session_ms" \
     " hours zone_rule approval ssh_logins record clipboard access_rules wireguard selector parent_grant_id created_at" \
-    " role_terms db_roles kube_groups "
+    " role_terms db_roles kube_groups confirm_ms devices "
 /* A team's id joins its grants to the organization's users. The team itself is not visible. */
 #define GRANT_SUBJECT \
     ONLY_IF("t.subject_kind = 'team' OR " MEMBER("t.subject_id") " OR " OWN_RESOURCE("t.subject_id"), subject_id)
@@ -68,6 +68,7 @@
     KEEP("access_rules") KEEP("reason") KEEP("seconds") KEEP("bytes_in") KEEP("bytes_out") KEEP("role")    \
     KEEP("labels") KEEP("network6") KEEP("ssh_logins") KEEP("db_roles") KEEP("kube_groups")                \
     KEEP("database_roles") KEEP("database_names") KEEP("statement_count") KEEP("error_count")              \
+    KEEP("confirm_ms") KEEP_IF("t.subject_type = 'grant'", "devices")                                      \
     KEEP("account") KEEP("account_claimed") KEEP("opened_at") KEEP("last_at")                              \
     KEEP_IF(MEMBER_NAMED(DETAIL("approved_by")), "approved_by")                                            \
     KEEP_IF("t.subject_type NOT IN ('user', 'device')", "name")                                            \

@@ -11,6 +11,9 @@ ANSWER(grant, COL("NAME", "name", TEXT) COL("SUBJECT", "subject_name", TEXT) COL
        COL("RECORD", "record", TEXT, "try or must if sessions are recorded, otherwise null")
        COL("APPROVAL", "approval", FLAG) COL("EXPIRES", "expires_at", TIME) COL("SCHEDULE", "hours", TEXT)
        COL("MAX SESSION", "max_session", TEXT, "max_session_ms as a duration, such as 2h; null without a limit")
+       COL("CONFIRM", "confirm", TEXT, "confirm_ms as a duration, such as 15m; null if the grant requires no confirmation")
+       COL("DEVICES", "devices", TEXT, "approved if only approved devices can use the grant, otherwise null")
+       KEYS(NUMBER, "confirm_ms", "How long after a confirmation new connections can start; null without --confirm")
        COL("TO", "access_rules", TEXT, "The access rules for a subnet, separated by spaces; null allows all of it")
        COL("ID", "id", ID) KEYS(TEXT, "cluster_id subject_id resource_id protocol organization_id created_by_user_id")
        KEYS(LIST, "warnings",
@@ -63,6 +66,9 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
         FLAG("approval", "Require an access request, which an administrator approves with `rap access approve`"),
         OPTION("reviewers", "TEAM",
                "Require an access request, which this team's members can approve; with admins, only administrators can"),
+        TIME("confirm", "T", "Allow new connections only for this time after the user confirms with a factor (1m to 24h)",
+             .key = "confirm_ms"),
+        OPTION("devices", "approved", "Allow only computers that an administrator has approved (default: any device)"),
         OPTION("wireguard", "allow|deny", "Whether WireGuard devices can use the grant (default: allow)"),
         OPTION("record", "off|try|must",
                "Session recording; with must, a session that cannot be recorded is refused (default: off)")},
@@ -107,6 +113,9 @@ CHANGE(grant, set, GRANT_SET, ORGANIZATION_ADMIN, "PATCH", "/v1/grants/{id}", 20
         OPTION("reviewers", "TEAM",
                "Require an access request, which this team's members can approve; with admins, only administrators can"),
         OPTION("record", "off|try|must", "Session recording"),
+        TIME("confirm", "T", "Allow new connections only for this time after the user confirms with a factor (1m to 24h)",
+             .key = "confirm_ms"),
+        OPTION("devices", "approved", "Allow only computers that an administrator has approved"),
         OPTION("wireguard", "allow|deny", "Whether WireGuard devices can use the grant"),
         OPTION("unset", "OPTION", "Restore the default of an option, such as hours or for; approval removes the need for a request",
                .type = METHOD_STRS)},
@@ -173,6 +182,12 @@ EVENTS("grant_changed", "grant_created", "grant_deleted")
 /* As the reviewers of a grant, this word stands for the administrators. */
 #define REVIEWERS_ADMINS "admins"
 
+#define GRANT_CONFIRM_MIN_MS 60000
+#define GRANT_CONFIRM_MAX_MS 86400000
+#define GRANT_CONFIRM_RANGE "--confirm must be between 1m and 24h"
+#define GRANT_DEVICES_APPROVED "approved"
+#define GRANT_DEVICES_VALUES "the only value of --devices is " GRANT_DEVICES_APPROVED
+
 /* The subject may use the resource: a user, a team, or whoever administers a node or any node of a group. */
 #define GRANT_CREATE_FIELDS(X, T)                  \
     X(T, 1, ID, grant_id, 0, MSG_REQUIRED)         \
@@ -194,6 +209,8 @@ EVENTS("grant_changed", "grant_created", "grant_deleted")
     X(T, 25, STR, zone_rule, ZONE_RULE_MAX_BYTES, MSG_SINCE(LEVEL_31)) /* of the zone in `hours`: base/time_zone.h */ \
     X(T, 26, STR, db_roles, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_ROLE_OPTIONS))    \
     X(T, 27, STR, kube_groups, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_ROLE_OPTIONS)) \
+    X(T, 28, I64, confirm_ms, 0, MSG_SINCE(LEVEL_PRESENCE)) \
+    X(T, 29, STR, devices, 16, MSG_SINCE(LEVEL_PRESENCE))   \
     X(T, 90, STR, wireguard, 8, MSG_SINCE(LEVEL_30)) /* deny; "": WireGuard devices can use the grant */
 MSG_DECLARE(grant_create, GRANT_CREATE_FIELDS)
 
@@ -217,6 +234,8 @@ MSG_DECLARE(grant_create, GRANT_CREATE_FIELDS)
     X(T, 25, STR, zone_rule, ZONE_RULE_MAX_BYTES, MSG_SINCE(LEVEL_31)) \
     X(T, 26, STR, db_roles, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_ROLE_OPTIONS))    \
     X(T, 27, STR, kube_groups, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_ROLE_OPTIONS)) \
+    X(T, 28, I64, confirm_ms, 0, MSG_SINCE(LEVEL_PRESENCE)) \
+    X(T, 29, STR, devices, 16, MSG_SINCE(LEVEL_PRESENCE))   \
     X(T, 90, STR, wireguard, 8, 0) /* also allow */
 MSG_DECLARE(grant_set, GRANT_SET_FIELDS)
 

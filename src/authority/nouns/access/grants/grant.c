@@ -3,6 +3,7 @@
 #include "authority/state/command.h"
 #include "authority/state/fsm_person.h"
 #include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/grant_presence.h"
 #include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_schedule.h"
 #include "authority/nouns/access/grants/grant_terms.h"
@@ -56,7 +57,8 @@
         " END AS ssh_only" more)
 #define FSM_SQL_GRANT_31 FSM_SQL_GRANT_31_WITH("")
 #define FSM_SQL_GRANT_32 \
-    FSM_SQL_GRANT_31_WITH(", g.db_roles, g.kube_groups, " SQL_GRANT_SUPERUSER_ROLE " AS superuser_role")
+    FSM_SQL_GRANT_31_WITH(", g.db_roles, g.kube_groups, " SQL_GRANT_SUPERUSER_ROLE " AS superuser_role, " \
+                          SQL_GRANT_PRESENCE)
 
 static const char *sql_grant(const struct fsm_ctx *x)
 {
@@ -135,6 +137,9 @@ int grant_describe(struct fsm_ctx *x, const char *id, struct fsm_json *j,
     }
     if (rc == 1 && x->v->level >= LEVEL_ROLE_OPTIONS) {
         describe_roles(st, j);
+    }
+    if (rc == 1 && x->v->level >= LEVEL_PRESENCE) {
+        grant_presence_describe(st, j);
     }
     if (rc == 1 && x->v->level >= LEVEL_30 && db_col_int(st, "expires_at") != 0) {
         fsm_json_int(j, "expires_at", db_col_int(st, "expires_at"));
@@ -392,7 +397,7 @@ static int make_new_zone_rule(struct prepare *p, void *body)
     return grant_make_zone_rule(p, b->hours, &b->zone_rule);
 }
 
-/* An empty variable in a script must not turn --db-role into the default role. */
+/* An empty variable in a script must not turn --db-role into the default role, or drop --confirm or --devices. */
 static int judge_create(struct prepare *p, const void *body)
 {
     const struct grant_create *b = body;
@@ -400,6 +405,12 @@ static int judge_create(struct prepare *p, const void *body)
         (b->kube_groups.len == 0 && mp_find(p->args, "kube_group").len > 0)) {
         return errmsg_set(p->em, -ERR_INVALID,
                           "--db-role and --kube-group need a list of names, or none");
+    }
+    if (b->confirm_ms == 0 && mp_find(p->args, "confirm_ms").len > 0) {
+        return errmsg_set(p->em, -ERR_INVALID, GRANT_CONFIRM_RANGE);
+    }
+    if (b->devices.len == 0 && mp_find(p->args, "devices").len > 0) {
+        return errmsg_set(p->em, -ERR_INVALID, GRANT_DEVICES_VALUES);
     }
     return 0;
 }
@@ -422,6 +433,8 @@ COMMAND(grant_create,
                         MADE_BY(zone_rule, .make = make_new_zone_rule),
                         TEXT(db_roles, "db_role", .since = LEVEL_ROLE_OPTIONS),
                         TEXT(kube_groups, "kube_group", .since = LEVEL_ROLE_OPTIONS),
+                        TIME(confirm_ms, "confirm", .since = LEVEL_PRESENCE),
+                        TEXT(devices, "devices", .since = LEVEL_PRESENCE),
                         TEXT(wireguard, "wireguard", .since = LEVEL_30, .none = "allow"))});
 
 static int create_grant(struct fsm_ctx *x, const struct grant_create *b)

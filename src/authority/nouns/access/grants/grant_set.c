@@ -25,6 +25,8 @@
     X(HOURS, "hours", "hours")                        \
     X(REVIEWERS, "reviewers", "reviewers")            \
     X(APPROVAL, "approval", "approval")               \
+    X(CONFIRM, "confirm", "confirm_ms")               \
+    X(DEVICES, "devices", "devices")                  \
     X(WIREGUARD, "wireguard", "wireguard")            \
     X(RECORD, "record", "record")
 
@@ -130,24 +132,24 @@ static int make_changed_zone_rule(struct prepare *p, void *body)
     return grant_make_zone_rule(p, b->hours, &b->zone_rule);
 }
 
-COMMAND(grant_set,
-        IN_EACH(grant_id,
-                "SELECT r.organization_id FROM access_grants g JOIN organization_resources r"
-                " ON r.id = g.resource_id WHERE g.id = ?1"),
-        WIDENS, .judge = judge_set,
-        .asked = {ASKED(grant_set, grant, set, AT(grant_id, grants), TEXT(name, "name"),
-                        BY(resource_id, target, .make = make_target), WITH(pattern),
-                        LIST(labels, "labels"), EXPIRY(expires_at_ms),
-                        TIME(max_session_ms, "max_session"), TEXT(hours, "hours"),
-                        SWITCH(approval, "approval"), TEXT(ssh_logins, "login"),
-                        TEXT(record, "record"), TEXT(clipboard, "clipboard"),
-                        LIST(access_rules, "to"), LIST(unset, "unset"),
-                        BY(reviewers_team_id, changed_reviewers, .key = "reviewers",
-                           .make = make_changed_reviewers),
-                        MADE_BY(zone_rule, .make = make_changed_zone_rule),
-                        TEXT(db_roles, "db_role", .since = LEVEL_ROLE_OPTIONS),
-                        TEXT(kube_groups, "kube_group", .since = LEVEL_ROLE_OPTIONS),
-                        TEXT(wireguard, "wireguard"))});
+COMMAND(
+    grant_set,
+    IN_EACH(grant_id, "SELECT r.organization_id FROM access_grants g JOIN organization_resources r"
+                      " ON r.id = g.resource_id WHERE g.id = ?1"),
+    WIDENS, .judge = judge_set,
+    .asked = {
+        ASKED(grant_set, grant, set, AT(grant_id, grants), TEXT(name, "name"),
+              BY(resource_id, target, .make = make_target), WITH(pattern), LIST(labels, "labels"),
+              EXPIRY(expires_at_ms), TIME(max_session_ms, "max_session"), TEXT(hours, "hours"),
+              SWITCH(approval, "approval"), TEXT(ssh_logins, "login"), TEXT(record, "record"),
+              TEXT(clipboard, "clipboard"), LIST(access_rules, "to"), LIST(unset, "unset"),
+              BY(reviewers_team_id, changed_reviewers, .key = "reviewers",
+                 .make = make_changed_reviewers),
+              MADE_BY(zone_rule, .make = make_changed_zone_rule),
+              TEXT(db_roles, "db_role", .since = LEVEL_ROLE_OPTIONS),
+              TEXT(kube_groups, "kube_group", .since = LEVEL_ROLE_OPTIONS),
+              TIME(confirm_ms, "confirm", .since = LEVEL_PRESENCE),
+              TEXT(devices, "devices", .since = LEVEL_PRESENCE), TEXT(wireguard, "wireguard"))});
 
 /* --- the edited grant --- */
 
@@ -386,6 +388,7 @@ static int edit_grant(struct fsm_ctx *x, const char *id, struct edit *e)
     if (!read_unset(&e->changes->unset, e->unset) ||
         ((e->unset[TERM_DB_ROLE] || e->unset[TERM_KUBE_GROUP]) &&
          x->v->level < LEVEL_ROLE_OPTIONS) ||
+        ((e->unset[TERM_CONFIRM] || e->unset[TERM_DEVICES]) && x->v->level < LEVEL_PRESENCE) ||
         (e->unset[TERM_APPROVAL] && x->v->level < LEVEL_31)) {
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(grant_unset_invalid),
                           "--unset must be one of:" TERM_WORDS);
@@ -396,6 +399,10 @@ static int edit_grant(struct fsm_ctx *x, const char *id, struct edit *e)
     }
     merge_terms(e);
     merge_roles(x->v->level, e);
+    if (x->v->level >= LEVEL_PRESENCE) {
+        e->grant.confirm_ms = merge_number(e, TERM_CONFIRM, e->changes->confirm_ms, "confirm_ms");
+        e->grant.devices = merge_text(e, TERM_DEVICES, e->changes->devices, "devices");
+    }
     rc = grant_resolve_reviewers(x, &e->grant);
     rc = rc != 0 ? rc : merge_target(x, e);
     rc = rc != 0 ? rc : check_editable(x, e);

@@ -1,6 +1,7 @@
 /* Checks and stores the terms of a grant. */
 #include "authority/nouns/access/grants/grant_terms.h"
 
+#include "authority/nouns/access/grants/grant_presence.h"
 #include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_rules.h"
 #include "authority/nouns/access/grants/grant_schedule.h"
@@ -416,6 +417,7 @@ int grant_terms_check(struct fsm_ctx *x, const struct grant_create *b, enum gran
     rc = rc != 0 ? rc : check_reviewers(x, b, change);
     rc = rc != 0 ? rc : check_object(x, b, ret->resource, &ret->pattern);
     if (rc != 0 || (rc = check_role_options(x, b, ret->resource, change)) != 0 ||
+        (rc = grant_presence_check(x, b)) != 0 ||
         (rc = grant_check_unique(x, b, ret, change)) != 0) {
         return rc;
     }
@@ -427,10 +429,11 @@ int grant_terms_store(struct fsm_ctx *x, const struct grant_create *b, const str
 {
     int rc = put_more(x, b, t->logins, &t->pattern, id);
     rc = rc != 0 ? rc : put_name_and_selector(x, b, &t->pattern, id);
-    if (rc == 0) {
-        rc = grant_roles_store(x, b, t->role_terms, id);
+    if (rc != 0 || (rc = grant_roles_store(x, b, t->role_terms, id)) != 0 ||
+        (rc = grant_presence_store(x, b, id)) != 0) {
+        return rc;
     }
-    rc = rc != 0 ? rc : resource_credential_check(x, t->resource, id);
+    rc = resource_credential_check(x, t->resource, id);
     rc = rc != 0 ? rc : put_reviewers(x, b, id);
     rc = rc != 0 ? rc : put_wireguard(x, b, id);
     rc = rc != 0 ? rc : grant_store_zone_rule(x, b->zone_rule, id);
