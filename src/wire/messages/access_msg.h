@@ -139,8 +139,17 @@ enum access_recorder { RECORDER_NONE = 0, RECORDER_THERE = 1, RECORDER_TRIED = 2
     X(T, 170, FLAG, recorded, 0, 0)        /* OPEN: the serving node enforces the lease's ssh_record */ \
     X(T, 171, STR, injected_protocol, PROTOCOL_MAX_BYTES, 0) /* OPEN of a session or a new stream: the serving node answers the client's login */ \
     X(T, 172, U64, member_fault, 0, 0)     /* OPEN, with `error`: enum member_fault */ \
-    X(T, 173, FLAG, hold_may_move, 0, 0)   /* OPEN: the session's streams outlive a hold that does not return */
+    X(T, 173, FLAG, hold_may_move, 0, 0)   /* OPEN: the session's streams outlive a hold that does not return */ \
+    X(T, 174, STR, reason, ERR_REASON_MAX - 1, 0) /* with `error`: as the `reason` of an API error */ \
+    X(T, 175, I64, connect_until_ms, 0, 0) /* OPEN: until when the lease admits further connections like this one; 0: no window */
 MSG_DECLARE(access_answer, ACCESS_ANSWER_FIELDS)
+
+/* The reason of a refusal because a grant's confirmation window is closed. Clients receive it with ERR_NO_GRANT. A serving node
+ * sends it with ERR_DENIED, because older entry nodes take ERR_NO_GRANT to mean that the serving node lacks a feature. */
+#define ACCESS_REASON_UNCONFIRMED "confirmation_required"
+/* Its message. The format takes "ACCOUNT@RESOURCE" or "RESOURCE" twice. */
+#define ACCESS_UNCONFIRMED_FORMAT \
+    "%s requires a confirmation; run `rap access confirm %s`, or confirm in the web console"
 
 /* Parses the fields `dns` and `dns_more` of a message. Returns false if they have no valid settings. */
 bool access_dns_parse(struct blob dns, struct blob dns_more, struct split_dns *ret);
@@ -207,6 +216,8 @@ enum lease_feature {
     /* With either of these, `grants` alone decides the groups or roles and the recording of each connection. */
     LEASE_FEATURE_KUBERNETES = 4,
     LEASE_FEATURE_DATABASE = 8,
+    /* A grant has connect_until_ms. `grants` alone decides each connection, so an empty list allows nothing. */
+    LEASE_FEATURE_CONFIRM = 16,
 };
 /* Makes a node's lease line require a feature. Call it once `serves` and `serves_restricted` are set. */
 void config_lease_require(struct config_lease *lease, bool is_entry_node,
@@ -226,7 +237,8 @@ bool config_lease_is_served(const struct config_lease *lease);
     X(T, 4, STR, hours, GRANT_HOURS_MAX_BYTES, 0)        /* wire/grant_hours.h */               \
     X(T, 5, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, 0)    /* SSH accounts, Kubernetes groups or database roles: "dev,root" */ \
     X(T, 6, U64, ssh_record, 0, 0)                       /* enum access_record: how the serving node records */ \
-    X(T, 7, STR, zone_rule, ZONE_RULE_MAX_BYTES, 0)      /* of the zone in `hours`: base/time_zone.h */
+    X(T, 7, STR, zone_rule, ZONE_RULE_MAX_BYTES, 0)      /* of the zone in `hours`: base/time_zone.h */ \
+    X(T, 8, I64, connect_until_ms, 0, 0)                 /* the grant covers only connections that began earlier; 0: all */
 MSG_DECLARE(lease_grant, LEASE_GRANT_FIELDS)
 
 /* The identity of a lease's user, which is sent to a web application that has --identity. */
