@@ -123,6 +123,9 @@ struct authority_call {
         passed_on; /* `via` got no answer of the leader, and wants to know whether this authority does */
     uint32_t timeout_ms;
     int64_t faults_until_ms; /* as in op_request */
+    const char
+        *totp; /* header Rap-Totp, for authority_person and authority_idp_asked; NULL: none */
+    uint64_t totp_step; /* they set it if they have verified that code */
     authority_call_cb cb;
     void *data;
 };
@@ -142,7 +145,7 @@ bool authority_method_is_local(const char *method);
 int authority_authenticate(struct authority *a, const struct person_call *c, struct errmsg *em);
 /* Whether the one who signed may have this call, as far as it is known before it is made, and the actor_id that it then has.
  * Each signature counts once. Errors say what to do. */
-int authority_person(struct authority *a, const struct authority_call *call,
+int authority_person(struct authority *a, struct authority_call *call,
                      char ret_actor[AUTHORITY_ACTOR_MAX], struct errmsg *em);
 /* Whether authority_barrier must precede authority_person. It must if a known device has signed the call, and a state
  * that may be outdated refuses it. With `even_if_allowed`, it also must if the state allows the call. */
@@ -152,17 +155,17 @@ bool authority_person_needs_barrier(struct authority *a, const struct authority_
  * make: {cluster_id, cluster_name, root, proof}. */
 int authority_code_root(struct authority *a, struct blob person, struct blob code_id,
                         struct mp_writer *w, struct errmsg *em);
-/* Somebody signs in on a new device, which signed this (method login.factor), with a factor. totp: header Rap-Totp, or "";
- * forgotten when this returns. 0: cb exactly once, never inside this call, with the device; else why not. */
-int authority_sign_in(struct authority *a, const struct authority_call *call, const char *totp,
-                      struct errmsg *em);
+/* Somebody signs in on a new device, which signed this (method login.factor), with a factor.
+ * 0: cb exactly once, never inside this call, with the device; else why not. */
+int authority_sign_in(struct authority *a, const struct authority_call *call, struct errmsg *em);
 /* --- people whom a provider of their company's vouches for (nouns/identity/oidc/idp.h) --- */
 /* "providers" by which people sign in, for any device; "unseen_names" of those that most authorities have yet to see. */
 void authority_idps(struct authority *a, struct mp_writer *w, struct mp_doc *d);
 /* A device (an encoded person_call of method login.provider) has a code of this provider: issuer and client_id, for who fetches
  * its token. idp "": it asks to have its time prolonged, and gets the name of the one that vouched for it. */
-int authority_idp_asked(struct authority *a, struct blob person, char idp[NAME_MAX_BYTES + 1],
-                        struct mp_writer *w, struct mp_doc *d, struct errmsg *em);
+int authority_idp_asked(struct authority *a, struct authority_call *call,
+                        char idp[NAME_MAX_BYTES + 1], struct mp_writer *w, struct mp_doc *d,
+                        struct errmsg *em);
 /* Whether a token that came from a provider is signed with a key that does not count yet. Authorities then look at that provider. */
 bool authority_idp_key_is_new(struct authority *a, struct blob token);
 /* The token came. 0: cb exactly once, never inside this call, with the device. -ERR_BUSY: its key does not count yet.

@@ -63,7 +63,7 @@ struct authority {
     /* authority_call, for the rooms that api/ stands upon; call_internal asks by it. */
     void (*call)(struct authority *a, const struct authority_call *call);
     /* authority_person, for the parts that api/ depends on. */
-    int (*admit_person)(struct authority *a, const struct authority_call *call,
+    int (*admit_person)(struct authority *a, struct authority_call *call,
                         char ret_actor[AUTHORITY_ACTOR_MAX], struct errmsg *em);
     /* person_read_request, for the same reason. */
     int (*read_person)(struct authority *a, const struct person_call *c, char ret_method[48],

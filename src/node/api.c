@@ -310,11 +310,13 @@ int here_login_factor(struct node *n, struct admin_call *c, struct mp_writer *w,
     (void)w;
     int rc = take_stranger(n, c, &p, em);
     rc = rc != 0 ? rc
-                 : authority_sign_in(
-                       n->authority,
-                       &(struct authority_call){
-                           .args = c->args, .person = c->person, .cb = on_signed_in, .data = c},
-                       c->totp, em);
+                 : authority_sign_in(n->authority,
+                                     &(struct authority_call){.args = c->args,
+                                                              .person = c->person,
+                                                              .totp = c->totp,
+                                                              .cb = on_signed_in,
+                                                              .data = c},
+                                     em);
     explicit_bzero(c->totp, sizeof c->totp);
     return rc != 0 ? rc : HERE_LATER;
 }
@@ -376,7 +378,10 @@ static int ask_provider(struct node *n, struct admin_call *c, char idp[NAME_MAX_
     buf_init(&provider, PROVIDER_QUESTION_MAX);
     mp_writer_init(&w, &provider);
     mp_doc_begin(&w, &d);
-    rc = authority_idp_asked(n->authority, c->person, idp, &w, &d, em);
+    struct authority_call call = {.person = c->person, .totp = c->totp};
+    rc = authority_idp_asked(n->authority, &call, idp, &w, &d, em);
+    explicit_bzero(c->totp, sizeof c->totp);
+    c->totp_step = call.totp_step;
     mp_doc_end(&w, &d);
     rc = rc != 0 ? rc : node_idp_ask(n, c, buf_blob(&provider), em);
     buf_fini(&provider);
@@ -424,10 +429,13 @@ int node_person(struct node *n, struct admin_call *c, struct errmsg *em)
                           "this node is not an authority: send the request to an authority");
     }
     (void)snprintf(c->actor_kind, sizeof c->actor_kind, "%s", ACTOR_ADMIN);
-    return authority_person(n->authority,
-                            &(struct authority_call){.method = c->ready ? "ready.show" : c->method,
-                                                     .args = c->args,
-                                                     .person = c->person,
-                                                     .dry_run = c->dry_run},
-                            c->actor_id, em);
+    struct authority_call call = {.method = c->ready ? "ready.show" : c->method,
+                                  .args = c->args,
+                                  .person = c->person,
+                                  .dry_run = c->dry_run,
+                                  .totp = c->totp};
+    const int rc = authority_person(n->authority, &call, c->actor_id, em);
+    explicit_bzero(c->totp, sizeof c->totp);
+    c->totp_step = call.totp_step;
+    return rc;
 }

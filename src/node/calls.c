@@ -110,6 +110,7 @@ static void dispatch_call(struct node *n, struct admin_call *c)
                                                                   .actor_kind = c->actor_kind,
                                                                   .actor_id = c->actor_id,
                                                                   .person = c->person,
+                                                                  .totp_step = c->totp_step,
                                                                   .stale = c->stale,
                                                                   .dry_run = c->dry_run,
                                                                   .timeout_ms = c->timeout_ms,

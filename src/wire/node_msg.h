@@ -194,7 +194,8 @@ MSG_DECLARE(issuer_answer, ISSUER_ANSWER_FIELDS)
     X(T, 7, U64, epoch, 0, 0) /* of the sender's log; absent: the first */ \
     X(T, 8, BIN, person, PERSON_CALL_MAX, 0) /* person_call: whoever signed it asks, for what it says */ \
     X(T, 9, FLAG, pass_on, 0, 0) /* who does not lead asks the leader: the sender got no answer of it */ \
-    X(T, 10, I64, faults_until_ms, 0, 0) /* fault.clear: faults that were injected later stay */
+    X(T, 10, I64, faults_until_ms, 0, 0) /* fault.clear: faults that were injected later stay */ \
+    X(T, 11, U64, totp_step, 0, 0) /* as in person_proof */
 MSG_DECLARE(op_request, OP_REQUEST_FIELDS)
 
 /* --- signed configuration --- */

@@ -100,7 +100,8 @@ void sign_command(struct fsm_world *w, const struct admin *a, const char *target
         .target = said.target,
         .body = blob_str(json),
         .address = blob_str(a->address == NULL ? "192.0.2.9" : a->address),
-        .touch = buf_blob(&touch)};
+        .touch = buf_blob(&touch),
+        .totp_step = a->totp_step};
     buf_init(&ret->proof, PERSON_PROOF_MAX);
     msg_encode(&person_proof_desc, &p, &ret->proof);
     buf_fini(&touch);

@@ -17,6 +17,7 @@ struct admin {
     const struct soft_passkey *passkey;
     const struct pki_key *secret; /* of a password or code: */
     enum factor_kind kind;
+    uint64_t totp_step;  /* what the receiving authority reports of a TOTP code */
     const char *address; /* from which they ask; NULL: 192.0.2.9 */
 };
 

@@ -29,8 +29,9 @@ struct admin_call {
     struct blob args; /* document; valid until the answer */
     /* An encoded person_call (wire/messages/person_msg.h): whoever signed it asks. Empty: the actor below does. */
     struct blob person;
-    /* Header Rap-Totp of who signs in, for one look: whoever looks wipes it. */
+    /* Header Rap-Totp, for one look: whoever looks wipes it. */
     char totp[ADMIN_TOTP_MAX];
+    uint64_t totp_step; /* of that code, once the authority has verified it */
     char pages
         [256]; /* "apps.example.com[:PORT]", below which the way they came serves internal pages; "": it does not */
     char console_url[512];  /* of the web ingress that passed the request on; "": none did */

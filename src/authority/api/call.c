@@ -65,6 +65,7 @@ void call_put_op(const struct pending_call *pc, const char *method, struct blob 
                    .epoch = authority_epoch(pc->a) > EPOCH_FIRST ? authority_epoch(pc->a) : 0,
                    .pass_on = pass_on,
                    .faults_until_ms = pc->faults_until_ms,
+                   .totp_step = pc->totp_step,
                },
                out);
 }
@@ -246,7 +247,7 @@ static void encode_command(const struct pending_call *pc, const struct uuid *req
     if (pc->person.len > 0) {
         struct person_call said;
         CHECK(msg_decode(&person_call_desc, MSG_LENIENT, buf_blob(&pc->person), &said) == 0);
-        person_put_proof(&said, fsm_level(a->fsm), &proof);
+        person_put_proof(&said, pc->totp_step, fsm_level(a->fsm), &proof);
         cmd.person = buf_blob(&proof);
         cmd.request_id = pc->request_id; /* they signed for it, also for a dry run */
     }
@@ -539,6 +540,7 @@ void authority_call(struct authority *a, const struct authority_call *call)
     pc->passed_on = call->passed_on;
     pc->not_repeated = call->not_repeated;
     pc->faults_until_ms = call->faults_until_ms;
+    pc->totp_step = call->totp_step;
     uint32_t timeout_ms = call->timeout_ms == 0 ? CALL_TIMEOUT_MS : call->timeout_ms;
     pc->began_ms = authority_mono_ms();
     pc->deadline_ms = pc->began_ms + timeout_ms;

@@ -73,6 +73,7 @@ struct pending_call {
     uint64_t leader_by_ms;          /* CALL_WAIT_LEADER: give up then */
     raft_id sent_to;                /* CALL_FORWARDED */
     int64_t faults_until_ms;        /* fault.clear: as in op_request; 0: not determined yet */
+    uint64_t totp_step;             /* as in person_proof */
     uint64_t asked_ms;              /* when it was first sent to that one */
     authority_call_cb cb;
     void *data;

@@ -131,6 +131,7 @@ static void on_person_op(struct authority *a, struct fabric_request *rq,
                      .person = op->person,
                      .dry_run = p.dry_run,
                      .faults_until_ms = op->faults_until_ms,
+                     .totp_step = op->totp_step,
                  });
     }
     buf_fini(&p.args);

@@ -44,32 +44,36 @@ static int request_needs_step_up(struct authority *a, const struct person_call *
     return prepare_step_up_applies(&p, m, kind, ret);
 }
 
-/* Whether the user has to present a factor for this request. -ERR_FACTOR_NEEDED: the user has to, and has none. */
-static int must_step_up(struct authority *a, const struct person_call *c,
-                        const struct person_wants *wants, const struct person_who *who, bool *ret,
-                        struct errmsg *em)
+/* -ERR_FACTOR_NEEDED: the user has to present a factor for this request, and has none. */
+static int find_rule(struct authority *a, const struct person_call *c,
+                     const struct person_wants *wants, const struct person_who *who,
+                     enum step_up_rule *ret, struct errmsg *em)
 {
-    const struct step_up_device device = {c->device_key, c->address, authority_now_ms(a)};
-    const unsigned level = fsm_level(a->fsm);
     const uint64_t kind = op_kind(wants->method);
+    const struct command *command = kind == 0 ? &(struct command){.self = false} : command_of(kind);
+    const struct step_up_request request = {who->user,
+                                            {c->device_key, c->address, authority_now_ms(a)},
+                                            command->enrolls_factor,
+                                            command->needs_presence};
     struct mfa_status mfa;
-    struct device_trust trust;
-    int rc = request_needs_step_up(a, c, wants, who, ret);
-    if (rc != 0 || !*ret) {
+    bool applies = false;
+    int rc;
+    *ret = STEP_UP_WAIVED;
+    if (fsm_level(a->fsm) < LEVEL_FACTORS) {
+        return 0;
+    }
+    if ((rc = request_needs_step_up(a, c, wants, who, &applies)) != 0 || !applies ||
+        (rc = step_up_rule_get(state_db(a), fsm_level(a->fsm), &request, &mfa, ret)) != 0) {
         return rc;
     }
-    rc = mfa_status_get(state_db(a), level, who->user, &mfa);
-    if (rc != 0) {
-        return rc;
+    /* The state machine decides whose object a command names. A proof is verified here in either case, so that guesses count. */
+    if (*ret == STEP_UP_WAIVED && mfa.confirms && command->presence_if_own != NULL &&
+        c->touch.len > 0) {
+        *ret = STEP_UP_FACTOR;
     }
-    rc = device_trust_get(state_db(a), level, &device, mfa.required, &trust);
-    if (rc != 0) {
-        return rc;
-    }
-    const bool enrolls = trust.may_enroll && kind != 0 && command_of(kind)->enrolls_factor;
-    *ret = !trust.waives_step_up && !(mfa.missing && enrolls);
-    if (*ret && mfa.missing) {
-        rc = errmsg_set(em, -ERR_FACTOR_NEEDED, MFA_MISSING_TEXT, who->login, who->login);
+    if (mfa.missing && *ret >= STEP_UP_FACTOR) {
+        rc = errmsg_set(em, -ERR_FACTOR_NEEDED, MFA_MISSING_TEXT, mfa_required_by(&mfa), who->login,
+                        who->login);
         errmsg_set_reason(em, "mfa_factor_required");
     }
     return rc;
@@ -84,16 +88,100 @@ static int wait(struct authority *a, struct blob who, struct blob from, struct e
                                 ms / 1000 + 1);
 }
 
+/* Header Rap-Totp: six digits, a dot, the key that opens the secret. The step that the code is of; 0: it is wrong. */
+static uint64_t totp_step(const struct touch_by *by, const char *totp, int64_t now_ms,
+                          uint64_t last_step)
+{
+    uint8_t secret[TOTP_SECRET_BYTES];
+    struct buf wrap;
+    uint64_t step = 0;
+    buf_init(&wrap, FACTOR_WRAP_BYTES);
+    if (by->has_totp && strspn(totp, "0123456789") == 6 && totp[6] == '.' &&
+        b64url_decode(totp + 7, strlen(totp + 7), &wrap) == 0 && wrap.len == FACTOR_WRAP_BYTES &&
+        totp_open(blob_of(by->sealed, sizeof by->sealed), wrap.data, secret) == 0) {
+        step = totp_match(secret, (uint32_t)strtoul(totp, NULL, 10), now_ms, last_step);
+        explicit_bzero(secret, sizeof secret);
+    }
+    buf_wipe(&wrap);
+    return step;
+}
+
+static int refuse_totp(const char *reason, const char *text, struct errmsg *em)
+{
+    const int rc = errmsg_set(em, -ERR_TOUCH_WRONG, "%s", text);
+    errmsg_set_reason(em, reason);
+    return rc;
+}
+
+/* The state machine refuses a used step, so a request can be repeated after a lost answer. Wrong codes count for the user, from any
+ * address and apart from passwords: neither a correct password nor a used code resets their count. */
+static int verify_totp(struct authority *a, const struct touch_by *by,
+                       const struct person_wants *wants, struct errmsg *em)
+{
+    const struct blob user = blob_str(by->user_id), source = blob_str("totp");
+    const uint32_t ms = guesses_wait_ms(person_guesses(a), user, source, authority_mono_ms());
+    if (ms > 0) {
+        return errmsg_set(em, -ERR_RATE_LIMITED, "too many incorrect TOTP codes; try again in %u s",
+                          ms / 1000 + 1);
+    }
+    const uint64_t step = totp_step(by, wants->totp, authority_now_ms(a), 0);
+    const bool is_used = step != 0 && step <= (uint64_t)by->last_step;
+    if (is_used &&
+        wants->method == NULL) { /* A link cannot be repeated once it has reached the provider. */
+        return refuse_totp("totp_already_used", TOTP_USED_TEXT, em);
+    }
+    if (!is_used) {
+        guesses_note(person_guesses(a), user, source, step != 0, authority_mono_ms());
+    }
+    *wants->ret_totp_step = step;
+    return step != 0 ? 0
+                     : refuse_totp("totp_wrong",
+                                   "step-up authentication failed: the TOTP code is incorrect", em);
+}
+
+static int verify_factor(struct authority *a, const struct person_call *c,
+                         const struct person_wants *wants, const struct person_who *who,
+                         const uint8_t touch[PKI_HASH_BYTES], enum step_up_rule rule,
+                         struct errmsg *em)
+{
+    const struct blob login = blob_str(who->login);
+    struct factor_touch t;
+    struct touch_by by;
+    int rc;
+    if (c->touch.len == 0) {
+        rc = errmsg_set(em, -ERR_TOUCH_NEEDED,
+                        "step-up authentication is required; confirm the request with your "
+                        "passkey or password");
+        if (rule == STEP_UP_PRESENCE) {
+            errmsg_set_reason(em, "totp_required");
+        }
+        return rc;
+    }
+    if ((wants->arrived && (rc = wait(a, login, c->address, em)) != 0) ||
+        (rc = touch_parse(c->touch, fsm_level(a->fsm), &t, em)) != 0) {
+        return rc;
+    }
+    const bool right = touch_verify(state_db(a), who->user, &t, touch, &by) == 1;
+    if (wants->arrived) {
+        guesses_note(person_guesses(a), login, c->address, right, authority_mono_ms());
+    }
+    if (!right) {
+        return errmsg_set(em, -ERR_TOUCH_WRONG,
+                          "step-up authentication failed: the passkey, password or recovery "
+                          "code is incorrect");
+    }
+    return by.has_totp && wants->totp != NULL && wants->totp[0] != '\0'
+               ? verify_totp(a, &by, wants, em)
+               : 0;
+}
+
 int person_confirmed(struct authority *a, const struct person_call *c,
                      const struct person_wants *wants, const struct person_who *who,
                      const uint8_t touch[PKI_HASH_BYTES], struct errmsg *em)
 {
-    struct factor_touch t;
-    struct touch_by by;
-    const struct blob login = blob_str(who->login);
-    bool needed = false;
-    int rc = fsm_level(a->fsm) < LEVEL_FACTORS ? 0 : must_step_up(a, c, wants, who, &needed, em);
-    if (rc != 0 || !needed || wants->dry_run) {
+    enum step_up_rule rule;
+    const int rc = find_rule(a, c, wants, who, &rule, em);
+    if (rc != 0 || rule < STEP_UP_FACTOR || wants->dry_run) {
         return rc;
     }
     if (touch_is_possible(state_db(a), who->user) != 1) {
@@ -103,48 +191,34 @@ int person_confirmed(struct authority *a, const struct person_call *c,
                    : provider_step_up(state_db(a), fsm_level(a->fsm), authority_now_ms(a),
                                       who->user, c->touch, touch, em);
     }
-    if (c->touch.len == 0) {
-        return errmsg_set(em, -ERR_TOUCH_NEEDED,
-                          "step-up authentication is required; confirm the request with your "
-                          "passkey or password");
+    return verify_factor(a, c, wants, who, touch, rule, em);
+}
+
+int person_link_confirmed(struct authority *a, struct authority_call *call,
+                          const struct person_call *c, const uint8_t touch[PKI_HASH_BYTES],
+                          struct errmsg *em)
+{
+    const struct person_wants wants = {
+        .arrived = true, .totp = call->totp, .ret_totp_step = &call->totp_step};
+    struct person_who who;
+    struct mfa_status mfa;
+    enum step_up_rule rule;
+    person_find(a, call->person, &who);
+    if (touch_is_possible(state_db(a), who.user) != 1) {
+        return 0;
     }
-    rc = wants->arrived ? wait(a, login, c->address, em) : 0;
-    rc = rc != 0 ? rc : touch_parse(c->touch, fsm_level(a->fsm), &t, em);
-    if (rc != 0) {
-        return rc;
-    }
-    bool right = touch_verify(state_db(a), who->user, &t, touch, &by) == 1;
-    if (wants->arrived) {
-        guesses_note(person_guesses(a), login, c->address, right, authority_mono_ms());
-    }
-    return right ? 0
-                 : errmsg_set(em, -ERR_TOUCH_WRONG,
-                              "step-up authentication failed: the passkey, password or recovery "
-                              "code is incorrect");
+    const struct step_up_request request = {who.user,
+                                            {c->device_key, c->address, authority_now_ms(a)},
+                                            .enrolls_factor = true,
+                                            .needs_presence = true};
+    const int rc = step_up_rule_get(state_db(a), fsm_level(a->fsm), &request, &mfa, &rule);
+    return rc != 0 ? rc : verify_factor(a, c, &wants, &who, touch, rule, em);
 }
 
 /* --- signing in --- */
 
 #define WRONG_TEXT                                                                                \
     "login failed: a valid passkey, recovery code, or password with a TOTP code is required"
-
-/* Header Rap-Totp: six digits, a dot, the key that opens the secret. The step that the code is of; 0: it is wrong. */
-static uint64_t totp_step(const struct touch_by *by, const char *totp, int64_t now_ms)
-{
-    uint8_t secret[TOTP_SECRET_BYTES];
-    struct buf wrap;
-    uint64_t step = 0;
-    buf_init(&wrap, FACTOR_WRAP_BYTES);
-    if (by->has_totp && strspn(totp, "0123456789") == 6 && totp[6] == '.' &&
-        b64url_decode(totp + 7, strlen(totp + 7), &wrap) == 0 && wrap.len == FACTOR_WRAP_BYTES &&
-        totp_open(blob_of(by->sealed, sizeof by->sealed), wrap.data, secret) == 0) {
-        step = totp_match(secret, (uint32_t)strtoul(totp, NULL, 10), now_ms,
-                          (uint64_t)by->last_step);
-        explicit_bzero(secret, sizeof secret);
-    }
-    buf_wipe(&wrap);
-    return step;
-}
 
 /* What somebody shows to sign in. */
 struct showing {
@@ -173,7 +247,8 @@ static bool is_good(struct authority *a, const struct showing *s, char ret_user[
     }
     (void)snprintf(ret_user, UUID_TEXT_MAX, "%s", by.user_id);
     if (s->touch.kind == FACTOR_PASSWORD) {
-        *ret_step = again ? (uint64_t)by.last_step : totp_step(&by, s->totp, authority_now_ms(a));
+        *ret_step = again ? (uint64_t)by.last_step
+                          : totp_step(&by, s->totp, authority_now_ms(a), (uint64_t)by.last_step);
     }
     return s->touch.kind != FACTOR_PASSWORD || *ret_step != 0;
 }
@@ -202,7 +277,7 @@ static void propose(struct authority *a, const struct authority_call *call,
     struct buf proof, args;
     buf_init(&proof, PERSON_PROOF_MAX);
     buf_init(&args, CMD_BODY_MAX);
-    person_put_proof(c, fsm_level(a->fsm), &proof);
+    person_put_proof(c, 0, fsm_level(a->fsm), &proof);
     const struct device_sign_in body = {.said = buf_blob(&proof), .totp_step = step};
     msg_encode(&device_sign_in_desc, &body, &args);
     uuid_format(&a->cfg.node_id, self);
@@ -215,12 +290,11 @@ static void propose(struct authority *a, const struct authority_call *call,
 /* Each is a device in the state, and an event of the audit. */
 static const struct budget_rate sign_ins = {.burst = 200, .per_minute = 10};
 
-int authority_sign_in(struct authority *a, const struct authority_call *call, const char *totp,
-                      struct errmsg *em)
+int authority_sign_in(struct authority *a, const struct authority_call *call, struct errmsg *em)
 {
     struct person_call c;
     char login[NAME_MAX_BYTES + 1], user[UUID_TEXT_MAX];
-    struct showing s = {.c = &c, .login = login, .totp = totp};
+    struct showing s = {.c = &c, .login = login, .totp = call->totp};
     uint64_t step = 0;
     if (!state_is_known(a)) {
         return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);

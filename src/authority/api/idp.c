@@ -12,7 +12,6 @@
 #include "authority/api/guesses.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/state/fsm_local.h"
-#include "authority/state/touch.h"
 #include "pki/id_token.h"
 #include "wire/said.h"
 #include "base/log.h"
@@ -99,29 +98,9 @@ static int wait(struct authority *a, const struct person_call *c, struct errmsg 
                                 ms / 1000 + 1);
 }
 
-/* Somebody who has the device already wants to be the same person as there: that is confirmed before the code is used up. */
-static int check_joining(struct authority *a, const struct person_call *c,
-                         const uint8_t touch[PKI_HASH_BYTES], struct errmsg *em)
-{
-    struct device_owner o;
-    struct factor_touch t;
-    struct touch_by by;
-    if (!device_owner(a->fsm, c->device_key, &o) || touch_is_possible(state_db(a), o.user) != 1) {
-        return 0;
-    }
-    return c->touch.len == 0 ? errmsg_set(em, -ERR_TOUCH_NEEDED,
-                                          "step-up authentication is required; confirm the request "
-                                          "with your passkey or password")
-           : touch_parse(c->touch, fsm_level(a->fsm), &t, em) != 0 ||
-                   touch_verify(state_db(a), o.user, &t, touch, &by) != 1
-               ? errmsg_set(em, -ERR_TOUCH_WRONG,
-                            "step-up authentication failed: the passkey, password or recovery code "
-                            "is incorrect")
-               : 0;
-}
-
-int authority_idp_asked(struct authority *a, struct blob person, char idp[NAME_MAX_BYTES + 1],
-                        struct mp_writer *w, struct mp_doc *d, struct errmsg *em)
+int authority_idp_asked(struct authority *a, struct authority_call *call,
+                        char idp[NAME_MAX_BYTES + 1], struct mp_writer *w, struct mp_doc *d,
+                        struct errmsg *em)
 {
     const bool renews = idp[0] == '\0';
     char key[HEX32];
@@ -134,10 +113,10 @@ int authority_idp_asked(struct authority *a, struct blob person, char idp[NAME_M
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
                           renews ? "renewing an SSO login" : "logging in with SSO", LEVEL_29);
     }
-    int rc = msg_decode(&person_call_desc, MSG_LENIENT, person, &c);
+    int rc = msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c);
     rc = rc != 0 ? rc : person_check(&a->cfg.cluster_id, authority_now_ms(a), &c, touch, em);
     rc = rc != 0 ? rc : wait(a, &c, em);
-    rc = rc != 0 || renews ? rc : check_joining(a, &c, touch, em);
+    rc = rc != 0 || renews ? rc : person_link_confirmed(a, call, &c, touch, em);
     if (rc != 0) {
         return rc;
     }
@@ -251,7 +230,7 @@ static void propose(struct authority *a, const struct authority_call *call,
     if (said_route(c->target, RENEW_TARGET, NULL)) {
         person_put_proof_only(c, &proof); /* what the provider gave this device is for no log */
     } else {
-        person_put_proof(c, fsm_level(a->fsm), &proof);
+        person_put_proof(c, call->totp_step, fsm_level(a->fsm), &proof);
     }
     const struct device_vouch body = {.said = buf_blob(&proof), .id_token = token};
     msg_encode(&device_vouch_desc, &body, &args);

@@ -289,7 +289,8 @@ struct uuid person_request(struct blob person)
     return c.request_id;
 }
 
-static void put_proof(const struct person_call *c, unsigned level, size_t kept, struct buf *out)
+static void put_proof(const struct person_call *c, uint64_t totp_step, unsigned level, size_t kept,
+                      struct buf *out)
 {
     uint8_t hash[PKI_HASH_BYTES];
     struct person_proof p = {.device_key = c->device_key,
@@ -298,6 +299,7 @@ static void put_proof(const struct person_call *c, unsigned level, size_t kept, 
                              .http = c->http,
                              .target = c->target,
                              .address = c->address,
+                             .totp_step = level >= LEVEL_PRESENCE ? totp_step : 0,
                              .touch = level >= LEVEL_FACTORS ? c->touch : blob_of(NULL, 0)};
     if (c->body.len <= kept) {
         p.body = c->body;
@@ -308,9 +310,10 @@ static void put_proof(const struct person_call *c, unsigned level, size_t kept, 
     msg_encode(&person_proof_desc, &p, out);
 }
 
-void person_put_proof(const struct person_call *c, unsigned level, struct buf *out)
+void person_put_proof(const struct person_call *c, uint64_t totp_step, unsigned level,
+                      struct buf *out)
 {
-    put_proof(c, level,
+    put_proof(c, totp_step, level,
               level >= LEVEL_29        ? PERSON_BODY_KEPT_MAX
               : level >= LEVEL_FACTORS ? PERSON_BODY_KEPT_BEFORE
                                        : PERSON_BODY_KEPT_FIRST,
@@ -319,18 +322,22 @@ void person_put_proof(const struct person_call *c, unsigned level, struct buf *o
 
 void person_put_proof_only(const struct person_call *c, struct buf *out)
 {
-    put_proof(c, LEVEL_29, 0, out);
+    put_proof(c, 0, LEVEL_29, 0, out);
 }
 
 /* --- for the node --- */
 
-int authority_person(struct authority *a, const struct authority_call *call,
+int authority_person(struct authority *a, struct authority_call *call,
                      char ret_actor[AUTHORITY_ACTOR_MAX], struct errmsg *em)
 {
     struct person_call c;
     struct person_who who = {.user = ""};
-    const struct person_wants wants = {
-        .method = call->method, .args = call->args, .dry_run = call->dry_run, .arrived = true};
+    const struct person_wants wants = {.method = call->method,
+                                       .args = call->args,
+                                       .dry_run = call->dry_run,
+                                       .arrived = true,
+                                       .totp = call->totp,
+                                       .ret_totp_step = &call->totp_step};
     int rc = msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c);
     rc = rc != 0 ? rc : person_admit(a, &c, &wants, &who, em);
     if (rc == 0 || who.user[0] != '\0') {

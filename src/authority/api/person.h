@@ -22,7 +22,9 @@ struct person_wants {
     const char *method;
     struct blob args;
     bool dry_run;
-    bool arrived; /* it came to this authority first, where it counts once */
+    bool arrived;            /* it came to this authority first, where it counts once */
+    const char *totp;        /* if it has arrived: header Rap-Totp, or NULL */
+    uint64_t *ret_totp_step; /* receives the step of that code */
 };
 /* Derives the method and the arguments of a request that another node has passed on. Authenticates it first if it has
  * a body. */
@@ -46,6 +48,10 @@ int person_check(const struct uuid *cluster_id, int64_t now_ms, const struct per
 int person_confirmed(struct authority *a, const struct person_call *c,
                      const struct person_wants *wants, const struct person_who *who,
                      const uint8_t touch[PKI_HASH_BYTES], struct errmsg *em);
+/* confirm.c: the same for linking an SSO account, before its authorization code is used up. Sets call->totp_step. */
+int person_link_confirmed(struct authority *a, struct authority_call *call,
+                          const struct person_call *c, const uint8_t touch[PKI_HASH_BYTES],
+                          struct errmsg *em);
 
 /* Finds who signed a call that was admitted. */
 void person_find(struct authority *a, struct blob person, struct person_who *ret);
@@ -53,7 +59,8 @@ void person_find(struct authority *a, struct blob person, struct person_who *ret
 /* The id of the request that was signed: the leader holds a call against it, also one that only reads. */
 struct uuid person_request(struct blob person);
 /* Writes what the log keeps of the call, at this level of the state. */
-void person_put_proof(const struct person_call *c, unsigned level, struct buf *out);
+void person_put_proof(const struct person_call *c, uint64_t totp_step, unsigned level,
+                      struct buf *out);
 /* As person_put_proof, with a hash of the body. */
 void person_put_proof_only(const struct person_call *c, struct buf *out);
 

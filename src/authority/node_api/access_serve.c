@@ -80,9 +80,13 @@ static int start_relayed(struct asking *q, const struct access_request *rq, stru
     struct authority *a = q->a;
     struct person_call signed_call;
     struct buf args, person;
-    char method[48] = "", actor[AUTHORITY_ACTOR_MAX] = "";
-    struct authority_call call = {
-        .method = method, .actor_kind = ACTOR_ADMIN, .actor_id = actor, .cb = decided, .data = q};
+    char method[48] = "", actor[AUTHORITY_ACTOR_MAX] = "", totp[PERSON_TOTP_MAX];
+    struct authority_call call = {.method = method,
+                                  .totp = totp,
+                                  .actor_kind = ACTOR_ADMIN,
+                                  .actor_id = actor,
+                                  .cb = decided,
+                                  .data = q};
     q->is_call = rq->verb == ACCESS_CALL;
     call.not_repeated = rq->verb == ACCESS_LOGOUT;
     int rc = msg_decode(&person_call_desc, MSG_LENIENT, q->is_call ? rq->call : rq->ask,
@@ -91,6 +95,8 @@ static int start_relayed(struct asking *q, const struct access_request *rq, stru
         return rc;
     }
     signed_call.address = blob_of(NULL, 0); /* The caller must not choose the audited address. */
+    text_copy(totp, sizeof totp, signed_call.totp);
+    signed_call.totp = blob_of(NULL, 0);
     buf_init(&args, RPC_FRAME_MAX);
     buf_init(&person, PERSON_CALL_MAX);
     msg_encode(&person_call_desc, &signed_call, &person);
@@ -114,6 +120,7 @@ static int start_relayed(struct asking *q, const struct access_request *rq, stru
     if (rc == 0) {
         a->call(a, &call);
     }
+    explicit_bzero(totp, sizeof totp);
     buf_fini(&args);
     buf_fini(&person);
     return rc;

@@ -101,6 +101,10 @@ struct command {
     struct effect effect;
     bool
         enrolls_factor; /* a newly enrolled device may ask for it although its user lacks a required factor */
+    /* If the user holds a grant with --confirm, no trusted device waives step-up authentication, and a password needs a TOTP code. */
+    bool needs_presence;
+    const char
+        *presence_if_own; /* the same, if this field names the user or one of the user's devices */
     struct when
         takes_away; /* a right from a host or a person: decided though PostgreSQL is behind */
     /* The way out, which stays open however far PostgreSQL is behind: also for people who have to sign in first, and for the
@@ -127,6 +131,8 @@ const struct command *command_of(uint64_t kind);
 /* The request of that method; NULL: it is made in another way. */
 const struct asked *command_asked(uint64_t kind, const struct method *m);
 bool command_when(const struct when *w, uint64_t kind, const void *body);
+/* Writes the field with this name as command_text does. */
+void command_named_text(uint64_t kind, const char *name, const void *body, char *out, size_t size);
 
 #define ALONE_PERSON 1u
 #define ALONE_NODE 2u     /* about itself, or for people on its host, whose devices sign */

@@ -65,6 +65,8 @@ int device_trust_get(struct db *db, unsigned level, const struct step_up_device 
                                         KNOWN_NETWORK_LIFE_MS);
         trust.waives_step_up = db_col_int(st, "accredited") != 0 && (!mfa_required || low_risk);
         trust.may_enroll = is_recent(db_col_int(st, "enrolled_at"), now_ms, ENROLLMENT_WINDOW_MS);
+        trust.newly_accredited = is_recent(db_col_int(st, "accredited_at"), now_ms,
+                                           ENROLLMENT_WINDOW_MS);
     }
     db_done(st);
     if (rc < 0) {

@@ -115,6 +115,8 @@ struct fsm_person {
     bool accredited;        /* the device asks for no touch */
     const char *touch;      /* the kind of factor that confirmed it; NULL: none */
     uint8_t touch_hash[32]; /* what a factor signs to confirm the request */
+    char touch_reach[ORGANIZATION_MAX_BYTES +
+                     1]; /* with needs_presence, the factor's organization or "" */
 };
 
 /* Set by fsm_refuse. */

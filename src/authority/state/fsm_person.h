@@ -35,9 +35,14 @@ int fsm_user_check_backlog(struct fsm_ctx *x, const char *user_id);
 int fsm_person_refuse(struct fsm_ctx *x, enum method_right needed);
 /* Refused unless one of the roles of x->person is enough in this organization; "": in the cluster. */
 int fsm_person_needs(struct fsm_ctx *x, enum method_right needed, struct blob organization);
-/* Refused unless a factor of x->person confirmed it. A user without a factor passes unless the MFA policy requires one. */
-int fsm_touch_needed(struct fsm_ctx *x, struct blob touch, const uint8_t said[PKI_HASH_BYTES]);
-/* As fsm_touch_needed, if the command needs step-up authentication and the device does not waive it. */
+/* Uses up a time step of a password's authenticator app. 1; 0: the step is used or invalid; <0: the database. */
+struct touch_by;
+int fsm_totp_step_use(struct fsm_ctx *x, const struct touch_by *by, uint64_t step);
+/* As fsm_touch_take, for linking an SSO account, which no trusted device waives. */
+int fsm_touch_take_link(struct fsm_ctx *x, const struct person_proof *p,
+                        const uint8_t said[PKI_HASH_BYTES]);
+/* Refused unless a factor of x->person confirmed the command, if it needs step-up authentication and the device does not waive
+ * it. A user without a factor passes unless MFA is required. */
 int fsm_touch_take(struct fsm_ctx *x, const struct person_proof *p,
                    const uint8_t said[PKI_HASH_BYTES], const void *body);
 

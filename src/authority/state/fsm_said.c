@@ -501,6 +501,13 @@ int fsm_said_right(struct fsm_ctx *x, const void *body)
 
 /* --- conditions --- */
 
+void command_named_text(uint64_t kind, const char *name, const void *body, char *out, size_t size)
+{
+    enum msg_type type;
+    const void *field = field_named(kind, name, body, &type);
+    command_text(type, field, out, size);
+}
+
 bool command_when(const struct when *w, uint64_t kind, const void *body)
 {
     enum msg_type type;

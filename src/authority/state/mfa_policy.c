@@ -72,6 +72,14 @@ int mfa_status_get(struct db *db, unsigned level, const char *user_id, struct mf
     if (rc != 0) {
         return rc;
     }
+    rc = level < LEVEL_PRESENCE
+             ? 0
+             : fsm_exists(fsm_select(db, "SELECT 1 WHERE " HOLDS_CONFIRM_GRANT("?1"), user_id));
+    if (rc < 0) {
+        return rc;
+    }
+    status.confirms = rc == 1;
+    status.required = status.required || status.confirms;
     rc = fsm_one_text(fsm_select(db, "SELECT coalesce(" MFA_FACTOR_OF("?1") ", '')", user_id),
                       factor, sizeof factor);
     if (rc < 0) {
@@ -81,4 +89,9 @@ int mfa_status_get(struct db *db, unsigned level, const char *user_id, struct mf
     status.missing = status.required && factor[0] == '\0';
     *ret = status;
     return 0;
+}
+
+const char *mfa_required_by(const struct mfa_status *mfa)
+{
+    return mfa->confirms ? "a grant with --confirm" : "this cluster";
 }

@@ -30,16 +30,32 @@ bool mfa_policy_parse(struct blob name, enum mfa_policy *ret);
     " (SELECT 'provider' FROM idp_people p JOIN idps i ON i.id = p.idp_id WHERE p.user_id = " user \
     "), (SELECT 'service-account' FROM admin_login_codes WHERE user_id = " user " AND robot = 1))"
 
+/* SQL, from LEVEL_PRESENCE on: whether the user or a team of the user holds a grant with --confirm. A guest has no factors here. */
+#define HOLDS_CONFIRM_GRANT(user) \
+    "EXISTS (SELECT 1 FROM admin_users hu WHERE hu.id = " user " AND hu.peer_id IS NULL AND (EXISTS (SELECT 1" \
+    " FROM access_grants WHERE subject_kind = 'user' AND subject_id = hu.id AND confirm_ms IS NOT NULL) OR" \
+    " EXISTS (SELECT 1 FROM team_members hm CROSS JOIN access_grants hg ON hg.subject_kind = 'team' AND" \
+    " hg.subject_id = hm.team_id WHERE hm.user_id = hu.id AND hg.confirm_ms IS NOT NULL)))"
+
 struct mfa_status {
-    bool required;   /* the policy covers one of the user's privileges */
+    bool confirms;   /* the user or a team of the user holds a grant with --confirm */
+    bool required;   /* the user confirms, or the policy covers one of the user's privileges */
     bool has_factor; /* a passkey, a password or a linked provider account */
     bool missing;    /* required, and the user has no factor and is not a service account */
 };
 int mfa_status_get(struct db *db, unsigned level, const char *user_id, struct mfa_status *ret);
 
-/* The refusal of a user whose factor is missing. Both arguments are the login. */
+/* The refusal of a user whose factor is missing. The arguments are mfa_required_by and twice the login. */
 #define MFA_MISSING_TEXT                                                                          \
-    "this cluster requires MFA, and user %s has no factor; run `rap mfa add password` within an hour of logging in with an invite code, which an administrator creates with `rap user code %s`"
+    "%s requires MFA, and user %s has no factor; run `rap mfa add password` within an hour of logging in with an invite code, which an administrator creates with `rap user code %s`"
+const char *mfa_required_by(const struct mfa_status *mfa);
+
+/* The refusals of a password that does not prove presence. The argument of the last is the login. */
+#define TOTP_REQUIRED_TEXT \
+    "you hold a grant with --confirm, so your password needs a TOTP code for this request; use --totp CODE or the web console, or upgrade rap if it has no such option"
+#define TOTP_USED_TEXT "this TOTP code was already used; wait up to 30 s for your authenticator app to show the next code"
+#define AUTHENTICATOR_REQUIRED_TEXT \
+    "you hold a grant with --confirm, and your password has no authenticator app; use a passkey or recovery code, or run `rap mfa add password` within an hour of logging in with an invite code, which an administrator creates with `rap user code %s`"
 
 /* --- device_trust.c: devices --- */
 
@@ -58,10 +74,30 @@ struct device_trust {
     bool waives_step_up;
     /* A one-time code bound the device within ENROLLMENT_WINDOW_MS, so it may add its user's first factor. */
     bool may_enroll;
+    bool newly_accredited; /* within ENROLLMENT_WINDOW_MS */
 };
 int device_trust_get(struct db *db, unsigned level, const struct step_up_device *device,
                      bool mfa_required, struct device_trust *ret);
 /* Records the network of an accredited device whose sensitive request was accepted. Only for the state machine. */
 int device_trust_note_network(struct db *db, unsigned level, const struct step_up_device *device);
+
+/* --- step_up.c: what a user must present for a request that needs step-up authentication --- */
+
+enum step_up_rule {                       /* in the order of strictness */
+                    STEP_UP_FIRST_FACTOR, /* nothing: the device may add the user's first factor */
+                    STEP_UP_WAIVED,       /* nothing: the device is trusted */
+                    STEP_UP_FACTOR,       /* any factor */
+                    STEP_UP_PRESENCE,     /* any factor, but a password only with a TOTP code */
+};
+struct step_up_request {
+    const char *user_id;
+    struct step_up_device device;
+    bool enrolls_factor, needs_presence; /* as in struct command */
+};
+int step_up_rule_get(struct db *db, unsigned level, const struct step_up_request *request,
+                     struct mfa_status *ret_mfa, enum step_up_rule *ret);
+/* Whether this command of this user needs presence (command.h). */
+int step_up_needs_presence(struct db *db, uint64_t kind, const void *body, const char *user_id,
+                           bool *ret);
 
 #endif

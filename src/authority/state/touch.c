@@ -117,20 +117,69 @@ static int by_provider(struct fsm_ctx *x, struct blob touch, const uint8_t said[
     return rc == 0 ? 0 : fsm_refuse(x, rc, WHY(sso_step_up_failed, em.old), "%s", em.text);
 }
 
-int fsm_touch_needed(struct fsm_ctx *x, struct blob touch, const uint8_t said[PKI_HASH_BYTES])
+/* The receiving authority has verified the code and reports its step. It must not use up steps that are yet to come. */
+int fsm_totp_step_use(struct fsm_ctx *x, const struct touch_by *by, uint64_t step)
 {
+    const int64_t latest = (x->now_ms + ASK_AGE_MAX_MS) / TOTP_STEP_MS;
+    if (!by->has_totp || step <= (uint64_t)by->last_step || step > (uint64_t)latest) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(x->db, "UPDATE admin_factors SET last_step = ?2 WHERE id = ?1",
+                                    by->id);
+    db_bind_int(st, (int64_t)step);
+    const int rc = db_run(st);
+    return rc != 0 ? rc : 1;
+}
+
+static int check_totp(struct fsm_ctx *x, const struct touch_by *by, uint64_t step)
+{
+    if (!by->has_totp) {
+        return fsm_refuse(x, -ERR_FACTOR_NEEDED, WHY_NEW(authenticator_required),
+                          AUTHENTICATOR_REQUIRED_TEXT, x->person.login);
+    }
+    if (step == 0) {
+        return fsm_refuse(x, -ERR_FACTOR_NEEDED, WHY_NEW(totp_required), TOTP_REQUIRED_TEXT);
+    }
+    const int rc = fsm_totp_step_use(x, by, step);
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
+    return fsm_refuse(x, -ERR_TOUCH_WRONG, WHY_NEW(totp_already_used), TOTP_USED_TEXT);
+}
+
+/* A factor that is limited to an organization must not obtain a factor or a device without that limit. */
+static int check_factor_reach(struct fsm_ctx *x, const struct touch_by *by, enum step_up_rule rule)
+{
+    char *reach = x->person.touch_reach;
+    if (rule != STEP_UP_PRESENCE) {
+        return 0;
+    }
+    const int rc = fsm_one_text(
+        fsm_select(x->db, "SELECT coalesce(organization_id, '') FROM admin_factors WHERE id = ?",
+                   by->id),
+        reach, sizeof x->person.touch_reach);
+    if (rc < 0 || !command_of(x->cmd->kind)->about_people || reach[0] == '\0' ||
+        strcmp(reach, x->person.reach) == 0) {
+        return rc < 0 ? rc : 0;
+    }
+    return fsm_refuse(x, -ERR_DENIED, WHY_NEW(factor_limited_to_organization),
+                      "this factor is limited to organization %s, and this device is not; use "
+                      "another factor, or ask an administrator to run `rap user reset %s`",
+                      reach, x->person.login);
+}
+
+static int require_factor(struct fsm_ctx *x, const struct person_proof *p,
+                          const uint8_t said[PKI_HASH_BYTES], const struct mfa_status *mfa,
+                          enum step_up_rule rule)
+{
+    const struct blob touch = p->touch;
     struct factor_touch t;
     struct touch_by by;
-    struct mfa_status mfa;
-    int rc = mfa_status_get(x->db, x->v->level, x->person.id, &mfa);
-    if (rc != 0) {
-        return rc;
-    }
-    if (mfa.missing) {
+    if (mfa->missing) {
         return fsm_refuse(x, -ERR_FACTOR_NEEDED, WHY_NEW(mfa_factor_required), MFA_MISSING_TEXT,
-                          x->person.login, x->person.login);
+                          mfa_required_by(mfa), x->person.login, x->person.login);
     }
-    rc = touch_is_possible(x->db, x->person.id);
+    int rc = touch_is_possible(x->db, x->person.id);
     if (rc <= 0) {
         return rc < 0 ? rc : by_provider(x, touch, said);
     }
@@ -149,36 +198,55 @@ int fsm_touch_needed(struct fsm_ctx *x, struct blob touch, const uint8_t said[PK
                                    "of user %s is incorrect",
                                    x->person.login);
     }
+    const bool needs_totp = rule == STEP_UP_PRESENCE && by.kind == FACTOR_PASSWORD;
+    if ((needs_totp && (rc = check_totp(x, &by, p->totp_step)) != 0) ||
+        (rc = check_factor_reach(x, &by, rule)) != 0) {
+        return rc;
+    }
     x->person.touch = factor_kind_name(by.kind);
     return use_up(x, &by);
+}
+
+/* A linked account is a factor, so a newly enrolled device may link one although its user's required factor is missing. */
+int fsm_touch_take_link(struct fsm_ctx *x, const struct person_proof *p,
+                        const uint8_t said[PKI_HASH_BYTES])
+{
+    const struct step_up_request request = {x->person.id,
+                                            {p->device_key, p->address, x->now_ms},
+                                            .enrolls_factor = true,
+                                            .needs_presence = true};
+    struct mfa_status mfa;
+    enum step_up_rule rule;
+    const int rc = step_up_rule_get(x->db, x->v->level, &request, &mfa, &rule);
+    return rc != 0 || rule == STEP_UP_FIRST_FACTOR ? rc : require_factor(x, p, said, &mfa, rule);
 }
 
 int fsm_touch_take(struct fsm_ctx *x, const struct person_proof *p,
                    const uint8_t said[PKI_HASH_BYTES], const void *body)
 {
-    const struct step_up_device device = {p->device_key, p->address, x->now_ms};
+    const uint64_t kind = x->cmd->kind;
     const unsigned level = x->v->level;
+    struct step_up_request request = {x->person.id,
+                                      {p->device_key, p->address, x->now_ms},
+                                      .enrolls_factor = command_of(kind)->enrolls_factor};
     struct mfa_status mfa;
-    struct device_trust trust;
+    enum step_up_rule rule;
     bool applies = false;
     if (level < LEVEL_FACTORS || x->dry) {
         return 0;
     }
-    int rc = step_up_applies(x->db, level, x->cmd->kind, body, &applies);
+    int rc = step_up_applies(x->db, level, kind, body, &applies);
     if (rc != 0 || !applies) {
         return rc;
     }
-    rc = mfa_status_get(x->db, level, x->person.id, &mfa);
-    if (rc != 0) {
+    if ((rc = step_up_needs_presence(x->db, kind, body, x->person.id, &request.needs_presence)) !=
+            0 ||
+        (rc = step_up_rule_get(x->db, level, &request, &mfa, &rule)) != 0 ||
+        rule == STEP_UP_FIRST_FACTOR) {
         return rc;
     }
-    rc = device_trust_get(x->db, level, &device, mfa.required, &trust);
-    if (rc != 0) {
+    if (rule != STEP_UP_WAIVED && (rc = require_factor(x, p, said, &mfa, rule)) != 0) {
         return rc;
     }
-    if (mfa.missing && trust.may_enroll && command_of(x->cmd->kind)->enrolls_factor) {
-        return 0;
-    }
-    rc = trust.waives_step_up ? 0 : fsm_touch_needed(x, p->touch, said);
-    return rc != 0 || !x->person.accredited ? rc : device_trust_note_network(x->db, level, &device);
+    return x->person.accredited ? device_trust_note_network(x->db, level, &request.device) : 0;
 }

@@ -151,6 +151,7 @@ static void vouch(struct question *q)
                  : authority_vouch(n->authority,
                                    &(struct authority_call){.args = q->call->args,
                                                             .person = q->call->person,
+                                                            .totp_step = q->call->totp_step,
                                                             .cb = on_vouched,
                                                             .data = v},
                                    buf_blob(&q->token), &v->warning, &em);

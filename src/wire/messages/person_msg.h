@@ -11,6 +11,7 @@
 #define PERSON_TARGET_MAX 1024
 #define PERSON_TOUCH_MAX_29 2048              /* below LEVEL_30 */
 #define PERSON_TOUCH_MAX (ID_TOKEN_MAX + 256) /* an ID token and its prefix (pki/step_up_key.h) */
+#define PERSON_TOTP_MAX 64 /* six digits, a dot, 32 bytes in base64url, and a NUL */
 #define PERSON_CALL_MAX (CMD_BODY_MAX + PERSON_TARGET_MAX + PERSON_TOUCH_MAX + 1024) /* an encoded one */
 
 #define PERSON_CALL_FIELDS(X, T)                                                       \
@@ -22,7 +23,8 @@
     X(T, 6, STR, target, PERSON_TARGET_MAX, MSG_REQUIRED) /* path and query, as sent */ \
     X(T, 7, BIN, body, CMD_BODY_MAX, 0)    /* JSON, as sent */                         \
     X(T, 8, STR, address, ADDRESS_MAX_BYTES, 0) /* where the request came from, as the authority that took it says */ \
-    X(T, 9, STR, touch, PERSON_TOUCH_MAX, 0)    /* a factor of theirs signed it, too (pki/factor.h) */
+    X(T, 9, STR, touch, PERSON_TOUCH_MAX, 0)    /* a factor of theirs signed it, too (pki/factor.h) */ \
+    X(T, 10, STR, totp, PERSON_TOTP_MAX - 1, 0) /* the header Rap-Totp of a request that a node relays */
 MSG_DECLARE(person_call, PERSON_CALL_FIELDS)
 
 /* The same in a command of the log, which has the request id itself. */
@@ -38,7 +40,8 @@ MSG_DECLARE(person_call, PERSON_CALL_FIELDS)
     X(T, 6, BIN, body, PERSON_BODY_KEPT_MAX, 0)           \
     X(T, 7, FIX, body_hash, 32, 0) /* of a longer one; below LEVEL_29 */  \
     X(T, 8, STR, address, ADDRESS_MAX_BYTES, 0)           \
-    X(T, 9, STR, touch, PERSON_TOUCH_MAX, 0) /* from LEVEL_FACTORS on */
+    X(T, 9, STR, touch, PERSON_TOUCH_MAX, 0) /* from LEVEL_FACTORS on */ \
+    X(T, 10, U64, totp_step, 0, 0) /* the time step of the TOTP code that the receiving authority has verified */
 MSG_DECLARE(person_proof, PERSON_PROOF_FIELDS)
 #define PERSON_PROOF_MAX (PERSON_TARGET_MAX + PERSON_BODY_KEPT_MAX + PERSON_TOUCH_MAX + 512)
 #define PERSON_PROOF_MAX_29 (PERSON_TARGET_MAX + PERSON_BODY_KEPT_MAX + PERSON_TOUCH_MAX_29 + 512)

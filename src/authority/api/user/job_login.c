@@ -49,7 +49,7 @@ static void propose_job_login(struct authority *a, const struct authority_call *
     char self[UUID_TEXT_MAX];
     AUTO_BUF(proof, PERSON_PROOF_MAX);
     AUTO_BUF(args, PERSON_PROOF_MAX);
-    person_put_proof(c, fsm_level(a->fsm), &proof);
+    person_put_proof(c, 0, fsm_level(a->fsm), &proof);
     msg_encode(&job_login_desc, &(struct job_login){.said = buf_blob(&proof)}, &args);
     uuid_format(&a->cfg.node_id, self);
     call_internal(a, "job.login", buf_blob(&args), &c->request_id, ACTOR_NODE, self, call->cb,

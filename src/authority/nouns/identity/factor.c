@@ -222,8 +222,19 @@ static int audit_factor(struct fsm_ctx *x, const char *event, const char *id)
     return rc;
 }
 
+static int warn_if_without_app(struct fsm_ctx *x, const struct new_factor *f)
+{
+    struct mfa_status mfa;
+    const int rc = mfa_status_get(x->db, x->v->level, x->person.id, &mfa);
+    if (rc == 0 && mfa.confirms && f->kind == FACTOR_PASSWORD && f->sealed_len == 0) {
+        fsm_warn(x, "without an authenticator app, this password cannot confirm your grants with "
+                    "--confirm; run `rap mfa add password` in a terminal");
+    }
+    return rc;
+}
+
 COMMAND(factor_add, FOR_THEMSELF, WIDENS, .about_people = true, .enrolls_factor = true,
-        .asked = {ASKED(factor_add, factor, add, FRESH(factor_id))});
+        .needs_presence = true, .asked = {ASKED(factor_add, factor, add, FRESH(factor_id))});
 
 int fsm_factor_add(struct fsm_ctx *x, const struct factor_add *b)
 {
@@ -238,6 +249,9 @@ int fsm_factor_add(struct fsm_ctx *x, const struct factor_add *b)
     (void)fsm_id(&b->factor_id, f.id);
     rc = rc != 0 ? rc : insert(x, &f);
     rc = rc != 0 ? rc : audit_factor(x, "factor_added", f.id);
+    if (rc == 0) {
+        rc = warn_if_without_app(x, &f);
+    }
     return rc != 0 ? rc : fsm_doc_put(x, FACTOR, f.id);
 }
 
@@ -249,13 +263,14 @@ static int check_factor_remains(struct fsm_ctx *x)
     if (rc != 0 || !mfa.missing) {
         return rc;
     }
-    return fsm_refuse(
-        x, -ERR_CONFLICT, WHY_NEW(last_factor_required),
-        "this cluster requires MFA, and this is your last factor; add another factor first");
+    return fsm_refuse(x, -ERR_CONFLICT, WHY_NEW(last_factor_required),
+                      "%s requires MFA, and this is your last factor; add another factor first",
+                      mfa_required_by(&mfa));
 }
 
 /* Without a factor, a user is no longer asked for step-up authentication. */
 COMMAND(factor_remove, FOR_THEMSELF, WIDENS, TAKES_AWAY, .about_people = true,
+        .needs_presence = true,
         .asked = {ASKED(factor_remove, factor, remove, AT(factor_id, factors))});
 
 int fsm_factor_remove(struct fsm_ctx *x, const struct factor_remove *b)
@@ -344,7 +359,7 @@ static int insert_code(struct fsm_ctx *x, size_t at, struct blob hex)
     return insert(x, &f);
 }
 
-COMMAND(factor_codes, FOR_THEMSELF, WIDENS, .about_people = true,
+COMMAND(factor_codes, FOR_THEMSELF, WIDENS, .about_people = true, .needs_presence = true,
         .asked = {ASKED(factor_codes, factor, codes, IS(count, RECOVERY_CODES))});
 
 int fsm_factor_codes(struct fsm_ctx *x, const struct factor_codes *b)

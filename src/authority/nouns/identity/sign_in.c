@@ -1,6 +1,7 @@
 /* Somebody signs in on a new device with a factor of theirs: the device signs the request, the factor confirms it, and
  * every authority sees both. No authority can sign anybody in. */
 #include "authority/state/command.h"
+#include "authority/state/fsm_person.h"
 #include "authority/state/touch.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/identity/scim/scim.h"
@@ -107,11 +108,9 @@ static int check_factor(struct fsm_ctx *x, const struct sign_in *in,
     return ret->disabled ? fsm_user_refuse_disabled(x, ret->id, ret->login) : 0;
 }
 
-/* A password is half of it: the other half is a code of the app, each good once. The authority that was asked has seen it, and
- * says which; none may use up what is yet to come. */
+/* A password is half of it: the other half is a code of the app, each good once. */
 static int use_up(struct fsm_ctx *x, const struct touch_by *by, uint64_t totp_step)
 {
-    const int64_t latest = (x->now_ms + ASK_AGE_MAX_MS) / TOTP_STEP_MS;
     struct db_stmt *st;
     switch (by->kind) {
         case FACTOR_PASSKEY:
@@ -123,15 +122,13 @@ static int use_up(struct fsm_ctx *x, const struct touch_by *by, uint64_t totp_st
         case FACTOR_PASSWORD:
             break;
     }
-    if (!by->has_totp || totp_step <= (uint64_t)by->last_step || totp_step > (uint64_t)latest) {
+    const int rc = fsm_totp_step_use(x, by, totp_step);
+    if (rc == 0) {
         return fsm_refuse(
             x, -ERR_TOUCH_WRONG, WHY(totp_code_invalid),
             "a password login requires an unused TOTP code from your authenticator app");
     }
-    st = db_prepare(x->db, "UPDATE admin_factors SET last_step = ? WHERE id = ?");
-    db_bind_int(st, (int64_t)totp_step);
-    db_bind_text(st, by->id);
-    return db_run(st);
+    return rc < 0 ? rc : 0;
 }
 
 /* Whom a provider vouches for is theirs to let go: what they made here themself must not bring them in again. */

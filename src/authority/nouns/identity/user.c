@@ -341,6 +341,7 @@ int fsm_user_create(struct fsm_ctx *x, const struct user_create *b)
 #define IN_ORGANIZATIONS_OF_USER \
     IN_EACH(user_id, "SELECT organization_id FROM admin_role_bindings WHERE user_id = ?1 ORDER BY id")
 COMMAND(user_code, IN_ORGANIZATIONS_OF_USER, WIDENS, .about_people = true,
+        .presence_if_own = "user_id",
         .asked = {ASKED(user_code, user, code, AT(user_id, users), FRESH(code_id),
                         HEX(code_hash, "code_hash"), ENDS(code_expires_at_ms, "ttl", CODE_LIFE_MS),
                         FLAG(robot, "robot", .since = LEVEL_29))});
@@ -517,6 +518,7 @@ static int end_credentials(struct fsm_ctx *x, const char *user_id)
 }
 
 COMMAND(user_reset, IN_ORGANIZATIONS_OF_USER, WIDENS, .about_people = true,
+        .presence_if_own = "user_id",
         .asked = {ASKED(user_reset, user, reset, AT(user_id, users), FRESH(code_id),
                         HEX(code_hash, "code_hash"),
                         ENDS(code_expires_at_ms, "ttl", CODE_LIFE_MS))});
@@ -552,6 +554,7 @@ static int unlink_unless_last_factor(struct fsm_ctx *x, const char *user_id, con
 
 /* A linked account can be the user's only means of step-up authentication, so removing it is confirmed. */
 COMMAND(user_unlink, IN_CLUSTER, WIDENS, TAKES_AWAY, .about_people = true,
+        .presence_if_own = "user_id",
         .asked = {
             ASKED(user_unlink, user, unlink, AT(user_id, users), NAMED(idp_id, "provider", idps))});
 

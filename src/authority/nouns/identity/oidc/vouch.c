@@ -10,7 +10,6 @@
 #include "authority/nouns/identity/user.h"
 #include "authority/state/command.h"
 #include "authority/state/fsm_person.h"
-#include "authority/state/step_up.h"
 #include "authority/nouns/identity/oidc/account.h"
 
 /* The same person for ever, whatever they are called there. */
@@ -155,24 +154,6 @@ static int refuse_service_account(struct fsm_ctx *x, const struct user_row *u)
                    : rc;
 }
 
-/* A linked account is a factor, so a newly enrolled device may link one although its user's required factor is missing. */
-static int confirm_link(struct fsm_ctx *x, const struct person_proof *p,
-                        const uint8_t said[PKI_HASH_BYTES])
-{
-    const struct step_up_device device = {p->device_key, p->address, x->now_ms};
-    struct mfa_status mfa;
-    struct device_trust trust;
-    int rc = mfa_status_get(x->db, x->v->level, x->person.id, &mfa);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = device_trust_get(x->db, x->v->level, &device, mfa.required, &trust);
-    if (rc != 0) {
-        return rc;
-    }
-    return mfa.missing && trust.may_enroll ? 0 : fsm_touch_needed(x, p->touch, said);
-}
-
 /* The same person as at the provider from now on. It lets them in on other devices, so it is confirmed as a new passkey is. */
 static int join(struct fsm_ctx *x, const struct person_proof *p, const struct vouched *v,
                 const uint8_t said[PKI_HASH_BYTES])
@@ -189,7 +170,7 @@ static int join(struct fsm_ctx *x, const struct person_proof *p, const struct vo
     }
     (void)snprintf(x->person.id, sizeof x->person.id, "%s", u.id);
     (void)snprintf(x->person.login, sizeof x->person.login, "%s", u.login);
-    rc = confirm_link(x, p, said);
+    rc = fsm_touch_take_link(x, p, said);
     if (rc == 0 && x->v->level >= LEVEL_SCIM_FORMER_LINKS) {
         rc = fsm_former_link_lift_bans(x, v);
     }
