@@ -254,6 +254,7 @@ void remote_close(struct cli *c)
         pki_key_free(c->remote->key);
         pki_key_free(c->remote->factor);
         pki_key_free(c->remote->step_up_key);
+        pki_wipe(c->remote, sizeof *c->remote);
         free(c->remote);
         c->remote = NULL;
     }
@@ -276,7 +277,7 @@ static void exchange_sign(struct exchange *x, const char *method, const char *ta
     if (s.touch[0] != '\0') {
         exchange_header(x, "Rap-Touch", s.touch);
     }
-    if (r->totp != NULL && !r->unknown) { /* it opens a secret: for nobody but an authority */
+    if (r->totp[0] != '\0' && !r->unknown) { /* it opens a secret: for nobody but an authority */
         exchange_header(x, "Rap-Totp", r->totp);
     }
     go_there(x, r);

@@ -40,7 +40,8 @@ static void encode_call(const struct remote *r, const struct api_request *rq, st
                                .http = blob_str(rq->method),
                                .target = blob_str(rq->path),
                                .body = json,
-                               .touch = blob_str(s.touch)};
+                               .touch = blob_str(s.touch),
+                               .totp = blob_str(r->totp)};
     CHECK(hex_decode(s.signature, signature, sizeof signature) == 0);
     CHECK(uuid_parse(s.request_id, &call.request_id) == 0);
     msg_encode(&person_call_desc, &call, out);

@@ -44,7 +44,8 @@ struct remote {
     struct pki_key *step_up_key;
     char step_up_token[ID_TOKEN_MAX + 1]; /* "": the user has not signed in yet */
     unsigned tries;                       /* of this request's confirmation */
-    const char *totp; /* header Rap-Totp, while somebody signs in with a password */
+    uint8_t wrap[FACTOR_WRAP_BYTES];      /* of the password */
+    char totp[PERSON_TOTP_MAX];           /* header Rap-Totp of the current request; "": none */
 };
 
 /* --context or RAP_CONTEXT; NULL: neither. */

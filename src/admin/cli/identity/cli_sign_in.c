@@ -11,7 +11,6 @@
 #include "base/quantity.h"
 
 #include "pki/id_token.h"
-#include "pki/totp.h"
 #include "pki/step_up_key.h"
 
 #include <unistd.h>
@@ -123,31 +122,6 @@ int context_meet(struct cli *c, const char *fingerprint, const char *source)
     return meet_cluster(c, &(struct root_check){.fingerprint = fingerprint, .source = source});
 }
 
-#define TOTP_TEXT_MAX 64 /* six digits, a dot, 32 bytes in base64url */
-
-static int read_totp(struct cli *c, const uint8_t wrap[FACTOR_WRAP_BYTES], char ret[TOTP_TEXT_MAX])
-{
-    char line[64] = "";
-    struct buf text;
-    const char *code = cli_get(c, "totp");
-    if (code == NULL && (c->no_input || !os_is_terminal(c->in))) {
-        return cli_usage(c, "use --totp CODE, or run the command in a terminal",
-                         "a TOTP code from your authenticator app is required");
-    }
-    if (code == NULL) {
-        code = cli_read_line(c, "TOTP code: ", line, sizeof line) ? line : "";
-    }
-    if (strspn(code, "0123456789") != 6 || code[6 + strspn(code + 6, " \n")] != '\0') {
-        return cli_usage(c, NULL, "a TOTP code must have six digits");
-    }
-    buf_init(&text, TOTP_TEXT_MAX);
-    buf_addf(&text, "%.6s.", code);
-    b64url_encode(blob_of(wrap, FACTOR_WRAP_BYTES), &text);
-    (void)snprintf(ret, TOTP_TEXT_MAX, "%s", buf_cstr(&text));
-    buf_wipe(&text);
-    return CLI_OK;
-}
-
 static int ask_cluster(struct cli *c, struct buf *doc)
 {
     char name[TEXT_NAME_MAX + 1];
@@ -201,8 +175,7 @@ int context_meet_unverified(struct cli *c)
 
 int sign_in(struct cli *c)
 {
-    char totp[TOTP_TEXT_MAX] = "", prompt[NAME_MAX_BYTES + 32];
-    uint8_t wrap[FACTOR_WRAP_BYTES];
+    char prompt[NAME_MAX_BYTES + 32];
     struct buf doc;
     const char *login = cli_get(c, "user");
     const bool recovery = cli_get(c, "recovery") != NULL;
@@ -219,15 +192,12 @@ int sign_in(struct cli *c)
     text_lower_copy(r->at.login, blob_str(login));
     (void)snprintf(prompt, sizeof prompt, "%s for %s", recovery ? "Recovery code" : "Password",
                    login);
-    rc = touch_take(c, &(struct touch_ask){cli_get(c, "password-file"), prompt, recovery}, wrap);
+    rc = touch_take(c, &(struct touch_ask){cli_get(c, "password-file"), prompt, recovery});
     if (rc == CLI_OK && r->factor_kind == FACTOR_PASSWORD) {
-        rc = read_totp(c, wrap, totp);
-        r->totp = totp;
+        rc = touch_take_totp(c);
     }
     rc = rc != CLI_OK ? rc : ask_cluster(c, &doc);
-    r->totp = NULL;
-    pki_wipe(wrap, sizeof wrap);
-    pki_wipe(totp, sizeof totp);
+    pki_wipe(r->totp, sizeof r->totp);
     if (rc == CLI_OK) {
         rc = context_logged_in(c, buf_blob(&doc), "fix the error, then log in again");
     }

@@ -1,40 +1,37 @@
 #include "admin/cli/identity/touch.h"
 
 #include "admin/cli/client.h"
+#include "base/os/terminal.h"
 #include "pki/step_up_key.h"
 
 #define TRIES 3
 #define LIST_MS 10000
+#define HAS_TOTP 0x100u /* beside the bits of enum factor_kind */
 
-static int take(struct cli *c, const struct touch_ask *ask, struct buf *typed,
-                uint8_t ret_wrap[FACTOR_WRAP_BYTES])
+static int take(struct cli *c, const struct touch_ask *ask, struct buf *typed)
 {
     struct errmsg em = ERRMSG_INIT;
     struct remote *r = c->remote;
-    uint8_t wrap[FACTOR_WRAP_BYTES];
     bool code = ask->recovery || factor_is_code(buf_blob(typed));
     if (!code && factor_password_check(buf_blob(typed), false, &em) != 0) {
         return cli_usage(c, "enter the password again", "%s", em.text);
     }
     struct pki_key *key = code ? factor_from_code(buf_cstr(typed))
                                : factor_from_password(buf_blob(typed), &r->at.cluster_id,
-                                                      r->at.login, wrap);
+                                                      r->at.login, r->wrap);
     if (key == NULL) {
         return cli_usage(
             c, "check the code, or use another recovery code",
             "invalid recovery code: expected 16 letters and digits, such as 7F3K-9M2Q-XT4B-C6WP");
     }
-    if (ret_wrap != NULL && !code) {
-        memcpy(ret_wrap, wrap, sizeof wrap);
-    }
-    pki_wipe(wrap, sizeof wrap);
+    r->totp[0] = '\0';
     pki_key_free(r->factor);
     r->factor = key;
     r->factor_kind = code ? FACTOR_RECOVERY : FACTOR_PASSWORD;
     return CLI_OK;
 }
 
-int touch_take(struct cli *c, const struct touch_ask *ask, uint8_t ret_wrap[FACTOR_WRAP_BYTES])
+int touch_take(struct cli *c, const struct touch_ask *ask)
 {
     char prompt[160];
     struct buf typed;
@@ -48,17 +45,43 @@ int touch_take(struct cli *c, const struct touch_ask *ask, uint8_t ret_wrap[FACT
                       "your password or a recovery code is required, and no terminal is available "
                       "for the prompt");
     }
-    rc = rc != CLI_OK ? rc : take(c, ask, &typed, ret_wrap);
+    rc = rc != CLI_OK ? rc : take(c, ask, &typed);
     buf_wipe(&typed);
     return rc;
+}
+
+int touch_take_totp(struct cli *c)
+{
+    static const char next[] = "use --totp CODE, or run the command in a terminal";
+    static const char missing[] = "a TOTP code from your authenticator app is required";
+    struct remote *r = c->remote;
+    char line[64] = "";
+    struct buf text;
+    const char *code = cli_get(c, "totp");
+    if (code == NULL && (c->no_input || !os_is_terminal(c->in))) {
+        return r->kept ? cli_fail(c, -ERR_TOUCH_NEEDED, next, missing)
+                       : cli_usage(c, next, missing);
+    }
+    if (code == NULL) {
+        code = cli_read_line(c, "TOTP code: ", line, sizeof line) ? line : "";
+    }
+    if (strspn(code, "0123456789") != 6 || code[6 + strspn(code + 6, " \n")] != '\0') {
+        return cli_usage(c, NULL, "a TOTP code must have six digits");
+    }
+    buf_init(&text, sizeof r->totp);
+    buf_addf(&text, "%.6s.", code);
+    b64url_encode(blob_of(r->wrap, sizeof r->wrap), &text);
+    (void)snprintf(r->totp, sizeof r->totp, "%s", buf_cstr(&text));
+    buf_wipe(&text);
+    return CLI_OK;
 }
 
 /* --- requests that ask for it --- */
 
 bool touch_may_help(const struct cli *c, int rc)
 {
-    return (rc == -ERR_TOUCH_NEEDED || rc == -ERR_TOUCH_WRONG) && c->remote != NULL &&
-           c->remote->kept;
+    return (rc == -ERR_TOUCH_NEEDED || rc == -ERR_TOUCH_WRONG || rc == -ERR_FACTOR_NEEDED) &&
+           c->remote != NULL && c->remote->kept;
 }
 
 /* Which kinds of factors they have, as bits; all, when that is not known. provider: which one confirms instead; "": none does. */
@@ -79,6 +102,7 @@ static unsigned kinds_of(struct cli *c, char provider[NAME_MAX_BYTES + 1])
             mp_find_str(one, "name", provider, NAME_MAX_BYTES + 1);
         }
         kinds |= factor_kind_read(blob_str(text), &kind) ? 1u << kind : 0;
+        kinds |= mp_find_bool(one, "has_totp") ? HAS_TOTP : 0;
     }
     buf_fini(&doc);
     return kinds == 0 ? ~0u : kinds;
@@ -90,11 +114,34 @@ static const char *file_of(const struct cli *c)
     return cli_get(c, c->cmd->run == cli_run_factor_add ? "old-password-file" : "password-file");
 }
 
+/* The password was right, and its code is missing, incorrect or used. */
+static int ask_for_another_code(struct cli *c, int rc, struct blob problem)
+{
+    char detail[256];
+    struct remote *r = c->remote;
+    if (r->totp[0] != '\0') {
+        if (cli_get(c, "totp") != NULL || ++r->tries >= TRIES) {
+            return cli_problem(c, rc, problem);
+        }
+        mp_find_str(problem, "detail", detail, sizeof detail);
+        cli_note(c, "%s", detail);
+    }
+    return touch_take_totp(c);
+}
+
 int touch_for(struct cli *c, int rc, struct blob problem)
 {
-    char prompt[128];
+    char prompt[128], reason[ERR_REASON_MAX];
     struct remote *r = c->remote;
     const char *file = file_of(c);
+    mp_find_str(problem, "reason", reason, sizeof reason);
+    const bool is_about_totp = strncmp(reason, "totp_", strlen("totp_")) == 0;
+    if (is_about_totp && rc != -ERR_TOUCH_NEEDED) {
+        return ask_for_another_code(c, rc, problem);
+    }
+    if (rc == -ERR_FACTOR_NEEDED) {
+        return cli_problem(c, rc, problem);
+    }
     if (rc == -ERR_TOUCH_WRONG && r->step_up_token[0] != '\0' && r->tries == 0) {
         rc = -ERR_TOUCH_NEEDED; /* the token confirmed an earlier request */
     }
@@ -111,8 +158,6 @@ int touch_for(struct cli *c, int rc, struct blob problem)
                         "step-up authentication requires an SSO login at %s", r->provider);
     }
     if (r->provider[0] != '\0') {
-        char reason[ERR_REASON_MAX];
-        mp_find_str(problem, "reason", reason, sizeof reason);
         if (r->step_up_key == NULL && strcmp(reason, STEP_UP_KEY_REASON) == 0) {
             r->step_up_key = pki_key_generate();
         }
@@ -131,7 +176,10 @@ int touch_for(struct cli *c, int rc, struct blob problem)
                    recovery ? "Recovery code" : "Password", r->at.login,
                    !recovery && (kinds & 1u << FACTOR_RECOVERY) != 0 ? " (or a recovery code)"
                                                                      : "");
-    return touch_take(c, &(struct touch_ask){file, prompt, recovery}, NULL);
+    const bool needs_totp = (is_about_totp || r->totp[0] != '\0') && (kinds & HAS_TOTP) != 0;
+    const int taken = touch_take(c, &(struct touch_ask){file, prompt, recovery});
+    return taken == CLI_OK && needs_totp && r->factor_kind == FACTOR_PASSWORD ? touch_take_totp(c)
+                                                                              : taken;
 }
 
 void touch_done(struct cli *c)
@@ -139,6 +187,7 @@ void touch_done(struct cli *c)
     struct remote *r = c->remote;
     if (r != NULL) {
         r->tries = 0;
+        pki_wipe(r->totp, sizeof r->totp);
     }
     if (r != NULL && r->factor != NULL && r->factor_kind == FACTOR_RECOVERY) {
         pki_key_free(r->factor);

@@ -10,8 +10,10 @@ struct touch_ask {
     const char *prompt; /* "Password of ana" */
     bool recovery;      /* nothing but a code will do */
 };
-/* Into c->remote->factor. ret_wrap: of a password, for the caller to wipe; NULL ok. Exit code. */
-int touch_take(struct cli *c, const struct touch_ask *ask, uint8_t ret_wrap[FACTOR_WRAP_BYTES]);
+/* Into c->remote->factor. Exit code. */
+int touch_take(struct cli *c, const struct touch_ask *ask);
+/* Reads the TOTP code that goes with that password into c->remote->totp. Exit code. */
+int touch_take_totp(struct cli *c);
 
 /* --- for client.c --- */
 /* Whether a request that failed by rc is worth another try that is confirmed. */
