@@ -6,12 +6,12 @@ import { asProblem, isUnanswered, Problem } from "../api/problem";
 import type { Factor, Page } from "../api/types";
 import type { Session } from "../keys/keep";
 import { useSession } from "../parts/signed_in";
-import { TouchDialog, type Prompt } from "./touch_dialog";
+import { TouchDialog, wantsCode, type Prompt } from "./touch_dialog";
 
 /** As call(), for the user who is signed in. */
 export type Act = <T>(method: Method, target: string, what?: object) => Promise<T>;
 
-type Ask = <T>(about: Pick<Prompt, "title" | "effects" | "factors">, send: (confirm: Confirm) => Promise<T>) => Promise<T>;
+type Ask = <T>(about: Pick<Prompt, "title" | "effects" | "factors" | "needsCode">, send: (confirm: Confirm) => Promise<T>) => Promise<T>;
 const Asking = createContext<Ask>(() => Promise.reject(new Problem("page", "You are not signed in.")));
 
 /** The confirmation failed, and the prompt stays open for another attempt. */
@@ -45,6 +45,7 @@ export function useAct(title: string, effects: string[] = []): Act {
       }
     };
     const isConfirmedRetry = earlier()?.wasConfirmed === true;
+    let needsCode = false;
     if (!isConfirmedRetry) {
       try {
         return await attempt();
@@ -52,11 +53,12 @@ export function useAct(title: string, effects: string[] = []): Act {
         if (asProblem(e).code !== "touch_needed") {
           throw e;
         }
+        needsCode = wantsCode(asProblem(e));
       }
     }
     // The dry run reports a refusal before the prompt. It would also refuse a change that was already applied.
     const [{ items: factors }] = await Promise.all([call<Page<Factor>>(device, "GET", "/v1/factors"), isConfirmedRetry || dryRun(device, method, target, what)]);
-    return ask({ title, effects, factors }, attempt);
+    return ask({ title, effects, factors, needsCode }, attempt);
   };
 }
 
@@ -77,7 +79,7 @@ export function Confirming({ session, children }: { session: Session; children: 
             return headers;
           }));
         } catch (e) {
-          if (AGAIN.includes(asProblem(e).code)) {
+          if (AGAIN.includes(asProblem(e).code) || wantsCode(asProblem(e))) {
             throw e;
           }
           reject(e);

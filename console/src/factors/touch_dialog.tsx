@@ -1,7 +1,8 @@
 /** The prompt for step-up authentication. */
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { Confirm } from "../api/call";
 import { byProvider } from "../api/login";
+import type { Problem } from "../api/problem";
 import type { Factor } from "../api/types";
 import { fromHex } from "../base/bytes";
 import type { Session } from "../keys/keep";
@@ -16,12 +17,15 @@ export interface Prompt {
   title: string;
   effects: string[];
   factors: Factor[];
+  needsCode: boolean; // A password needs a TOTP code.
   send: (confirm: Confirm) => Promise<void>;
   cancel: () => void;
 }
 
+export const wantsCode = (problem: Problem | null): boolean => problem?.more.reason?.startsWith("totp_") === true;
+
 /** Shows the change, and asks for one of the user's factors. A passkey is requested immediately. */
-export function TouchDialog({ session: { device, person }, prompt: { title, effects, factors, send, cancel } }: { session: Session; prompt: Prompt }) {
+export function TouchDialog({ session: { device, person }, prompt: { title, effects, factors, needsCode, send, cancel } }: { session: Session; prompt: Prompt }) {
   const [again, setAgain] = useState<{ open: () => void } | null>(null); // while the company's window is open
   const { busy, problem, run } = useDoing();
   const here = factors.filter((f) => f.kind === "passkey" && f.site === location.hostname);
@@ -34,7 +38,9 @@ export function TouchDialog({ session: { device, person }, prompt: { title, effe
     }
   });
   useEffect(() => void (here.length > 0 && passkey()), []);
-  useEffect(() => document.querySelector<HTMLInputElement>("#touch")?.select(), [problem]);
+  const withCode = useRef(false);
+  withCode.current ||= (needsCode || wantsCode(problem)) && factors.some((f) => f.has_totp);
+  useEffect(() => document.querySelector<HTMLInputElement>(wantsCode(problem) ? "#touch-code" : "#touch")?.select(), [problem]);
   const elsewhere = factors.find((f) => f.kind === "passkey");
   const company = factors.find((f) => f.kind === "provider");
   const has = (kind: Factor["kind"]) => factors.some((f) => f.kind === kind);
@@ -52,8 +58,8 @@ export function TouchDialog({ session: { device, person }, prompt: { title, effe
       )}
       {has("password") && (
         <Typed label={has("recovery") ? "Password or recovery code" : "Password"} type="password" login={person.login}
-          first={here.length === 0} busy={busy} enter={(text) => run(() =>
-            send(isRecoveryCode(text) ? byRecoveryCode(device, text) : byPassword(device, person.login, text)))} />
+          first={here.length === 0} busy={busy} withCode={withCode.current} enter={(text, code) => run(() =>
+            send(isRecoveryCode(text) ? byRecoveryCode(device, text) : byPassword(device, person.login, text, code)))} />
       )}
       {company !== undefined && (
         <button class={has("passkey") || has("password") ? "wide" : "primary wide"} aria-disabled={busy && again === null}
@@ -68,7 +74,7 @@ export function TouchDialog({ session: { device, person }, prompt: { title, effe
         <Typed label="Recovery code" type="text" login={person.login} first={here.length === 0} busy={busy}
           enter={(text) => run(() => send(byRecoveryCode(device, text)))} />
       )}
-      <Trouble problem={problem} />
+      <Trouble problem={problem?.more.reason === "totp_required" ? null : problem} />
       <button class="wide" onClick={cancel}>Cancel</button>
     </Modal>
   );
@@ -80,20 +86,23 @@ interface TypedProps {
   login: string;
   first: boolean; // nothing better is there
   busy: boolean;
-  enter: (text: string) => void;
+  withCode?: boolean;
+  enter: (text: string, code?: string) => void;
 }
 
-function Typed({ label, type, login, first, busy, enter }: TypedProps) {
+function Typed({ label, type, login, first, busy, withCode, enter }: TypedProps) {
   const [text, setText] = useState("");
+  const [code, setCode] = useState("");
   const submit = (e: Event) => {
     e.preventDefault();
-    enter(text);
+    enter(text, code.replace(/\D/g, "") || undefined);
   };
   return (
     <form onSubmit={submit}>
       <Username of={login} />
       <Field id="touch" autofocus label={label} type={type} autocomplete={type === "password" ? "current-password" : "off"}
         value={text} set={setText} />
+      {withCode && <Field id="touch-code" label="Authentication code" digits autocomplete="one-time-code" value={code} set={setCode} />}
       <button class={first ? "wide primary" : "wide"} aria-disabled={busy}>Verify</button>
     </form>
   );
