@@ -90,3 +90,15 @@ CREATE TABLE rap.wireguard_members (
 );
 SELECT rap.protect('wireguard_members');
 ALTER TABLE rap.nodes ADD COLUMN "approved_at" bigint;
+CREATE TABLE rap.access_confirmations (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "id" text COLLATE "C" NOT NULL,
+    "device_id" text,
+    "entry_node_id" text,
+    "grant_id" text,
+    "confirmed_at" bigint,
+    "closed_at" bigint,
+    "scope" text,
+    PRIMARY KEY ("cluster_id", "id")
+);
+SELECT rap.protect('access_confirmations');

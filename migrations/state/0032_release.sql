@@ -134,3 +134,19 @@ CREATE INDEX wireguard_addresses_by_resource ON wireguard_addresses (resource_id
 
 -- When an administrator approved the node for grants with --devices approved (nouns/identity/device_approval.h).
 ALTER TABLE nodes ADD COLUMN approved_at INTEGER;
+
+-- Confirmations of grants with --confirm (nouns/access/confirmation.h).
+CREATE TABLE access_confirmations (
+    id TEXT PRIMARY KEY NOT NULL,
+    cluster_id TEXT NOT NULL,
+    device_id TEXT NOT NULL,
+    entry_node_id TEXT NOT NULL, -- for a browser: the id of the cluster
+    grant_id TEXT NOT NULL,
+    confirmed_at INTEGER NOT NULL,
+    closed_at INTEGER,           -- NULL: the window has its full length
+    scope TEXT                   -- what the grant opened at that time
+) STRICT, WITHOUT ROWID;
+CREATE UNIQUE INDEX access_confirmations_by_device ON access_confirmations (device_id, entry_node_id, grant_id);
+CREATE INDEX access_confirmations_by_grant ON access_confirmations (grant_id, id);
+CREATE INDEX access_confirmations_by_node ON access_confirmations (entry_node_id, id);
+CREATE INDEX access_confirmations_by_time ON access_confirmations (confirmed_at, id);

@@ -307,6 +307,7 @@ const struct reference reference_rules[] = {
     RULE(DEVICE, "service_channel_leases", "device_id", CALL, CALL, .call = end_device_leases),
     RULE(DEVICE, "nodes", "device_id", CALL, CALL, .call = end_client_nodes, .only = "enrollment_status = 'enrolled'"),
     RULE(DEVICE, "wireguard_delegations", "device_id", DELETE, KEEP, .since = LEVEL_GATEWAY_GROUPS), /* names late sessions */
+    RULE(DEVICE, "access_confirmations", "device_id", DELETE, DELETE, .since = LEVEL_PRESENCE),
     KEPT(DEVICE, "node_join_tokens", "device_id", ),
     RULE(DEVICE, "admin_devices", "approver_device_id", CALL, KEEP, .call = pass_on_approvals, .since = LEVEL_LOGIN_APPROVAL),
     KEPT(DEVICE, "admin_login_codes", "creator_device_id", .since = LEVEL_CREDENTIAL_CREATORS), /* related_credentials.h */
@@ -343,6 +344,7 @@ const struct reference reference_rules[] = {
     BLOCKS(NODE, "cluster_split_nodes", "node_id", "open split", "(SELECT name FROM cluster_splits WHERE id = r.split_id)",
            "rap split cancel", .only = "split_id IN (SELECT id FROM cluster_splits WHERE status = 'open')"),
     RULE(NODE, "service_channel_leases", "entry_node_id", CALL, CALL, .call = end_leases),
+    RULE(NODE, "access_confirmations", "entry_node_id", DELETE, DELETE, .since = LEVEL_PRESENCE, .only = "entry_node_id <> cluster_id"),
     RULE(NODE, "wireguard_members", "node_id", CALL, CALL, .call = leave_gateway, .since = LEVEL_GATEWAY_GROUPS),
     RULE(NODE, "wireguard_delegations", "node_id", DELETE, KEEP, .since = LEVEL_GATEWAY_GROUPS), /* names late sessions */
     RULE(NODE, "admin_devices", "gateway_node_id", CALL, CALL, .call = end_gateway_devices),
@@ -412,6 +414,7 @@ const struct reference reference_rules[] = {
 
     RULE(GRANT, "access_grants", "parent_grant_id", CALL, KEEP, .call = end_grants),
     RULE(GRANT, "service_channel_leases", "grant_id", CALL, CALL, .call = move_leases),
+    RULE(GRANT, "access_confirmations", "grant_id", DELETE, DELETE, .since = LEVEL_PRESENCE),
     RULE(GRANT, "access_requests", "grant_id", CALL, KEEP, .call = move_access_requests, .only = SQL_REQUEST_IS_OPEN),
     OPEN_REQUESTS_END(GRANT, "temporary_grant_id", KEEP),
 
