@@ -25,7 +25,8 @@ CODE_RULES = [  # pattern, the files that may contain it
     (r"\bcandidates_(read|load)_\w+", SEARCHERS + in_nouns("access/grants/candidates_impl.h")),
     # Coverage alone gives no access. These files make lists from it.
     (r"\bCOVERAGE_[A-Z_]+\b", SEARCHERS + in_nouns(
-        "access/explain/explain_near_misses.c", "access/web_identity.c", "identity/wireguard/wireguard_find.c",
+        "access/confirmation_find.c", "access/explain/explain_near_misses.c", "access/web_identity.c",
+        "identity/wireguard/wireguard_find.c",
         "network/vpn_join.c", "node_config/cut_vpn.c", "node_config/cut_wireguard.c", "policy/access_changes.c")),
     # A schedule at a time.
     (r"\bgrant_hours(_joined)?\s*\(", in_nouns("access/grants/evaluate.c", "access/grants/grant_schedule.c") + (
@@ -45,6 +46,9 @@ TERM_COPIERS = ("src/authority/state/tenant_view.c",) + in_nouns(
     "access/requests/access_request_review.c", "access/requests/request_coverage.c", "access/workspace.c",
     "access/grants/grant_roles.c", "access/resource_probe.c", "identity/panel.c", "policy/access.c", "policy/export.c")
 EXEMPT_SQL = {NOUNS + path: text for path, text in {  # file -> texts in the statements that are not checked
+    "access/confirmation.c": "g.confirm_ms|g.role_terms",  # stores and ends confirmations
+    "access/confirmation.h": "g.confirm_ms",  # the end of a window
+    "access/confirmation_find.c": "g.confirm_ms",  # lists what a user can confirm
     "access/grants/candidates.c": "g.approval AND r.id",  # finds the grants that require approval
     "access/grants/coverage.h": "",  # lists that give no access
     "access/grants/grant.c": "expires_at <= ?|AS ssh_only",  # deletes expired grants; labels options of an earlier level

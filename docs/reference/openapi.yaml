@@ -550,6 +550,12 @@ components:
     explanation: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/explanation'}}}}
+    confirmation: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/confirmation'}}}}
+    confirmations: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/confirmations'}}}}
     lease_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
@@ -1433,17 +1439,21 @@ components:
       option is not set"}, record: {type: [string, 'null'], description: "try or must if sessions are recorded,
       otherwise null"}, approval: {type: [boolean, 'null']}, expires_at: {type: [string, 'null'], format: date-time},
       hours: {type: [string, 'null']}, max_session: {type: [string, 'null'], description: "max_session_ms as a
-      duration, such as 2h; null without a limit"}, access_rules: {type: [string, 'null'], description: "The access
-      rules for a subnet, separated by spaces; null allows all of it"}, id: {type: [string, 'null']},
-      cluster_id: {type: [string, 'null']}, subject_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']},
-      protocol: {type: [string, 'null']}, organization_id: {type: [string, 'null']},
-      created_by_user_id: {type: [string, 'null']}, warnings: {type: [array, 'null'], items: {type: string},
-      description: "For a new grant, the SSO account of its user, or the problems that keep a subnet's hosts from the
-      other subnet"}, reviewers: {type: [string, 'null'], description: "The team that reviews access requests under
-      this grant"}, pattern: {type: [string, 'null'], description: "The wildcard that the name of a resource must
-      match; null for one resource"}, labels: {type: [array, 'null'], items: {type: string}, description: "The labels
-      that a resource must have, as KEY=VALUE"}, parent_grant_id: {type: [string, 'null'], description: "For a
-      temporary grant, the grant under which it was requested"}, max_session_ms: {type: [integer, 'null']},
+      duration, such as 2h; null without a limit"}, confirm: {type: [string, 'null'], description: "confirm_ms as a
+      duration, such as 15m; null if the grant requires no confirmation"}, devices: {type: [string, 'null'],
+      description: "approved if only approved devices can use the grant, otherwise null"},
+      confirm_ms: {type: [integer, 'null'], description: "How long after a confirmation new connections can start;
+      null without --confirm"}, access_rules: {type: [string, 'null'], description: "The access rules for a subnet,
+      separated by spaces; null allows all of it"}, id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
+      subject_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']}, protocol: {type: [string, 'null']},
+      organization_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
+      warnings: {type: [array, 'null'], items: {type: string}, description: "For a new grant, the SSO account of its
+      user, or the problems that keep a subnet's hosts from the other subnet"}, reviewers: {type: [string, 'null'],
+      description: "The team that reviews access requests under this grant"}, pattern: {type: [string, 'null'],
+      description: "The wildcard that the name of a resource must match; null for one resource"},
+      labels: {type: [array, 'null'], items: {type: string}, description: "The labels that a resource must have, as
+      KEY=VALUE"}, parent_grant_id: {type: [string, 'null'], description: "For a temporary grant, the grant under
+      which it was requested"}, max_session_ms: {type: [integer, 'null']},
       created_at: {type: [string, 'null'], format: date-time}, clipboard: {type: [string, 'null'], description: "The
       clipboard restriction of browser desktops: in, out or none; null allows both directions"},
       wireguard: {type: [string, 'null'], description: "deny if WireGuard devices cannot use the grant, otherwise null"},
@@ -1560,6 +1570,17 @@ components:
       order: command, run_by (user, approver or administrator), alternative, which is true if the command can replace
       the previous one, action (enable_user, request_access, approve_request, extend_grant, create_grant or
       join_team), and object, which identifies the request, grant or team"}}}
+    confirmation: {type: object, properties: {device_id: {type: [string, 'null']},
+      device_name: {type: [string, 'null']}, entry_node_id: {type: [string, 'null']},
+      entry_node_name: {type: [string, 'null'], description: "The name of the node, or browser"},
+      until: {type: [string, 'null'], format: date-time, description: "The earliest end of these grants' windows"}}}
+    confirmations: {type: object, properties: {grants: {type: [array, 'null'], items: {type: object}, description: "Up
+      to 1,000 of the caller's grants that require a confirmation: id, name, target, accounts, db_roles, kube_groups,
+      confirm_ms, resource_count, and resources, which has up to 20 names"},
+      devices: {type: [array, 'null'], items: {type: object}, description: "The caller's devices: id, name,
+      entry_node_id, and entry_node_name, which is null for a browser"},
+      windows: {type: [array, 'null'], items: {type: object}, description: "The open windows: device_id,
+      entry_node_id, grant_id, confirmed_at and ends_at"}}}
     lease: {type: object, properties: {login: {type: [string, 'null']}, resource_name: {type: [string, 'null']},
       entry_node_name: {type: [string, 'null']}, account: {type: [string, 'null'], description: "For a pending lease,
       the Unix accounts, Kubernetes groups or database roles that an approval opens"},
@@ -3462,11 +3483,13 @@ paths:
       (default: both directions)"}, hours: {type: string, description: "Schedule, such as \"mon-fri 08:00-18:00
       Europe/Berlin\" (default: always)"}, approval: {type: boolean, description: "Require an access request, which an
       administrator approves with `rap access approve`"}, reviewers: {type: string, description: "Require an access
-      request, which this team's members can approve; with admins, only administrators can"}, wireguard: {type: string,
-      enum: ["allow", "deny"], description: "Whether WireGuard devices can use the grant (default: allow)"}, record: {type: string,
-      enum: ["off", "try", "must"], description: "Session recording; with must, a session that cannot be recorded is
-      refused (default: off)"}}}}}}, responses: {'201': {$ref: '#/components/responses/grant'},
-      default: {$ref: '#/components/responses/problem'}}}
+      request, which this team's members can approve; with admins, only administrators can"}, confirm: {type: string,
+      examples: [15m], description: "Allow new connections only for this time after the user confirms with a factor
+      (1m to 24h)"}, devices: {type: string, description: "Allow only computers that an administrator has approved
+      (default: any device)"}, wireguard: {type: string, enum: ["allow", "deny"], description: "Whether WireGuard
+      devices can use the grant (default: allow)"}, record: {type: string, enum: ["off", "try", "must"], description:
+      "Session recording; with must, a session that cannot be recorded is refused (default: off)"}}}}}},
+      responses: {'201': {$ref: '#/components/responses/grant'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/grants/{id}:
     patch: {operationId: grant.set, tags: [grant], x-right: organization_admin, summary: "Change a grant and keep the
       sessions that it still allows", parameters: [{$ref: '#/components/parameters/id'},
@@ -3487,10 +3510,13 @@ paths:
       08:00-18:00 Europe/Berlin\""}, approval: {type: boolean, description: "Require an approved access request; off
       also removes the reviewers"}, reviewers: {type: string, description: "Require an access request, which this
       team's members can approve; with admins, only administrators can"}, record: {type: string, enum: ["off", "try",
-      "must"], description: "Session recording"}, wireguard: {type: string, enum: ["allow", "deny"], description: "Whether
-      WireGuard devices can use the grant"}, unset: {type: array, items: {type: string}, description: "Restore the
-      default of an option, such as hours or for; approval removes the need for a request"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/grant'}, default: {$ref: '#/components/responses/problem'}}}
+      "must"], description: "Session recording"}, confirm: {type: string, examples: [15m], description: "Allow new
+      connections only for this time after the user confirms with a factor (1m to 24h)"}, devices: {type: string,
+      description: "Allow only computers that an administrator has approved"}, wireguard: {type: string,
+      enum: ["allow", "deny"], description: "Whether WireGuard devices can use the grant"}, unset: {type: array,
+      items: {type: string}, description: "Restore the default of an option, such as hours or for; approval removes
+      the need for a request"}}}}}}, responses: {'200': {$ref: '#/components/responses/grant'},
+      default: {$ref: '#/components/responses/problem'}}}
     get: {operationId: grant.show, tags: [grant], x-right: organization_admin, summary: "Show a grant",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/grant'},
@@ -3631,6 +3657,20 @@ paths:
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
       description: "Reason to record in the audit log"}}}}}},
       responses: {'200': {$ref: '#/components/responses/access'}, default: {$ref: '#/components/responses/problem'}}}
+  /v1/access-confirmations:
+    post: {operationId: access.confirm, tags: [access], x-right: self, summary: "Open the windows of grants that
+      require a confirmation, for one of your devices", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [entry_node_id, grants], properties: {device_id: {type: string, description: "The device that will
+      connect (default: the signing device)"}, entry_node_id: {type: string, description: "The node through which that
+      device connects, or the cluster's ID for a browser"}, grants: {type: array, items: {type: string}, description:
+      "The IDs of 1 to 64 of your grants"}}}}}}, responses: {'200': {$ref: '#/components/responses/confirmation'},
+      default: {$ref: '#/components/responses/problem'}}}
+    get: {operationId: access.confirmations, tags: [access], x-right: self, summary: "List your grants that require a
+      confirmation, your devices and their open windows", parameters: [{$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/confirmations'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/leases:
     get: {operationId: lease.list, tags: [lease], x-right: organization_admin, summary: "List active leases and
       pending access requests", parameters: [{$ref: '#/components/parameters/limit'},

@@ -17,7 +17,9 @@
 #define LOGIN_CALLS                                                                                     \
     {"login_request.approve", "",                                                                       \
      "{\"public_key\":\"" HEX64 "\",\"proof\":\"" HEX64 "\",\"name\":\"laptop\","                      \
-     "\"address\":\"192.0.2.7\",\"for\":\"1h\"}", "", "device_id"}
+     "\"address\":\"192.0.2.7\",\"for\":\"1h\"}", "", "device_id"},                      \
+    {"access.confirm", "",                                                                              \
+     "{\"device_id\":\"" FRESH_ID "1\",\"entry_node_id\":\"" FRESH_ID "2\",\"grants\":[\"" FRESH_ID "3\"]}", "", ""}
 #define ROBOT_CALLS                                                                                     \
     {"robot.create", "",                                                                                \
      "{\"name\":\"ci\",\"role\":\"auditor\",\"provider\":\"corp\",\"claims\":[\"sub=a\",\"ref=*\"],"    \

@@ -91,6 +91,7 @@ uint64_t audit_rows(uint64_t kind, int rc)
         case CMD_DEVICE_REVOKE:
         case CMD_DEVICE_SIGN_IN:
         case CMD_LOGIN_APPROVE:
+        case CMD_ACCESS_CONFIRM:
         case CMD_ROBOT_RULE_ADD:
         case CMD_ROBOT_RULE_DELETE:
         case CMD_JOB_LOGIN:

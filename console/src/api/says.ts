@@ -85,6 +85,7 @@ export const SAYS: Record<string, Says> = {
   access_opened: (_, d) => `opened a session on ${access(d)}`,
   access_recovered: (_, d) => `connected to ${d("resource")} after a refusal`,
   access_refused: (_, d) => `refused a connection${part(" of ", d("login"))} to ${access(d)}`,
+  access_confirmed: (_, d) => `confirmed access${part(" on ", d("device_name"))}${part(" with the factor ", d("factor"))}`,
   access_request_approved: onRequest("approved"),
   access_request_cancelled: onRequest("cancelled"),
   access_request_created: (_, d) => `requested access to ${access(d)}${part(" for ", d("other"))}`,

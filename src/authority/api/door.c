@@ -21,6 +21,7 @@ static const struct {
     {CMD_ACCESS_REQUEST_CREATE, true, {.burst = 30, .per_minute = 6}},
     {CMD_ACCESS_REQUEST_APPROVE, true, {.burst = 600, .per_minute = 600}},
     {CMD_ACCESS_REQUEST_END, true, {.burst = 600, .per_minute = 600}},
+    {CMD_ACCESS_CONFIRM, true, {.burst = 120, .per_minute = 30}},
     {CMD_WIREGUARD_REPORT, false, {.burst = 300, .per_minute = 60}},
     {CMD_WIREGUARD_ADD, true, {.burst = 30, .per_minute = 6}},
     {CMD_WIREGUARD_RENEW, true, {.burst = 30, .per_minute = 6}},

@@ -62,6 +62,12 @@ static const struct {
     {"access", " id login resource_name account duration duration_ms reason status reviewers"
                " created_at expires_at approved_by approved_at ended_by ended_at end_reason"
                " organization_id resource_id grant_id lease_id relation protocol "},
+    {"confirmation", " device_id device_name entry_node_id entry_node_name until "},
+    {"confirmations", " grants devices windows "},
+    {"confirmations.grants",
+     " id name target accounts db_roles kube_groups confirm_ms resource_count resources "},
+    {"confirmations.devices", " id name entry_node_id entry_node_name "},
+    {"confirmations.windows", " device_id entry_node_id grant_id confirmed_at ends_at "},
     {"eligible", " resource_name protocol accounts max_duration max_duration_ms reviewers hours"
                  " organization_id resource_id grant_id "},
     {"explanation", " verdict reason detail resource_verdict login resource resource_id account"

@@ -133,7 +133,29 @@ CHANGE(access, cancel, ACCESS_REQUEST_END, SELF, "POST", "/v1/access-requests/{i
     "Withdraw your own access request, or give up its access early", .fields = {ID("ID"), REASON},
     .done = "Cancelled your access request {id} for {answer.resource_name}.")
 
-EVENTS("access_request_approved", "access_request_cancelled", "access_request_created", "access_request_denied",
+ANSWER(confirmation, KEYS(TEXT, "device_id device_name entry_node_id") KEYS(TEXT, "entry_node_name", "The name of the node, or browser")
+       KEYS(TIME, "until", "The earliest end of these grants' windows"))
+
+CHANGE(access, confirm, ACCESS_CONFIRM, SELF, "POST", "/v1/access-confirmations", 200,
+    "Open the windows of grants that require a confirmation, for one of your devices",
+    .fields = {
+        OPTION("device_id", NULL, "The device that will connect (default: the signing device)"),
+        NEED("entry_node_id", NULL, "The node through which that device connects, or the cluster's ID for a browser"),
+        NEED("grants", NULL, "The IDs of 1 to 64 of your grants", .type = METHOD_STRS)},
+    .bare = true, .answer = "confirmation")
+
+ANSWER(confirmations,
+       KEYS(DOCS, "grants",
+            "Up to 1,000 of the caller's grants that require a confirmation: id, name, target, accounts, db_roles, "
+            "kube_groups, confirm_ms, resource_count, and resources, which has up to 20 names")
+       KEYS(DOCS, "devices", "The caller's devices: id, name, entry_node_id, and entry_node_name, which is null for a browser")
+       KEYS(DOCS, "windows", "The open windows: device_id, entry_node_id, grant_id, confirmed_at and ends_at"))
+
+CALL(access, confirmations, INDEX, READ, SELF, "GET", "/v1/access-confirmations", 200,
+    "List your grants that require a confirmation, your devices and their open windows",
+    .bare = true, .answer = "confirmations")
+
+EVENTS("access_confirmed", "access_request_approved", "access_request_cancelled", "access_request_created", "access_request_denied",
        "access_request_expired", "access_request_revoked")
 /* clang-format on */
 
@@ -172,5 +194,16 @@ MSG_DECLARE(access_request_approve, ACCESS_REQUEST_APPROVE_FIELDS)
     X(T, 2, STR, status, 16, MSG_REQUIRED) /* denied, revoked, cancelled */ \
     X(T, 3, STR, reason, REASON_MAX_BYTES, 0)
 MSG_DECLARE(access_request_end, ACCESS_REQUEST_END_FIELDS)
+
+#define ACCESS_CONFIRM_GRANTS_MAX 64
+#define ACCESS_CONFIRMATIONS_MAX 1024 /* of one device */
+/* The longest window, and then the longest session. */
+#define ACCESS_CONFIRMATION_KEPT_MS (86400LL * 1000 + LEASE_LIFE_MAX_MS)
+
+#define ACCESS_CONFIRM_FIELDS(X, T)                                     \
+    X(T, 1, STR, device_id, 64, 0) /* empty: the signing device */      \
+    X(T, 2, STR, entry_node_id, 64, 0)                                  \
+    X(T, 3, LIST, grants, ACCESS_CONFIRM_GRANTS_MAX, 0) /* of str: ids */
+MSG_DECLARE(access_confirm, ACCESS_CONFIRM_FIELDS)
 
 #endif

@@ -1,5 +1,6 @@
 /* The reads of `rap access`. Every user may call them, and the answer depends on the caller. */
 #include "authority/api/call_impl.h"
+#include "authority/nouns/access/confirmation.h"
 #include "authority/nouns/access/requests/access_request.h"
 
 typedef int (*access_query)(struct db *db, const struct access_viewer *viewer,
@@ -58,4 +59,19 @@ void call_access_show(struct pending_call *pc)
 void call_access_eligible(struct pending_call *pc)
 {
     answer(pc, access_eligible_query);
+}
+
+void call_access_confirmations(struct pending_call *pc)
+{
+    const unsigned level = fsm_level(pc->a->fsm);
+    struct errmsg em = ERRMSG_INIT;
+    struct mp_writer w;
+    AUTO_BUF(body, CALL_DOC_MAX);
+    mp_writer_init(&w, &body);
+    const int rc = level < LEVEL_PRESENCE
+                       ? errmsg_set(&em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level, "a confirmation",
+                                    LEVEL_PRESENCE)
+                       : confirmations_query(state_db(pc->a), pc->who.user, pc->who.reach,
+                                             authority_now_ms(pc->a), &w);
+    call_answer_state(pc, rc, buf_blob(&body), &em);
 }

@@ -6,6 +6,7 @@
 #include "authority/nouns/backlog.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/confirmation.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/lease_terms.h"
 #include "authority/nouns/access/recording.h"
@@ -240,7 +241,10 @@ int fsm_lease_expire(struct fsm_ctx *x, const struct lease_expire *b)
         rc = leases_follow_grants(x);
         rc = rc != 0 ? rc : fsm_scim_expire(x, b->before_ms);
     }
-    return rc != 0 ? rc : fsm_devices_expire(x, settled_ms - SIGN_IN_KEPT_MS);
+    if (rc != 0 || (rc = fsm_confirmations_expire(x, b->before_ms)) != 0) {
+        return rc;
+    }
+    return fsm_devices_expire(x, settled_ms - SIGN_IN_KEPT_MS);
 }
 
 /* --- the beginning --- */

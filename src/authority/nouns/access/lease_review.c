@@ -1,5 +1,6 @@
 /* Finds the requests and leases that a changed row or the passing of time can affect, and decides them again. No command revokes by
  * itself, so a new command cannot forget to. */
+#include "authority/nouns/access/confirmation.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/lease_terms.h"
 #include "authority/nouns/access/requests/request_rules.h"
@@ -222,8 +223,12 @@ static int review_affected(struct fsm_ctx *x, struct told_mark since, const stru
  * own requests instead. */
 int access_review_changes(struct fsm_ctx *x, struct told_mark since)
 {
-    const int rc = review_affected(x, since, request_inputs, BACKLOG_REQUESTS);
-    return rc != 0 ? rc : review_affected(x, since, lease_inputs, BACKLOG_LEASES);
+    int rc;
+    if ((rc = fsm_confirmations_review(x, since)) != 0 ||
+        (rc = review_affected(x, since, request_inputs, BACKLOG_REQUESTS)) != 0) {
+        return rc;
+    }
+    return review_affected(x, since, lease_inputs, BACKLOG_LEASES);
 }
 
 static struct db_stmt *select_outlasting(struct db *db, int64_t now_ms, int64_t limit)

@@ -54,6 +54,10 @@
 /* For a FROM: each grant g with each resource r that it covers. */
 #define COVERAGE_PAIRS "access_grants g JOIN organization_resources r ON " FSM_GRANT_COVERS
 
+/* For a FROM: the grants g of the user and of the user's teams. */
+#define COVERAGE_GRANTS_OF_USER(user) \
+    FSM_SUBJECTS_OF_USER(user) " CROSS JOIN access_grants g ON " FSM_GRANT_OF_SUBJECT
+
 /* Grant g joins this site to the subnet r. */
 #define COVERAGE_JOINS_SITE(site) \
     "g.subject_kind = 'network' AND g.subject_id = " site " AND " FSM_GRANT_COVERS_29
