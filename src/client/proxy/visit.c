@@ -635,6 +635,11 @@ bool visit_is_at(const struct visit *v, const char *site_id)
            strcmp(w->site, site_id) == 0;
 }
 
+void visit_leave_site(struct visit *v)
+{
+    leave_way(v);
+}
+
 static void add_to_tunnel(void *to, const struct tunnel_stream *s)
 {
     tunnel_add(to, s);

@@ -49,6 +49,8 @@ struct buf *visit_out(struct visit *v);
 void visit_say(struct visit *v);
 /* Whether the request can go where the one before went: no tunnel is needed then. */
 bool visit_is_at(const struct visit *v, const char *site_id);
+/* Closes the stream of the previous request, so that the next visit_pass opens a new one. */
+void visit_leave_site(struct visit *v);
 void visit_pass(struct visit *v, struct tunnel *t, const char *site_id);
 /* visit_pass_by is visit_pass by another way than a tunnel: add(to, s) does as tunnel_add. */
 typedef void (*visit_add)(void *to, const struct tunnel_stream *s);

@@ -28,6 +28,7 @@
 #define RENEWAL UINT64_MAX
 #define LOOK_AT_LEASE_MS 30000 /* the wall clock decides, and a host may sleep */
 #define RENEW_MIN_MS 5000
+#define WINDOW_CHECK_MS 5000 /* a confirmation window can end earlier than the serving node has reported */
 #define NEARLY_OVER_MS (2 * LOOK_AT_LEASE_MS) /* such a lease could end between two looks */
 
 static void maybe_free(struct tunnel *t)
@@ -359,12 +360,26 @@ static void begin_recording(struct talk *k, bool must)
     }
 }
 
+static void note_confirmation(struct tunnel *t, const struct access_answer *m)
+{
+    const int64_t check_ms = clock_wall_ms() + WINDOW_CHECK_MS;
+    t->unconfirmed = blob_equal(m->reason, blob_str(ACCESS_REASON_UNCONFIRMED));
+    if (m->error == 0) {
+        t->reuse_until_ms = m->connect_until_ms < check_ms ? m->connect_until_ms : check_ms;
+    } else if (t->unconfirmed) {
+        t->reuse_until_ms = 1;
+    }
+}
+
 static void on_answer(struct talk *k, struct blob frame)
 {
     struct access_answer m;
     struct tunnel *t = k->t;
     char detail[384];
     int rc = msg_decode(&access_answer_desc, MSG_LENIENT, frame, &m);
+    if (rc == 0 && !k->was_open) {
+        note_confirmation(t, &m);
+    }
     if (rc == 0 && m.error != 0) {
         t->lease_id = m.lease_id;
         (void)snprintf(detail, sizeof detail, "%.*s", (int)m.detail.len,

@@ -97,6 +97,11 @@ const char *tunnel_leased_network(const struct tunnel *t);
 const char *tunnel_leased_network6(const struct tunnel *t);
 /* Its DNS settings (wire/split_dns.h), which may be different at each call of `at`. */
 const struct split_dns_parts *tunnel_leased_dns(const struct tunnel *t);
+/* Whether the last answer was a refusal because a grant requires a confirmation. */
+bool tunnel_needs_confirmation(const struct tunnel *t);
+/* Whether a proxy may send a new request on a stream that it keeps. If not, it opens a new stream, for which the serving node checks
+ * the confirmation window. */
+bool tunnel_may_reuse_streams(const struct tunnel *t);
 /* What the service has said so far, in bytes of all streams. */
 uint64_t tunnel_received(const struct tunnel *t);
 /* Asks for a later end of the lease at once, because the device's expiry has moved. Does nothing without a lease. */

@@ -54,6 +54,8 @@ struct tunnel {
     bool needs_role; /* no grant allows the database's default role */
     char web_host[WEB_PUBLIC_HOST_MAX + 1];
     struct buf web_settings;
+    bool unconfirmed;       /* the last answer was a refusal with ACCESS_REASON_UNCONFIRMED */
+    int64_t reuse_until_ms; /* 0: no confirmation window applies */
     struct tls_identity *tls_identity; /* NULL until a client begins a handshake */
     char leased_network[VPN_NETWORK_MAX_BYTES + 1];
     char leased_network6[IP6_PREFIX_TEXT_MAX];

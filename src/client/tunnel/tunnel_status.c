@@ -1,6 +1,8 @@
 /* The properties of an open tunnel. */
 #include "client/tunnel/tunnel_impl.h"
 
+#include "base/clock.h"
+
 const char *tunnel_protocol(const struct tunnel *t)
 {
     return t->protocol;
@@ -44,6 +46,16 @@ const char *tunnel_leased_network6(const struct tunnel *t)
 const char *tunnel_leased_network(const struct tunnel *t)
 {
     return t->leased_network;
+}
+
+bool tunnel_needs_confirmation(const struct tunnel *t)
+{
+    return t->unconfirmed;
+}
+
+bool tunnel_may_reuse_streams(const struct tunnel *t)
+{
+    return t->reuse_until_ms == 0 || clock_wall_ms() < t->reuse_until_ms;
 }
 
 uint64_t tunnel_received(const struct tunnel *t)

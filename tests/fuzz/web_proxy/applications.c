@@ -52,6 +52,18 @@ const char *__wrap_tunnel_organization(const struct tunnel *t)
     return "acme";
 }
 
+WRAPPED(tunnel_needs_confirmation);
+bool __wrap_tunnel_needs_confirmation(const struct tunnel *t)
+{
+    return strcmp(t->config.resource, "secure") != 0;
+}
+
+WRAPPED(tunnel_may_reuse_streams);
+bool __wrap_tunnel_may_reuse_streams(const struct tunnel *t)
+{
+    return strcmp(t->config.resource, "secure") != 0;
+}
+
 WRAPPED(tunnel_add);
 void __wrap_tunnel_add(struct tunnel *t, const struct tunnel_stream *owner)
 {
@@ -119,7 +131,7 @@ static bool move_stream(struct app_stream *s, enum verdict verdict)
     } else if (verdict == ACCEPT) {
         open_stream(s);
     } else {
-        end_stream(s, verdict == DENY ? -ERR_DENIED : -ERR_UNREACHABLE);
+        end_stream(s, verdict == DENY ? -ERR_NO_GRANT : -ERR_UNREACHABLE);
     }
     return true;
 }

@@ -47,6 +47,8 @@ static void seed_sessions(struct blob login)
     SEED("app-no-grant", "lease for acme/wiki|403|no grant", VERDICT(DENY), LOG_IN(login));
     SEED("app-two-tabs", "Location: /second|Location: /start|Location: /start", VERDICT(HOLD),
          LOG_IN(login), VISIT("GET /second", COOKIE NAVIGATE), VERDICT(ACCEPT), LOG_IN(login));
+    SEED("app-unconfirmed", "403|requires a confirmation|303|&confirm=1&at=%2Fnext", LOG_IN(login),
+         VERDICT(DENY), VISIT("GET /", COOKIE), VISIT("GET /next", COOKIE NAVIGATE));
     SEED("app-long-link", "long-link|414", CONNECT(0), SEND(0, "GET /"), FILL(0, KIB_4, "a"),
          SEND(0, WIKI("", NAVIGATE)), LOG_IN(login), VISIT("GET /.rap/long-link", COOKIE));
     SEED("app-idle", "303|401", LOG_IN(login), WAIT(OVER_30_MIN), VISIT("GET /", COOKIE));

@@ -2,8 +2,8 @@
 
 #include "admin/server/web_proxy/app_headers.h"
 #include "admin/server/web_proxy/query_string.h"
+#include "admin/server/web_proxy/redirect.h"
 #include "admin/server/web_proxy/session_quota.h"
-#include "admin/server/api.h"
 #include "client/proxy/visit.h"
 #include "base/clock.h"
 #include "base/rng.h"
@@ -17,15 +17,16 @@
 
 #define SECRET_BYTES 16
 #define SIGNED_TARGET "/.rap/in?"
-#define LONG_LINK_TARGET "/.rap/long-link" /* opens after the login in place of a link that is too long */
 #define SIGNED_MAX 2048
 #define AT_MAX 3072
-#define AT_ESCAPED_MAX (API_TARGET_MAX - 512) /* in an address of the console */
 #define IDLE_MS 1800000
 #define LOOK_MS 30000
 #define SESSION_EXPIRED                                                                          \
     "Your session has expired. Reload the page to log in again. A session expires after 30 "     \
     "minutes without a request, or with its lease."
+#define UNCONFIRMED                                                                              \
+    "This application requires a confirmation. Open it in a new tab to confirm with your MFA "   \
+    "factor, and then try again."
 _Static_assert(IDLE_MS == 30 * 60000 && GATE_SESSIONS_MAX == 1024 && AT_MAX == 3072,
                "error pages name these limits");
 
@@ -49,6 +50,7 @@ struct caller {
     struct visit *visit;
     struct page *at;   /* that it uses, or waits for */
     bool again;        /* this request was told twice to its service */
+    bool navigates;    /* this request loads a page, so it can be redirected */
     bool waits;        /* for it to open, and then goes to */
     char then[AT_MAX]; /* there */
     char console[512];
@@ -87,6 +89,45 @@ static void show(struct caller *c, int status, const char *title, const char *te
 
 /* --- sessions --- */
 
+static void session_of(const char *secret, struct uuid *ret)
+{
+    uint8_t hash[PKI_HASH_BYTES];
+    const struct blob parts[] = {blob_str("rap-page"), blob_str(secret)};
+    pki_sha256_parts(parts, ARRAY_SIZE(parts), hash);
+    memcpy(ret->b, hash, sizeof ret->b);
+}
+
+/* The browser returns to c->then. It keeps an open session, and otherwise gets the cookie of a new one. */
+static void send_to_console(struct caller *c, const char *resource, bool confirms)
+{
+    uint8_t secret[SECRET_BYTES];
+    char hex[2 * SECRET_BYTES + 1];
+    struct console_redirect r = {.console = c->console,
+                                 .resource = resource,
+                                 .node_id = c->g->node_id,
+                                 .path = c->then,
+                                 .confirms = confirms};
+    if (!c->navigates || c->console[0] == '\0') {
+        show(c, confirms ? 403 : 401, c->public_host, confirms ? UNCONFIRMED : SESSION_EXPIRED);
+        return;
+    }
+    if (c->at != NULL && c->at->open) {
+        r.session_id = c->at->id;
+    } else {
+        rng_bytes(secret, sizeof secret);
+        hex_encode(secret, sizeof secret, hex);
+        session_of(hex, &r.session_id);
+        r.secret = hex;
+    }
+    redirect_put_to_console(&r, visit_out(c->visit));
+    visit_say(c->visit);
+}
+
+static bool needs_confirmation(const struct page *p, int rc)
+{
+    return p != NULL && rc == -ERR_NO_GRANT && tunnel_needs_confirmation(p->tunnel);
+}
+
 /* Its streams end with it. */
 static void page_end(struct page *p, int rc, const char *why)
 {
@@ -95,10 +136,12 @@ static void page_end(struct page *p, int rc, const char *why)
     {
         if (c->at == p) {
             c->at = NULL;
-            if (c->waits) {
-                c->waits = false;
+            if (c->waits && needs_confirmation(p, rc)) {
+                send_to_console(c, p->resource, true);
+            } else if (c->waits) {
                 show(c, 403, p->resource, why[0] == '\0' ? err_text(rc) : why);
             }
+            c->waits = false;
         }
     }
     tunnel_close(p->tunnel);
@@ -114,19 +157,13 @@ static void on_page_ended(void *data, int rc, const char *detail, const struct u
     page_end(data, rc, detail);
 }
 
-/* A browser reads //NAME and /\NAME as another host. After this prefix, it reads them as the same path on this host. */
-static const char *same_host_prefix(const char *path)
-{
-    return path[1] == '/' || path[1] == '\\' ? "/." : "";
-}
-
 static void go_in(struct caller *c)
 {
     c->waits = false;
     buf_addf(visit_out(c->visit),
              "HTTP/1.1 303 See Other\r\nLocation: %s%s\r\nCache-Control: no-store\r\n"
              "Content-Length: 0\r\nConnection: close\r\n\r\n",
-             same_host_prefix(c->then), c->then);
+             redirect_same_host_prefix(c->then), c->then);
     visit_say(c->visit);
 }
 
@@ -198,14 +235,6 @@ static void read_resource(const char *host, char ret[RESOURCE_TEXT_MAX + 1])
     }
 }
 
-static void session_of(const char *secret, struct uuid *ret)
-{
-    uint8_t hash[PKI_HASH_BYTES];
-    const struct blob parts[] = {blob_str("rap-page"), blob_str(secret)};
-    pki_sha256_parts(parts, ARRAY_SIZE(parts), hash);
-    memcpy(ret->b, hash, sizeof ret->b);
-}
-
 /* The session that the browser's cookie is for; nil: there is none of this node. Returns whether it has a cookie of any. */
 static bool read_session(const struct gate *g, const struct web_request *rq, const char *name,
                          struct uuid *ret)
@@ -252,41 +281,6 @@ static bool is_visit(const struct web_request *rq)
     struct blob takes = http1_value(&rq->head, "Accept");
     return blob_equal(rq->head.method, blob_str("GET")) && !rq->head.websocket &&
            (mode.len > 0 ? http1_is(mode, "navigate") : text_contains(takes, "text/html"));
-}
-
-static void ask_to_sign_in(struct caller *c, const char *resource)
-{
-    const struct web_request *rq = visit_request(c->visit);
-    uint8_t secret[SECRET_BYTES];
-    char hex[2 * SECRET_BYTES + 1], node[UUID_TEXT_MAX], session[UUID_TEXT_MAX];
-    struct uuid id;
-    struct buf *out = visit_out(c->visit);
-    if (!is_visit(rq) || c->console[0] == '\0') {
-        show(c, 401, rq->host, SESSION_EXPIRED);
-        return;
-    }
-    rng_bytes(secret, sizeof secret);
-    hex_encode(secret, sizeof secret, hex);
-    session_of(hex, &id);
-    uuid_format(&id, session);
-    uuid_format(&c->g->node_id, node);
-    /* Without a # of its own, so that the browser keeps that of the page. */
-    buf_addf(out, "HTTP/1.1 303 See Other\r\nLocation: %s?open=", c->console);
-    query_put_escaped(out, blob_str(resource));
-    buf_addf(out, "&node=%s&session=%s&at=", node, session);
-    const size_t before = out->len;
-    query_put_escaped(out, rq->path.len < AT_MAX ? rq->path : blob_str(LONG_LINK_TARGET));
-    if (out->len - before > AT_ESCAPED_MAX) {
-        out->len = before;
-        query_put_escaped(out, blob_str(LONG_LINK_TARGET));
-    }
-    buf_addf(out,
-             "\r\nSet-Cookie: " WEB_PAGE_COOKIE "=%s.%s; Path=/; Secure; HttpOnly; SameSite=Lax\r\n"
-             "Set-Cookie: " WEB_CALLBACK_COOKIE
-             "=%s.%s; Path=/; Secure; HttpOnly; SameSite=None\r\n"
-             "Cache-Control: no-store\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
-             node, hex, node, hex);
-    visit_say(c->visit);
 }
 
 /* "KEY ASK SIGNATURE" in hex, as the console says it. What else is wrong with it the authorities and the egress node say. */
@@ -353,7 +347,7 @@ static void show_begun_elsewhere(struct caller *c, const char *host, bool has_co
     const size_t line = strcspn(buf_cstr(&page), "\n") + 1;
     buf_add(out, page.data, line);
     if (has_cookie) {
-        buf_addf(out, "Refresh: 1; url=%s%s\r\n", same_host_prefix(c->then), c->then);
+        buf_addf(out, "Refresh: 1; url=%s%s\r\n", redirect_same_host_prefix(c->then), c->then);
     }
     buf_add(out, page.data + line, page.len - line);
     buf_fini(&page);
@@ -449,6 +443,9 @@ static void pass(struct caller *c)
         visit_say(c->visit);
         return;
     }
+    if (!tunnel_may_reuse_streams(c->at->tunnel)) {
+        visit_leave_site(c->visit);
+    }
     uuid_format(&c->at->id, id);
     c->at->used_ms = clock_mono_ms();
     protocol_target_host(c->at->settings.target, c->target_host);
@@ -503,6 +500,12 @@ static void on_request(void *data, struct visit *v)
     }
     read_resource(rq->host, resource);
     text_copy(c->public_host, sizeof c->public_host, http1_value(&rq->head, "Host"));
+    c->navigates = is_visit(rq);
+    if (c->navigates) { /* The request itself is gone once it has been passed on. */
+        text_copy(c->then, sizeof c->then,
+                  rq->path.len < AT_MAX ? rq->path : blob_str(LONG_LINK_TARGET));
+        stay_here(c);
+    }
     const bool has_cookie = read_session(c->g, rq, WEB_PAGE_COOKIE, &session);
     if (rq->path.len >= sizeof SIGNED_TARGET - 1 &&
         memcmp(rq->path.data, SIGNED_TARGET, sizeof SIGNED_TARGET - 1) == 0) {
@@ -515,12 +518,10 @@ static void on_request(void *data, struct visit *v)
     struct page *p = uuid_is_nil(&session) ? NULL : find_page(c->g, &session, resource);
     c->at = p;
     c->again = false;
-    if (p != NULL && !p->open && is_visit(rq) && rq->path.len < AT_MAX) {
-        text_copy(c->then, sizeof c->then, rq->path); /* another tab is signing in */
-        stay_here(c);
-        c->waits = true;
+    if (p != NULL && !p->open && c->navigates) {
+        c->waits = true; /* another tab is signing in */
     } else if (p == NULL || !p->open) {
-        ask_to_sign_in(c, resource);
+        send_to_console(c, resource, false);
     } else if (blob_equal(rq->path, blob_str(LONG_LINK_TARGET))) {
         show(c, 414, rq->host,
              "You are now logged in, so open the link again. The login could not keep the link, "
@@ -570,6 +571,8 @@ static void on_refused(void *data, struct visit *v, int rc, const char *detail)
     bool away = rc == -ERR_UNREACHABLE || rc == -ERR_TARGET_UNREACHABLE || rc == -ERR_TIMEOUT;
     if (c->g->closing) {
         visit_close(v);
+    } else if (needs_confirmation(c->at, rc)) {
+        send_to_console(c, c->at->resource, true);
     } else {
         show(c, away || rc == -ERR_SECRET ? 502 : 403, visit_request(v)->host,
              detail[0] == '\0' ? err_text(rc) : detail);

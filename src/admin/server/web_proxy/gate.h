@@ -6,6 +6,7 @@
  *   no cookie ──> a new one, and off to the console, which signs for this node, this session and this page
  *   /.rap/in with what it signed ──> the session is opened, as `rap proxy` opens one; and back to where they were going
  *   a cookie with a session ──> the page, request by request
+ *   a connection that requires a confirmation ──> the console, which prompts for it, and back through /.rap/in
  *
  * What is signed names the session, which is a hash of the cookie: it opens nothing in another browser. Who only asks leaves
  * nothing behind here. A session ends with its lease, and half an hour after its last request. */
