@@ -22,28 +22,35 @@ struct confirmation {
 
 static int check_signer(struct fsm_ctx *x)
 {
-    char kind[32] = "a node administrator";
-    const int rc = x->person.id[0] == '\0'
-                       ? 1
-                       : fsm_one_text(fsm_select(x->db,
-                                                 "SELECT 'a guest' FROM admin_users WHERE id = ?1 "
-                                                 "AND peer_id IS NOT NULL UNION ALL SELECT"
-                                                 " 'a service account' FROM admin_login_codes "
-                                                 "WHERE user_id = ?1 AND robot = 1",
-                                                 x->person.id),
-                                      kind, sizeof kind);
-    if (rc < 0) {
+    char kind[32];
+    const int rc = fsm_one_text(
+        fsm_select(x->db,
+                   "SELECT 'a node administrator' WHERE ?1 = '' UNION ALL SELECT 'a guest' FROM"
+                   " admin_users WHERE id = ?1 AND peer_id IS NOT NULL UNION ALL SELECT 'a service"
+                   " account' FROM admin_login_codes WHERE user_id = ?1 AND robot = 1",
+                   x->person.id),
+        kind, sizeof kind);
+    if (rc != 1) {
         return rc;
     }
-    if (rc == 1) {
-        return fsm_refuse(
-            x, -ERR_DENIED, WHY_NEW(cannot_confirm),
-            "%s cannot confirm access; only a user of this cluster with an MFA factor can", kind);
+    return fsm_refuse(x, -ERR_DENIED, WHY_NEW(cannot_confirm),
+                      "%s cannot confirm access; only a user of this cluster can", kind);
+}
+
+static int read_device(struct fsm_ctx *x, struct db_stmt *row, struct confirmation *ret)
+{
+    if (!db_col_is_null(row, "gateway_node_id")) {
+        return fsm_refuse(x, -ERR_DENIED, WHY_NEW(wireguard_device_cannot_confirm),
+                          "a WireGuard device cannot use a grant that requires a confirmation");
     }
-    if (x->person.touch == NULL && !x->dry) {
-        return fsm_refuse(x, -ERR_FACTOR_NEEDED, WHY_NEW(confirmation_requires_factor),
-                          "a confirmation requires an MFA factor; see `rap mfa list`");
+    if (db_col_int(row, "enters") == 0) {
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY_NEW(confirmation_entry_mismatch),
+                          "device %s does not connect through that node", db_col_text(row, "name"));
     }
+    text_copy(ret->device_id, sizeof ret->device_id, blob_str(db_col_text(row, "id")));
+    text_copy(ret->device_name, sizeof ret->device_name, blob_str(db_col_text(row, "name")));
+    text_copy(ret->device_reach, sizeof ret->device_reach, blob_str(db_col_text(row, "reach")));
+    text_copy(ret->entry_name, sizeof ret->entry_name, blob_str(db_col_text(row, "entry_name")));
     return 0;
 }
 
@@ -52,39 +59,26 @@ static int find_device(struct fsm_ctx *x, const struct access_confirm *b, struct
 {
     struct db_stmt *st = fsm_select(
         x->db,
-        "SELECT d.id, d.name, d.organization_id, d.gateway_node_id, coalesce(n.name, 'browser') AS "
-        "entry_name, CASE WHEN"
-        " n.device_id IS NOT NULL THEN n.device_id = d.id WHEN n.id IS NULL AND ?4 <> d.cluster_id "
-        "THEN 0 ELSE d.node_id = n.id OR NOT"
-        " EXISTS (SELECT 1 FROM nodes WHERE device_id = d.id) END AS enters FROM admin_devices d "
-        "LEFT JOIN nodes n ON n.id = ?4 AND"
-        " n.enrollment_status = 'enrolled' WHERE d.user_id = ?1 AND d.id = ?2 AND d.trust_state <> "
-        "'revoked' AND"
-        " coalesce(d.expires_at > ?3, 1)",
+        "SELECT d.id, d.name, d.organization_id AS reach, d.gateway_node_id, coalesce(n.name,"
+        " 'browser') AS entry_name, CASE WHEN n.device_id IS NOT NULL THEN n.device_id = d.id WHEN"
+        " n.id IS NOT NULL OR ?4 = d.cluster_id THEN d.node_id = n.id OR NOT EXISTS (SELECT 1 FROM"
+        " nodes WHERE device_id = d.id) END AS enters FROM admin_devices d LEFT JOIN nodes n ON"
+        " n.id = ?4 AND n.enrollment_status = 'enrolled' WHERE d.user_id = ?1 AND d.id = ?2 AND"
+        " d.trust_state <> 'revoked' AND coalesce(d.expires_at > ?3, 1)",
         x->person.id);
     db_bind_opt(st, b->device_id.len > 0 ? b->device_id : blob_str(x->person.device_id));
     db_bind_int(st, x->now_ms);
     db_bind_opt(st, b->entry_node_id);
+    text_copy(ret->entry_id, sizeof ret->entry_id, b->entry_node_id);
     int rc = db_step(st);
-    if (rc == 0) {
+    if (rc == 1) {
+        rc = read_device(x, st, ret);
+    } else if (rc == 0) {
         rc = fsm_refuse(x, -ERR_NOT_FOUND, WHY_NEW(confirmation_device_not_found),
                         "user %s is not logged in on that device", x->person.login);
-    } else if (rc == 1 && !db_col_is_null(st, "gateway_node_id")) {
-        rc = fsm_refuse(x, -ERR_DENIED, WHY_NEW(wireguard_device_cannot_confirm),
-                        "a WireGuard device cannot use a grant that requires a confirmation");
-    } else if (rc == 1 && db_col_int(st, "enters") == 0) {
-        rc = fsm_refuse(x, -ERR_NOT_FOUND, WHY_NEW(confirmation_entry_mismatch),
-                        "device %s does not connect through that node", db_col_text(st, "name"));
-    } else if (rc == 1) {
-        text_copy(ret->device_id, sizeof ret->device_id, blob_str(db_col_text(st, "id")));
-        text_copy(ret->device_name, sizeof ret->device_name, blob_str(db_col_text(st, "name")));
-        text_copy(ret->device_reach, sizeof ret->device_reach,
-                  blob_str(db_col_text(st, "organization_id")));
-        text_copy(ret->entry_id, sizeof ret->entry_id, b->entry_node_id);
-        text_copy(ret->entry_name, sizeof ret->entry_name, blob_str(db_col_text(st, "entry_name")));
     }
     db_done(st);
-    return rc < 0 ? rc : 0;
+    return rc;
 }
 
 /* A device that is limited to one organization learns nothing about the user's grants in another. */
@@ -102,7 +96,7 @@ static int check_grant(struct fsm_ctx *x, struct blob id, struct confirmation *c
     db_bind_opt(st, id);
     db_bind_text(st, x->person.reach);
     db_bind_text(st, c->device_reach);
-    db_bind_text(st, "");
+    db_bind_text(st, x->person.touch_reach);
     const int rc = db_step(st);
     const int64_t term_ms = rc == 1 ? db_col_int(st, "confirm_ms") : 0;
     const bool reached = rc == 1 && db_col_int(st, "reached") != 0;
@@ -214,7 +208,7 @@ static int audit_confirmation(struct fsm_ctx *x, const struct confirmation *c, s
     return rc;
 }
 
-COMMAND(access_confirm, FOR_THEMSELF, WIDENS, .about_people = true,
+COMMAND(access_confirm, FOR_THEMSELF, WIDENS, .needs_presence = true,
         .asked = {ASKED(access_confirm, access, confirm, TEXT(device_id, "device_id"),
                         TEXT(entry_node_id, "entry_node_id"), LIST(grants, "grants"))});
 
@@ -234,6 +228,11 @@ int fsm_access_confirm(struct fsm_ctx *x, const struct access_confirm *b)
     if ((rc = find_device(x, b, &c)) != 0 ||
         (rc = confirm_grants(x, &b->grants, &c, &grants)) != 0) {
         return rc;
+    }
+    /* Step-up authentication passes some users without a factor. A dry run checks none. */
+    if (x->person.touch == NULL && !x->dry) {
+        return fsm_refuse(x, -ERR_FACTOR_NEEDED, WHY_NEW(confirmation_requires_factor),
+                          "a confirmation requires an MFA factor; see `rap mfa list`");
     }
     mp_doc_begin(&x->doc, &d);
     mp_doc_str(&x->doc, &d, "device_id", c.device_id);
