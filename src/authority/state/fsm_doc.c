@@ -132,7 +132,8 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
             }
             case SQLITE_TEXT: {
                 const char *s = (const char *)sqlite3_column_text(raw, i);
-                if (is_one_of(name, lists)) {
+                /* A user's devices are a list, and those of a grant are one word. */
+                if (is_one_of(name, lists) && (s[0] == '[' || strcmp(name, "devices") != 0)) {
                     put_words(w, s);
                 } else if (strcmp(name, "claims") == 0) {
                     put_texts(w, blob_str(s));
