@@ -5,12 +5,22 @@
 
 /* --- one grant --- */
 
+/* A lease lists a grant that was never confirmed with a window that ended at 1 ms. Such a grant does not cover a session either. */
+static bool is_in_window(const struct lease_grant *grant, const struct lease_use *use)
+{
+    return grant->connect_until_ms == 0 ||
+           (grant->connect_until_ms > 1 && use->connected_at_ms < grant->connect_until_ms);
+}
+
 enum lease_cover lease_grant_cover(const struct lease_grant *grant, const struct lease_use *use,
                                    int64_t now_ms)
 {
     int64_t until_ms;
     if (use->account.len > 0 ? !account_list_has(grant->ssh_logins, use->account)
                              : use->without_accounts && grant->ssh_logins.len > 0) {
+        return COVER_NO_GRANT;
+    }
+    if (!is_in_window(grant, use)) {
         return COVER_NO_GRANT;
     }
     if (grant->expires_at_ms != 0 && now_ms >= grant->expires_at_ms) {
@@ -65,6 +75,39 @@ enum lease_cover lease_grants_cover(struct mp_list grants, const struct lease_us
     return cause;
 }
 
+int64_t lease_grants_window_end(struct mp_list grants, const struct lease_use *use, int64_t now_ms)
+{
+    int64_t last_ms = 0;
+    for (struct lease_grant grant; lease_grants_next(&grants, &grant);) {
+        const int64_t end_ms = grant.connect_until_ms;
+        grant.connect_until_ms = 0;
+        if (lease_grant_cover(&grant, use, now_ms) != COVER_APPLIES) {
+            continue;
+        }
+        if (end_ms == 0) {
+            return 0;
+        }
+        last_ms = end_ms > last_ms ? end_ms : last_ms;
+    }
+    return last_ms;
+}
+
+bool lease_grants_need_confirmation(struct mp_list grants, const struct lease_use *use,
+                                    int64_t now_ms)
+{
+    const int64_t end_ms = lease_grants_window_end(grants, use, now_ms);
+    return end_ms != 0 && now_ms >= end_ms;
+}
+
+bool lease_admits_connection(const struct config_lease *lease, int64_t opened_at_ms, int64_t now_ms)
+{
+    /* ssh_recording_prepare decides how a new stream is recorded. */
+    const struct lease_use use = {
+        .opened_at_ms = opened_at_ms, .connected_at_ms = now_ms, .record = RECORD_MUST};
+    return !lease_lists_grants(lease) ||
+           lease_grants_cover(lease->grants, &use, now_ms, now_ms) == COVER_APPLIES;
+}
+
 int64_t lease_max_session_ms(const struct config_lease *lease)
 {
     struct mp_list rest = lease->grants;
@@ -100,7 +143,9 @@ enum access_record lease_ssh_record(const struct config_lease *lease, const stru
 void lease_grants_add_accounts(struct mp_list grants, const struct lease_use *use, int64_t now_ms,
                                char *list, size_t room)
 {
-    const struct lease_use session = {.opened_at_ms = use->opened_at_ms, .record = use->record};
+    const struct lease_use session = {.opened_at_ms = use->opened_at_ms,
+                                      .connected_at_ms = use->connected_at_ms,
+                                      .record = use->record};
     for (struct lease_grant grant; lease_grants_next(&grants, &grant);) {
         const bool applies = lease_grant_cover(&grant, &session, now_ms) == COVER_APPLIES;
         for (struct blob account; applies && account_list_next(&grant.ssh_logins, &account);) {
@@ -143,9 +188,11 @@ struct blob lease_ssh_logins(const struct config_lease *l, struct blob wanted, i
     if (lease_family(l) != FAMILY_OTHER) {
         return blob_str(""); /* its grants name groups or roles */
     }
-    if (l->grants.count > 0) {
-        const struct lease_use use = {
-            .opened_at_ms = now_ms, .record = RECORD_MUST, .account = wanted};
+    if (lease_lists_grants(l)) {
+        const struct lease_use use = {.opened_at_ms = now_ms,
+                                      .connected_at_ms = now_ms,
+                                      .record = RECORD_MUST,
+                                      .account = wanted};
         lease_grants_accounts(l->grants, &use, now_ms, memory);
         return blob_str(memory);
     }
@@ -172,7 +219,8 @@ enum protocol_family lease_family(const struct config_lease *lease)
 
 bool lease_lists_grants(const struct config_lease *lease)
 {
-    return lease->grants.count > 0 || requires_grants(lease);
+    return lease->grants.count > 0 || requires_grants(lease) ||
+           (lease->serves_if & LEASE_FEATURE_CONFIRM) != 0;
 }
 
 bool lease_names_roles(const struct config_lease *lease)

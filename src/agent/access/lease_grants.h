@@ -8,6 +8,8 @@
 /* A session, or one SSH account in it. */
 struct lease_use {
     int64_t opened_at_ms;
+    /* When the connection began, or the current time for a login. 0: the session itself, which outlasts a confirmation window. */
+    int64_t connected_at_ms;
     enum access_record record; /* how the session is recorded */
     struct blob account;       /* empty: any grant will do */
     bool
@@ -32,6 +34,15 @@ bool lease_grants_next(struct mp_list *rest, struct lease_grant *ret);
 /* COVER_APPLIES if any grant applies at now_ms. Otherwise, the result says what ended the grants that applied at before_ms. */
 enum lease_cover lease_grants_cover(struct mp_list grants, const struct lease_use *use,
                                     int64_t before_ms, int64_t now_ms);
+/* The end of the last confirmation window among the grants that otherwise apply. 0: one of them needs no confirmation, or none
+ * applies. */
+int64_t lease_grants_window_end(struct mp_list grants, const struct lease_use *use, int64_t now_ms);
+/* Whether only a confirmation is missing for a connection that begins at now_ms. */
+bool lease_grants_need_confirmation(struct mp_list grants, const struct lease_use *use,
+                                    int64_t now_ms);
+/* Whether the grants allow a new connection or login at now_ms, with any account. opened_at_ms is the start of the session. */
+bool lease_admits_connection(const struct config_lease *lease, int64_t opened_at_ms,
+                             int64_t now_ms);
 /* The limit that binds every session of the lease, whatever its grants allow. 0: none. */
 int64_t lease_max_session_ms(const struct config_lease *lease);
 /* How to record a new SSH connection whose client announced use->account. Ignores use->record. */
