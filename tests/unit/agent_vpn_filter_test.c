@@ -243,6 +243,26 @@ static void test_a_grant_adds_its_rules_only_while_its_conditions_hold(void **st
     packet_filter_free(filter);
 }
 
+static void test_traffic_stops_with_the_confirmation_window(void **state)
+{
+    const struct lease_grant grants[] = {
+        {.access_rules = blob_str("10.20.3.7:1"), .expires_at_ms = MONDAY_MS + 2 * HOUR_MS},
+        {.access_rules = blob_str("10.20.3.7:2"), .connect_until_ms = MONDAY_MS + HOUR_MS}};
+    struct packet_filter *filter = filter_of(grants, ARRAY_SIZE(grants));
+    (void)state;
+    assert_true(reaches_port(filter, 2, 0));
+    assert_false(reaches_port(filter, 2, HOUR_MS));
+    assert_true(reaches_port(filter, 1, HOUR_MS));
+    assert_true(packet_filter_has_grant(filter, MONDAY_MS + HOUR_MS));
+    assert_false(packet_filter_has_grant(filter, MONDAY_MS + 2 * HOUR_MS));
+    packet_filter_free(filter);
+    filter = packet_filter_new(&(struct config_lease){.serves_if = LEASE_FEATURE_CONFIRM},
+                               MONDAY_MS);
+    assert_non_null(filter);
+    assert_false(reaches_port(filter, 2, 0));
+    packet_filter_free(filter);
+}
+
 static void test_a_lease_that_cannot_be_read_allows_nothing(void **state)
 {
     /* A grant with a key of a later version. */
@@ -305,6 +325,7 @@ int main(void)
         cmocka_unit_test(test_a_packet_whose_destination_could_still_change_is_rejected),
         cmocka_unit_test(test_a_query_for_the_exits_resolver_must_keep_its_destination),
         cmocka_unit_test(test_a_grant_adds_its_rules_only_while_its_conditions_hold),
+        cmocka_unit_test(test_traffic_stops_with_the_confirmation_window),
         cmocka_unit_test(test_a_lease_that_cannot_be_read_allows_nothing),
         cmocka_unit_test(test_a_stored_configuration_with_wider_rules_counts_as_stale),
     };

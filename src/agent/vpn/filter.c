@@ -55,7 +55,7 @@ static void read_rules(struct blob text, struct filter_grant *grant)
 struct packet_filter *packet_filter_new(const struct config_lease *lease, int64_t opened_at_ms)
 {
     struct mp_list rest = lease->grants;
-    if (!lease->serves_restricted) {
+    if (!lease->serves_restricted && (lease->serves_if & LEASE_FEATURE_CONFIRM) == 0) {
         return NULL;
     }
     struct packet_filter *filter = xcalloc(1, sizeof *filter +
@@ -90,11 +90,23 @@ static void refresh_grants(struct packet_filter *filter, int64_t now_ms)
     }
     filter->refreshed = true;
     filter->refreshed_at_ms = now_ms;
-    const struct lease_use use = {.opened_at_ms = filter->opened_at_ms};
+    /* The filter tracks no connections, so each packet must be inside a confirmation window. */
+    const struct lease_use use = {.opened_at_ms = filter->opened_at_ms, .connected_at_ms = now_ms};
     for (size_t i = 0; i < filter->grants_count; i++) {
         struct filter_grant *grant = &filter->grants[i];
         grant->applies = lease_grant_cover(&grant->conditions, &use, now_ms) == COVER_APPLIES;
     }
+}
+
+bool packet_filter_has_grant(struct packet_filter *filter, int64_t now_ms)
+{
+    refresh_grants(filter, now_ms);
+    for (size_t i = 0; i < filter->grants_count; i++) {
+        if (filter->grants[i].applies) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool any_rule_matches(const struct packet_filter *filter,

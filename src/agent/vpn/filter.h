@@ -13,6 +13,9 @@ struct packet_filter *packet_filter_new(const struct config_lease *lease, int64_
 /* The filter may be NULL. */
 void packet_filter_free(struct packet_filter *filter);
 
+/* Whether any grant applies, whatever its rules are. */
+bool packet_filter_has_grant(struct packet_filter *filter, int64_t now_ms);
+
 enum packet_direction { PACKET_FROM_CLIENT, PACKET_TO_CLIENT };
 bool packet_filter_allows(struct packet_filter *filter, enum packet_direction direction,
                           struct blob packet, int64_t now_ms);

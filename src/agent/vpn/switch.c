@@ -137,7 +137,8 @@ static const struct vpn_rule refused = {.action = VPN_REFUSE};
 static bool lease_allows(const struct guest *g, uint32_t address, enum packet_direction direction,
                          struct blob packet)
 {
-    if (g->filter == NULL || address == VPN_DNS) {
+    if (g->filter == NULL ||
+        (address == VPN_DNS && packet_filter_has_grant(g->filter, clock_wall_ms()))) {
         return direction == PACKET_TO_CLIENT || packet_destination_is_final(packet);
     }
     return packet_filter_allows(g->filter, direction, packet, clock_wall_ms());
