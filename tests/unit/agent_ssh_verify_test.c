@@ -204,6 +204,24 @@ static void test_an_account_is_refused_once_its_grant_has_expired(void **state)
     assert_refused(verify(s), ERR_NO_GRANT, "does not allow this account");
 }
 
+static void test_an_account_is_refused_once_its_confirmation_window_has_closed(void **state)
+{
+    (void)state;
+    s->lease.serves_if = LEASE_FEATURE_CONFIRM;
+    assert_refused(verify(s), ERR_NO_GRANT, "does not allow this account"); /* the list is empty */
+    ssh_scene_add_grant(s, &(struct lease_grant){.ssh_logins = question.account,
+                                                 .connect_until_ms = FAKE_NOW_MS + 1});
+    assert_admitted(verify(s));
+    question.now_ms++;
+    question.key = blob_of(NULL, 0); /* a restricted key */
+    assert_refused(verify(s), ERR_NO_GRANT, "does not allow this account");
+    question.key = blob_str(SSH_SCENE_KEY);
+    ssh_scene_add_grant(s, &(struct lease_grant){.ssh_logins = blob_str("dev")});
+    assert_refused(verify(s), ERR_NO_GRANT, "does not allow this account");
+    question.account = blob_str("dev");
+    assert_admitted(verify(s));
+}
+
 static void test_an_account_also_expires_in_a_lease_that_lists_no_grants(void **state)
 {
     (void)state;
@@ -571,6 +589,7 @@ int main(void)
         IN_SCENE(test_an_expired_or_unknown_lease_is_refused),
         IN_SCENE(test_a_lease_outlasts_its_configuration),
         IN_SCENE(test_an_account_is_refused_once_its_grant_has_expired),
+        IN_SCENE(test_an_account_is_refused_once_its_confirmation_window_has_closed),
         IN_SCENE(test_an_account_also_expires_in_a_lease_that_lists_no_grants),
         IN_SCENE(test_an_account_is_refused_outside_its_schedule),
         IN_SCENE(test_a_lease_of_which_this_node_is_only_the_entry_node_is_refused),

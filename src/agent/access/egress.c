@@ -54,6 +54,7 @@ static void refuse(struct way *w, int rc, const char *detail)
     answer(w, &(struct access_answer){
                   .error = (uint64_t)-rc,
                   .member_fault = rc == -ERR_CANCELED ? MEMBER_FAULT_UNABLE : w->fault,
+                  .reason = blob_str(w->is_unconfirmed ? ACCESS_REASON_UNCONFIRMED : ""),
                   .detail = blob_str(detail[0] == '\0' ? err_text(rc) : detail)});
     way_close(w);
 }
@@ -273,6 +274,7 @@ static void put_open_answer(struct way *w, const struct session *s, uint64_t rec
                                       .received = received,
                                       .egress_count = w->egress_count,
                                       .expires_at_ms = s->expires_at_ms,
+                                      .connect_until_ms = w->window_end_ms,
                                       .cluster_id = s->a->cfg.member->cluster_id,
                                       .node_id = s->a->node_id,
                                       .lease_id = s->lease_id,
@@ -358,7 +360,7 @@ struct stream *egress_stream_new(struct session *s, uint64_t number)
 {
     struct access *a = s->a;
     struct stream *st = xcalloc(1, sizeof *st);
-    *st = (struct stream){.session = s, .number = number};
+    *st = (struct stream){.session = s, .number = number, .connected_at_ms = clock_wall_ms()};
     duct_init(&st->duct, &(struct duct_config){.loop = a->cfg.loop,
                                                .data = st,
                                                .send = on_send,
@@ -442,6 +444,23 @@ static void hold_session(struct way *w, struct session *s, const struct config_l
 
 /* --- a request --- */
 
+static struct session *begin_session(const struct way *w, const struct access_request *rq,
+                                     const struct access_ask *ask, const struct config_lease *l)
+{
+    const struct session_is is = {.id = uuid_new(),
+                                  .asked = ask->session_id,
+                                  .recording = ssh_recording_of_entry(w->a, &w->entry, rq),
+                                  .entry = w->entry,
+                                  .lease_id = l->lease_id,
+                                  .resource_id = l->resource_id,
+                                  .device_key = l->device_key,
+                                  .resource_name = l->resource_name,
+                                  .login = l->login,
+                                  .organization = l->organization_id,
+                                  .opened_at_ms = clock_wall_ms()};
+    return egress_session_new(w->a, &is);
+}
+
 /* An entry node of release 0.1.0 passes the client's offer on, but cannot carry datagrams. */
 static uint64_t agree_on_frames(const struct way *w, const struct access_request *rq,
                                 const struct config_lease *l)
@@ -454,7 +473,8 @@ static uint64_t agree_on_frames(const struct way *w, const struct access_request
     return rq->speaks < DUCT_EXACT ? rq->speaks : DUCT_EXACT;
 }
 
-/* 0 decided, the way may be gone; -ERR_NOT_FOUND, -ERR_EXPIRED: the lease is not here yet, or over. */
+/* 0 decided, the way may be gone; -ERR_NOT_FOUND, -ERR_EXPIRED: the lease is not here yet, or over; -ERR_BUSY: a confirmation may
+ * be in a configuration that is not here yet. */
 static int decide(struct way *w)
 {
     struct access *a = w->a;
@@ -462,6 +482,7 @@ static int decide(struct way *w)
     struct access_ask ask;
     struct config_lease l;
     struct errmsg em = ERRMSG_INIT;
+    w->is_unconfirmed = false;
     int rc = msg_decode(&access_request_desc, MSG_LENIENT, buf_blob(&w->request), &rq);
     if (rc != 0 || rq.verb != ACCESS_OPEN) {
         refuse(w, -ERR_MALFORMED, "");
@@ -482,12 +503,14 @@ static int decide(struct way *w)
     rc = egress_check_request(w, &rq, &ask, &l, &em);
     struct session *s = rc == 0 ? find_session(a, &ask.session_id, &w->entry, &l.lease_id, &rq)
                                 : NULL;
-    rc = rc != 0 || rq.resume ? rc : egress_check_grants(s, &l, &em);
-    if (rc == 0 && !rq.resume && rq.stream != 0) {
-        rc = egress_check_clipboard(&rq, &l, &em);
-        if (rc == 0) {
-            rc = person_check_share(w, s, l.login, &em);
-        }
+    if (rc == 0) {
+        rc = egress_check_terms(w, s, &rq, &l, &em);
+    }
+    if (w->is_unconfirmed && w->awaits_config) {
+        return -ERR_BUSY;
+    }
+    if (w->is_unconfirmed && !rq.may_recheck) {
+        egress_audit_unconfirmed(s != NULL ? s : begin_session(w, &rq, &ask, &l), &rq);
     }
     w->wait_until_ms = 0;
     w->speaks = rc == 0 ? agree_on_frames(w, &rq, &l) : 0;
@@ -512,20 +535,7 @@ static int decide(struct way *w)
     } else if (rq.resume && rq.stream != 0) {
         resume_stream(w, s, &rq);
     } else {
-        const struct uuid recording = ssh_recording_of_entry(a, &w->entry, &rq);
-        s = s != NULL
-                ? s
-                : egress_session_new(a, &(struct session_is){.id = uuid_new(),
-                                                             .asked = ask.session_id,
-                                                             .recording = recording,
-                                                             .entry = w->entry,
-                                                             .lease_id = l.lease_id,
-                                                             .resource_id = l.resource_id,
-                                                             .device_key = l.device_key,
-                                                             .resource_name = l.resource_name,
-                                                             .login = l.login,
-                                                             .organization = l.organization_id,
-                                                             .opened_at_ms = clock_wall_ms()});
+        s = s != NULL ? s : begin_session(w, &rq, &ask, &l);
         s->expires_at_ms = l.expires_at_ms;
         egress_note_client(s, &rq);
         ssh_server_note_request(s, &rq, ask.ssh_key);

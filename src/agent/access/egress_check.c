@@ -35,40 +35,94 @@ int egress_check_request(const struct way *w, const struct access_request *rq,
 }
 
 /* This node cannot filter the clipboard of a native viewer, so a clipboard restriction refuses such viewers. */
-int egress_check_clipboard(const struct access_request *rq, const struct config_lease *l,
+static int check_clipboard(const struct access_request *rq, const struct config_lease *l,
                            struct errmsg *em)
 {
-    return l->clipboard_shut == 0 || rq->desk || rq->resume || !launch_knows(l->protocol)
+    return l->clipboard_shut == 0 || rq->desk || !launch_knows(l->protocol)
                ? 0
                : errmsg_set(em, -ERR_DENIED,
                             "the grant restricts the clipboard, so this desktop is available only "
                             "in a browser: open it in the web console");
 }
 
-struct lease_use egress_session_use(const struct session *s, struct blob account)
+struct lease_use egress_session_use(const struct session *s, struct blob account,
+                                    int64_t connected_at_ms)
 {
-    return (struct lease_use){
-        .opened_at_ms = s->opened_at_ms, .record = ssh_recording_mode(s), .account = account};
+    return (struct lease_use){.opened_at_ms = s->opened_at_ms,
+                              .connected_at_ms = connected_at_ms,
+                              .record = ssh_recording_mode(s),
+                              .account = account};
 }
 
-int egress_check_grants(const struct session *s, const struct config_lease *l, struct errmsg *em)
+int egress_ask_for_confirmation(const struct config_lease *l, struct blob account,
+                                struct errmsg *em)
+{
+    char name[SSH_LOGIN_MAX_BYTES + RESOURCE_TEXT_MAX + 2];
+    (void)snprintf(name, sizeof name, "%.*s%s%.*s%s%.*s", (int)account.len,
+                   (const char *)account.data, account.len > 0 ? "@" : "",
+                   (int)l->organization_id.len, (const char *)l->organization_id.data,
+                   l->organization_id.len > 0 ? "/" : "", (int)l->resource_name.len,
+                   (const char *)l->resource_name.data);
+    const int rc = errmsg_set(em, -ERR_DENIED, ACCESS_UNCONFIRMED_FORMAT, name, name);
+    errmsg_set_reason(em, ACCESS_REASON_UNCONFIRMED);
+    return rc;
+}
+
+/* PostgreSQL cancels a statement over a second connection. stream_choose_role refuses a login on that connection. */
+static bool may_cancel_statement(const struct session *s, const struct config_lease *l)
+{
+    const struct stream *st = s == NULL ? NULL : LIST_FIRST(&s->streams);
+    while (st != NULL && st->database == NULL) {
+        st = LIST_NEXT(st, entry_);
+    }
+    return st != NULL && lease_family(l) == FAMILY_POSTGRES;
+}
+
+static int check_new_connection(struct way *w, const struct session *s,
+                                const struct access_request *rq, const struct config_lease *l,
+                                struct errmsg *em)
 {
     const int64_t now_ms = clock_wall_ms();
-    /* ssh_recording_prepare decides how a new stream is recorded. */
-    const struct lease_use use = {.opened_at_ms = s == NULL ? now_ms : s->opened_at_ms,
-                                  .record = RECORD_MUST};
-    return l->grants.count == 0 ||
-                   lease_grants_cover(l->grants, &use, now_ms, now_ms) == COVER_APPLIES
+    struct lease_use use = {.opened_at_ms = s == NULL ? now_ms : s->opened_at_ms,
+                            .record = RECORD_MUST};
+    const struct config *config = w->a->cfg.config(w->a->cfg.data);
+    w->awaits_config = config->body.config_version < rq->config_version &&
+                       clock_mono_ms() < w->wait_until_ms;
+    w->window_end_ms = lease_grants_window_end(l->grants, &use, now_ms);
+    const bool is_closed = w->window_end_ms != 0 && now_ms >= w->window_end_ms;
+    const bool serves_open_connection = rq->stream == 0 ? rq->has_moved
+                                                        : !rq->may_recheck && !w->awaits_config &&
+                                                              may_cancel_statement(s, l);
+    if (rq->resume || (is_closed && serves_open_connection)) {
+        return 0;
+    }
+    use.account = access_request_ssh_login(rq);
+    const bool is_account_closed = lease_grants_need_confirmation(l->grants, &use, now_ms);
+    w->is_unconfirmed = is_closed || (is_account_closed && !serves_open_connection);
+    if (w->is_unconfirmed) {
+        return egress_ask_for_confirmation(l, is_account_closed ? use.account : blob_str(""), em);
+    }
+    return lease_admits_connection(l, use.opened_at_ms, now_ms)
                ? 0
                : errmsg_set(em, -ERR_LEASE_ENDED,
                             "none of your grants for this resource applies now: run `rap ls` "
                             "to see their schedules and limits");
 }
 
+int egress_check_terms(struct way *w, const struct session *s, const struct access_request *rq,
+                       const struct config_lease *l, struct errmsg *em)
+{
+    int rc = check_new_connection(w, s, rq, l, em);
+    if (rc != 0 || rq->resume || rq->stream == 0 || (rc = check_clipboard(rq, l, em)) != 0) {
+        return rc;
+    }
+    return person_check_share(w, s, l->login, em);
+}
+
 enum lease_cover egress_session_cover(const struct session *s, const struct lease_line *l,
                                       int64_t now_ms)
 {
-    struct lease_use use = egress_session_use(s, blob_of(NULL, 0));
+    struct lease_use use = egress_session_use(s, blob_of(NULL, 0), 0);
     if (!uuid_equal(&l->entry_node_id, &s->entry)) {
         return COVER_NO_GRANT; /* the lease has moved to another member of a WireGuard gateway */
     }
@@ -78,9 +132,8 @@ enum lease_cover egress_session_cover(const struct session *s, const struct leas
     if (l->max_session_ms != 0 && now_ms - s->opened_at_ms >= l->max_session_ms) {
         return COVER_SESSION_LIMIT;
     }
-    return l->grants.count == 0
-               ? COVER_APPLIES
-               : lease_grants_cover(l->grants, &use, s->a->rechecked_at_ms, now_ms);
+    return l->lists_grants ? lease_grants_cover(l->grants, &use, s->a->rechecked_at_ms, now_ms)
+                           : COVER_APPLIES;
 }
 
 struct egress_ending egress_ending_of(const struct session *s, enum lease_cover cover)
@@ -111,6 +164,16 @@ struct egress_ending egress_ending_of(const struct session *s, enum lease_cover 
                                   "no grant allows this session any longer"};
 }
 
+/* A session can outlast the grant of one of its streams, if another grant's window had closed before that stream began. A stream
+ * on which the node has yet to log in counts as new. The packet filter checks a subnet's stream. */
+static bool is_outside_windows(const struct stream *st, const struct lease_line *l, int64_t now_ms)
+{
+    const struct lease_use use = egress_session_use(st->session, blob_str(""), 0);
+    const int64_t end_ms = lease_grants_window_end(l->grants, &use, now_ms);
+    return l->family == FAMILY_OTHER && !st->session->network && end_ms != 0 &&
+           (egress_awaits_request(st) ? now_ms : st->connected_at_ms) >= end_ms;
+}
+
 const char *egress_stream_refusal(const struct stream *st, const struct lease_line *l,
                                   int64_t now_ms)
 {
@@ -119,6 +182,9 @@ const char *egress_stream_refusal(const struct stream *st, const struct lease_li
     }
     if (l->family == FAMILY_MYSQL && st->is_inherited && st->database == NULL) {
         return "the serving node cannot check this connection after its restart: connect again";
+    }
+    if (is_outside_windows(st, l, now_ms)) {
+        return "the remaining grants require a confirmation: run `rap access confirm`";
     }
     const enum lease_cover cover = l->family == FAMILY_OTHER ? ssh_server_cover(st, l, now_ms)
                                                              : stream_rights_cover(st, l, now_ms);

@@ -21,6 +21,9 @@ struct way {
     uint64_t egress_count;   /* likewise */
     bool fault_notices;      /* likewise */
     enum member_fault fault; /* for its refusal */
+    bool is_unconfirmed;     /* likewise */
+    bool awaits_config;      /* the request's config_version may still arrive */
+    int64_t window_end_ms;   /* for its answer: lease_grants_window_end */
     struct stream *stream;
     struct session *session; /* that it holds open */
     LIST_ENTRY(way) entry_;
@@ -43,6 +46,7 @@ struct stream {
     struct way *way;                /* NULL: it has none since lost_ms */
     struct http1_body request_body; /* with identity headers: what the client may still send */
     uint64_t lost_ms;
+    int64_t connected_at_ms; /* resuming the stream does not change it */
     uint64_t clipboard_shut; /* of the lease, when the stream opened */
     struct sockaddr_in
         from; /* to this host's sshd: it comes from there, and nothing else does. Else zero */
@@ -222,6 +226,8 @@ void database_summary_restore(struct session *s, const struct session_report *sa
 void egress_audit_role(struct session *s, struct blob role);
 /* Reports that a connection was refused. `reason` is static. */
 void egress_audit_refusal(struct session *s, const char *reason);
+/* Reports a request that was refused for a closed window. It frees a session that has nothing else. */
+void egress_audit_unconfirmed(struct session *s, const struct access_request *rq);
 /* Counts a connection that works, and reports it if one was refused before. */
 void egress_audit_success(struct session *s);
 /* The reason for the end of a session: its last failure if no connection has worked and nothing else has ended it. */
@@ -232,13 +238,15 @@ void egress_note_client(struct session *s, const struct access_request *rq);
 /* egress_check.c */
 int egress_check_request(const struct way *w, const struct access_request *rq,
                          struct access_ask *ask, const struct config_lease *l, struct errmsg *em);
-int egress_check_clipboard(const struct access_request *rq, const struct config_lease *l,
-                           struct errmsg *em);
-
-/* Refuses a request that none of the lease's grants covers now. s NULL: the session is new. */
-int egress_check_grants(const struct session *s, const struct config_lease *l, struct errmsg *em);
+/* Refuses a request that the lease or the user's share does not allow now. s NULL: the session is new. */
+int egress_check_terms(struct way *w, const struct session *s, const struct access_request *rq,
+                       const struct config_lease *l, struct errmsg *em);
+/* Writes the message and the reason for a closed confirmation window, and returns -ERR_DENIED. The account may be empty. */
+int egress_ask_for_confirmation(const struct config_lease *l, struct blob account,
+                                struct errmsg *em);
 /* What the lease's grants are compared with. The account may be empty. */
-struct lease_use egress_session_use(const struct session *s, struct blob account);
+struct lease_use egress_session_use(const struct session *s, struct blob account,
+                                    int64_t connected_at_ms);
 /* Whether the lease's terms still cover the session, or why not. */
 enum lease_cover egress_session_cover(const struct session *s, const struct lease_line *l,
                                       int64_t now_ms);
@@ -303,6 +311,8 @@ void egress_sign_in(struct stream *st, int rc, const char *detail);
 void egress_sign_in_heard(struct stream *st); /* something came from the client */
 void egress_sign_in_tick(struct stream *st, uint64_t now_ms);
 bool egress_is_opening(const struct stream *st); /* its client has no answer yet */
+/* Whether the node has yet to send the service anything in the client's name. */
+bool egress_awaits_request(const struct stream *st);
 /* The resource's protocol while the node answers the client's login with a secret; otherwise empty. st may be NULL. */
 struct blob egress_injected_protocol(const struct stream *st);
 void egress_sign_in_cancel(struct stream *st);

@@ -45,6 +45,7 @@ MSG_DEFINE(kept_session, KEPT_SESSION_FIELDS)
     X(T, 7, FLAG, out_ended, 0, 0)              \
     X(T, 8, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, 0) \
     X(T, 9, STR, restricted_login, SSH_LOGIN_MAX_BYTES, 0) \
+    X(T, 10, I64, connected_at_ms, 0, 0) /* 0: from a release without confirmation windows */ \
     X(T, 20, BIN, database, DATABASE_SAVED_MAX_BYTES, 0)
 MSG_DECLARE(kept_stream, KEPT_STREAM_FIELDS)
 MSG_DEFINE(kept_stream, KEPT_STREAM_FIELDS)
@@ -76,6 +77,7 @@ static void leave_stream(struct leaving *l, struct stream *st, struct buf *raw, 
         duct_save(&st->duct, &kept, &s) == 0 &&
         (st->database == NULL || database_connection_save(st, &database) == 0)) {
         const struct kept_stream m = {.number = st->number,
+                                      .connected_at_ms = st->connected_at_ms,
                                       .kept = s.kept,
                                       .confirmed = s.confirmed,
                                       .received = s.received,
@@ -195,6 +197,7 @@ static void take_stream(struct session *s, struct blob bytes, int fd)
     struct stream *st = egress_stream_new(s, m.number);
     st->tcp = tcp;
     st->is_inherited = true;
+    st->connected_at_ms = m.connected_at_ms != 0 ? m.connected_at_ms : st->connected_at_ms;
     st->lost_ms = clock_mono_ms();
     text_copy(st->ssh_logins, sizeof st->ssh_logins, m.ssh_logins);
     text_copy(st->restricted_login, sizeof st->restricted_login, m.restricted_login);

@@ -45,6 +45,13 @@ void egress_audit_refusal(struct session *s, const char *reason)
     }
 }
 
+void egress_audit_unconfirmed(struct session *s, const struct access_request *rq)
+{
+    egress_note_client(s, rq);
+    egress_audit_refusal(s, ACCESS_REASON_UNCONFIRMED);
+    egress_session_look(s);
+}
+
 void egress_audit_success(struct session *s)
 {
     s->successes++;

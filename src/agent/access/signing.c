@@ -129,6 +129,11 @@ bool egress_is_opening(const struct stream *st)
     return st->dial != NULL || (st->signing != NULL && !st->signing->open);
 }
 
+bool egress_awaits_request(const struct stream *st)
+{
+    return st->signing != NULL && !st->signing->asked;
+}
+
 static void go_on(struct signing *g);
 static void prepare_talk(struct signing *g);
 

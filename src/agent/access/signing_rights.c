@@ -81,7 +81,9 @@ bool signing_provide_rights(struct signing *g)
                         : prepare_database_login(g, &em);
     }
     if (rc != 0) {
-        signing_audit_refusal(g, rc == -ERR_NO_GRANT && !kubernetes ? "role_denied" : err_slug(rc));
+        const char *reason = rc == -ERR_NO_GRANT && !kubernetes ? "role_denied" : err_slug(rc);
+        const bool is_unconfirmed = strcmp(em.reason, ACCESS_REASON_UNCONFIRMED) == 0;
+        signing_audit_refusal(g, is_unconfirmed ? ACCESS_REASON_UNCONFIRMED : reason);
         (void)sign_in_refuse(&g->talk, em.text);
         return true;
     }

@@ -201,13 +201,14 @@ static int check_role(struct signing *g, struct blob role, struct errmsg *em)
 static int check_granted_roles(struct signing *g, struct errmsg *em)
 {
     const struct lease_use use = {.opened_at_ms = g->stream->session->opened_at_ms,
+                                  .connected_at_ms = clock_wall_ms(),
                                   .record = RECORD_MUST};
     char roles[SSH_LOGINS_MAX_BYTES + 1];
     struct config_lease lease;
     if (signing_find_lease(g, &lease) != 0) {
         return 0; /* the end of the lease closes the stream */
     }
-    lease_grants_accounts(lease.grants, &use, clock_wall_ms(), roles);
+    lease_grants_accounts(lease.grants, &use, use.connected_at_ms, roles);
     for (struct blob rest = blob_str(roles), role; account_list_next(&rest, &role);) {
         const int rc = check_role(g, role, em);
         if (rc != 0) {

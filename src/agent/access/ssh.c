@@ -40,32 +40,38 @@ void ssh_server_note_request(struct session *s, const struct access_request *rq,
     }
 }
 
+static bool find_served_lease(const struct session *s, int64_t now_ms, struct config_lease *ret)
+{
+    const struct access_config *cfg = &s->a->cfg;
+    const struct lease_wanted wanted = {.id = &s->lease_id};
+    return lease_find(cfg->config(cfg->data), &wanted, now_ms, ret) == 0 &&
+           config_lease_is_served(ret);
+}
+
+/* The login itself must be inside a confirmation window, however early the stream began. */
 static bool admits(const struct session *s, struct blob login, struct blob key)
 {
     struct config_lease l;
     char logins[SSH_LOGINS_MAX_BYTES + 1];
-    const struct access *a = s->a;
     const int64_t now_ms = clock_wall_ms();
-    const struct lease_use use = egress_session_use(s, login);
+    const struct lease_use use = egress_session_use(s, login, now_ms);
     if (login.len == 0 || key.len != sizeof s->ssh_key ||
         !pki_equal(key, blob_of(s->ssh_key, sizeof s->ssh_key)) ||
-        lease_find(a->cfg.config(a->cfg.data), &(struct lease_wanted){.id = &s->lease_id}, now_ms,
-                   &l) != 0 ||
-        !config_lease_is_served(&l) || lease_family(&l) != FAMILY_OTHER) {
+        !find_served_lease(s, now_ms, &l) || lease_family(&l) != FAMILY_OTHER) {
         return false;
     }
-    return l.grants.count > 0
+    return lease_lists_grants(&l)
                ? lease_grants_cover(l.grants, &use, now_ms, now_ms) == COVER_APPLIES
                : account_list_has(lease_ssh_logins(&l, login, now_ms, logins), login);
 }
 
-static enum lease_cover account_cover(const struct session *s, struct blob account,
+static enum lease_cover account_cover(const struct stream *st, struct blob account,
                                       const struct lease_line *l, int64_t now_ms)
 {
     char memory[SSH_LOGINS_MAX_BYTES + 1];
-    if (l->grants.count > 0) {
-        const struct lease_use use = egress_session_use(s, account);
-        return lease_grants_cover(l->grants, &use, s->a->rechecked_at_ms, now_ms);
+    if (l->lists_grants) {
+        const struct lease_use use = egress_session_use(st->session, account, st->connected_at_ms);
+        return lease_grants_cover(l->grants, &use, st->session->a->rechecked_at_ms, now_ms);
     }
     const struct blob logins = l->ssh_logins_ms == 0 || l->ssh_logins_ms > now_ms
                                    ? blob_str(l->ssh_logins)
@@ -81,7 +87,7 @@ enum lease_cover ssh_server_cover(const struct stream *st, const struct lease_li
     enum lease_cover cover = COVER_APPLIES;
     struct blob rest = blob_str(st->ssh_logins), account;
     while (cover == COVER_APPLIES && account_list_next(&rest, &account)) {
-        cover = account_cover(st->session, account, l, now_ms);
+        cover = account_cover(st, account, l, now_ms);
     }
     return cover;
 }
@@ -104,10 +110,8 @@ static bool is_logging_in(const struct stream *st)
 static struct blob granted_logins(const struct stream *st, char memory[SSH_LOGINS_MAX_BYTES + 1])
 {
     struct config_lease l;
-    const struct access *a = st->session->a;
     const int64_t now_ms = clock_wall_ms();
-    if (lease_find(a->cfg.config(a->cfg.data), &(struct lease_wanted){.id = &st->session->lease_id},
-                   now_ms, &l) != 0) {
+    if (!find_served_lease(st->session, now_ms, &l)) {
         return blob_str("");
     }
     return lease_ssh_logins(&l, blob_str(st->ssh_login), now_ms, memory);
@@ -185,11 +189,15 @@ static bool is_logging_in_as(const struct stream *st, struct blob login)
 static bool awaits_restricted_key(const struct session *s, struct blob login)
 {
     const struct stream *st;
+    struct config_lease l;
+    const int64_t now_ms = clock_wall_ms();
     LIST_FOREACH(st, &s->streams, entry_)
     {
         if (is_logging_in_as(st, login)) {
             return session_recording_is_required(s) &&
-                   ssh_recording_allows_restricted_keys(s->a, login);
+                   ssh_recording_allows_restricted_keys(s->a, login) &&
+                   find_served_lease(s, now_ms, &l) &&
+                   lease_admits_connection(&l, s->opened_at_ms, now_ms);
         }
     }
     return false;

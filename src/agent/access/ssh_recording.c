@@ -62,8 +62,9 @@ struct uuid ssh_recording_of_entry(const struct access *a, const struct uuid *en
 static enum access_record wanted_mode(const struct session *s, const struct config_lease *l,
                                       struct blob account)
 {
-    const struct lease_use use = egress_session_use(s, account);
-    return lease_ssh_record(l, &use, clock_wall_ms());
+    const int64_t now_ms = clock_wall_ms();
+    const struct lease_use use = egress_session_use(s, account, now_ms);
+    return lease_ssh_record(l, &use, now_ms);
 }
 
 /* An entry node records as the lease's own grant requires, which is the first of a list. */

@@ -70,7 +70,8 @@ static int apply_lease_recording(const struct sshd_question *q, const struct con
                                  const struct config_lease *l, struct sshd_login *login,
                                  struct errmsg *em)
 {
-    const struct lease_use use = {.opened_at_ms = q->now_ms, .account = q->account};
+    const struct lease_use use = {
+        .opened_at_ms = q->now_ms, .connected_at_ms = q->now_ms, .account = q->account};
     const enum access_record required = lease_ssh_record(l, &use, q->now_ms);
     if (required > login->record && !config_lists_authority(c, &l->entry_node_id)) {
         login->record = required;
@@ -99,8 +100,9 @@ static int verify_listed_connection(const struct sshd_question *q, const struct 
         target_parse(&l, &target, NULL) != 0 || !target.allowed) {
         return errmsg_set(em, -ERR_TARGET_REFUSED, "the lease is not for SSH on this host");
     }
-    if (q->key.len > 0 &&
-        !account_list_has(lease_ssh_logins(&l, q->account, q->now_ms, accounts), q->account)) {
+    if (!lease_admits_connection(&l, q->now_ms, q->now_ms) ||
+        (q->key.len > 0 &&
+         !account_list_has(lease_ssh_logins(&l, q->account, q->now_ms, accounts), q->account))) {
         return errmsg_set(em, -ERR_NO_GRANT, "the lease does not allow this account now");
     }
     set_login_user(ret, l.login);

@@ -5,10 +5,10 @@
 #include "base/clock.h"
 
 static struct lease_use use_of(const struct stream *st, enum protocol_family family,
-                               struct blob account, enum access_record record)
+                               struct blob account, int64_t connected_at_ms)
 {
     return (struct lease_use){.opened_at_ms = st->session->opened_at_ms,
-                              .record = record,
+                              .connected_at_ms = connected_at_ms,
                               .account = account,
                               .without_accounts = account.len == 0 && family != FAMILY_KUBERNETES};
 }
@@ -28,16 +28,29 @@ static bool find_record(struct mp_list grants, struct lease_use *use, int64_t no
 /* The accounts of all grants that apply, separated by commas. The caller frees the result. */
 static char *list_accounts(const struct stream *st, struct mp_list grants, int64_t now_ms)
 {
-    const struct lease_use use = {.opened_at_ms = st->session->opened_at_ms, .record = RECORD_MUST};
+    const struct lease_use use = {.opened_at_ms = st->session->opened_at_ms,
+                                  .connected_at_ms = now_ms,
+                                  .record = RECORD_MUST};
     char *list = xcalloc(grants.raw.len + 1, 1);
     lease_grants_add_accounts(grants, &use, now_ms, list, grants.raw.len);
     return list;
 }
 
+static bool needs_confirmation(const struct stream *st, const struct config_lease *l,
+                               struct blob account, int64_t now_ms)
+{
+    const struct lease_use use = {
+        .opened_at_ms = st->session->opened_at_ms, .record = RECORD_MUST, .account = account};
+    return lease_grants_need_confirmation(l->grants, &use, now_ms);
+}
+
 int stream_choose_groups(struct stream *st, const struct config_lease *l, struct errmsg *em)
 {
     const int64_t now_ms = clock_wall_ms();
-    struct lease_use use = use_of(st, FAMILY_KUBERNETES, blob_str(""), RECORD_OFF);
+    struct lease_use use = use_of(st, FAMILY_KUBERNETES, blob_str(""), now_ms);
+    if (needs_confirmation(st, l, blob_str(""), now_ms)) {
+        return egress_ask_for_confirmation(l, blob_str(""), em);
+    }
     if (!find_record(l->grants, &use, now_ms)) {
         return errmsg_set(em, -ERR_NO_GRANT,
                           "none of your grants for this resource applies now: run `rap ls` to see "
@@ -55,7 +68,7 @@ int stream_choose_groups(struct stream *st, const struct config_lease *l, struct
 static bool may_use_role(struct stream *st, const struct config_lease *l, struct blob role,
                          int64_t now_ms)
 {
-    struct lease_use use = use_of(st, lease_family(l), role, RECORD_OFF);
+    struct lease_use use = use_of(st, lease_family(l), role, now_ms);
     if (lease_lists_grants(l) ? !find_record(l->grants, &use, now_ms) : role.len > 0) {
         return false;
     }
@@ -68,6 +81,12 @@ int stream_choose_role(struct stream *st, const struct config_lease *l, struct b
                        struct errmsg *em)
 {
     const int64_t now_ms = clock_wall_ms();
+    if (needs_confirmation(st, l, wanted, now_ms)) {
+        return egress_ask_for_confirmation(l, wanted, em);
+    }
+    if (needs_confirmation(st, l, blob_str(""), now_ms)) {
+        return egress_ask_for_confirmation(l, blob_str(""), em);
+    }
     if ((wanted.len > 0 && may_use_role(st, l, wanted, now_ms)) ||
         may_use_role(st, l, blob_str(""), now_ms)) {
         return 0;
@@ -97,7 +116,8 @@ enum lease_cover stream_rights_cover(const struct stream *st, const struct lease
     enum lease_cover cover;
     (void)account_list_next(&rest, &account);
     do {
-        const struct lease_use use = use_of(st, l->family, account, st->rights.record);
+        struct lease_use use = use_of(st, l->family, account, st->connected_at_ms);
+        use.record = st->rights.record;
         cover = lease_grants_cover(l->grants, &use, st->session->a->rechecked_at_ms, now_ms);
     } while (cover == COVER_APPLIES && account_list_next(&rest, &account));
     return cover;
@@ -105,21 +125,24 @@ enum lease_cover stream_rights_cover(const struct stream *st, const struct lease
 
 static bool needs_role(const struct session *s, const struct config_lease *l)
 {
-    struct lease_use use = {.opened_at_ms = s->opened_at_ms, .without_accounts = true};
+    struct lease_use use = {.opened_at_ms = s->opened_at_ms,
+                            .connected_at_ms = clock_wall_ms(),
+                            .without_accounts = true};
     return lease_family(l) != FAMILY_KUBERNETES && lease_lists_grants(l) &&
-           !find_record(l->grants, &use, clock_wall_ms());
+           !find_record(l->grants, &use, use.connected_at_ms);
 }
 
 struct buf session_describe_login(const struct session *s, const struct config_lease *l)
 {
-    const struct lease_use use = {.opened_at_ms = s->opened_at_ms, .record = RECORD_MUST};
+    const struct lease_use use = {
+        .opened_at_ms = s->opened_at_ms, .connected_at_ms = clock_wall_ms(), .record = RECORD_MUST};
     char roles[SSH_LOGINS_MAX_BYTES + 1];
     struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
     buf_init(&doc, 2 * sizeof roles);
     if (lease_family(l) != FAMILY_OTHER) {
-        lease_grants_accounts(l->grants, &use, clock_wall_ms(), roles);
+        lease_grants_accounts(l->grants, &use, use.connected_at_ms, roles);
         mp_writer_init(&w, &doc);
         mp_doc_begin(&w, &d);
         mp_doc_bool(&w, &d, "injects_credential", true);

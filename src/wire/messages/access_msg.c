@@ -17,7 +17,8 @@ MSG_DEFINE(web_open, WEB_OPEN_FIELDS)
 /* A feature is added here together with the code that enforces it. */
 static const uint64_t implemented_features = LEASE_FEATURE_SSH_RECORDING |
                                              LEASE_FEATURE_IDENTITY_HEADERS |
-                                             LEASE_FEATURE_KUBERNETES | LEASE_FEATURE_DATABASE;
+                                             LEASE_FEATURE_KUBERNETES | LEASE_FEATURE_DATABASE |
+                                             LEASE_FEATURE_CONFIRM;
 
 void config_lease_require(struct config_lease *lease, bool is_entry_node,
                           enum lease_feature feature)

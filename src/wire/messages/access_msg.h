@@ -105,7 +105,10 @@ enum access_verb {
     X(T, 155, STR, client_address, IP_TEXT_MAX_BYTES, 0) /* of the browser or WireGuard device that the entry node serves; an authority overwrites it */ \
     X(T, 156, STR, claimed_address, IP_TEXT_MAX_BYTES, 0) /* LEASE: set by an authority, to the entry node's client_address */ \
     X(T, 157, FLAG, has_alternative, 0, 0) /* OPEN, set by the entry node: another member may serve it, so a fault refuses the request; with `look`: connect to an SSH target first */ \
-    X(T, 158, FLAG, fault_notices, 0, 0)   /* OPEN, set by the entry node: it reads the notices of wire/member_fault.h */
+    X(T, 158, FLAG, fault_notices, 0, 0)   /* OPEN, set by the entry node: it reads the notices of wire/member_fault.h */ \
+    X(T, 159, FLAG, may_recheck, 0, 0)     /* OPEN, set by the entry node: if a window is closed, it asks an authority and repeats the request */ \
+    X(T, 160, U64, config_version, 0, 0)   /* OPEN, set by the entry node: only this configuration, or a later one, shows that a window is closed */ \
+    X(T, 161, FLAG, has_moved, 0, 0)       /* OPEN of stream 0, set by the entry node: the session was open at another member */
 MSG_DECLARE(access_request, ACCESS_REQUEST_FIELDS) /* NOLINT(*.Padding): key order */
 
 /* A frame of one byte that the entry node inserts between the frames of an open stream. */
