@@ -396,6 +396,25 @@ static void test_a_hold_resumes_at_its_member_and_else_at_another(void **state)
     disconnect(&scene.streams[0]);
     respond(await_attempt(1, 0), 0, MEMBER_FAULT_NONE);
     assert_false(await_attempt(2, 0)->request.resume || scene.streams[2].request.look);
+    assert_true(scene.streams[1].request.has_moved && scene.streams[2].request.has_moved);
+}
+
+static void test_a_closed_window_is_no_grant_for_the_client_and_no_fault_of_the_member(void **state)
+{
+    AUTO_BUF(frame, 256);
+    (void)state;
+    msg_encode(&access_answer_desc,
+               &(struct access_answer){.error = ERR_DENIED,
+                                       .reason = blob_str(ACCESS_REASON_UNCONFIRMED),
+                                       .node_id = member_id(0)},
+               &frame);
+    for (int i = 0; i < 2; i++) {
+        connect_to("tcp");
+        scene.c.asked = scene.c.needs_features = scene.c.has_window = true;
+        struct fabric_stream *s = await_attempt(0, 0);
+        entry_stream_vtab.frame(s, s->data, buf_blob(&frame));
+        expect_answer(ERR_NO_GRANT, 0, 1);
+    }
 }
 
 int main(void)
@@ -415,6 +434,7 @@ int main(void)
         TEST(test_the_local_probe_ends_before_the_request_follows),
         TEST(test_a_bound_or_resumed_connection_stays_at_its_member),
         TEST(test_a_hold_resumes_at_its_member_and_else_at_another),
+        TEST(test_a_closed_window_is_no_grant_for_the_client_and_no_fault_of_the_member),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

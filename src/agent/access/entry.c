@@ -23,6 +23,7 @@
 #include "wire/messages/ssh_login.h"
 
 #define NEW_MS 10000
+#define RECHECK_MS 1000 /* for an authority, before a refusal for a closed window stands */
 #define DISMISSAL_WAIT_MS 2000 /* for the configuration that explains it */
 
 static void client_free(struct client *c)
@@ -237,6 +238,8 @@ static void open_with(struct client *c, const struct config_lease *l)
     text_copy(c->login, sizeof c->login, l->login);
     entry_queue_open(c);
     rq.egress_count = l->egress.count;
+    rq.may_recheck = !c->asked;
+    rq.config_version = c->config_version;
     buf_init(&out, ACCESS_FRAME_MAX);
     msg_encode(&access_request_desc, &rq, &out);
     buf_fini(&c->request);
@@ -245,6 +248,7 @@ static void open_with(struct client *c, const struct config_lease *l)
     c->ignores_settings = rq.ignores_settings;
     c->needs_recording = l->ssh_record == RECORD_MUST && uuid_is_nil(&rq.recording_id) && !rq.look;
     c->needs_features = l->features != 0 || c->needs_recording;
+    c->has_window = (l->features & LEASE_FEATURE_CONFIRM) != 0;
     c->is_pooled = l->egress.count > 1 && !c->network;
     c->state = CL_OPENING;
     entry_attempts_start(c, l);
@@ -269,7 +273,11 @@ void entry_not_opened(struct client *c, const struct open_failure *failure)
 {
     struct config_lease l;
     struct errmsg em = ERRMSG_INIT;
-    if (failure->rc == -ERR_LEASE_ENDED && ask_anew(c)) {
+    c->rechecks = failure->is_unconfirmed;
+    if (c->rechecks) {
+        c->until_ms = clock_mono_ms() + RECHECK_MS;
+    }
+    if ((failure->rc == -ERR_LEASE_ENDED || c->rechecks) && ask_anew(c)) {
         return;
     }
     if (failure->refusal.len > 0) {
@@ -301,15 +309,29 @@ static void on_lease(struct client *c, const struct access_answer *m)
         refuse(c, -ERR_APPROVAL, detail);
         return;
     }
+    c->config_version = (uint64_t)mp_find_int(m->doc, "config_version");
     c->state = CL_WAITING;
     c->until_ms = clock_mono_ms() + LEASE_WAIT_MS;
     entry_recheck(c->a);
 }
 
+/* Without an authority's answer, the serving node decides by the configuration that it has. */
+static bool skip_recheck(struct client *c)
+{
+    struct config_lease l;
+    const bool has_lease = c->rechecks && find_lease(c, &l) == 0;
+    if (has_lease) {
+        open_with(c, &l);
+    }
+    return has_lease;
+}
+
 /* Silence is silence, whether a way to them is still being tried or there is none. */
 static void refuse_unasked(struct client *c, int rc)
 {
-    refuse(c, rc == -ERR_TIMEOUT ? -ERR_UNREACHABLE : rc, entry_authority_error(c->a, rc));
+    if (!skip_recheck(c)) {
+        refuse(c, rc == -ERR_TIMEOUT ? -ERR_UNREACHABLE : rc, entry_authority_error(c->a, rc));
+    }
 }
 
 static void on_answer(void *data, int rc, struct blob body)
@@ -321,15 +343,18 @@ static void on_answer(void *data, int rc, struct blob body)
         client_free(c);
         return;
     }
+    if (c->state != CL_ASKING) { /* the answer is too late */
+        return;
+    }
     bool lease = c->request.len > 0;
     int bad = rc != 0 ? rc : msg_decode(&access_answer_desc, MSG_LENIENT, body, &m);
     if (bad != 0) {
         refuse_unasked(c, bad);
-    } else if (m.error != 0 || !lease) {
+    } else if (m.error == 0 && lease) {
+        on_lease(c, &m);
+    } else if (!err_retryable(err_from_wire(m.error)) || !skip_recheck(c)) {
         (void)frame_pipe_send(&c->pipe, body);
         end(c);
-    } else {
-        on_lease(c, &m);
     }
 }
 
@@ -343,7 +368,9 @@ static bool may_ask(struct client *c)
 static void ask(struct client *c, struct blob request)
 {
     if (!may_ask(c)) {
-        refuse(c, -ERR_BUSY, "too many access requests from this host: try again in a minute");
+        if (!skip_recheck(c)) {
+            refuse(c, -ERR_BUSY, "too many access requests from this host: try again in a minute");
+        }
         return;
     }
     c->state = CL_ASKING;
@@ -640,6 +667,8 @@ void entry_tick(struct access *a, uint64_t now_ms)
         }
         if (c->state == CL_NEW) {
             refuse(c, -ERR_TIMEOUT, "the local node timed out waiting for the client's request");
+        } else if (c->state == CL_ASKING && c->rechecks) {
+            refuse_unasked(c, -ERR_TIMEOUT);
         } else if (c->state == CL_WAITING) {
             refuse(c, -ERR_TIMEOUT,
                    "the lease was issued, but this node has not received the configuration that "

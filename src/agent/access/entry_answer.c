@@ -13,6 +13,17 @@ void entry_put_first_answer(const struct client *c, struct blob frame, struct bu
         return;
     }
     m.resource = blob_str(c->resource);
+    struct errmsg em = ERRMSG_INIT;
+    if (c->has_window && m.error == ERR_NO_GRANT) {
+        char node[UUID_TEXT_MAX];
+        uuid_format(&c->egress, node);
+        m.error = (uint64_t)-errmsg_set(&em, -ERR_TARGET_REFUSED,
+                                        "the version of serving node %s cannot enforce the "
+                                        "confirmation that a grant for %s requires: ask an "
+                                        "administrator to upgrade the node",
+                                        node, c->resource);
+        m.detail = blob_str(em.text);
+    }
     if (c->self_service && m.error == ERR_NO_GRANT) {
         m.error = ERR_TARGET_REFUSED;
         m.detail = blob_str("the serving node's version cannot enforce the address ranges of its "
@@ -30,6 +41,9 @@ void entry_put_first_answer(const struct client *c, struct blob frame, struct bu
     entry_network_dns(c, &dns);
     lease_correct_answer(&m, c->network, blob_str(c->leased_network), blob_str(c->leased_network6),
                          &dns);
+    if (m.error == ERR_DENIED && blob_equal(m.reason, blob_str(ACCESS_REASON_UNCONFIRMED))) {
+        m.error = ERR_NO_GRANT;
+    }
     AUTO_BUF(offer, OFFER_MAX);
     struct mp_writer w;
     struct mp_doc d;

@@ -29,19 +29,22 @@ struct client {
     bool settings_changed;                          /* since the stream was opened */
     char resource[RESOURCE_TEXT_MAX + 1]; /* the lease's NAME or ORG/NAME; "": no lease yet */
     struct attempts *attempts;            /* until a serving node has accepted the request */
-    struct uuid egress;                   /* the node that has accepted it */
-    struct fabric_stream *stream;         /* to that node, if it is another one */
-    struct way *way;                      /* to this node, already during the attempt */
-    struct ssh_channel *channel;          /* the client is an SSH recorder */
+    struct uuid egress; /* the node that has accepted it, or whose refusal the client gets */
+    struct fabric_stream *stream; /* to that node, if it is another one */
+    struct way *way;              /* to this node, already during the attempt */
+    struct ssh_channel *channel;  /* the client is an SSH recorder */
     bool self_service; /* a serving node that cannot enforce the address ranges refuses the lease */
     bool needs_features;  /* a serving node without the lease's features refuses the lease */
+    bool has_window;      /* one of those features is LEASE_FEATURE_CONFIRM */
     bool needs_recording; /* the serving node must confirm that it records the session */
     char protocol[PROTOCOL_MAX_BYTES + 1]; /* of the lease */
     bool network; /* any of its nodes may be needed at once, and the client has pauses of its own */
-    bool is_pooled;        /* the lease lists several serving nodes, and is not for a subnet */
-    bool may_move;         /* the hold of a session may leave its serving node */
-    uint64_t dismissed_ms; /* when the serving node ended the hold for lack of the lease; or 0 */
-    bool asked;            /* for a lease: once is enough */
+    bool is_pooled;          /* the lease lists several serving nodes, and is not for a subnet */
+    bool may_move;           /* the hold of a session may leave its serving node */
+    uint64_t dismissed_ms;   /* when the serving node ended the hold for lack of the lease; or 0 */
+    bool asked;              /* for a lease: once is enough */
+    bool rechecks;           /* it has a lease, and asks only whether a window has just opened */
+    uint64_t config_version; /* from the authority's answer, for access_request */
     bool asking; /* an authority has our question: the client waits for it even when it is gone */
     bool gone;
     bool confined;     /* by ACCESS_CONFINE */
@@ -134,6 +137,7 @@ void entry_opened(struct client *c, const struct access_answer *answer, struct b
 struct open_failure {
     struct blob refusal; /* the most useful answer; empty: no node has answered */
     int rc;              /* of that answer */
+    bool is_unconfirmed; /* that answer reports a closed confirmation window */
     bool forbidden;      /* an intent closed a stream */
     bool is_closed;      /* a node closed the stream without an error */
 };

@@ -184,8 +184,9 @@ static void encode_attempt(const struct attempts *all, const struct attempt *t, 
     struct access_request rq;
     entry_decode_request(all->c, &rq);
     rq.fault_notices = true;
-    rq.resume = rq.resume &&
-                (uuid_is_nil(&rq.egress_node_id) || uuid_equal(&rq.egress_node_id, t->node_id));
+    rq.has_moved = rq.resume && !uuid_is_nil(&rq.egress_node_id) &&
+                   !uuid_equal(&rq.egress_node_id, t->node_id);
+    rq.resume = rq.resume && !rq.has_moved;
     if (t->state == ATTEMPT_PROBING) {
         rq.look = true;
         rq.stream = all->checks_target ? 1 : 0;
@@ -286,6 +287,7 @@ static void report_failure(struct attempts *all)
 {
     cancel_other_attempts(all, NULL);
     all->failure.refusal = buf_blob(&all->refusal);
+    all->c->egress = all->refuser == NULL ? UUID_NIL : *all->refuser->node_id;
     entry_not_opened(all->c, &all->failure);
 }
 
@@ -391,6 +393,8 @@ void entry_attempt_answered(struct client *c, const struct fabric_stream *s, str
         if (verdict.concerns_node) {
             entry_member_note(c, t->node_id, MEMBER_FAILED);
         }
+        all->failure.is_unconfirmed = is_valid &&
+                                      blob_equal(m.reason, blob_str(ACCESS_REASON_UNCONFIRMED));
         keep_refusal(all, t, rc, frame, verdict);
     } else if (t->state == ATTEMPT_PROBING) {
         t->state = ATTEMPT_UNTRIED;
