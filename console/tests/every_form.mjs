@@ -70,7 +70,8 @@ await run(async (given, browser) => {
     await use("team-add", "Add members to ops", { Members: "ci, ana@corp.example" }, "Add");
     shown["team-remove"] = await confirm(page, "Remove ci from ops", "Remove");
     await use("grant", "Grant access", { "Resource": "db*", "SSH accounts": "deploy,root", "Access": ["*"], "Session recording": ["must"],
-      "Expires after": "30d", ...more, "Maximum session length": "1h30m", "Schedule": "mon-fri 08:00-18:00" }, "Grant");
+      "Expires after": "30d", ...more, "Maximum session length": "1h30m", "Schedule": "mon-fri 08:00-18:00",
+      "Confirmation window": "15m", "Client devices": ["approved"] }, "Grant");
     given.pictures && await look("team");
     await visit("grants", "Grants");
     await use("grant-edit", "Edit access to env=staging with database role app and Kubernetes group team:dev for dev",

@@ -195,6 +195,8 @@ def test_the_forms_for_access_do_the_same_as_the_commands_that_they_show(env):
     expect(["db1", "ssh", "a1", "127.0.0.1:5433", True, "-1 is $HOME's `id`", None, ["env=prod"], "must"] in [r[:9] for r in state["resources"]], "the edited resource", state)
     expect(["ben", ["cluster_admin", "organization_user@acme"], ["ops"], ["db*"]] in state["users"], "the edited user", state["users"])
     expect([None, "ops", "db*", "deploy,root", True, "must", "mon-fri 08:00-18:00 Europe/Berlin", 5400000, None, None, "none", None, None] in state["grants"], "the grant", state["grants"])
+    expect((900000, "approved") in [(g["confirm_ms"], g["devices"]) for g in items(a1.cli("grant", "list"))] and
+           "confirmation every 15m, approved devices only" in seen["texts"]["grants"], "its terms for the user's presence", seen["texts"]["grants"])
     expect(a1.get("/v1/grants/staging")["expires_at"] is None and
            ["staging", "dev", "env=prod", None, True, "try", None, 0, "in", None, "reader", "team:dev", None] in state["grants"],
            "the edited grant", state["grants"])

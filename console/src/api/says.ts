@@ -71,7 +71,8 @@ const request = (d: Detail): string => `${d("other") === "" ? "a request" : `the
 const grantee = (d: Detail): string => d("subject_name") || named(d("subject_kind") || "user", "");
 const granted = (d: Detail): string => access(d) + (d("ssh_logins") === "none" ? " without an SSH account" : accounts(d("ssh_logins"))) +
   withRoles({ db_roles: d("db_roles"), kube_groups: d("kube_groups") }) +
-  part(", only to ", d("access_rules")) + (d("approval") === "1" ? ", on request" : "");
+  part(", only to ", d("access_rules")) + (d("approval") === "1" ? ", on request" : "") +
+  (d("confirm_ms") === "" ? "" : ", with a confirmation") + (d("devices") === "approved" ? ", on approved devices" : "");
 
 /** The phrase, followed by the event's subject if it has a name. */
 const phrase = (start: string): Says => (_, d) => start + part(": ", d("subject"));
@@ -85,7 +86,7 @@ export const SAYS: Record<string, Says> = {
   access_opened: (_, d) => `opened a session on ${access(d)}`,
   access_recovered: (_, d) => `connected to ${d("resource")} after a refusal`,
   access_refused: (_, d) => `refused a connection${part(" of ", d("login"))} to ${access(d)}`,
-  access_confirmed: (_, d) => `confirmed access${part(" on ", d("device_name"))}${part(" with the factor ", d("factor"))}`,
+  access_confirmed: (_, d) => `confirmed access${part(" from ", d("entry_node_name") || d("device_name"))}${part(" with a ", factor(d("factor")))}`,
   access_request_approved: onRequest("approved"),
   access_request_cancelled: onRequest("cancelled"),
   access_request_created: (_, d) => `requested access to ${access(d)}${part(" for ", d("other"))}`,

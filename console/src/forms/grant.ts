@@ -41,6 +41,9 @@ function scheduleField(stored: string): Field {
 const conditions = (storedSchedule = ""): Field[] => [
   { key: "record", option: "record", label: "Session recording", choices: [["", "Off"], ["try", "Record if possible"], ["must", "Required"]] },
   { key: "for", option: "for", kind: "duration", label: "Expires after", placeholder: "never", hint: "A duration such as 8h or 30d." },
+  { key: "confirm", option: "confirm", kind: "duration", label: "Confirmation window", placeholder: "no confirmation", advanced: true,
+    hint: "From 1m to 24h. New connections can start only within this time after the user has confirmed with an MFA factor." },
+  { key: "devices", option: "devices", label: "Client devices", advanced: true, choices: [["", "Any device"], ["approved", "Only approved devices"]] },
   { key: "max_session", option: "max-session", kind: "duration", label: "Maximum session length", placeholder: "no limit", advanced: true },
   scheduleField(storedSchedule),
   { key: "clipboard", option: "clipboard", label: "Clipboard of browser desktops", advanced: true,
@@ -62,7 +65,7 @@ function irrelevantKeys(subjectKind: string, value: (key: string) => string, res
     login: hasNames, db_role: hasNames, kube_group: hasNames,
     record: hasUsers(subjectKind) && (covered.length === 0 || hasProtocol("ssh", "vnc", "rdp") || covered.some(hasAccounts)),
     clipboard: hasUsers(subjectKind) && hasProtocol("vnc", "rdp"),
-    wireguard: hasUsers(subjectKind),
+    wireguard: hasUsers(subjectKind), confirm: hasUsers(subjectKind), devices: hasUsers(subjectKind),
     to: isSingle(value("resource")) && covered.some((r) => r.protocol === "network"),
   };
   return Object.entries(applies).filter(([, is]) => !is).map(([key]) => key);
@@ -119,6 +122,8 @@ function conditionEffects(input: Input): string[] {
   return sentences(
     recordingEffect(input),
     input.text("hours") !== "" && `Access is limited to ${input.text("hours")}.`,
+    input.text("confirm") !== "" && `New connections can start for ${input.text("confirm")} after each confirmation with an MFA factor.`,
+    input.text("devices") === "approved" && "Only computers that an administrator has approved can use the grant. Browsers and WireGuard devices cannot.",
     input.text("max_session") !== "" && `A session closes after ${input.text("max_session")}.`,
     input.text("clipboard") !== "" && `The clipboard of browser desktops is ${CLIPBOARD[input.text("clipboard")]}.`,
     input.text("wireguard") === "deny" && "WireGuard devices cannot use the grant.",
@@ -238,6 +243,7 @@ function nameFields(g: Grant, value: (key: string) => string, resources: Resourc
 function currentValues(g: Grant): Values {
   return {
     name: g.name ?? "", resource: targetOf(g), labels: (g.labels ?? []).join(", "), login: g.ssh_logins ?? "", record: g.record ?? "",
+    confirm: durationOption(g.confirm_ms), devices: g.devices ?? "",
     max_session: durationOption(g.max_session_ms), hours: g.hours ?? "", clipboard: g.clipboard ?? "", to: g.access_rules ?? "",
     access: g.approval === true ? g.reviewers ?? BY_ADMINS : ALWAYS, wireguard: g.wireguard ?? "", db_role: g.db_roles ?? "", kube_group: g.kube_groups ?? "",
   };

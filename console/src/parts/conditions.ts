@@ -11,6 +11,9 @@ interface Terms {
   superuser_role?: boolean | null;
   max_session_ms?: number | null;
   max_session?: string | null;
+  confirm_ms?: number | null;
+  confirm?: string | null;
+  devices?: string | null;
   clipboard?: string | null;
   wireguard?: string | null;
   expires_at?: string | null;
@@ -23,6 +26,8 @@ export const conditions = (t: Terms): string => [
   t.superuser_role === true && "root or postgres is also a database role",
   t.access_rules != null && `only to ${t.access_rules}`,
   t.hours,
+  (t.confirm_ms ?? t.confirm) != null && `confirmation every ${t.confirm ?? durationOption(t.confirm_ms)}`,
+  t.devices === "approved" && "approved devices only",
   (t.max_session_ms ?? 0) > 0 ? `sessions up to ${durationOption(t.max_session_ms)}` : t.max_session != null && `sessions up to ${t.max_session}`,
   t.clipboard != null && (t.clipboard === "none" ? "no clipboard" : `clipboard ${t.clipboard} only`),
   t.wireguard === "deny" && "no WireGuard devices",
@@ -55,6 +60,7 @@ const STATES: Record<string, string> = {
   chosen: "applies", adds: "applies", redundant: "applies, redundant", requestable: "on request", shadowed: "overridden",
   no_room: "too many grants", outside_hours: "outside its schedule", requires_browser: "browser only", cannot_record: "cannot be recorded",
   user_disabled: "user disabled", expired: "expired", excludes_device: "not on this device", no_role: "no database role",
+  unconfirmed: "after a confirmation", cannot_confirm: "cannot confirm", device_unapproved: "device not approved",
 };
 
 /** The part that a grant has in a user's access now. */
