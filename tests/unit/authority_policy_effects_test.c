@@ -141,7 +141,8 @@ static void test_plans_account_for_every_row_that_ends_with_an_object(void **sta
     static const char accounted[] =
         " egress_pool_members vpn_connection_route_policies" /* keys of the object */
         " access_grants service_channel_leases"              /* conflicts and access changes */
-        " wireguard_addresses" /* assigned by the cluster, not by a user */
+        " access_confirmations" /* they give no access without their grant */
+        " wireguard_addresses"  /* assigned by the cluster, not by a user */
         " team_members policy_former_members access_requests " /* policy/losses.c */;
     (void)state;
     for (const struct reference *r = reference_rules; r->column != NULL; r++) {
