@@ -1,6 +1,7 @@
-/* The alert about device keys that were used on a second computer. */
+/* The alerts about device keys that were used on a second computer, and about users who cannot confirm. */
 #include "authority/maintenance/alerts.h"
 #include "authority/nouns/identity/copied_key.h"
+#include "authority/nouns/identity/mfa.h"
 
 #define COPIED_KEY_ALERT "device_key_copied"
 
@@ -18,11 +19,25 @@ static void add_copied_key(struct db_stmt *device, struct findings *f)
     (void)snprintf(one->next, sizeof one->next, "rap device revoke %s", db_col_text(device, "id"));
 }
 
+static void find_unenrolled_users(struct fsm *fsm, struct findings *f)
+{
+    char text[MFA_UNENROLLED_TEXT_MAX];
+    if (fsm_level(fsm) < LEVEL_PRESENCE || mfa_describe_unenrolled(fsm_db(fsm), "", text) != 1) {
+        return;
+    }
+    struct finding *all = findings_add(f, "confirm_without_factor", "", "", "warn");
+    text_copy(all->title, sizeof all->title,
+              blob_str("Some users have no factor for their grants with --confirm"));
+    text_copy(all->detail, sizeof all->detail, blob_str(text));
+    text_copy(all->next, sizeof all->next, blob_str("rap user code NAME"));
+}
+
 void alert_find_devices(struct fsm *fsm, int64_t now_ms, struct findings *f)
 {
     if (fsm_level(fsm) < LEVEL_COPIED_KEYS) {
         return;
     }
+    find_unenrolled_users(fsm, f);
     unsigned count = 0;
     struct db_stmt *st = devices_with_copied_key(fsm_db(fsm), now_ms);
     while (db_step(st) == 1) {

@@ -74,6 +74,47 @@ static int warn_of_missing_factors(struct fsm_ctx *x)
     return rc;
 }
 
+int mfa_describe_unenrolled(struct db *db, const char *id, char ret[MFA_UNENROLLED_TEXT_MAX])
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT count(*) OVER () AS count, u.login FROM admin_users u WHERE u.id IN (SELECT ?1 "
+        "WHERE " HOLDS_CONFIRM_GRANT(
+            "?1") " UNION ALL SELECT coalesce(m.user_id, g.subject_id) FROM (SELECT DISTINCT "
+                  "subject_id FROM access_grants WHERE confirm_ms IS NOT NULL"
+                  " AND ?1 IN ('', id)) g LEFT JOIN team_members m ON m.team_id = g.subject_id) "
+                  "AND u.status = 'active' AND u.peer_id IS NULL AND NOT EXISTS"
+                  " (SELECT 1 FROM admin_factors WHERE user_id = u.id AND (kind = 'passkey' OR "
+                  "sealed IS NOT NULL)) AND"
+                  " coalesce(" MFA_FACTOR_OF(
+                      "u.id") ", 'password') = 'password' ORDER BY u.login LIMIT ?2",
+        id);
+    AUTO_BUF(names, (size_t)NAMES_SHOWN_MAX * (NAME_MAX_BYTES + 3));
+    long long count = 0;
+    int rc;
+    db_bind_int(st, NAMES_SHOWN_MAX);
+    while ((rc = db_step(st)) == 1) {
+        buf_addf(&names, "%s%s", count == 0 ? "" : ", ", db_col_text(st, "login"));
+        count = db_col_int(st, "count");
+    }
+    db_done(st);
+    (void)snprintf(ret, MFA_UNENROLLED_TEXT_MAX,
+                   "%lld %s a passkey or an authenticator app to use a grant with --confirm: %s%s",
+                   count, count == 1 ? "user needs" : "users need", buf_cstr(&names),
+                   count > NAMES_SHOWN_MAX ? " and others" : "");
+    return rc < 0 ? rc : count > 0;
+}
+
+int fsm_mfa_warn_of_unenrolled(struct fsm_ctx *x, const char *id)
+{
+    char text[MFA_UNENROLLED_TEXT_MAX];
+    const int rc = x->v->level < LEVEL_PRESENCE ? 0 : mfa_describe_unenrolled(x->db, id, text);
+    if (rc == 1) {
+        fsm_warn(x, "%s. Enrolment needs an invite code from `rap user code NAME`", text);
+    }
+    return rc < 0 ? rc : 0;
+}
+
 int fsm_mfa_policy_set(struct fsm_ctx *x, struct blob name)
 {
     enum mfa_policy policy;

@@ -9,6 +9,13 @@
  * administrator, or an owner who has a factor. */
 int fsm_mfa_policy_set(struct fsm_ctx *x, struct blob name);
 
+#define MFA_UNENROLLED_TEXT_MAX 512
+/* Describes the active users who hold a grant with --confirm, and have no factor that can confirm it. `id` selects a grant or a user,
+ * and "" all of them. Returns 1, 0 if there are no such users, or an error. Needs LEVEL_PRESENCE. */
+int mfa_describe_unenrolled(struct db *db, const char *id, char ret[MFA_UNENROLLED_TEXT_MAX]);
+/* Warns the caller of these users. */
+int fsm_mfa_warn_of_unenrolled(struct fsm_ctx *x, const char *id);
+
 /* The lock-out guard, for a command that can remove the factors of other users. The handler reads the holders before its change, and
  * checks them afterwards. A refusal undoes the change. `rap user reset` needs no guard, because its new code enrols a factor. */
 

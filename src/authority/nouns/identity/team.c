@@ -7,6 +7,7 @@
 #include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/backlog.h"
 #include "authority/nouns/identity/team.h"
+#include "authority/nouns/identity/mfa.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/identity/user_origin.h"
 #include "authority/nouns/policy/policy.h"
@@ -248,6 +249,9 @@ int fsm_team_member(struct fsm_ctx *x, const struct team_member *b)
     }
     rc = b->removed ? leave(x, &t, user) : join(x, &t, user, false);
     rc = rc != 0 || b->removed ? rc : fsm_user_warn_of_origin(x, user);
+    if (rc == 0 && !b->removed) {
+        rc = fsm_mfa_warn_of_unenrolled(x, user);
+    }
     return rc != 0 ? rc : fsm_team_put(x, t.id);
 }
 
