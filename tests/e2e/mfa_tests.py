@@ -1,10 +1,16 @@
 """Step-up authentication for everything that widens access, and the MFA policy."""
 
+import json
 import os
+import subprocess
+import time
+import uuid
 
+from browser import Browser, Passkey, Password
 from factor_cli_tests import PASSWORD, Typist
 from idp_tests import Terminal, company, way_in
-from lib import DENIED, OK, Cluster, expect, free_port, items, says
+from lib import DENIED, OK, Cluster, clean_env, expect, free_port, items, says, wait_until
+from logins import totp
 
 PROMPT = [("Password for .*, to confirm this action: $", PASSWORD)]
 
@@ -78,3 +84,76 @@ def test_one_sign_in_at_the_provider_confirms_a_whole_command(env):
     expect(factors(a1) == {"dev1": "provider"}, "the provider is the factor", factors(a1))
     rc, output = here.sign_in(provider, "dev1", ["resource", "apply", resources_file(here)])
     expect(rc == OK and names(a1, "resource") == {"db", "db1", "db2", "db3"}, "one sign-in for three resources", output)
+
+
+def grant_with_confirm(admin, login):
+    admin.ok("team", "create", "sre")
+    admin.ok("grant", "create", "--team", "sre", "--resource", "web-*", "--confirm", "15m")
+    return admin.ok("team", "add", "sre", login)
+
+
+def test_a_password_needs_a_totp_code_to_change_the_factors_of_a_user_who_confirms(env):
+    """The authority that verifies the code is not the leader."""
+    site, a1, provider = company(env, authorities=2)
+    ana = Terminal(env, name="ana").log_in(a1, f"127.0.0.1:{site.port}", "ana")
+    expect("1 user needs a passkey" in grant_with_confirm(a1, "ana")["warnings"][0], "the administrator learns who cannot confirm")
+    secret = ana.set_password()
+    a1.ok("device", "accredit", items(a1.cli("device", "list"))[0]["id"])
+    if site.cluster.wait_leader() is a1:
+        a1.ok("authority", "transfer", "a2", "--yes")
+    password = ["--password-file", os.path.join(ana.home, "password")]
+    with open(password[1], "w", encoding="utf-8") as f:
+        f.write(PASSWORD)
+
+    refused = ana.rap("mfa", "codes", *password)
+    expect(refused.rc == DENIED and "--totp" in refused.err, "a trusted device with the password alone", refused)
+    old = subprocess.run([env.release("76be9ee4"), "mfa", "codes", *password], capture_output=True, text=True, check=False,
+                         timeout=60, env=clean_env() | {"HOME": ana.home})
+    expect(old.returncode == DENIED and "upgrade rap" in old.stderr, "a client of 0.3.0 learns the next step", old)
+    code = totp(secret)
+    rc, output = ana.sign_in(provider, "eve", ["login", "--provider", "corp", "--join", *password, "--totp", code])
+    expect(rc == OK, "the password and a code link an SSO account", output)
+    done = ana.type([("Password for ana.*: $", PASSWORD), ("TOTP code: $", totp(secret, -9)),
+                     ("(?s)is incorrect.*TOTP code: $", code),
+                     ("(?s)already used; wait up to 30 s.*TOTP code: $", lambda _: totp(secret, 1))], "mfa", "codes", "-o", "json")
+    expect(done.rc == OK and len(done.json["codes"]) == 10, "the prompt repeats after an incorrect and a used code", done)
+
+
+def test_a_totp_code_confirms_one_request_and_its_guesses_are_throttled(env):
+    port = free_port()
+    a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
+    ana = Browser(env.folder, port)
+    ana.log_in(a1.ok("user", "create", "ana")["code"])
+    password = Password(env.folder, ana.cluster_id, "ana", PASSWORD)
+    expect(ana.ask("POST", "/v1/factors", password.factor())[0] == 201, "the password is set")
+    grant_with_confirm(a1, "ana")
+    first, second = (json.dumps(Passkey(env.folder).factor()).encode() for _ in range(2))
+
+    def add_passkey(code, body=second, request=None):
+        headers = ana.sign("POST", "/v1/factors", body, password, request) | ({"Rap-Totp": code} if code else {})
+        return ana.send("POST", "/v1/factors", body, headers)[1]
+
+    code, request = password.code(), str(uuid.uuid4())
+    added = add_passkey(code, first, request)
+    expect(added.get("kind") == "passkey" and add_passkey(code, first, request) == added, "a repeated request has the same answer", added)
+    for guess in range(12):  # Neither a new address, the correct password nor a used code resets the count.
+        ana.source = f"127.0.0.{2 + guess}"
+        answers = [add_passkey(attempt) for attempt in (None, code, password.code(time.time() - 3600))]
+        if any(answer["code"] == "rate_limited" for answer in answers):
+            break
+        reasons = [answer["reason"] for answer in answers]
+        expect(reasons == ["totp_required", "totp_already_used", "totp_wrong"], "no code, a used one and a guess", reasons)
+    expect(5 <= guess < 11, "guesses are throttled after the fifth", guess)
+
+
+def test_the_console_asks_for_a_totp_code_and_an_alert_lists_users_who_cannot_confirm(env):
+    site, a1, _ = company(env)
+    code = a1.ok("user", "create", "ana")["code"]
+    grant_with_confirm(a1, "ana")
+
+    def alerts():
+        return [a["detail"] for a in items(a1.cli("alert", "list", "--status", "open")) if a["kind"] == "confirm_without_factor"]
+
+    expect(wait_until(alerts, "the alert")[0].endswith(": ana"), "the alert lists the user", alerts())
+    site.browse("totp_step_up", link=f"{site.url}/#code={code}")
+    wait_until(lambda: not alerts(), "the alert to end")
