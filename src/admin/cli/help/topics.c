@@ -157,6 +157,8 @@ const struct help_topic help_topics[] = {
          "A user who has a factor must confirm every operation that widens access, and some removals. This is "
          "step-up authentication. The CLI prompts for the password, and scripts pass --password-file. "
          "`rap device accredit` exempts a trusted device.\n\n"
+         "A user who holds a grant with --confirm must have a factor. When that user confirms access or changes "
+         "factors, no device is exempt, and a password needs a TOTP code (--totp).\n\n"
          "A factor also lets a user log in on a new device without an invite code. The cluster's MFA policy "
          "determines which administrators and reviewers must have a factor.",
      .terms_label = "MFA policies",
