@@ -403,6 +403,7 @@ static int put_wireguard(struct fsm_ctx *x, const struct grant_create *b, const 
 int grant_terms_check(struct fsm_ctx *x, const struct grant_create *b, enum grant_change change,
                       unsigned role_terms, struct grant_terms *ret)
 {
+    char protocol[PROTOCOL_MAX_BYTES + 1];
     *ret = (struct grant_terms){.role_terms = role_terms};
     (void)fsm_id(b->pattern.len > 0 ? &b->grant_id : &b->resource_id, ret->resource);
     int rc = check_limits(x, b, ret->resource);
@@ -417,7 +418,8 @@ int grant_terms_check(struct fsm_ctx *x, const struct grant_create *b, enum gran
     rc = rc != 0 ? rc : check_reviewers(x, b, change);
     rc = rc != 0 ? rc : check_object(x, b, ret->resource, &ret->pattern);
     if (rc != 0 || (rc = check_role_options(x, b, ret->resource, change)) != 0 ||
-        (rc = grant_presence_check(x, b)) != 0 ||
+        (rc = load_protocol(x, ret->resource, protocol)) != 0 ||
+        (rc = grant_presence_check(x, b, protocol)) != 0 ||
         (rc = grant_check_unique(x, b, ret, change)) != 0) {
         return rc;
     }

@@ -158,6 +158,13 @@ static int insert_temporary_grant(struct fsm_ctx *x, const char *id, int64_t unt
         db_bind_int(st, ROLE_TERMS_ALL);
         rc = db_run(st);
     }
+    if (rc == 0 && x->v->level >= LEVEL_PRESENCE) {
+        rc = db_run(fsm_select(x->db,
+                               "UPDATE access_grants AS t SET (confirm_ms, devices) = (SELECT"
+                               " confirm_ms, devices FROM access_grants WHERE id ="
+                               " t.parent_grant_id) WHERE id = ?",
+                               id));
+    }
     if (rc == 0) {
         rc = db_run(fsm_select(
             x->db, "UPDATE access_requests SET temporary_grant_id = id WHERE id = ?", id));
