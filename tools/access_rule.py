@@ -26,7 +26,7 @@ CODE_RULES = [  # pattern, the files that may contain it
     # Coverage alone gives no access. These files make lists from it.
     (r"\bCOVERAGE_[A-Z_]+\b", SEARCHERS + in_nouns(
         "access/confirmation_find.c", "access/explain/explain_near_misses.c", "access/web_identity.c",
-        "identity/wireguard/wireguard_find.c",
+        "access/grants/grant_bypass.c", "identity/wireguard/wireguard_find.c",
         "network/vpn_join.c", "node_config/cut_vpn.c", "node_config/cut_wireguard.c", "policy/access_changes.c")),
     # A schedule at a time.
     (r"\bgrant_hours(_joined)?\s*\(", in_nouns("access/grants/evaluate.c", "access/grants/grant_schedule.c") + (
@@ -53,6 +53,7 @@ EXEMPT_SQL = {NOUNS + path: text for path, text in {  # file -> texts in the sta
     "access/grants/coverage.h": "",  # lists that give no access
     "access/grants/grant.c": "expires_at <= ?|AS ssh_only",  # deletes expired grants; labels options of an earlier level
     "access/grants/grant.h": "g.max_session_ms",  # formats the session limit
+    "access/grants/grant_bypass.c": "",  # finds the pairs of grants about which the evaluator is asked for a warning
     "access/grants/grant_roles.h": "g.role_terms",  # labels a grant of an earlier level
     "access/grants/grant_set.c": "AS lacks_login_none",  # limits the edits of an organization administrator
     "access/grants/grant_unique.c": "",  # refuses a duplicate

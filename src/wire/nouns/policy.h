@@ -19,6 +19,7 @@ ANSWER(policy_preview, KEYS(NUMBER, "audit_events closed_sessions")
             "Each has resource, users, teams, nodes, before, after, changed_settings and closed_sessions")
        KEYS(FLAG, "access_changes_complete", "false if the plan changes more access than a preview lists")
        KEYS(LIST, "not_restorable", "What the plan removes although applying the earlier files cannot restore it")
+       KEYS(LIST, "warnings", "Grants that defeat another's confirm or devices, and nodes that cannot enforce confirm")
        KEYS(DOCS, "failed_tests", "Each has test (its index), actual (allow, request, deny or invalid) and detail"))
 ANSWER(policy_result, KEYS(TEXT, "policy_name sha256") KEYS(NUMBER, "revision changes"))
 

@@ -399,6 +399,16 @@ static void print_source_warnings(struct cli *c, const struct policy_source *s)
     }
 }
 
+static void add_preview_warnings(struct apply *a)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(buf_blob(&a->preview), "warnings"));
+    for (uint32_t n = mp_get_array(&r, UINT16_MAX); n > 0 && r.err == 0; n--) {
+        const struct blob text = mp_get_str(&r, UINT16_MAX);
+        policy_source_warn(&a->source, "%.*s", (int)text.len, (const char *)text.data);
+    }
+}
+
 /* text: the contents of the file; NULL if `path` is a directory. */
 static int apply_policy(struct cli *c, const char *path, const struct buf *text)
 {
@@ -409,10 +419,11 @@ static int apply_policy(struct cli *c, const char *path, const struct buf *text)
     if (rc == CLI_OK && read_policy(&a.source, path, text, &em) != 0) {
         rc = cli_fail(c, -ERR_INVALID, SEE_HELP, "%s", em.text);
     }
-    print_source_warnings(c, &a.source);
     if (rc == CLI_OK) {
         rc = make_plan(&a);
+        add_preview_warnings(&a);
     }
+    print_source_warnings(c, &a.source);
     if (rc == CLI_OK) {
         rc = run_plan(&a);
     }

@@ -3,6 +3,7 @@
 #include "authority/state/command.h"
 #include "authority/state/fsm_person.h"
 #include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/grant_bypass.h"
 #include "authority/nouns/access/grants/grant_presence.h"
 #include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_schedule.h"
@@ -471,6 +472,9 @@ static int create_grant(struct fsm_ctx *x, const struct grant_create *b)
     rc = db_run(st);
     rc = rc != 0 ? rc : grant_terms_store(x, b, &terms, id);
     rc = rc != 0 ? rc : audit_grant(x, "grant_created", id, NULL);
+    if (rc == 0) {
+        rc = grant_warn_of_bypass(x, id);
+    }
     if (rc == 0 && blob_equal(b->subject_kind, blob_str("user"))) {
         rc = fsm_user_warn_of_origin(x, subject);
     }

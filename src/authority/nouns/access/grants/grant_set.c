@@ -2,6 +2,8 @@
  * stays open if its user could open it again under the new terms or under another grant. */
 #include "authority/nouns/access/grants/evaluate.h"
 #include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/grant_bypass.h"
+#include "authority/nouns/access/grants/grant_presence.h"
 #include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_schedule.h"
 #include "authority/nouns/access/grants/grant_terms.h"
@@ -136,7 +138,7 @@ COMMAND(
     grant_set,
     IN_EACH(grant_id, "SELECT r.organization_id FROM access_grants g JOIN organization_resources r"
                       " ON r.id = g.resource_id WHERE g.id = ?1"),
-    WIDENS, .judge = judge_set,
+    WIDENS_WHEN(grant_edit_widens), .judge = judge_set,
     .asked = {
         ASKED(grant_set, grant, set, AT(grant_id, grants), TEXT(name, "name"),
               BY(resource_id, target, .make = make_target), WITH(pattern), LIST(labels, "labels"),
@@ -445,5 +447,8 @@ int fsm_grant_set(struct fsm_ctx *x, const struct grant_set *b)
     if (rc == 0 && !only_renames(b)) {
         rc = access_revoke(x, &edited);
     }
-    return rc != 0 ? rc : grant_put(x, id);
+    if (rc != 0 || (rc = grant_warn_of_bypass(x, id)) != 0) {
+        return rc;
+    }
+    return grant_put(x, id);
 }

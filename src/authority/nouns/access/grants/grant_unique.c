@@ -65,7 +65,7 @@ static int accounts_distinguish(struct fsm_ctx *x, const struct grant_create *b,
                                     t->resource));
 }
 
-static bool find_shared_account(struct blob accounts, struct blob others, struct blob *ret)
+bool grant_find_shared_account(struct blob accounts, struct blob others, struct blob *ret)
 {
     while (account_list_next(&accounts, ret)) {
         if (account_list_has(others, *ret)) {
@@ -139,7 +139,8 @@ static bool names_overlap(const struct names_by_kind *a, const struct names_by_k
             continue;
         }
         if (strcmp(a->list[kind], "none") != 0 &&
-            find_shared_account(blob_str(a->list[kind]), blob_str(b->list[kind]), ret_shared)) {
+            grant_find_shared_account(blob_str(a->list[kind]), blob_str(b->list[kind]),
+                                      ret_shared)) {
             return true;
         }
         differ = differ || strcmp(a->list[kind], b->list[kind]) != 0;
@@ -203,8 +204,9 @@ static int check_accounts(struct fsm_ctx *x, const struct grant_create *b,
         if ((rc = check_names_by_kind(x, b, t, db_col_text(st, "id"))) < 0) {
             break;
         }
-        if (rc == 1 && find_shared_account(t->logins.len > 0 ? t->logins : blob_str(own),
-                                           blob_str(others[0] != '\0' ? others : own), &shared)) {
+        if (rc == 1 &&
+            grant_find_shared_account(t->logins.len > 0 ? t->logins : blob_str(own),
+                                      blob_str(others[0] != '\0' ? others : own), &shared)) {
             rc = refuse_duplicate(x, db_col_text(st, "id"), shared);
             break;
         }
