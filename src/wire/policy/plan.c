@@ -82,6 +82,14 @@ static bool is_one_of(struct blob word, const char *a, const char *b, const char
            blob_equal(word, blob_str(c));
 }
 
+const char *policy_test_term(const struct policy_test *t)
+{
+    if (blob_equal(t->expected, blob_str("confirm"))) {
+        return "confirm";
+    }
+    return blob_equal(t->expected, blob_str("approved-device")) ? "devices" : NULL;
+}
+
 static bool is_valid(const struct policy_decoded_plan *p)
 {
     enum policy_kind kind;
@@ -95,7 +103,8 @@ static bool is_valid(const struct policy_decoded_plan *p)
     }
     for (uint32_t i = 0; valid && i < p->head.tests.count; i++) {
         valid = is_one_of(p->tests[i].subject_kind, "user", "team", "node") &&
-                is_one_of(p->tests[i].expected, "allow", "request", "deny") &&
+                (is_one_of(p->tests[i].expected, "allow", "request", "deny") ||
+                 policy_test_term(&p->tests[i]) != NULL) &&
                 p->tests[i].at_ms >= 0 && p->tests[i].at_ms < INT64_MAX / 2;
     }
     return valid;

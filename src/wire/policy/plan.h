@@ -47,7 +47,7 @@ MSG_DECLARE(policy_request, POLICY_REQUEST_FIELDS)
 #define POLICY_TEST_FIELDS(X, T)                                          \
     X(T, 1, STR, subject_kind, 16, MSG_REQUIRED) /* user, team or node */ \
     X(T, 2, STR, subject, POLICY_NAME_MAX_BYTES, MSG_REQUIRED)            \
-    X(T, 3, STR, expected, 16, MSG_REQUIRED) /* allow, request or deny */ \
+    X(T, 3, STR, expected, 16, MSG_REQUIRED) /* allow, request, deny, or see policy_test_term */ \
     X(T, 4, STR, resource, POLICY_NAME_MAX_BYTES, MSG_REQUIRED)           \
     X(T, 5, STR, login, SSH_LOGIN_MAX_BYTES, 0)                           \
     X(T, 6, I64, at_ms, 0, 0) /* 0: schedules are ignored */
@@ -70,6 +70,9 @@ int policy_plan_decode(struct blob in, struct policy_decoded_plan *ret);
 /* Replaces the changes of a plan without requests by a list that earlier plans had. The list may exceed a plan's limit. */
 int policy_plan_set_changes(struct policy_decoded_plan *p, struct mp_list changes);
 void policy_plan_fini(struct policy_decoded_plan *p);
+
+/* The key that each grant for the tested access must have, or NULL if the test expects a verdict. */
+const char *policy_test_term(const struct policy_test *t);
 
 bool policy_digest_is_unfinished(const uint8_t digest[POLICY_DIGEST_BYTES]);
 

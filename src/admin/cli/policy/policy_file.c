@@ -303,9 +303,9 @@ static int add_test(struct reader *r, struct policy_file_test test, struct blob 
     return rc;
 }
 
-static const char *const test_keys[] = {"user",    "team", "node", "allow",
-                                        "request", "deny", "at",   NULL};
-enum { TEST_FIRST_VERDICT = 3, TEST_AT = 6, TEST_KEY_COUNT = 7 };
+static const char *const test_keys[] = {
+    "user", "team", "node", "allow", "request", "deny", "confirm", "approved-device", "at", NULL};
+enum { TEST_FIRST_VERDICT = 3, TEST_AT = 8, TEST_KEY_COUNT = 9 };
 
 static size_t find_test_key(const char *key)
 {
@@ -370,9 +370,11 @@ static int read_test(struct reader *r, const struct yaml_entry *item)
             rc = add_test(r, test, target);
         }
     }
-    return rc != 0 || r->source->test_count > count_before
-               ? rc
-               : yaml_wrong(&r->in, item->line, "a test needs resources in allow, request or deny");
+    if (rc != 0 || r->source->test_count > count_before) {
+        return rc;
+    }
+    return yaml_wrong(&r->in, item->line,
+                      "a test needs resources in allow, request, deny, confirm or approved-device");
 }
 
 static int read_tests(struct reader *r, const struct yaml_entry *e)

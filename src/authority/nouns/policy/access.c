@@ -146,6 +146,7 @@ int access_describe(const struct access_state *s, enum policy_kind subject_kind,
 struct verdict {
     const char *actual; /* allow, request, deny or invalid */
     struct errmsg detail;
+    bool passed;
 };
 
 static void explain_verdict(const struct access_state *s, const struct access_decision *d,
@@ -165,6 +166,22 @@ static void explain_verdict(const struct access_state *s, const struct access_de
             (void)errmsg_set(&ret->detail, 0, "by grant %s", name);
         }
     }
+}
+
+/* Grants add up, so a term binds an account only if every grant that opens the account has it. */
+static bool every_grant_has(const struct access_state *s, const struct access_decision *d,
+                            const char *account, const char *term, struct verdict *ret)
+{
+    for (const struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
+        const struct policy_object *grant = access_state_find(s, POLICY_GRANT, p->grant->id);
+        if (grant != NULL && p->state < GRANT_OUTSIDE_HOURS &&
+            accounts_include(p->accounts, account) && policy_value(grant, term)[0] == '\0') {
+            (void)errmsg_set(&ret->detail, 0, "without the key %s in grant %s", term,
+                             grant->name[0] != '\0' ? grant->name : grant->id);
+            return false;
+        }
+    }
+    return true;
 }
 
 static bool can_be_granted(const struct access_case *c, const char *account)
@@ -231,7 +248,11 @@ static int run_test(const struct access_state *s, const struct policy_test *t, s
         rc = errmsg_set(&ret->detail, 0, "there is no %s %s", policy_schema_of(kind)->noun,
                         subject);
     } else if (rc == 0 && check_tested_account(&r.facts, name, account, &ret->detail) == 0) {
+        const char *term = policy_test_term(t);
         explain_verdict(s, &r.decision, ret);
+        ret->passed = term == NULL ? blob_equal(t->expected, blob_str(ret->actual))
+                                   : r.decision.verdict != ACCESS_DENY &&
+                                         every_grant_has(s, &r.decision, account, term, ret);
     }
     access_result_fini(&r);
     return rc;
@@ -248,7 +269,7 @@ int access_run_tests(const struct access_state *s, const struct policy_decoded_p
         struct verdict verdict;
         struct mp_doc d;
         rc = run_test(s, &plan->tests[i], &verdict);
-        if (rc == 0 && !blob_equal(plan->tests[i].expected, blob_str(verdict.actual))) {
+        if (rc == 0 && !verdict.passed) {
             mp_doc_begin(w, &d);
             mp_doc_int(w, &d, "test", i);
             mp_doc_str(w, &d, "actual", verdict.actual);
