@@ -397,3 +397,27 @@ bool text_cut_suffix(char *text, const char *suffix)
     text[len - suffix_len] = '\0';
     return true;
 }
+
+bool text_matches_pattern(struct blob pattern, struct blob text)
+{
+    size_t at = 0, after_star = 0, retry = 0;
+    for (size_t i = 0; i < text.len;) {
+        const int next = at < pattern.len ? pattern.data[at] : -1;
+        if (next == '*') {
+            after_star = ++at;
+            retry = i;
+        } else if (next == '?' || (next >= 0 && text_lower((char)next) == (char)text.data[i])) {
+            at++;
+            i++;
+        } else if (after_star > 0) {
+            at = after_star;
+            i = ++retry;
+        } else {
+            return false;
+        }
+    }
+    while (at < pattern.len && pattern.data[at] == '*') {
+        at++;
+    }
+    return at == pattern.len;
+}

@@ -26,6 +26,9 @@ static inline void text_copy(char *out, size_t size, struct blob text)
 /* Unlike memmem, this accepts an empty blob, whose data can be NULL. */
 bool text_contains(struct blob text, const char *part);
 
+/* In the pattern, * matches any text and ? one character, and letter case does not matter. `text` is in lower case. */
+bool text_matches_pattern(struct blob pattern, struct blob text);
+
 /* Removes the suffix from the text. False: the text does not end with it. */
 bool text_cut_suffix(char *text, const char *suffix);
 

@@ -61,39 +61,14 @@ static struct blob take_word(struct blob *rest)
     return take_span(rest, " \t,\"", false);
 }
 
-/* A pattern of ssh_config(5): * matches any text, and ? one character. */
-static bool matches_pattern(struct blob pattern, struct blob host)
-{
-    size_t at = 0, after_star = 0, retry = 0;
-    for (size_t i = 0; i < host.len;) {
-        const int next = at < pattern.len ? pattern.data[at] : -1;
-        if (next == '*') {
-            after_star = ++at;
-            retry = i;
-        } else if (next == '?' || (next >= 0 && text_lower((char)next) == (char)host.data[i])) {
-            at++;
-            i++;
-        } else if (after_star > 0) {
-            at = after_star;
-            i = ++retry;
-        } else {
-            return false;
-        }
-    }
-    while (at < pattern.len && pattern.data[at] == '*') {
-        at++;
-    }
-    return at == pattern.len;
-}
-
 static bool matches_patterns(struct blob patterns, struct blob host)
 {
     bool matches = false;
     for (struct blob one; (one = take_word(&patterns)).len > 0 && one.data[0] != '#';) {
-        if (one.data[0] == '!' && matches_pattern(blob_of(one.data + 1, one.len - 1), host)) {
+        if (one.data[0] == '!' && text_matches_pattern(blob_of(one.data + 1, one.len - 1), host)) {
             return false;
         }
-        matches = matches || matches_pattern(one, host);
+        matches = matches || text_matches_pattern(one, host);
     }
     return matches;
 }
