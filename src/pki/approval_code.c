@@ -58,3 +58,11 @@ void approval_code_proof(const struct approval_code *code, const uint8_t tag[PKI
     CHECK(message.err == 0);
     authenticate(code, buf_blob(&message), ret);
 }
+
+void approval_code_confirmation(const struct approval_code *code, const char *device,
+                                const char *node, const char *grants, uint8_t ret[PKI_HASH_BYTES])
+{
+    char *message = xasprintf("confirm\n%s\n%s\n%s\n", device, node, grants);
+    authenticate(code, blob_str(message), ret);
+    free(message);
+}

@@ -32,5 +32,9 @@ void approval_code_tag(const struct approval_code *code, const struct approval_s
 /* Proves to the terminal that a browser with this code has approved the tagged subject for this user. */
 void approval_code_proof(const struct approval_code *code, const uint8_t tag[PKI_HASH_BYTES],
                          const char *login, uint8_t ret[PKI_HASH_BYTES]);
+/* Proves to the browser that the terminal with this code has made the confirmation link (decision 0355). The three values are
+ * those of the link. */
+void approval_code_confirmation(const struct approval_code *code, const char *device,
+                                const char *node, const char *grants, uint8_t ret[PKI_HASH_BYTES]);
 
 #endif

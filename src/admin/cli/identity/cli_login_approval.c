@@ -83,15 +83,19 @@ static void withdraw_request(struct approval *a)
     (void)send_poll(a, true); /* the leader also forgets a request that is not repeated */
 }
 
+char *approval_page_url(const char *address, const char *page)
+{
+    const char *port = strrchr(address, ':');
+    const size_t len = port != NULL && strcmp(port, ":443") == 0 ? (size_t)(port - address)
+                                                                 : strlen(address);
+    return xasprintf("https://%.*s/#/%s", (int)len, address, page);
+}
+
 /* The URL has the address that the user gave. One that the unverified server suggests could lead to a page that steals the code. */
 static void show_code(struct approval *a)
 {
     struct cli *c = a->c;
-    const char *address = c->remote->via;
-    const char *port = strrchr(address, ':');
-    const size_t len = port != NULL && strcmp(port, ":443") == 0 ? (size_t)(port - address)
-                                                                 : strlen(address);
-    char *url = xasprintf("https://%.*s/#/approve", (int)len, address);
+    char *url = approval_page_url(c->remote->via, "approve");
     fprintf(c->err,
             "To log in, open this page in a browser where you are signed in:\n\n  %s\n\n"
             "Enter this code there:  %s\n\n"
@@ -155,14 +159,21 @@ static bool has_state(const struct approval *a, const char *state)
     return strcmp(text, state) == 0;
 }
 
-/* A poll changes nothing, so it is repeated through an election or a lost connection. */
+bool approval_poll_may_repeat(int rc)
+{
+    return err_retryable(rc) || rc == -ERR_RATE_LIMITED || rc == -ERR_OUTCOME_UNKNOWN ||
+           rc == -ERR_CLOSED || rc == -ERR_CANCELED;
+}
+
 static bool is_undecided(const struct approval *a, int rc)
 {
-    if (rc != 0) {
-        return err_retryable(rc) || rc == -ERR_RATE_LIMITED || rc == -ERR_OUTCOME_UNKNOWN ||
-               rc == -ERR_CLOSED || rc == -ERR_CANCELED;
-    }
-    return has_state(a, "pending");
+    return rc != 0 ? approval_poll_may_repeat(rc) : has_state(a, "pending");
+}
+
+uint64_t approval_deadline_ms(const struct cli *c)
+{
+    const bool is_shortened = c->timeout_given && c->timeout_ms < LOGIN_REQUEST_LIFE_MS;
+    return clock_mono_ms() + (is_shortened ? c->timeout_ms : LOGIN_REQUEST_LIFE_MS);
 }
 
 /* Only the proof shows that the server is the cluster to which the user is signed in. */
@@ -219,9 +230,7 @@ static int conclude(struct approval *a, int rc)
 static int wait_for_approval(struct approval *a, int rc)
 {
     const struct cli *c = a->c;
-    const bool is_shortened = c->timeout_given && c->timeout_ms < LOGIN_REQUEST_LIFE_MS;
-    const uint64_t until_ms = clock_mono_ms() +
-                              (is_shortened ? c->timeout_ms : LOGIN_REQUEST_LIFE_MS);
+    const uint64_t until_ms = approval_deadline_ms(c);
     login_interrupted = 0;
     void (*const previous)(int) = signal(SIGINT, on_login_interrupt);
     if (previous == SIG_IGN) {

@@ -15,6 +15,14 @@ struct invite_fallback {
 /* Returns an exit code. With ret->is_needed, it is CLI_OK and no login has happened. The caller wipes ret. */
 int login_by_approval(struct cli *c, struct invite_fallback *ret);
 
+/* --- shared with the confirmation of grants in a browser --- */
+/* The URL of a page of the web console at HOST:PORT. The caller frees it. */
+char *approval_page_url(const char *address, const char *page);
+/* When a wait for the browser that begins now ends, on the monotonic clock. */
+uint64_t approval_deadline_ms(const struct cli *c);
+/* A poll changes nothing, so it is repeated through an election or a lost connection. */
+bool approval_poll_may_repeat(int rc);
+
 /* cli_sign_in.c: begins a login at the URL, and fetches the root. Unless --root or a context
  * vouches for that root, the caller must verify it before it keeps or discloses anything. Exit code. */
 int context_meet_unverified(struct cli *c);
