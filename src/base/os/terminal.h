@@ -6,6 +6,8 @@
 
 /* Use this instead of isatty, which on Windows also accepts NUL. */
 bool os_is_terminal(FILE *stream);
+/* Whether the stream is a terminal that this process can read. A background job would be stopped by the read. */
+bool os_is_foreground_terminal(FILE *in);
 
 struct os_terminal_size {
     unsigned columns, rows;

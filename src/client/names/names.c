@@ -66,7 +66,9 @@ static void on_stream_ended(void *data, int rc, const char *detail)
 {
     struct service *s = data;
     (void)rc;
-    (void)detail;
+    if (refusal_is_unconfirmed(detail)) {
+        (void)snprintf(s->failure, sizeof s->failure, "the last connection failed: %s", detail);
+    }
     s->n->streams--;
     s->n->used_ms = clock_mono_ms();
     if (--s->streams == 0 && !s->n->closing) {
@@ -119,8 +121,8 @@ static void on_client(void *data, uv_stream_t *client)
         refusal_send(client, s->protocol, -ERR_NOT_LOGGED_IN, expiry);
         return;
     }
+    s->failure[0] = '\0';
     if (s->tunnel == NULL) {
-        s->failure[0] = '\0';
         (void)name_cluster_prepare(s->cluster); /* without a node, the tunnel fails */
         s->tunnel = tunnel_open(&(struct tunnel_config){.loop = s->n->cfg.loop,
                                                         .data_dir = who->data_dir,

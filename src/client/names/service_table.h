@@ -30,7 +30,7 @@ struct service {
     uint32_t address; /* in the nftables mode; 0: none */
     struct door door;
     char why[128];     /* why it has no address; "": no reason is known */
-    char failure[128]; /* of the last connection, whose program saw only a reset; "": none */
+    char failure[416]; /* of the last connection, whose program saw only a reset; "": none */
     struct tunnel *tunnel;
     unsigned streams;
     uv_timer_t quiet; /* runs while the session has no stream */

@@ -6,6 +6,9 @@
 #include "client/tunnel/refusal.h"
 
 #include "base/err.h"
+#include "base/os/files.h"
+#include "client/login/computer.h"
+#include "client/login/context.h"
 #include "client/tls/database_tls.h"
 #include "stream/duct.h"
 #include "wire/protocol.h"
@@ -124,6 +127,26 @@ static const struct dialect *find_dialect(const char *protocol)
 bool refusal_can_explain(const char *protocol)
 {
     return find_dialect(protocol) != NULL;
+}
+
+bool refusal_is_unconfirmed(const char *detail)
+{
+    return strstr(detail, " requires a confirmation; run `") != NULL;
+}
+
+void refusal_name_context(const char *data_dir, char *detail, size_t size)
+{
+    struct context_names all;
+    if (!refusal_is_unconfirmed(detail) || !computer_is(data_dir)) {
+        return;
+    }
+    context_names(&all);
+    if (strcmp(all.current, os_path_name(data_dir)) != 0 || device_has_host_login()) {
+        char *end = strrchr(detail, '`'), *rest = xstrdup(end);
+        (void)snprintf(end, size - (size_t)(end - detail), " --context %s%s",
+                       os_path_name(data_dir), rest);
+        free(rest);
+    }
 }
 
 /* --- the conversation --- */

@@ -14,4 +14,9 @@ void refusal_send(uv_stream_t *client, const char *protocol, int rc, const char 
 /* Appends a whole HTTP response in plain text. */
 void refusal_put_http(int rc, const char *text, struct buf *out);
 
+/* Whether the grant's confirmation window is closed. The text decides, because an older entry node passes on no reason. */
+bool refusal_is_unconfirmed(const char *detail);
+/* Adds --context to the command in such a text, unless the node in data_dir is the one that commands use by default. */
+void refusal_name_context(const char *data_dir, char *detail, size_t size);
+
 #endif

@@ -17,6 +17,7 @@
 #include "base/os/local.h"
 #include "base/text.h"
 #include "client/login/login_state.h"
+#include "client/tunnel/refusal.h"
 #include "wire/messages/ssh_login.h"
 
 #define FRAME_MAX (RPC_FRAME_MAX)
@@ -371,6 +372,14 @@ static void note_confirmation(struct tunnel *t, const struct access_answer *m)
     }
 }
 
+static void report_unconfirmed(struct tunnel *t, const char *detail)
+{
+    if (t->cfg.unconfirmed != NULL && !t->reported_unconfirmed) {
+        t->reported_unconfirmed = true;
+        t->cfg.unconfirmed(t->cfg.data, detail);
+    }
+}
+
 static void on_answer(struct talk *k, struct blob frame)
 {
     struct access_answer m;
@@ -385,6 +394,10 @@ static void on_answer(struct talk *k, struct blob frame)
         (void)snprintf(detail, sizeof detail, "%.*s", (int)m.detail.len,
                        (const char *)m.detail.data);
         rc = err_from_wire(m.error);
+        refusal_name_context(t->data_dir, detail, sizeof detail);
+        if (is_stream(k) && refusal_is_unconfirmed(detail)) {
+            report_unconfirmed(t, detail);
+        }
         if (rc == -ERR_RECORDED && t->cfg.record != NULL && !t->record_tried) {
             begin_recording(k, strcmp(detail, "must") == 0);
         } else if (!is_passing(k, rc)) {
@@ -419,6 +432,7 @@ static void on_answer(struct talk *k, struct blob frame)
         t->cfg.at(t->cfg.data, &m.node_id, m.egress_count);
     }
     if (first) {
+        t->reported_unconfirmed = false;
         talk_observe_answer(k, m.detail);
     }
     if (t->reported_lost) {

@@ -40,6 +40,8 @@ struct tunnel_config {
     void (*ended)(void *data, int rc, const char *detail, const struct uuid *lease_id);
     /* A stream has failed, and its local end is about to be closed. `ended` follows later. May be NULL. */
     void (*failing)(void *data);
+    /* A stream was refused because the confirmation window has closed. Not called again until a stream has opened. May be NULL. */
+    void (*unconfirmed)(void *data, const char *detail);
     /* Each time it answers: the node behind which the service is, of so many. May be NULL. */
     void (*at)(void *data, const struct uuid *node_id, uint64_t of);
     /* Called when the grant wants a recording; must: nothing is opened without one. Returns the recording's id, or nil

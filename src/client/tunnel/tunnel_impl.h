@@ -67,7 +67,8 @@ struct tunnel {
     struct duct_account account;
     bool closing, told;
     bool reported_lost; /* the last call of cfg.way said that the path is down */
-    unsigned calling;   /* a callback of the caller's, who may close us there */
+    bool reported_unconfirmed;
+    unsigned calling; /* a callback of the caller's, who may close us there */
 };
 
 /* tunnel_tls.c */

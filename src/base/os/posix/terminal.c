@@ -12,6 +12,13 @@ bool os_is_terminal(FILE *stream)
     return isatty(fileno(stream));
 }
 
+/* Job control applies only to the controlling terminal, and tcgetpgrp fails for any other. */
+bool os_is_foreground_terminal(FILE *in)
+{
+    const pid_t foreground = tcgetpgrp(fileno(in));
+    return os_is_terminal(in) && (foreground <= 0 || foreground == getpgrp());
+}
+
 struct os_terminal_size os_terminal_size(FILE *out)
 {
     struct winsize size;

@@ -19,6 +19,11 @@ bool os_is_terminal(FILE *stream)
     return uv_guess_handle(fileno(stream)) == UV_TTY;
 }
 
+bool os_is_foreground_terminal(FILE *in)
+{
+    return os_is_terminal(in);
+}
+
 struct os_terminal_size os_terminal_size(FILE *out)
 {
     CONSOLE_SCREEN_BUFFER_INFO info;
