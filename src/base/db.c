@@ -424,7 +424,7 @@ static void load_columns(struct db_stmt *st)
     }
 }
 
-static int column(struct db_stmt *st, const char *name)
+static int find_column(struct db_stmt *st, const char *name)
 {
     CHECK(st->broken == 0);
     load_columns(st);
@@ -433,7 +433,21 @@ static int column(struct db_stmt *st, const char *name)
             return i;
         }
     }
-    fatal("no column %s in: %s", name, st->sql);
+    return -1;
+}
+
+static int column(struct db_stmt *st, const char *name)
+{
+    const int i = find_column(st, name);
+    if (i < 0) {
+        fatal("no column %s in: %s", name, st->sql);
+    }
+    return i;
+}
+
+bool db_has_col(struct db_stmt *st, const char *name)
+{
+    return find_column(st, name) >= 0;
 }
 
 int64_t db_col_int(struct db_stmt *st, const char *name)

@@ -86,6 +86,8 @@ int64_t db_col_int(struct db_stmt *st, const char *name);      /* NULL reads as 
 const char *db_col_text(struct db_stmt *st, const char *name); /* NULL reads as "" */
 struct blob db_col_blob(struct db_stmt *st, const char *name);
 bool db_col_is_null(struct db_stmt *st, const char *name);
+/* For a statement that selects `*` from a table to which a migration adds columns. */
+bool db_has_col(struct db_stmt *st, const char *name);
 /* For generic readers: the row as it is. */
 sqlite3_stmt *db_stmt_handle(struct db_stmt *st);
 
