@@ -10,15 +10,19 @@
 
 /* --- leases --- */
 
-/* The names of teams are hidden from organizations, so their self-service resources get none. */
+/* The names of teams are hidden from organizations, so their self-service resources get none. A grant with --confirm or
+ * --devices adds its team only to a lease that was issued under it. */
 static int put_teams(struct db *state, const char *user_id, const char *resource_id,
-                     struct buf *out, bool *ret_truncated)
+                     const char *grant_id, struct buf *out, bool *ret_truncated)
 {
-    struct db_stmt *st = fsm_select(state,
-                                    "SELECT DISTINCT t.name FROM " COVERAGE_TEAMS(
-                                        "?1", "?2") " AND r.self_service IS NOT 1 ORDER BY t.name",
-                                    user_id);
+    struct db_stmt *st = fsm_select(
+        state,
+        "SELECT DISTINCT t.name FROM " COVERAGE_TEAMS(
+            "?1", "?2") " AND r.self_service IS NOT 1 AND (g.id = ?3 OR " COVERAGE_WITHOUT_PRESENCE
+                        ") ORDER BY t.name",
+        user_id);
     db_bind_text(st, resource_id);
+    db_bind_text(st, grant_id);
     int rc;
     while ((rc = db_step(st)) == 1) {
         const char *separator = out->len == 0 ? "" : ",";
@@ -48,7 +52,7 @@ static int put_teams(struct db *state, const char *user_id, const char *resource
     " rtrim(u.login, 'abcdefghijklmnopqrstuvwxyz0123456789-') GLOB '*@', 'user:', '') || " USER_NAME
 
 #define IDENTITY_OF_LEASE(name, condition)                                                          \
-    "SELECT coalesce(u.id, e.id) AS subject_id, l.resource_id, " name " AS user FROM"               \
+    "SELECT coalesce(u.id, e.id) AS subject_id, l.resource_id, l.grant_id, " name " AS user FROM"   \
     " service_channel_leases l JOIN organization_resources r ON r.id = l.resource_id JOIN"          \
     " nodes e ON e.id = l.entry_node_id LEFT JOIN admin_users u ON u.id = l.user_id WHERE l.id = ?" \
     condition
@@ -71,8 +75,8 @@ int web_app_put_identity(struct db *state, const char *lease_id, bool for_kubern
     AUTO_BUF(teams, IDENTITY_TEAMS_MAX_BYTES + 1);
     rc = uuid_parse(subject_id, &identity.subject_id) != 0 ? -ERR_CORRUPT : 0;
     if (rc == 0 && !for_kubernetes) {
-        rc = put_teams(state, subject_id, db_col_text(st, "resource_id"), &teams,
-                       &identity.teams_truncated);
+        rc = put_teams(state, subject_id, db_col_text(st, "resource_id"),
+                       db_col_text(st, "grant_id"), &teams, &identity.teams_truncated);
     }
     if (rc == 0) {
         identity.user = blob_str(db_col_text(st, "user"));

@@ -418,7 +418,8 @@ static const struct told_way ways[] = {
     {"admin_users", " id login status ", tell_gateways_with_devices},
     {"team_members", " team_id user_id ", tell_gateways_with_devices},
     {"access_grants",
-     " id subject_kind subject_id resource_id organization_id pattern selector wireguard ",
+     " id subject_kind subject_id resource_id organization_id pattern selector wireguard "
+     "confirm_ms devices ",
      tell_gateways_with_devices},
     {"organization_resources", " id organization_id name protocol target_ref self_service labels ",
      tell_gateways_with_devices},

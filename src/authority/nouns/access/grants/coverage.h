@@ -58,6 +58,11 @@
 #define COVERAGE_GRANTS_OF_USER(user) \
     FSM_SUBJECTS_OF_USER(user) " CROSS JOIN access_grants g ON " FSM_GRANT_OF_SUBJECT
 
+/* Grant g has neither --confirm nor --devices. Below LEVEL_PRESENCE the table lacks the columns, so SQLite reads the outer NULLs. */
+#define COVERAGE_WITHOUT_PRESENCE                                                               \
+    "(SELECT (SELECT coalesce(confirm_ms, devices) FROM access_grants WHERE id = g.id) FROM" \
+    " (SELECT NULL AS confirm_ms, NULL AS devices)) IS NULL"
+
 /* Grant g joins this site to the subnet r. */
 #define COVERAGE_JOINS_SITE(site) \
     "g.subject_kind = 'network' AND g.subject_id = " site " AND " FSM_GRANT_COVERS_29
@@ -73,7 +78,7 @@
     " AND g.selector IS NOT NULL AND (" SQL_LABELS_MATCH("r.labels", "g.selector") ") IS NOT 1"
 
 /* A WireGuard device lists the services of grant g. */
-#define COVERAGE_FOR_WIREGUARD "g.wireguard IS NULL"
+#define COVERAGE_FOR_WIREGUARD "g.wireguard IS NULL AND " COVERAGE_WITHOUT_PRESENCE
 /* For a FROM and its WHERE: the resources r that the WireGuard devices of the user list, without those whose grants have expired. */
 #define COVERAGE_WIREGUARD_RESOURCES(user, now_ms)                          \
     FSM_GRANTS_OF_USER(user) " WHERE " COVERAGE_FOR_WIREGUARD " AND coalesce(g.expires_at > " now_ms ", 1)"
