@@ -15,9 +15,11 @@ struct asking {
     bool is_call;      /* the caller also gets the document of an error */
 };
 
-static void put_answer(struct buf *out, int rc, struct blob doc, const char *detail)
+static void put_answer(struct buf *out, int rc, struct blob doc, const char *detail,
+                       const char *reason)
 {
-    const struct access_answer m = {.error = (uint64_t)-rc, .detail = blob_str(detail), .doc = doc};
+    const struct access_answer m = {
+        .error = (uint64_t)-rc, .detail = blob_str(detail), .reason = blob_str(reason), .doc = doc};
     msg_encode(&access_answer_desc, &m, out);
 }
 
@@ -32,11 +34,12 @@ static void decided(void *data, int rc, struct blob doc)
 {
     const struct asking *q = data;
     struct buf body;
-    char detail[384];
+    char detail[384], reason[ERR_REASON_MAX];
+    mp_find_str(doc, "reason", reason, sizeof reason);
     mp_find_str(doc, "detail", detail, sizeof detail);
     buf_init(&body, RPC_FRAME_MAX);
     put_answer(&body, rc, rc == 0 || q->is_call ? doc : blob_of(NULL, 0),
-               detail[0] == '\0' && rc != 0 ? err_text(rc) : detail);
+               detail[0] == '\0' && rc != 0 ? err_text(rc) : detail, rc == 0 ? "" : reason);
     finish(data, &body);
     buf_fini(&body);
 }
@@ -173,7 +176,7 @@ void authority_access(struct authority *a, const struct uuid *node_id, struct bl
                  : errmsg_set(&em, -ERR_UNSUPPORTED,
                               "this authority does not support the request type");
     }
-    put_answer(&q->answer, rc, rc == 0 ? buf_blob(&doc) : blob_of(NULL, 0), em.text);
+    put_answer(&q->answer, rc, rc == 0 ? buf_blob(&doc) : blob_of(NULL, 0), em.text, "");
     buf_fini(&doc);
     a->io_env.defer(a->io_env.data, known, q);
 }
