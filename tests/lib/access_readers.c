@@ -16,10 +16,21 @@
 #define ANSWER_MAX_BYTES (1u << 20)
 
 static const char *const verdict_words[] = {"deny", "request", "allow"};
-static const char *const state_words[] = {
-    "chosen",  "adds",          "redundant",        "requestable",   "shadowed",
-    "no_room", "outside_hours", "requires_browser", "cannot_record", "excludes_device",
-    "no_role", "expired"};
+static const char *const state_words[] = {"chosen",
+                                          "adds",
+                                          "redundant",
+                                          "unconfirmed",
+                                          "requestable",
+                                          "shadowed",
+                                          "no_room",
+                                          "outside_hours",
+                                          "requires_browser",
+                                          "cannot_record",
+                                          "device_unapproved",
+                                          "cannot_confirm",
+                                          "excludes_device",
+                                          "no_role",
+                                          "expired"};
 static const char *const probed_accounts[] = {"", "dev", "root", "ana"};
 
 /* --- lines --- */

@@ -33,7 +33,7 @@ static int check_signer(struct fsm_ctx *x)
     if (rc != 1) {
         return rc;
     }
-    return fsm_refuse(x, -ERR_DENIED, WHY_NEW(cannot_confirm),
+    return fsm_refuse(x, -ERR_DENIED, WHY_NEW(login_cannot_confirm),
                       "%s cannot confirm access; only a user of this cluster can", kind);
 }
 

@@ -373,12 +373,12 @@ static int no_grant(struct fsm_ctx *x, const struct asking *a, const char *name)
 
 /* From level 30, a resource that the user may not use is refused exactly like one that does not exist. */
 static int refuse_offer(struct fsm_ctx *x, const struct asking *a, struct blob asked,
-                        enum lease_refusal refusal)
+                        const struct lease_offer *offer)
 {
     char name[RESOURCE_TEXT_MAX + 1];
     const char *who = a->holder.user[0] == '\0' ? a->login + 5 : a->login;
     text_copy(name, sizeof name, x->v->level >= LEVEL_30 ? asked : blob_str(a->resource_name));
-    switch (refusal) {
+    switch (offer->refusal) {
         case LEASE_GRANTED:
             return 0;
         case LEASE_NO_GRANT:
@@ -400,6 +400,10 @@ static int refuse_offer(struct fsm_ctx *x, const struct asking *a, struct blob a
                               "because its login is limited to organization %s; ask a cluster "
                               "administrator to run `rap user code %s`",
                               a->resource_name, a->reach, a->login);
+        case LEASE_UNCONFIRMED:
+        case LEASE_CANNOT_CONFIRM:
+        case LEASE_DEVICE_UNAPPROVED:
+            return lease_refuse_absent(x, offer, name);
         case LEASE_NEEDS_RECORDING:
             return fsm_refuse(x, -ERR_RECORDED, WHY(recording_requires_console, a->resource_name),
                               "%s requires session recording, which works only in the browser; "
@@ -631,7 +635,7 @@ int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
     rc = rc != 0 ? rc : find_resource(x, b, &ask, &a);
     rc = rc != 0 ? rc : find_lease(x, &a, &held);
     rc = rc != 0 ? rc : access_rule_set(x->v->level)->offer(x, &held, &offer);
-    rc = rc != 0 ? rc : refuse_offer(x, &a, ask.resource, offer.refusal);
+    rc = rc != 0 ? rc : refuse_offer(x, &a, ask.resource, &offer);
     rc = rc != 0 ? rc : lease_find_address(x, b, address);
     if (rc != 0) {
         return rc;

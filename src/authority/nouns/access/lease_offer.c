@@ -62,6 +62,12 @@ static enum lease_refusal refusal_of_grant(const struct grant_part *p,
         case GRANT_REDUNDANT:
         case GRANT_REQUESTABLE:
             return LEASE_GRANTED;
+        case GRANT_UNCONFIRMED:
+            return LEASE_UNCONFIRMED;
+        case GRANT_CANNOT_CONFIRM:
+            return LEASE_CANNOT_CONFIRM;
+        case GRANT_DEVICE_UNAPPROVED:
+            return LEASE_DEVICE_UNAPPROVED;
         case GRANT_OUTSIDE_HOURS:
             return LEASE_OUTSIDE_HOURS;
         case GRANT_REQUIRES_BROWSER:
@@ -103,22 +109,31 @@ static enum lease_refusal refusal_of(const struct access_result *r,
     return LEASE_NO_GRANT;
 }
 
-/* Leaves the terms to the caller, which may still change until_ms. */
-static void make_offer(const struct access_result *r, const struct access_question *q,
+/* The active lease of a decision that has a chosen grant. Leaves the terms to the caller, which may still change until_ms. */
+static void make_offer(const struct access_decision *d, const struct access_question *q,
                        const struct stored_terms *stored, struct lease_offer *ret)
 {
+    *ret = (struct lease_offer){
+        .until_ms = d->until_ms,
+        .approved = d->chosen->grant->approval,
+        .grant_ends_ms = zero_if_never(d->chosen->ends_ms),
+        .replaces = access_requires_new_lease(&q->device, stored->record, d->chosen->record)};
+    text_copy(ret->grant_id, sizeof ret->grant_id, blob_str(d->chosen->grant->id));
+}
+
+/* A refusal, or a lease that waits for an approval. */
+static int offer_no_access(struct fsm_ctx *x, const struct access_result *r,
+                           const struct access_device *device, struct lease_offer *ret)
+{
     const struct access_decision *d = &r->decision;
-    *ret = (struct lease_offer){.refusal = refusal_of(r, &q->device),
+    *ret = (struct lease_offer){.refusal = refusal_of(r, device),
                                 .needs_approval = d->verdict == ACCESS_REQUEST};
-    if (d->verdict != ACCESS_DENY) {
+    if (ret->needs_approval) {
         text_copy(ret->grant_id, sizeof ret->grant_id, blob_str(d->decisive->grant->id));
     }
-    if (d->verdict == ACCESS_ALLOW) {
-        ret->until_ms = d->until_ms;
-        ret->approved = d->chosen->grant->approval;
-        ret->grant_ends_ms = zero_if_never(d->chosen->ends_ms);
-        ret->replaces = access_requires_new_lease(&q->device, stored->record, d->chosen->record);
-    }
+    return ret->refusal == LEASE_DEVICE_UNAPPROVED
+               ? access_device_name_node(x->db, device, ret->unapproved_node)
+               : 0;
 }
 
 /* A node of release 0.2.0 admits the accounts of the new terms on connections that it opened without a recording. */
@@ -138,6 +153,16 @@ static int replace_for_older_node(struct fsm_ctx *x, const struct lease_row *lea
     return rc < 0 ? rc : 0;
 }
 
+/* After its window, a grant keeps the lease of its open connections, but gets no new one. */
+static bool has_active_lease(const struct fsm_ctx *x, const struct lease_row *lease,
+                             const struct stored_terms *stored, const struct access_question *q,
+                             const struct access_decision *d)
+{
+    return d->verdict == ACCESS_ALLOW ||
+           (d->chosen != NULL && !lease->pending && lease->expires_at_ms > x->now_ms &&
+            !access_requires_new_lease(&q->device, stored->record, d->chosen->record));
+}
+
 /* A renewal takes the best grant, unless the lease has an approval or waits for one. */
 int lease_offer(struct fsm_ctx *x, const struct lease_row *lease, struct lease_offer *ret)
 {
@@ -151,15 +176,35 @@ int lease_offer(struct fsm_ctx *x, const struct lease_row *lease, struct lease_o
         .held_grant_id = lease->pending || stored.approved_until_ms != 0 ? lease->grant_id : NULL,
         .approved_until_ms = stored.approved_until_ms};
     rc = evaluate(x, &lease->holder, &q, &r);
-    if (rc == 0) {
-        make_offer(&r, &q, &stored, ret);
-    }
-    if (rc == 0 && r.decision.verdict == ACCESS_ALLOW) {
+    if (rc == 0 && has_active_lease(x, lease, &stored, &q, &r.decision)) {
+        make_offer(&r.decision, &q, &stored, ret);
         lease_terms_encode(&r.facts, q.device.kind, &r.decision, ret);
         rc = replace_for_older_node(x, lease, &stored, ret);
+    } else if (rc == 0) {
+        rc = offer_no_access(x, &r, &q.device, ret);
     }
     access_result_fini(&r);
     return rc;
+}
+
+int lease_refuse_absent(struct fsm_ctx *x, const struct lease_offer *offer, const char *name)
+{
+    if (offer->refusal == LEASE_UNCONFIRMED) {
+        return fsm_refuse(x, -ERR_NO_GRANT, WHY_NEW(confirmation_required),
+                          ACCESS_UNCONFIRMED_FORMAT, name, name);
+    }
+    if (offer->refusal == LEASE_CANNOT_CONFIRM) {
+        return fsm_refuse(x, -ERR_NO_GRANT, WHY_NEW(cannot_confirm),
+                          "the grant for %s requires a confirmation, which this login cannot give",
+                          name);
+    }
+    char remedy[NAME_MAX_BYTES + 64] = "use the RAP client on an approved computer";
+    if (offer->unapproved_node[0] != '\0') {
+        (void)snprintf(remedy, sizeof remedy, "ask an administrator to run `rap device approve %s`",
+                       offer->unapproved_node);
+    }
+    return fsm_refuse(x, -ERR_NO_GRANT, WHY_NEW(device_unapproved),
+                      "%s requires an approved device; %s", name, remedy);
 }
 
 static const struct grant_part *part_of_lease(const struct access_decision *d,
@@ -180,8 +225,8 @@ int lease_offer_approved(struct fsm_ctx *x, const struct lease_row *lease, int64
     struct access_result r;
     const int rc = evaluate(x, &lease->holder, &q, &r);
     const struct grant_part *own = rc == 0 ? part_of_lease(&r.decision, lease) : NULL;
-    if (own != NULL && own->state == GRANT_CHOSEN) {
-        make_offer(&r, &q, &(struct stored_terms){.record = RECORD_MUST}, ret);
+    if (own != NULL && own == r.decision.chosen) {
+        make_offer(&r.decision, &q, &(struct stored_terms){.record = RECORD_MUST}, ret);
         lease_terms_encode(&r.facts, q.device.kind, &r.decision, ret);
     } else {
         *ret = (struct lease_offer){.refusal = own != NULL && own->state == GRANT_OUTSIDE_HOURS
@@ -241,11 +286,10 @@ int lease_decide_again(struct fsm_ctx *x, const struct lease_row *lease)
     rc = evaluate(x, &lease->holder, &q, &r);
     if (rc == 0 && lease->pending) {
         continues = may_wait(&r.decision, lease);
-    } else if (rc == 0) {
-        make_offer(&r, &q, &stored, &offer);
-        continues = r.decision.verdict == ACCESS_ALLOW && !offer.replaces;
-        rc = continues ? update_lease(x, lease, q.device.kind, &stored, &r, &offer) : 0;
-        continues = continues && !offer.replaces;
+    } else if (rc == 0 && r.decision.chosen != NULL) {
+        make_offer(&r.decision, &q, &stored, &offer);
+        rc = offer.replaces ? 0 : update_lease(x, lease, q.device.kind, &stored, &r, &offer);
+        continues = !offer.replaces;
     }
     access_result_fini(&r);
     return rc != 0 ? rc : continues;

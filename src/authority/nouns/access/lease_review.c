@@ -58,6 +58,7 @@ static const struct input request_inputs[] = {
 #define OF_RESOURCE LEASES "WHERE l.resource_id = ?1"
 #define ENTERING_AT LEASES "WHERE l.entry_node_id = ?1"
 #define OF_NODE ENTERING_AT " AND l.user_id IS NULL"
+#define OF_DEVICE LEASES "WHERE l.user_id = (SELECT user_id FROM admin_devices WHERE id = ?1) AND +l.device_id = ?1"
 #define OF_POOL_MEMBERS \
     LEASES "JOIN egress_pool_members m ON m.node_id = l.entry_node_id WHERE m.pool_id = ?1 AND +l.user_id IS NULL"
 #define OF_PATTERN                                                                                   \
@@ -71,6 +72,7 @@ static const struct input lease_inputs[] = {
     {"admin_users", " login status ", "id", OF_USER, "user_changed", NULL},
     {"idp_people", " user_id joined ", "user_id", OF_USER, "user_changed", NULL},
     {"admin_devices", " organization_id expires_at ", "user_id", OF_USER, "device_changed", NULL},
+    {"nodes", " approved_at ", "id", ENTERING_AT, "device_unapproved", NULL},
     {"organization_resources", " labels ", "id", OF_RESOURCE, "resource_labelled", NULL},
     {"organization_resources", " organization_id name protocol record self_service has_roles ", "id", OF_RESOURCE,
      "resource_changed", NULL},
@@ -80,6 +82,7 @@ static const struct input lease_inputs[] = {
     {"cluster_authorities", " status ", "node_id", ENTERING_AT, "authority_changed", NULL},
     {"cluster_clock", " set_at ", "cluster_id", LEASES "WHERE ?1 IS NOT NULL", "clock_set_back", NULL},
     {"access_grants", GRANT_INPUTS, NULL, OF_RESOURCE HELD_BY_SUBJECT("l.user_id"), "grant_changed", &leases_of_grant},
+    {"access_confirmations", " confirmed_at closed_at ", "device_id", OF_DEVICE, "confirmation_ended", NULL},
     {0},
 };
 /* clang-format on */

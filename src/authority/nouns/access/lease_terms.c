@@ -18,15 +18,19 @@
     X(T, 8, STR, ssh_login_ends, SSH_LOGINS_MAX_BYTES, 0)   \
     X(T, 9, FLAG, restricted, 0, 0) /* by access rules */   \
     X(T, 10, LIST, grants, LEASE_GRANTS_MAX, 0)             \
-    X(T, 11, U64, feature, 0, 0) /* enum lease_feature: the serving node must apply roles and record requests */
+    X(T, 11, U64, feature, 0, 0) /* enum lease_feature: the serving node must apply roles and record requests */ \
+    X(T, 12, FLAG, has_window, 0, 0) /* a grant of the lease has --confirm, so `grants` alone decides */
 MSG_DECLARE(lease_terms, LEASE_TERMS_FIELDS)
 MSG_DEFINE(lease_terms, LEASE_TERMS_FIELDS)
+
+#define UNCONFIRMED_FIXED_BYTES 16 /* of an encoded lease_grant that has only accounts and a window */
 
 /* The grants of a lease, the chosen one first. */
 struct members {
     const struct grant_part *parts[LEASE_GRANTS_MAX];
     size_t count;
     int64_t until_ms;
+    bool has_window;
 };
 
 static void find_members(const struct access_decision *d, int64_t until_ms, struct members *ret)
@@ -36,6 +40,7 @@ static void find_members(const struct access_decision *d, int64_t until_ms, stru
         if (p->in_lease && p != d->chosen) {
             ret->parts[ret->count++] = p;
         }
+        ret->has_window |= p->in_lease && p->connect_until_ms != ACCESS_NEVER;
     }
 }
 
@@ -102,16 +107,42 @@ static void list_grants(const struct members *m, enum resource_kind kind, struct
         const char *rules = p->grant->access_rules[0] != '\0' ? p->grant->access_rules
                                                               : ACCESS_RULES_ALL_FAMILIES;
         const char *hours = certain_until(m, i) < m->until_ms ? p->grant->hours : "";
+        const bool ends_with_window = kind == RESOURCE_SUBNET &&
+                                      p->connect_until_ms < p->expires_at_ms;
+        const int64_t expires_at_ms = ends_with_window ? p->connect_until_ms : p->expires_at_ms;
         char hours_text[GRANT_HOURS_MAX_BYTES + 2];
         const struct lease_grant entry = {
             .access_rules = blob_str(t->restricted ? rules : ""),
-            .expires_at_ms = p->expires_at_ms < m->until_ms ? p->expires_at_ms : 0,
+            .expires_at_ms = expires_at_ms < m->until_ms ? expires_at_ms : 0,
+            .connect_until_ms = zero_if_never(p->connect_until_ms),
             .max_session_ms = zero_if_never(p->grant->max_session_ms),
             .hours = grant_hours_with_colon(blob_str(hours), hours_text),
             .zone_rule = hours[0] != '\0' ? p->grant->zone_rule : blob_str(""),
             .ssh_logins = blob_str(p->accounts),
             .ssh_record = kind == RESOURCE_SSH || t->feature != 0 ? p->record : RECORD_OFF};
         msg_list_add(&lease_grant_desc, &entry, raw, &t->grants.count);
+    }
+    t->grants.raw = buf_blob(raw);
+}
+
+static bool awaits_confirmation(enum resource_kind kind, const struct grant_part *p)
+{
+    return kind == RESOURCE_SSH && p->state == GRANT_UNCONFIRMED && p->connect_until_ms == 0 &&
+           p->accounts[0] != '\0';
+}
+
+/* Adds the SSH accounts that a confirmation would open, as far as they fit, so that the serving node can give that reason. These
+ * entries allow nothing. An older node skips them for their unknown field, so they require no feature. */
+static void list_unconfirmed(const struct access_case *c, const struct access_decision *d,
+                             struct buf *raw, struct lease_terms *t)
+{
+    for (const struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
+        const struct lease_grant entry = {.ssh_logins = blob_str(p->accounts),
+                                          .connect_until_ms = ACCESS_LONG_AGO_MS};
+        if (awaits_confirmation(c->resource.kind, p) && t->grants.count < LEASE_GRANTS_MAX &&
+            raw->len + entry.ssh_logins.len + UNCONFIRMED_FIXED_BYTES <= raw->max) {
+            msg_list_add(&lease_grant_desc, &entry, raw, &t->grants.count);
+        }
     }
     t->grants.raw = buf_blob(raw);
 }
@@ -168,7 +199,7 @@ static void list_accounts(const struct members *m, int64_t max_session_ms,
     for (size_t i = 0; i < m->count; i++) {
         const struct grant_part *p = m->parts[i];
         const bool fits = p->accounts[0] != '\0' && p->grant->max_session_ms >= max_session_ms &&
-                          p->record <= record;
+                          p->record <= record && p->connect_until_ms == ACCESS_NEVER;
         ends_ms[i] = fits ? certain_until(m, i) : 0;
         if (ends_ms[i] != 0) {
             ssh_logins_add(ret, room, p->accounts, ends_ms[i] < m->until_ms ? ends_ms[i] : 0);
@@ -218,12 +249,20 @@ void lease_terms_encode(const struct access_case *c, enum device_kind device,
                             .ssh_logins_ms = logins.until_ms,
                             .ssh_logins_after = blob_str(logins.until_ms == 0 ? "" : logins.after),
                             .ssh_login_ends = blob_str(logins.ends),
-                            .restricted = is_restricted(&m),
+                            .restricted = is_restricted(&m) ||
+                                          (m.has_window && c->resource.kind == RESOURCE_SUBNET),
+                            .has_window = m.has_window,
                             .feature = role_feature(&c->resource, d)};
     AUTO_BUF(grants, LEASE_RULES_MAX_BYTES);
     AUTO_BUF(out, sizeof offer->terms);
-    if (t.restricted || t.feature != 0 || needs_list(&m, c->resource.kind, max_session_ms)) {
+    bool listed = t.restricted || t.feature != 0 || t.has_window ||
+                  needs_list(&m, c->resource.kind, max_session_ms);
+    for (size_t i = 0; i < d->count; i++) {
+        listed = listed || awaits_confirmation(c->resource.kind, &d->parts[i]);
+    }
+    if (listed) {
         list_grants(&m, c->resource.kind, &grants, &t);
+        list_unconfirmed(c, d, &grants, &t);
     }
     msg_encode(&lease_terms_desc, &t, &out);
     CHECK(grants.err == 0 && out.err == 0); /* the evaluator has counted the bytes */
@@ -253,7 +292,7 @@ static struct mp_list grants_within(const struct lease_terms *t, enum lease_rule
         case LEASE_RULES_ALL:
             return t->grants;
         case LEASE_RULES_OWN_GRANT:
-            if (t->restricted || t->feature != 0) {
+            if (t->restricted || t->feature != 0 || t->has_window) {
                 return (struct mp_list){.raw = mp_skip(&r), .count = 1};
             }
             break;
@@ -276,6 +315,9 @@ int lease_terms_cut(const struct lease_cut *c, struct config_lease *ret)
         ret->record = ret->ssh_record =
             RECORD_OFF; /* The entry node has no part in this recording. */
         config_lease_require(ret, c->begins, (enum lease_feature)t.feature);
+    }
+    if (t.has_window) {
+        config_lease_require(ret, c->begins, LEASE_FEATURE_CONFIRM);
     }
     if (!c->serves) {
         return 0;

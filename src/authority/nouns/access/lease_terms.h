@@ -42,6 +42,8 @@ int lease_terms_cut(const struct lease_cut *c, struct config_lease *ret);
 int lease_offer(struct fsm_ctx *x, const struct lease_row *lease, struct lease_offer *ret);
 int lease_offer_approved(struct fsm_ctx *x, const struct lease_row *lease, int64_t until_ms,
                          struct lease_offer *ret);
+/* Refuses an offer that lacks a confirmation or an approved device. `name` is the resource as the user gave it. */
+int lease_refuse_absent(struct fsm_ctx *x, const struct lease_offer *offer, const char *name);
 int lease_decide_again(struct fsm_ctx *x, const struct lease_row *lease);
 int leases_end_approvals(struct fsm_ctx *x, struct db_stmt *ids, const char *reason);
 

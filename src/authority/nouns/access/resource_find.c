@@ -107,6 +107,7 @@ static int search_resources(struct prepare *p, const struct uuid *entry, struct 
     struct access_schema_view view;
     s->best = MATCH_NOTHING;
     s->question.now_ms = p->now_ms;
+    s->question.assume_presence = true; /* A name must not lead elsewhere when a window ends. */
     access_schema_view_begin(&view, db, fsm_level(p->fsm));
     int rc = load_requester(db, entry, device_key, s);
     /* A self-service resource has no alias, because its organization could claim any host name. */

@@ -29,6 +29,9 @@ enum lease_refusal {
     LEASE_CANNOT_RECORD,
     LEASE_NEEDS_BROWSER, /* to restrict the clipboard */
     LEASE_ROLES_ON_LIMITED_DEVICE,
+    LEASE_UNCONFIRMED,
+    LEASE_CANNOT_CONFIRM,
+    LEASE_DEVICE_UNAPPROVED,
 };
 
 #define LEASE_TERMS_MAX_BYTES (LEASE_RULES_MAX_BYTES + 512)
@@ -43,6 +46,8 @@ struct lease_offer {
     /* From level 31: */
     bool approved;         /* the lease keeps its approval */
     int64_t grant_ends_ms; /* of the grant or its approval; 0: never */
+    /* With LEASE_DEVICE_UNAPPROVED: the node to approve, or "" if the device cannot be approved. */
+    char unapproved_node[NAME_MAX_BYTES + 1];
     size_t terms_len;
     uint8_t terms[LEASE_TERMS_MAX_BYTES];
 };

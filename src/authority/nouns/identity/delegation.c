@@ -69,12 +69,13 @@ static int find_foreign_grant(void *data, const struct access_entry *e)
 
 int delegation_could_grant_user(struct fsm_ctx *x, const char *user_id, bool *ret)
 {
-    const struct access_listing listing = {.question = {.now_ms = x->now_ms},
-                                           .after_name = "",
-                                           .after_id = "",
-                                           .page_rows = PAGE_MAX,
-                                           .visit = find_foreign_grant,
-                                           .data = x};
+    const struct access_listing listing = {
+        .question = {.now_ms = x->now_ms, .assume_presence = true},
+        .after_name = "",
+        .after_id = "",
+        .page_rows = PAGE_MAX,
+        .visit = find_foreign_grant,
+        .data = x};
     const int rc = access_each_resource(x->db, user_id, &listing);
     *ret = rc == 0;
     return rc < 0 ? rc : 0;

@@ -9,7 +9,7 @@
 #include "wire/protocol.h"
 
 #define PAGE_ROWS 2000
-#define PAGE_BYTES (RPC_FRAME_MAX / 2 - (24u << 10)) /* leaves room for the longest row */
+#define PAGE_BYTES (RPC_FRAME_MAX / 2 - (28u << 10)) /* leaves room for the longest row */
 #define RULES_LISTED_MAX_BYTES 4096
 
 struct page {
@@ -19,6 +19,7 @@ struct page {
     struct mp_writer *w;
     size_t at; /* where the list begins */
     uint32_t count;
+    bool has_confirmations;
     char cursor[RESOURCES_CURSOR_MAX + 1]; /* the last row */
 };
 
@@ -163,6 +164,7 @@ static int put_resource(void *data, const struct access_entry *e)
         access_put_text(w, &d, "organization_id", r->organization);
         mp_doc_str(w, &d, "protocol", e->protocol);
         put_decision(e, w, &d);
+        page->has_confirmations |= access_put_confirmations(&e->decision, "", w, &d);
         access_put_text(w, &d, "purpose", db_col_text(st, "purpose"));
         put_labels(db_col_text(st, "labels"), w, &d);
         mp_doc_int(w, &d, "open", db_col_int(st, "open"));
@@ -178,20 +180,6 @@ static int put_resource(void *data, const struct access_entry *e)
     }
     db_done(st);
     return rc < 0 ? rc : 0;
-}
-
-/* A device enters at the host on which it logged in, or at its own client node. A browser has neither, and enters at an authority. */
-static int load_own_device(struct db *db, const char *device_id, struct access_device *ret)
-{
-    char node_id[UUID_TEXT_MAX] = "";
-    const int rc = fsm_one_text(
-        fsm_select(db,
-                   "SELECT coalesce(node_id, (SELECT id FROM nodes WHERE device_id = ?1), (SELECT"
-                   " node_id FROM cluster_authorities WHERE status <> 'removed')) AS id FROM"
-                   " admin_devices WHERE id = ?1",
-                   device_id),
-        node_id, sizeof node_id);
-    return rc < 0 ? rc : access_device_load(db, device_id, node_id, ret);
 }
 
 int user_resources_put(struct fsm *f, const struct user_resources_query *q, struct mp_writer *w,
@@ -214,12 +202,16 @@ int user_resources_put(struct fsm *f, const struct user_resources_query *q, stru
                                      .visit = put_resource,
                                      .data = &page};
     access_schema_view_begin(&view, page.db, fsm_level(f));
-    int rc = load_own_device(page.db, q->device_id, &listing.question.device);
+    int rc = access_device_load_own(page.db, q->device_id, q->entry_node_id,
+                                    &listing.question.device);
     rc = rc != 0 ? rc : access_each_resource(page.db, q->user_id, &listing);
     access_schema_view_end(&view, page.db);
     mp_list_end(w, page.at, page.count);
     if (rc == 1) {
         mp_doc_str(w, d, "resources_cursor", page.cursor);
+    }
+    if (rc >= 0 && page.has_confirmations) {
+        rc = access_put_confirming_device(page.db, &listing.question.device, w, d);
     }
     return rc < 0 ? rc : 0;
 }

@@ -51,7 +51,7 @@ const struct policy_object *access_state_find(const struct access_state *s, enum
     return found == NULL || id[0] == '\0' ? NULL : *found;
 }
 
-/* A user is asked about on a device without limits. Returns -ERR_NOT_FOUND if the subject does not exist. The caller calls
+/* A user is asked about on a confirmed and approved device without limits. Returns -ERR_NOT_FOUND if the subject does not exist. The caller calls
  * access_result_fini in every case. */
 static int evaluate_subject(const struct access_state *s, enum policy_kind kind,
                             const char *subject, const char *resource_id, struct access_question q,
@@ -68,6 +68,7 @@ static int evaluate_subject(const struct access_state *s, enum policy_kind kind,
                                      .subject_id = who->id,
                                      .resource_id = resource_id};
     struct access_schema_view view;
+    q.assume_presence = true;
     access_schema_view_begin(&view, s->x->db, s->x->v->level);
     int rc = kind == POLICY_NODE ? access_device_load(s->x->db, "", who->id, &q.device) : 0;
     rc = rc != 0 ? rc : access_evaluate(s->x->db, &pair, &q, ret);

@@ -101,10 +101,11 @@ static int load_approval(const struct explanation *e, const char *device_id,
 
 /* A user can renew a login that is still valid, and can change from the client to the browser, so neither limits the answer. */
 static int question_for_device(const struct explanation *e, const char *device_id,
-                               struct access_question *ret, char ret_grant_id[UUID_TEXT_MAX])
+                               const char *node_id, struct access_question *ret,
+                               char ret_grant_id[UUID_TEXT_MAX])
 {
     *ret = (struct access_question){.now_ms = e->question.now_ms, .account = e->account};
-    const int rc = access_device_load(e->db, device_id, "", &ret->device);
+    const int rc = access_device_load_own(e->db, device_id, node_id, &ret->device);
     if (ret->device.kind == DEVICE_CLIENT) {
         ret->device.kind = DEVICE_BROWSER;
     }
@@ -114,20 +115,42 @@ static int question_for_device(const struct explanation *e, const char *device_i
     return rc != 0 ? rc : load_approval(e, device_id, ret, ret_grant_id);
 }
 
-static int load_device(struct explanation *e)
+/* The caller's signing device, or another of their devices. A device that is limited to an organization sees no others. */
+static int load_own_device(struct explanation *e, const char *wanted_id, const char *node_id,
+                           struct errmsg *em)
 {
     char key[HEX32], id[UUID_TEXT_MAX];
-    int rc = 0;
+    struct db_stmt *st = fsm_select(
+        e->db,
+        "SELECT id FROM admin_devices WHERE user_id = ?1 AND iif(?3 = '', public_key = ?2, id = ?3"
+        " AND trust_state <> 'revoked' AND (?4 OR public_key = ?2))",
+        e->subject_id);
+    db_bind_text(st, fsm_hex(e->query->device_key, key));
+    db_bind_text(st, wanted_id);
+    db_bind_int(st, e->caller.reach[0] == '\0');
+    const int rc = fsm_one_text(st, id, sizeof id);
+    if (rc == 0 && wanted_id[0] != '\0') {
+        return errmsg_set(em, -ERR_NOT_FOUND, "you are not logged in on device %s", wanted_id);
+    }
+    return rc == 1 ? question_for_device(e, id, node_id, &e->question, e->approved_grant_id) : rc;
+}
+
+static int load_device(struct explanation *e, struct errmsg *em)
+{
+    char device_id[UUID_TEXT_MAX + 1], node_id[UUID_TEXT_MAX + 1];
+    struct uuid parsed;
+    mp_find_str(e->query->args, "device", device_id, sizeof device_id);
+    mp_find_str(e->query->args, "node", node_id, sizeof node_id);
+    if ((device_id[0] != '\0' && (!e->about_caller || uuid_parse(device_id, &parsed) != 0)) ||
+        (node_id[0] != '\0' && (!e->about_caller || uuid_parse(node_id, &parsed) != 0))) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "device and node must be full IDs, and apply only to your own access");
+    }
     if (e->kind == SUBJECT_NODE) {
-        rc = access_device_load(e->db, "", e->subject_id, &e->question.device);
+        const int rc = access_device_load(e->db, "", e->subject_id, &e->question.device);
         return rc != 0 ? rc : load_approval(e, e->subject_id, &e->question, e->approved_grant_id);
     }
-    if (e->about_caller) {
-        rc = fsm_one_text(fsm_select(e->db, "SELECT id FROM admin_devices WHERE public_key = ?",
-                                     fsm_hex(e->query->device_key, key)),
-                          id, sizeof id);
-    }
-    return rc == 1 ? question_for_device(e, id, &e->question, e->approved_grant_id) : rc;
+    return e->about_caller ? load_own_device(e, device_id, node_id, em) : 0;
 }
 
 /* --- decisions in words --- */
@@ -141,6 +164,12 @@ static const char *describe_state(const struct grant_part *p, const struct acces
             return "applies, and adds to the other grants";
         case GRANT_REDUNDANT:
             return "applies, but another grant allows at least as much";
+        case GRANT_UNCONFIRMED:
+            return "requires a confirmation on the device";
+        case GRANT_CANNOT_CONFIRM:
+            return "requires a confirmation, which this login cannot give";
+        case GRANT_DEVICE_UNAPPROVED:
+            return "requires an approved device";
         case GRANT_REQUESTABLE:
             return "requires an approved access request";
         case GRANT_SHADOWED:
@@ -274,8 +303,10 @@ static int64_t find_end(const struct explanation *e)
             if (!accounts_include(p->accounts, e->account)) {
                 continue;
             }
-            if (grant_applies(p) && p->ends_ms > span_ends_ms) {
-                span_ends_ms = p->ends_ms;
+            const int64_t ends_ms = p->connect_until_ms < p->ends_ms ? p->connect_until_ms
+                                                                     : p->ends_ms;
+            if (grant_applies(p) && ends_ms > span_ends_ms) {
+                span_ends_ms = ends_ms;
             }
             if (p->expires_at_ms > q.now_ms && p->expires_at_ms < expiry_ms) {
                 expiry_ms = p->expires_at_ms;
@@ -325,7 +356,11 @@ static int put_grant(const struct explanation *e, const struct grant_part *p, st
                         : describe_state(p, &e->question.device));
     access_put_text(w, &d, "accounts", p->accounts);
     mp_doc_str(w, &d, "record", access_record_name(p->record));
-    mp_doc_time(w, &d, "expires_at", zero_if_never(p->expires_at_ms));
+    /* The end of a confirmation is no expiry of the grant. */
+    mp_doc_time(w, &d, "expires_at",
+                zero_if_never(p->grant->confirm_ms != 0 && !p->grant->approval
+                                  ? p->grant->expires_at_ms
+                                  : p->expires_at_ms));
     mp_doc_end(w, &d);
     return rc < 0 ? rc : 0;
 }
@@ -361,36 +396,57 @@ static int name_device(const struct explanation *e, const char *id, char ret[NAM
     return rc < 0 ? rc : 0;
 }
 
+static bool depends_on_presence(const struct access_case *c)
+{
+    bool found = false;
+    for (size_t i = 0; !found && i < c->count; i++) {
+        found = c->grants[i].confirm_ms != 0 || c->grants[i].needs_approved_device;
+    }
+    return found;
+}
+
 /* Returns 1 if the device has another verdict or lacks keyless SSH, and was written. */
 static int put_device(const struct explanation *e, const char *id, struct mp_writer *w)
 {
     char grant_id[UUID_TEXT_MAX], name[NAME_MAX_BYTES + 1];
     struct access_accounts accounts, usual;
     struct access_question q;
-    struct access_decision decision;
+    struct access_result own = {.capacity = 0};
+    struct access_decision *decision = &own.decision;
     struct mp_doc d;
-    int rc = question_for_device(e, id, &q, grant_id);
+    const bool has_own_facts = depends_on_presence(&e->result.facts);
+    int rc = question_for_device(
+        e, id, strcmp(id, e->question.device.id) == 0 ? e->question.device.entry_node_id : "", &q,
+        grant_id);
     rc = rc != 0 ? rc : name_device(e, id, name);
+    if (rc == 0 && has_own_facts) {
+        rc = explain_evaluate(e, &(struct access_pair){e->kind, e->subject_id, e->resource_id}, &q,
+                              &own);
+    } else if (rc == 0) {
+        access_decide(&e->result.facts, &q, decision);
+    }
     if (rc != 0) {
+        access_result_fini(&own);
         return rc;
     }
-    access_decide(&e->result.facts, &q, &decision);
-    access_sum_accounts(&decision, &accounts);
+    access_sum_accounts(decision, &accounts);
     access_sum_accounts(&e->result.decision, &usual);
-    const bool same_verdict = decision.verdict == e->result.decision.verdict;
-    if (same_verdict && decision.verdict == ACCESS_ALLOW && e->account[0] == '\0' &&
+    const bool same_verdict = decision->verdict == e->result.decision.verdict &&
+                              (!has_own_facts || strcmp(reason_name(decision),
+                                                        reason_name(&e->result.decision)) == 0);
+    if (same_verdict && decision->verdict == ACCESS_ALLOW && e->account[0] == '\0' &&
         e->result.facts.resource.kind == RESOURCE_SSH && usual.allowed[0] != '\0' &&
         accounts.allowed[0] == '\0') {
-        decision.reason = ACCESS_NO_ACCOUNT; /* It can connect, but not without a key. */
+        decision->reason = ACCESS_NO_ACCOUNT; /* It can connect, but not without a key. */
     } else if (same_verdict) {
-        access_decision_fini(&decision);
+        access_result_fini(&own);
         return 0;
     }
     mp_doc_begin(w, &d);
     mp_doc_str(w, &d, "name", name);
-    put_decision(e, &q.device, &decision, w, &d);
+    put_decision(e, &q.device, decision, w, &d);
     mp_doc_end(w, &d);
-    access_decision_fini(&decision);
+    access_result_fini(&own);
     return 1;
 }
 
@@ -445,8 +501,14 @@ static int put_answer(const struct explanation *e, struct mp_writer *w)
     mp_doc_time(w, &d, "at", e->question.now_ms);
     mp_doc_time(w, &d, "until", decision->verdict == ACCESS_ALLOW ? zero_if_never(find_end(e)) : 0);
     mp_doc_int(w, &d, "grant_count", (int64_t)decision->count);
+    int rc = 0;
+    if (access_put_confirmations(decision, e->account, w, &d) && e->about_caller) {
+        rc = access_put_confirming_device(e->db, &e->question.device, w, &d);
+    }
     mp_doc_key(w, &d, "grants");
-    int rc = put_grants(e, w);
+    if (rc == 0) {
+        rc = put_grants(e, w);
+    }
     mp_doc_key(w, &d, "near_misses");
     rc = rc != 0 ? rc : explain_put_near_misses(e, w);
     if (e->about_caller && !e->sees_cluster && of_resource == ACCESS_DENY) {
@@ -506,7 +568,7 @@ int access_explain(struct fsm *f, const struct explain_query *query, struct mp_w
     }
     int rc = read_arguments(&e, em);
     rc = rc != 0 ? rc : find_pair(&e, em);
-    rc = rc != 0 ? rc : load_device(&e);
+    rc = rc != 0 ? rc : load_device(&e, em);
     if (rc == 0 && e.resource_id[0] == '\0') {
         decide_concealed(&e);
     } else if (rc == 0) {

@@ -100,6 +100,29 @@ static int suggest_request(struct command_list *l, const struct access_grant *g)
     return rc < 0 ? rc : 0;
 }
 
+static void suggest_confirmation(struct command_list *l, const struct access_grant *g)
+{
+    const struct explanation *e = l->e;
+    const bool names_account = e->account[0] != '\0' &&
+                               e->result.facts.resource.kind == RESOURCE_SSH;
+    char *target = xasprintf("%s%s%s", names_account ? e->account : "", names_account ? "@" : "",
+                             e->resource);
+    add(l, "rap access confirm", target);
+    put_command(l, "user", "confirm_access", g->id);
+    free(target);
+}
+
+/* Without a device that can be approved, the administrator must choose the node. */
+static int suggest_device_approval(struct command_list *l)
+{
+    char node[NAME_MAX_BYTES + 1];
+    const int rc = access_device_name_node(l->e->db, &l->e->question.device, node);
+    add(l, "rap device approve", node[0] == '\0' ? "NODE" : node);
+    buf_add_str(&l->text, " --fingerprint FINGERPRINT");
+    put_command(l, "administrator", "approve_device", node[0] == '\0' ? NULL : node);
+    return rc;
+}
+
 /* Only the subject's own grant is changed, because a change of a shared grant would widen the access of others. Returns 1 if it
  * suggested a command. */
 static int suggest_grant_set(struct command_list *l, const struct access_grant *closest)
@@ -220,6 +243,13 @@ static int suggest(struct command_list *l)
     }
     if (closest != NULL && (grant_applies(closest) || closest->state == GRANT_NO_ROOM)) {
         return 0;
+    }
+    if (closest != NULL && closest->state == GRANT_UNCONFIRMED) {
+        suggest_confirmation(l, closest->grant);
+        return 0;
+    }
+    if (closest != NULL && closest->state == GRANT_DEVICE_UNAPPROVED) {
+        return suggest_device_approval(l);
     }
     const bool requestable = closest != NULL && closest->state == GRANT_REQUESTABLE;
     if (requestable && e->kind == SUBJECT_USER) {

@@ -1,5 +1,6 @@
 #include "authority/nouns/access/grants/candidates.h"
 
+#include "authority/nouns/access/confirmation.h"
 #include "authority/nouns/access/grants/candidates_impl.h"
 #include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_schedule.h"
@@ -49,6 +50,10 @@ int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_gran
                                  .temporary = !db_col_is_null(row, "parent_grant_id"),
                                  .approval = db_col_int(row, "approval") != 0,
                                  .excludes_wireguard = !db_col_is_null(row, "wireguard")};
+    if (db_has_col(row, "confirm_ms")) {
+        ret->confirm_ms = db_col_int(row, "confirm_ms");
+        ret->needs_approved_device = !db_col_is_null(row, "devices");
+    }
     if (rc == 0 && (ret->role_terms & ROLE_TERM_SEPARATE) != 0) {
         rc = grant_roles_load(db, db_col_text(row, "id"), &roles);
     }
@@ -75,6 +80,41 @@ int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_gran
     }
     ret->zone_rule = blob_str(zone_rule);
     return rc;
+}
+
+#define IS_AUTHORITY(node) \
+    "EXISTS (SELECT 1 FROM cluster_authorities WHERE node_id = " node " AND status <> 'removed')"
+
+/* A browser can enter at any authority, so its confirmations have the cluster's ID as their entry node. */
+int candidates_load_presence(struct db *db, const char *user_id, const struct access_question *q,
+                             struct access_grant *g)
+{
+    if (q->assume_presence || (g->confirm_ms == 0 && !g->needs_approved_device)) {
+        return 0;
+    }
+    /* clang-format off */
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT (SELECT max(" SQL_WINDOW_END ") FROM access_confirmations c WHERE c.device_id = ?2 AND c.grant_id = g.id AND"
+        " c.entry_node_id IN (?3, iif(" IS_AUTHORITY("?3") ", g.cluster_id, ?3))) AS window_ends,"
+        " EXISTS (SELECT 1 FROM admin_users WHERE id = ?4 AND peer_id IS NULL) AND NOT EXISTS (SELECT 1 FROM admin_login_codes"
+        " WHERE user_id = ?4 AND robot = 1) AS can_confirm,"
+        " EXISTS (SELECT 1 FROM nodes n WHERE n.id = ?3 AND n.approved_at IS NOT NULL AND (n.device_id IS NULL OR"
+        " (SELECT user_id FROM admin_devices WHERE id = n.device_id) = ?4)) AND NOT " IS_AUTHORITY("?3") " AS approved"
+        " FROM access_grants g WHERE g.id = ?1",
+        g->id);
+    /* clang-format on */
+    db_bind_text(st, q->device.id);
+    db_bind_text(st, q->device.entry_node_id);
+    db_bind_text(st, user_id);
+    const int rc = db_step(st);
+    if (rc == 1) {
+        g->presence = (struct grant_presence){.window_ends_ms = db_col_int(st, "window_ends"),
+                                              .can_confirm = db_col_int(st, "can_confirm") != 0,
+                                              .node_is_approved = db_col_int(st, "approved") != 0};
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
 }
 
 static enum resource_kind read_resource_kind(struct db_stmt *row)
@@ -188,6 +228,9 @@ int access_evaluate(struct db *db, const struct access_pair *pair, const struct 
     if (rc == 0) {
         rc = load_subject(db, pair, ret);
     }
+    for (size_t i = 0; rc == 0 && i < ret->facts.count; i++) {
+        rc = candidates_load_presence(db, pair->subject_id, q, &ret->grants[i]);
+    }
     if (rc == 0) {
         access_decide(&ret->facts, q, &ret->decision);
     }
@@ -209,9 +252,9 @@ int access_device_load(struct db *db, const char *device_id, const char *entry_n
 {
     struct db_stmt *st = fsm_select(
         db,
-        "SELECT d.organization_id, d.expires_at, d.gateway_node_id, EXISTS (SELECT 1 FROM"
-        " cluster_authorities WHERE node_id = ?2 AND status <> 'removed') AS at_authority FROM"
-        " (SELECT 1) LEFT JOIN admin_devices d ON d.id = ?1",
+        "SELECT d.organization_id, d.expires_at, d.gateway_node_id, " IS_AUTHORITY(
+            "?2") " AS at_authority FROM"
+                  " (SELECT 1) LEFT JOIN admin_devices d ON d.id = ?1",
         device_id);
     db_bind_text(st, entry_node_id);
     const int rc = db_step(st);
@@ -223,8 +266,39 @@ int access_device_load(struct db *db, const char *device_id, const char *entry_n
                                       .ends_ms = db_col_int(st, "expires_at")};
         text_copy(ret->organization, sizeof ret->organization,
                   blob_str(db_col_text(st, "organization_id")));
+        text_copy(ret->id, sizeof ret->id, blob_str(device_id));
+        text_copy(ret->entry_node_id, sizeof ret->entry_node_id, blob_str(entry_node_id));
     }
     db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+/* A device enters at the host on which it logged in, or at its own client node. A browser has neither, and enters at an authority. */
+int access_device_load_own(struct db *db, const char *device_id, const char *entry_node_id,
+                           struct access_device *ret)
+{
+    char node_id[UUID_TEXT_MAX] = "";
+    if (entry_node_id[0] != '\0') {
+        return access_device_load(db, device_id, entry_node_id, ret);
+    }
+    const int rc = fsm_one_text(
+        fsm_select(db,
+                   "SELECT coalesce(node_id, (SELECT id FROM nodes WHERE device_id = ?1), (SELECT"
+                   " node_id FROM cluster_authorities WHERE status <> 'removed')) AS id FROM"
+                   " admin_devices WHERE id = ?1",
+                   device_id),
+        node_id, sizeof node_id);
+    return rc < 0 ? rc : access_device_load(db, device_id, node_id, ret);
+}
+
+int access_device_name_node(struct db *db, const struct access_device *device,
+                            char ret[NAME_MAX_BYTES + 1])
+{
+    ret[0] = '\0';
+    const int rc = fsm_one_text(
+        fsm_select(db, "SELECT name FROM nodes WHERE id = ?1 AND NOT " IS_AUTHORITY("?1"),
+                   device->kind == DEVICE_WIREGUARD ? "" : device->entry_node_id),
+        ret, NAME_MAX_BYTES + 1);
     return rc < 0 ? rc : 0;
 }
 

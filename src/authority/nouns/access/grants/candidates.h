@@ -35,6 +35,12 @@ void access_result_fini(struct access_result *r);
 /* The limits of this device when it enters at this node. device_id is "" for the node's own key. */
 int access_device_load(struct db *db, const char *device_id, const char *entry_node_id,
                        struct access_device *ret);
+/* The same, except that an entry_node_id of "" means the device's usual entry node. */
+int access_device_load_own(struct db *db, const char *device_id, const char *entry_node_id,
+                           struct access_device *ret);
+/* The name of the node whose approval would admit the device. It is "" for a device that cannot be approved. */
+int access_device_name_node(struct db *db, const struct access_device *device,
+                            char ret[NAME_MAX_BYTES + 1]);
 
 /* The column id: the resources, from first_id on and sorted, for which a user has a grant that requires approval. `named` is NULL for
  * all, or NAME, ORGANIZATION/NAME or an id. */

@@ -5,15 +5,16 @@
 #include "authority/nouns/access/grants/coverage.h"
 #include "authority/nouns/access/grants/evaluate.h"
 
-#define GRANT_COLUMNS                                                                            \
-    "g.id, g.subject_kind, g.subject_id, g.reviewers_team_id, g.hours, g.ssh_logins,"             \
-    " g.access_rules, g.expires_at, g.max_session_ms, g.record, g.clipboard, g.parent_grant_id," \
-    " g.approval, g.wireguard, g.role_terms"
+/* The columns depend on the level, which the evaluator's input must not: a caller could get it wrong, and lose a term. */
+#define GRANT_COLUMNS "g.*"
 
 #define RESOURCE_COLUMNS "r.id, r.organization_id, r.protocol, r.record, r.self_service, r.has_roles"
 
 /* The caller frees ret->memory, also after an error. */
 int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_grant *ret);
+/* Fills in g->presence. It reads nothing unless the grant has a term that the question does not assume. */
+int candidates_load_presence(struct db *db, const char *user_id, const struct access_question *q,
+                             struct access_grant *g);
 void candidates_read_resource(struct db_stmt *row, struct access_resource *ret);
 void candidates_read_user(struct db_stmt *row, struct access_subject *ret);
 int candidates_load_resource(struct db *db, const char *id, struct access_resource *ret);

@@ -8,6 +8,7 @@
 /* Of an encoded lease_grant, without its texts. */
 #define LEASE_GRANT_FIXED_BYTES 40
 #define ZONE_RULE_FIXED_BYTES 4
+#define WINDOW_BYTES 10
 
 static int64_t earlier(int64_t a, int64_t b)
 {
@@ -148,6 +149,18 @@ static bool excludes_device(const struct access_device *device, const struct gra
            (p->accounts[0] != '\0' && device->organization[0] != '\0');
 }
 
+static bool needs_confirmation(const struct access_question *q, const struct access_grant *g)
+{
+    return g->confirm_ms != 0 && !q->assume_presence;
+}
+
+/* The entry node of a WireGuard device is its gateway, whose approval says nothing about the device. */
+static bool lacks_approval(const struct access_question *q, const struct access_grant *g)
+{
+    return g->needs_approved_device && !q->assume_presence &&
+           (!g->presence.node_is_approved || q->device.kind == DEVICE_WIREGUARD);
+}
+
 static enum grant_state state_of(const struct access_case *c, const struct access_question *q,
                                  const struct grant_part *p, bool approved)
 {
@@ -161,6 +174,13 @@ static enum grant_state state_of(const struct access_case *c, const struct acces
     if (excludes_device(&q->device, p)) {
         return GRANT_EXCLUDES_DEVICE;
     }
+    if (needs_confirmation(q, p->grant) &&
+        (!p->grant->presence.can_confirm || q->device.kind == DEVICE_WIREGUARD)) {
+        return GRANT_CANNOT_CONFIRM;
+    }
+    if (lacks_approval(q, p->grant)) {
+        return GRANT_DEVICE_UNAPPROVED;
+    }
     if (p->record == RECORD_MUST && !can_record(c->resource.kind, q->device.kind, p->grant)) {
         return GRANT_CANNOT_RECORD;
     }
@@ -171,7 +191,10 @@ static enum grant_state state_of(const struct access_case *c, const struct acces
     if (p->ends_ms <= q->now_ms) {
         return GRANT_OUTSIDE_HOURS;
     }
-    return p->grant->approval && !approved ? GRANT_REQUESTABLE : GRANT_ADDS;
+    if (p->grant->approval && !approved) {
+        return GRANT_REQUESTABLE;
+    }
+    return p->connect_until_ms <= q->now_ms ? GRANT_UNCONFIRMED : GRANT_ADDS;
 }
 
 static bool is_held(const struct access_question *q, const struct access_grant *g)
@@ -184,6 +207,24 @@ int64_t grant_lease_life_ms(const struct access_grant *g)
     return g->max_session_ms == ACCESS_NEVER ? LEASE_LIFE_MS : g->max_session_ms;
 }
 
+/* Connections outlast their window by one lifetime of a lease. A subnet's filter tracks no connections, so its traffic stops with the
+ * window. An approval belongs to its lease and is never longer than that lifetime, so such a lease waits for the confirmation. */
+static void apply_window(enum resource_kind kind, int64_t now_ms, bool approved,
+                         struct grant_part *p)
+{
+    const int64_t window_ends_ms = p->grant->presence.window_ends_ms;
+    const int64_t last_ms = window_ends_ms +
+                            (kind == RESOURCE_SUBNET ? 0 : grant_lease_life_ms(p->grant));
+    if (approved) {
+        p->connect_until_ms = window_ends_ms == 0 ? ACCESS_LONG_AGO_MS : window_ends_ms;
+    } else if (last_ms > now_ms) {
+        p->connect_until_ms = window_ends_ms;
+        p->expires_at_ms = earlier(p->expires_at_ms, last_ms);
+    } else {
+        p->connect_until_ms = 0;
+    }
+}
+
 static struct grant_part part_of(const struct access_case *c, const struct access_question *q,
                                  const struct access_grant *g)
 {
@@ -192,11 +233,15 @@ static struct grant_part part_of(const struct access_case *c, const struct acces
         .grant = g,
         .record = record_of(&c->resource, g),
         .clipboard_shut = c->resource.kind == RESOURCE_DESKTOP ? g->clipboard_shut : 0,
-        .expires_at_ms = g->expires_at_ms};
+        .expires_at_ms = g->expires_at_ms,
+        .connect_until_ms = ACCESS_NEVER};
     find_accounts(c, &q->device, &p);
     if (approved) {
         const int64_t longest_ms = q->now_ms + grant_lease_life_ms(g);
         p.expires_at_ms = earlier(p.expires_at_ms, earlier(q->approved_until_ms, longest_ms));
+    }
+    if (needs_confirmation(q, g)) {
+        apply_window(c->resource.kind, q->now_ms, approved, &p);
     }
     p.ends_ms = end_from(&p, q, q->now_ms);
     p.state = state_of(c, q, &p, approved);
@@ -208,7 +253,7 @@ static struct grant_part part_of(const struct access_case *c, const struct acces
 static int compare_parts(const void *a, const void *b)
 {
     const struct grant_part *const parts[] = {a, b};
-    enum { KEYS = 11 };
+    enum { KEYS = 12 };
     int64_t keys[2][KEYS];
     for (size_t i = 0; i < 2; i++) {
         const struct grant_part *p = parts[i];
@@ -217,6 +262,7 @@ static int compare_parts(const void *a, const void *b)
             g->approval,
             g->temporary &&
                 p->accounts[0] != '\0', /* an account has its own terms under any lease */
+            g->confirm_ms != 0,
             p->record == RECORD_MUST,
             __builtin_popcount(p->clipboard_shut),
             g->temporary,
@@ -270,7 +316,7 @@ static bool schedule_includes(const struct access_grant *a, const struct access_
 static bool includes(enum resource_kind kind, const struct grant_part *a,
                      const struct grant_part *b)
 {
-    return a->expires_at_ms >= b->expires_at_ms &&
+    return a->expires_at_ms >= b->expires_at_ms && a->connect_until_ms >= b->connect_until_ms &&
            a->grant->max_session_ms >= b->grant->max_session_ms && a->record <= b->record &&
            schedule_includes(a->grant, b->grant) &&
            is_absent_or_same(a->grant->access_rules, b->grant->access_rules) &&
@@ -281,7 +327,7 @@ static size_t bytes_in_lease(const struct grant_part *p)
 {
     const size_t zone_bytes = p->grant->zone_rule.len;
     return LEASE_GRANT_FIXED_BYTES + strlen(p->accounts) + strlen(p->grant->hours) +
-           strlen(p->grant->access_rules) +
+           strlen(p->grant->access_rules) + (p->grant->confirm_ms == 0 ? 0 : WINDOW_BYTES) +
            (zone_bytes == 0 ? 0 : ZONE_RULE_FIXED_BYTES + zone_bytes);
 }
 
@@ -321,12 +367,13 @@ static void add_other_grants(struct access_decision *d, enum resource_kind kind,
 {
     for (struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
         const bool later = p->state == GRANT_OUTSIDE_HOURS && !p->grant->approval;
-        if (p->state == GRANT_ADDS || later) {
+        const bool joins = p->state == GRANT_ADDS || p->state == GRANT_UNCONFIRMED || later;
+        if (joins && p->connect_until_ms != 0) {
             const enum grant_state state = state_beside(lease, kind, p);
             if (state == GRANT_ADDS) {
                 add_member(lease, p);
             }
-            p->state = later ? p->state : state;
+            p->state = p->state == GRANT_ADDS ? state : p->state;
         }
     }
 }
@@ -361,15 +408,30 @@ static int64_t lease_end(const struct lease_members *lease, const struct access_
     return until_ms;
 }
 
+/* The grant that keeps a lease after its window: the held one, or the first. */
+static struct grant_part *find_closed_window(const struct access_decision *d,
+                                             const struct access_question *q)
+{
+    struct grant_part *first = NULL;
+    for (struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
+        if (p->state == GRANT_UNCONFIRMED && p->connect_until_ms != 0 &&
+            (first == NULL || is_held(q, p->grant))) {
+            first = p;
+        }
+    }
+    return first;
+}
+
 static void build_lease(struct access_decision *d, const struct access_case *c,
                         const struct access_question *q)
 {
     struct lease_members lease = {.count = 0};
     struct grant_part *chosen = prefer_held(d, q, GRANT_ADDS, "");
-    if (chosen == NULL) {
+    if (chosen != NULL) {
+        chosen->state = GRANT_CHOSEN;
+    } else if ((chosen = find_closed_window(d, q)) == NULL) {
         return;
     }
-    chosen->state = GRANT_CHOSEN;
     add_member(&lease, chosen);
     add_other_grants(d, c->resource.kind, &lease);
     d->chosen = chosen;
@@ -403,6 +465,9 @@ static enum access_verdict verdict_of(enum grant_state state)
             return ACCESS_ALLOW;
         case GRANT_REQUESTABLE:
             return ACCESS_REQUEST;
+        case GRANT_UNCONFIRMED:
+        case GRANT_DEVICE_UNAPPROVED:
+        case GRANT_CANNOT_CONFIRM:
         case GRANT_SHADOWED:
         case GRANT_NO_ROOM:
         case GRANT_OUTSIDE_HOURS:

@@ -9,6 +9,7 @@
 #include "wire/messages/ssh_login.h"
 
 #define ACCESS_NEVER INT64_MAX
+#define ACCESS_LONG_AGO_MS 1 /* the end of a window that has never been open */
 /* Columns, messages and answers have 0 for ACCESS_NEVER. */
 static inline int64_t zero_if_never(int64_t ms)
 {
@@ -58,6 +59,14 @@ enum role_term {
 void access_find_roles(unsigned role_terms, struct blob logins, struct blob option,
                        char ret[SSH_LOGINS_MAX_BYTES + 1]);
 
+/* What the device and entry node of the question have shown, for a grant with --confirm or --devices. Zeroed, it opens neither. */
+struct grant_presence {
+    int64_t window_ends_ms; /* of their last confirmation of the grant; 0: there is none */
+    bool can_confirm;       /* the subject is a user, and neither a guest nor a service account */
+    bool
+        node_is_approved; /* never at an authority, where browsers enter, or at another user's client node */
+};
+
 /* A row of access_grants. No string is NULL, and "" stands for an option that is not set. */
 struct access_grant {
     const char *id, *subject_id, *reviewers_team_id;
@@ -66,12 +75,14 @@ struct access_grant {
     char *memory;           /* of those strings, if the grant owns them */
     int64_t expires_at_ms;  /* or ACCESS_NEVER */
     int64_t max_session_ms; /* or ACCESS_NEVER */
+    int64_t confirm_ms;     /* 0: it needs no confirmation */
+    struct grant_presence presence;
     enum access_record record;
     unsigned clipboard_shut; /* enum batch_way */
     unsigned role_terms;     /* enum role_term */
     bool of_team;
     bool temporary; /* an approved access request created it */
-    bool approval, excludes_wireguard;
+    bool approval, excludes_wireguard, needs_approved_device;
 };
 
 /* The grants of one subject that cover one resource, in any order. */
@@ -90,17 +101,20 @@ enum device_kind {
     DEVICE_WIREGUARD,
 };
 
-/* A zeroed device has no limits. */
+/* A zeroed device has no limits, but it is neither confirmed nor approved. */
 struct access_device {
     enum device_kind kind;
     char organization[ORGANIZATION_MAX_BYTES + 1]; /* the only one that it can use; "": all */
     int64_t ends_ms;                               /* of its login; 0: never */
+    char id[UUID_TEXT_MAX], entry_node_id[UUID_TEXT_MAX]; /* select each grant's `presence` */
 };
 
 struct access_question {
     struct access_device device;
     int64_t now_ms;
     bool ignore_hours; /* as if every schedule were open */
+    /* As if no grant had --confirm or --devices. This is for questions that concern no particular device, and never for a lease. */
+    bool assume_presence;
     /* NULL or "": the resource itself. Of a list "dev,root", one grant must open all. */
     const char *account;
     /* The grant of an existing lease or request, or NULL. It is preferred for as long as it applies. */
@@ -126,12 +140,15 @@ enum grant_state {
     GRANT_CHOSEN,    /* the lease is issued under it */
     GRANT_ADDS,      /* it adds accounts, access rules or time to the lease */
     GRANT_REDUNDANT, /* it applies, but another grant allows all that it does */
+    GRANT_UNCONFIRMED, /* it opens no new connection, but the lease keeps it for those that are open */
     GRANT_REQUESTABLE,
     GRANT_SHADOWED, /* a desktop has one recording mode and one clipboard setting, and the chosen grant's differ */
     GRANT_NO_ROOM, /* the lease has reached its limit of grants */
     GRANT_OUTSIDE_HOURS,
     GRANT_REQUIRES_BROWSER,
     GRANT_CANNOT_RECORD,
+    GRANT_DEVICE_UNAPPROVED,
+    GRANT_CANNOT_CONFIRM,
     GRANT_EXCLUDES_DEVICE, /* a WireGuard device, or one that is limited to an organization and so gets no roles */
     GRANT_NO_ROLE, /* it gives no role of this database, not even the default one */
     GRANT_EXPIRED,
@@ -145,8 +162,11 @@ struct grant_part {
     char accounts[SSH_LOGINS_MAX_BYTES + 1];
     enum access_record record; /* includes what the resource requires */
     unsigned clipboard_shut;
-    int64_t expires_at_ms; /* the grant's expiry, or the end of its approval */
-    int64_t ends_ms;       /* the same, or the end of the current span of its schedule */
+    int64_t
+        expires_at_ms; /* the grant's expiry, or the end of its approval or of its confirmed connections */
+    int64_t ends_ms; /* the same, or the end of the current span of its schedule */
+    /* New connections can begin before this time. It is ACCESS_NEVER without --confirm, and 0 if no lease can have the grant. */
+    int64_t connect_until_ms;
     /* The serving node gets the grant with its conditions. That includes a grant whose schedule begins later. */
     bool in_lease;
 };
@@ -156,7 +176,8 @@ struct access_decision {
     enum access_reason reason;
     /* The grant that allows the account, that a request would be for, or that comes closest. NULL if there is none. */
     const struct grant_part *decisive;
-    /* The grant of the lease, whatever the account. NULL if there can be no active lease. */
+    /* The grant of the lease, whatever the account. NULL if there can be no active lease. If it is GRANT_UNCONFIRMED, an existing
+     * lease continues, but no new one is issued. */
     const struct grant_part *chosen;
     /* With `chosen`: the end of a lease that is issued now, which other grants can extend. */
     int64_t until_ms;

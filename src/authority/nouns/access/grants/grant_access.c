@@ -1,5 +1,5 @@
 /* The access reviews: a user's resources (`rap user show`) and a resource's users (`rap grant who`). Each has one row for each grant,
- * with the grant's state on a device that has no limits. */
+ * with the grant's state on a confirmed and approved device that has no limits. */
 #include "authority/nouns/access/grants/listing.h"
 #include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/summary.h"
@@ -121,12 +121,13 @@ static int put_review(struct db *db, struct review *r, const char *id,
     if (separator != NULL) {
         *separator = '\0';
     }
-    const struct access_listing listing = {.question = {.now_ms = args->now_ms},
-                                           .after_name = r->after_name,
-                                           .after_id = "",
-                                           .page_rows = r->limit,
-                                           .visit = put_review_rows,
-                                           .data = r};
+    const struct access_listing listing = {
+        .question = {.now_ms = args->now_ms, .assume_presence = true},
+        .after_name = r->after_name,
+        .after_id = "",
+        .page_rows = r->limit,
+        .visit = put_review_rows,
+        .data = r};
     mp_doc_begin(r->w, &d);
     mp_doc_key(r->w, &d, "items");
     r->at = mp_list_begin(r->w);

@@ -27,7 +27,7 @@ static int load_known_grant(struct walk *w, const char *id, struct known_grant *
 {
     struct db_stmt *st = fsm_select(
         w->db,
-        "SELECT " GRANT_COLUMNS ", g.name, t.name AS team_name, " FSM_GRANT_TARGET_OR(
+        "SELECT " GRANT_COLUMNS ", t.name AS team_name, " FSM_GRANT_TARGET_OR(
             "NULL") " AS selected_by, " FSM_GRANT_MAX_SESSION
                     " FROM access_grants g LEFT JOIN teams t ON"
                     " g.subject_kind = 'team' AND t.id = g.subject_id WHERE g.id = ?",
@@ -46,7 +46,10 @@ static int load_known_grant(struct walk *w, const char *id, struct known_grant *
         HASH_ADD_KEYPTR(hh, w->known, k->grant.id, strlen(id), k);
     }
     db_done(st);
-    return rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return candidates_load_presence(w->db, w->entry.user_id, &w->listing->question, &(*ret)->grant);
 }
 
 static int add_to_entry(struct walk *w, const char *grant_id)

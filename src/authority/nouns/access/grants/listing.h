@@ -36,7 +36,8 @@ struct access_listing {
 /* Visits the resources that a user's grants cover, sorted by name and ID. */
 int access_each_resource(struct db *db, const char *user_id, const struct access_listing *listing);
 /* Visits the subjects of a resource's grants, sorted by name, from after_name on. A team is replaced by its members. The other subjects
- * are called "node:NAME", "group:NAME" and "network:NAME", and each is decided by its own grants alone. */
+ * are called "node:NAME", "group:NAME" and "network:NAME", and each is decided by its own grants alone. The question
+ * must assume presence, because a grant is read once for all subjects. */
 int access_each_subject(struct db *db, const char *resource_id,
                         const struct access_listing *listing);
 

@@ -1,5 +1,9 @@
 #include "authority/nouns/access/grants/summary.h"
 
+#include "authority/state/fsm_impl.h"
+
+#define CONFIRMATIONS_LISTED_MAX 16
+
 const char *access_verdict_name(enum access_verdict verdict)
 {
     static const char *const names[] = {
@@ -16,6 +20,8 @@ const char *grant_state_name(enum grant_state state)
             return "adds";
         case GRANT_REDUNDANT:
             return "redundant";
+        case GRANT_UNCONFIRMED:
+            return "unconfirmed";
         case GRANT_REQUESTABLE:
             return "requestable";
         case GRANT_SHADOWED:
@@ -28,6 +34,10 @@ const char *grant_state_name(enum grant_state state)
             return "requires_browser";
         case GRANT_CANNOT_RECORD:
             return "cannot_record";
+        case GRANT_DEVICE_UNAPPROVED:
+            return "device_unapproved";
+        case GRANT_CANNOT_CONFIRM:
+            return "cannot_confirm";
         case GRANT_EXCLUDES_DEVICE:
             return "excludes_device";
         case GRANT_NO_ROLE:
@@ -59,8 +69,12 @@ bool grant_can_matter(const struct access_decision *d, const struct grant_part *
     if (d->reason != ACCESS_BY_GRANT) {
         return false;
     }
-    if (p->state == GRANT_REDUNDANT) { /* but perhaps not on a WireGuard device */
-        return d->chosen->grant->excludes_wireguard && !p->grant->excludes_wireguard;
+    if (p->state == GRANT_REDUNDANT) { /* but perhaps not on every device */
+        const struct access_grant *chosen = d->chosen->grant, *g = p->grant;
+        return (chosen->excludes_wireguard && !g->excludes_wireguard) ||
+               (chosen->needs_approved_device && !g->needs_approved_device) ||
+               (chosen->confirm_ms != 0 &&
+                (g->confirm_ms == 0 || g->confirm_ms > chosen->confirm_ms));
     }
     return p->state <= GRANT_OUTSIDE_HOURS;
 }
@@ -84,6 +98,52 @@ void access_sum_accounts(const struct access_decision *d, struct access_accounts
     }
     const char *added = all + len + (all[len] == ',');
     memcpy(ret->requestable, added, strlen(added) + 1);
+}
+
+bool access_put_confirmations(const struct access_decision *decision, const char *account,
+                              struct mp_writer *w, struct mp_doc *d)
+{
+    size_t at = 0;
+    uint32_t count = 0;
+    for (size_t i = 0; i < decision->count && count < CONFIRMATIONS_LISTED_MAX; i++) {
+        const struct grant_part *p = &decision->parts[i];
+        struct mp_doc row;
+        if (decision->reason != ACCESS_BY_GRANT || p->grant->confirm_ms == 0 ||
+            p->state > GRANT_UNCONFIRMED || !accounts_include(p->accounts, account)) {
+            continue;
+        }
+        if (count++ == 0) {
+            mp_doc_key(w, d, "confirmations");
+            at = mp_list_begin(w);
+        }
+        mp_doc_begin(w, &row);
+        mp_doc_str(w, &row, "grant_id", p->grant->id);
+        access_put_text(w, &row, "accounts", p->accounts);
+        mp_doc_int(w, &row, "confirm_ms", p->grant->confirm_ms);
+        mp_doc_time(w, &row, "confirmed_until", grant_applies(p) ? p->connect_until_ms : 0);
+        mp_doc_end(w, &row);
+    }
+    if (count > 0) {
+        mp_list_end(w, at, count);
+    }
+    return count > 0;
+}
+
+int access_put_confirming_device(struct db *db, const struct access_device *device,
+                                 struct mp_writer *w, struct mp_doc *d)
+{
+    char entry_id[UUID_TEXT_MAX];
+    const int rc = fsm_one_text(
+        fsm_select(db,
+                   "SELECT coalesce((SELECT cluster_id FROM cluster_authorities WHERE node_id = ?1 "
+                   "AND status <> 'removed'), ?1)",
+                   device->entry_node_id),
+        entry_id, sizeof entry_id);
+    if (rc == 1) {
+        access_put_text(w, d, "confirm_device_id", device->id);
+        access_put_text(w, d, "confirm_node_id", entry_id);
+    }
+    return rc < 0 ? rc : 0;
 }
 
 void access_sum_rules(const struct access_decision *d, struct buf *out)

@@ -4,6 +4,7 @@
 
 #include "authority/nouns/access/grants/evaluate.h"
 #include "base/buf.h"
+#include "base/db.h"
 
 /* These names are part of the API. */
 const char *access_verdict_name(enum access_verdict verdict);
@@ -27,6 +28,14 @@ struct access_accounts {
     char requestable[ACCOUNTS_LISTED_MAX_BYTES + 1]; /* only those that are not allowed */
 };
 void access_sum_accounts(const struct access_decision *d, struct access_accounts *ret);
+/* Writes the member `confirmations`: the grants for the account that a confirmation opens, or has opened. Returns false and writes
+ * nothing if there are none. The account "" stands for all. */
+bool access_put_confirmations(const struct access_decision *decision, const char *account,
+                              struct mp_writer *w, struct mp_doc *d);
+/* Writes confirm_device_id and confirm_node_id, which access_confirm takes with those grants. */
+int access_put_confirming_device(struct db *db, const struct access_device *device,
+                                 struct mp_writer *w, struct mp_doc *d);
+
 /* Appends the rules that a tunnel has now, or would have once it may open, as far as they fit. Appends nothing for a whole subnet. */
 void access_sum_rules(const struct access_decision *d, struct buf *out);
 

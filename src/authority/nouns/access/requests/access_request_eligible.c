@@ -79,7 +79,7 @@ static int put_eligible_resource(struct eligible_page *page, const struct access
 static int put_eligible_rows(struct eligible_page *page, const struct access_viewer *viewer,
                              const char *named, int64_t now_ms)
 {
-    struct access_question q = {.now_ms = now_ms, .ignore_hours = true};
+    struct access_question q = {.now_ms = now_ms, .ignore_hours = true, .assume_presence = true};
     char first_id[UUID_TEXT_MAX];
     int rc = 0, more = 0;
     text_copy(q.device.organization, sizeof q.device.organization,

@@ -29,6 +29,8 @@ static const struct grant_part *find_part(const struct access_decision *d, const
 static bool is_no_stricter(const struct access_grant *a, const struct access_grant *b)
 {
     return a->record <= b->record && (a->clipboard_shut & ~b->clipboard_shut) == 0 &&
+           (a->confirm_ms == 0 || (b->confirm_ms != 0 && b->confirm_ms <= a->confirm_ms)) &&
+           (!a->needs_approved_device || b->needs_approved_device) &&
            access_rules_include(blob_str(a->access_rules), blob_str(b->access_rules));
 }
 
@@ -158,7 +160,7 @@ static int evaluate_request(struct fsm_ctx *x, struct coverage *c)
         .kind = of_node ? SUBJECT_NODE : SUBJECT_USER,
         .subject_id = db_col_text(c->row, of_node ? "entry_node_id" : "user_id"),
         .resource_id = db_col_text(c->row, "resource_id")};
-    struct access_question q = {.now_ms = x->now_ms};
+    struct access_question q = {.now_ms = x->now_ms, .assume_presence = true};
     int rc = db_col_is_null(c->row, "lease_id")
                  ? 0
                  : access_device_load(x->db, db_col_text(c->row, "device_id"),

@@ -92,7 +92,7 @@ static bool has_candidate(const struct access_decision *d)
  * organization of the caller's device counts. */
 static int evaluate_named(struct fsm_ctx *x, const char *name, struct access_result *ret)
 {
-    struct access_question q = {.now_ms = x->now_ms};
+    struct access_question q = {.now_ms = x->now_ms, .assume_presence = true};
     struct node_ids resources = {0};
     text_copy(q.device.organization, sizeof q.device.organization, blob_str(x->person.reach));
     *ret = (struct access_result){.capacity = 0};
@@ -189,8 +189,9 @@ int request_choose_parent(struct fsm_ctx *x, const struct request_row *r, int64_
 {
     const struct grant_part *parent = NULL;
     struct access_result result;
-    int rc = access_evaluate(x->db, &(struct access_pair){SUBJECT_USER, r->user_id, r->resource_id},
-                             &(struct access_question){.now_ms = x->now_ms}, &result);
+    int rc = access_evaluate(
+        x->db, &(struct access_pair){SUBJECT_USER, r->user_id, r->resource_id},
+        &(struct access_question){.now_ms = x->now_ms, .assume_presence = true}, &result);
     if (rc == 0 && result.decision.reason == ACCESS_BY_GRANT) {
         rc = find_parent(x, r, &result, &parent);
     }
