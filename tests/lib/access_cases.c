@@ -17,6 +17,13 @@ static int64_t draw_time(struct prng *rng, int64_t now_ms)
     return at_ms - 1 + (int64_t)prng_below(rng, 3);
 }
 
+/* Never, or a time in the future or as far in the past. */
+static int64_t draw_window_end(struct prng *rng, int64_t now_ms)
+{
+    const int64_t at_ms = draw_time(rng, now_ms);
+    return prng_below(rng, 5) == 0 ? 0 : prng_below(rng, 2) == 0 ? at_ms : 2 * now_ms - at_ms;
+}
+
 static void draw_schedule(struct prng *rng, struct access_grant *g)
 {
     const struct model_schedule *s = prng_below(rng, 5) == 0 ? NULL : &ONE_OF(rng, model_schedules);
@@ -45,6 +52,8 @@ static void change_one_term(struct prng *rng, int64_t now_ms, struct access_gran
         TEMPORARY,
         APPROVAL,
         ROLE_TERMS,
+        CONFIRM,
+        DEVICES,
         WIREGUARD
     };
     switch ((enum term)prng_below(rng, WIREGUARD + 1)) {
@@ -83,6 +92,15 @@ static void change_one_term(struct prng *rng, int64_t now_ms, struct access_gran
             g->db_roles = ONE_OF(rng, roles);
             g->kube_groups = ONE_OF(rng, roles);
             break;
+        case CONFIRM:
+            g->confirm_ms = prng_below(rng, 8) == 0 ? 0 : MODEL_HOUR_MS;
+            g->presence.can_confirm = prng_below(rng, 8) != 0;
+            g->presence.window_ends_ms = draw_window_end(rng, now_ms);
+            break;
+        case DEVICES:
+            g->needs_approved_device = prng_below(rng, 4) != 0;
+            g->presence.node_is_approved = prng_below(rng, 3) != 0;
+            break;
         case WIREGUARD:
             g->excludes_wireguard = !g->excludes_wireguard;
             break;
@@ -111,7 +129,7 @@ static void draw_grants(struct prng *rng, struct drawn_case *c)
             *g = g[-1];
         }
         g->id = ids[(first_id + 3 * i) % ARRAY_SIZE(ids)];
-        for (uint64_t changes = prng_below(rng, 7); changes > 0; changes--) {
+        for (uint64_t changes = prng_below(rng, 8); changes > 0; changes--) {
             change_one_term(rng, c->question.now_ms, g);
         }
     }
@@ -131,6 +149,7 @@ void access_case_draw(struct prng *rng, struct drawn_case *ret)
     q->now_ms = draw_time(rng, FSM_T0 - FSM_T0 % MODEL_HOUR_MS +
                                    (int64_t)prng_below(rng, 168) * MODEL_HOUR_MS);
     q->ignore_hours = prng_below(rng, 10) == 0;
+    q->assume_presence = prng_below(rng, 10) == 0;
     q->device.kind = (enum device_kind)prng_below(rng, 3);
     q->device.ends_ms = prng_below(rng, 6) == 0 ? draw_time(rng, q->now_ms) : 0;
     (void)snprintf(q->device.organization, sizeof q->device.organization, "%s",
@@ -168,6 +187,7 @@ static const char *parts_differ(const struct grant_part *a, const struct grant_p
            : a->clipboard_shut != b->clipboard_shut            ? "a grant's clipboard"
            : a->expires_at_ms != b->expires_at_ms              ? "a grant's expiry"
            : a->ends_ms != b->ends_ms && has_end               ? "a grant's end"
+           : a->connect_until_ms != b->connect_until_ms        ? "a grant's window"
            : a->in_lease != b->in_lease                        ? "the grants of the lease"
                                                                : NULL;
 }
@@ -211,20 +231,46 @@ static bool lacks_room(const struct access_decision *d)
     return false;
 }
 
+/* Whether the decision relies on a grant whose terms the device does not satisfy. */
+static bool ignores_presence(const struct access_question *q, const struct access_decision *d)
+{
+    for (const struct grant_part *p = d->parts; !q->assume_presence && p < d->parts + d->count;
+         p++) {
+        const struct access_grant *g = p->grant;
+        const bool used = grant_applies(p) || p->in_lease;
+        const int64_t connects_ms = p->in_lease ? p->connect_until_ms - 1 : q->now_ms;
+        if (used && g->needs_approved_device && !g->presence.node_is_approved) {
+            return true;
+        }
+        if (used && g->confirm_ms != 0 && connects_ms != 0 &&
+            (!g->presence.can_confirm || connects_ms >= g->presence.window_ends_ms)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The verdicts are ordered from deny to allow. */
 static const char *check_properties(const struct access_case *c, const struct access_question *q,
                                     const struct access_decision *d)
 {
     struct access_case fewer = *c;
     struct access_question unlimited = *q;
+    if (ignores_presence(q, d)) {
+        return "a grant is used without its confirmation or approved device";
+    }
     if (lacks_room(d)) {
         return NULL;
     }
     fewer.count -= c->count > 0;
-    if (find_verdict(&fewer, q) > d->verdict) {
+    /* A user who can confirm is asked for that, and not for an access request. */
+    const bool can_confirm = d->reason == ACCESS_BY_GRANT &&
+                             d->decisive->state == GRANT_UNCONFIRMED;
+    if (find_verdict(&fewer, q) > (can_confirm ? ACCESS_REQUEST : d->verdict)) {
         return "the last grant takes access away";
     }
     unlimited.device = (struct access_device){.kind = DEVICE_BROWSER};
+    unlimited.assume_presence = true;
     return find_verdict(c, &unlimited) < d->verdict
                ? "a limited device gets more than an unlimited one"
                : NULL;
@@ -293,6 +339,12 @@ void access_case_describe(const struct access_case *c, const struct access_quest
                  g->db_roles, g->kube_groups, g->of_team ? ", of a team" : "",
                  g->temporary ? ", temporary" : "", g->approval ? ", approval" : "",
                  g->excludes_wireguard ? ", no WireGuard" : "");
+        buf_addf(out,
+                 "  confirm %lld, can confirm %d, window ends in %lld, needs approved device %d, "
+                 "approved %d, assumed %d\n",
+                 (long long)g->confirm_ms, g->presence.can_confirm,
+                 offset_ms(q, g->presence.window_ends_ms), g->needs_approved_device,
+                 g->presence.node_is_approved, q->assume_presence);
     }
     access_decide(c, q, &decision);
     model_decide(c, q, &model);

@@ -4,6 +4,7 @@
 
 /* What a grant takes of the room in a lease, in addition to its accounts, schedule and access rules. */
 #define GRANT_BYTES 40
+#define WINDOW_BYTES 10 /* of a grant with --confirm */
 #define ZONE_BYTES 4 /* in addition to the rule of a time zone */
 
 const struct model_schedule model_schedules[MODEL_SCHEDULES] = {
@@ -114,6 +115,24 @@ static void list_roles(enum resource_kind kind, const struct access_grant *g, st
     }
 }
 
+/* A lease keeps the grant for as long as a connection from its window may be open, or for the time of its approval. */
+static void judge_window(const struct access_case *c, const struct access_question *q,
+                         bool approved, struct grant_part *p)
+{
+    const int64_t ends_ms = p->grant->presence.window_ends_ms;
+    const int64_t closes_ms = c->resource.kind == RESOURCE_SUBNET
+                                  ? ends_ms
+                                  : ends_ms + model_lease_life_ms(p->grant);
+    if (approved) {
+        p->connect_until_ms = ends_ms > 0 ? ends_ms : 1;
+    } else if (ends_ms == 0 || q->now_ms >= closes_ms) {
+        p->connect_until_ms = 0;
+    } else {
+        p->connect_until_ms = ends_ms;
+        p->expires_at_ms = least(closes_ms, p->expires_at_ms);
+    }
+}
+
 static void judge_grant(const struct access_case *c, const struct access_question *q,
                         const struct access_grant *g, struct grant_part *p)
 {
@@ -159,17 +178,27 @@ static void judge_grant(const struct access_case *c, const struct access_questio
         p->expires_at_ms = least(least(q->approved_until_ms, q->now_ms + model_lease_life_ms(g)),
                                  g->expires_at_ms);
     }
+    const bool confirms = g->confirm_ms != 0 && !q->assume_presence;
+    const bool unapproved = g->needs_approved_device && !q->assume_presence &&
+                            !(g->presence.node_is_approved && !wireguard);
+    p->connect_until_ms = ACCESS_NEVER;
+    if (confirms) {
+        judge_window(c, q, approved, p);
+    }
     p->ends_ms = find_end(p, q, q->now_ms);
     const bool needs_browser = desktop && (must || p->clipboard_shut != 0);
-    p->state = q->now_ms >= g->expires_at_ms                       ? GRANT_EXPIRED
-               : no_role                                           ? GRANT_NO_ROLE
-               : excluded                                          ? GRANT_EXCLUDES_DEVICE
-               : must && !recordable                               ? GRANT_CANNOT_RECORD
-               : needs_browser && q->device.kind != DEVICE_BROWSER ? GRANT_REQUIRES_BROWSER
+    p->state = q->now_ms >= g->expires_at_ms                          ? GRANT_EXPIRED
+               : no_role                                              ? GRANT_NO_ROLE
+               : excluded                                             ? GRANT_EXCLUDES_DEVICE
+               : confirms && !(g->presence.can_confirm && !wireguard) ? GRANT_CANNOT_CONFIRM
+               : unapproved                                           ? GRANT_DEVICE_UNAPPROVED
+               : must && !recordable                                  ? GRANT_CANNOT_RECORD
+               : needs_browser && q->device.kind != DEVICE_BROWSER    ? GRANT_REQUIRES_BROWSER
                : !q->ignore_hours && !model_is_open(g->hours, g->zone_rule, q->now_ms)
                    ? GRANT_OUTSIDE_HOURS
-               : g->approval && !approved ? GRANT_REQUESTABLE
-                                          : GRANT_ADDS;
+               : g->approval && !approved                            ? GRANT_REQUESTABLE
+               : confirms && q->now_ms >= g->presence.window_ends_ms ? GRANT_UNCONFIRMED
+                                                                     : GRANT_ADDS;
 }
 
 #define PREFER_LOWER(a_value, b_value)     \
@@ -183,6 +212,7 @@ static bool comes_before(const struct grant_part *a, const struct grant_part *b)
     const struct access_grant *x = a->grant, *y = b->grant;
     PREFER_LOWER(x->approval, y->approval)
     PREFER_LOWER(x->temporary && a->accounts[0] != '\0', y->temporary && b->accounts[0] != '\0')
+    PREFER_LOWER(x->confirm_ms > 0, y->confirm_ms > 0)
     PREFER_LOWER(a->record == RECORD_MUST, b->record == RECORD_MUST)
     PREFER_LOWER(blocked_directions[a->clipboard_shut], blocked_directions[b->clipboard_shut])
     PREFER_LOWER(x->temporary, y->temporary)
@@ -200,7 +230,8 @@ static bool adds_something(enum resource_kind kind, const struct grant_part *p,
 {
     const struct access_grant *g = p->grant, *other = to->grant;
     return p->expires_at_ms > to->expires_at_ms || g->max_session_ms > other->max_session_ms ||
-           p->record < to->record || !model_covers_accounts(kind, to->accounts, p->accounts) ||
+           p->connect_until_ms > to->connect_until_ms || p->record < to->record ||
+           !model_covers_accounts(kind, to->accounts, p->accounts) ||
            (other->hours[0] != '\0' &&
             (strcmp(g->hours, other->hours) != 0 || !blob_equal(g->zone_rule, other->zone_rule))) ||
            (other->access_rules[0] != '\0' && strcmp(g->access_rules, other->access_rules) != 0);
@@ -223,6 +254,7 @@ static enum grant_state join_lease(const struct access_case *c, const struct acc
             grants++;
             bytes += GRANT_BYTES + strlen(m->accounts) + strlen(m->grant->hours) +
                      strlen(m->grant->access_rules);
+            bytes += m->grant->confirm_ms > 0 ? WINDOW_BYTES : 0;
             bytes += m->grant->zone_rule.len > 0 ? ZONE_BYTES + m->grant->zone_rule.len : 0;
         }
     }
@@ -265,6 +297,25 @@ static struct grant_part *find_best(const struct access_decision *d,
     return best;
 }
 
+/* The best grant that applies. Without one, the held or first grant whose connections may still be open. */
+static struct grant_part *find_lease_grant(const struct access_decision *d,
+                                           const struct access_question *q)
+{
+    struct grant_part *best = find_best(d, q, "");
+    if (best == NULL || best->state == GRANT_ADDS) {
+        return best;
+    }
+    best = NULL;
+    for (size_t i = d->count; i > 0; i--) {
+        struct grant_part *p = &d->parts[i - 1];
+        if (p->state == GRANT_UNCONFIRMED && p->connect_until_ms > 0 &&
+            (best == NULL || !is_held_grant(q, best))) {
+            best = p;
+        }
+    }
+    return best;
+}
+
 void model_decide(const struct access_case *c, const struct access_question *q,
                   struct model_answer *ret)
 {
@@ -280,16 +331,18 @@ void model_decide(const struct access_case *c, const struct access_question *q,
         }
         d->parts[at] = p;
     }
-    struct grant_part *first = find_best(d, q, "");
-    if (first != NULL && first->state == GRANT_ADDS) {
-        first->state = GRANT_CHOSEN;
+    struct grant_part *first = find_lease_grant(d, q);
+    if (first != NULL) {
+        first->state = first->state == GRANT_ADDS ? GRANT_CHOSEN : GRANT_UNCONFIRMED;
         first->in_lease = true;
         d->chosen = first;
         for (struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
             if (p->state == GRANT_ADDS) {
                 p->state = join_lease(c, d, p);
                 p->in_lease = p->state == GRANT_ADDS;
-            } else if (p->state == GRANT_OUTSIDE_HOURS && !p->grant->approval) {
+            } else if (p != first && p->connect_until_ms > 0 &&
+                       (p->state == GRANT_UNCONFIRMED ||
+                        (p->state == GRANT_OUTSIDE_HOURS && !p->grant->approval))) {
                 p->in_lease = join_lease(c, d, p) == GRANT_ADDS;
             }
         }
