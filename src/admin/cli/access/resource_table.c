@@ -58,6 +58,9 @@ static const char *describe_denial(struct blob row)
     static const char *const texts[][2] = {{"outside_hours", "outside its schedule"},
                                            {"requires_browser", "only in the web console"},
                                            {"cannot_record", "denied: cannot be recorded"},
+                                           {"unconfirmed", "confirm"},
+                                           {"cannot_confirm", "denied: this login cannot confirm"},
+                                           {"device_unapproved", "only from an approved device"},
                                            {"excludes_device", "not from this device"}};
     char state[32];
     mp_find_str(row, "state", state, sizeof state);
