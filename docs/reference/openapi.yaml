@@ -3622,9 +3622,12 @@ paths:
       description: "With true, explain the last refused connection of the user or of the resource; 404 if there is
       none"}, {name: probe, in: query, schema: {type: string}, description: "With false, the serving node tries
       nothing. With true, it also tries for a cluster administrator who is not allowed"},
-      {name: at, in: query, schema: {type: string}, description: "Evaluate the current grants at this time, such as
-      2027-03-31T20:00:00+02:00"}, {$ref: '#/components/parameters/stale'},
-      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/explanation'},
+      {name: device, in: query, schema: {type: string}, description: "For your own access: the ID of another of your
+      devices"}, {name: node, in: query, schema: {type: string}, description: "For your own access: the ID of the node
+      at which the device enters (default: its usual one)"}, {name: at, in: query, schema: {type: string},
+      description: "Evaluate the current grants at this time, such as 2027-03-31T20:00:00+02:00"},
+      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/explanation'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/access-requests/{id}/approve:
     post: {operationId: access.approve, tags: [access], x-right: self, summary: "Approve an access request",
