@@ -45,6 +45,7 @@ SAID = {"read_only": False, "seq": 1, "signature": "00" * 64, "capability": "rel
         "gate": "probe", "release": "1.2.3", "sha256": "00" * 32, "copies": 2, "digest": "00" * 32,
         "provider": "unknown", "claims": ["repository_id=1"], "rule": NOT_THERE, "token": "a.b.c",
         "tag": "00" * 32, "root": "00" * 32, "proof": "00" * 32, "system": "Linux",
+        "entry_node_id": NOT_THERE, "grants": [NOT_THERE],
         "resource": "unknown", "notify": "none", "token_hash": "00" * 32, "since": "1h",
         "requests": [{"method": "POST", "path": "/v1/users/unknown/disable"}], "url": "https://127.0.0.1:1/"}
 # More than a method needs, so that it is about something.
@@ -60,7 +61,7 @@ MISTYPED = {"organizations": "riva", "users": "user-riva", "resources": "db-riva
 # What these look for there is not: whoever may ask is told so.
 FINDS_NOTHING = {"batch.apply", "policy.preview", "policy.apply", "install.script", "install.package",
                  "role.unassign", "role.disable", "role.enable", "user.role_remove", "authority.transfer", "partition.merge", "mirror.disable", "login.provider", "rollout.start", "rollout.back", "workspace.probe",
-                 "access.explain", "access.request", "resource.jwks", "login.token", "user.readmit", "user.unlink", "session.watch", "session.recording",
+                 "access.confirm", "access.explain", "access.request", "resource.jwks", "login.token", "user.readmit", "user.unlink", "session.watch", "session.recording",
                  "session.statements", "session.statement_text", "session.delete_recording", "robot.create", "robot.rule_add", "login.job"}
 
 

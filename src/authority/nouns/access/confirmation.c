@@ -84,15 +84,14 @@ static int find_device(struct fsm_ctx *x, const struct access_confirm *b, struct
 /* A device that is limited to one organization learns nothing about the user's grants in another. */
 static int check_grant(struct fsm_ctx *x, struct blob id, struct confirmation *c)
 {
+    /* clang-format off */
     struct db_stmt *st = fsm_select(
         x->db,
-        "SELECT confirm_ms, ?4 IN ('', organization) AND ?5 IN ('', organization) AS reached FROM "
-        "(SELECT g.confirm_ms,"
-        " " SQL_GRANT_ORGANIZATION
-        " AS organization FROM access_grants g LEFT JOIN organization_resources r ON"
-        " r.id = g.resource_id WHERE g.id = ?2 AND " HOLDS_GRANT(
-            "?1") ") WHERE ?3 IN ('', organization)",
+        "SELECT g.confirm_ms, ?4 IN ('', " SQL_GRANT_ORGANIZATION ") AND ?5 IN ('', " SQL_GRANT_ORGANIZATION ") AS reached"
+        " FROM access_grants g LEFT JOIN organization_resources r ON r.id = g.resource_id WHERE g.id = ?2 AND"
+        " ?3 IN ('', " SQL_GRANT_ORGANIZATION ") AND " HOLDS_GRANT("?1"),
         x->person.id);
+    /* clang-format on */
     db_bind_opt(st, id);
     db_bind_text(st, x->person.reach);
     db_bind_text(st, c->device_reach);
@@ -331,14 +330,15 @@ int fsm_confirmations_hand_over(struct fsm_ctx *x, const char *device_id)
     if (x->v->level < LEVEL_PRESENCE) {
         return 0;
     }
-    return write_rows(x,
-                      fsm_select(x->db,
-                                 CONFIRMATIONS "JOIN nodes n ON n.id = c.entry_node_id WHERE "
-                                               "c.device_id = ?1 AND n.device_id <> ?1" IN_ORDER,
-                                 device_id),
-                      "UPDATE OR IGNORE access_confirmations SET device_id = (SELECT device_id "
-                      "FROM nodes WHERE id = entry_node_id),"
-                      " closed_at = coalesce(closed_at, ?2) WHERE id = ?1");
+    struct db_stmt *st = fsm_select(x->db,
+                                    CONFIRMATIONS
+                                    "JOIN nodes n ON n.id = c.entry_node_id WHERE"
+                                    " c.device_id = ?1 AND n.device_id <> ?1" IN_ORDER,
+                                    device_id);
+    return write_rows(
+        x, st,
+        "UPDATE OR IGNORE access_confirmations SET closed_at = coalesce(closed_at, ?2),"
+        " device_id = (SELECT device_id FROM nodes WHERE id = entry_node_id) WHERE id = ?1");
 }
 
 static struct db_stmt *select_expired(struct db *db, int64_t now_ms, int64_t limit)
