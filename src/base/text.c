@@ -383,6 +383,29 @@ bool text_name_from_host(const char *host, char out[TEXT_NAME_MAX + 1])
     return n > 0;
 }
 
+bool text_fingerprint(struct blob typed, char ret[TEXT_FINGERPRINT_MAX])
+{
+    enum { NO_BREAK_SPACE = 0xa0, DIGITS_MIN = 16 };
+    char digits[sizeof "sha256" + TEXT_FINGERPRINT_MAX] = "";
+    for (size_t i = 0, len = 0; i < typed.len;) {
+        const uint32_t c = text_next((const char *)typed.data, typed.len, &i);
+        if (c == NO_BREAK_SPACE || (c > 0 && c < 0x80 && strchr(" \t\r\n:-", (int)c) != NULL)) {
+            continue;
+        }
+        if (c == 0 || c >= 0x80 || len == sizeof digits - 1) {
+            return false;
+        }
+        digits[len++] = text_lower((char)c);
+    }
+    const char *hex = digits + (strncmp(digits, "sha256", 6) == 0 ? 6 : 0);
+    const size_t count = strspn(hex, "0123456789abcdef");
+    if (hex[count] != '\0' || count < DIGITS_MIN || count >= TEXT_FINGERPRINT_MAX) {
+        return false;
+    }
+    memcpy(ret, hex, count + 1);
+    return true;
+}
+
 bool text_contains(struct blob text, const char *part)
 {
     return text.len > 0 && memmem(text.data, text.len, part, strlen(part)) != NULL;

@@ -10,6 +10,10 @@ void hex_encode(const uint8_t *data, size_t len, char *out);
 /* Exactly len bytes from 2 * len digits, either case. -ERR_INVALID. */
 int hex_decode(const char *text, uint8_t *out, size_t len);
 
+#define TEXT_FINGERPRINT_MAX 65
+/* Reads the first 16 to 64 hex digits of a fingerprint, as a user types or pastes them, and returns them in lower case. White
+ * space, colons, dashes and a leading "sha256" are ignored. */
+bool text_fingerprint(struct blob typed, char ret[TEXT_FINGERPRINT_MAX]);
 /* As much of the text as there is room for, in whole characters of UTF-8, with a NUL behind it. */
 static inline void text_copy(char *out, size_t size, struct blob text)
 {

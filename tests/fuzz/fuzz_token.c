@@ -1,5 +1,6 @@
 #include "fuzz/fuzz.h"
 
+#include "base/text.h"
 #include "wire/http/fallback_addresses.h"
 #include "wire/token.h"
 
@@ -17,12 +18,23 @@ static void check_fallback_addresses(const char *text)
           (fallback_parse(list, &mode, again, NULL) == 0 && strcmp(list, again) == 0));
 }
 
+/* A typed fingerprint becomes 16 to 64 digits, which parse to themselves. */
+static void check_fingerprint(struct blob typed)
+{
+    char digits[TEXT_FINGERPRINT_MAX], again[TEXT_FINGERPRINT_MAX];
+    if (text_fingerprint(typed, digits)) {
+        CHECK(strlen(digits) >= 16 && digits[strspn(digits, "0123456789abcdef")] == '\0');
+        CHECK(text_fingerprint(blob_str(digits), again) && strcmp(digits, again) == 0);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct join_token t;
     char *text = xasprintf("%.*s", (int)size, size == 0 ? "" : (const char *)data);
     check_fallback_addresses(text);
     free(text);
+    check_fingerprint(blob_of(data, size));
     if (token_parse((const char *)data, size, &t, NULL) != 0) {
         return 0;
     }
