@@ -285,6 +285,7 @@
     X(WIREGUARD_REMOVE, 145, wireguard_remove, 1, LEVEL_30, CMD_BY_ADMIN) \
     X(LOGIN_APPROVE, 146, login_approve, 1, LEVEL_LOGIN_APPROVAL, CMD_BY_ADMIN) \
     X(ACCESS_CONFIRM, 160, access_confirm, 1, LEVEL_PRESENCE, CMD_BY_ADMIN) \
+    X(DEVICE_APPROVE, 147, device_approve, 1, LEVEL_PRESENCE, CMD_BY_PEOPLE) \
     X(COMPUTER_ADMIT, 155, computer_admit, 0, LEVEL_29, CMD_BY_ADMIN) \
     X(WORKLOAD_APPLY, 156, workload_apply, 1, LEVEL_29, CMD_BY_PEOPLE) \
     X(WORKLOAD_SET, 157, workload_set, 0, LEVEL_29, CMD_BY_PEOPLE) \

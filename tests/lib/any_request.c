@@ -17,6 +17,8 @@ static const struct {
     {"robot.", "provider", "gh"},
     {"robot.", "claims", "repository_id=2"},
     {"factor.", "kind", "password"},
+    {"device.approve", "id", "web1"},
+    {"device.unapprove", "id", "web1|web2"},
     {"device.renew", "id", "phone"},
     {"device.remove", "id", "phone"},
     {"group.", "kind", "site|folder"},
@@ -179,9 +181,9 @@ static void pick_text(struct maker *k, const struct method_field *f, char ret[VA
     if (words != NULL) {
         pick_word(k, words, ret);
     } else if (strcmp(f->name, "fingerprint") == 0) {
-        struct fsm_fake pending;
-        fsm_fake(9, &pending);
-        (void)snprintf(ret, VALUE_MAX, "%s", pending.fingerprint_hex);
+        struct fsm_fake node; /* web1, or the pending host */
+        fsm_fake(k->m == METHOD(device, approve) ? 2 : 9, &node);
+        (void)snprintf(ret, VALUE_MAX, "%s", node.fingerprint_hex);
     } else if (strstr(f->name, "_hash") != NULL || strstr(f->name, "_key") != NULL ||
                strcmp(f->name, "digest") == 0 || strcmp(f->name, "proof") == 0) {
         hex_encode(k->request->hash, PKI_HASH_BYTES, ret);

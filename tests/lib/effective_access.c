@@ -99,6 +99,9 @@ static const struct {
      "SELECT user_id, NULL AS organization, 'accredited device ' || id AS detail" LIVE_DEVICES
      " AND accredited_at IS NOT NULL",
      0},
+    {ACCESS_PLATFORM,
+     PLATFORM("'approved node ' || id") " FROM nodes WHERE approved_at IS NOT NULL",
+     LEVEL_PRESENCE},
     /* A device without a limit reaches beyond the user's organizations. */
     {ACCESS_PLATFORM,
      PLATFORM("'accredited unlimited device ' || id") LIVE_DEVICES

@@ -96,6 +96,7 @@ uint64_t audit_rows(uint64_t kind, int rc)
         case CMD_ROBOT_RULE_DELETE:
         case CMD_JOB_LOGIN:
         case CMD_DEVICE_ACCREDIT:
+        case CMD_DEVICE_APPROVE:
         case CMD_USER_RESET:
         case CMD_FACTOR_ADD:
         case CMD_FACTOR_CODES:

@@ -121,6 +121,8 @@ static const struct row {
     {"user.remove", "ana", "{\"reason\":\"left\"}", "", ""},
     {"device.revoke", "ana%2Flaptop", "{\"reason\":\"lost\"}", "", ""},
     {"device.accredit", "ana%2Flaptop", "", "", ""},
+    {"device.approve", "web1", "{\"fingerprint\":\"" HEX64 "\",\"reason\":\"checked\"}", "", ""},
+    {"device.unapprove", "web1", "{\"reason\":\"sold\"}", "", ""},
     {"factor.add", "", "{\"kind\":\"password\",\"public_key\":\"" HEX64 "\"}", "", "factor_id"},
     {"factor.codes", "", "{\"public_keys\":[\"00\"]}", "", ""},
     {"factor.remove", FRESH_ID "6", "", "", ""},

@@ -266,6 +266,7 @@ int cli_run_user_role(struct cli *c);
 int cli_run_user_show(struct cli *c);
 int cli_run_token_show(struct cli *c);
 int cli_run_token_revoke(struct cli *c);
+int cli_run_device_approve(struct cli *c);
 int cli_run_request_approve(struct cli *c);
 int cli_run_authority_add(struct cli *c);
 int cli_run_authority_renew(struct cli *c);

@@ -6,7 +6,10 @@ ANSWER(device, COL("USER", "login", TEXT) COL("DEVICE", "name", TEXT) COL("KIND"
        COL("NODE", "node_name", TEXT, "The node of the login, or the gateway of a WireGuard device")
        COL("EXIT NODE", "exit_name", TEXT, "The exit node of a WireGuard device")
        KEYS(TIME, "last_handshake_at") KEYS(TEXT, "last_endpoint", "The last address of a WireGuard device")
-       COL("STATE", "trust_state", STATE) COL("CREATED", "created_at", TIME) COL("EXPIRES", "expires_at", TIME)
+       COL("STATE", "trust_state", STATE)
+       COL("CLIENT NODE", "client_node_name", TEXT, "The node through which this login connects from its computer")
+       COL("APPROVED", "approved_at", TIME, "When an administrator approved the client node; null if it is not approved")
+       COL("CREATED", "created_at", TIME) COL("EXPIRES", "expires_at", TIME)
        COL("ID", "id", ID)
        KEYS(TEXT, "cluster_id user_id node_id public_key") KEYS(TIME, "revoked_at")
        KEYS(LIST, "warnings", "After a revocation, the related credentials that ended or are still valid"))
@@ -25,7 +28,20 @@ CHANGE(device, revoke, DEVICE_REVOKE, ORGANIZATION_ADMIN, "POST", "/v1/devices/{
 
 CHANGE(device, accredit, DEVICE_ACCREDIT, ORGANIZATION_ADMIN, "POST", "/v1/devices/{id}/accredit", 200,
     "Mark a device as trusted, which skips step-up authentication", .fields = {ID("ID|USER/HOST")},
+    .details = "This concerns one login, and opens no resources. For grants with `--devices approved`, use `rap device approve`.",
     .done = "Marked device [{answer.login}/{answer.name}|{id}] as trusted.")
+
+ANSWER(device_approval, COL("NODE", "name", TEXT) COL("APPROVED", "approved_at", TIME) COL("ID", "id", ID))
+
+CHANGE(device, approve, DEVICE_APPROVE, CLUSTER_ADMIN, "POST", "/v1/devices/{id}/approve", 200,
+    "Approve a computer for grants that require an approved device",
+    .fields = {ID("NODE"), NEED("fingerprint", "FP", "The first 16 to 64 hex digits of the fingerprint of the node's key"), REASON},
+    .answer = "device_approval", .done = "Approved device [{answer.name}|{id}].")
+
+CHANGE(device, unapprove, DEVICE_APPROVE, CLUSTER_ADMIN, "POST", "/v1/devices/{id}/unapprove", 200,
+    "Withdraw a computer's approval and close the sessions that need it", .fields = {ID("NODE"), REASON},
+    .answer = "device_approval",
+    .done = "Withdrew the approval of device [{answer.name}|{id}]. Sessions that need it close " REVOCATION_TIME ".")
 
 ANSWER(wireguard_device, COL("DEVICE", "name", TEXT) COL("GATEWAY", "gateway_name", TEXT)
        COL("EXIT NODE", "exit_name", TEXT)
@@ -74,10 +90,10 @@ CALL(device, gateways, INDEX, READ, SELF, "GET", "/v1/person/gateways", 200, "Li
     .answer = "wireguard_gateway",
     .empty = "No WireGuard gateways found. Run `rap node role add NODE wireguard-gateway` to set one up.")
 
-EVENTS("device_accreditation_ended", "device_accredited", "device_added", "device_address_changed", "device_bound",
-       "device_key_copied", "device_key_delegated", "device_renewed", "device_revoked", "device_signed_in",
-       "wireguard_gateway_changed", "wireguard_member_added", "wireguard_member_removed", "wireguard_member_resumed",
-       "wireguard_member_suspended")
+EVENTS("device_accreditation_ended", "device_accredited", "device_added", "device_address_changed", "device_approved",
+       "device_bound", "device_key_copied", "device_key_delegated", "device_renewed", "device_revoked", "device_signed_in",
+       "device_unapproved", "wireguard_gateway_changed", "wireguard_member_added", "wireguard_member_removed",
+       "wireguard_member_resumed", "wireguard_member_suspended")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_DEVICE_H)
@@ -116,6 +132,14 @@ MSG_DECLARE(device_sign_in, DEVICE_SIGN_IN_FIELDS)
 /* What this device asks for needs no passkey or password any more. */
 #define DEVICE_ACCREDIT_FIELDS(X, T) X(T, 1, ID, device_id, 0, MSG_REQUIRED)
 MSG_DECLARE(device_accredit, DEVICE_ACCREDIT_FIELDS)
+
+/* `fingerprint` is the text that the administrator signed. */
+#define DEVICE_APPROVE_FIELDS(X, T)       \
+    X(T, 1, ID, node_id, 0, MSG_REQUIRED) \
+    X(T, 2, FLAG, approved, 0, 0)         \
+    X(T, 3, STR, fingerprint, 256, 0)     \
+    X(T, 4, STR, reason, REASON_MAX_BYTES, 0)
+MSG_DECLARE(device_approve, DEVICE_APPROVE_FIELDS)
 
 /* A user's own WireGuard devices. `gateway`, `exit_node` and `device` are names or ids, as the user signed them. */
 #define WIREGUARD_ADD_FIELDS(X, T)           \

@@ -397,6 +397,14 @@ const struct cli_cmd cli_access_commands[] = {
     {"device", "wireguard config", "NAME", NULL,
      "The output omits the private key. Copy the AllowedIPs and DNS lines into the app after you are granted another subnet.",
      CLI_READS, cli_run_device_config, {{0}}},
+    {"device", "approve", "NODE", NULL,
+     "NODE is a client node from `rap device list`, USER/HOST, or a jump host. Run `rap status` on the computer itself to read its "
+     "fingerprint. The approval survives a new login, and ends with a logout.\n\n"
+     "An approval opens grants that have `--devices approved`. It does not skip step-up authentication, which is the purpose of "
+     "`rap device accredit`.",
+     CLI_MUTATES, cli_run_device_approve,
+     {{"fingerprint", "FP", "Fingerprint of the computer: all 64 hex digits, or the first 16 (required)", false, false},
+      {"reason", "TEXT", "Reason to record in the audit log", false, false}}},
     {"device", "revoke", "ID|USER/HOST", NULL,
      "USER/HOST selects every login of that user on that host.\n\n"
      "An attacker may have used a stolen device to add an MFA factor or link an SSO account, and this command removes "

@@ -185,6 +185,7 @@ const struct help_example help_examples[] = {
      "rap device wireguard add travel --exit out\n"
      "rap device wireguard add mac --for 7d --file mac.conf\n"},
     {"device wireguard renew", "rap device wireguard renew phone\n"},
+    {"device approve", "rap device approve ana-laptop --fingerprint 4ea0cdaf8183dc80\n"},
     {"device revoke",
      "rap device revoke ana/laptop --reason replaced\n"},
     {"team create",

@@ -1,24 +1,20 @@
 #include "admin/cli/cli_util.h"
 
+#include "base/text.h"
 #include "wire/limits.h"
 
-#include <ctype.h>
+#define BAD_FINGERPRINT "--fingerprint: expected all 64 hex digits, or the first 16"
 
-/* Lower case; false unless it is 16 or 64 hex digits. */
-static bool read_fingerprint(const char *text, char out[65])
+int cli_run_device_approve(struct cli *c)
 {
-    size_t len = strlen(text);
-    if (len != 16 && len != 64) {
-        return false;
+    char digits[TEXT_FINGERPRINT_MAX];
+    const char *typed = cli_get(c, "fingerprint");
+    if (typed != NULL && text_fingerprint(blob_str(typed), digits)) {
+        return cli_run_method(c);
     }
-    for (size_t i = 0; i < len; i++) {
-        if (!isxdigit((unsigned char)text[i])) {
-            return false;
-        }
-        out[i] = (char)tolower((unsigned char)text[i]);
-    }
-    out[len] = '\0';
-    return true;
+    return cli_usage(c,
+                     "run `rap status` on that computer, and pass the fingerprint that it prints",
+                     "%s", typed == NULL ? "missing option: --fingerprint FP" : BAD_FINGERPRINT);
 }
 
 int cli_run_request_approve(struct cli *c)
@@ -26,8 +22,8 @@ int cli_run_request_approve(struct cli *c)
     char given[65], known[65], id[128];
     struct buf doc, path;
     struct util_body body;
-    if (!read_fingerprint(cli_get(c, "fingerprint"), given)) {
-        return cli_usage(c, NULL, "--fingerprint: expected all 64 hex digits, or the first 16");
+    if (!text_fingerprint(blob_str(cli_get(c, "fingerprint")), given)) {
+        return cli_usage(c, NULL, BAD_FINGERPRINT);
     }
     int rc = util_fetch(c, "/v1/requests/", c->operands[0], &doc);
     mp_find_str(buf_blob(&doc), "node_fingerprint", known, sizeof known);

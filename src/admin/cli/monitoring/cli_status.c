@@ -141,6 +141,19 @@ static void say_path(void *data, const struct path_row *path)
     row(data, "connection", "%s: %s", path->resource, text);
 }
 
+/* The fingerprint of this computer's node, which is not the node that answers a remote administrator. */
+static bool read_own_fingerprint(const struct cli *c, char ret[TEXT_FINGERPRINT_MAX])
+{
+    char dir[DEVICE_PATH_MAX];
+    struct pki_cert cert;
+    if ((c->remote != NULL && computer_dir(c->remote->at.name, dir, NULL) != 0) ||
+        !cli_read_identity(c->remote != NULL ? dir : c->data_dir, &cert)) {
+        return false;
+    }
+    hex_encode(cert.fingerprint, sizeof cert.fingerprint, ret);
+    return true;
+}
+
 /* `login` may be NULL. */
 static void show_doc(struct cli *c, struct blob doc, const struct login_status *login)
 {
@@ -161,9 +174,14 @@ static void show_doc(struct cli *c, struct blob doc, const struct login_status *
     if (login != NULL) {
         login_status_put(login, &w, &d);
     }
+    char fingerprint[TEXT_FINGERPRINT_MAX];
+    const bool has_fingerprint = read_own_fingerprint(c, fingerprint);
+    if (has_fingerprint) {
+        mp_doc_str(&w, &d, "device_fingerprint", fingerprint);
+    }
     const bool has_paths = paths_put(c, &w, &d);
     const bool extended = (OS_HAS_TUN && cli_kill_switch_put(&w, &d)) || n > 0 || has_paths ||
-                          login != NULL;
+                          has_fingerprint || login != NULL;
     mp_doc_end(&w, &d);
     out_doc(c, extended ? buf_blob(&all) : doc);
     buf_fini(&all);
@@ -227,6 +245,10 @@ static void show_host(struct cli *c, struct blob doc, bool has_login)
         row(c, "workloads", "%lld of %lld are not running",
             (long long)(mp_find_int(doc, "workloads") - mp_find_int(doc, "workloads_well")),
             (long long)mp_find_int(doc, "workloads"));
+    }
+    char fingerprint[TEXT_FINGERPRINT_MAX];
+    if (read_own_fingerprint(c, fingerprint)) {
+        row(c, "device", "this computer has the fingerprint %s", fingerprint);
     }
     row(c, "version", "%s", version);
     mp_find_str(doc, "release_name", version, sizeof version);

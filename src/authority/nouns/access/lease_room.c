@@ -283,7 +283,8 @@ bool leases_overdue(struct fsm *f, int64_t now_ms)
         return true;
     }
     struct db_stmt *st = db_prepare(
-        f->db, fsm_level(f) >= LEVEL_30        ? DUE_OR_DEVICES(DEVICE_FORGOTTEN_30("?2"))
+        f->db, fsm_level(f) >= LEVEL_PRESENCE  ? DUE_OR_DEVICES(DEVICE_FORGOTTEN_32("?2"))
+               : fsm_level(f) >= LEVEL_30      ? DUE_OR_DEVICES(DEVICE_FORGOTTEN_30("?2"))
                : fsm_level(f) >= LEVEL_29      ? DUE_OR_DEVICES(DEVICE_FORGOTTEN("?2"))
                : fsm_level(f) >= LEVEL_FACTORS ? DUE_OR_DEVICES("expires_at <= ?2")
                                                : DUE " AND ?2 > 0");

@@ -44,9 +44,15 @@
     " coalesce(d.gateway_node_id, d.node_id)"
 #define FSM_SQL_DEVICE_30 FSM_SQL_DEVICE_WITH("n.name", "")
 #define FSM_SQL_DEVICE_31 FSM_SQL_DEVICE_WITH("n.name", ", " SQL_EXIT_NAME("d") " AS exit_name")
+/* A device can take over several nodes of its user, and then an approved one is shown. */
+#define OF_CLIENT_NODE(column)                                                                  \
+    "(SELECT c." column " FROM nodes c WHERE c.device_id = d.id AND c.enrollment_status ="      \
+    " 'enrolled' ORDER BY c.approved_at IS NULL, c.id LIMIT 1)"
 #define FSM_SQL_DEVICE_32                                                                          \
     FSM_SQL_DEVICE_WITH("coalesce((SELECT name FROM wireguard_gateways WHERE node_id ="            \
-                        " d.gateway_node_id), n.name)", ", " SQL_EXIT_NAME("d") " AS exit_name")
+                        " d.gateway_node_id), n.name)", ", " SQL_EXIT_NAME("d") " AS exit_name, "  \
+                        OF_CLIENT_NODE("name") " AS client_node_name, "                            \
+                        OF_CLIENT_NODE("approved_at") " AS approved_at")
 
 int fsm_device_put(struct fsm_ctx *x, const char *id)
 {
@@ -530,6 +536,8 @@ int fsm_device_logins_expire(struct fsm_ctx *x, int64_t before_ms)
     return rc;
 }
 
+#define OLDEST(condition) "SELECT id FROM admin_devices WHERE " condition " ORDER BY expires_at, id LIMIT ?"
+
 int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms)
 {
     if (x->v->level < LEVEL_FACTORS) {
@@ -538,14 +546,10 @@ int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms)
     struct db_stmt *st = NULL;
     int rc = 0;
     for (int turn = 0; rc == 0 && turn < 2; turn++) {
-        st = db_prepare(x->db, x->v->level >= LEVEL_30
-                                   ? "SELECT id FROM admin_devices WHERE " DEVICE_FORGOTTEN_30(
-                                         "?") " ORDER BY expires_at, id LIMIT ?"
-                               : x->v->level >= LEVEL_29
-                                   ? "SELECT id FROM admin_devices WHERE " DEVICE_FORGOTTEN(
-                                         "?") " ORDER BY expires_at, id LIMIT ?"
-                                   : "SELECT id FROM admin_devices WHERE expires_at <= ?"
-                                     " ORDER BY expires_at, id LIMIT ?");
+        st = db_prepare(x->db, x->v->level >= LEVEL_PRESENCE ? OLDEST(DEVICE_FORGOTTEN_32("?"))
+                               : x->v->level >= LEVEL_30     ? OLDEST(DEVICE_FORGOTTEN_30("?"))
+                               : x->v->level >= LEVEL_29     ? OLDEST(DEVICE_FORGOTTEN("?"))
+                                                             : OLDEST("expires_at <= ?"));
         db_bind_int(st, before_ms);
         db_bind_int(st, FSM_EXPIRE_STEP);
         if (x->v->level >= LEVEL_30) {

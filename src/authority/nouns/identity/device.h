@@ -21,8 +21,12 @@ int fsm_device_vouched(struct fsm_ctx *x, const char *id, const char *idp_id, in
  * A guest, whose login has a colon, keeps a device for as long as the home cluster lists it. From LEVEL_29 on. */
 #define DEVICE_FORGOTTEN(before) DEVICE_FORGOTTEN_(before, "")
 /* From level 30, a WireGuard device is kept for 90 days. */
-#define DEVICE_FORGOTTEN_30(before) \
-    DEVICE_FORGOTTEN_(before, " - iif(gateway_node_id IS NULL, 0, 7689600000 - iif(idp_id IS NULL, 0, 259200000))")
+#define DEVICE_FORGOTTEN_30(before) DEVICE_FORGOTTEN_(before, KEPT_90_DAYS_UNLESS_("gateway_node_id IS NULL"))
+/* From LEVEL_PRESENCE, so is the device of an approved node. */
+#define DEVICE_FORGOTTEN_32(before)                                                                           \
+    DEVICE_FORGOTTEN_(before, KEPT_90_DAYS_UNLESS_("gateway_node_id IS NULL AND NOT EXISTS (SELECT 1 FROM"     \
+                      " nodes n WHERE n.device_id = admin_devices.id AND n.approved_at IS NOT NULL)"))
+#define KEPT_90_DAYS_UNLESS_(condition) " - iif(" condition ", 0, 7689600000 - iif(idp_id IS NULL, 0, 259200000))"
 #define DEVICE_FORGOTTEN_(before, longer)                                               \
     "expires_at <= " before " - iif(idp_id IS NULL, 0, 259200000)" longer " AND NOT EXISTS (SELECT 1" \
     " FROM admin_users u WHERE u.id = user_id AND instr(u.login, ':') > 0)"

@@ -1,6 +1,7 @@
 /* Memberships switched off and on, groups, verified capabilities, observations, the cluster's own
  * row. */
 #include "authority/state/command.h"
+#include "authority/nouns/identity/device_approval.h"
 #include "authority/nouns/trust/certificate.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/membership/computer.h"
@@ -150,6 +151,9 @@ int fsm_node_shut_out(struct fsm_ctx *x, const struct fsm_node *n, struct blob r
     }
     if (rc == 0) {
         rc = end_dependent_rows(x, n);
+    }
+    if (rc == 0) {
+        rc = fsm_device_approval_end(x, n, reason);
     }
     static const struct {
         const char *sql;

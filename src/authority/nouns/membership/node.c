@@ -603,7 +603,10 @@ ROWS(nodes,
           .hosts = true},
      .list = &node_list,
      .query = {/* The list has hosts only. Clients are in `rap device list`. */
+               {.level = LEVEL_PRESENCE,
+                .one = FSM_SQL_NODE_WITH_RELEASE(" n.approved_at,") " WHERE n.id = ?",
+                .all = FSM_SQL_NODE_WITH_RELEASE(" n.approved_at,") " WHERE n.device_id IS NULL"},
                {.level = LEVEL_29,
-                .one = FSM_SQL_NODE_WITH_RELEASE " WHERE n.id = ?",
-                .all = FSM_SQL_NODE_WITH_RELEASE " WHERE n.device_id IS NULL"},
+                .one = FSM_SQL_NODE_WITH_RELEASE("") " WHERE n.id = ?",
+                .all = FSM_SQL_NODE_WITH_RELEASE("") " WHERE n.device_id IS NULL"},
                {.run = query_nodes_before}});
