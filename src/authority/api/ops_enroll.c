@@ -1,5 +1,6 @@
 /* What the mutations about tokens and join requests become (ops.c). */
 #include "authority/nouns/membership/api_address.h"
+#include "authority/nouns/membership/computer.h"
 #include "authority/nouns/membership/gate_settings.h"
 #include "authority/nouns/membership/request.h"
 #include "authority/api/ops_impl.h"
@@ -257,11 +258,17 @@ int op_computer_admit(struct prepare *p)
         rc = errmsg_set(p->em, -ERR_INVALID, "node_id is not a valid ID");
     }
     rc = rc != 0 ? rc : check_addresses(p);
+    uint8_t key[PKI_KEY_BYTES];
+    AUTO_BUF(cert, CMD_CERT_MAX);
+    if (rc == 0 && computer_needs_certificate(p->a->fsm, &node_id, p->now_ms, key)) {
+        rc = issue_leaf(p->a, &node_id, key, &cert, p->em);
+    }
     if (rc == 0) {
         const struct computer_admit body = {.token_id = prepare_id(p),
                                             .token_hash = blob_of(hash, sizeof hash),
                                             .expires_at_ms = p->now_ms + COMPUTER_JOINS_MS,
-                                            .node_id = node_id};
+                                            .node_id = node_id,
+                                            .cert = buf_blob(&cert)};
         op_put_body(p, CMD_COMPUTER_ADMIT, &body);
         put_token_facts(p, NULL, ""); /* A client uses the addresses of its login. */
     }

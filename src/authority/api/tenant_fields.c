@@ -42,7 +42,8 @@ static const struct {
     {"login_request", " public_key tag root name system for_ms address caller_address "},
     {"wireguard_gateway", " id name endpoint public_key health exit_nodes "},
     {"client_download", " name system format version sha256 size_bytes available "},
-    {"computer", " id cluster_id root_fingerprint addresses authority_set_pin gate_key "},
+    {"computer", " id cluster_id root_fingerprint addresses authority_set_pin gate_key certificate"
+                 " issuer_certificate "},
     {"factor", " id kind name site has_totp credential_id created_at "},
     {"codes", " count "},
     {"batch", " results "}, /* call_batch_filter_answer filters each result by its own method */

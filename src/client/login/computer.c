@@ -12,10 +12,12 @@
 #include "client/daemon/local_api.h"
 #include "json/json.h"
 #include "base/os/process.h"
+#include "base/text.h"
 
 #include <unistd.h>
 
 #define LOG_NAME "node.log"
+#define CERTIFICATE_NAME "member/node.crt"
 #define STATUS_MS 2000
 #define STOP_MS 5000
 
@@ -47,7 +49,7 @@ bool computer_is(const char *data_dir)
 
 bool computer_has_joined(const char *data_dir)
 {
-    return has(data_dir, "member/node.crt");
+    return has(data_dir, CERTIFICATE_NAME);
 }
 
 /* socket: ACCESS_SOCKET_MAX bytes, for what is returned. */
@@ -145,7 +147,61 @@ static void wait_stopped(const char *data_dir)
     free(path);
 }
 
-int computer_remove(const char *data_dir, bool (*only_if)(const char *data_dir), struct errmsg *em)
+static bool decode_certificate(struct blob answer, const char *key, uint8_t der[CERT_DER_MAX],
+                               struct blob *ret)
+{
+    char hex[2 * CERT_DER_MAX + 1];
+    mp_find_str(answer, key, hex, sizeof hex);
+    *ret = blob_of(der, strlen(hex) / 2);
+    return ret->len > 0 && hex_decode(hex, der, ret->len) == 0;
+}
+
+static bool renews(const struct blob chain[3], struct blob old_leaf)
+{
+    struct pki_cert old;
+    struct pki_identity id;
+    if (pki_cert_parse(old_leaf, &old, NULL) != 0) {
+        return false;
+    }
+    struct pki_trust *trust = pki_trust_new(&old.cluster_id);
+    const bool is_valid = pki_trust_set_root(trust, chain[2], NULL) == 0 &&
+                          pki_chain_verify(trust, chain, 3, clock_wall_ms(), &id, NULL) == 0;
+    pki_trust_free(trust);
+    return is_valid && uuid_equal(&id.node_id, &old.node_id) &&
+           memcmp(id.public_key, old.public_key, PKI_KEY_BYTES) == 0;
+}
+
+int computer_store_certificate(const char *data_dir, struct blob answer, struct errmsg *em)
+{
+    char socket[ACCESS_SOCKET_MAX], path[DEVICE_PATH_MAX + sizeof CERTIFICATE_NAME];
+    uint8_t der[2][CERT_DER_MAX];
+    struct blob chain[3];
+    struct buf old[3];
+    AUTO_BUF(pem, (size_t)6 * CERT_DER_MAX);
+    (void)snprintf(path, sizeof path, "%s/" CERTIFICATE_NAME, data_dir);
+    for (size_t i = 0; i < ARRAY_SIZE(old); i++) {
+        buf_init(&old[i], CERT_DER_MAX);
+    }
+    bool found = pki_pem_load(path, old, ARRAY_SIZE(old), NULL) == 0 &&
+                 decode_certificate(answer, "certificate", der[0], &chain[0]) &&
+                 decode_certificate(answer, "issuer_certificate", der[1], &chain[1]);
+    chain[2] = buf_blob(&old[2]);
+    found = found && renews(chain, buf_blob(&old[0]));
+    for (size_t i = 0; i < ARRAY_SIZE(old); i++) {
+        found = found && pki_pem_add(chain[i], &pem) == 0;
+        buf_fini(&old[i]);
+    }
+    if (!found) {
+        return -ERR_NOT_FOUND;
+    }
+    const struct background node = node_of(data_dir, socket);
+    background_stop(&node);
+    wait_stopped(data_dir);
+    return file_write_atomic(path, buf_blob(&pem), 0644, em);
+}
+
+int computer_remove(const char *data_dir, bool (*only_if)(const char *data_dir, void *data),
+                    void *data, struct errmsg *em)
 {
     int lock = -1;
     char socket[ACCESS_SOCKET_MAX];
@@ -154,7 +210,7 @@ int computer_remove(const char *data_dir, bool (*only_if)(const char *data_dir),
         return 0;
     }
     int rc = computer_lock(data_dir, &lock, em);
-    if (rc == 0 && (only_if == NULL || only_if(data_dir))) {
+    if (rc == 0 && (only_if == NULL || only_if(data_dir, data))) {
         background_stop(&node);
         wait_stopped(data_dir);
         rc = os_remove_tree(data_dir) == 0 ? 0 : file_errno("remove", data_dir, em);

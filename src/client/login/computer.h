@@ -26,6 +26,10 @@ bool computer_is_logged_out(const char *data_dir);
 /* The sign-in of its person lasts longer, if that is due: a program that runs for days asks for it now and then. */
 void computer_renew(const char *data_dir);
 /* Ends the node, and removes all it had. 0 also when there was none. only_if: asked under the lock; may be NULL. */
-int computer_remove(const char *data_dir, bool (*only_if)(const char *data_dir), struct errmsg *em);
+int computer_remove(const char *data_dir, bool (*only_if)(const char *data_dir, void *data),
+                    void *data, struct errmsg *em);
+/* Stops the node and stores the certificate in an answer of POST /v1/computers. Call it under the lock. -ERR_NOT_FOUND: the answer
+ * has no valid certificate for the node's key and root. */
+int computer_store_certificate(const char *data_dir, struct blob answer, struct errmsg *em);
 
 #endif

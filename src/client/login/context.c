@@ -432,8 +432,9 @@ int context_remove(const char *name, struct errmsg *em)
     login_state_remove(name, &UUID_NIL);
     resource_list_remove(name);
     api_addresses_remove(name);
-    rc = rc != 0 || computer_dir(name, computer, em) != 0 ? rc
-                                                          : computer_remove(computer, NULL, em);
+    rc = rc != 0 || computer_dir(name, computer, em) != 0
+             ? rc
+             : computer_remove(computer, NULL, NULL, em);
     if (rc == 0) {
         size_t after = all.count - (size_t)(x - all.list) - 1;
         memmove(x, x + 1, after * sizeof *x);

@@ -4,7 +4,8 @@
 
 ANSWER(computer, KEYS(TEXT, "id")
        KEYS(TEXT, "cluster_id root_fingerprint addresses authority_set_pin gate_key",
-            "A part of the join token other than the secret"))
+            "A part of the join token other than the secret")
+       KEYS(TEXT, "certificate issuer_certificate", "For an approved node that is kept, its current chain, in hex"))
 
 CHANGE(computer, admit, COMPUTER_ADMIT, SELF, "POST", "/v1/computers", 201,
     "Allow the signing device to join as a client node, which uses resources and serves none",
@@ -25,7 +26,8 @@ CHANGE(computer, admit, COMPUTER_ADMIT, SELF, "POST", "/v1/computers", 201,
     X(T, 1, ID, token_id, 0, MSG_REQUIRED)         \
     X(T, 2, FIX, token_hash, 32, MSG_REQUIRED)     \
     X(T, 3, I64, expires_at_ms, 0, MSG_REQUIRED)   \
-    X(T, 4, ID, node_id, 0, 0) /* a node of the same person, which belongs to this device from now on */
+    X(T, 4, ID, node_id, 0, 0) /* a node of the same person, which belongs to this device from now on */ \
+    X(T, 5, BIN, cert, CMD_CERT_MAX, MSG_SINCE(LEVEL_PRESENCE)) /* replaces the expired one of an approved node */
 MSG_DECLARE(computer_admit, COMPUTER_ADMIT_FIELDS)
 
 #endif

@@ -43,8 +43,15 @@ static void name_of(const char *login, unsigned nth, char out[TEXT_NAME_MAX + 1]
     }
 }
 
+static bool has_expired(const char *dir)
+{
+    struct pki_cert cert;
+    return cli_read_identity(dir, &cert) && cert.not_after_ms <= clock_wall_ms();
+}
+
 /* A token that lets this computer in, once: the device that logged in asks for it. Empty: the node that it is already (member,
- * "": none) belongs to this device from now on, and its directory gets the current gate key. */
+ * "": none) belongs to this device from now on, and its directory gets the current gate key. For an expired
+ * certificate, the caller holds the lock. */
 static int get_token(struct cli *c, const char *dir, const char *member, struct buf *out)
 {
     char id[UUID_TEXT_MAX];
@@ -70,6 +77,12 @@ static int get_token(struct cli *c, const char *dir, const char *member, struct 
         const struct gate_key key = gate_key_parse(text);
         if (key.is_set && gate_key_save(dir, &key, &em) != 0) {
             cli_note(c, "warning: cannot save the gate key: %s", em.text);
+        }
+        const int stored = has_expired(dir)
+                               ? computer_store_certificate(dir, buf_blob(&answer), &em)
+                               : 0;
+        if (stored != 0 && stored != -ERR_NOT_FOUND) {
+            rc = cli_fail(c, stored, NULL, "cannot store the node's certificate: %s", em.text);
         }
     }
     pki_wipe(secret, sizeof secret);
@@ -158,18 +171,35 @@ int computer_join(struct cli *c)
                     "this device cannot access resources yet: %s", em.text);
 }
 
-static bool has_expired(const char *dir)
+/* A node renews its certificate only while it runs. After the expiry, an approved node gets a new one, and any other joins again.
+ * The result of the request is an exit code. */
+struct certificate_request {
+    struct cli *c;
+    int exit_code;
+};
+
+static bool stays_expired(const char *dir, void *data)
 {
+    struct certificate_request *request = data;
+    char member[UUID_TEXT_MAX];
     struct pki_cert cert;
-    return cli_read_identity(dir, &cert) && cert.not_after_ms <= clock_wall_ms();
+    struct buf token;
+    if (!has_expired(dir) || !cli_read_identity(dir, &cert)) {
+        return false; /* another command was faster */
+    }
+    uuid_format(&cert.node_id, member);
+    buf_init(&token, TOKEN_TEXT_MAX);
+    request->exit_code = get_token(request->c, dir, member, &token);
+    buf_wipe(&token);
+    return request->exit_code == CLI_OK && has_expired(dir);
 }
 
-/* computer_dir(). A node renews its certificate while it runs: what nobody used for longer than that lives counts no more, and the
- * computer joins anew. */
-static int find_dir(const char *context, char out[DEVICE_PATH_MAX], struct errmsg *em)
+static int renew_or_remove(struct cli *c, const char *dir)
 {
-    int rc = computer_dir(context, out, em);
-    return rc != 0 || !has_expired(out) ? rc : computer_remove(out, has_expired, em);
+    struct certificate_request request = {.c = c, .exit_code = CLI_OK};
+    struct errmsg em = ERRMSG_INIT;
+    const int rc = has_expired(dir) ? computer_remove(dir, stays_expired, &request, &em) : 0;
+    return rc != 0 ? cli_fail(c, rc, NULL, "%s", em.text) : request.exit_code;
 }
 
 int computer_logged_in(struct cli *c)
@@ -178,7 +208,11 @@ int computer_logged_in(struct cli *c)
     struct errmsg em = ERRMSG_INIT;
     struct pki_cert cert;
     struct buf token;
-    int rc = find_dir(c->remote->at.name, dir, &em);
+    int rc = computer_dir(c->remote->at.name, dir, &em);
+    const int renewed = rc == 0 ? renew_or_remove(c, dir) : CLI_OK;
+    if (renewed != CLI_OK) {
+        return renewed;
+    }
     if (rc == 0 && computer_has_joined(dir) && cli_read_identity(dir, &cert)) {
         buf_init(&token, TOKEN_TEXT_MAX);
         uuid_format(&cert.node_id, member);
@@ -188,7 +222,7 @@ int computer_logged_in(struct cli *c)
         if (asked != CLI_OK || kept) {
             return asked;
         }
-        rc = computer_remove(dir, NULL, &em); /* its node counts no more */
+        rc = computer_remove(dir, NULL, NULL, &em); /* its node counts no more */
     }
     return rc == 0 ? computer_join(c) : cli_fail(c, rc, NULL, "%s", em.text);
 }
@@ -263,9 +297,11 @@ int computer_begin(struct cli *c)
         }
     }
     if (is_wanted(c, &at)) {
-        rc = find_dir(at.name, dir, &em);
-        if (rc == 0 && (!computer_has_joined(dir) || is_due(at.name) || needs_login(c, at.name))) {
+        rc = computer_dir(at.name, dir, &em);
+        if (rc == 0 && (!computer_has_joined(dir) || has_expired(dir) || is_due(at.name) ||
+                        needs_login(c, at.name))) {
             int opened = c->remote != NULL ? CLI_OK : remote_open(c);
+            opened = opened != CLI_OK ? opened : renew_or_remove(c, dir);
             opened = opened != CLI_OK || computer_has_joined(dir) ? opened : computer_join(c);
             if (opened != CLI_OK) {
                 return opened;

@@ -1,9 +1,7 @@
 #include "authority/nouns/identity/copied_key.h"
 
 #include "authority/nouns/identity/device.h"
-
-/* A client joins again when its certificate has expired by its own clock, which may be ahead. */
-#define EXPIRY_MARGIN_MS (3600LL * 1000)
+#include "authority/nouns/membership/computer.h"
 
 /* clang-format off */
 #define FACT(request, name) "iif(json_valid(" request ".reported_facts), json_extract(" request ".reported_facts, '$." name "'), NULL)"
@@ -25,7 +23,7 @@ int fsm_key_detect_copy(struct fsm_ctx *x, const char *device_id, const char *jo
     }
     struct db_stmt *st = fsm_select(x->db, JOINED_ELSEWHERE, device_id);
     db_bind_text(st, join_id);
-    db_bind_int(st, x->now_ms + EXPIRY_MARGIN_MS);
+    db_bind_int(st, x->now_ms + CLIENT_CLOCK_MARGIN_MS);
     const int found = fsm_exists(st);
     if (found <= 0) {
         return found;

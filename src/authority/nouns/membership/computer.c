@@ -7,6 +7,8 @@
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/identity/copied_key.h"
+#include "authority/nouns/identity/device_approval.h"
+#include "authority/nouns/trust/certificate.h"
 
 #define TOKEN_LIFE_MAX_MS (3600LL * 1000)
 
@@ -43,6 +45,41 @@ static void put_id(struct fsm_ctx *x, const struct uuid *id)
     mp_doc_end(&x->doc, &d);
 }
 
+/* A client that joins again gets a new key and loses its approval, so an approved node gets a new certificate for its old key. */
+static int put_kept(struct fsm_ctx *x, const struct computer_admit *b)
+{
+    char id[UUID_TEXT_MAX];
+    struct fsm_node n;
+    int rc = device_is_approved(x->db, x->v->level, fsm_id(&b->node_id, id));
+    if (rc != 1) {
+        put_id(x, &b->node_id);
+        return rc;
+    }
+    if (b->cert.len > 0 && ((rc = fsm_node_get_active(x, &b->node_id, &n)) != 0 ||
+                            (rc = fsm_cert_replace(x, &n, b->cert)) != 0)) {
+        return rc;
+    }
+    return fsm_doc_put(x,
+                       "SELECT node_id AS id, certificate, issuer_certificate FROM node_identities"
+                       " WHERE node_id = ? AND identity_status = 'active'",
+                       id);
+}
+
+bool computer_needs_certificate(struct fsm *f, const struct uuid *node_id, int64_t now_ms,
+                                uint8_t ret_key[PKI_KEY_BYTES])
+{
+    char id[UUID_TEXT_MAX], key[HEX32];
+    if (device_is_approved(f->db, fsm_level(f), fsm_id(node_id, id)) != 1) {
+        return false;
+    }
+    struct db_stmt *st = fsm_select(f->db,
+                                    "SELECT hex(public_key) FROM node_identities WHERE node_id = ?"
+                                    " AND identity_status = 'active' AND certificate_not_after < ?",
+                                    id);
+    db_bind_int(st, now_ms + CLIENT_CLOCK_MARGIN_MS);
+    return fsm_one_text(st, key, sizeof key) == 1 && hex_decode(key, ret_key, PKI_KEY_BYTES) == 0;
+}
+
 /* It may be gone: then the handler has a new one made. */
 static bool said_by_computer(struct said *s, const void *body)
 {
@@ -56,7 +93,7 @@ static bool said_by_computer(struct said *s, const void *body)
 COMMAND(computer_admit, FOR_THEMSELF, NEUTRAL,
         .asked = {ASKED(computer_admit, computer, admit, FRESH(token_id),
                         HEX(token_hash, "secret_hash"), ENDS(expires_at_ms, "", COMPUTER_JOINS_MS),
-                        BY(node_id, computer))});
+                        BY(node_id, computer), MADE_BY(cert, .since = LEVEL_PRESENCE))});
 
 int fsm_computer_admit(struct fsm_ctx *x, const struct computer_admit *b)
 {
@@ -72,8 +109,7 @@ int fsm_computer_admit(struct fsm_ctx *x, const struct computer_admit *b)
     }
     int rc = keep(x, &b->node_id);
     if (rc != 0) {
-        put_id(x, &b->node_id);
-        return rc < 0 ? rc : 0;
+        return rc < 0 ? rc : put_kept(x, b);
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT id FROM node_join_tokens WHERE device_id = ? AND"
                                            " used_count = 0 ORDER BY id");
@@ -182,7 +218,7 @@ static int disable(struct fsm_ctx *x, const struct fsm_node *n)
 
 #define LOGIN_EXPIRED "login_expired"
 
-/* Half of the list of disabled members stays free for administrators. */
+/* Half of the list of disabled members stays free for administrators, and approved nodes may use half of that. */
 static int suspend(struct fsm_ctx *x, const struct fsm_node *n)
 {
     int64_t count = 0;
@@ -193,8 +229,13 @@ static int suspend(struct fsm_ctx *x, const struct fsm_node *n)
     if (rc < 0) {
         return rc;
     }
-    return count < DISABLED_TOLD_MAX / 2 ? fsm_membership_write(x, n, true, blob_str(LOGIN_EXPIRED))
-                                         : shut_out(x, n, LOGIN_EXPIRED);
+    const int approved = device_is_approved(x->db, x->v->level, n->id);
+    if (approved < 0) {
+        return approved;
+    }
+    return count < (approved ? DISABLED_TOLD_MAX / 4 * 3 : DISABLED_TOLD_MAX / 2)
+               ? fsm_membership_write(x, n, true, blob_str(LOGIN_EXPIRED))
+               : shut_out(x, n, LOGIN_EXPIRED);
 }
 
 int fsm_computers_suspend(struct fsm_ctx *x, const char *device_id)

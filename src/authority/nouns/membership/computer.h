@@ -6,6 +6,12 @@
 #include "authority/state/rows.h"
 #include "authority/nouns/membership/membership.h"
 
+/* A client treats its certificate as expired by its own clock, which may be ahead. */
+#define CLIENT_CLOCK_MARGIN_MS (3600LL * 1000)
+
+/* Whether computer_admit should carry a new certificate, because the node is approved and its certificate has expired. */
+bool computer_needs_certificate(struct fsm *f, const struct uuid *node_id, int64_t now_ms,
+                                uint8_t ret_key[PKI_KEY_BYTES]);
 /* Call when a node came in by this join request. If a device asked for the request's token, the node becomes that
  * device's computer and replaces the computer that the device had. Refused when the device has ended meanwhile. */
 int fsm_computer_joined(struct fsm_ctx *x, const char *join_id, const char *node_id);

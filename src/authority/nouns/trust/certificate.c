@@ -47,24 +47,28 @@ int fsm_cert_rotate(struct fsm_ctx *x, const struct fsm_node *n, const struct cm
     return rc != 0 ? rc : fsm_audit_cert(x, "certificate_rotated", n->id, cert);
 }
 
+int fsm_cert_replace(struct fsm_ctx *x, const struct fsm_node *n, struct blob record)
+{
+    struct cmd_cert cert;
+    int rc;
+    if ((rc = fsm_cert_decode(x, record, &cert)) != 0 ||
+        (rc = fsm_cert_issuer_known(x, &cert)) != 0) {
+        return rc;
+    }
+    return fsm_cert_rotate(x, n, &cert);
+}
+
 COMMAND_OF_NOBODY(cert_renew, .alone = ALONE_NODE);
 
 int fsm_cert_renew(struct fsm_ctx *x, const struct cert_renew *b)
 {
     struct fsm_node n;
-    struct cmd_cert cert;
     int rc = fsm_node_get_active(x, &b->node_id, &n);
     if (rc == 0) {
         rc = fsm_node_is_actor(x, &n);
     }
     if (rc == 0) {
-        rc = fsm_cert_decode(x, b->cert, &cert);
-    }
-    if (rc == 0) {
-        rc = fsm_cert_issuer_known(x, &cert);
-    }
-    if (rc == 0) {
-        rc = fsm_cert_rotate(x, &n, &cert);
+        rc = fsm_cert_replace(x, &n, b->cert);
     }
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RENEWED " WHERE n.id = ?", n.id);
 }

@@ -18,6 +18,8 @@ int fsm_identity_insert(struct fsm_ctx *x, const char *node_id, const struct cmd
 /* The new certificate becomes the active one, the one before it overlaps until it expires (S8).
  * Refused: another key, a banned key. */
 int fsm_cert_rotate(struct fsm_ctx *x, const struct fsm_node *n, const struct cmd_cert *cert);
+/* Decodes a cmd_cert, checks its issuer, and calls fsm_cert_rotate. */
+int fsm_cert_replace(struct fsm_ctx *x, const struct fsm_node *n, struct blob record);
 /* Appends the active certificate of a node, and that of its issuer; nothing when there is none. */
 void node_certificate(struct db *db, const char *node_id, struct buf *leaf, struct buf *issuer);
 /* The key in the node's active certificate. False: the node has no such certificate. */
