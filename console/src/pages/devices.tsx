@@ -8,7 +8,8 @@ import { href } from "../base/address";
 import { duration, exact, listCommand, until } from "../base/format";
 import { deviceActions } from "../forms/bulk";
 import { useBulk } from "../forms/bulk_dialog";
-import { PermittedAct } from "../forms/dialog";
+import { approveDevice, unapproveDevice } from "../forms/device";
+import { FormButton, PermittedAct } from "../forms/dialog";
 import { Ago } from "../parts/ago";
 import { Filters, filtersOf, NoMatch, Search, ValueFilter } from "../parts/filters";
 import { useLongList } from "../parts/long_list";
@@ -24,20 +25,28 @@ const expiry = (d: Device): string =>
 
 const isWireguard = (d: Device): boolean => d.kind === "wireguard";
 
-const Kind = ({ of: d }: { of: Device }) => !isWireguard(d) ? <>client</> : (
+const Kind = ({ of: d }: { of: Device }) => !isWireguard(d) ? (
+  <>
+    client{d.client_node_name != null && ` ${d.client_node_name}`}
+    {d.approved_at != null && <div class="note">approved <Ago at={d.approved_at} /></div>}
+  </>
+) : (
   <>
     WireGuard{d.node_name != null && ` through ${d.node_name}`}{d.exit_name != null && `, exit node ${d.exit_name}`}
     {d.last_handshake_at != null && <div class="note">last handshake <Ago at={d.last_handshake_at} /> from {d.last_endpoint}</div>}
   </>
 );
 
+const Approval = ({ of: d }: { of: Device }) => d.client_node_name == null ? null
+  : d.approved_at == null ? <FormButton form={approveDevice(d.client_node_name)} /> : <PermittedAct act={unapproveDevice(d.client_node_name)} />;
+
 export const DEVICE_COLUMNS: Column<Device>[] = [
   { name: "Device", cell: (d) => <>{d.name}{isRevoked(d) && <span class="note"> revoked</span>}</>,
-    under: (d) => [isWireguard(d) && "WireGuard", expiry(d)].filter(Boolean).join(", ") },
+    under: (d) => [isWireguard(d) && "WireGuard", d.approved_at != null && "approved", expiry(d)].filter(Boolean).join(", ") },
   { name: "Kind", cell: (d) => <Kind of={d} />, wide: true },
   { name: "Expiry", cell: expiry, sort: (d) => d.expires_at, wide: true },
   { name: "Added", cell: (d) => <span title={exact(d.created_at)}><Ago at={d.created_at} /></span>, wide: true, end: true },
-  { name: "Actions", cell: (d) => !isRevoked(d) && <PermittedAct act={revokeDevice(d)} />, end: true },
+  { name: "Actions", cell: (d) => !isRevoked(d) && <><Approval of={d} /> <PermittedAct act={revokeDevice(d)} /></>, end: true },
 ];
 
 const GATEWAY_COLUMNS: Column<WireguardGateway>[] = [
