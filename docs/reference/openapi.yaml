@@ -466,6 +466,9 @@ components:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/device'}},
       next_cursor: {type: [string, 'null']}, total: {$ref: '#/components/schemas/total'}}}}}}
+    device_approval: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/device_approval'}}}}
     wireguard_device: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/wireguard_device'}}}}
@@ -999,9 +1002,10 @@ components:
       cpu_percent, memory_bytes, memory_used_bytes, connections, received_bytes_per_second and sent_bytes_per_second
       from the last heartbeat; an unknown value, or an unknown load, is null"}, keyless_ssh: {type: [string, 'null'],
       description: "off, verified, revertible, unverified, outdated or broken, as last reported; null if not reported"},
-      fingerprint: {type: [string, 'null']}, enrollment_status: {type: [string, 'null']},
-      certificate_serial: {type: [string, 'null']}, group_id: {type: [string, 'null']},
-      capabilities: {type: [array, 'null'], items: {type: string}},
+      approved_at: {type: [string, 'null'], format: date-time, description: "When `rap device approve` approved the
+      node; null if it is not approved"}, fingerprint: {type: [string, 'null']},
+      enrollment_status: {type: [string, 'null']}, certificate_serial: {type: [string, 'null']},
+      group_id: {type: [string, 'null']}, capabilities: {type: [array, 'null'], items: {type: string}},
       unverified_capabilities: {type: [array, 'null'], items: {type: string}},
       certificate_not_before: {type: [string, 'null'], format: date-time},
       certificate_not_after: {type: [string, 'null'], format: date-time},
@@ -1364,11 +1368,14 @@ components:
       description: "The exit node of a WireGuard device"},
       last_handshake_at: {type: [string, 'null'], format: date-time}, last_endpoint: {type: [string, 'null'],
       description: "The last address of a WireGuard device"}, trust_state: {type: string},
-      created_at: {type: [string, 'null'], format: date-time}, expires_at: {type: [string, 'null'], format: date-time},
-      id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, user_id: {type: [string, 'null']},
-      node_id: {type: [string, 'null']}, public_key: {type: [string, 'null']},
-      revoked_at: {type: [string, 'null'], format: date-time}, warnings: {type: [array, 'null'], items: {type: string},
-      description: "After a revocation, the related credentials that ended or are still valid"}}}
+      client_node_name: {type: [string, 'null'], description: "The node through which this login connects from its
+      computer"}, approved_at: {type: [string, 'null'], format: date-time, description: "When an administrator
+      approved the client node; null if it is not approved"}, created_at: {type: [string, 'null'], format: date-time},
+      expires_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
+      cluster_id: {type: [string, 'null']}, user_id: {type: [string, 'null']}, node_id: {type: [string, 'null']},
+      public_key: {type: [string, 'null']}, revoked_at: {type: [string, 'null'], format: date-time},
+      warnings: {type: [array, 'null'], items: {type: string}, description: "After a revocation, the related
+      credentials that ended or are still valid"}}}
     providers: {type: object, properties: {page: {type: [string, 'null'], description: "The URL of the web console,
       which is the redirect URI"}, providers: {type: [array, 'null'], items: {type: object}, description: "For each
       provider: name, type, client_id, sign_in_url and, if it has one, sign_out_url"},
@@ -1386,6 +1393,8 @@ components:
       for_ms: {type: [integer, 'null'], description: "The requested lifetime, or 0"}, address: {type: [string, 'null'],
       description: "The address from which the device asks"}, caller_address: {type: [string, 'null'], description: "The
       address from which this call came"}}}
+    device_approval: {type: object, properties: {name: {type: [string, 'null']},
+      approved_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']}}}
     wireguard_device: {type: object, properties: {name: {type: [string, 'null']},
       gateway_name: {type: [string, 'null']}, exit_name: {type: [string, 'null']}, exit_state: {type: string,
       description: "granted, not granted, disabled or deleted; null without an exit node"}, state: {type: string,
@@ -1424,7 +1433,9 @@ components:
       description: "A part of the join token other than the secret"}, addresses: {type: [string, 'null'], description:
       "A part of the join token other than the secret"}, authority_set_pin: {type: [string, 'null'], description: "A
       part of the join token other than the secret"}, gate_key: {type: [string, 'null'], description: "A part of the
-      join token other than the secret"}}}
+      join token other than the secret"}, certificate: {type: [string, 'null'], description: "For an approved node
+      that is kept, its current chain, in hex"}, issuer_certificate: {type: [string, 'null'], description: "For an
+      approved node that is kept, its current chain, in hex"}}}
     factor: {type: object, properties: {kind: {type: [string, 'null']}, name: {type: [string, 'null']},
       site: {type: [string, 'null']}, has_totp: {type: [boolean, 'null']},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
@@ -3324,6 +3335,25 @@ paths:
       trusted, which skips step-up authentication", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/device'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/devices/{id}/approve:
+    post: {operationId: device.approve, tags: [device], x-right: cluster_admin, summary: "Approve a computer for
+      grants that require an approved device", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [fingerprint],
+      properties: {fingerprint: {type: string, description: "The first 16 to 64 hex digits of the fingerprint of the
+      node's key"}, reason: {type: string, description: "Reason to record in the audit log"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/device_approval'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/devices/{id}/unapprove:
+    post: {operationId: device.unapprove, tags: [device], x-right: cluster_admin, summary: "Withdraw a computer's
+      approval and close the sessions that need it", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
+      description: "Reason to record in the audit log"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/device_approval'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/person/devices:
     post: {operationId: device.add, tags: [device], x-right: self, summary: "Add a device that uses a WireGuard app",

@@ -121,8 +121,6 @@ static const struct row {
     {"user.remove", "ana", "{\"reason\":\"left\"}", "", ""},
     {"device.revoke", "ana%2Flaptop", "{\"reason\":\"lost\"}", "", ""},
     {"device.accredit", "ana%2Flaptop", "", "", ""},
-    {"device.approve", "web1", "{\"fingerprint\":\"" HEX64 "\",\"reason\":\"checked\"}", "", ""},
-    {"device.unapprove", "web1", "{\"reason\":\"sold\"}", "", ""},
     {"factor.add", "", "{\"kind\":\"password\",\"public_key\":\"" HEX64 "\"}", "", "factor_id"},
     {"factor.codes", "", "{\"public_keys\":[\"00\"]}", "", ""},
     {"factor.remove", FRESH_ID "6", "", "", ""},
@@ -147,8 +145,8 @@ static const struct row {
     {"split.finish", "lab-2", "{\"report\":[\"rapr1_AA\"],\"signature\":\"" HEX128 "\"}", "",
      "report"},
     {"computer.admit", "", "{\"secret_hash\":\"" HEX64 "\",\"node_id\":\"" FRESH_ID "9\"}", "",
-     "token_id"},
-    {"computer.admit", "", "{\"secret_hash\":\"" HEX64 "\"}", "", "token_id"},
+     "token_id cert"},
+    {"computer.admit", "", "{\"secret_hash\":\"" HEX64 "\"}", "", "token_id cert"},
     {"workload.apply", "",
      "{\"name\":\"site\",\"manifest\":\"{\\\"run\\\": "
      "[\\\"x\\\"]}\",\"nodes\":[\"web1\",\"role:core-mesh\"]}",
@@ -275,6 +273,8 @@ static const struct row {
     ROBOT_CALLS,
     LOGIN_CALLS,
     RECORDING_CALLS,
+    {"device.approve", "web1", "{\"fingerprint\":\"" HEX64 "\",\"reason\":\"checked\"}", "", ""},
+    {"device.unapprove", "web1", "{\"reason\":\"sold\"}", "", ""},
 };
 
 union body {
