@@ -1,5 +1,7 @@
 #include "authority/nouns/access/grants/grant_presence.h"
 
+#include "authority/nouns/identity/mfa.h"
+
 /* A team may have such members. The evaluator refuses each of them. */
 static int check_can_confirm(struct fsm_ctx *x, const struct uuid *subject_id)
 {
@@ -78,7 +80,8 @@ int grant_presence_store(struct fsm_ctx *x, const struct grant_create *b, const 
         id);
     db_bind_int(st, b->confirm_ms);
     db_bind_opt(st, b->devices);
-    return db_run(st);
+    const int rc = db_run(st);
+    return rc != 0 || b->confirm_ms == 0 ? rc : fsm_mfa_warn_of_unenrolled(x, id);
 }
 
 void grant_presence_describe(struct db_stmt *grant, struct fsm_json *j)
