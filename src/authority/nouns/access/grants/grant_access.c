@@ -4,6 +4,7 @@
 #include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/summary.h"
 #include "authority/state/rows.h"
+#include "base/quantity.h"
 #include "base/text.h"
 
 #define REVIEW_PAGE_BYTES (RPC_FRAME_MAX / 2)
@@ -34,6 +35,20 @@ static const char *shown_accounts(const struct review *r, const struct access_re
     return r->of_user || resource->self_service || p->grant->ssh_logins[0] != '\0' ? "none" : NULL;
 }
 
+static void put_presence_terms(struct mp_writer *w, const struct access_grant *g, struct mp_doc *d)
+{
+    char text[QUANTITY_TEXT_MAX] = "";
+    mp_doc_key(w, d, "confirm_ms");
+    if (g->confirm_ms == 0) {
+        mp_put_nil(w);
+    } else {
+        mp_put_i64(w, g->confirm_ms);
+        quantity_format_duration(g->confirm_ms, text);
+    }
+    access_put_text(w, d, "confirm", text);
+    mp_doc_str(w, d, "devices", g->needs_approved_device ? GRANT_DEVICES_APPROVED : NULL);
+}
+
 static void put_terms(const struct review *r, const struct access_entry *e,
                       const struct grant_part *p, struct mp_doc *d)
 {
@@ -54,6 +69,7 @@ static void put_terms(const struct review *r, const struct access_entry *e,
     mp_doc_int(w, d, "max_session_ms", zero_if_never(g->max_session_ms));
     access_put_text(w, d, "access_rules", g->access_rules);
     mp_doc_str(w, d, "wireguard", g->excludes_wireguard ? "deny" : NULL);
+    put_presence_terms(w, g, d);
     mp_doc_str(w, d, "grant_id", g->id);
 }
 

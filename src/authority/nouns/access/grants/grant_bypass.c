@@ -71,7 +71,8 @@ static int warn_of_overlap(struct fsm_ctx *x, const char *own_id, struct db_stmt
         .kind = has_user ? SUBJECT_USER : SUBJECT_TEAM,
         .subject_id = db_col_text(row, has_user ? "user_id" : "subject_id"),
         .resource_id = db_col_text(row, "resource_id")};
-    const struct access_question q = {.now_ms = x->now_ms, .ignore_hours = true};
+    const struct access_question q = {
+        .now_ms = x->now_ms, .ignore_hours = true, .assume_presence = true};
     struct blob account = blob_str("");
     struct access_result r;
     int rc = access_evaluate(x->db, &pair, &q, &r);
