@@ -323,3 +323,22 @@ def test_a_policy_at_the_limits_of_a_cluster_causes_no_election(env):
     elections = large_policy.exercise(env, c, large_policy.Size(long=True), report=print)
     expect(elections == 0, "no command causes an election", elections)
     c.one_digest()
+
+
+def test_a_policy_sets_and_tests_the_terms_confirm_and_devices(env):
+    a1, path = env.cluster(authorities=1, nodes=0).a1, os.path.join(env.folder, "policy.yaml")
+    write(path, "version: 1\npolicy: prod\nusers: {ana: {}}\nresources: {web1: {protocol: ssh, node: a1}}\n"
+                "grants: {prod: {user: ana, resource: web1, login: [root], confirm: 15m, devices: approved}}\n"
+                "tests: [{user: ana, confirm: [root@web1], approved-device: [root@web1]}]\n")
+    expect((done := a1.cli("apply", path, "--yes")).rc == OK, "the policy applies", done)
+    for command in (("grant", "list"), ("grant", "who", "web1")):
+        row = items(a1.cli(*command))[0]
+        expect((row["confirm"], row["confirm_ms"], row["devices"]) == ("15m", 900000, "approved"), "both terms are listed", row)
+    for value in ("0", "59s", "25h", "-1", "yes", ""):
+        done = a1.cli("grant", "create", "--user", "ana", "--resource", "*", f"--confirm={value}")
+        expect(done.rc == INVALID and "confirm" in done.err + done.out, f"--confirm {value} is refused", done)
+    warning = "grant all opens root@web1 to ana without the --confirm and --devices of grant prod"
+    done = a1.cli("grant", "create", "--name", "all", "--user", "ana", "--resource", "*", "--login", "root")
+    expect(any(warning in w for w in done.json["warnings"]), "a grant that defeats the terms gets a warning", done)
+    done = a1.cli("apply", path, "--dry-run")
+    expect(done.rc == CONFLICT and len(done.json["failed_tests"]) == 2 and warning in done.err, "both tests fail", done)
