@@ -24,6 +24,7 @@ const REASONS: Record<string, string> = {
   credential_rejected: "the credential was rejected", login_failed: "the target did not complete the login",
   login_abandoned: "the client did not log in", database_refused: "the database refused the connection", role_denied: "the role is not granted",
   client_unsupported: "the client needs an unsupported feature", recorded: "the required recording was impossible", broken: "the connection broke",
+  confirmation_required: "a confirmation was required",
 };
 
 export const causeOf = ({ outcome, reason }: Session): string =>
