@@ -1,5 +1,6 @@
 /* How many leases nodes can be told: those that begin at one of two nodes, or end there. */
 #include "authority/nouns/identity/device.h"
+#include "authority/nouns/access/confirmation.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/lease_terms.h"
 #include "authority/nouns/access/recording.h"
@@ -274,7 +275,8 @@ bool leases_overdue(struct fsm *f, int64_t now_ms)
     }
     if (fsm_level(f) >= LEVEL_31 &&
         (backlog_is_pending(f) || leases_outlast_grants(f->db, now_ms) ||
-         scim_overdue(f->db, now_ms) || scim_has_due_deactivation(f))) {
+         confirmations_overdue(f, now_ms) || scim_overdue(f->db, now_ms) ||
+         scim_has_due_deactivation(f))) {
         return true;
     }
     if (fsm_level(f) >= LEVEL_30 &&

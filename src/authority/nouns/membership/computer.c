@@ -4,6 +4,7 @@
  *
  * It has no role, nobody is led to it, and its silence means nothing. */
 #include "authority/state/command.h"
+#include "authority/nouns/access/confirmation.h"
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/identity/copied_key.h"
@@ -137,6 +138,10 @@ int fsm_computer_hand_over_leases(struct fsm_ctx *x, const char *device_id)
 {
     if (x->v->level < LEVEL_LEASE_HANDOVER) {
         return 0;
+    }
+    const int rc = fsm_confirmations_hand_over(x, device_id);
+    if (rc != 0) {
+        return rc;
     }
     struct db_stmt *st = fsm_select(
         x->db,
