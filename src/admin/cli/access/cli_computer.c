@@ -244,6 +244,19 @@ static bool is_wanted(struct cli *c, struct context *ret)
            context_find(name, ret, &ERRMSG_INIT) == 0;
 }
 
+bool computer_fingerprint(struct cli *c, char ret[TEXT_FINGERPRINT_MAX])
+{
+    char dir[DEVICE_PATH_MAX];
+    struct context at;
+    struct pki_cert cert;
+    const bool is_client = is_wanted(c, &at) && computer_dir(at.name, dir, NULL) == 0;
+    if (!cli_read_identity(is_client ? dir : c->data_dir, &cert)) {
+        return false;
+    }
+    hex_encode(cert.fingerprint, sizeof cert.fingerprint, ret);
+    return true;
+}
+
 /* A sign-in by a provider: whoever opens the context has it last longer. */
 static bool is_due(const char *context)
 {
@@ -338,7 +351,11 @@ int computer_look(struct cli *c)
     bool own = c->own_dir && !computer_host_is_node(c) &&
                context_find(remote_chosen(c), &at, NULL) == 0 &&
                computer_dir(at.name, dir, NULL) == 0 && computer_has_joined(dir);
+    const bool is_remote = c->remote != NULL;
     int rc = own ? computer_begin(c) : CLI_OK;
+    if (!is_remote) {
+        remote_close(c); /* A renewal has opened it, but the caller asks this computer's node. */
+    }
     struct buf doc;
     buf_init(&doc, CLIENT_DOC_MAX);
     /* One that has just begun is not cut off: it has not heard anybody yet. */

@@ -88,6 +88,8 @@ int computer_begin(struct cli *c);
 /* As computer_begin, for a command that only looks at this computer: nothing happens unless the person's node has
  * joined. Waits a moment until that node has met somebody. Exit code. */
 int computer_look(struct cli *c);
+/* The fingerprint of the node through which this user connects, even if another node answers the command. False: there is none. */
+bool computer_fingerprint(struct cli *c, char ret[TEXT_FINGERPRINT_MAX]);
 /* Returns NULL unless the user has logged in, and the join of this device began but did not finish. */
 const struct join_report *computer_unfinished_join(struct cli *c);
 #define COMPUTER_JOIN_ADVICE "check that UDP or the HTTPS fallback can reach an authority; the next `rap connect` or `rap ssh` tries again"

@@ -141,19 +141,6 @@ static void say_path(void *data, const struct path_row *path)
     row(data, "connection", "%s: %s", path->resource, text);
 }
 
-/* The fingerprint of this computer's node, which is not the node that answers a remote administrator. */
-static bool read_own_fingerprint(const struct cli *c, char ret[TEXT_FINGERPRINT_MAX])
-{
-    char dir[DEVICE_PATH_MAX];
-    struct pki_cert cert;
-    if ((c->remote != NULL && computer_dir(c->remote->at.name, dir, NULL) != 0) ||
-        !cli_read_identity(c->remote != NULL ? dir : c->data_dir, &cert)) {
-        return false;
-    }
-    hex_encode(cert.fingerprint, sizeof cert.fingerprint, ret);
-    return true;
-}
-
 /* `login` may be NULL. */
 static void show_doc(struct cli *c, struct blob doc, const struct login_status *login)
 {
@@ -175,7 +162,7 @@ static void show_doc(struct cli *c, struct blob doc, const struct login_status *
         login_status_put(login, &w, &d);
     }
     char fingerprint[TEXT_FINGERPRINT_MAX];
-    const bool has_fingerprint = read_own_fingerprint(c, fingerprint);
+    const bool has_fingerprint = computer_fingerprint(c, fingerprint);
     if (has_fingerprint) {
         mp_doc_str(&w, &d, "device_fingerprint", fingerprint);
     }
@@ -247,7 +234,7 @@ static void show_host(struct cli *c, struct blob doc, bool has_login)
             (long long)mp_find_int(doc, "workloads"));
     }
     char fingerprint[TEXT_FINGERPRINT_MAX];
-    if (read_own_fingerprint(c, fingerprint)) {
+    if (computer_fingerprint(c, fingerprint)) {
         row(c, "device", "this computer has the fingerprint %s", fingerprint);
     }
     row(c, "version", "%s", version);
