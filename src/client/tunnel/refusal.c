@@ -14,6 +14,7 @@
 #include "wire/protocol.h"
 
 #define PATIENCE_MS 5000
+#define UNCONFIRMED_MARKER " requires a confirmation; run `"
 #define REPLY_MAX 4096
 #define MYSQL_ER_UNKNOWN_ERROR 1105
 #define TLS_RECORD_HANDSHAKE 0x16
@@ -131,22 +132,36 @@ bool refusal_can_explain(const char *protocol)
 
 bool refusal_is_unconfirmed(const char *detail)
 {
-    return strstr(detail, " requires a confirmation; run `") != NULL;
+    return strstr(detail, UNCONFIRMED_MARKER) != NULL;
 }
 
-void refusal_name_context(const char *data_dir, char *detail, size_t size)
+static bool needs_context_option(const char *data_dir)
 {
     struct context_names all;
-    if (!refusal_is_unconfirmed(detail) || !computer_is(data_dir)) {
+    context_names(&all);
+    return computer_is(data_dir) &&
+           (strcmp(all.current, os_path_name(data_dir)) != 0 || device_has_host_login());
+}
+
+void refusal_complete_command(const char *data_dir, struct blob account, char *detail, size_t size)
+{
+    const char *end = strstr(detail, UNCONFIRMED_MARKER);
+    if (end == NULL) {
         return;
     }
-    context_names(&all);
-    if (strcmp(all.current, os_path_name(data_dir)) != 0 || device_has_host_login()) {
-        char *end = strrchr(detail, '`'), *rest = xstrdup(end);
-        (void)snprintf(end, size - (size_t)(end - detail), " --context %s%s",
-                       os_path_name(data_dir), rest);
-        free(rest);
+    AUTO_BUF(subject, REPLY_MAX);
+    if (account.len > 0 && strchr(detail, '@') == NULL) {
+        buf_addf(&subject, "%.*s@", (int)account.len, (const char *)account.data);
     }
+    buf_add(&subject, detail, (size_t)(end - detail));
+    const char *quote = strpbrk(buf_cstr(&subject), "\\$") != NULL ? "'" : "";
+    AUTO_BUF(arguments, REPLY_MAX);
+    buf_addf(&arguments, "%s%s%s", quote, buf_cstr(&subject), quote);
+    if (needs_context_option(data_dir)) {
+        buf_addf(&arguments, " --context %s", os_path_name(data_dir));
+    }
+    (void)snprintf(detail, size, ACCESS_UNCONFIRMED_FORMAT, buf_cstr(&subject),
+                   buf_cstr(&arguments));
 }
 
 /* --- the conversation --- */

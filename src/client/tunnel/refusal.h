@@ -16,7 +16,8 @@ void refusal_put_http(int rc, const char *text, struct buf *out);
 
 /* Whether the grant's confirmation window is closed. The text decides, because an older entry node passes on no reason. */
 bool refusal_is_unconfirmed(const char *detail);
-/* Adds --context to the command in such a text, unless the node in data_dir is the one that commands use by default. */
-void refusal_name_context(const char *data_dir, char *detail, size_t size);
+/* Adds what only the client knows to the command in such a text: the account, which may be empty, and --context unless the node in
+ * data_dir is the default one. Any other text stays as it is. */
+void refusal_complete_command(const char *data_dir, struct blob account, char *detail, size_t size);
 
 #endif

@@ -394,7 +394,7 @@ static void on_answer(struct talk *k, struct blob frame)
         (void)snprintf(detail, sizeof detail, "%.*s", (int)m.detail.len,
                        (const char *)m.detail.data);
         rc = err_from_wire(m.error);
-        refusal_name_context(t->data_dir, detail, sizeof detail);
+        refusal_complete_command(t->data_dir, t->cfg.ssh_login, detail, sizeof detail);
         if (is_stream(k) && refusal_is_unconfirmed(detail)) {
             report_unconfirmed(t, detail);
         }
