@@ -62,6 +62,7 @@ static const struct {
     {"kubeconfig", NULL, "R", "kubernetes"},
     {"desktop", NULL, "R", "desktops"},
     {"access", "request", "R", "granted"},
+    {"access", "confirm", "ACCOUNT@", "granted"},
     {"access", "explain", "U", "explained"},
     {"access", "explain", "ACCOUNT@", "resources"},
     {"disconnect", NULL, "R", "kept"},

@@ -135,6 +135,7 @@ struct cli {
     char *(*reword)(void *data, const char *detail);
     void *reword_data;
     const char *expected_reason; /* the caller handles an API error with this reason; NULL: none */
+    const char *reason;          /* of the failure that cli_fail prints as JSON; NULL: none */
 };
 
 /* cli_main on given streams. */
@@ -156,7 +157,7 @@ int cli_get_count(struct cli *c, const char *name, int64_t *ret);
 /* Each prints and returns the exit code. next: what to do now; NULL: a text by code. */
 int cli_usage(struct cli *c, const char *next, const char *fmt, ...) PRINTF_LIKE(3, 4);
 int cli_fail(struct cli *c, int rc, const char *next, const char *fmt, ...) PRINTF_LIKE(4, 5);
-/* As cli_fail, with the advice on the same line. */
+/* As cli_fail, with the advice on the same line. If next is NULL, the detail ends with the advice. */
 int cli_fail_in_one_line(struct cli *c, int rc, const char *next, const char *detail);
 /* As cli_fail, where no login was found. Under sudo, the advice says that logins are per Unix user.
  * cli_fail does the same for -ERR_NOT_LOGGED_IN and, with as_host, for -ERR_NO_GRANT. */

@@ -231,6 +231,9 @@ static void say(struct cli *c, const char *code, char *detail, const char *next)
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     mp_doc_str(&w, &d, "code", code);
+    if (c->reason != NULL) {
+        mp_doc_str(&w, &d, "reason", c->reason);
+    }
     mp_doc_str(&w, &d, "detail", detail);
     mp_doc_str(&w, &d, "next", next);
     mp_doc_end(&w, &d);
@@ -381,9 +384,10 @@ int cli_fail_in_one_line(struct cli *c, int rc, const char *next, const char *de
     char *text = xstrdup(detail);
     make_clean(text);
     if (c->json || c->failed != NULL) {
-        say(c, err_slug(rc), text, next);
+        next = next == NULL ? cut_way_on(text) : next;
+        say(c, err_slug(rc), text, next == NULL ? "" : next);
     } else {
-        cli_note(c, "%s: %s", text, next);
+        cli_note(c, "%s%s%s", text, next == NULL ? "" : ": ", next == NULL ? "" : next);
     }
     free(text);
     return err_exit(rc);

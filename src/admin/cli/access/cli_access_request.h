@@ -25,6 +25,8 @@ void access_print_explanation(struct cli *c, struct blob doc);
 
 /* Whether the command can ask questions on a terminal. */
 bool access_is_interactive(const struct cli *c);
+/* The local time, with the date unless the time is within half a day. */
+void access_format_time(const char *rfc3339, char *out, size_t size);
 /* Creates a request through c->remote, with the command's --for. account may be NULL. Exit code. */
 int access_create(struct cli *c, const char *resource, const char *account, const char *reason,
                   struct buf *doc);
@@ -35,11 +37,15 @@ struct access_need {
     const char *resource;
     const char *account; /* "": the user named none */
     bool has_lease;      /* only the account is missing */
+    bool is_ssh;         /* the device shows its SSH key */
 };
+/* Asks where a connection would lead, and opens none. Returns 0 or an error. `ret` points into `raw`. */
+int access_look(const struct cli *c, const struct use *u, const struct access_need *need,
+                struct buf *raw, struct access_answer *ret, struct errmsg *em);
 /* Requests the access and waits for it, if the user gave --reason or works on a terminal. Sets *ret_approved if the caller should try
  * again. Otherwise CLI_OK means that the caller continues as it would have without a request. */
 int access_obtain(struct cli *c, struct use *u, const struct access_need *need, bool *ret_approved);
-/* As access_obtain, for a command that has not tried to connect yet. Does nothing if the user has a lease or gets one. */
+/* As access_obtain, for a command that has not tried to connect yet. It also prompts for a confirmation. */
 int access_obtain_if_needed(struct cli *c, struct use *u, const char *resource);
 
 #endif

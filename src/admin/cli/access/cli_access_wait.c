@@ -1,11 +1,13 @@
 /* Creates an access request and waits for the decision. Waiting polls a read, so it adds nothing to the Raft log. */
 #include "admin/cli/access/cli_access_request.h"
 
+#include "admin/cli/access/cli_access_confirm.h"
 #include "admin/cli/relay.h"
 #include "admin/cli/remote.h"
 #include "base/clock.h"
 #include "base/os/terminal.h"
 #include "base/quantity.h"
+#include "client/login/ssh_file.h"
 #include "wire/cmd.h"
 #include "wire/messages/ssh_login.h"
 
@@ -53,7 +55,7 @@ static const char *id_suffix(const struct request_view *r)
 
 bool access_is_interactive(const struct cli *c)
 {
-    return !c->no_input && os_is_terminal(c->in) && os_is_terminal(c->err);
+    return !c->no_input && os_is_foreground_terminal(c->in) && os_is_terminal(c->err);
 }
 
 static void note_other_accounts(struct cli *c, const char *resource, struct blob request);
@@ -89,8 +91,7 @@ int access_create(struct cli *c, const char *resource, const char *account, cons
 
 /* --- waiting --- */
 
-/* The local time, with the date unless the time is within half a day. */
-static void format_local_time(const char *rfc3339, char *out, size_t size)
+void access_format_time(const char *rfc3339, char *out, size_t size)
 {
     struct tm local;
     int64_t ms = 0;
@@ -113,7 +114,7 @@ static void announce_wait(struct cli *c, const struct request_view *r)
         buf_addf(&reviewers, "%s%.*s", team == r->reviewers ? "team " : " or ", (int)len, team);
         team += len + (team[len] == ',');
     }
-    format_local_time(r->expires_at, until, sizeof until);
+    access_format_time(r->expires_at, until, sizeof until);
     cli_note(c, "access request %s for %s%s%s (%s) is waiting for %s", id_suffix(r), r->account,
              r->account[0] == '\0' ? "" : " on ", r->resource, r->duration,
              reviewers.len == 0 ? "an administrator" : buf_cstr(&reviewers));
@@ -138,7 +139,7 @@ static int report_decision(struct cli *c, const struct request_view *r)
 {
     if (strcmp(r->status, "approved") == 0) {
         char until[64];
-        format_local_time(r->expires_at, until, sizeof until);
+        access_format_time(r->expires_at, until, sizeof until);
         cli_note(c, "approved by %s until %s", r->decided_by, until);
         return CLI_OK;
     }
@@ -370,33 +371,56 @@ int access_obtain(struct cli *c, struct use *u, const struct access_need *need, 
     return rc;
 }
 
-int access_obtain_if_needed(struct cli *c, struct use *u, const char *resource)
+int access_look(const struct cli *c, const struct use *u, const struct access_need *need,
+                struct buf *raw, struct access_answer *ret, struct errmsg *em)
 {
-    struct access_request rq = {.verb = ACCESS_OPEN, .look = true, .lease_only = true};
-    struct access_answer answer;
-    struct errmsg em = ERRMSG_INIT;
-    uint8_t signature[PKI_SIG_BYTES];
-    bool approved;
-    if (!may_wait(c, u) || strlen(resource) > RESOURCE_TEXT_MAX) {
-        return CLI_OK;
+    struct access_request rq = {.verb = ACCESS_OPEN, .look = true};
+    uint8_t signature[PKI_SIG_BYTES], ssh_key[PKI_KEY_BYTES];
+    struct pki_key *own = need->is_ssh ? ssh_key_shown(&u->device) : NULL;
+    if (own != NULL) {
+        pki_key_public(own, ssh_key);
     }
     const struct access_ask what = {.cluster_id = u->cluster_id,
                                     .entry_node_id = u->node_id,
                                     .session_id = uuid_new(),
-                                    .resource = blob_str(resource),
-                                    .asked_at_ms = clock_wall_ms()};
-    AUTO_BUF(raw, RPC_FRAME_MAX);
+                                    .resource = blob_str(need->resource),
+                                    .asked_at_ms = clock_wall_ms(),
+                                    .ssh_key = blob_of(ssh_key, own == NULL ? 0 : sizeof ssh_key)};
+    pki_key_free(own);
     AUTO_BUF(ask, ACCESS_ASK_MAX);
+    access_request_set_ssh_login(&rq, blob_str(need->account));
     device_sign_ask(&u->device, &what, &ask, signature, &rq);
-    const int refusal = ask_node(c->data_dir, &rq, USE_TIMEOUT_MS, &raw, &answer, &em) != 0
-                            ? 0
-                            : err_from_wire(answer.error);
-    int rc = CLI_OK; /* The connection itself reports every other error. */
-    if (refusal == -ERR_APPROVAL) {
-        rc = access_obtain(c, u, &(struct access_need){.resource = resource, .account = ""},
-                           &approved);
-    } else if (refusal == -ERR_UNREACHABLE) { /* A second attempt would double the delay. */
-        rc = use_refused(c, &answer);
+    return ask_node(c->data_dir, &rq, USE_TIMEOUT_MS, raw, ret, em);
+}
+
+static int look_for_refusal(const struct cli *c, const struct use *u,
+                            const struct access_need *need, struct buf *raw,
+                            struct access_answer *ret)
+{
+    buf_clear(raw);
+    return access_look(c, u, need, raw, ret, &ERRMSG_INIT) != 0 ? 0 : err_from_wire(ret->error);
+}
+
+int access_obtain_if_needed(struct cli *c, struct use *u, const char *resource)
+{
+    const struct access_need need = {.resource = resource, .account = ""};
+    struct access_answer answer;
+    bool approved = false;
+    if (!may_wait(c, u) || strlen(resource) > RESOURCE_TEXT_MAX) {
+        return CLI_OK;
     }
-    return rc;
+    AUTO_BUF(raw, RPC_FRAME_MAX);
+    int refusal = look_for_refusal(c, u, &need, &raw, &answer);
+    if (refusal == -ERR_APPROVAL) {
+        const int rc = access_obtain(c, u, &need, &approved);
+        if (!approved) {
+            return rc;
+        }
+        refusal = look_for_refusal(c, u, &need, &raw, &answer);
+    }
+    if (refusal != 0 && access_is_unconfirmed(&answer)) {
+        return access_confirm_or_fail(c, u, &need);
+    }
+    /* A second attempt would double the delay. The connection itself reports every other error. */
+    return refusal == -ERR_UNREACHABLE ? use_refused(c, &answer) : CLI_OK;
 }

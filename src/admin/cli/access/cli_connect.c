@@ -342,6 +342,7 @@ int connect_for(struct cli *c, struct keeper *keeper)
         .data = &n,
         .opened = on_opened,
         .ended = on_ended,
+        .unconfirmed = stdio ? NULL : on_refused,
         .at = stdio ? on_at : NULL,
         .way = connect_on_way});
     n.warning = (struct login_warning){.c = c, .device = &n.use.device, .tunnel = n.tunnel};

@@ -209,6 +209,7 @@ int use_with_port(struct cli *c, const struct use *u, const struct with_port *w)
                                                    .offers_tls = true,
                                                    .data = &r,
                                                    .opened = on_opened,
+                                                   .unconfirmed = on_refused,
                                                    .ended = on_ended});
     r.warning = (struct login_warning){.c = c, .device = &u->device, .tunnel = r.tunnel};
     login_warning_start(&r.warning, &r.loop);

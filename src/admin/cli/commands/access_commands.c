@@ -1,7 +1,7 @@
 /* The commands for logins, users, resources and subnets. */
 #include "admin/cli/commands/commands.h"
 #include "admin/cli/identity/cli_peer.h"
-#include "admin/cli/access/cli_access_request.h"
+#include "admin/cli/access/cli_access_confirm.h"
 #include "admin/cli/access/cli_kubeconfig.h"
 #include "admin/cli/access/cli_ping.h"
 #include "admin/cli/policy/cli_policy.h"
@@ -167,6 +167,11 @@ const struct cli_cmd cli_access_commands[] = {
     {"access", "show", "ID", NULL, NULL, CLI_READS, cli_run_access, {{0}}},
     {"access", "eligible", "", NULL, NULL, CLI_READS | CLI_LISTS | CLI_FIELDS, cli_run_access, {{0}}},
     {"access", "explain", "[U] [ACCOUNT@]R", NULL, NULL, CLI_READS | CLI_FIELDS, cli_run_access_explain, {{0}}},
+    {"access", "confirm", "[ACCOUNT@]R...", "Confirm with a factor, so that grants with --confirm open new connections",
+     "R may contain the wildcards * and ?. The confirmation covers this device, and all resources of the matching grants. "
+     "It also renews a window that is open.",
+     CLI_CONFIRMS | CLI_MORE, cli_run_access_confirm,
+     {{"browser", NULL, "Confirm in a browser on any device, for example with a passkey", false, false}}},
     {"access", "approve", "ID", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_access_approve, {{0}}},
     {"access", "deny", "ID", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_access, {{0}}},
     {"access", "revoke", "ID", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_access, {{0}}},

@@ -142,6 +142,9 @@ const struct help_example help_examples[] = {
      "rap grant delete ana/db1\n"},
     {"access request",
      "rap access request db1 --login root --reason 'INC-4312: disk full' --for 1h\n"},
+    {"access confirm",
+     "rap access confirm root@db1\n"
+     "rap access confirm 'web-*' --browser\n"},
     {"access explain",
      "# Check your own access on this device.\n"
      "rap access explain root@db1\n"

@@ -1,4 +1,5 @@
 /* Who this person is to the cluster: login, whoami. */
+#include "admin/cli/access/cli_access_confirm.h"
 #include "admin/cli/access/name_hints.h"
 #include "admin/cli/vpn/cli_keep.h"
 #include "admin/cli/identity/login_expiry.h"
@@ -11,6 +12,7 @@
 #include "client/daemon/user_service.h"
 #include "client/login/computer.h"
 #include "client/login/resource_list.h"
+#include "client/tunnel/refusal.h"
 #include "base/file.h"
 #include "base/os/terminal.h"
 #include "package/service.h"
@@ -172,6 +174,7 @@ int use_refused(struct cli *c, const struct access_answer *a)
 {
     char detail[384];
     (void)snprintf(detail, sizeof detail, "%.*s", (int)a->detail.len, (const char *)a->detail.data);
+    refusal_complete_command(c->data_dir, blob_str(""), detail, sizeof detail);
     return use_failed(c, err_from_wire(a->error), detail);
 }
 
@@ -179,6 +182,9 @@ int use_failed(struct cli *c, int rc, const char *detail)
 {
     char hint[NAME_HINT_MAX];
     int exit_code;
+    if (refusal_is_unconfirmed(detail)) {
+        return access_fail_unconfirmed(c, detail);
+    }
     if (login_explain_refusal(c, rc, &exit_code)) {
         return exit_code;
     }
@@ -200,7 +206,7 @@ int use_failed(struct cli *c, int rc, const char *detail)
 void use_connection_ended(struct cli *c, const char *resource, int rc, const char *detail)
 {
     bool usual = rc == 0 || rc == -ERR_CLOSED || rc == -ERR_CANCELED || rc == -ERR_LEASE_ENDED;
-    if (!usual && detail[0] != '\0') {
+    if (!usual && detail[0] != '\0' && !refusal_is_unconfirmed(detail)) {
         cli_note(c, "a connection to %s closed: %s", resource, detail);
     }
 }

@@ -1,6 +1,9 @@
 #include "admin/cli/ssh/cli_scp.h"
 
+#include "admin/cli/access/cli_access_confirm.h"
+#include "admin/cli/access/cli_contexts.h"
 #include "admin/cli/identity/login_expiry.h"
+#include "admin/cli/remote.h"
 #include "admin/cli/ssh/cli_ssh.h"
 #include "base/os/process.h"
 #include "base/text.h"
@@ -156,6 +159,58 @@ static void offer_login_for_hosts(struct cli *c, const struct word_list *operand
     }
 }
 
+/* The transport reports every other failure, so this check prints none. `destination` is [ACCOUNT@]RESOURCE. */
+static int confirm_destination(const struct cli *c, char *destination, bool may_prompt)
+{
+    struct cli quiet = *c;
+    struct qualified_name name;
+    struct access_answer answer;
+    struct use u;
+    char *at = strrchr(destination, '@');
+    quiet.no_input = true;
+    quiet.err = fopen(OS_NULL_DEVICE, "w");
+    if (quiet.err == NULL) {
+        return CLI_OK;
+    }
+    if (at != NULL) {
+        *at = '\0';
+    }
+    const struct access_need need = {
+        .resource = use_resource(&quiet, at == NULL ? destination : at + 1, &name),
+        .account = at == NULL ? "" : destination,
+        .is_ssh = true};
+    AUTO_BUF(raw, RPC_FRAME_MAX);
+    const bool is_unconfirmed = use_hello(&quiet, &u) == CLI_OK &&
+                                access_look(&quiet, &u, &need, &raw, &answer, &ERRMSG_INIT) == 0 &&
+                                access_is_unconfirmed(&answer);
+    (void)fclose(quiet.err);
+    quiet.err = c->err;
+    quiet.no_input = c->no_input || !may_prompt;
+    const int rc = is_unconfirmed ? access_confirm_or_fail(&quiet, &u, &need) : CLI_OK;
+    use_fini(&u);
+    remote_close(&quiet);
+    return rc;
+}
+
+/* `command` has scp's options before the index `first`, and its operands from there on. */
+static int confirm_destinations(const struct cli *c, const struct word_list *command, size_t first)
+{
+    char destination[SSH_LOGIN_MAX_BYTES + 1 + RESOURCE_TEXT_MAX + 1];
+    bool may_prompt = true;
+    int rc = CLI_OK;
+    for (size_t i = 0; i < command->count && rc == CLI_OK; i++) {
+        const char *word = command->words[i];
+        if (i < first) {
+            may_prompt = may_prompt && strcmp(word, "-B") != 0 &&
+                         strcasestr(word, "BatchMode=yes") == NULL;
+        } else if (looks_remote(word) && !(OS_IS_WINDOWS && word[1] == ':')) {
+            text_copy(destination, sizeof destination, blob_of(word, strcspn(word, ":")));
+            rc = confirm_destination(c, destination, may_prompt);
+        }
+    }
+    return rc;
+}
+
 int cli_run_scp(struct cli *c)
 {
     char program[DEVICE_PATH_MAX];
@@ -178,6 +233,9 @@ int cli_run_scp(struct cli *c)
         word_list_add(&command, "", "--");
         add_operands(&operands, &command);
         offer_login_for_hosts(c, &operands);
+        rc = confirm_destinations(c, &command, command.count - operands.count);
+    }
+    if (rc == CLI_OK) {
         export_options(c);
         os_exec(command.words);
         rc = cli_fail(c, -ERR_IO, install_hint(HOST_SSH_CLIENT), "cannot run scp: %s",

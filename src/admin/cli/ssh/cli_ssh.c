@@ -1,7 +1,7 @@
 /* OpenSSH over the fabric: its own client, with `rap connect` as the way. */
 #include "admin/cli/ssh/cli_ssh.h"
 
-#include "admin/cli/access/cli_access_request.h"
+#include "admin/cli/access/cli_access_confirm.h"
 #include "admin/cli/access/name_hints.h"
 #include "admin/cli/ssh/ssh_ciphers.h"
 #include "admin/cli/ssh/ssh_config_accounts.h"
@@ -167,7 +167,8 @@ struct there {
     char logins[SSH_LOGINS_MAX_BYTES +
                 1]; /* that its sshd lets this device in as, without a key of the person's */
     char needs_approval
-        [384]; /* the refusal, if it is for want of an approval; it is not printed yet */
+        [384];           /* the refusal, if it is for want of an approval; it is not printed yet */
+    bool is_unconfirmed; /* that refusal is not printed either */
 };
 
 /* Behind a pool of nodes are several hosts, each with a key of its own: one is chosen first, and its key is filed under the
@@ -176,29 +177,16 @@ struct there {
 static bool look_there(struct cli *c, const struct use *u, const char *resource,
                        const char *account, struct there *ret)
 {
-    struct access_request rq = {.verb = ACCESS_OPEN, .look = true};
+    const struct access_need need = {.resource = resource, .account = account, .is_ssh = true};
     struct access_answer a;
     struct errmsg em = ERRMSG_INIT;
-    struct buf raw, ask;
-    uint8_t signature[PKI_SIG_BYTES], ssh_key[PKI_KEY_BYTES];
-    *ret = (struct there){.node = ""};
-    access_request_set_ssh_login(&rq, blob_str(account));
-    buf_init(&raw, RPC_FRAME_MAX);
-    buf_init(&ask, ACCESS_ASK_MAX);
-    struct pki_key *own = ssh_key_shown(&u->device);
-    if (own != NULL) {
-        pki_key_public(own, ssh_key);
-    }
-    const struct access_ask what = {.cluster_id = u->cluster_id,
-                                    .entry_node_id = u->node_id,
-                                    .session_id = uuid_new(),
-                                    .resource = blob_str(resource),
-                                    .asked_at_ms = clock_wall_ms(),
-                                    .ssh_key = blob_of(ssh_key, own == NULL ? 0 : sizeof ssh_key)};
-    pki_key_free(own);
-    device_sign_ask(&u->device, &what, &ask, signature, &rq);
+    AUTO_BUF(raw, RPC_FRAME_MAX);
     const uint64_t began_ms = clock_mono_ms();
-    int rc = ask_node(c->data_dir, &rq, USE_TIMEOUT_MS, &raw, &a, &em);
+    int rc = access_look(c, u, &need, &raw, &a, &em);
+    *ret = (struct there){.is_unconfirmed = rc == 0 && access_is_unconfirmed(&a)};
+    if (ret->is_unconfirmed) {
+        return false;
+    }
     /* ssh tries again after a quick failure. After a slow one, that would only double the wait. */
     const bool offline = rc == 0 && err_from_wire(a.error) == -ERR_UNREACHABLE &&
                          clock_mono_ms() - began_ms >= RETRY_WITHIN_MS;
@@ -224,8 +212,6 @@ static bool look_there(struct cli *c, const struct use *u, const char *resource,
             uuid_format(&a.node_id, ret->node);
         }
     }
-    buf_fini(&raw);
-    buf_fini(&ask);
     return !refused && !unresolved;
 }
 
@@ -258,18 +244,21 @@ static bool has_login(const char *logins, const char *login)
 struct ssh_choices {
     char user[SSH_LOGIN_MAX_BYTES + 1];
     char ciphers[SSH_CIPHERS_OPTION_MAX]; /* from ssh_ciphers_option */
+    bool batch_mode;
 };
 
 static struct ssh_choices find_choices(const char *const *argv)
 {
     struct ssh_choices choices = {.user = ""};
-    struct blob user;
+    struct blob user, batch_mode;
     AUTO_BUF(settings, SETTINGS_MAX);
     (void)subprocess_run(
         &(struct subprocess){.argv = argv, .out = SUBPROCESS_CAPTURE, .output = &settings}, NULL);
     if (ssh_setting_find(buf_blob(&settings), "User", &user) && user.len <= SSH_LOGIN_MAX_BYTES) {
         text_copy(choices.user, sizeof choices.user, user);
     }
+    choices.batch_mode = ssh_setting_find(buf_blob(&settings), "BatchMode", &batch_mode) &&
+                         blob_equal(batch_mode, blob_str("yes"));
     ssh_ciphers_option(buf_blob(&settings), choices.ciphers);
     return choices;
 }
@@ -341,15 +330,14 @@ static bool look_or_request(struct cli *c, struct use *u, const char *resource, 
         const struct ssh_choices choices = configured_choices(c, resource, rest);
         memcpy(account, choices.user, sizeof account);
     }
-    /* A full list may omit the account, unless the request specifies it. */
-    if (account[0] != '\0' && !has_login(ret->logins, account) &&
-        strlen(ret->logins) + 1 + strlen(account) > SSH_LOGINS_MAX_BYTES &&
+    /* The account may need a confirmation. A full list may also omit it, unless the request specifies it. */
+    if (has_lease && account[0] != '\0' && !has_login(ret->logins, account) &&
         !look_there(c, u, resource, account, ret)) {
         return false;
     }
     if ((ret->needs_approval[0] != '\0' ||
          (account[0] != '\0' && !has_login(ret->logins, account))) &&
-        access_obtain(c, u, &(struct access_need){resource, account, has_lease}, &approved) !=
+        access_obtain(c, u, &(struct access_need){resource, account, has_lease, true}, &approved) !=
             CLI_OK) {
         return false;
     }
@@ -365,6 +353,29 @@ static bool look_or_request(struct cli *c, struct use *u, const char *resource, 
                          ret->needs_approval); /* ssh has one exit code for all failures */
     }
     return may;
+}
+
+/* As look_or_request, but also prompts for a confirmation. Returns an exit code. */
+static int look_or_confirm(struct cli *c, struct use *u, const char *resource, size_t rest,
+                           struct there *ret)
+{
+    bool may = look_or_request(c, u, resource, rest, ret);
+    if (ret->is_unconfirmed) {
+        const struct ssh_choices choices = configured_choices(c, resource, rest);
+        const struct access_need need = {.resource = resource,
+                                         .account = names_user(c) ? choices.user : ""};
+        c->no_input = c->no_input || choices.batch_mode;
+        const int rc = access_confirm_or_fail(c, u, &need);
+        if (rc != CLI_OK) {
+            return rc;
+        }
+        c->no_input = true; /* One prompt is enough. */
+        may = look_there(c, u, resource, need.account, ret);
+        if (ret->is_unconfirmed) {
+            return access_confirm_or_fail(c, u, &need);
+        }
+    }
+    return may ? CLI_OK : SSH_FAILED;
 }
 
 /* Where the host's sshd lets this device in, ssh shows the device's key first, and is somebody whom the grant names when nobody
@@ -456,14 +467,15 @@ int cli_run_ssh(struct cli *c)
     while (c->rest[rest] != NULL) {
         rest++;
     }
-    bool may = hint_check_ssh_resource(c, resource) == CLI_OK &&
-               look_or_request(c, &u, resource, rest, &there);
+    rc = hint_check_ssh_resource(c, resource) == CLI_OK
+             ? look_or_confirm(c, &u, resource, rest, &there)
+             : SSH_FAILED;
     choose_user(c, &u, resource, &there, rest, &who);
     const bool lent = u.device.asks != NULL; /* what lies on this host is not theirs */
     use_fini(&u);
-    if (!may) {
+    if (rc != CLI_OK) {
         buf_fini(&who.key);
-        return SSH_FAILED;
+        return rc;
     }
     buf_init(&proxy, 16384);
     buf_init(&known, 16384);
