@@ -116,13 +116,10 @@ static void list_roles(enum resource_kind kind, const struct access_grant *g, st
 }
 
 /* A lease keeps the grant for as long as a connection from its window may be open, or for the time of its approval. */
-static void judge_window(const struct access_case *c, const struct access_question *q,
-                         bool approved, struct grant_part *p)
+static void judge_window(const struct access_question *q, bool approved, struct grant_part *p)
 {
     const int64_t ends_ms = p->grant->presence.window_ends_ms;
-    const int64_t closes_ms = c->resource.kind == RESOURCE_SUBNET
-                                  ? ends_ms
-                                  : ends_ms + model_lease_life_ms(p->grant);
+    const int64_t closes_ms = ends_ms + model_lease_life_ms(p->grant);
     if (approved) {
         p->connect_until_ms = ends_ms > 0 ? ends_ms : 1;
     } else if (ends_ms == 0 || q->now_ms >= closes_ms) {
@@ -183,7 +180,7 @@ static void judge_grant(const struct access_case *c, const struct access_questio
                             !(g->presence.node_is_approved && !wireguard);
     p->connect_until_ms = ACCESS_NEVER;
     if (confirms) {
-        judge_window(c, q, approved, p);
+        judge_window(q, approved, p);
     }
     p->ends_ms = find_end(p, q, q->now_ms);
     const bool needs_browser = desktop && (must || p->clipboard_shut != 0);

@@ -107,13 +107,10 @@ static void list_grants(const struct members *m, enum resource_kind kind, struct
         const char *rules = p->grant->access_rules[0] != '\0' ? p->grant->access_rules
                                                               : ACCESS_RULES_ALL_FAMILIES;
         const char *hours = certain_until(m, i) < m->until_ms ? p->grant->hours : "";
-        const bool ends_with_window = kind == RESOURCE_SUBNET &&
-                                      p->connect_until_ms < p->expires_at_ms;
-        const int64_t expires_at_ms = ends_with_window ? p->connect_until_ms : p->expires_at_ms;
         char hours_text[GRANT_HOURS_MAX_BYTES + 2];
         const struct lease_grant entry = {
             .access_rules = blob_str(t->restricted ? rules : ""),
-            .expires_at_ms = expires_at_ms < m->until_ms ? expires_at_ms : 0,
+            .expires_at_ms = p->expires_at_ms < m->until_ms ? p->expires_at_ms : 0,
             .connect_until_ms = zero_if_never(p->connect_until_ms),
             .max_session_ms = zero_if_never(p->grant->max_session_ms),
             .hours = grant_hours_with_colon(blob_str(hours), hours_text),
@@ -268,6 +265,7 @@ void lease_terms_encode(const struct access_case *c, enum device_kind device,
     CHECK(grants.err == 0 && out.err == 0); /* the evaluator has counted the bytes */
     memcpy(offer->terms, out.data, out.len);
     offer->terms_len = out.len;
+    offer->has_window = t.has_window;
 }
 
 enum access_record lease_terms_record(struct blob terms)

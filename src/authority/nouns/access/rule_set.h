@@ -45,6 +45,7 @@ struct lease_offer {
     bool replaces; /* the open sessions may be unrecorded, so the present lease must end */
     /* From level 31: */
     bool approved;         /* the lease keeps its approval */
+    bool has_window;       /* a grant of the lease has --confirm */
     int64_t grant_ends_ms; /* of the grant or its approval; 0: never */
     /* With LEASE_DEVICE_UNAPPROVED: the node to approve, or "" if the device cannot be approved. */
     char unapproved_node[NAME_MAX_BYTES + 1];

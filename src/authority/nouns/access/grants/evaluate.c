@@ -207,14 +207,12 @@ int64_t grant_lease_life_ms(const struct access_grant *g)
     return g->max_session_ms == ACCESS_NEVER ? LEASE_LIFE_MS : g->max_session_ms;
 }
 
-/* Connections outlast their window by one lifetime of a lease. A subnet's filter tracks no connections, so its traffic stops with the
- * window. An approval belongs to its lease and is never longer than that lifetime, so such a lease waits for the confirmation. */
-static void apply_window(enum resource_kind kind, int64_t now_ms, bool approved,
-                         struct grant_part *p)
+/* Connections outlast their window by one lifetime of a lease. An approval belongs to its lease and is never longer than that, so
+ * such a lease waits for the confirmation. */
+static void apply_window(int64_t now_ms, bool approved, struct grant_part *p)
 {
     const int64_t window_ends_ms = p->grant->presence.window_ends_ms;
-    const int64_t last_ms = window_ends_ms +
-                            (kind == RESOURCE_SUBNET ? 0 : grant_lease_life_ms(p->grant));
+    const int64_t last_ms = window_ends_ms + grant_lease_life_ms(p->grant);
     if (approved) {
         p->connect_until_ms = window_ends_ms == 0 ? ACCESS_LONG_AGO_MS : window_ends_ms;
     } else if (last_ms > now_ms) {
@@ -241,7 +239,7 @@ static struct grant_part part_of(const struct access_case *c, const struct acces
         p.expires_at_ms = earlier(p.expires_at_ms, earlier(q->approved_until_ms, longest_ms));
     }
     if (needs_confirmation(q, g)) {
-        apply_window(c->resource.kind, q->now_ms, approved, &p);
+        apply_window(q->now_ms, approved, &p);
     }
     p.ends_ms = end_from(&p, q, q->now_ms);
     p.state = state_of(c, q, &p, approved);
