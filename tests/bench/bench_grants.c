@@ -170,9 +170,10 @@ static double list_once(struct fsm_world *w, const char *kind, const char *id, s
                                         .cursor = cursor[0] == '\0' ? NULL : cursor};
         buf_init(&doc, 1u << 24);
         mp_writer_init(&out, &doc);
-        if ((kind != NULL ? query_run(w->fsm, kind, &args, &out, &em)
-                          : query_of_device(w->fsm, blob_of(people[0].public_key, PKI_KEY_BYTES),
-                                            blob_str(cursor), w->now_ms, NULL, &out, &em)) != 0) {
+        if ((kind != NULL
+                 ? query_run(w->fsm, kind, &args, &out, &em)
+                 : query_of_device(w->fsm, blob_of(people[0].public_key, PKI_KEY_BYTES), "",
+                                   blob_str(cursor), w->now_ms, NULL, &out, &em)) != 0) {
             fatal("listing for %s: %s", id, em.text);
         }
         mp_reader_init(&r, mp_find(buf_blob(&doc), kind != NULL ? "items" : "resources"));

@@ -263,7 +263,7 @@ static void check_whoami(struct access_world *world, const struct world_device *
 {
     struct comparison *x = begin_comparison(world);
     const int rc = query_of_device(world->w->fsm, blob_of(device->signer.public_key, PKI_KEY_BYTES),
-                                   blob_of(NULL, 0), world->w->now_ms, NULL, &x->writer,
+                                   "", blob_of(NULL, 0), world->w->now_ms, NULL, &x->writer,
                                    &ERRMSG_INIT);
     for (struct items rows = open_items(buf_blob(&x->answer), "resources");
          rc == 0 && next_item(&rows);) {

@@ -132,7 +132,7 @@ static const char *listed(struct scene *s)
     struct buf doc;
     buf_init(&doc, RPC_FRAME_MAX);
     mp_writer_init(&w, &doc);
-    assert_int_equal(query_of_device(s->w->fsm, blob_of(s->ana.public_key, PKI_KEY_BYTES),
+    assert_int_equal(query_of_device(s->w->fsm, blob_of(s->ana.public_key, PKI_KEY_BYTES), "",
                                      blob_of(NULL, 0), s->w->now_ms, NULL, &w, &ERRMSG_INIT),
                      0);
     mp_reader_init(&r, mp_find(buf_blob(&doc), "resources"));

@@ -592,7 +592,7 @@ static void read_own_resources(struct scene *s, char cursor[RESOURCES_CURSOR_MAX
     struct mp_writer w;
     buf_clear(page);
     mp_writer_init(&w, page);
-    assert_int_equal(query_of_device(s->w->fsm, blob_of(s->ana.public_key, PKI_KEY_BYTES),
+    assert_int_equal(query_of_device(s->w->fsm, blob_of(s->ana.public_key, PKI_KEY_BYTES), "",
                                      blob_str(cursor), s->w->now_ms, NULL, &w, &ERRMSG_INIT),
                      0);
     mp_find_str(buf_blob(page), "resources_cursor", cursor, RESOURCES_CURSOR_MAX + 1);

@@ -441,13 +441,15 @@ bool authority_knows_code(struct authority *a, struct blob code_hash)
 static void put_resources(struct authority *a, struct blob device_key, struct blob cursor,
                           struct mp_writer *w, struct mp_doc *d)
 {
+    static const char *const optional[] = {"resources_cursor", "confirm_device_id",
+                                           "confirm_node_id"};
     struct buf doc;
     struct mp_writer own;
     const struct check_source checks = resource_health_source(a);
     buf_init(&doc, CALL_DOC_MAX);
     mp_writer_init(&own, &doc);
     if (fsm_level(a->fsm) >= LEVEL_ACCESS &&
-        query_of_device(a->fsm, device_key, cursor, authority_now_ms(a), &checks, &own, NULL) ==
+        query_of_device(a->fsm, device_key, "", cursor, authority_now_ms(a), &checks, &own, NULL) ==
             0 &&
         doc.err == 0) {
         mp_doc_key(w, d, "device_id");
@@ -455,10 +457,12 @@ static void put_resources(struct authority *a, struct blob device_key, struct bl
         mp_doc_bool(w, d, "needs_code", mp_find_bool(buf_blob(&doc), "needs_code"));
         mp_doc_key(w, d, "resources");
         mp_put_raw(w, mp_find(buf_blob(&doc), "resources"));
-        const struct blob next = mp_find(buf_blob(&doc), "resources_cursor");
-        if (next.len > 0) {
-            mp_doc_key(w, d, "resources_cursor");
-            mp_put_raw(w, next);
+        for (size_t i = 0; i < ARRAY_SIZE(optional); i++) {
+            const struct blob value = mp_find(buf_blob(&doc), optional[i]);
+            if (value.len > 0) {
+                mp_doc_key(w, d, optional[i]);
+                mp_put_raw(w, value);
+            }
         }
     }
     buf_fini(&doc);

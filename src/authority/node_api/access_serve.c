@@ -51,9 +51,10 @@ static void known(void *data)
 }
 
 /* From the state as it is applied here: who asks wants a list, not a decision. */
-static int whoami(struct authority *a, const struct access_request *rq, struct buf *out,
-                  struct errmsg *em)
+static int whoami(struct authority *a, const struct uuid *node_id, const struct access_request *rq,
+                  struct buf *out, struct errmsg *em)
 {
+    char entry_node_id[UUID_TEXT_MAX];
     struct mp_writer w;
     const struct check_source checks = resource_health_source(a);
     mp_writer_init(&w, out);
@@ -67,8 +68,9 @@ static int whoami(struct authority *a, const struct access_request *rq, struct b
     if (rc != 0) {
         return errmsg_set(em, rc, "the device's signature does not match the request");
     }
-    return query_of_device(a->fsm, rq->device_key, rq->cursor, authority_now_ms(a), &checks, &w,
-                           em);
+    uuid_format(node_id, entry_node_id);
+    return query_of_device(a->fsm, rq->device_key, entry_node_id, rq->cursor, authority_now_ms(a),
+                           &checks, &w, em);
 }
 
 /* Step-up authentication for an approval needs the list of the user's factors. */
@@ -172,7 +174,7 @@ void authority_access(struct authority *a, const struct uuid *node_id, struct bl
     buf_init(&doc, RPC_FRAME_MAX / 2);
     if (rc == 0) {
         rc = rq.verb == ACCESS_WHOAMI
-                 ? whoami(a, &rq, &doc, &em)
+                 ? whoami(a, node_id, &rq, &doc, &em)
                  : errmsg_set(&em, -ERR_UNSUPPORTED,
                               "this authority does not support the request type");
     }

@@ -567,8 +567,9 @@ int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms)
     "SELECT d.id, d.name, d.user_id, u.login FROM admin_devices d JOIN admin_users u ON" \
     " u.id = d.user_id WHERE d.public_key = ?1 AND d.trust_state <> 'revoked' AND u.status = 'active'"
 
-int query_of_device(struct fsm *f, struct blob key, struct blob cursor, int64_t now_ms,
-                    const struct check_source *checks, struct mp_writer *w, struct errmsg *em)
+int query_of_device(struct fsm *f, struct blob key, const char *entry_node_id, struct blob cursor,
+                    int64_t now_ms, const struct check_source *checks, struct mp_writer *w,
+                    struct errmsg *em)
 {
     char text[HEX32];
     struct mp_doc d;
@@ -589,6 +590,7 @@ int query_of_device(struct fsm *f, struct blob key, struct blob cursor, int64_t 
     if (rc == 1) {
         const struct user_resources_query query = {.user_id = db_col_text(st, "user_id"),
                                                    .device_id = db_col_text(st, "id"),
+                                                   .entry_node_id = entry_node_id,
                                                    .cursor = cursor,
                                                    .checks = checks,
                                                    .now_ms = now_ms};

@@ -48,9 +48,11 @@ int fsm_device_logins_expire(struct fsm_ctx *x, int64_t before_ms);
 /* Forgets the devices whose sign-in ended by then. */
 int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms);
 struct check_source;
-/* Whose device has this key, and one page of what that person may use (user_resources.h). -ERR_NOT_LOGGED_IN. */
-int query_of_device(struct fsm *f, struct blob key, struct blob cursor, int64_t now_ms,
-                    const struct check_source *checks, struct mp_writer *w, struct errmsg *em);
+/* Whose device has this key, and one page of what that person may use at this entry node (user_resources.h).
+ * -ERR_NOT_LOGGED_IN. */
+int query_of_device(struct fsm *f, struct blob key, const char *entry_node_id, struct blob cursor,
+                    int64_t now_ms, const struct check_source *checks, struct mp_writer *w,
+                    struct errmsg *em);
 /* Whether this very sign-in was decided before, and only its answer was lost. The device then belongs to the person
  * already, and the caller must not check again what can be shown only once. */
 bool device_sign_in_is_decided(struct db *db, const struct person_call *c, const char *user);

@@ -14,7 +14,7 @@ struct check_source {
 
 struct user_resources_query {
     const char *user_id, *device_id;
-    char entry_node_id[UUID_TEXT_MAX]; /* "": the device's usual one */
+    const char *entry_node_id; /* "": the device's usual one */
     struct blob cursor; /* the previous page's `resources_cursor`; empty for the first page */
     int64_t now_ms;
     const struct check_source *checks; /* may be NULL */
