@@ -1351,10 +1351,13 @@ components:
       expires; null if it does not"}, can: {type: [array, 'null'], items: {type: string}, description: "The methods
       that the user may call"}, resources: {type: [array, 'null'], items: {type: object}, description: "The user's
       resources, each with a verdict (allow, request or deny); up to 2,000 per page"},
-      resources_cursor: {type: [string, 'null'], description: "Present if more resources follow: the parameter for the
-      next page"}, api_addresses: {type: [array, 'null'], items: {type: string}, description: "The addresses, as
-      HOST:PORT, at which the authorities serve the API"}, api_single_authority: {type: [boolean, 'null'],
-      description: "Whether the cluster has several authorities and only one serves the API"},
+      confirm_device_id: {type: [string, 'null'], description: "Present if a resource has `confirmations`: the
+      arguments of access.confirm"}, confirm_node_id: {type: [string, 'null'], description: "Present if a resource has
+      `confirmations`: the arguments of access.confirm"}, resources_cursor: {type: [string, 'null'], description: "Present
+      if more resources follow: the parameter for the next page"},
+      api_addresses: {type: [array, 'null'], items: {type: string}, description: "The addresses, as HOST:PORT, at
+      which the authorities serve the API"}, api_single_authority: {type: [boolean, 'null'], description: "Whether the
+      cluster has several authorities and only one serves the API"},
       peers: {type: [array, 'null'], items: {type: object}, description: "The clusters to which the user is exported:
       name, state, url, cluster_id and root"}, page: {type: [string, 'null'], description: "The URL of the web console
       at the web ingress or node that was asked; absent if it has none"}, pages: {type: [string, 'null'], description:
@@ -1458,8 +1461,8 @@ components:
       separated by spaces; null allows all of it"}, id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
       subject_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']}, protocol: {type: [string, 'null']},
       organization_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
-      warnings: {type: [array, 'null'], items: {type: string}, description: "For a new grant, the SSO account of its
-      user, or the problems that keep a subnet's hosts from the other subnet"}, reviewers: {type: [string, 'null'],
+      warnings: {type: [array, 'null'], items: {type: string}, description: "After a change, notices such as the SSO
+      account of the user, or a grant that defeats --confirm or --devices"}, reviewers: {type: [string, 'null'],
       description: "The team that reviews access requests under this grant"}, pattern: {type: [string, 'null'],
       description: "The wildcard that the name of a resource must match; null for one resource"},
       labels: {type: [array, 'null'], items: {type: string}, description: "The labels that a resource must have, as
@@ -1479,6 +1482,7 @@ components:
       not, such as chosen, outside_hours or user_disabled"}, ssh_logins: {type: [string, 'null']},
       expires_at: {type: [string, 'null'], format: date-time}, hours: {type: [string, 'null']},
       record: {type: [string, 'null']}, approval: {type: [boolean, 'null']}, access_rules: {type: [string, 'null']},
+      confirm: {type: [string, 'null']}, devices: {type: [string, 'null']}, confirm_ms: {type: [integer, 'null']},
       wireguard: {type: [string, 'null'], description: "deny if WireGuard devices cannot use the grant, otherwise null"},
       grant_id: {type: [string, 'null']}, db_roles: {type: [string, 'null'], description: "The names in ssh_logins, if
       the resource is of this kind"}, kube_groups: {type: [string, 'null'], description: "The names in ssh_logins, if
@@ -1495,8 +1499,9 @@ components:
       accounts, Kubernetes groups or database roles, or none; null if the resource has no such names"},
       record: {type: [string, 'null']}, approval: {type: [boolean, 'null']},
       expires_at: {type: [string, 'null'], format: date-time}, hours: {type: [string, 'null']},
-      max_session: {type: [string, 'null']}, access_rules: {type: [string, 'null']},
-      wireguard: {type: [string, 'null'], description: "deny if WireGuard devices cannot use the grant, otherwise null"},
+      max_session: {type: [string, 'null']}, access_rules: {type: [string, 'null']}, confirm: {type: [string, 'null']},
+      devices: {type: [string, 'null']}, confirm_ms: {type: [integer, 'null']}, wireguard: {type: [string, 'null'],
+      description: "deny if WireGuard devices cannot use the grant, otherwise null"},
       grant_name: {type: [string, 'null']}, grant_id: {type: [string, 'null']}, user_id: {type: [string, 'null']},
       resource_id: {type: [string, 'null']}, db_roles: {type: [string, 'null'], description: "The names in ssh_logins,
       if the resource is of this kind"}, kube_groups: {type: [string, 'null'], description: "The names in ssh_logins,
@@ -1521,8 +1526,10 @@ components:
       nodes, before, after, changed_settings and closed_sessions"}, access_changes_complete: {type: [boolean, 'null'],
       description: "false if the plan changes more access than a preview lists"},
       not_restorable: {type: [array, 'null'], items: {type: string}, description: "What the plan removes although
-      applying the earlier files cannot restore it"}, failed_tests: {type: [array, 'null'], items: {type: object},
-      description: "Each has test (its index), actual (allow, request, deny or invalid) and detail"}}}
+      applying the earlier files cannot restore it"}, warnings: {type: [array, 'null'], items: {type: string},
+      description: "Grants that defeat another's confirm or devices, and nodes that cannot enforce confirm"},
+      failed_tests: {type: [array, 'null'], items: {type: object}, description: "Each has test (its index), actual
+      (allow, request, deny or invalid) and detail"}}}
     policy_result: {type: object, properties: {policy_name: {type: [string, 'null']}, sha256: {type: [string, 'null']},
       revision: {type: [integer, 'null']}, changes: {type: [integer, 'null']}}}
     batch: {type: object, properties: {results: {type: [array, 'null'], items: {type: object}, description: "The
@@ -1563,7 +1570,12 @@ components:
       this time; null if it has no end"}, grants: {type: [array, 'null'], items: {type: object}, description: "Up to
       100 grants that cover the resource, the decisive one first: id, name, state, detail, source, source_name,
       selected_by, accounts, access_rules, hours, expires_at, max_session, record, clipboard, wireguard and reviewers"},
-      grant_count: {type: [integer, 'null'], description: "The number of all grants that cover the resource"},
+      confirmations: {type: [array, 'null'], items: {type: object}, description: "Only with --confirm: up to 16 grants
+      that a confirmation opens, each with grant_id, accounts, confirm_ms and, while its window is open,
+      confirmed_until"}, confirm_device_id: {type: [string, 'null'], description: "With confirmations for your own
+      access: the arguments of access.confirm"}, confirm_node_id: {type: [string, 'null'], description: "With
+      confirmations for your own access: the arguments of access.confirm"}, grant_count: {type: [integer, 'null'],
+      description: "The number of all grants that cover the resource"},
       near_misses: {type: [array, 'null'], items: {type: object}, description: "With a cluster-wide role, the grants
       that would cover the resource after a change: reason (not_in_team, not_in_provider_group, label_mismatch or
       grant_expired), detail, team, labels and accounts"}, obstacles: {type: [array, 'null'], items: {type: object},
@@ -1579,8 +1591,8 @@ components:
       "The user's devices that have another verdict or no keyless SSH: name, verdict, reason, detail and accounts"},
       commands: {type: [array, 'null'], items: {type: object}, description: "The commands that change the verdict, in
       order: command, run_by (user, approver or administrator), alternative, which is true if the command can replace
-      the previous one, action (enable_user, request_access, approve_request, extend_grant, create_grant or
-      join_team), and object, which identifies the request, grant or team"}}}
+      the previous one, action (enable_user, request_access, approve_request, confirm_access, approve_device,
+      extend_grant, create_grant or join_team), and object, which identifies the request, grant, node or team"}}}
     confirmation: {type: object, properties: {device_id: {type: [string, 'null']},
       device_name: {type: [string, 'null']}, entry_node_id: {type: [string, 'null']},
       entry_node_name: {type: [string, 'null'], description: "The name of the node, or browser"},

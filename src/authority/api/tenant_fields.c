@@ -73,7 +73,9 @@ static const struct {
                  " organization_id resource_id grant_id "},
     {"explanation", " verdict reason detail resource_verdict login resource resource_id account"
                     " accounts at until grants grant_count obstacles devices commands"
-                    " near_misses last_refusal checks connection "},
+                    " near_misses last_refusal checks connection confirmations confirm_device_id "
+                    "confirm_node_id "},
+    {"explanation.confirmations", " grant_id accounts confirm_ms confirmed_until "},
     {"explanation.checks", " step result reason account detail fix "},
     {"explanation.last_refusal", " at reason detail account outdated "},
     {"explanation.grants", " id state detail source selected_by accounts access_rules hours"

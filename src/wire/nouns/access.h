@@ -37,6 +37,10 @@ ANSWER(explanation, KEYS(TEXT, "verdict", "allow, request or deny")
             "Up to 100 grants that cover the resource, the decisive one first: id, name, state, detail, source, "
             "source_name, selected_by, accounts, access_rules, hours, expires_at, max_session, record, clipboard, "
             "wireguard and reviewers")
+       KEYS(DOCS, "confirmations",
+            "Only with --confirm: up to 16 grants that a confirmation opens, each with grant_id, accounts, confirm_ms and, "
+            "while its window is open, confirmed_until")
+       KEYS(TEXT, "confirm_device_id confirm_node_id", "With confirmations for your own access: the arguments of access.confirm")
        KEYS(NUMBER, "grant_count", "The number of all grants that cover the resource")
        KEYS(DOCS, "near_misses",
             "With a cluster-wide role, the grants that would cover the resource after a change: reason (not_in_team, "
@@ -58,8 +62,8 @@ ANSWER(explanation, KEYS(TEXT, "verdict", "allow, request or deny")
        KEYS(DOCS, "commands",
             "The commands that change the verdict, in order: command, run_by (user, approver or administrator), "
             "alternative, which is true if the command can replace the previous one, action (enable_user, "
-            "request_access, approve_request, extend_grant, create_grant or join_team), and object, which identifies "
-            "the request, grant or team"))
+            "request_access, approve_request, confirm_access, approve_device, extend_grant, create_grant or join_team), "
+            "and object, which identifies the request, grant, node or team"))
 
 CHANGE(access, request, ACCESS_REQUEST_CREATE, SELF, "POST", "/v1/access-requests", 201,
     "Request temporary access to a resource",
