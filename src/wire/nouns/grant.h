@@ -188,7 +188,7 @@ EVENTS("grant_changed", "grant_created", "grant_deleted")
 #define GRANT_CONFIRM_MAX_MS 86400000
 #define GRANT_CONFIRM_RANGE "--confirm must be between 1m and 24h"
 #define GRANT_DEVICES_APPROVED "approved"
-#define GRANT_DEVICES_VALUES "the only value of --devices is " GRANT_DEVICES_APPROVED
+#define GRANT_DEVICES_VALUES "--devices accepts only the value " GRANT_DEVICES_APPROVED
 
 /* The subject may use the resource: a user, a team, or whoever administers a node or any node of a group. */
 #define GRANT_CREATE_FIELDS(X, T)                  \

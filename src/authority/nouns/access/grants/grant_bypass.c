@@ -11,24 +11,27 @@
     "nullif(substr(iif(" a ".confirm_ms NOT NULL AND " b ".confirm_ms IS NULL, ' and --confirm', '') ||" \
     " iif(" a ".devices NOT NULL AND " b ".devices IS NULL, ' and --devices', ''), 6), '')"
 /* The grants that share a user and a resource with grant ?1, and lack one of its terms. With ?2, also those whose term it lacks.
- * Each row has one such user, and one resource for each protocol. The limits bound the work of a command. */
-#define OVERLAPS                                                                                                        \
-    "WITH own AS MATERIALIZED (SELECT * FROM access_grants WHERE id = ?1),"                                             \
-    " users AS MATERIALIZED (SELECT subject_id AS id FROM own WHERE subject_kind = 'user' UNION ALL SELECT user_id"     \
-    " FROM own CROSS JOIN team_members ON team_id = subject_id),"                                                       \
-    " subjects (kind, id, user_id) AS (SELECT 'user', id, id FROM users UNION ALL SELECT 'team', team_id, min(user_id)" \
-    " FROM team_members WHERE user_id IN users GROUP BY team_id UNION ALL SELECT 'team', subject_id, NULL FROM own"     \
-    " WHERE subject_kind = 'team' AND NOT EXISTS (SELECT 1 FROM users)),"                                               \
-    " covered AS MATERIALIZED (SELECT r.id FROM " COVERAGE_PAIRS " WHERE g.id = ?1),"                                   \
-    " others AS MATERIALIZED (SELECT g.id, g.name, g.subject_id, w.user_id, " MISSING("own", "g") " AS lacks,"          \
-    " " MISSING("g", "own") " AS has FROM own CROSS JOIN subjects w CROSS JOIN access_grants g ON g.subject_kind ="     \
-    " w.kind AND g.subject_id = w.id WHERE g.parent_grant_id IS NULL AND (g.pattern NOT NULL OR +g.resource_id IN"      \
-    " covered) AND (lacks NOT NULL OR (?2 AND has NOT NULL)) ORDER BY g.pattern NOT NULL, g.id LIMIT 100)"              \
-    " SELECT o.id, coalesce(o.name, o.id) AS name, coalesce(own.name, own.id) AS own_name, o.lacks, o.has, o.user_id,"  \
-    " o.subject_id, coalesce((SELECT login FROM admin_users WHERE id = o.user_id), 'the team') AS login,"               \
-    " r.id AS resource_id, min(r.name) AS resource FROM own CROSS JOIN others o CROSS JOIN " COVERAGE_PAIRS " WHERE"    \
-    " g.id = o.id AND r.id IN (SELECT g.resource_id UNION ALL SELECT id FROM covered WHERE g.pattern NOT NULL"          \
-    " LIMIT 1000) GROUP BY o.id, r.protocol ORDER BY o.id"
+ * Each row has one such user, and one resource for each protocol. This runs on the core loop, so a wildcard or label grant is tried
+ * on a sample of the resources, which has as many different sets of labels as possible. */
+#define OVERLAPS                                                                                                             \
+    "WITH own AS MATERIALIZED (SELECT * FROM access_grants WHERE id = ?1),"                                                  \
+    " users AS MATERIALIZED (SELECT subject_id AS id FROM own WHERE subject_kind = 'user' UNION ALL SELECT user_id"          \
+    " FROM own CROSS JOIN team_members ON team_id = subject_id),"                                                            \
+    " subjects (kind, id, user_id) AS (SELECT 'user', id, id FROM users UNION ALL SELECT 'team', team_id, min(user_id)"      \
+    " FROM team_members WHERE user_id IN users GROUP BY team_id UNION ALL SELECT 'team', subject_id, NULL FROM own"          \
+    " WHERE subject_kind = 'team' AND NOT EXISTS (SELECT 1 FROM users)),"                                                    \
+    " covered AS MATERIALIZED (SELECT r.id, r.labels, r.protocol FROM " COVERAGE_PAIRS " WHERE g.id = ?1),"                  \
+    " others AS MATERIALIZED (SELECT g.*, w.user_id, " MISSING("own", "g") " AS lacks, " MISSING("g", "own") " AS has"       \
+    " FROM own CROSS JOIN subjects w CROSS JOIN access_grants g ON g.subject_kind = w.kind AND g.subject_id = w.id"          \
+    " WHERE g.parent_grant_id IS NULL AND (lacks NOT NULL OR (?2 AND has NOT NULL)) AND (g.pattern NOT NULL OR"              \
+    " +g.resource_id IN (SELECT id FROM covered)) ORDER BY g.pattern NOT NULL, g.id LIMIT 100),"                             \
+    " sample AS MATERIALIZED (SELECT id FROM covered ORDER BY row_number() OVER (PARTITION BY labels, protocol) LIMIT 250)," \
+    " tried AS (SELECT *, resource_id AS target FROM others WHERE pattern IS NULL UNION ALL SELECT o.*, s.id"                \
+    " FROM others o CROSS JOIN sample s WHERE o.pattern NOT NULL)"                                                           \
+    " SELECT o.id, coalesce(o.name, o.id) AS name, coalesce(own.name, own.id) AS own_name, o.lacks, o.has, o.user_id,"       \
+    " o.subject_id, coalesce((SELECT login FROM admin_users WHERE id = o.user_id), 'the team') AS login,"                    \
+    " r.id AS resource_id, min(r.name) AS resource FROM own CROSS JOIN tried o CROSS JOIN " COVERAGE_PAIRS                   \
+    " WHERE g.id = o.id AND r.id = o.target GROUP BY o.id, r.protocol ORDER BY o.id"
 #define OLDER_NODES                                                                                                   \
     "SELECT (SELECT coalesce(name, id) FROM access_grants WHERE id = ?1) AS grant_name, group_concat(name, ', ') AS"   \
     " names FROM (SELECT DISTINCT n.name FROM " COVERAGE_PAIRS " LEFT JOIN egress_pool_members m ON m.pool_id ="       \
@@ -80,7 +83,7 @@ static int warn_of_overlap(struct fsm_ctx *x, const char *own_id, struct db_stmt
         opens_same_account(&r, is_strict ? own_id : id, is_strict ? id : own_id, &account)) {
         fsm_warn(x,
                  "grant %s opens %.*s%s%s to %s without the %s of grant %s; grants add up, so "
-                 "restrict or delete it",
+                 "this access is not protected",
                  db_col_text(row, is_strict ? "name" : "own_name"), (int)account.len,
                  (const char *)account.data, account.len == 0 ? "" : "@",
                  db_col_text(row, "resource"), db_col_text(row, "login"),
