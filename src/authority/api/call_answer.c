@@ -225,11 +225,11 @@ int call_would(struct pending_call *pc, struct errmsg *em)
     return rc;
 }
 
-/* The CLI makes a plan from the result of these commands. */
+/* The CLI or the web console shows a plan that it makes from the result of these commands. */
 static bool has_plan(uint64_t kind)
 {
     return kind == CMD_WORKLOAD_APPLY || kind == CMD_WORKLOAD_APPLY_BATCH ||
-           kind == CMD_WORKLOAD_REVERT;
+           kind == CMD_WORKLOAD_REVERT || kind == CMD_ACCESS_CONFIRM;
 }
 
 void call_answer_dry_run(struct pending_call *pc, const char *method)
