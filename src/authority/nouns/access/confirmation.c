@@ -207,7 +207,7 @@ static int audit_confirmation(struct fsm_ctx *x, const struct confirmation *c, s
     return rc;
 }
 
-COMMAND(access_confirm, FOR_THEMSELF, WIDENS, .needs_presence = true,
+COMMAND(access_confirm, FOR_THEMSELF, WIDENS, .needs_presence = true, .way_out = true,
         .asked = {ASKED(access_confirm, access, confirm, TEXT(device_id, "device_id"),
                         TEXT(entry_node_id, "entry_node_id"), LIST(grants, "grants"))});
 
