@@ -54,12 +54,12 @@ static const struct {
      "ssh_only db_roles kube_groups superuser_role confirm confirm_ms devices "},
     {"who",
      " login user_id status subject_kind team_name resource_id resource_name grant_id applies state"
-     " db_roles kube_groups"
+     " db_roles kube_groups confirm confirm_ms devices"
      " ssh_logins expires_at hours approval record access_rules wireguard max_session_ms "},
     {"user_access", " resource_name resource_id organization_id protocol source selected_by"
                     " ssh_logins record approval expires_at hours max_session max_session_ms"
                     " access_rules wireguard grant_id user_id position applies state"
-                    " db_roles kube_groups "},
+                    " db_roles kube_groups confirm confirm_ms devices "},
     {"access", " id login resource_name account duration duration_ms reason status reviewers"
                " created_at expires_at approved_by approved_at ended_by ended_at end_reason"
                " organization_id resource_id grant_id lease_id relation protocol "},

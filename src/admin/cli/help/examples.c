@@ -129,6 +129,8 @@ const struct help_example help_examples[] = {
      "rap grant create --team dev --resource db1 --db-role app --reviewers sre --max-session 1h\n"
      "# Grant a team access to every resource with a label.\n"
      "rap grant create --name dev-staging --team dev --label env=staging --login deploy --db-role readonly\n"
+     "# Require a confirmation with a factor, and an approved computer.\n"
+     "rap grant create --team sre --label env=prod --login root --confirm 15m --devices approved\n"
      "# Grant a team access to all web servers for 30 days.\n"
      "rap grant create --team dev --resource 'web-*' --for 30d\n"
      "# Allow only SSH and HTTPS to a part of a subnet, and DNS queries to one host.\n"
