@@ -447,6 +447,7 @@ int fsm_device_revoke(struct fsm_ctx *x, const struct device_revoke *b)
 }
 
 COMMAND(device_accredit, IN_ORGANIZATIONS_OF_DEVICE, WIDENS, .about_people = true,
+        .presence_if_own = "device_id",
         .asked = {ASKED(device_accredit, device, accredit, AT(device_id, devices))});
 
 /* What asks for no touch is known well to somebody else, or to the same person on another device. */
@@ -470,12 +471,23 @@ int fsm_device_accredit(struct fsm_ctx *x, const struct device_accredit *b)
             x, -ERR_DENIED, WHY(device_cannot_accredit_itself),
             "a device cannot accredit itself (mark itself as trusted); use another device");
     }
+    rc = x->v->level < LEVEL_PRESENCE
+             ? 0
+             : fsm_exists(fsm_select(
+                   x->db,
+                   "SELECT 1 FROM admin_devices d WHERE d.id = ? AND " HOLDS_CONFIRM_GRANT(
+                       "d.user_id"),
+                   id));
+    if (rc < 0) {
+        return rc;
+    }
+    const int64_t life_ms = rc == 1 ? ENROLLMENT_WINDOW_MS : ACCREDITATION_LIFE_MS;
     struct db_stmt *st = db_prepare(
         x->db, "SELECT 1 FROM admin_devices WHERE id = ? AND trust_state = 'known' AND"
                " coalesce(accredited_at < ?, 1) AND coalesce(expires_at > ?, 1)");
     db_bind_text(st, id);
-    /* An accreditation that has lapsed can be renewed. */
-    db_bind_int(st, x->v->level >= LEVEL_30 ? x->now_ms - ACCREDITATION_LIFE_MS : INT64_MIN);
+    /* An accreditation that has lapsed, or is too old to add a first factor, can be renewed. */
+    db_bind_int(st, x->v->level >= LEVEL_30 ? x->now_ms - life_ms : INT64_MIN);
     db_bind_int(st, x->now_ms);
     rc = fsm_exists(st);
     if (rc <= 0) {
