@@ -11,6 +11,7 @@ from factor_cli_tests import PASSWORD, Typist
 from idp_tests import Terminal, company, way_in
 from lib import DENIED, OK, Cluster, clean_env, expect, free_port, items, says, wait_until
 from logins import totp
+from services import Person
 
 PROMPT = [("Password for .*, to confirm this action: $", PASSWORD)]
 
@@ -136,6 +137,11 @@ def test_a_totp_code_confirms_one_request_and_its_guesses_are_throttled(env):
     code, request = password.code(), str(uuid.uuid4())
     added = add_passkey(code, first, request)
     expect(added.get("kind") == "passkey" and add_passkey(code, first, request) == added, "a repeated request has the same answer", added)
+    on_host = Person(env, "ana", a1)  # Its node relays the request and the code.
+    a1.ok("resource", "create", "web-1", "--protocol", "ssh", "--node", "a1")
+    expect(on_host.rap("login", "--code", a1.ok("user", "code", "ana")["code"]).rc == OK, "a login on a host")
+    done = on_host.rap("access", "confirm", "web-1", "--password-file", "-", "--totp", password.code(time.time() + 30)[:6], stdin=PASSWORD)
+    expect(done.rc == OK and items(a1.cli("audit", "list", "--event-type", "access_confirmed")), "a relayed confirmation", done)
     for guess in range(12):  # Neither a new address, the correct password nor a used code resets the count.
         ana.source = f"127.0.0.{2 + guess}"
         answers = [add_passkey(attempt) for attempt in (None, code, password.code(time.time() - 3600))]
