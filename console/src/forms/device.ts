@@ -21,7 +21,7 @@ export const approveDevice = (node: string) => form({
 
 export const unapproveDevice = (node: string): Act => act("device.unapprove", "cluster_admin", {
   verb: "Unapprove",
-  title: `Withdraw the approval of ${node}`,
+  title: `Unapprove ${node}`,
   effects: [`Sessions that need an approved device close ${REVOCATION_TIME}.`, "The user stays logged in, and other grants keep working."],
   command: command("device unapprove", [node]),
   ask: ["POST", at("devices", node, "/unapprove")],
