@@ -79,7 +79,7 @@ static void test_the_evaluator_agrees_with_the_model_on_random_cases(void **stat
 }
 
 /* Each grant has an account of its own. Returns how many of them have no room in the lease. */
-static size_t fill_lease(size_t count, const char *hours, const char *zone_rule,
+static size_t fill_lease(int64_t confirm_ms, size_t count, const char *hours, const char *zone_rule,
                          const char *access_rules)
 {
     char names[MODEL_GRANTS_MAX][8];
@@ -89,15 +89,18 @@ static size_t fill_lease(size_t count, const char *hours, const char *zone_rule,
     size_t left_out = 0;
     for (size_t i = 0; i < count; i++) {
         (void)snprintf(names[i], sizeof names[i], "u%02zu", i % 100);
-        c.grants[i] = (struct access_grant){.id = names[i],
-                                            .db_roles = "",
-                                            .kube_groups = "",
-                                            .ssh_logins = names[i],
-                                            .hours = hours,
-                                            .zone_rule = blob_str(zone_rule),
-                                            .access_rules = i == 0 ? access_rules : "",
-                                            .expires_at_ms = ACCESS_NEVER,
-                                            .max_session_ms = ACCESS_NEVER};
+        c.grants[i] = (struct access_grant){
+            .id = names[i],
+            .db_roles = "",
+            .kube_groups = "",
+            .ssh_logins = names[i],
+            .hours = hours,
+            .zone_rule = blob_str(zone_rule),
+            .access_rules = i == 0 ? access_rules : "",
+            .confirm_ms = confirm_ms,
+            .presence = {.window_ends_ms = FSM_T0 + confirm_ms, .can_confirm = true},
+            .expires_at_ms = ACCESS_NEVER,
+            .max_session_ms = ACCESS_NEVER};
     }
     expect_agreement(&c, 0);
     access_decide(&c.facts, &c.question, &d);
@@ -116,11 +119,11 @@ static void test_a_lease_takes_grants_up_to_its_limits(void **state)
     };
     char rules[SPARE_BYTES + 2] = "";
     (void)state;
-    assert_int_equal(fill_lease(LEASE_GRANTS_MAX + 2, "", "", ""), 2);
+    assert_int_equal(fill_lease(0, LEASE_GRANTS_MAX + 2, "", "", ""), 2);
     memset(rules, '1', SPARE_BYTES);
-    assert_int_equal(fill_lease(LEASE_GRANTS_MAX, "00:00-24:00", "", rules), 0);
+    assert_int_equal(fill_lease(0, LEASE_GRANTS_MAX, "00:00-24:00", "", rules), 0);
     rules[SPARE_BYTES] = '1';
-    assert_int_equal(fill_lease(LEASE_GRANTS_MAX, "00:00-24:00", "", rules), 1);
+    assert_int_equal(fill_lease(0, LEASE_GRANTS_MAX, "00:00-24:00", "", rules), 1);
 }
 
 static void test_the_rules_of_time_zones_take_room_in_a_lease(void **state)
@@ -132,9 +135,18 @@ static void test_the_rules_of_time_zones_take_room_in_a_lease(void **state)
     char rules[LEASE_RULES_MAX_BYTES] = "";
     (void)state;
     memset(rules, '1', spare_bytes);
-    assert_int_equal(fill_lease(count, hours, zone_rule, rules), 0);
+    assert_int_equal(fill_lease(0, count, hours, zone_rule, rules), 0);
     rules[spare_bytes] = '1';
-    assert_int_equal(fill_lease(count, hours, zone_rule, rules), 1);
+    assert_int_equal(fill_lease(0, count, hours, zone_rule, rules), 1);
+}
+
+static void test_confirmation_windows_take_room_in_a_lease(void **state)
+{
+    enum { BYTES_OF_EACH = 40 + 10 + 3 + 11, COUNT = LEASE_RULES_MAX_BYTES / BYTES_OF_EACH };
+    (void)state;
+    _Static_assert(LEASE_RULES_MAX_BYTES % BYTES_OF_EACH == 0, "these grants fill a lease");
+    assert_int_equal(fill_lease(MODEL_HOUR_MS, COUNT, "00:00-24:00", "", ""), 0);
+    assert_int_equal(fill_lease(MODEL_HOUR_MS, COUNT, "00:00-24:00", "", "1"), 1);
 }
 
 static void test_three_shifts_keep_a_lease_for_its_whole_lifetime(void **state)
@@ -416,6 +428,7 @@ int main(void)
         cmocka_unit_test(test_a_list_of_accounts_takes_each_new_account_that_fits),
         cmocka_unit_test(test_a_lease_takes_grants_up_to_its_limits),
         cmocka_unit_test(test_the_rules_of_time_zones_take_room_in_a_lease),
+        cmocka_unit_test(test_confirmation_windows_take_room_in_a_lease),
         cmocka_unit_test(test_three_shifts_keep_a_lease_for_its_whole_lifetime),
         cmocka_unit_test(test_the_evaluator_agrees_with_the_model_on_random_cases),
         cmocka_unit_test(test_a_cluster_agrees_with_the_model_about_a_full_lease),

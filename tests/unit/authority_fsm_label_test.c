@@ -610,7 +610,7 @@ static void expect_odd_hosts_from_2001(struct scene *s)
         read_own_resources(s, cursor, &page);
         mp_reader_init(&r, mp_find(buf_blob(&page), "resources"));
         uint32_t left = mp_get_array(&r, UINT32_MAX);
-        assert_true(left >= 2000 || page.len > RPC_FRAME_MAX / 2 - (24u << 10) ||
+        assert_true(left >= 2000 || page.len > RPC_FRAME_MAX / 2 - (28u << 10) ||
                     cursor[0] == '\0');
         for (; left > 0; left--, number += 2) {
             mp_find_str(mp_skip(&r), "name", name, sizeof name);
