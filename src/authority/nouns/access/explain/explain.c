@@ -132,7 +132,10 @@ static int load_own_device(struct explanation *e, const char *wanted_id, const c
     if (rc == 0 && wanted_id[0] != '\0') {
         return errmsg_set(em, -ERR_NOT_FOUND, "you are not logged in on device %s", wanted_id);
     }
-    return rc == 1 ? question_for_device(e, id, node_id, &e->question, e->approved_grant_id) : rc;
+    if (rc != 1) {
+        return rc;
+    }
+    return question_for_device(e, id, node_id, &e->question, e->approved_grant_id);
 }
 
 static int load_device(struct explanation *e, struct errmsg *em)
@@ -566,12 +569,14 @@ int access_explain(struct fsm *f, const struct explain_query *query, struct mp_w
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(f), "rap access explain",
                           LEVEL_ACCESS_EXPLAIN);
     }
-    int rc = read_arguments(&e, em);
-    rc = rc != 0 ? rc : find_pair(&e, em);
-    rc = rc != 0 ? rc : load_device(&e, em);
-    if (rc == 0 && e.resource_id[0] == '\0') {
+    int rc;
+    if ((rc = read_arguments(&e, em)) != 0 || (rc = find_pair(&e, em)) != 0 ||
+        (rc = load_device(&e, em)) != 0) {
+        return rc;
+    }
+    if (e.resource_id[0] == '\0') {
         decide_concealed(&e);
-    } else if (rc == 0) {
+    } else {
         rc = explain_evaluate(&e, &(struct access_pair){e.kind, e.subject_id, e.resource_id},
                               &e.question, &e.result);
     }

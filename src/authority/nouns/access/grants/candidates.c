@@ -107,14 +107,15 @@ int candidates_load_presence(struct db *db, const char *user_id, const struct ac
     db_bind_text(st, q->device.id);
     db_bind_text(st, q->device.entry_node_id);
     db_bind_text(st, user_id);
-    const int rc = db_step(st);
+    int rc = db_step(st);
     if (rc == 1) {
+        rc = 0;
         g->presence = (struct grant_presence){.window_ends_ms = db_col_int(st, "window_ends"),
                                               .can_confirm = db_col_int(st, "can_confirm") != 0,
                                               .node_is_approved = db_col_int(st, "approved") != 0};
     }
     db_done(st);
-    return rc < 0 ? rc : 0;
+    return rc;
 }
 
 static enum resource_kind read_resource_kind(struct db_stmt *row)
@@ -273,7 +274,7 @@ int access_device_load(struct db *db, const char *device_id, const char *entry_n
     return rc < 0 ? rc : 0;
 }
 
-/* A device enters at the host on which it logged in, or at its own client node. A browser has neither, and enters at an authority. */
+/* A device enters at its own client node, or else at the host on which it logged in. A browser has neither, and enters at an authority. */
 int access_device_load_own(struct db *db, const char *device_id, const char *entry_node_id,
                            struct access_device *ret)
 {
@@ -283,7 +284,7 @@ int access_device_load_own(struct db *db, const char *device_id, const char *ent
     }
     const int rc = fsm_one_text(
         fsm_select(db,
-                   "SELECT coalesce(node_id, (SELECT id FROM nodes WHERE device_id = ?1), (SELECT"
+                   "SELECT coalesce((SELECT id FROM nodes WHERE device_id = ?1), node_id, (SELECT"
                    " node_id FROM cluster_authorities WHERE status <> 'removed')) AS id FROM"
                    " admin_devices WHERE id = ?1",
                    device_id),
@@ -299,7 +300,10 @@ int access_device_name_node(struct db *db, const struct access_device *device,
         fsm_select(db, "SELECT name FROM nodes WHERE id = ?1 AND NOT " IS_AUTHORITY("?1"),
                    device->kind == DEVICE_WIREGUARD ? "" : device->entry_node_id),
         ret, NAME_MAX_BYTES + 1);
-    return rc < 0 ? rc : 0;
+    if (rc < 0) {
+        return rc;
+    }
+    return 0;
 }
 
 #define RESOURCES_NAMED(text)                                                                 \

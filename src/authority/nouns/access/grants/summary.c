@@ -139,11 +139,12 @@ int access_put_confirming_device(struct db *db, const struct access_device *devi
                    "AND status <> 'removed'), ?1)",
                    device->entry_node_id),
         entry_id, sizeof entry_id);
-    if (rc == 1) {
-        access_put_text(w, d, "confirm_device_id", device->id);
-        access_put_text(w, d, "confirm_node_id", entry_id);
+    if (rc != 1) {
+        return rc;
     }
-    return rc < 0 ? rc : 0;
+    access_put_text(w, d, "confirm_device_id", device->id);
+    access_put_text(w, d, "confirm_node_id", entry_id);
+    return 0;
 }
 
 void access_sum_rules(const struct access_decision *d, struct buf *out)
