@@ -55,8 +55,11 @@ int step_up_needs_presence(struct db *db, uint64_t kind, const void *body, const
         db, "SELECT 1 WHERE ?1 = ?2 OR ?2 = (SELECT user_id FROM admin_devices WHERE id = ?1)", id);
     db_bind_text(st, user_id);
     const int rc = fsm_exists(st);
-    *ret = rc != 0;
-    return rc < 0 ? rc : 0;
+    if (rc < 0) {
+        return rc;
+    }
+    *ret = rc == 1;
+    return 0;
 }
 
 /* Two kinds of user cannot prove presence until they have enrolled: users of a provider that never asks for a second login, and
@@ -70,15 +73,19 @@ static int enrolment_rule_get(struct db *db, const char *user_id, const struct d
         " user_id = ? AND kind IN ('passkey', 'password') ORDER BY 1 LIMIT 1",
         user_id);
     const int rc = db_step(st);
+    const bool has_only_bare_password = rc == 1 && db_col_int(st, "is_bare") != 0;
+    db_done(st);
+    if (rc < 0) {
+        return rc;
+    }
     if (rc == 0 && trust->newly_accredited) {
         *ret = STEP_UP_WAIVED;
-    } else if (rc == 1 && db_col_int(st, "is_bare") != 0 && trust->may_enroll) {
+    } else if (has_only_bare_password && trust->may_enroll) {
         *ret = STEP_UP_FACTOR;
     } else {
         *ret = STEP_UP_PRESENCE;
     }
-    db_done(st);
-    return rc < 0 ? rc : 0;
+    return 0;
 }
 
 int step_up_rule_get(struct db *db, unsigned level, const struct step_up_request *request,

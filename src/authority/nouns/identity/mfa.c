@@ -98,21 +98,25 @@ int mfa_describe_unenrolled(struct db *db, const char *id, char ret[MFA_UNENROLL
         count = db_col_int(st, "count");
     }
     db_done(st);
+    if (rc < 0) {
+        return rc;
+    }
     (void)snprintf(ret, MFA_UNENROLLED_TEXT_MAX,
                    "%lld %s a passkey or an authenticator app to use a grant with --confirm: %s%s",
                    count, count == 1 ? "user needs" : "users need", buf_cstr(&names),
                    count > NAMES_SHOWN_MAX ? " and others" : "");
-    return rc < 0 ? rc : count > 0;
+    return count > 0;
 }
 
 int fsm_mfa_warn_of_unenrolled(struct fsm_ctx *x, const char *id)
 {
     char text[MFA_UNENROLLED_TEXT_MAX];
     const int rc = x->v->level < LEVEL_PRESENCE ? 0 : mfa_describe_unenrolled(x->db, id, text);
-    if (rc == 1) {
-        fsm_warn(x, "%s. Enrolment needs an invite code from `rap user code NAME`", text);
+    if (rc != 1) {
+        return rc;
     }
-    return rc < 0 ? rc : 0;
+    fsm_warn(x, "%s. Enrolment needs an invite code from `rap user code NAME`", text);
+    return 0;
 }
 
 int fsm_mfa_policy_set(struct fsm_ctx *x, struct blob name)

@@ -81,7 +81,10 @@ int grant_presence_store(struct fsm_ctx *x, const struct grant_create *b, const 
     db_bind_int(st, b->confirm_ms);
     db_bind_opt(st, b->devices);
     const int rc = db_run(st);
-    return rc != 0 || b->confirm_ms == 0 ? rc : fsm_mfa_warn_of_unenrolled(x, id);
+    if (rc != 0 || b->confirm_ms == 0) {
+        return rc;
+    }
+    return fsm_mfa_warn_of_unenrolled(x, id);
 }
 
 void grant_presence_describe(struct db_stmt *grant, struct fsm_json *j)
