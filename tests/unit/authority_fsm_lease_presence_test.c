@@ -2,6 +2,7 @@
 #include "lib/lease_scene.h"
 
 #include "authority/nouns/access/explain/explain.h"
+#include "authority/nouns/access/lease_terms.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/identity/wireguard/wireguard.h"
 #include "json/json.h"
@@ -278,6 +279,30 @@ static void test_an_unconfirmed_grant_adds_nothing_to_a_standing_one(void **stat
     fsm_world_run(s->w, HOUR_MS);
     run(s, "grant.delete", "deploy", "");
     assert_int_equal(entry_of(s, "root").connect_until_ms, ends_ms);
+}
+
+/* A configuration that is too large keeps only the lease's own grant, or none. */
+static void test_a_shortened_lease_keeps_its_window_or_allows_nothing(void **state)
+{
+    struct scene *s = *state;
+    struct lease_grant entry;
+    grant(s, "root", ROOT);
+    const int64_t ends_ms = confirm(s, "1");
+    open_session(s);
+    struct db_stmt *st = db_prepare(fsm_db(s->w->fsm), "SELECT terms FROM service_channel_leases");
+    assert_int_equal(db_step(st), 1);
+    struct lease_cut cut = {
+        .terms = db_col_blob(st, "terms"), .scope = LEASE_RULES_OWN_GRANT, .serves = true};
+    struct config_lease lease = {.serves = true};
+    assert_int_equal(lease_terms_cut(&cut, &lease), 0);
+    assert_true(lease_grants_next(&lease.grants, &entry));
+    assert_int_equal(entry.connect_until_ms, ends_ms);
+    cut.scope = LEASE_RULES_NONE;
+    lease = (struct config_lease){.serves = true};
+    assert_int_equal(lease_terms_cut(&cut, &lease), 0);
+    assert_int_equal(lease.serves_if, LEASE_FEATURE_CONFIRM);
+    assert_int_equal(lease.grants.count + lease.ssh_logins.len, 0);
+    db_done(st);
 }
 
 static void test_setting_and_unsetting_the_term_changes_open_leases(void **state)
@@ -631,6 +656,7 @@ int main(void)
         TEST(test_a_new_confirmation_extends_the_lease_at_once),
         TEST(test_a_renewal_does_not_wait_for_the_review_of_a_confirmation),
         TEST(test_an_unconfirmed_grant_adds_nothing_to_a_standing_one),
+        TEST(test_a_shortened_lease_keeps_its_window_or_allows_nothing),
         TEST(test_setting_and_unsetting_the_term_changes_open_leases),
         TEST(test_the_rules_of_a_subnet_have_their_own_windows),
         TEST(test_an_approved_request_still_needs_a_confirmation),
