@@ -68,8 +68,8 @@ static void test_values_outside_the_bounds_change_nothing(void **state)
         "'confirm':'0'",    "'confirm':'0s'",       "'confirm':'59s'",
         "'confirm':'25h'",  "'confirm':'-1'",       "'confirm':'-15m'",
         "'confirm':'yes'",  "'confirm':''",         "'confirm':true",
-        "'confirm_ms':0",   "'confirm_ms':59999",   "'confirm_ms':-1",
-        "'devices':''",     "'devices':'all'",      "'confirm_ms':86400001",
+        "'confirm':0",      "'confirm':'59999ms'",  "'confirm':-1",
+        "'devices':''",     "'devices':'all'",      "'confirm':'86400001ms'",
         "'devices':'none'", "'devices':'Approved'", "'devices':'approved,approved'",
         "'devices':true"};
     struct scene *s = *state;
