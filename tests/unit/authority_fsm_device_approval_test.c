@@ -223,7 +223,7 @@ static void test_approval_needs_a_cluster_administrator_with_step_up(void **stat
 
     fsm_must(s->w, approve_with(s, &ops, "ana%2Flaptop", laptop.fingerprint_hex));
     ops.secret = NULL;
-    fsm_must(s->w, fsm_request(s->w, &ops, "device.unapprove", fsm_id(&s->ana.device, json), "{}"));
+    fsm_must(s->w, fsm_request(s->w, &ops, "device.unapprove", "ana-laptop", "{}"));
     pki_key_free(password);
     pki_key_free(ops.key);
 }

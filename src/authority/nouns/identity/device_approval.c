@@ -5,11 +5,11 @@
 
 #define APPROVAL "SELECT id, name, approved_at FROM nodes"
 #define NODE_OF_NAME                                                                                  \
-    "SELECT id FROM nodes WHERE enrollment_status = 'enrolled' AND (?1 IN (name, device_id) OR"       \
+    "SELECT id FROM nodes WHERE enrollment_status = 'enrolled' AND (name = ?1 OR"                     \
     " device_id IN (SELECT d.id FROM admin_users u JOIN admin_devices d ON d.user_id = u.id WHERE"    \
     " u.login = " BEFORE_SLASH " AND d.name = " AFTER_SLASH ")) LIMIT 2"
 
-/* As nodes, but a client node is also found by its device, and `rap node list` would not show it. */
+/* As nodes, but a client node is also found as USER/HOST, and `rap node list` would not show it. */
 static ROWS(approvable_nodes,
             .find = {.noun = "node",
                      .reason = "node_not_found",
