@@ -64,7 +64,7 @@ static const struct {
                " created_at expires_at approved_by approved_at ended_by ended_at end_reason"
                " organization_id resource_id grant_id lease_id relation protocol "},
     {"confirmation", " device_id device_name entry_node_id entry_node_name until "},
-    {"confirmations", " grants devices windows "},
+    {"confirmations", " console_address grants devices windows "},
     {"confirmations.grants",
      " id name target accounts db_roles kube_groups confirm_ms resource_count resources "},
     {"confirmations.devices", " id name entry_node_id entry_node_name "},

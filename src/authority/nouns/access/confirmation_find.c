@@ -3,6 +3,7 @@
 
 #include "authority/nouns/access/grants/coverage.h"
 #include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/membership/api_address.h"
 
 #define COVERED_RESOURCES "FROM " COVERAGE_PAIRS " WHERE g.id = held.id"
 
@@ -34,10 +35,16 @@ static const struct {
 int confirmations_query(struct db *db, const char *user_id, const char *device_organization,
                         int64_t now_ms, struct mp_writer *w)
 {
-    mp_put_map(w, ARRAY_SIZE(confirmation_lists));
+    char addresses[PEER_ADDRESSES_MAX + 1];
+    int rc = api_addresses_for_peers(db, addresses);
+    if (rc != 0) {
+        return rc;
+    }
+    mp_put_map(w, 1 + ARRAY_SIZE(confirmation_lists));
+    mp_put_str(w, "console_address");
+    mp_put_strn(w, addresses, strcspn(addresses, ","));
     for (size_t i = 0; i < ARRAY_SIZE(confirmation_lists); i++) {
         uint32_t count = 0;
-        int rc;
         mp_put_str(w, confirmation_lists[i].key);
         const size_t at = mp_list_begin(w);
         struct db_stmt *st = fsm_select(db, confirmation_lists[i].sql, user_id);
