@@ -28,6 +28,9 @@ static void create_hosts(struct fsm_world *w)
     (void)fsm_make_request(w, 9, "pending", 9);
     run_sql(w, "UPDATE node_capabilities SET capability = 'can_run_vpn_connector'"
                " WHERE capability = 'can_accept_client_ingress'");
+    if (fsm_level(w->fsm) >= LEVEL_PRESENCE) {
+        run_sql(w, "UPDATE nodes SET approved_at = 1 WHERE name = 'web2'");
+    }
     fsm_request_must(w, "node.disable", "suspended", "{\"reason\":\"incident\"}");
     fsm_request_must(w, "node.revoke", "revoked", "{\"reason\":\"incident\"}");
     fsm_request_must(w, "role.assign", "", "{\"node\":\"web1\",\"role\":\"relay-node\"}");
