@@ -61,7 +61,7 @@ static void on_ended(void *data, int rc, const char *detail, const struct uuid *
 {
     struct connection *n = data;
     (void)lease_id;
-    if (rc != 0 && !n->ended) {
+    if (rc != 0 && !n->ended && n->rc != CLI_DENIED) { /* see on_stdio_unconfirmed */
         n->rc = report_end(n->c, rc, detail);
     }
     connect_close(n);
@@ -195,6 +195,13 @@ static void on_stdio_failing(void *data)
 {
     (void)data;
     stdio_delay_hangup(true);
+}
+
+/* Reports before the pipes close, because Ansible stops reading when ssh exits. */
+static void on_stdio_unconfirmed(void *data, const char *detail)
+{
+    struct connection *n = data;
+    n->rc = use_failed(n->c, -ERR_NO_GRANT, detail);
 }
 
 /* The ssh of Git for Windows sends Ctrl-C to the remote shell, but its terminal also interrupts each Windows program. If ssh exits
@@ -342,7 +349,7 @@ int connect_for(struct cli *c, struct keeper *keeper)
         .data = &n,
         .opened = on_opened,
         .ended = on_ended,
-        .unconfirmed = stdio ? NULL : on_refused,
+        .unconfirmed = stdio ? on_stdio_unconfirmed : on_refused,
         .at = stdio ? on_at : NULL,
         .way = connect_on_way});
     n.warning = (struct login_warning){.c = c, .device = &n.use.device, .tunnel = n.tunnel};
