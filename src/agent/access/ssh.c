@@ -148,7 +148,7 @@ void ssh_server_connected(struct stream *st)
 }
 
 /* Notes a refusal for the sessions with this key, and returns whether there are any. sshd does not say which connection it asks
- * about. With `claimed`, only connections that announced this account are considered. */
+ * about, so one that was admitted earlier is skipped. With `claimed`, only connections that announced this account are considered. */
 static bool audit_denial(const struct access *a, struct blob login, struct blob key, bool claimed)
 {
     const struct session *s;
@@ -159,6 +159,7 @@ static bool audit_denial(const struct access *a, struct blob login, struct blob 
         LIST_FOREACH(st, &s->streams, entry_)
         {
             if (blob_equal(key, blob_of(s->ssh_key, sizeof s->ssh_key)) && is_logging_in(st) &&
+                !account_list_has(blob_str(st->ssh_logins), login) &&
                 (!claimed || blob_equal(login, blob_str(st->ssh_login)))) {
                 found = true;
                 ssh_audit_key_refused(st, login);
