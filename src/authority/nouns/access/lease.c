@@ -611,6 +611,11 @@ static int replace_lease(struct fsm_ctx *x, const struct asking *a, const struct
     return rc != 0 ? rc : insert_lease(x, a, offer, id);
 }
 
+/* A serving node that holds this version of its configuration knows the lease's confirmations (decision 0354). */
+#define CONFIG_VERSION_ \
+    ", (SELECT min(n.config_index) FROM nodes n WHERE n.id IN (SELECT r.node_id UNION ALL SELECT" \
+    " m.node_id FROM egress_pool_members m WHERE m.pool_id = r.egress_pool_id)) AS config_version"
+
 COMMAND_OF_NOBODY(lease_issue);
 
 int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
@@ -651,7 +656,10 @@ int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
             x, id, "grant_changed"); /* The review of a confirmation may wait in the backlog. */
     }
     rc = rc != 0 ? rc : note_name(x, &a, id, fresh);
-    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_LEASE " WHERE l.id = ?", id);
+    const char *sql = x->v->level >= LEVEL_PRESENCE
+                          ? FSM_SQL_LEASE_(CONFIG_VERSION_) " WHERE l.id = ?"
+                          : FSM_SQL_LEASE " WHERE l.id = ?";
+    return rc != 0 ? rc : fsm_doc_put(x, sql, id);
 }
 
 int fsm_lease_lost(struct fsm_ctx *x, const char *id, const char *reason)
