@@ -54,18 +54,28 @@ struct lease_use egress_session_use(const struct session *s, struct blob account
                               .account = account};
 }
 
-int egress_ask_for_confirmation(const struct config_lease *l, struct blob account,
-                                struct errmsg *em)
+bool egress_is_unconfirmed(const struct config_lease *l, int64_t opened_at_ms, struct blob account,
+                           int64_t now_ms, struct errmsg *em)
 {
     char name[SSH_LOGIN_MAX_BYTES + RESOURCE_TEXT_MAX + 2];
+    struct lease_use use = {
+        .opened_at_ms = opened_at_ms, .record = RECORD_MUST, .account = account};
+    int64_t end_ms = lease_grants_window_end(l->grants, &use, now_ms);
+    if (end_ms == 0) { /* possibly no grant names the account */
+        account = use.account = blob_str("");
+        end_ms = lease_grants_window_end(l->grants, &use, now_ms);
+    }
+    if (end_ms == 0 || now_ms < end_ms) {
+        return false;
+    }
     (void)snprintf(name, sizeof name, "%.*s%s%.*s%s%.*s", (int)account.len,
                    (const char *)account.data, account.len > 0 ? "@" : "",
                    (int)l->organization_id.len, (const char *)l->organization_id.data,
                    l->organization_id.len > 0 ? "/" : "", (int)l->resource_name.len,
                    (const char *)l->resource_name.data);
-    const int rc = errmsg_set(em, -ERR_DENIED, ACCESS_UNCONFIRMED_FORMAT, name, name);
+    (void)errmsg_set(em, 0, ACCESS_UNCONFIRMED_FORMAT, name, name);
     errmsg_set_reason(em, ACCESS_REASON_UNCONFIRMED);
-    return rc;
+    return true;
 }
 
 /* PostgreSQL cancels a statement over a second connection. stream_choose_role refuses a login on that connection. */
@@ -83,24 +93,20 @@ static int check_new_connection(struct way *w, const struct session *s,
                                 struct errmsg *em)
 {
     const int64_t now_ms = clock_wall_ms();
-    struct lease_use use = {.opened_at_ms = s == NULL ? now_ms : s->opened_at_ms,
-                            .record = RECORD_MUST};
+    const struct lease_use use = {.opened_at_ms = s == NULL ? now_ms : s->opened_at_ms,
+                                  .record = RECORD_MUST};
     const struct config *config = w->a->cfg.config(w->a->cfg.data);
     w->awaits_config = config->body.config_version < rq->config_version &&
                        clock_mono_ms() < w->wait_until_ms;
     w->window_end_ms = lease_grants_window_end(l->grants, &use, now_ms);
-    const bool is_closed = w->window_end_ms != 0 && now_ms >= w->window_end_ms;
-    const bool serves_open_connection = rq->stream == 0 ? rq->has_moved
-                                                        : !rq->may_recheck && !w->awaits_config &&
-                                                              may_cancel_statement(s, l);
-    if (rq->resume || (is_closed && serves_open_connection)) {
+    if (rq->resume) {
         return 0;
     }
-    use.account = access_request_ssh_login(rq);
-    const bool is_account_closed = lease_grants_need_confirmation(l->grants, &use, now_ms);
-    w->is_unconfirmed = is_closed || (is_account_closed && !serves_open_connection);
-    if (w->is_unconfirmed) {
-        return egress_ask_for_confirmation(l, is_account_closed ? use.account : blob_str(""), em);
+    if (egress_is_unconfirmed(l, use.opened_at_ms, access_request_ssh_login(rq), now_ms, em)) {
+        const bool is_final = !rq->may_recheck && !w->awaits_config;
+        w->is_unconfirmed = rq->stream == 0 ? !rq->has_moved
+                                            : !(is_final && may_cancel_statement(s, l));
+        return w->is_unconfirmed ? -ERR_DENIED : 0;
     }
     return lease_admits_connection(l, use.opened_at_ms, now_ms)
                ? 0

@@ -241,9 +241,9 @@ int egress_check_request(const struct way *w, const struct access_request *rq,
 /* Refuses a request that the lease or the user's share does not allow now. s NULL: the session is new. */
 int egress_check_terms(struct way *w, const struct session *s, const struct access_request *rq,
                        const struct config_lease *l, struct errmsg *em);
-/* Writes the message and the reason for a closed confirmation window, and returns -ERR_DENIED. The account may be empty. */
-int egress_ask_for_confirmation(const struct config_lease *l, struct blob account,
-                                struct errmsg *em);
+/* Whether a new connection of a session lacks only a confirmation. If so, writes the message and its reason. The account may be empty. */
+bool egress_is_unconfirmed(const struct config_lease *l, int64_t opened_at_ms, struct blob account,
+                           int64_t now_ms, struct errmsg *em);
 /* What the lease's grants are compared with. The account may be empty. */
 struct lease_use egress_session_use(const struct session *s, struct blob account,
                                     int64_t connected_at_ms);

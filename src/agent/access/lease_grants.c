@@ -92,13 +92,6 @@ int64_t lease_grants_window_end(struct mp_list grants, const struct lease_use *u
     return last_ms;
 }
 
-bool lease_grants_need_confirmation(struct mp_list grants, const struct lease_use *use,
-                                    int64_t now_ms)
-{
-    const int64_t end_ms = lease_grants_window_end(grants, use, now_ms);
-    return end_ms != 0 && now_ms >= end_ms;
-}
-
 bool lease_admits_connection(const struct config_lease *lease, int64_t opened_at_ms, int64_t now_ms)
 {
     /* ssh_recording_prepare decides how a new stream is recorded. */

@@ -37,9 +37,6 @@ enum lease_cover lease_grants_cover(struct mp_list grants, const struct lease_us
 /* The end of the last confirmation window among the grants that otherwise apply. 0: one of them needs no confirmation, or none
  * applies. */
 int64_t lease_grants_window_end(struct mp_list grants, const struct lease_use *use, int64_t now_ms);
-/* Whether only a confirmation is missing for a connection that begins at now_ms. */
-bool lease_grants_need_confirmation(struct mp_list grants, const struct lease_use *use,
-                                    int64_t now_ms);
 /* Whether the grants allow a new connection or login at now_ms, with any account. opened_at_ms is the start of the session. */
 bool lease_admits_connection(const struct config_lease *lease, int64_t opened_at_ms,
                              int64_t now_ms);

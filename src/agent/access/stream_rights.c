@@ -36,20 +36,12 @@ static char *list_accounts(const struct stream *st, struct mp_list grants, int64
     return list;
 }
 
-static bool needs_confirmation(const struct stream *st, const struct config_lease *l,
-                               struct blob account, int64_t now_ms)
-{
-    const struct lease_use use = {
-        .opened_at_ms = st->session->opened_at_ms, .record = RECORD_MUST, .account = account};
-    return lease_grants_need_confirmation(l->grants, &use, now_ms);
-}
-
 int stream_choose_groups(struct stream *st, const struct config_lease *l, struct errmsg *em)
 {
     const int64_t now_ms = clock_wall_ms();
     struct lease_use use = use_of(st, FAMILY_KUBERNETES, blob_str(""), now_ms);
-    if (needs_confirmation(st, l, blob_str(""), now_ms)) {
-        return egress_ask_for_confirmation(l, blob_str(""), em);
+    if (egress_is_unconfirmed(l, use.opened_at_ms, blob_str(""), now_ms, em)) {
+        return -ERR_DENIED;
     }
     if (!find_record(l->grants, &use, now_ms)) {
         return errmsg_set(em, -ERR_NO_GRANT,
@@ -81,11 +73,8 @@ int stream_choose_role(struct stream *st, const struct config_lease *l, struct b
                        struct errmsg *em)
 {
     const int64_t now_ms = clock_wall_ms();
-    if (needs_confirmation(st, l, wanted, now_ms)) {
-        return egress_ask_for_confirmation(l, wanted, em);
-    }
-    if (needs_confirmation(st, l, blob_str(""), now_ms)) {
-        return egress_ask_for_confirmation(l, blob_str(""), em);
+    if (egress_is_unconfirmed(l, st->session->opened_at_ms, wanted, now_ms, em)) {
+        return -ERR_DENIED;
     }
     if ((wanted.len > 0 && may_use_role(st, l, wanted, now_ms)) ||
         may_use_role(st, l, blob_str(""), now_ms)) {
