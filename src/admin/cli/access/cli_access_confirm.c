@@ -454,6 +454,8 @@ int access_confirm_or_fail(struct cli *c, struct use *u, const struct access_nee
     const int rc = confirm_needs(&x, need, 1, subject);
     if (rc == CLI_OK) {
         report(&x, c->err);
+        /* An idle client node may have stopped during the prompt. The connection reports a failure to start it. */
+        (void)computer_wake(c->data_dir, NULL);
     }
     return rc;
 }
