@@ -37,3 +37,5 @@ export async function hmac(hash: "SHA-1" | "SHA-256", key: Bytes, message: Bytes
   const k = await crypto.subtle.importKey("raw", key, { name: "HMAC", hash }, false, ["sign"]);
   return new Uint8Array(await crypto.subtle.sign("HMAC", k, message));
 }
+
+export const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;

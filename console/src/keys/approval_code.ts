@@ -1,5 +1,5 @@
-/** The code that `rap login` shows. src/pki/approval_code.c is the other end. */
-import { hex, hmac, utf8, type Bytes } from "../base/bytes";
+/** The code that the client shows for a login or a confirmation. src/pki/approval_code.c is the other end. */
+import { hex, hmac, utf8, UUID, type Bytes } from "../base/bytes";
 
 const STRETCH_ROUNDS = 100_000;
 
@@ -36,3 +36,22 @@ export const isAuthentic = async (key: Bytes, r: LoginRequest): Promise<boolean>
   r.tag === await authenticate(key, "request", r.public_key, r.root, r.name, r.system, r.for_ms);
 
 export const approvalProof = (key: Bytes, r: LoginRequest, login: string): Promise<string> => authenticate(key, "approved", r.tag, login);
+
+/** What the client asks the user to confirm: IDs, and their HMAC under the code. */
+export interface ConfirmationLink {
+  device: string;
+  node: string;
+  grants: string[];
+  tag: string;
+}
+
+/** Null if the link is incomplete. */
+export function readConfirmationLink(query: URLSearchParams): ConfirmationLink | null {
+  const [device = "", node = "", list = "", tag = ""] = ["device", "node", "grants", "tag"].map((name) => query.get(name) ?? "");
+  const grants = list.split(",");
+  return [device, node, ...grants].every((id) => UUID.test(id)) && /^[0-9a-f]{64}$/.test(tag) ? { device, node, grants, tag } : null;
+}
+
+/** Whether the terminal that shows the code has printed exactly this link. */
+export const isAuthenticLink = async (key: Bytes, link: ConfirmationLink): Promise<boolean> =>
+  link.tag === await authenticate(key, "confirm", link.device, link.node, link.grants.join(","));

@@ -7,19 +7,16 @@ import { opening } from "../base/address";
 import type { Bytes } from "../base/bytes";
 import { duration, exact } from "../base/format";
 import { useAct } from "../factors/confirming";
-import { approvalCode, approvalKey, approvalProof, isAuthentic, requestId, type LoginRequest } from "../keys/approval_code";
-import { plainCode } from "../keys/code";
+import { approvalProof, isAuthentic, requestId, type LoginRequest } from "../keys/approval_code";
 import type { Device } from "../keys/device";
 import { Facts } from "../parts/facts";
-import { Field } from "../parts/field";
 import { Head } from "../parts/page";
 import { useSession } from "../parts/signed_in";
+import { CodeForm, FOCUSED } from "../parts/terminal_code";
 import { Trouble } from "../parts/trouble";
 import { useDoing } from "../parts/use_doing";
 
 const NEXT_POLL_MS = 1500;
-/** A heading takes the focus, so that a second press of Enter approves nothing. */
-const FOCUSED = { tabIndex: -1, style: { outline: "none" }, ref: (heading: HTMLElement | null) => heading?.focus() };
 
 interface Waiting {
   key: Bytes;
@@ -43,13 +40,7 @@ async function fetchRequest(device: Device, id: string): Promise<LoginRequest> {
   return fetchOnce();
 }
 
-async function findWaiting(device: Device, text: string): Promise<Waiting> {
-  const code = approvalCode(text);
-  if (code === null) {
-    throw new Problem("code", plainCode(text) === null ? "The code has 12 letters and digits, such as ABCD-EFGH-JKMN."
-      : "This is an invite code. Enter the shorter code that `rap login` shows in your terminal.");
-  }
-  const key = await approvalKey(device.clusterId, code);
+async function findWaiting(device: Device, key: Bytes): Promise<Waiting> {
   const id = await requestId(key);
   const request = await fetchRequest(device, id);
   if (!await isAuthentic(key, request)) {
@@ -59,6 +50,7 @@ async function findWaiting(device: Device, text: string): Promise<Waiting> {
 }
 
 export function ApproveLogin() {
+  const { device } = useSession().session;
   const [waiting, setWaiting] = useState<Waiting | null>(null);
   const [outcome, setOutcome] = useState<Outcome | null>(null);
   useEffect(() => void opening(), []); // The visitor has arrived, so a later sign-in does not lead here.
@@ -71,26 +63,9 @@ export function ApproveLogin() {
       <Head title="Approve a login">Log in to the client on your computer with this browser's sign-in.</Head>
       {outcome !== null ? <Result outcome={outcome} again={() => setOutcome(null)} />
         : waiting !== null ? <Decision waiting={waiting} decided={decided} />
-        : <CodeForm found={setWaiting} />}
+        : <CodeForm command="rap login" hint={<>Run <code>rap login {location.host}</code> to get a code.</>}
+          check={async (key) => setWaiting(await findWaiting(device, key))} />}
     </div>
-  );
-}
-
-function CodeForm({ found }: { found: (waiting: Waiting) => void }) {
-  const { device } = useSession().session;
-  const [text, setText] = useState("");
-  const { busy, problem, run } = useDoing();
-  const submit = (e: Event) => {
-    e.preventDefault();
-    void run(async () => found(await findWaiting(device, text)));
-  };
-  return (
-    <form class="card" onSubmit={submit}>
-      <Field id="approval-code" label="Code from your terminal" code autofocus value={text} set={setText}
-        hint={<>Run <code>rap login {location.host}</code> to get a code. Never enter a code that was sent to you.</>} />
-      <button class="primary wide" aria-disabled={busy}>{busy ? "Checking…" : "Continue"}</button>
-      <Trouble problem={problem} />
-    </form>
   );
 }
 
