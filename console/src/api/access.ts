@@ -14,6 +14,10 @@ export const explain = (device: Device, question: { resource: string; account?: 
   call(device, "GET", `/v1/access-explanation?${Object.entries({ probe: "false", ...question }).filter(([, value]) => value !== "")
     .map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&")}`);
 
+/** The ID of the grant that this device must confirm before it can connect. */
+export const unconfirmedGrant = ({ verdict, grants: [decisive] }: Explanation): string | undefined =>
+  verdict === "deny" && decisive?.state === "unconfirmed" ? decisive.id : undefined;
+
 /** The resource's name as commands take it. */
 export const resourceOf = (of: AccessRequest | Eligible): string =>
   of.organization_id == null ? of.resource_name : `${of.organization_id}/${of.resource_name}`;

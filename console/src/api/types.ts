@@ -21,6 +21,8 @@ export interface Service {
   organization_id?: string | null;
   protocol: string;
   verdict?: Verdict;
+  state?: string | null; // of the decisive grant
+  confirmations?: { grant_id: string; accounts: string | null; confirm_ms: number; confirmed_until: string | null }[] | null; // of the grants that require one
   approval?: boolean | null;
   hours?: string | null;
   expires_at?: string | null;
@@ -154,6 +156,25 @@ export type UserAccess = Sure<Schemas["user_access"], "resource_name" | "resourc
 export type Who = Sure<Schemas["who"], "login" | "grant_id">;
 export type AccessRequest = Sure<Schemas["access"], "id" | "login" | "resource_name" | "duration" | "status" | "relation" | "created_at" | "expires_at">;
 export type Eligible = Sure<Schemas["eligible"], "resource_name" | "max_duration" | "max_duration_ms">;
+export interface ConfirmableGrant extends Partial<Record<"name" | "accounts" | "db_roles" | "kube_groups", string | null>> {
+  id: string;
+  target: string;
+  confirm_ms: number;
+  resources: string[];
+  resource_count: number; // `resources` may name fewer.
+}
+export interface ConfirmingDevice {
+  id: string;
+  name: string;
+  entry_node_id: string; // The cluster's ID stands for a browser.
+  entry_node_name?: string | null;
+}
+export type Confirmation = Sure<Schemas["confirmation"], "device_name" | "entry_node_name" | "until">;
+export interface Confirmations {
+  grants: ConfirmableGrant[];
+  devices: ConfirmingDevice[];
+  windows: Record<"device_id" | "entry_node_id" | "grant_id" | "ends_at", string>[];
+}
 export type Verdict = "allow" | "request" | "deny";
 export interface ExplainedGrant extends Partial<Record<"name" | "source_name" | "accounts" | "hours" | "record" | "reviewers" | "expires_at", string | null>> {
   id: string;
@@ -180,6 +201,9 @@ export type Explanation = Sure<Schemas["explanation"], "login" | "resource" | "r
   verdict: Verdict;
   resource_verdict: Verdict;
   grants: ExplainedGrant[];
+  confirmations?: Service["confirmations"];
+  confirm_device_id?: string;
+  confirm_node_id?: string;
   near_misses?: NearMiss[] | null;
   obstacles: { reason: string; detail: string; node?: string | null }[];
   checks?: ConnectionCheck[] | null;

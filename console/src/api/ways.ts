@@ -36,7 +36,11 @@ export const hasDesktop = (s: Typed): boolean => DESKTOPS.includes(s.protocol);
 export const terminalUrl = (name: string, account?: string | null): string => `terminal#${encodeURIComponent(account == null ? name : `${account}@${name}`)}`;
 
 /** The accounts that the user's grants give on an SSH resource. */
-export const terminalAccounts = (s: Service): string[] => (hasTerminal(s) ? s.ssh_logins?.split(",") ?? [] : []).filter((name) => !["", "none"].includes(name));
+export const terminalAccounts = (s: Service): string[] => !hasTerminal(s) ? []
+  : [...new Set([s.ssh_logins, ...(s.confirmations ?? []).map((c) => c.accounts)].join().split(","))].filter((name) => !["", "none"].includes(name));
+
+/** Whether the user is refused, and cannot change that by a confirmation. */
+export const isUnavailable = (s: Service): boolean => s.verdict === "deny" && s.state !== "unconfirmed";
 
 /** The link that opens a service in this browser, or null if the service needs the client. */
 export function openingOf(s: Service, pages: string | null | undefined): { url: string; text: string } | null {

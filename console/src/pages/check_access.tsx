@@ -76,12 +76,14 @@ function QuestionForm({ asked, asksAboutOthers }: { asked: Question; asksAboutOt
 
 const sourceOf = (g: ExplainedGrant): string =>
   g.source === "team" ? `team ${g.source_name ?? ""}`.trim() : g.source === "request" ? "access request" : "direct grant";
-const conditionsOf = (g: ExplainedGrant): string => conditions({ ...g, approval: g.state === "requestable" || g.reviewers != null });
+const conditionsOf = (g: ExplainedGrant): string =>
+  conditions({ ...g, approval: g.state === "requestable" || g.reviewers != null, ...(g.state === "device_unapproved" && { devices: "approved" }) });
 const termsOf = (g: ExplainedGrant): string => `${sourceOf(g)}${asAccounts(g.accounts)}, ${conditionsOf(g)}`;
 
 function verdictOf(e: Explanation, isBlocked: boolean, isProbing: boolean): string {
   const what = `${e.resource}${asAccounts(e.account)}`;
-  return e.verdict === "deny" ? `${e.login} cannot reach ${what}.`
+  return e.reason === "unconfirmed" ? `${e.login} must confirm with an MFA factor to reach ${what}.`
+    : e.verdict === "deny" ? `${e.login} cannot reach ${what}.`
     : e.verdict === "request" ? `${e.login} needs approval to reach ${what}.`
     : isBlocked ? `${e.login} has access to ${what}, but cannot connect.`
     : isProbing ? `${e.login} has access to ${what}. Checking the connection…`
@@ -90,16 +92,19 @@ function verdictOf(e: Explanation, isBlocked: boolean, isProbing: boolean): stri
     : `${e.login} has access to ${what}, but the connection was not checked to its end.`;
 }
 
+const PRESENCE_STATES = ["unconfirmed", "cannot_confirm", "device_unapproved"]; // The grant itself is in order.
 const MARKS = { works: "healthy", partial: "degraded", fails: "unhealthy", not_checked: "unknown" } as const;
 
 /** What is known about a check that found nothing. A check without a text is left out. */
 function passed(check: Check, e: Explanation, seesResource: boolean): string | false {
   const [decisive] = e.grants;
+  const confirmedUntil = e.confirmations?.find((c) => c.grant_id === decisive?.id)?.confirmed_until;
   const texts: Partial<Record<Check, string | false>> = {
     "User": !e.login.startsWith("node:") && `${e.login} is active.`,
     "Device": !e.login.includes(":") && `${e.login} is signed in on a device.`,
-    "Grant": decisive !== undefined && e.verdict !== "deny" && `A grant covers the resource: ${termsOf(decisive)}.`,
+    "Grant": decisive !== undefined && (e.verdict !== "deny" || PRESENCE_STATES.includes(e.reason)) && `A grant covers the resource: ${termsOf(decisive)}.`,
     "Approval": e.verdict === "allow" && decisive?.source === "request" && "The access request is approved.",
+    "Confirmation": e.verdict === "allow" && confirmedUntil != null && `The user has confirmed. New connections can start until ${exact(confirmedUntil)}.`,
     "Serving node": seesResource && "The serving node is online.",
   };
   return texts[check] ?? false;
@@ -113,9 +118,12 @@ function Answer({ to }: { to: Question }) {
   return <Explained to={to} known={answers.e} />;
 }
 
+const withWindows = (e: Explanation): Explanation =>
+  ({ ...e, grants: e.grants.map((g) => ({ ...e.confirmations?.find((c) => c.grant_id === g.id), ...g })) });
+
 function Explained({ to, known }: { to: Question; known: Explanation }) {
   const { can, login } = usePerson();
-  const { e, isProbing, problem, again } = useProbed(to, known);
+  const { e, isProbing, problem, again } = useProbed(to, withWindows(known));
   const findings = findingsOf(e);
   const isBlocked = e.connection === "fails" || findings.some((f) => f.isHint !== true && f.isProbed !== true);
   const openChecks = (e.checks ?? []).filter((c) => !isProbing && (c.result === "passed" || c.result === "not_checked"));
@@ -123,7 +131,7 @@ function Explained({ to, known }: { to: Question; known: Explanation }) {
   return (
     <>
       <div class="why-verdict" role="status">
-        <h2><Mark of={e.verdict === "request" ? "degraded" : isBlocked ? "unhealthy" : isProbing ? "unknown" : MARKS[e.connection ?? "not_checked"]} />{verdictOf(e, isBlocked, isProbing)}</h2>
+        <h2><Mark of={e.verdict === "request" || e.reason === "unconfirmed" ? "degraded" : isBlocked ? "unhealthy" : isProbing ? "unknown" : MARKS[e.connection ?? "not_checked"]} />{verdictOf(e, isBlocked, isProbing)}</h2>
         {e.until != null && <p>The access lasts until {exact(e.until)}.</p>}
         {e.reason === "no_account" && e.resource_verdict === "allow" && <p>The connection is allowed, so other accounts, groups or roles may work. An SSH host may also accept a key or password.</p>}
       </div>
@@ -134,7 +142,7 @@ function Explained({ to, known }: { to: Question; known: Explanation }) {
       </ol>
       <Trouble problem={problem} />
       {e.verdict === "allow" && to.at === "" && <p class="why-help"><button type="button" aria-disabled={isProbing} onClick={() => isProbing || again()}>Check again</button></p>}
-      {isBlocked && e.verdict !== "request" && !can.includes("grant.create") && <p class="why-help note">To get help, send the address of this page to an administrator.</p>}
+      {isBlocked && e.verdict !== "request" && e.reason !== "unconfirmed" && !can.includes("grant.create") && <p class="why-help note">To get help, send the address of this page to an administrator.</p>}
       {e.grants.length > 0 && (
         <Section title="Grants that cover the resource" note={e.grant_count > e.grants.length ? `${e.grants.length} of ${e.grant_count} shown` : undefined}>
           <Table label={`Grants of ${e.login} for ${e.resource}`} rows={e.grants} id={(g) => g.id} empty={null} columns={[
@@ -157,7 +165,7 @@ function Step({ check, e, findings, passed: text, tried }: { check: Check; e: Ex
   return findings.length + tried.length === 0 && text === false ? null : (
     <li>
       <h3>
-        <Mark of={fails ? (check === "Approval" ? "degraded" : "unhealthy") : findings.length > 0 ? "degraded" : isOpen ? "unknown" : "healthy"} />
+        <Mark of={fails ? (check === "Approval" || e.reason === "unconfirmed" && check === "Confirmation" ? "degraded" : "unhealthy") : findings.length > 0 ? "degraded" : isOpen ? "unknown" : "healthy"} />
         {check}<span class="unseen"> {fails ? "fails" : findings.length > 0 ? "has a warning" : isOpen ? "is not checked" : "passes"}</span>
       </h3>
       <div>
@@ -172,7 +180,7 @@ function Step({ check, e, findings, passed: text, tried }: { check: Check; e: Ex
 }
 
 /** Leaves out the sentences with a command that a user without a role cannot run. The page tells that user to ask an administrator. */
-const forUsers = (advice: string): string => advice.split(/(?<=\.) /).filter((text) => !text.includes("`") || /`rap (login|route)\b/.test(text)).join(" ");
+const forUsers = (advice: string): string => advice.split(/(?<=\.) /).filter((text) => !text.includes("`") || /`rap (login|route|access confirm)\b/.test(text)).join(" ");
 
 function FindingWithFixes({ e, finding }: { e: Explanation; finding: Finding }) {
   const person = usePerson();

@@ -4,7 +4,7 @@ import { Problem } from "../api/problem";
 import { useReads } from "../api/read";
 import { optional, reads } from "../api/reads";
 import type { Eligible, Service } from "../api/types";
-import { commandsFor, fullName, hasTerminal, openingOf, terminalAccounts, terminalUrl } from "../api/ways";
+import { commandsFor, fullName, hasTerminal, isUnavailable, openingOf, terminalAccounts, terminalUrl } from "../api/ways";
 import { filter, href } from "../base/address";
 import { duration, natural, number, until } from "../base/format";
 import { Command } from "../parts/command";
@@ -62,10 +62,16 @@ function Cards({ services, pages }: { services: Service[]; pages: string | null 
 /** Only users who have something to request download this. */
 const Offers = lazyPage("access", "Offers");
 
+function confirmation({ confirmations }: Service): string | false {
+  const leftMs = Math.min(...(confirmations ?? []).map((c) => (c.confirmed_until == null ? 0 : until(c.confirmed_until))));
+  return leftMs !== Infinity && (leftMs > 0 ? `confirmed for another ${duration(leftMs)}` : "confirmation required");
+}
+
 const limits = (s: Service, listsAccounts: boolean): string => [
-  s.verdict === "allow" && !listsAccounts && s.ssh_logins != null && !["", "none"].includes(s.ssh_logins) && `as ${s.ssh_logins}`,
+  (s.verdict === "allow" || s.state === "unconfirmed") && !listsAccounts && s.ssh_logins != null && !["", "none"].includes(s.ssh_logins) && `as ${s.ssh_logins}`,
   s.access_rules != null && `only to ${s.access_rules}`,
-  s.verdict === "deny" && "not available now", (s.verdict === undefined ? s.approval : s.verdict === "request") && "approval required",
+  isUnavailable(s) && (s.state === "device_unapproved" ? "requires an approved device" : "not available now"), confirmation(s),
+  (s.verdict === undefined ? s.approval : s.verdict === "request") && "approval required",
   s.verdict === "allow" && s.requestable_accounts != null && `${s.requestable_accounts} on request`, s.hours, s.max_session_ms != null && s.max_session_ms > 0 &&
     `sessions up to ${duration(s.max_session_ms)}`, s.expires_at != null && `access expires in ${duration(until(s.expires_at))}`,
 ].filter(Boolean).join(" · ");
@@ -88,6 +94,6 @@ const Card = ({ service: s, opening, eligible }: { service: Service; opening: Re
       <a class="button whole" href={opening.url} target="_blank" aria-label={`${opening.text}${hasTerminal(s) ? " on" : ""} ${fullName(s)}`}>{opening.text}</a>
     )}
     {eligible.length > 0 && <Offers eligible={eligible} />}
-    {(s.verdict === "deny" ? [`rap access explain ${fullName(s)}`] : commandsFor(s)).map((text) => <Command key={text} text={text} />)}
+    {(isUnavailable(s) ? [`rap access explain ${fullName(s)}`] : commandsFor(s)).map((text) => <Command key={text} text={text} />)}
   </li>
 );

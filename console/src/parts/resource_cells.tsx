@@ -1,6 +1,6 @@
 /** The type, the status and the Connect action of a resource. */
 import type { Health, Person, Resource, Service } from "../api/types";
-import { accountKindOf, commandsFor, fullName, hasDesktop, hasTerminal, isWeb, openingOf } from "../api/ways";
+import { accountKindOf, commandsFor, fullName, hasDesktop, hasTerminal, isUnavailable, isWeb, openingOf } from "../api/ways";
 import { href } from "../base/address";
 import { FormButton } from "../forms/dialog";
 import { createGrant } from "../forms/grant";
@@ -53,7 +53,7 @@ export function ConnectAction({ resource, service, person }: { resource: Resourc
   if (service.verdict === "request") {
     return <button type="button" aria-label={`Request access to ${name}`} onClick={() => show(<AnyRequestDialog resourceId={resource.id} />)}>Request access</button>;
   }
-  if (service.verdict === "deny") {
+  if (isUnavailable(service)) {
     return <a class="button" href={href("why", "", { user: person.login, resource: name })} aria-label={`Not available: find out why for ${name}`}>Not available</a>;
   }
   const opening = openingOf(service, person.pages);

@@ -2,12 +2,12 @@
  * tests/causes_test.ts fails if the authority has a code that is missing here. */
 import type { ConnectionCheck, Explanation, NearMiss } from "../api/types";
 
-export const CHECKS = ["User", "Device", "Grant", "Approval", "Serving node", "Target", "Keyless SSH", "Account", "Secret", "Login", "Ingress", "Recording"] as const;
+export const CHECKS = ["User", "Device", "Grant", "Approval", "Confirmation", "Serving node", "Target", "Keyless SSH", "Account", "Secret", "Login", "Ingress", "Recording"] as const;
 export type Check = (typeof CHECKS)[number];
 export const CHECK_OF_STEP: Record<ConnectionCheck["step"], Check> = { target: "Target", keyless_ssh: "Keyless SSH", account: "Account", secret: "Secret", login: "Login" };
 
 /** fixes.tsx has the button for each. */
-export type Fix = "enableUser" | "invite" | "changeGrants" | "approve" | "joinTeam" | "renewGrant" | "relabel" | "enableNode" | "showNode" | "upgrade" |
+export type Fix = "enableUser" | "invite" | "changeGrants" | "approve" | "joinTeam" | "renewGrant" | "relabel" | "enableNode" | "showNode" | "showDevices" | "upgrade" |
   "enableSubnet" | "allowLocal" | "editTarget" | "editResource";
 
 export interface Cause {
@@ -39,6 +39,9 @@ export const CAUSES: Record<string, Cause | null> = {
   no_room: { check: "Grant", advice: "Merge or revoke some of the grants that are listed below." },
   cannot_record: { check: "Recording", fixes: ["changeGrants"], advice: NEEDS_CREDENTIAL },
   requestable: { check: "Approval", fixes: ["approve"] },
+  unconfirmed: { check: "Confirmation", advice: "The user confirms with `rap access confirm RESOURCE`, or on My devices. A browser prompts by itself." },
+  cannot_confirm: { check: "Confirmation", advice: "Service accounts, guests and WireGuard devices need a grant without a confirmation." },
+  device_unapproved: { check: "Device", fixes: ["showDevices"], advice: "The user connects with the client on an approved computer. A browser cannot be approved." },
   // Near misses
   grant_expired: { check: "Grant", isHint: true, fixes: ["renewGrant"] },
   not_in_team: { check: "Grant", isHint: true, fixes: ["joinTeam"] },
@@ -77,7 +80,7 @@ export const CAUSES: Record<string, Cause | null> = {
   secret_unreadable: { check: "Secret" },
   secret_lacks_role: { check: "Secret" },
   // Refused connections
-  grant_required: null, grant_outside_schedule: null, ssh_login_denied: null,
+  grant_required: null, grant_outside_schedule: null, ssh_login_denied: null, confirmation_required: null,
   device_revoked: { check: "Device", fixes: ["invite"], advice: SIGN_IN },
   device_limited_to_organization: OTHER_ORGANIZATION,
   clipboard_requires_console: { check: "Device", advice: IN_CONSOLE },
@@ -138,7 +141,7 @@ export function findingsOf(e: Explanation): Finding[] {
   const checks = e.checks ?? [];
   const problems = checks.filter((c) => c.result === "failed" || c.result === "warning");
   const isProbed = checks.length > 0 && checks.every((c) => c.result !== "not_checked");
-  const isNews = refusal != null && !refusal.outdated && preciseCause(e) === undefined && refusal.reason !== "user_disabled" &&
+  const isNews = refusal != null && !refusal.outdated && preciseCause(e) === undefined && refusal.reason !== "user_disabled" && refusal.reason !== e.reason &&
     !(isProbed && REPEATED_BY_PROBE.includes(refusal.reason));
   const lacksGrant = e.reason === "user_disabled" && e.grant_count === 0;
   return [
