@@ -7,7 +7,7 @@ import { lookAgain, readFor, useReads } from "./api/read";
 import { optional, reads } from "./api/reads";
 import { keepRenewing } from "./api/renewal";
 import type { Factor, Page } from "./api/types";
-import { go, href, opening, takeCode, useAddress, type Answer } from "./base/address";
+import { go, here, href, opening, takeCode, useAddress, type Answer } from "./base/address";
 import { Confirming } from "./factors/confirming";
 import { IDLE_MS, forget, isIdle, keep, load, onForgotten, touched, type Session } from "./keys/keep";
 import { deviceId, type Device } from "./keys/device";
@@ -30,6 +30,7 @@ import { SignIn } from "./signin/signin";
 
 const IDLE = `You were signed out after ${IDLE_MS / 60_000} minutes of inactivity.`;
 const SIGNED_OUT = "You signed out.";
+const SIGN_IN_TO = new Map([["approve", "Sign in to approve the login in your terminal."], ["confirm", "Sign in to confirm your access."]]);
 const LOOK_MS = 15_000;
 
 /** Whoever came by a one-time code and has nothing else is offered something better first. */
@@ -49,13 +50,13 @@ function useIdle(session: Session | null, end: () => void): void {
     }
     const look = () => isIdle() && end();
     const timer = setInterval(look, LOOK_MS);
-    const here = () => (isIdle() ? end() : touched());
+    const active = () => (isIdle() ? end() : touched());
     const events = ["pointerdown", "keydown"] as const;
-    events.forEach((e) => addEventListener(e, here, true));
+    events.forEach((e) => addEventListener(e, active, true));
     document.addEventListener("visibilitychange", look);
     return () => {
       clearInterval(timer);
-      events.forEach((e) => removeEventListener(e, here, true));
+      events.forEach((e) => removeEventListener(e, active, true));
       document.removeEventListener("visibilitychange", look);
     };
   }, [session, end]);
@@ -112,7 +113,7 @@ export function App({ first, code: firstCode, answer: firstAnswer }: { first: Ke
         <main id="main">
           {leaving ? <p role="status">Signing out…</p> : answer !== null && portOf(answer) !== ""
             ? <ToTerminal answer={answer} />
-            : <OrConnect code={code}><SignIn key={code} code={code} answer={answer} why={why || (location.hash === href("approve") ? "Sign in to approve the login in your terminal." : "")} done={enter} stay={session === null ? null : stay} /></OrConnect>}
+            : <OrConnect code={code}><SignIn key={code} code={code} answer={answer} why={why || (SIGN_IN_TO.get(here().page) ?? "")} done={enter} stay={session === null ? null : stay} /></OrConnect>}
           {!leaving && session === null && <EarlierSessions why={why} report={(warning) => setWhy(warning || SIGNED_OUT)} />}
         </main>
       </div>
@@ -147,6 +148,7 @@ export function App({ first, code: firstCode, answer: firstAnswer }: { first: Ke
 }
 
 const Connect = lazyPage("client", "Connect");
+const ConfirmPage = lazyPage("confirm", "ConfirmPage");
 
 /** The client download page needs no session, because an invited user may want to use the invite code for the client. */
 function OrConnect({ code, children }: { code: string; children: ComponentChildren }) {
@@ -168,8 +170,8 @@ function Console({ session, warning }: { session: Session; warning: string }) {
   useEffect(() => void keep({ ...session, person }).catch(() => undefined), [JSON.stringify(person)]); // the next visit begins with it
   const row = page === "" ? menuFor(person)[0]?.tabs[0] : PAGES.find((p) => p.path === page);
   const position = { at: row?.parent ?? row?.path ?? page, badges: useBadges() };
-  const Shown = page === "open" ? OpenPage : id === "" ? row?.page : row?.one ?? row?.page;
-  const main = useArrival([id, row?.name ?? "Page not found", session.device.clusterName].filter((part) => part !== "").join(" · "));
+  const Shown = page === "open" ? OpenPage : page === "confirm" ? ConfirmPage : id === "" ? row?.page : row?.one ?? row?.page;
+  const main = useArrival([id, row?.name ?? (page === "confirm" ? "Confirm access" : "Page not found"), session.device.clusterName].filter((part) => part !== "").join(" · "));
   return (
     <div class="console">
       <a class="skip" href="#main" onClick={(e) => { e.preventDefault(); main.current?.focus(); }}>Skip to content</a>

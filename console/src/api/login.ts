@@ -1,5 +1,5 @@
 /** Making this browser a device of somebody's. */
-import type { Answer } from "../base/address";
+import { takeOpening, type Answer } from "../base/address";
 import { base64url, fromBase64, fromHex, hex, hmac, random, sha256, utf8, type Bytes } from "../base/bytes";
 import { bindMessage, codeHash, codeKeyHash, keyOfLogin, plainCode } from "../keys/code";
 import { deviceId, deviceName, newDevice, type Device } from "../keys/device";
@@ -106,6 +106,7 @@ export async function goToProvider(p: Provider): Promise<void> {
   await leave(away).catch(() => {
     throw new Problem("storage", `Single sign-on requires site data (cookies). Allow site data for ${location.host}, or sign in with an invite code.`);
   });
+  takeOpening(); // A link may have been opened after the console was loaded.
   location.assign(url);
 }
 

@@ -92,6 +92,8 @@ export function takeOpening(): void {
     ofThisTab()?.setItem(OPENING, to);
   } else if (here().page === "approve") { // `rap login` sent the visitor.
     ofThisTab()?.setItem(OPENING, href("approve"));
+  } else if (here().page === "confirm") {
+    ofThisTab()?.setItem(OPENING, location.hash);
   }
 }
 

@@ -2,5 +2,4 @@
 import "./shared";
 
 export { Keys } from "../factors/keys";
-export { ApproveLogin } from "../pages/approve_login";
 export { MyDevices } from "../pages/my_devices";

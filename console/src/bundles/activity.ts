@@ -1,7 +1,6 @@
-/** Sessions, their statements and the audit log. */
+/** Sessions and their statements. */
 import "./shared";
 
-export { Audit } from "../pages/audit";
 export { SessionPage } from "../pages/session";
 export { Sessions } from "../pages/sessions";
 export { Statements } from "../pages/statements";

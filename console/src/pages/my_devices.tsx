@@ -1,7 +1,7 @@
 /** The user's own WireGuard devices, and the access requests that their connections wait for. */
 import { accessOf, reviewersOf } from "../api/access";
 import { act, at, REVOCATION_TIME, type Act } from "../api/acts";
-import { reads } from "../api/reads";
+import { optional, reads } from "../api/reads";
 import type { AccessRequest, Health, WireguardDevice, WireguardGateway } from "../api/types";
 import { href } from "../base/address";
 import { duration, exact, until } from "../base/format";
@@ -12,11 +12,13 @@ import { Ago } from "../parts/ago";
 import { Command } from "../parts/command";
 import { ActButton, useDialogs } from "../parts/deciding";
 import { Facts } from "../parts/facts";
+import { lazyPage } from "../parts/lazy_page";
 import { Empty, Head, Section, With } from "../parts/page";
 import { State } from "../parts/state";
 import { usePerson } from "../parts/signed_in";
 import { RequestActs } from "./access";
 
+const MyConfirmations = lazyPage("confirm", "MyConfirmations");
 const MARKS: Record<string, Health> = { active: "healthy", expired: "degraded", suspended: "unhealthy" };
 
 const revoke = (d: WireguardDevice): Act => act("device.remove", "self", {
@@ -33,8 +35,8 @@ export function MyDevices() {
   const { can } = usePerson();
   const { show } = useDialogs();
   return (
-    <With reads={{ devices: reads.ownDevices, gateways: reads.gateways, requests: reads.ownAccessRequests }}>
-      {({ devices, gateways, requests }) => (
+    <With reads={{ devices: reads.ownDevices, gateways: reads.gateways, requests: reads.ownAccessRequests, confirmations: optional(reads.confirmations) }}>
+      {({ devices, gateways, requests, confirmations }) => (
         <>
           <Head title="My devices" command="rap device wireguard list" acts={<>
             <a class="button" href={href("approve")}>Approve a login</a>
@@ -43,6 +45,7 @@ export function MyDevices() {
           </>}>
             Approve the code that <code>rap login</code> shows, or add a phone, tablet or computer that uses the WireGuard app.
           </Head>
+          {confirmations !== null && confirmations.grants.length > 0 && <MyConfirmations own={confirmations} />}
           {devices.items.length > 0 ? (
             <>
               <PendingRequests requests={requests.items.filter((r) => r.status === "pending")} />

@@ -1,0 +1,4 @@
+/** The audit log and its feeds. */
+import "./shared";
+
+export { Audit } from "../pages/audit";
