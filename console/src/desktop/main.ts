@@ -1,12 +1,15 @@
 /** A document of its own, loaded by whoever opens a desktop. */
+import { explain } from "../api/access";
 import { call } from "../api/call";
 import { retireKey } from "../api/logout";
 import { asProblem } from "../api/problem";
 import { keepRenewing } from "../api/renewal";
 import type { Person } from "../api/types";
+import { fullName } from "../api/ways";
 import { utf8 } from "../base/bytes";
 import { showWords } from "../base/words";
 import { isIdle, load, onForgotten, touched, type Session } from "../keys/keep";
+import { leaveToConfirm } from "../terminal/confirmation";
 import { CHANNEL, CONTROL, type Batch } from "./batch";
 import { makeClipboard } from "./clipboard";
 import { openDesk, type Desk } from "./desk";
@@ -146,9 +149,14 @@ async function why(session: Session): Promise<string> {
   }
 }
 
+/** Each connection to a desktop is a new one, also after the network was lost. */
+const confirmIfNeeded = async (session: Session): Promise<boolean> =>
+  leaveToConfirm(await explain(session.device, { resource }).catch(() => undefined), { desktop: resource });
+
 async function open(session: Session): Promise<void> {
   const mine = ++number;
   let opened = false;
+  let isShown = false;
   again.hidden = true;
   desk?.end();
   desk = null;
@@ -166,7 +174,10 @@ async function open(session: Session): Promise<void> {
       part("recorded").hidden = mine !== number;
       part("recorded").textContent = notice;
     },
-    heard: (b) => mine === number && heard(b),
+    heard: (b) => {
+      isShown = true;
+      mine === number && heard(b);
+    },
     ended: (how) => {
       if (mine !== number) {
         return;
@@ -178,6 +189,7 @@ async function open(session: Session): Promise<void> {
         setTimeout(() => mine === number && void open(session), RETRY_MS);
       } else if (how.clean) {
         over(lastWords || how.why || "The desktop session has ended.");
+        isShown || void confirmIfNeeded(session);
       } else {
         void why(session).then((text) => mine === number && over(text));
       }
@@ -260,7 +272,8 @@ async function begin(): Promise<void> {
   setInterval(() => isIdle() && void retireKey().then(() => signOut(IDLE)), IDLE_LOOK_MS);
   keepRenewing(session.device);
   touched();
-  await open(session);
+  const isLeaving = (session.person.resources ?? []).some((s) => fullName(s) === resource && s.confirmations != null) && await confirmIfNeeded(session);
+  isLeaving || await open(session);
 }
 
 addEventListener("hashchange", () => location.reload());

@@ -2,7 +2,7 @@
 import { accessOf, accountsIn, describeEnd, durationsFor, explain, REQUESTS, reviewersOf } from "../api/access";
 import { call } from "../api/call";
 import { asProblem, isSignedOut } from "../api/problem";
-import type { AccessRequest, Eligible, Page } from "../api/types";
+import type { AccessRequest, Eligible, Explanation, Page } from "../api/types";
 import type { Device } from "../keys/device";
 
 const POLL_MS = 1000;
@@ -25,8 +25,8 @@ const list = async <T>({ device, resource }: Attempt, path: string): Promise<T[]
   (await call<Page<T>>(device, "GET", `${path}resource=${encodeURIComponent(resource)}`)).items;
 
 /** The grant under which the shell must be requested, if it must be. */
-async function findNeed(a: Attempt): Promise<Eligible | undefined> {
-  let answer = await explain(a.device, { resource: a.resource, account: a.account });
+async function findNeed(a: Attempt, ofAccount: Explanation): Promise<Eligible | undefined> {
+  let answer = ofAccount;
   if (answer.verdict === "deny" && answer.resource_verdict === "request") { // The account then logs in with a password.
     answer = await explain(a.device, { resource: a.resource });
   }
@@ -65,11 +65,13 @@ async function awaitDecision(a: Attempt, request: AccessRequest): Promise<Access
   return latest;
 }
 
-/** Resolves when the shell can be opened, or the attempt is over. The connection itself reports every error. */
-export async function obtainApproval(a: Attempt): Promise<void> {
-  const need = await findNeed(a).catch(() => undefined);
+/** Resolves to the user's access once the shell needs no approval, or the attempt is over. The connection itself reports every error. */
+export async function obtainApproval(a: Attempt): Promise<Explanation> {
+  const explainNow = () => explain(a.device, { resource: a.resource, account: a.account });
+  const before = await explainNow();
+  const need = await findNeed(a, before).catch(() => undefined);
   if (need === undefined) {
-    return;
+    return before;
   }
   const login = accountsIn(need.accounts).includes(a.account) ? a.account : undefined;
   const own = (await list<AccessRequest>(a, `${REQUESTS}?relation=requester&`).catch(() => []))
@@ -85,4 +87,5 @@ export async function obtainApproval(a: Attempt): Promise<void> {
     }
     request = await awaitDecision(a, request);
   }
+  return explainNow();
 }

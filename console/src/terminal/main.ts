@@ -14,8 +14,9 @@ import { read, write } from "../base/stored";
 import { showWords } from "../base/words";
 import { isIdle, load, onForgotten, touched, type Session } from "../keys/keep";
 import { hideRequestForm, obtainApproval } from "./approval";
+import { leaveToConfirm } from "./confirmation";
 import { guardCtrlW, offerKeys } from "./keys";
-import { openShell, type Shell } from "./shell";
+import { hasKeptShell, openShell, type Shell } from "./shell";
 import { TypeAhead } from "./type_ahead";
 import { watch } from "./watch";
 import { hostWidths } from "./width";
@@ -140,8 +141,9 @@ async function open(session: Session, resumes = false): Promise<void> {
   resumes || screen.reset();
   part("recorded").hidden = true;
   tell(resumes ? "Connection lost. Reconnecting…" : "Connecting…", false);
+  const account = user.value;
+  const isCurrent = () => mine === number;
   if (!resumes) {
-    const isCurrent = () => mine === number;
     const waits = (text: string) => { // Keys must not run unattended after an approval, which can take hours.
       if (isCurrent()) {
         typed.discard();
@@ -150,8 +152,8 @@ async function open(session: Session, resumes = false): Promise<void> {
     };
     typed.hold();
     takeFocus(screen);
-    await obtainApproval({ device: session.device, resource, account: user.value, isCurrent, tell: waits }).catch(() => undefined);
-    if (!isCurrent()) {
+    const access = await obtainApproval({ device: session.device, resource, account, isCurrent, tell: waits }).catch(() => undefined);
+    if (!isCurrent() || (!hasKeptShell({ user: account, resource }) && leaveToConfirm(access, { terminal: resource, account }))) {
       return;
     }
     tell("Connecting…", false);
@@ -166,6 +168,8 @@ async function open(session: Session, resumes = false): Promise<void> {
         lostAt = 0;
         how === "resumed" && screen.reset();
         tell(how === "instead" ? "The previous shell has closed. This is a new shell." : "", false);
+        how === "instead" && void explain(session.device, { resource, account })
+          .then((access) => isCurrent() && leaveToConfirm(access, { terminal: resource, account }), () => undefined);
       }
     },
     ready: () => mine === number && typed.release(),

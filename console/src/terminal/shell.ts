@@ -17,10 +17,12 @@ export interface Size {
   rows: number;
 }
 
+type Place = Pick<Wanted, "user" | "resource">;
+
 /** The name of this tab's shell on a resource, and the authority that has it. */
 const kept = {
-  key: (w: Wanted) => `rap-shell ${w.user}@${w.resource}`,
-  get: (w: Wanted): string[] => sessionStorage.getItem(kept.key(w))?.split(" ") ?? [],
+  key: (w: Place) => `rap-shell ${w.user}@${w.resource}`,
+  get: (w: Place): string[] => sessionStorage.getItem(kept.key(w))?.split(" ") ?? [],
   make(w: Wanted, node: string): string {
     const name = hex(random(16));
     sessionStorage.setItem(kept.key(w), `${name} ${node}`);
@@ -28,6 +30,9 @@ const kept = {
   },
   forget: (w: Wanted): void => sessionStorage.removeItem(kept.key(w)),
 };
+
+/** Whether this tab has a shell to resume, which is no new connection. */
+export const hasKeptShell = (w: Place): boolean => kept.get(w).length > 0;
 
 export interface Wanted {
   device: Device;
