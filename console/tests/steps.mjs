@@ -89,8 +89,8 @@ export async function opened(browser, click) {
 }
 
 /** For what no locator waits for. */
-export async function until(what, look) {
-  for (const end = Date.now() + 30_000; Date.now() < end; await new Promise((next) => setTimeout(next, 50))) {
+export async function until(what, look, limitMs = 30_000) {
+  for (const end = Date.now() + limitMs; Date.now() < end; await new Promise((next) => setTimeout(next, 50))) {
     if (await look()) {
       return;
     }

@@ -84,7 +84,8 @@ class Visitor(Browser):
         ask = (b"\x85" + b"".join(bytes([i + 1, 0xc4, 16]) + uuid.UUID(text).bytes for i, text in enumerate(ids)) +
                bytes([4, 0xa0 + len(query["open"])]) + query["open"].encode() + b"\x05\xcf" + struct.pack(">Q", int(time.time() * 1000)))
         signed = "%20".join(part.hex() for part in (self.key.public, ask, self.key.sign(b"rap-access-ask", ask)))
-        opened = self.request(name, f"/.rap/in?signed={signed}&at={urllib.parse.quote(query['at'], safe='')}")
+        opened = self.request(name, f"/.rap/in?signed={signed}&at={urllib.parse.quote(query['at'], safe='')}",
+                              headers={"Accept": "text/html"})
         expect(opened.status == 303, f"{name} opens", opened.status, opened.text)
         self.opened = opened.headers["Location"]
         return self
