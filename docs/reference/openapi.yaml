@@ -1601,7 +1601,8 @@ components:
       to 1,000 of the caller's grants that require a confirmation: id, name, target, accounts, db_roles, kube_groups,
       confirm_ms, resource_count, and resources, which has up to 20 names"},
       devices: {type: [array, 'null'], items: {type: object}, description: "The caller's devices: id, name,
-      entry_node_id, and entry_node_name, which is null for a browser"},
+      entry_node_id, and entry_node_name, which is null for a browser"}, console_address: {type: [string, 'null'],
+      description: "The HOST:PORT at which an authority serves the web console; empty if none does"},
       windows: {type: [array, 'null'], items: {type: object}, description: "The open windows: device_id,
       entry_node_id, grant_id, confirmed_at and ends_at"}}}
     lease: {type: object, properties: {login: {type: [string, 'null']}, resource_name: {type: [string, 'null']},
@@ -3664,12 +3665,10 @@ paths:
       description: "With true, explain the last refused connection of the user or of the resource; 404 if there is
       none"}, {name: probe, in: query, schema: {type: string}, description: "With false, the serving node tries
       nothing. With true, it also tries for a cluster administrator who is not allowed"},
-      {name: device, in: query, schema: {type: string}, description: "For your own access: the ID of another of your
-      devices"}, {name: node, in: query, schema: {type: string}, description: "For your own access: the ID of the node
-      at which the device enters (default: its usual one)"}, {name: at, in: query, schema: {type: string},
-      description: "Evaluate the current grants at this time, such as 2027-03-31T20:00:00+02:00"},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/explanation'},
+      {name: node, in: query, schema: {type: string}, description: "For your own access: the ID of the node at which
+      the device enters (default: its usual one)"}, {name: at, in: query, schema: {type: string}, description: "Evaluate
+      the current grants at this time, such as 2027-03-31T20:00:00+02:00"}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/explanation'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/access-requests/{id}/approve:
     post: {operationId: access.approve, tags: [access], x-right: self, summary: "Approve an access request",

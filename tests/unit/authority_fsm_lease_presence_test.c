@@ -523,7 +523,7 @@ static void test_only_an_approved_entry_node_gets_a_lease(void **state)
 static void test_explain_names_the_grant_to_confirm_and_the_end_of_the_window(void **state)
 {
     struct scene *s = *state;
-    char id[UUID_TEXT_MAX], until[64], json[128];
+    char id[UUID_TEXT_MAX], until[64];
     struct fsm_fake laptop;
     fsm_fake(LAPTOP, &laptop);
     grant(s, "root", ROOT);
@@ -557,10 +557,6 @@ static void test_explain_names_the_grant_to_confirm_and_the_end_of_the_window(vo
     assert_string_equal(said(s, NULL, "reason"), "unconfirmed");
     assert_string_equal(said(s, "devices", "verdict"), "allow");
 
-    admin_make(s->w, 2, "ben", "", "", &extra);
-    (void)snprintf(json, sizeof json, "{'resource':'db','device':'%s'}", id);
-    assert_int_equal(try_explain(s, &extra, json), -ERR_NOT_FOUND);
-    assert_int_equal(try_explain(s, &s->ana, json), 0);
     assert_int_equal(try_explain(s, &s->ana, "{'resource':'db','node':'laptop'}"), -ERR_INVALID);
 }
 

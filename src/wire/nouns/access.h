@@ -105,7 +105,6 @@ CALL(access, explain, INDEX, READ, SELF, "GET", "/v1/access-explanation", 200,
         FILTER("account", NULL, "A Unix account for keyless SSH, a Kubernetes group or a database role"),
         FILTER("refused", NULL, "With true, explain the last refused connection of the user or of the resource; 404 if there is none"),
         FILTER("probe", NULL, "With false, the serving node tries nothing. With true, it also tries for a cluster administrator who is not allowed"),
-        FILTER("device", NULL, "For your own access: the ID of another of your devices"),
         FILTER("node", NULL, "For your own access: the ID of the node at which the device enters (default: its usual one)"),
         FILTER("at", "TIME", "Evaluate the current grants at this time, such as 2027-03-31T20:00:00+02:00")},
     .details = "The verdict is allow, request or deny. The answer also lists each grant that covers the resource, known "

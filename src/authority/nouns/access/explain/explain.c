@@ -115,45 +115,29 @@ static int question_for_device(const struct explanation *e, const char *device_i
     return rc != 0 ? rc : load_approval(e, device_id, ret, ret_grant_id);
 }
 
-/* The caller's signing device, or another of their devices. A device that is limited to an organization sees no others. */
-static int load_own_device(struct explanation *e, const char *wanted_id, const char *node_id,
-                           struct errmsg *em)
+static int load_device(struct explanation *e, struct errmsg *em)
 {
-    char key[HEX32], id[UUID_TEXT_MAX];
-    struct db_stmt *st = fsm_select(
-        e->db,
-        "SELECT id FROM admin_devices WHERE user_id = ?1 AND iif(?3 = '', public_key = ?2, id = ?3"
-        " AND trust_state <> 'revoked' AND (?4 OR public_key = ?2))",
-        e->subject_id);
-    db_bind_text(st, fsm_hex(e->query->device_key, key));
-    db_bind_text(st, wanted_id);
-    db_bind_int(st, e->caller.reach[0] == '\0');
-    const int rc = fsm_one_text(st, id, sizeof id);
-    if (rc == 0 && wanted_id[0] != '\0') {
-        return errmsg_set(em, -ERR_NOT_FOUND, "you are not logged in on device %s", wanted_id);
+    char key[HEX32], id[UUID_TEXT_MAX], node_id[UUID_TEXT_MAX + 1];
+    struct uuid parsed;
+    int rc = 0;
+    mp_find_str(e->query->args, "node", node_id, sizeof node_id);
+    if (node_id[0] != '\0' && (!e->about_caller || uuid_parse(node_id, &parsed) != 0)) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "node must be a full ID, and applies only to your own access");
+    }
+    if (e->kind == SUBJECT_NODE) {
+        rc = access_device_load(e->db, "", e->subject_id, &e->question.device);
+        return rc != 0 ? rc : load_approval(e, e->subject_id, &e->question, e->approved_grant_id);
+    }
+    if (e->about_caller) {
+        rc = fsm_one_text(fsm_select(e->db, "SELECT id FROM admin_devices WHERE public_key = ?",
+                                     fsm_hex(e->query->device_key, key)),
+                          id, sizeof id);
     }
     if (rc != 1) {
         return rc;
     }
     return question_for_device(e, id, node_id, &e->question, e->approved_grant_id);
-}
-
-static int load_device(struct explanation *e, struct errmsg *em)
-{
-    char device_id[UUID_TEXT_MAX + 1], node_id[UUID_TEXT_MAX + 1];
-    struct uuid parsed;
-    mp_find_str(e->query->args, "device", device_id, sizeof device_id);
-    mp_find_str(e->query->args, "node", node_id, sizeof node_id);
-    if ((device_id[0] != '\0' && (!e->about_caller || uuid_parse(device_id, &parsed) != 0)) ||
-        (node_id[0] != '\0' && (!e->about_caller || uuid_parse(node_id, &parsed) != 0))) {
-        return errmsg_set(em, -ERR_INVALID,
-                          "device and node must be full IDs, and apply only to your own access");
-    }
-    if (e->kind == SUBJECT_NODE) {
-        const int rc = access_device_load(e->db, "", e->subject_id, &e->question.device);
-        return rc != 0 ? rc : load_approval(e, e->subject_id, &e->question, e->approved_grant_id);
-    }
-    return e->about_caller ? load_own_device(e, device_id, node_id, em) : 0;
 }
 
 /* --- decisions in words --- */

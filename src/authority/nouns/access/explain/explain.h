@@ -17,8 +17,8 @@ struct explain_probe {
 
 struct explain_query {
     struct blob device_key; /* of the caller; empty: root on the local socket */
-    struct blob args; /* the document {user, resource, account, at, refused, probe, device, node} */
-    struct blob checks;          /* the document of observation_put_checks; may be empty */
+    struct blob args;       /* the document {user, resource, account, at, refused, probe, node} */
+    struct blob checks;     /* the document of observation_put_checks; may be empty */
     struct explain_probe *probe; /* NULL: no node can be asked */
     int64_t now_ms;
 };
