@@ -88,6 +88,13 @@ static const char said_rows_sql[] =
     {"idp.scim_enable", "corp", "{\"token_hash\":\"" HEX64 "\"}", "", ""}, \
     {"idp.scim_disable", "corp", "", "", ""}, \
     {"idp.unblock", "corp", "{\"since\":\"2h\"}", "", ""}
+#define COMPUTER_CALLS \
+    {"computer.admit", "", "{\"secret_hash\":\"" HEX64 "\",\"node_id\":\"" FRESH_ID "9\"}", "", \
+     "token_id cert"}, \
+    {"computer.admit", "", "{\"secret_hash\":\"" HEX64 "\"}", "", "token_id cert"}
+#define DEVICE_APPROVAL_CALLS \
+    {"device.approve", "web1", "{\"fingerprint\":\"" HEX64 "\",\"reason\":\"checked\"}", "", ""}, \
+    {"device.unapprove", "web1", "{\"reason\":\"sold\"}", "", ""}
 /* clang-format on */
 
 #endif

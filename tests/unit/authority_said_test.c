@@ -144,9 +144,7 @@ static const struct row {
      "", "terms"},
     {"split.finish", "lab-2", "{\"report\":[\"rapr1_AA\"],\"signature\":\"" HEX128 "\"}", "",
      "report"},
-    {"computer.admit", "", "{\"secret_hash\":\"" HEX64 "\",\"node_id\":\"" FRESH_ID "9\"}", "",
-     "token_id cert"},
-    {"computer.admit", "", "{\"secret_hash\":\"" HEX64 "\"}", "", "token_id cert"},
+    COMPUTER_CALLS,
     {"workload.apply", "",
      "{\"name\":\"site\",\"manifest\":\"{\\\"run\\\": "
      "[\\\"x\\\"]}\",\"nodes\":[\"web1\",\"role:core-mesh\"]}",
@@ -273,8 +271,7 @@ static const struct row {
     ROBOT_CALLS,
     LOGIN_CALLS,
     RECORDING_CALLS,
-    {"device.approve", "web1", "{\"fingerprint\":\"" HEX64 "\",\"reason\":\"checked\"}", "", ""},
-    {"device.unapprove", "web1", "{\"reason\":\"sold\"}", "", ""},
+    DEVICE_APPROVAL_CALLS,
 };
 
 union body {
