@@ -15,6 +15,7 @@ await run(async (given, browser) => {
   await look("confirm-services");
   await page.goto(`${given.url}/#/why?resource=web1&account=dev`);
   await page.getByText("ana must confirm with an MFA factor to reach web1 as dev.").waitFor();
+  await page.getByRole("row", { name: /ops confirmation every 15m/ }).waitFor();
   await look("confirm-why");
 
   const refused = await start(given.old, "ssh dev@web1 whoami").result;

@@ -76,8 +76,7 @@ function QuestionForm({ asked, asksAboutOthers }: { asked: Question; asksAboutOt
 
 const sourceOf = (g: ExplainedGrant): string =>
   g.source === "team" ? `team ${g.source_name ?? ""}`.trim() : g.source === "request" ? "access request" : "direct grant";
-const conditionsOf = (g: ExplainedGrant): string =>
-  conditions({ ...g, approval: g.state === "requestable" || g.reviewers != null, ...(g.state === "device_unapproved" && { devices: "approved" }) });
+const conditionsOf = (g: ExplainedGrant): string => conditions({ ...g, approval: g.state === "requestable" || g.reviewers != null });
 const termsOf = (g: ExplainedGrant): string => `${sourceOf(g)}${asAccounts(g.accounts)}, ${conditionsOf(g)}`;
 
 function verdictOf(e: Explanation, isBlocked: boolean, isProbing: boolean): string {
@@ -118,12 +117,9 @@ function Answer({ to }: { to: Question }) {
   return <Explained to={to} known={answers.e} />;
 }
 
-const withWindows = (e: Explanation): Explanation =>
-  ({ ...e, grants: e.grants.map((g) => ({ ...e.confirmations?.find((c) => c.grant_id === g.id), ...g })) });
-
 function Explained({ to, known }: { to: Question; known: Explanation }) {
   const { can, login } = usePerson();
-  const { e, isProbing, problem, again } = useProbed(to, withWindows(known));
+  const { e, isProbing, problem, again } = useProbed(to, known);
   const findings = findingsOf(e);
   const isBlocked = e.connection === "fails" || findings.some((f) => f.isHint !== true && f.isProbed !== true);
   const openChecks = (e.checks ?? []).filter((c) => !isProbing && (c.result === "passed" || c.result === "not_checked"));

@@ -79,7 +79,8 @@ static const struct {
     {"explanation.checks", " step result reason account detail fix "},
     {"explanation.last_refusal", " at reason detail account outdated "},
     {"explanation.grants", " id state detail source selected_by accounts access_rules hours"
-                           " expires_at max_session record clipboard wireguard reviewers "},
+                           " expires_at max_session record clipboard wireguard reviewers"
+                           " confirm_ms devices "},
     {"explanation.obstacles", " reason detail "},
     {"explanation.devices", " name verdict reason detail accounts "},
     {"explanation.commands", " command run_by alternative action object "},

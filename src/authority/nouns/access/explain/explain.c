@@ -343,6 +343,10 @@ static int put_grant(const struct explanation *e, const struct grant_part *p, st
                         : describe_state(p, &e->question.device));
     access_put_text(w, &d, "accounts", p->accounts);
     mp_doc_str(w, &d, "record", access_record_name(p->record));
+    mp_doc_str(w, &d, "devices", p->grant->needs_approved_device ? GRANT_DEVICES_APPROVED : NULL);
+    if (p->grant->confirm_ms != 0) {
+        mp_doc_int(w, &d, "confirm_ms", p->grant->confirm_ms);
+    }
     /* The end of a confirmation is no expiry of the grant. */
     mp_doc_time(w, &d, "expires_at",
                 zero_if_never(p->grant->confirm_ms != 0 && !p->grant->approval
