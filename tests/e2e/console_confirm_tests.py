@@ -6,7 +6,7 @@ import shutil
 
 from browser import Passkey
 from computers import Computer
-from lib import DENIED, OK, NotRun, expect, items, wait_until
+from lib import OK, NotRun, expect, items, wait_until
 from ssh_host import Host
 from udp_gate import turn_gate_off
 from vnc_server import VncServer
@@ -71,7 +71,7 @@ def test_the_console_confirms_for_an_older_client_and_prompts_again_after_the_wi
         grant(site, "desk", "desk1", "--confirm", "15m")
         site.a1.ok("workspace", "open", "n1", "vnc", "--reason", "a test")
         seen = browse(site, "confirm_windows", old=old, laptop=laptop, locked=f"https://{site.host('locked')}", rap=env.rap, dir=site.a1.dir)
-    expect(seen["refused"]["status"] == DENIED and "confirm in the web console" in seen["refused"]["output"],
+    expect(seen["refused"]["status"] == 255 and "confirm in the web console" in seen["refused"]["output"],
            "the older client is refused with the next step", seen["refused"])
     expect(seen["admitted"]["status"] == OK and seen["admitted"]["output"].strip() == "dev", "and then connects", seen["admitted"])
 
