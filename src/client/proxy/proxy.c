@@ -40,7 +40,8 @@ LIST_HEAD(session_list, session);
 struct visitor {
     struct proxy *p;
     struct visit *visit;
-    struct cluster *awaited; /* whose list the request waits for; NULL: none */
+    struct cluster *awaited;       /* whose list the request waits for; NULL: none */
+    const struct session *session; /* of the last request that was passed on */
     LIST_ENTRY(visitor) link;
 };
 LIST_HEAD(visitor_list, visitor);
@@ -85,13 +86,29 @@ static void on_way(void *data, bool up)
                   up ? "connection restored" : "connection lost: looking for another path");
 }
 
+/* The proxy asks for a site by its ID, which an authority's refusal repeats. */
+static void describe_unconfirmed(const struct session *s, char *out, size_t size)
+{
+    char *name = xasprintf("%s%s%s", s->site.organization,
+                           s->site.organization[0] == '\0' ? "" : "/", s->site.name);
+    (void)snprintf(out, size, ACCESS_UNCONFIRMED_FORMAT, name, name);
+    refusal_complete_command(s->cluster->access.who.data_dir, blob_str(""), out, size);
+    free(name);
+}
+
 static void on_refused(void *data, struct visit *visit, int rc, const char *detail)
 {
     struct visitor *v = data;
     bool away = rc == -ERR_UNREACHABLE || rc == -ERR_TARGET_UNREACHABLE || rc == -ERR_TIMEOUT;
+    char text[512];
+    if (refusal_is_unconfirmed(detail)) {
+        describe_unconfirmed(v->session, text, sizeof text);
+        detail = text;
+    }
     if (v->p->closing) {
         visit_close(visit);
-    } else if (rc == -ERR_NOT_LOGGED_IN && !visit_request(visit)->connect) {
+    } else if ((rc == -ERR_NOT_LOGGED_IN || refusal_is_unconfirmed(detail)) &&
+               !visit_request(visit)->connect) {
         refusal_put_http(rc, detail, visit_out(visit));
         visit_say(visit);
     } else {
@@ -134,6 +151,7 @@ static void pass(struct visitor *v, struct cluster *cluster, const struct web_si
                                                         .ended = on_session_ended,
                                                         .way = on_way});
     }
+    v->session = s;
     visit_pass(v->visit, s->tunnel, s->id);
 }
 
