@@ -79,8 +79,11 @@ static int fail_with_explanation(struct confirmation *x, const char *resource)
     client_query(&path, "node", x->node);
     const int rc = client_get(x->c, &path, &doc);
     buf_fini(&path);
+    if (rc != CLI_OK) {
+        return rc;
+    }
     mp_find_str(buf_blob(&doc), "detail", detail, sizeof detail);
-    return rc != CLI_OK ? rc : cli_fail(x->c, -ERR_NO_GRANT, NULL, "%s", detail);
+    return cli_fail(x->c, -ERR_NO_GRANT, NULL, "%s", detail);
 }
 
 /* need->resource is a pattern. */

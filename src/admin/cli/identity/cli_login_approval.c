@@ -167,7 +167,10 @@ bool approval_poll_may_repeat(int rc)
 
 static bool is_undecided(const struct approval *a, int rc)
 {
-    return rc != 0 ? approval_poll_may_repeat(rc) : has_state(a, "pending");
+    if (rc != 0) {
+        return approval_poll_may_repeat(rc);
+    }
+    return has_state(a, "pending");
 }
 
 uint64_t approval_deadline_ms(const struct cli *c)
