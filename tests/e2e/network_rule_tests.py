@@ -2,15 +2,18 @@
 
 import json
 import os
+import select
 import shutil
 import subprocess
 import sys
 
+from clocks import Clock
 from lib import OK, clean_env, expect, items, run_rap, wait_until
 from netns import ip
 from network_tests import FAR, Site, reaches
+from presence import Laptop
 from recovery_tests import backup, owner_copy
-from services import Person
+from services import Person, offer
 from udp_gate import turn_gate_off
 from upgrading import upgrade, using_release
 
@@ -133,3 +136,51 @@ def test_gateway_of_release_0_1_0_serves_no_lease_with_access_rules(env):
     c.connect()
     wait_until(lambda: reaches(c), "the upgraded gateway to serve the lease")
     expect(probe(c, "tcp", FAR) == "ECONNREFUSED", "the upgraded gateway enforces the rule")
+
+
+def test_traffic_to_a_subnet_stops_with_the_confirmation_window(env):
+    c, clock = Site(env), Clock(env, f"{env.folder}/clock")
+    c.init()
+    for name in ("n1", "n5"):
+        c.enroll(name)
+    c.stop_all()
+    c.a1.run_args = ["--api", f"{c.net.addresses['a1']}:8443"]
+    for node in c.nodes.values():
+        node.environment |= clock.environment
+    c.start_all()
+    ip("-n", c.lan, "address", "add", f"{OTHER}/16", "dev", "sw0")
+    create_office(c, "n5")
+    offer(c.a1, "far", c.n5, f"{FAR}:{SERVED}")
+    ana = Laptop(env)
+    ana.prefix, ana.environ = c.n1.prefix, ana.environ | c.n1.environment
+    ana.log_in(c.a1, 8443, "ana", host=c.net.addresses["a1"]).enrol()
+    for terms in (("office", "--to", OTHER, "--name", "standing"), ("office", "--confirm", "1m", "--name", "confirmed"), ("far", "--confirm", "1m")):
+        c.a1.ok("grant", "create", "--user", "ana", "--resource", *terms)
+    ana.confirm("office", "far")
+    tunnel, port = ana.start("connect", "office"), ana.start("connect", "far", "--port", SERVED)
+    expect(tunnel.stdout.readline() == b"10.20.0.0/16\n" and port.stdout.readline(), "both sessions open", tunnel.poll(), port.poll())
+    wait_until(lambda: reaches(c), "the subnet to answer")
+    download = start_probe(c, "listen", FAR, SERVED)
+    expect(download.readline() == "answered\n", "the download starts")
+
+    c.a1.stop()
+    clock.ahead(61)
+    expect((end := download.readline()) == "ECONNRESET\n", "the download ends with the window", end)
+    expect(probe(c, "tcp", FAR) == "ECONNREFUSED" and not reaches(c), "the confirmed grant's addresses are closed")
+    expect(probe(c, "tcp", OTHER) == "answered", "the standing grant's address is open")
+
+    c.a1.start()
+    c.n5.wait_healthy(c.a1)
+    c.net.cut_one_way(c.a1, c.n5)
+    ana.confirm("office", "far")
+    early = start_probe(c, "tcp", "127.0.0.1", SERVED)
+    expect(not select.select([early], [], [], 1)[0], "a connection waits for the configuration that has the confirmation")
+    c.net.mend_one_way(c.a1, c.n5)
+    expect((end := early.readline()) == "answered\n", "that connection opens", end, port.poll())
+    expect(reaches(c), "the open tunnel works again", tunnel.poll())
+
+    c.a1.ok("grant", "delete", "standing", "--yes")
+    clock.ahead(122)
+    wait_until(lambda: not reaches(c), "the second window to close")
+    ana.confirm("office")
+    wait_until(lambda: reaches(c), "a tunnel without a standing grant to work again")
