@@ -616,10 +616,18 @@ static void test_the_list_of_resources_names_the_grants_to_confirm(void **state)
     assert_string_equal(said(s, NULL, "confirm_node_id"), other.id_text);
 }
 
-static void test_an_unconfirmed_grant_adds_no_team_to_a_web_identity(void **state)
+static const char *served_teams(struct scene *s)
+{
+    struct lease_identity identity;
+    assert_int_equal(msg_decode(&lease_identity_desc, MSG_STRICT, served(s).identity, &identity),
+                     0);
+    text_copy(s->text, sizeof s->text, identity.teams);
+    return s->text;
+}
+
+static void test_a_web_identity_has_no_team_outside_its_window(void **state)
 {
     struct scene *s = *state;
-    struct lease_identity identity;
     run(s, "resource.create", "",
         "{'name':'wiki','protocol':'http','node':'host','identity':true}");
     run(s, "team.create", "", "{'name':'sre'}");
@@ -629,14 +637,21 @@ static void test_an_unconfirmed_grant_adds_no_team_to_a_web_identity(void **stat
     fsm_must(s->w, fsm_request_lease(s->w, &s->ana, "wiki"));
     text_copy(s->lease_id, sizeof s->lease_id, blob_str(fsm_doc_text(s->w, "id")));
     run(s, "grant.set", "admins", "{'confirm':'15m'}");
-    assert_int_equal(msg_decode(&lease_identity_desc, MSG_STRICT, served(s).identity, &identity),
-                     0);
-    assert_int_equal(identity.teams.len, 0);
+    assert_string_equal(served_teams(s), "");
     (void)confirm(s, "name = 'admins'");
     run(s, "grant.delete", "readers", "");
-    assert_int_equal(msg_decode(&lease_identity_desc, MSG_STRICT, served(s).identity, &identity),
-                     0);
-    assert_true(blob_equal(identity.teams, blob_str("sre")));
+    assert_string_equal(served_teams(s), "sre");
+
+    /* The lease stays under `admins`, but `readers` admits requests after that window. */
+    run(s, "grant.create", "", "{'user':'ana','resource':'wiki','name':'readers','confirm':'1h'}");
+    assert_string_equal(served_teams(s), "sre");
+    (void)confirm(s, "name = 'readers'");
+    assert_string_equal(served_teams(s), "");
+    run(s, "grant.set", "readers", "{'confirm':'1m'}");
+    assert_string_equal(served_teams(s), "sre");
+    run(s, "grant.delete", "readers", "");
+    run(s, "grant.create", "", "{'user':'ana','resource':'wiki'}");
+    assert_string_equal(served_teams(s), "");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup_presence, teardown_presence)
@@ -665,7 +680,7 @@ int main(void)
         TEST(test_explain_names_the_grant_to_confirm_and_the_end_of_the_window),
         TEST(test_explain_names_a_serving_node_that_cannot_enforce_a_window),
         TEST(test_the_list_of_resources_names_the_grants_to_confirm),
-        TEST(test_an_unconfirmed_grant_adds_no_team_to_a_web_identity),
+        TEST(test_a_web_identity_has_no_team_outside_its_window),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -33,9 +33,10 @@ void web_app_put_settings(struct fsm *f, const struct uuid *lease_id, struct buf
 
 /* --- web_identity.c --- */
 
-/* Appends the encoded lease_identity of a lease, or nothing for a web application without --identity. */
-int web_app_put_identity(struct db *state, const char *lease_id, bool for_kubernetes,
-                         struct buf *out);
+/* Appends the encoded lease_identity of a lease, or nothing for a web application without --identity. `grants` is the list that
+ * the serving node receives. */
+int web_app_put_identity(struct db *state, const char *lease_id, struct mp_list grants,
+                         bool for_kubernetes, struct buf *out);
 /* These renew the configuration of nodes that send identities: of the row's user_id, or of any user. */
 int web_app_tell_user(struct fsm_ctx *x, const struct told_row *row);
 int web_app_tell_all(struct fsm_ctx *x, const struct told_row *row);

@@ -10,8 +10,29 @@
 
 /* --- leases --- */
 
-/* The names of teams are hidden from organizations, so their self-service resources get none. A grant with --confirm or
- * --devices adds its team only to a lease that was issued under it. */
+/* Whether another grant admits connections after the confirmation window of the lease's own grant, which is the first. */
+static bool outlasts_own_window(struct mp_list grants)
+{
+    struct mp_reader r;
+    int64_t own_ms = 0;
+    mp_reader_init(&r, grants.raw);
+    for (uint32_t i = 0; i < grants.count; i++) {
+        struct lease_grant g;
+        if (msg_decode(&lease_grant_desc, MSG_STRICT, mp_get_bin(&r, grants.raw.len), &g) != 0) {
+            return true;
+        }
+        const int64_t until_ms = g.connect_until_ms == 0 ? INT64_MAX : g.connect_until_ms;
+        if (i == 0) {
+            own_ms = until_ms;
+        } else if (until_ms > own_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The names of teams are hidden from organizations, so their self-service resources get none. Of the grants with --confirm or
+ * --devices, only grant_id adds its team. */
 static int put_teams(struct db *state, const char *user_id, const char *resource_id,
                      const char *grant_id, struct buf *out, bool *ret_truncated)
 {
@@ -57,8 +78,8 @@ static int put_teams(struct db *state, const char *user_id, const char *resource
     " nodes e ON e.id = l.entry_node_id LEFT JOIN admin_users u ON u.id = l.user_id WHERE l.id = ?" \
     condition
 
-int web_app_put_identity(struct db *state, const char *lease_id, bool for_kubernetes,
-                         struct buf *out)
+int web_app_put_identity(struct db *state, const char *lease_id, struct mp_list grants,
+                         bool for_kubernetes, struct buf *out)
 {
     struct lease_identity identity = {.teams_truncated = false};
     struct db_stmt *st = fsm_select(state,
@@ -75,8 +96,9 @@ int web_app_put_identity(struct db *state, const char *lease_id, bool for_kubern
     AUTO_BUF(teams, IDENTITY_TEAMS_MAX_BYTES + 1);
     rc = uuid_parse(subject_id, &identity.subject_id) != 0 ? -ERR_CORRUPT : 0;
     if (rc == 0 && !for_kubernetes) {
-        rc = put_teams(state, subject_id, db_col_text(st, "resource_id"),
-                       db_col_text(st, "grant_id"), &teams, &identity.teams_truncated);
+        const char *grant_id = outlasts_own_window(grants) ? "" : db_col_text(st, "grant_id");
+        rc = put_teams(state, subject_id, db_col_text(st, "resource_id"), grant_id, &teams,
+                       &identity.teams_truncated);
     }
     if (rc == 0) {
         identity.user = blob_str(db_col_text(st, "user"));

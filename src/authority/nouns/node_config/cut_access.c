@@ -158,13 +158,13 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
     struct buf identity;
     buf_init(&identity, LEASE_IDENTITY_MAX);
     if (rc == 0 && level >= LEVEL_30 && protocol_is_page(m.protocol)) {
-        rc = web_app_put_identity(state, db_col_text(row, "id"), false, &identity);
+        rc = web_app_put_identity(state, db_col_text(row, "id"), m.grants, false, &identity);
     }
     if (identity.len > 0) {
         config_lease_require(&m, begins, LEASE_FEATURE_IDENTITY_HEADERS);
     }
     if (rc == 0 && (m.serves_if & LEASE_FEATURE_KUBERNETES) != 0) {
-        rc = web_app_put_identity(state, db_col_text(row, "id"), true, &identity);
+        rc = web_app_put_identity(state, db_col_text(row, "id"), m.grants, true, &identity);
     }
     m.identity = blob_of(identity.data, serves ? identity.len : 0);
     buf_init(&egress, (size_t)LEASE_EGRESS_MAX * 32);
