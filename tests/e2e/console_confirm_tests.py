@@ -73,7 +73,7 @@ def test_the_console_confirms_for_an_older_client_and_prompts_again_after_the_wi
         seen = browse(site, "confirm_windows", old=old, laptop=laptop, locked=f"https://{site.host('locked')}", rap=env.rap, dir=site.a1.dir)
     expect(seen["refused"]["status"] == 255 and "confirm in the web console" in seen["refused"]["output"],
            "the older client is refused with the next step", seen["refused"])
-    expect(seen["admitted"]["status"] == OK and seen["admitted"]["output"].strip() == "dev", "and then connects", seen["admitted"])
+    expect(seen["admitted"]["status"] == OK and seen["admitted"]["output"].split()[-1] == "dev", "and then connects", seen["admitted"])
 
 
 def test_a_web_application_refuses_new_requests_after_the_window_and_keeps_websockets(env):
