@@ -1569,19 +1569,19 @@ components:
       until: {type: [string, 'null'], format: date-time, description: "With allow, the access lasts at least until
       this time; null if it has no end"}, grants: {type: [array, 'null'], items: {type: object}, description: "Up to
       100 grants that cover the resource, the decisive one first: id, name, state, detail, source, source_name,
-      selected_by, accounts, access_rules, hours, expires_at, max_session, record, clipboard, wireguard and reviewers"},
-      confirmations: {type: [array, 'null'], items: {type: object}, description: "Only with --confirm: up to 16 grants
-      that a confirmation opens, each with grant_id, accounts, confirm_ms and, while its window is open,
-      confirmed_until"}, confirm_device_id: {type: [string, 'null'], description: "With confirmations for your own
-      access: the arguments of access.confirm"}, confirm_node_id: {type: [string, 'null'], description: "With
-      confirmations for your own access: the arguments of access.confirm"}, grant_count: {type: [integer, 'null'],
-      description: "The number of all grants that cover the resource"},
-      near_misses: {type: [array, 'null'], items: {type: object}, description: "With a cluster-wide role, the grants
-      that would cover the resource after a change: reason (not_in_team, not_in_provider_group, label_mismatch or
-      grant_expired), detail, team, labels and accounts"}, obstacles: {type: [array, 'null'], items: {type: object},
-      description: "The known problems that can refuse an allowed connection: reason, detail, node and command"},
-      connection: {type: [string, 'null'], description: "Whether a connection works apart from the grants: works,
-      fails, partial if some accounts or uses fail, or not_checked"},
+      selected_by, accounts, access_rules, hours, expires_at, max_session, record, clipboard, wireguard, reviewers,
+      devices and, with that term, confirm_ms"}, confirmations: {type: [array, 'null'], items: {type: object},
+      description: "Only with --confirm: up to 16 grants that a confirmation opens, each with grant_id, accounts,
+      confirm_ms and, while its window is open, confirmed_until"}, confirm_device_id: {type: [string, 'null'],
+      description: "With confirmations for your own access: the arguments of access.confirm"},
+      confirm_node_id: {type: [string, 'null'], description: "With confirmations for your own access: the arguments of
+      access.confirm"}, grant_count: {type: [integer, 'null'], description: "The number of all grants that cover the
+      resource"}, near_misses: {type: [array, 'null'], items: {type: object}, description: "With a cluster-wide role,
+      the grants that would cover the resource after a change: reason (not_in_team, not_in_provider_group,
+      label_mismatch or grant_expired), detail, team, labels and accounts"},
+      obstacles: {type: [array, 'null'], items: {type: object}, description: "The known problems that can refuse an
+      allowed connection: reason, detail, node and command"}, connection: {type: [string, 'null'], description: "Whether
+      a connection works apart from the grants: works, fails, partial if some accounts or uses fail, or not_checked"},
       checks: {type: [array, 'null'], items: {type: object}, description: "The steps of a connection, as the serving
       node has tried them: step (target, keyless_ssh, account, secret or login), result (passed, failed, warning or
       not_checked), reason, account, detail, fix, node, node_command and credential_file. A step that fails is also an

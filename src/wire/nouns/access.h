@@ -36,7 +36,7 @@ ANSWER(explanation, KEYS(TEXT, "verdict", "allow, request or deny")
        KEYS(DOCS, "grants",
             "Up to 100 grants that cover the resource, the decisive one first: id, name, state, detail, source, "
             "source_name, selected_by, accounts, access_rules, hours, expires_at, max_session, record, clipboard, "
-            "wireguard and reviewers")
+            "wireguard, reviewers, devices and, with that term, confirm_ms")
        KEYS(DOCS, "confirmations",
             "Only with --confirm: up to 16 grants that a confirmation opens, each with grant_id, accounts, confirm_ms and, "
             "while its window is open, confirmed_until")
