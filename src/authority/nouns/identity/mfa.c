@@ -74,21 +74,28 @@ static int warn_of_missing_factors(struct fsm_ctx *x)
     return rc;
 }
 
+/* clang-format off */
+#define UNENROLLED_USERS(condition)                                                                                      \
+    "SELECT count(*) OVER () AS count, u.login FROM admin_users u WHERE u.status = 'active' AND u.peer_id IS NULL AND"   \
+    " NOT EXISTS (SELECT 1 FROM admin_factors WHERE user_id = u.id AND (kind = 'passkey' OR sealed IS NOT NULL)) AND "   \
+    condition " ORDER BY +u.login LIMIT ?2"
+#define CANNOT_CONFIRM_OTHERWISE "coalesce(" MFA_FACTOR_OF("u.id") ", 'password') = 'password'"
+#define CONFIRM_SUBJECTS(kind) "(SELECT subject_id FROM access_grants WHERE subject_kind = '" kind "' AND confirm_ms IS NOT NULL)"
+
+/* The alert runs this query every two seconds. It reads the memberships only of users who have no factor. */
+static const char all_unenrolled[] =
+    UNENROLLED_USERS("EXISTS (SELECT 1 FROM access_grants WHERE confirm_ms IS NOT NULL) AND"
+                     " iif(" CANNOT_CONFIRM_OTHERWISE ", +u.id IN " CONFIRM_SUBJECTS("user") " OR EXISTS (SELECT 1"
+                     " FROM team_members m WHERE m.user_id = u.id AND +m.team_id IN " CONFIRM_SUBJECTS("team") "), 0)");
+static const char selected_unenrolled[] =
+    UNENROLLED_USERS(CANNOT_CONFIRM_OTHERWISE " AND u.id IN (SELECT ?1 WHERE " HOLDS_CONFIRM_GRANT("?1")
+                     " UNION ALL SELECT coalesce(m.user_id, g.subject_id) FROM access_grants g LEFT JOIN team_members m"
+                     " ON m.team_id = g.subject_id WHERE g.id = ?1)");
+/* clang-format on */
+
 int mfa_describe_unenrolled(struct db *db, const char *id, char ret[MFA_UNENROLLED_TEXT_MAX])
 {
-    struct db_stmt *st = fsm_select(
-        db,
-        "SELECT count(*) OVER () AS count, u.login FROM admin_users u WHERE u.id IN (SELECT ?1 "
-        "WHERE " HOLDS_CONFIRM_GRANT(
-            "?1") " UNION ALL SELECT coalesce(m.user_id, g.subject_id) FROM (SELECT DISTINCT "
-                  "subject_id FROM access_grants WHERE confirm_ms IS NOT NULL"
-                  " AND ?1 IN ('', id)) g LEFT JOIN team_members m ON m.team_id = g.subject_id) "
-                  "AND u.status = 'active' AND u.peer_id IS NULL AND NOT EXISTS"
-                  " (SELECT 1 FROM admin_factors WHERE user_id = u.id AND (kind = 'passkey' OR "
-                  "sealed IS NOT NULL)) AND"
-                  " coalesce(" MFA_FACTOR_OF(
-                      "u.id") ", 'password') = 'password' ORDER BY u.login LIMIT ?2",
-        id);
+    struct db_stmt *st = fsm_select(db, id[0] == '\0' ? all_unenrolled : selected_unenrolled, id);
     AUTO_BUF(names, (size_t)NAMES_SHOWN_MAX * (NAME_MAX_BYTES + 3));
     long long count = 0;
     int rc;
@@ -111,7 +118,11 @@ int mfa_describe_unenrolled(struct db *db, const char *id, char ret[MFA_UNENROLL
 int fsm_mfa_warn_of_unenrolled(struct fsm_ctx *x, const char *id)
 {
     char text[MFA_UNENROLLED_TEXT_MAX];
-    const int rc = x->v->level < LEVEL_PRESENCE ? 0 : mfa_describe_unenrolled(x->db, id, text);
+    /* A policy plan discards the warnings of its changes. */
+    if (x->v->level < LEVEL_PRESENCE || x->last_count != NULL) {
+        return 0;
+    }
+    const int rc = mfa_describe_unenrolled(x->db, id, text);
     if (rc != 1) {
         return rc;
     }
@@ -147,7 +158,7 @@ int fsm_mfa_holders_read(struct fsm_ctx *x, struct node_ids *ret)
     return node_ids_read(db_prepare(x->db, sql), "id", ret);
 }
 
-static int refuse_lock_out(struct fsm_ctx *x, const char *user_id)
+static int refuse_lock_out(struct fsm_ctx *x, const char *user_id, const struct mfa_status *mfa)
 {
     char login[NAME_MAX_BYTES + 1];
     const int rc = fsm_one_text(
@@ -156,11 +167,10 @@ static int refuse_lock_out(struct fsm_ctx *x, const char *user_id)
     if (rc < 0) {
         return rc;
     }
-    return fsm_refuse(
-        x, -ERR_CONFLICT, WHY_NEW(user_would_lose_last_factor),
-        "this cluster requires MFA, and user %s would lose their last factor: have the "
-        "user add another factor, or run `rap user disable %s` first",
-        login, login);
+    return fsm_refuse(x, -ERR_CONFLICT, WHY_NEW(user_would_lose_last_factor),
+                      "%s requires MFA, and user %s would lose their last factor: have the "
+                      "user add another factor, or run `rap user disable %s` first",
+                      mfa_required_by(mfa), login, login);
 }
 
 int fsm_mfa_holders_check(struct fsm_ctx *x, const struct node_ids *holders)
@@ -172,7 +182,7 @@ int fsm_mfa_holders_check(struct fsm_ctx *x, const struct node_ids *holders)
             return rc;
         }
         if (status.missing) {
-            return refuse_lock_out(x, holders->id[i]);
+            return refuse_lock_out(x, holders->id[i], &status);
         }
     }
     return 0;
