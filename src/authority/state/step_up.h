@@ -83,11 +83,12 @@ int device_trust_note_network(struct db *db, unsigned level, const struct step_u
 
 /* --- step_up.c: what a user must present for a request that needs step-up authentication --- */
 
-enum step_up_rule {                       /* in the order of strictness */
-                    STEP_UP_FIRST_FACTOR, /* nothing: the device may add the user's first factor */
-                    STEP_UP_WAIVED,       /* nothing: the device is trusted */
-                    STEP_UP_FACTOR,       /* any factor */
-                    STEP_UP_PRESENCE,     /* any factor, but a password only with a TOTP code */
+/* In the order of strictness. */
+enum step_up_rule {
+    STEP_UP_FIRST_FACTOR, /* nothing: the device may add the user's first factor */
+    STEP_UP_WAIVED,       /* nothing: the device is trusted */
+    STEP_UP_FACTOR,       /* any factor */
+    STEP_UP_PRESENCE,     /* any factor, but a password only with a TOTP code */
 };
 struct step_up_request {
     const char *user_id;

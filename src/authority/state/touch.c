@@ -239,9 +239,8 @@ int fsm_touch_take(struct fsm_ctx *x, const struct person_proof *p,
     if (rc != 0 || !applies) {
         return rc;
     }
-    if ((rc = step_up_needs_presence(x->db, kind, body, x->person.id, &request.needs_presence)) !=
-            0 ||
-        (rc = step_up_rule_get(x->db, level, &request, &mfa, &rule)) != 0 ||
+    rc = step_up_needs_presence(x->db, kind, body, x->person.id, &request.needs_presence);
+    if (rc != 0 || (rc = step_up_rule_get(x->db, level, &request, &mfa, &rule)) != 0 ||
         rule == STEP_UP_FIRST_FACTOR) {
         return rc;
     }
