@@ -6,7 +6,7 @@ import subprocess
 import time
 import uuid
 
-from browser import Browser, Passkey, Password
+from browser import Browser, Passkey, Password, QuickKey
 from factor_cli_tests import PASSWORD, Typist
 from idp_tests import Terminal, company, way_in
 from lib import DENIED, OK, Cluster, clean_env, expect, free_port, items, says, wait_until
@@ -150,6 +150,45 @@ def test_a_totp_code_confirms_one_request_and_its_guesses_are_throttled(env):
         reasons = [answer["reason"] for answer in answers]
         expect(reasons == ["totp_required", "totp_already_used", "totp_wrong"], "no code, a used one and a guess", reasons)
     expect(5 <= guess < 11, "guesses are throttled after the fifth", guess)
+
+    for login, throttled in (("ben", True), ("cy", False)):  # A login tests a code too.
+        device, secret = Browser(env.folder, port), Password(env.folder, ana.cluster_id, login, PASSWORD)
+        device.log_in(a1.ok("user", "create", login)["code"])
+        expect(device.ask("POST", "/v1/factors", secret.factor())[0] == 201, "the password is set")
+        if throttled:
+            a1.ok("team", "add", "sre", login)
+        new = Browser(env.folder, port)
+        # The first delay lasts 1 s, so all requests are signed in advance.
+        requests = [new.ready("POST", "/v1/login/factor", {"login": login}, secret, **{"Rap-Totp": secret.code(at)})
+                    for at in [time.time() - 3600] * 5 + [None]]
+        for guess, attempt in enumerate(requests):
+            new.source = f"127.0.0.{2 + guess}"
+            last = new.send(*attempt)[1]
+        expect(last.get("code") == ("touch_wrong" if throttled else None), f"the correct code of {login} after five guesses", last)
+    if env.long:
+        check_a_flood_of_logins_evicts_no_count(env, a1, port)
+
+
+def check_a_flood_of_logins_evicts_no_count(env, a1, port):
+    """An authority counts the failed logins of 4,096 names, and evicts the lowest count for a new name."""
+    dee, stranger = Browser(env.folder, port), Browser(env.folder, port)
+    dee.log_in(a1.ok("user", "create", "dee")["code"])
+    password = Password(env.folder, dee.cluster_id, "dee", PASSWORD)
+    expect(dee.ask("POST", "/v1/factors", password.factor())[0] == 201, "the password is set")
+    a1.ok("team", "add", "sre", "dee")
+    wrong = Password(env.folder, dee.cluster_id, "dee", "wrong")
+    stranger.key = wrong.key = QuickKey(env.folder)
+    for block in range(64):
+        logins = [stranger.ready("POST", "/v1/login/factor", {"login": f"u{block}-{i}"}, wrong) for i in range(64)]
+        twice = [login for login in logins for _ in range(2)]
+        expect({answer["code"] for _, answer in stranger.send_all(*twice)} == {"touch_wrong"}, "each login is counted")
+    requests = []
+    for guess in range(6):
+        requests.append(stranger.ready("POST", "/v1/login/factor", {"login": f"new{guess}"}, wrong))
+        requests.append(dee.ready("POST", "/v1/factors", Passkey(env.folder).factor(), password,
+                                  **{"Rap-Totp": password.code(time.time() - 3600)}))
+    last = dee.send_all(*requests)[-1][1]
+    expect(last["code"] == "rate_limited", "the sixth guess is delayed", last)
 
 
 def test_the_console_asks_for_a_totp_code_and_an_alert_lists_users_who_cannot_confirm(env):

@@ -118,20 +118,21 @@ static int refuse_totp(const char *reason, const char *text, struct errmsg *em)
 static int verify_totp(struct authority *a, const struct touch_by *by,
                        const struct person_wants *wants, struct errmsg *em)
 {
-    const struct blob user = blob_str(by->user_id), source = blob_str("totp");
-    const uint32_t ms = guesses_wait_ms(person_guesses(a), user, source, authority_mono_ms());
+    struct guesses *guesses = person_totp_guesses(a);
+    const struct blob user = blob_str(by->user_id), source = blob_str("");
+    const uint32_t ms = guesses_wait_ms(guesses, user, source, authority_mono_ms());
     if (ms > 0) {
         return errmsg_set(em, -ERR_RATE_LIMITED, "too many incorrect TOTP codes; try again in %u s",
                           ms / 1000 + 1);
     }
     const uint64_t step = totp_step(by, wants->totp, authority_now_ms(a), 0);
     const bool is_used = step != 0 && step <= (uint64_t)by->last_step;
-    if (is_used &&
-        wants->method == NULL) { /* A link cannot be repeated once it has reached the provider. */
+    /* An SSO link cannot be repeated once it has reached the provider, and a repeated login does not get here. */
+    if (is_used && wants->method == NULL) {
         return refuse_totp("totp_already_used", TOTP_USED_TEXT, em);
     }
     if (!is_used) {
-        guesses_note(person_guesses(a), user, source, step != 0, authority_mono_ms());
+        guesses_note(guesses, user, source, step != 0, authority_mono_ms());
     }
     *wants->ret_totp_step = step;
     return step != 0 ? 0
@@ -228,6 +229,23 @@ struct showing {
     uint8_t said[PKI_HASH_BYTES];
 };
 
+/* A login also reveals whether a code is correct. For a user who holds a grant with --confirm, it therefore shares the count of
+ * step-up authentication. A delay looks like any failed login, or it would reveal that the password is correct. */
+static uint64_t login_totp_step(struct authority *a, const struct touch_by *by, const char *totp)
+{
+    struct mfa_status mfa;
+    struct errmsg ignored = ERRMSG_INIT;
+    uint64_t step = 0;
+    if (totp[0] == '\0' || mfa_status_get(state_db(a), fsm_level(a->fsm), by->user_id, &mfa) != 0) {
+        return 0;
+    }
+    if (!mfa.confirms) {
+        return totp_step(by, totp, authority_now_ms(a), (uint64_t)by->last_step);
+    }
+    const struct person_wants wants = {.totp = totp, .ret_totp_step = &step};
+    return verify_totp(a, by, &wants, &ignored) == 0 ? step : 0;
+}
+
 /* Whose it is, if it is right; of a code of the app, which step. */
 static bool is_good(struct authority *a, const struct showing *s, char ret_user[UUID_TEXT_MAX],
                     uint64_t *ret_step)
@@ -247,8 +265,7 @@ static bool is_good(struct authority *a, const struct showing *s, char ret_user[
     }
     (void)snprintf(ret_user, UUID_TEXT_MAX, "%s", by.user_id);
     if (s->touch.kind == FACTOR_PASSWORD) {
-        *ret_step = again ? (uint64_t)by.last_step
-                          : totp_step(&by, s->totp, authority_now_ms(a), (uint64_t)by.last_step);
+        *ret_step = again ? (uint64_t)by.last_step : login_totp_step(a, &by, s->totp);
     }
     return s->touch.kind != FACTOR_PASSWORD || *ret_step != 0;
 }

@@ -29,7 +29,7 @@ struct verified_request {
 struct person_memory {
     struct verified_request last;
     struct signatures *signatures;
-    struct guesses *guesses;
+    struct guesses *guesses, *totp_guesses;
 };
 
 void person_memory_free(struct person_memory *m)
@@ -37,6 +37,7 @@ void person_memory_free(struct person_memory *m)
     if (m != NULL) {
         signatures_free(m->signatures);
         guesses_free(m->guesses);
+        guesses_free(m->totp_guesses);
     }
     free(m);
 }
@@ -47,6 +48,7 @@ static struct person_memory *memory(struct authority *a)
         a->calling->persons = xcalloc(1, sizeof *a->calling->persons);
         a->calling->persons->signatures = signatures_new();
         a->calling->persons->guesses = guesses_new();
+        a->calling->persons->totp_guesses = guesses_new();
     }
     return a->calling->persons;
 }
@@ -54,6 +56,11 @@ static struct person_memory *memory(struct authority *a)
 struct guesses *person_guesses(struct authority *a)
 {
     return memory(a)->guesses;
+}
+
+struct guesses *person_totp_guesses(struct authority *a)
+{
+    return memory(a)->totp_guesses;
 }
 
 /* A signature is good for one request at the authority that it is sent to. */

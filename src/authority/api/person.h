@@ -8,6 +8,8 @@
 /* What was signed, and guessed, lately. */
 struct person_memory;
 struct guesses *person_guesses(struct authority *a);
+/* Only a correct password adds an entry to this table, so a flood of failed logins cannot evict a user's count. */
+struct guesses *person_totp_guesses(struct authority *a);
 void person_memory_free(struct person_memory *m); /* NULL-safe */
 
 struct person_who {
