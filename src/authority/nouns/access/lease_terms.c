@@ -30,7 +30,6 @@ struct members {
     const struct grant_part *parts[LEASE_GRANTS_MAX];
     size_t count;
     int64_t until_ms;
-    bool has_window;
 };
 
 static void find_members(const struct access_decision *d, int64_t until_ms, struct members *ret)
@@ -40,7 +39,6 @@ static void find_members(const struct access_decision *d, int64_t until_ms, stru
         if (p->in_lease && p != d->chosen) {
             ret->parts[ret->count++] = p;
         }
-        ret->has_window |= p->in_lease && p->connect_until_ms != ACCESS_NEVER;
     }
 }
 
@@ -247,8 +245,8 @@ void lease_terms_encode(const struct access_case *c, enum device_kind device,
                             .ssh_logins_after = blob_str(logins.until_ms == 0 ? "" : logins.after),
                             .ssh_login_ends = blob_str(logins.ends),
                             .restricted = is_restricted(&m) ||
-                                          (m.has_window && c->resource.kind == RESOURCE_SUBNET),
-                            .has_window = m.has_window,
+                                          (d->has_window && c->resource.kind == RESOURCE_SUBNET),
+                            .has_window = d->has_window,
                             .feature = role_feature(&c->resource, d)};
     AUTO_BUF(grants, LEASE_RULES_MAX_BYTES);
     AUTO_BUF(out, sizeof offer->terms);

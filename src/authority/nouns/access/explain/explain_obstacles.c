@@ -95,22 +95,14 @@ static bool account_needs_grant_list(const struct obstacle_list *l)
            !lease_terms_list_account(d, l->e->account);
 }
 
-static bool lease_needs_window(const struct access_decision *d)
-{
-    bool found = d->decisive != NULL && d->decisive->state == GRANT_UNCONFIRMED;
-    for (size_t i = 0; !found && i < d->count; i++) {
-        found = d->parts[i].in_lease && d->parts[i].connect_until_ms != ACCESS_NEVER;
-    }
-    return found;
-}
-
 /* Returns what a node of this version lacks, or NULL. */
 static const char *find_missing_feature(const struct obstacle_list *l, const char *version)
 {
     if (version[0] == '\0' || package_version_compare(version, "0.4") >= 0) {
         return NULL;
     }
-    if (lease_needs_window(&l->e->result.decision)) {
+    const struct access_decision *d = &l->e->result.decision;
+    if (d->has_window || (d->decisive != NULL && d->decisive->state == GRANT_UNCONFIRMED)) {
         return "must be upgraded to serve a grant that requires a confirmation";
     }
     if (package_version_compare(version, "0.3") >= 0) {

@@ -248,15 +248,14 @@ void access_result_fini(struct access_result *r)
     *r = (struct access_result){.capacity = 0};
 }
 
+#define LIMITS_OF_DEVICE                                                             \
+    "SELECT d.organization_id, d.expires_at, d.gateway_node_id, " IS_AUTHORITY("?2") \
+    " AS at_authority FROM (SELECT 1) LEFT JOIN admin_devices d ON d.id = ?1"
+
 int access_device_load(struct db *db, const char *device_id, const char *entry_node_id,
                        struct access_device *ret)
 {
-    struct db_stmt *st = fsm_select(
-        db,
-        "SELECT d.organization_id, d.expires_at, d.gateway_node_id, " IS_AUTHORITY(
-            "?2") " AS at_authority FROM"
-                  " (SELECT 1) LEFT JOIN admin_devices d ON d.id = ?1",
-        device_id);
+    struct db_stmt *st = fsm_select(db, LIMITS_OF_DEVICE, device_id);
     db_bind_text(st, entry_node_id);
     const int rc = db_step(st);
     if (rc == 1) {

@@ -332,6 +332,7 @@ static size_t bytes_in_lease(const struct grant_part *p)
 struct lease_members {
     const struct grant_part *parts[LEASE_GRANTS_MAX]; /* the chosen grant is the first */
     size_t count, bytes;
+    bool has_window;
 };
 
 static enum grant_state state_beside(const struct lease_members *lease, enum resource_kind kind,
@@ -358,6 +359,7 @@ static void add_member(struct lease_members *lease, struct grant_part *p)
     p->in_lease = true;
     lease->parts[lease->count++] = p;
     lease->bytes += bytes_in_lease(p);
+    lease->has_window |= p->connect_until_ms != ACCESS_NEVER;
 }
 
 static void add_other_grants(struct access_decision *d, enum resource_kind kind,
@@ -433,6 +435,7 @@ static void build_lease(struct access_decision *d, const struct access_case *c,
     add_member(&lease, chosen);
     add_other_grants(d, c->resource.kind, &lease);
     d->chosen = chosen;
+    d->has_window = lease.has_window;
     d->until_ms = earlier(lease_end(&lease, q),
                           q->device.ends_ms == 0 ? ACCESS_NEVER : q->device.ends_ms);
 }

@@ -63,8 +63,7 @@ void access_find_roles(unsigned role_terms, struct blob logins, struct blob opti
 struct grant_presence {
     int64_t window_ends_ms; /* of their last confirmation of the grant; 0: there is none */
     bool can_confirm;       /* the subject is a user, and neither a guest nor a service account */
-    bool
-        node_is_approved; /* never at an authority, where browsers enter, or at another user's client node */
+    bool node_is_approved;  /* never at an authority, or at another user's client node */
 };
 
 /* A row of access_grants. No string is NULL, and "" stands for an option that is not set. */
@@ -162,9 +161,8 @@ struct grant_part {
     char accounts[SSH_LOGINS_MAX_BYTES + 1];
     enum access_record record; /* includes what the resource requires */
     unsigned clipboard_shut;
-    int64_t
-        expires_at_ms; /* the grant's expiry, or the end of its approval or of its confirmed connections */
-    int64_t ends_ms; /* the same, or the end of the current span of its schedule */
+    int64_t expires_at_ms; /* of the grant, its approval or its confirmed connections */
+    int64_t ends_ms;       /* the same, or the end of the current span of its schedule */
     /* New connections can begin before this time. It is ACCESS_NEVER without --confirm, and 0 if no lease can have the grant. */
     int64_t connect_until_ms;
     /* The serving node gets the grant with its conditions. That includes a grant whose schedule begins later. */
@@ -181,6 +179,7 @@ struct access_decision {
     const struct grant_part *chosen;
     /* With `chosen`: the end of a lease that is issued now, which other grants can extend. */
     int64_t until_ms;
+    bool has_window;          /* a grant of that lease has a confirmation window */
     struct grant_part *parts; /* one for each grant, the most permissive first */
     size_t count;
 };
