@@ -16,5 +16,7 @@ void stdio_finish(void);
 /* ssh ends its ProxyCommand as soon as the pipe closes. While that is delayed, the process has time to print why the connection
  * failed. */
 void stdio_delay_hangup(bool delay);
+/* Blocks and discards the input until it ends or pauses, so that its writer gets no broken pipe. Not on Windows. */
+void stdio_discard_input(void);
 
 #endif

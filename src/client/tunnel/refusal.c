@@ -71,7 +71,7 @@ static void put_mysql_error(int rc, const char *text, struct buf *out)
 }
 
 /* RFC 4253, sections 6 and 11.1. */
-static void put_ssh_disconnect(int rc, const char *text, struct buf *out)
+void refusal_put_ssh(int rc, const char *text, struct buf *out)
 {
     static const uint8_t zeros[2 * SSH_BLOCK_BYTES];
     const size_t text_len = strlen("rap: ") + strlen(text);
@@ -108,7 +108,7 @@ static const struct dialect *find_dialect(const char *protocol)
 {
     static const struct dialect http = {refusal_put_http, false},
                                 postgres = {put_postgres_error, false},
-                                mysql = {put_mysql_error, true}, ssh = {put_ssh_disconnect, true};
+                                mysql = {put_mysql_error, true}, ssh = {refusal_put_ssh, true};
     switch (protocol_family(blob_str(protocol))) {
         case FAMILY_POSTGRES:
             return &postgres;

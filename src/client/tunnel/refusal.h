@@ -13,6 +13,8 @@ bool refusal_can_explain(const char *protocol);
 void refusal_send(uv_stream_t *client, const char *protocol, int rc, const char *text);
 /* Appends a whole HTTP response in plain text. */
 void refusal_put_http(int rc, const char *text, struct buf *out);
+/* Appends an SSH server's version line and a disconnect message. */
+void refusal_put_ssh(int rc, const char *text, struct buf *out);
 
 /* Whether the grant's confirmation window is closed. The text decides, because an older entry node passes on no reason. */
 bool refusal_is_unconfirmed(const char *detail);

@@ -99,10 +99,10 @@ static void on_timer_closed(uv_handle_t *h)
     talk_release(h->data);
 }
 
-static void announce_end(const struct tunnel *t, int rc)
+static void announce_end(const struct tunnel *t, int rc, const char *detail)
 {
     if (rc != 0 && !t->closing && t->cfg.failing != NULL) {
-        t->cfg.failing(t->cfg.data);
+        t->cfg.failing(t->cfg.data, rc, detail);
     }
 }
 
@@ -132,7 +132,7 @@ static void talk_end(struct talk *k, int rc, const char *detail)
     uv_close((uv_handle_t *)&k->again, on_timer_closed);
     if (is_stream(k)) {
         talk_stop_observing(k);
-        announce_end(k->t, rc);
+        announce_end(k->t, rc, k->detail);
         duct_end(&k->duct, rc, "");
     }
     if (k->line != NULL) {
@@ -492,7 +492,7 @@ static void on_frame(void *data, struct blob frame)
         report_path(k->t);
     } else if (is_stream(k)) {
         if (duct_is_bye(frame, &rc, why)) {
-            announce_end(k->t, rc);
+            announce_end(k->t, rc, "");
         }
         rc = OS_HAS_LOANS ? lending_receive(&k->lending, frame) : duct_frame(&k->duct, frame);
         if (rc != 0) {

@@ -39,7 +39,7 @@ struct tunnel_config {
      * people. Not after tunnel_close. With many, no stream is left. */
     void (*ended)(void *data, int rc, const char *detail, const struct uuid *lease_id);
     /* A stream has failed, and its local end is about to be closed. `ended` follows later. May be NULL. */
-    void (*failing)(void *data);
+    void (*failing)(void *data, int rc, const char *detail);
     /* A stream was refused because the confirmation window has closed. Not called again until a stream has opened. May be NULL. */
     void (*unconfirmed)(void *data, const char *detail);
     /* Each time it answers: the node behind which the service is, of so many. May be NULL. */

@@ -12,10 +12,12 @@
 #include "client/ssh/recorder_socket.h"
 #include "client/tls/local_ca.h"
 #include "client/tunnel/client_stream.h"
+#include "client/tunnel/refusal.h"
 #include "client/tunnel/tunnel.h"
 #include "client/login/ssh_file.h"
 #include "client/login/whoami.h"
 #include "base/os/consumer.h"
+#include "base/os/files.h"
 #include "base/os/process.h"
 #include "base/os/stdio.h"
 #include "base/thread.h"
@@ -191,10 +193,22 @@ static void on_at(void *data, const struct uuid *node_id, uint64_t of)
     host_key_note(n->noted ? node_id : NULL); /* another program may have had this number */
 }
 
-static void on_stdio_failing(void *data)
+/* With ControlPersist, as under Ansible, ssh discards the standard error of its ProxyCommand. It still prints a server's disconnect
+ * message, but only after it has sent its own first packet. */
+static void on_stdio_failing(void *data, int rc, const char *detail)
 {
-    (void)data;
+    struct connection *n = data;
     stdio_delay_hangup(true);
+    if (n->carries_ssh || cli_get(n->c, "as") == NULL || detail[0] == '\0' ||
+        !os_is_same_file(fileno(n->c->err), OS_NULL_DEVICE)) {
+        return;
+    }
+    AUTO_BUF(reply, RPC_FRAME_MAX);
+    refusal_put_ssh(rc, detail, &reply);
+    const uv_buf_t chunk = uv_buf_init((char *)reply.data, (unsigned)reply.len);
+    if (uv_try_write(n->out, &chunk, 1) > 0) {
+        stdio_discard_input();
+    }
 }
 
 /* Reports before the pipes close, because Ansible stops reading when ssh exits. */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define HANGUP_GRACE_S 1
+#define INPUT_PAUSE_MS 5000
 
 struct stdio_pump {
     pthread_t thread;
@@ -154,6 +155,17 @@ void stdio_delay_hangup(bool delay)
     struct sigaction was;
     if (sigaction(SIGHUP, NULL, &was) == 0 && was.sa_handler != SIG_IGN) {
         CHECK(sigaction(SIGHUP, &wanted, NULL) == 0);
+    }
+}
+
+void stdio_discard_input(void)
+{
+    char discarded[4096];
+    struct pollfd input = {.events = POLLIN};
+    if (uv_fileno((uv_handle_t *)&input_pump.stream, &input.fd) != 0) {
+        return;
+    }
+    while (poll(&input, 1, INPUT_PAUSE_MS) > 0 && read(input.fd, discarded, sizeof discarded) > 0) {
     }
 }
 

@@ -139,6 +139,10 @@ int stdio_open(uv_loop_t *loop, bool ends_input, uv_stream_t **ret_in, uv_stream
     return rv;
 }
 
+void stdio_discard_input(void)
+{
+}
+
 void stdio_finish(void)
 {
     (void)uv_thread_join(&output.thread);
