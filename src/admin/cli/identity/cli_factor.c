@@ -148,8 +148,9 @@ static int try_app(struct cli *c, const uint8_t secret[TOTP_SECRET_BYTES], bool 
             *ret_app = false;
             return CLI_OK;
         }
-        *ret_app = strspn(line, "0123456789") == 6 &&
-                   totp_match(secret, (uint32_t)strtoul(line, NULL, 10), clock_wall_ms(), 0) != 0;
+        uint32_t code;
+        *ret_app = touch_parse_totp(line, &code) &&
+                   totp_match(secret, code, clock_wall_ms(), 0) != 0;
         if (*ret_app) {
             return CLI_OK;
         }

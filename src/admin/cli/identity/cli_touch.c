@@ -50,26 +50,46 @@ int touch_take(struct cli *c, const struct touch_ask *ask)
     return rc;
 }
 
+bool touch_parse_totp(const char *typed, uint32_t *ret)
+{
+    unsigned digits = 0;
+    for (*ret = 0; *typed != '\0'; typed++) {
+        if (*typed >= '0' && *typed <= '9' && digits++ < 6) {
+            *ret = *ret * 10 + (uint32_t)(*typed - '0');
+        } else if (*typed != ' ' && *typed != '\n') {
+            return false;
+        }
+    }
+    return digits == 6;
+}
+
 int touch_take_totp(struct cli *c)
 {
     static const char next[] = "use --totp CODE, or run the command in a terminal";
     static const char missing[] = "a TOTP code from your authenticator app is required";
+    static const char malformed[] = "a TOTP code must have six digits";
     struct remote *r = c->remote;
     char line[64] = "";
+    uint32_t number;
     struct buf text;
     const char *code = cli_get(c, "totp");
     if (code == NULL && (c->no_input || !os_is_terminal(c->in))) {
         return r->kept ? cli_fail(c, -ERR_TOUCH_NEEDED, next, missing)
                        : cli_usage(c, next, missing);
     }
-    if (code == NULL) {
-        code = cli_read_line(c, "TOTP code: ", line, sizeof line) ? line : "";
+    for (unsigned attempt = 1; code == NULL; attempt++) {
+        if (!cli_read_line(c, "TOTP code: ", line, sizeof line) || attempt == TRIES ||
+            touch_parse_totp(line, &number)) {
+            code = line;
+        } else {
+            cli_note(c, malformed);
+        }
     }
-    if (strspn(code, "0123456789") != 6 || code[6 + strspn(code + 6, " \n")] != '\0') {
-        return cli_usage(c, NULL, "a TOTP code must have six digits");
+    if (!touch_parse_totp(code, &number)) {
+        return cli_usage(c, NULL, malformed);
     }
     buf_init(&text, sizeof r->totp);
-    buf_addf(&text, "%.6s.", code);
+    buf_addf(&text, "%06u.", (unsigned)number);
     b64url_encode(blob_of(r->wrap, sizeof r->wrap), &text);
     (void)snprintf(r->totp, sizeof r->totp, "%s", buf_cstr(&text));
     buf_wipe(&text);

@@ -14,6 +14,8 @@ struct touch_ask {
 int touch_take(struct cli *c, const struct touch_ask *ask);
 /* Reads the TOTP code that goes with that password into c->remote->totp. Exit code. */
 int touch_take_totp(struct cli *c);
+/* Reads six digits. Spaces are ignored, because authenticator apps show a code as "123 456". */
+bool touch_parse_totp(const char *typed, uint32_t *ret);
 
 /* --- for client.c --- */
 /* Whether a request that failed by rc is worth another try that is confirmed. */
