@@ -57,7 +57,7 @@ static bool read_typed_byte(int fd, const sigset_t *open_mask, uint8_t *ret)
 
 static void read_hidden(int fd, FILE *out, const char *prompt, struct buf *ret)
 {
-    static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
+    static const int signals[] = {SIGINT, SIGTERM, SIGHUP, SIGTSTP};
     struct sigaction before[ARRAY_SIZE(signals)], stop = {.sa_handler = on_stop};
     struct termios old, quiet;
     uint8_t byte;
@@ -96,7 +96,9 @@ void os_terminal_read_line(FILE *in, FILE *out, const char *prompt, bool hidden,
 {
     if (hidden) {
         CHECK(fileno(in) < FD_SETSIZE);
-        read_hidden(fileno(in), out, prompt, ret);
+        do { /* A shell turns the echo on after Ctrl-Z, so a resumed job prompts again. */
+            read_hidden(fileno(in), out, prompt, ret);
+        } while (stopped_by == SIGTSTP);
         return;
     }
     fputs(prompt, out);
