@@ -45,11 +45,27 @@ static void add_account_list(const char *accounts, const char *suffix, struct bu
     }
 }
 
+/* The accounts that only a confirmation would add to those in `listed`. */
+static void add_unconfirmed_accounts(struct blob row, const char *listed, struct buf *cell)
+{
+    char accounts[LISTED_ACCOUNTS_MAX_BYTES + 1], seen[sizeof accounts];
+    struct mp_reader items;
+    text_copy(seen, sizeof seen, blob_str(listed));
+    mp_reader_init(&items, mp_find(row, "confirmations"));
+    for (uint32_t n = mp_get_array(&items, UINT32_MAX); n > 0 && items.err == 0; n--) {
+        mp_find_str(mp_skip(&items), "accounts", accounts, sizeof accounts);
+        accounts_add(seen, sizeof seen - 1, accounts);
+    }
+    const char *added = seen + strlen(listed);
+    add_account_list(added + (added[0] == ','), " after confirmation", cell);
+}
+
 static void format_accounts(struct blob row, struct buf *cell)
 {
     struct listed_resource resource;
     listed_resource_read(row, &resource);
     add_account_list(resource.accounts, "", cell);
+    add_unconfirmed_accounts(row, resource.accounts, cell);
     add_account_list(resource.requestable, " on request", cell);
 }
 
