@@ -85,11 +85,12 @@ def echoes(address):
 def test_only_a_foreground_terminal_prompts_for_a_confirmation(env):
     site = Site(env)
     laptop = site.laptop.enrol()
-    site.publish_ssh("web-1", "web-2", "web-3")
+    site.publish_ssh("web-1", "web-2", "web-3", "web-4")
     site.grant("web-1", "--login", "dev")
     site.grant("web-2", "--login", "dev", confirm=None)
     operators = site.grant("web-2", "--login", "ops")
     site.grant("web-3", "--login", "dev")
+    site.grant("web-4", "--login", "dev", "--devices", "approved")
     opened, config = watch_browser(laptop), ssh_config(laptop)
 
     many = laptop.shell(f"set +m; for i in $(seq 50); do ssh -F {config} dev@web-1 true < /dev/tty & done; wait")
@@ -102,6 +103,9 @@ def test_only_a_foreground_terminal_prompts_for_a_confirmation(env):
     expect_refusal(laptop.rap("ssh", "ops@web-2", "true"), "ops@web-2")
     plain = run(laptop, "ssh", "-F", config, "ops@web-2", "true")
     expect(refusal_of("ops@web-2") in plain.err, "ssh names the account that a standing grant lacks", plain)
+    for host, text in (("web-1", refusal_of("dev@web-1")), ("web-4", "rap device approve")):
+        shared = run(laptop, "ssh", "-F", config, "-M", "-S", "master", "-o", "ControlPersist=5", f"dev@{host}", "true")
+        expect(shared.err.count(text) == 1, "ssh shows the refusal, although ControlPersist silences its ProxyCommand", shared)
     error = parse_json(laptop.rap("connect", "web-1", "--json").err)
     expect((error["code"], error["reason"]) == ("no_grant", "confirmation_required"), "a script gets the reason", error)
     expect(not opened.exists(), "no browser has opened")
@@ -110,12 +114,17 @@ def test_only_a_foreground_terminal_prompts_for_a_confirmation(env):
     laptop.ok("context", "use", "demo")
 
     screen = laptop.terminal("ssh", "dev@web-1", "id -un; head -n 1", piped=True)
-    screen.answer("Password for ana.*: $", f"{PASSWORD}\n").answer("code.*: $", f"{totp(laptop.secret, 1)}\ninput\n").wait_for(CONFIRMED)
+    screen.answer("Password for ana.*: $", f"{PASSWORD}\n").answer("code.*: $", "12345\n")
+    digits = totp(laptop.secret, 1)
+    screen.answer("(?s)six digits.*TOTP code: $", f"{digits[:3]} {digits[3:]}\ninput\n").wait_for(CONFIRMED)
     expect(screen.finish() == OK and screen.process.stdout.read() == b"dev\ninput\n", "the command keeps its input and output", screen.text)
     states = {r["name"]: r["verdict"] for r in laptop.ok("ls", "--json").json["resources"]}
-    expect(states == {"web-1": "allow", "web-2": "allow", "web-3": "deny"}, "rap ls shows the open window", states)
+    expect(states == {"web-1": "allow", "web-2": "allow", "web-3": "deny", "web-4": "deny"}, "rap ls shows the open window", states)
+    expect(re.search(r"web-2 .* dev, ops after confirmation", listed := laptop.ok("ls").out), "rap ls shows the closed account", listed)
     expect(laptop.terminal("ssh", "dev@web-1", "true").finish() == OK, "the next command does not prompt")
-    copy = laptop.terminal("scp", "dev@web-3:/etc/passwd", "copy").answer("Password for ana.*: $", f"{laptop.recovery_codes.pop()}\n")
+    copy = laptop.shell("$RAP scp dev@web-3:/etc/passwd copy; stty echo; fg").answer("Password for ana.*: $", "\x1a")
+    copy.answer("(?s)Stopped.*Password for ana.*: $", f"{(typed := laptop.recovery_codes.pop())}\n").wait_for(CONFIRMED)
+    expect(typed not in copy.text, "the prompt hides its input after Ctrl-Z and fg", copy.text)
     expect(copy.finish() == OK and "ops:" in Path(laptop.home, "copy").read_text(encoding="utf-8"), "scp prompts and copies", copy.text)
 
     expect(laptop.ok("access", "confirm", "dev@web-2").out == "No confirmation is needed.\n", "a standing account needs none")
@@ -191,7 +200,7 @@ def test_one_confirmation_opens_fifty_hosts_for_ansible(env):
     site.grant("db-1", "--login", "dev")
     Path(laptop.home, "play.yaml").write_text(json.dumps([{"hosts": "all", "gather_facts": False, "remote_user": "dev", "tasks": [
         {"ping": {}}, {"command": "id -un", "register": "account", "failed_when": "account.stdout != 'dev'"}]}]), encoding="ascii")
-    play = (f"ANSIBLE_SSH_ARGS='-F {ssh_config(laptop)}' ANSIBLE_NOCOLOR=1 ANSIBLE_TIMEOUT=60 ansible-playbook -f 10 "
+    play = (f"ANSIBLE_SSH_COMMON_ARGS='-F {ssh_config(laptop)}' ANSIBLE_NOCOLOR=1 ANSIBLE_TIMEOUT=60 ansible-playbook -f 10 "
             f"-e ansible_python_interpreter=/usr/bin/python3 -i {','.join(names)} play.yaml")
 
     refused = laptop.shell(play)  # With pipelining, Ansible can report a broken pipe instead of ssh's output.
