@@ -24,7 +24,10 @@ int gate_settings_get(struct db *db, unsigned level, struct gate_settings *ret)
         gate_key_id(&ret->key, ret->key_id);
     }
     db_done(st);
-    return rc < 0 ? rc : 0;
+    if (rc < 0) {
+        return rc;
+    }
+    return 0;
 }
 
 struct gate_key gate_current_key(struct db *db, unsigned level)

@@ -394,9 +394,12 @@ static int check_last_login(struct obstacle_list *l)
         return 0;
     }
     const int rc = explain_last_refusal(l->e, &r);
-    if (rc != 1 || r.resource_changed ||
+    if (rc != 1) {
+        return rc;
+    }
+    if (r.resource_changed ||
         (account[0] != '\0' && r.account[0] != '\0' && strcmp(account, r.account) != 0)) {
-        return rc < 0 ? rc : 0;
+        return 0;
     }
     if (strcmp(r.reason, "sshd_refused") == 0 ||
         (l->worst == PROBE_NOT_CHECKED && strcmp(r.reason, "credential_rejected") == 0)) {
