@@ -104,8 +104,15 @@ def test_a_web_application_refuses_new_requests_after_the_window_and_keeps_webso
     for path, returns_to in (("/a?b=c", "%2Fa%3Fb%3Dc"), ("/" + "x" * 4000, "%2F.rap%2Flong-link")):
         redirect = ana.request("app", path, {"Accept": "text/html"})
         location = redirect.headers["Location"] or ""
-        expect(location.startswith(f"{site.url}/?open=app&") and location.endswith(f"&confirm=1&at={returns_to}") and
-               "Set-Cookie" not in redirect.headers, "a navigation leads to the prompt, and keeps the session", redirect.status, location)
+        expect(location.startswith(f"{site.url}/?open=app&") and location.endswith(f"&confirm=1&at={returns_to}"),
+               "a navigation leads to the prompt", redirect.status, location)
+
+    # After its idle timeout, the console signs in as a new device. The browser still has the application's cookies.
+    later = Visitor(site, site.a1.ok("user", "code", "ana")["code"])
+    wait_until(lambda: later.ask("GET", "/v1/person")[0] == 200, "the login")
+    expect(later.ask("POST", "/v1/access-confirmations", confirmation, passkey)[0] == 200, "the new device confirms")
+    response = later.open("app", cookies=ana.cookies["app"]).request("app")
+    expect(response.status == 200, "the application uses the new device's window", response.status, response.text)
     socket.sock.sendall(b"ping")
     expect(socket.sock.recv(4) == b"ping", "the WebSocket is still open")
 

@@ -74,11 +74,11 @@ class Visitor(Browser):
         connection.close()
         return response
 
-    def open(self, name, path="/"):
-        self.cookies[name] = {}
+    def open(self, name, path="/", cookies=None):
+        self.cookies[name] = dict(cookies or {})
         redirect = self.request(name, path, headers={"Accept": "text/html"})
         expect(redirect.status == 303, "the visitor is sent to the console", redirect.status, redirect.text)
-        self.cookies[name] = dict(c.split(";")[0].split("=") for c in redirect.headers.get_all("Set-Cookie"))
+        self.cookies[name] |= dict(c.split(";")[0].split("=") for c in redirect.headers.get_all("Set-Cookie", []))
         query = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(redirect.headers["Location"]).query))
         ids = (self.cluster_id, query["node"], query["session"])
         ask = (b"\x85" + b"".join(bytes([i + 1, 0xc4, 16]) + uuid.UUID(text).bytes for i, text in enumerate(ids)) +

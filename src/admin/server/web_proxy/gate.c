@@ -97,28 +97,24 @@ static void session_of(const char *secret, struct uuid *ret)
     memcpy(ret->b, hash, sizeof ret->b);
 }
 
-/* The browser returns to c->then. It keeps an open session, and otherwise gets the cookie of a new one. */
+/* The browser returns to c->then with a new session, because the console may no longer be the device that opened the previous one. */
 static void send_to_console(struct caller *c, const char *resource, bool confirms)
 {
     uint8_t secret[SECRET_BYTES];
-    char hex[2 * SECRET_BYTES + 1];
+    char hex[2 * SECRET_BYTES + 1] = "";
     struct console_redirect r = {.console = c->console,
                                  .resource = resource,
                                  .node_id = c->g->node_id,
                                  .path = c->then,
+                                 .secret = hex,
                                  .confirms = confirms};
     if (!c->navigates || c->console[0] == '\0') {
         show(c, confirms ? 403 : 401, c->public_host, confirms ? UNCONFIRMED : SESSION_EXPIRED);
         return;
     }
-    if (c->at != NULL && c->at->open) {
-        r.session_id = c->at->id;
-    } else {
-        rng_bytes(secret, sizeof secret);
-        hex_encode(secret, sizeof secret, hex);
-        session_of(hex, &r.session_id);
-        r.secret = hex;
-    }
+    rng_bytes(secret, sizeof secret);
+    hex_encode(secret, sizeof secret, hex);
+    session_of(hex, &r.session_id);
     redirect_put_to_console(&r, visit_out(c->visit));
     visit_say(c->visit);
 }

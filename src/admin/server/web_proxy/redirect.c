@@ -21,15 +21,12 @@ void redirect_put_to_console(const struct console_redirect *r, struct buf *out)
         out->len = before;
         query_put_escaped(out, blob_str(LONG_LINK_TARGET));
     }
-    if (r->secret != NULL) {
-        buf_addf(out,
-                 "\r\nSet-Cookie: " WEB_PAGE_COOKIE "=%s.%s; Path=/; Secure; HttpOnly; SameSite=Lax"
-                 "\r\nSet-Cookie: " WEB_CALLBACK_COOKIE
-                 "=%s.%s; Path=/; Secure; HttpOnly; SameSite=None",
-                 node, r->secret, node, r->secret);
-    }
-    buf_add_str(out,
-                "\r\nCache-Control: no-store\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
+    buf_addf(out,
+             "\r\nSet-Cookie: " WEB_PAGE_COOKIE "=%s.%s; Path=/; Secure; HttpOnly; SameSite=Lax\r\n"
+             "Set-Cookie: " WEB_CALLBACK_COOKIE
+             "=%s.%s; Path=/; Secure; HttpOnly; SameSite=None\r\n"
+             "Cache-Control: no-store\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
+             node, r->secret, node, r->secret);
 }
 
 const char *redirect_same_host_prefix(const char *path)

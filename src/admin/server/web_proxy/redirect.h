@@ -11,7 +11,7 @@ struct console_redirect {
     const char *console, *resource;
     struct uuid node_id, session_id;
     const char *path;   /* to which the browser returns */
-    const char *secret; /* of a new session's cookies; NULL: the browser keeps its cookies */
+    const char *secret; /* of the new session's cookies */
     bool confirms;      /* a connection was refused because it requires a confirmation */
 };
 /* Writes a whole response. */
