@@ -4,6 +4,7 @@
 #include "admin/cli/remote.h"
 #include "base/text.h"
 #include "client/daemon/ask.h"
+#include "client/login/computer.h"
 #include "json/json.h"
 #include "wire/cmd.h"
 
@@ -93,6 +94,8 @@ int relay_request(struct cli *c, const struct api_request *rq, struct buf *doc)
     if (call.len == 0 || call.err != 0) {
         rc = errmsg_set(&em, -ERR_TOO_LARGE, "the request is too large");
     } else {
+        /* An idle client node may have stopped during a prompt. ask_node reports a failure to start it. */
+        (void)computer_wake(c->data_dir, NULL);
         rc = ask_node(c->data_dir,
                       &(struct access_request){.verb = ACCESS_CALL, .call = buf_blob(&call)},
                       rq->timeout_ms < RELAY_TIMEOUT_MAX_MS ? rq->timeout_ms : RELAY_TIMEOUT_MAX_MS,
