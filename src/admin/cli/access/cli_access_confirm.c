@@ -254,46 +254,49 @@ static int send_confirmation(struct confirmation *x)
     return rc;
 }
 
-/* Returns whether the user's factors are of use only in a browser. ret_site is a passkey's, or "". */
-static bool needs_browser(const struct remote *r, struct blob factors,
-                          char ret_site[HOSTPORT_MAX + 1])
+struct factors {
+    bool has_totp, has_sso, has_passkey;
+    char site[HOSTPORT_MAX + 1]; /* of a passkey, or "" */
+};
+
+static void read_factors(const struct remote *r, struct blob doc, struct factors *ret)
 {
-    bool in_terminal = false, in_browser = false;
     struct mp_reader items;
-    mp_reader_init(&items, mp_find(factors, "items"));
-    ret_site[0] = '\0';
+    mp_reader_init(&items, mp_find(doc, "items"));
+    *ret = (struct factors){.site = ""};
     for (uint32_t n = mp_get_array(&items, PAGE_MAX); n > 0; n--) {
         char kind[16];
         const struct blob item = mp_skip(&items);
         mp_find_str(item, "kind", kind, sizeof kind);
-        const bool is_sso = strcmp(kind, "provider") == 0,
-                   is_passkey = strcmp(kind, "passkey") == 0;
-        in_terminal = in_terminal || mp_find_bool(item, "has_totp") || (is_sso && !r->relayed);
-        in_browser = in_browser || is_sso || is_passkey;
-        if (is_passkey &&
-            (ret_site[0] == '\0' || strncmp(r->via, ret_site, strlen(ret_site)) != 0)) {
-            mp_find_str(item, "site", ret_site, HOSTPORT_MAX + 1);
+        ret->has_totp |= mp_find_bool(item, "has_totp");
+        ret->has_sso |= strcmp(kind, "provider") == 0;
+        if (strcmp(kind, "passkey") == 0 &&
+            (!ret->has_passkey || strncmp(r->via, ret->site, strlen(ret->site)) != 0)) {
+            ret->has_passkey = true;
+            mp_find_str(item, "site", ret->site, sizeof ret->site);
         }
     }
-    return in_browser && !in_terminal;
 }
 
 static int confirm_grants(struct confirmation *x, const char *subject)
 {
     struct cli *c = x->c;
-    char site[HOSTPORT_MAX + 1];
-    struct buf factors;
-    const int rc = util_fetch(c, "/v1/factors", NULL, &factors);
-    const bool has_only_browser = needs_browser(c->remote, buf_blob(&factors), site) &&
-                                  cli_get(c, "password-file") == NULL;
-    buf_fini(&factors);
+    struct factors f;
+    struct buf doc;
+    const int rc = util_fetch(c, "/v1/factors", NULL, &doc);
+    read_factors(c->remote, buf_blob(&doc), &f);
+    buf_fini(&doc);
     if (rc != CLI_OK) {
         return rc;
     }
-    if (cli_get(c, "browser") != NULL || (has_only_browser && access_is_interactive(c))) {
-        return confirm_in_browser(x, subject, site);
+    /* Step-up authentication with SSO opens a browser by itself, but does not work through a host's node. */
+    const bool uses_sso = f.has_sso && !c->remote->relayed;
+    const bool uses_page = !uses_sso && (f.has_passkey || f.has_sso) && !f.has_totp &&
+                           cli_get(c, "password-file") == NULL;
+    if (cli_get(c, "browser") != NULL || (uses_page && access_is_interactive(c))) {
+        return confirm_in_browser(x, subject, f.site);
     }
-    if (has_only_browser) {
+    if ((uses_page || uses_sso) && !access_is_interactive(c)) {
         return cli_fail(
             c, -ERR_TOUCH_NEEDED,
             "run the command in a terminal, or add --browser to wait for a confirmation there",
