@@ -129,7 +129,7 @@ def test_only_a_foreground_terminal_prompts_for_a_confirmation(env):
 
     expect(laptop.ok("access", "confirm", "dev@web-2").out == "No confirmation is needed.\n", "a standing account needs none")
     for args, code, text in ((("web-1", "db-*"), NOT_FOUND, "none of your resources matches db-*"), (("@web-1",), USAGE, "expected [ACCOUNT@]"),
-                             (("web-1",), DENIED, "--password-file")):
+                             (("web-1",), DENIED, "--password-file"), (("web-4",), DENIED, "`rap device approve`")):
         expect((done := laptop.rap("access", "confirm", *args)).rc == code and text in done.err, f"{args} is refused", done)
     expect(laptop.confirm("ops@WEB-*")["grants"] == [operators], "only the grants with that account are confirmed")
     expect(laptop.ok("ssh", "ops@web-2", "id -un").out == "ops\n", "the account opens at once")

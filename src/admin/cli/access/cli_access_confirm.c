@@ -72,7 +72,7 @@ static bool may_be_own_login(const struct access_need *need, const struct listed
 /* No confirmation would open the resource, for example because the login is a service account's. */
 static int fail_with_explanation(struct confirmation *x, const char *resource)
 {
-    char detail[512];
+    char detail[512], reason[32];
     struct buf path;
     AUTO_BUF(doc, CLIENT_DOC_MAX);
     access_explanation_path(&path, resource, NULL);
@@ -83,7 +83,12 @@ static int fail_with_explanation(struct confirmation *x, const char *resource)
         return rc;
     }
     mp_find_str(buf_blob(&doc), "detail", detail, sizeof detail);
-    return cli_fail(x->c, -ERR_NO_GRANT, NULL, "%s", detail);
+    mp_find_str(buf_blob(&doc), "reason", reason, sizeof reason);
+    const char
+        *next = strcmp(reason, "device_unapproved") == 0
+                    ? "ask an administrator to approve this computer with `rap device approve`"
+                    : NULL;
+    return cli_fail(x->c, -ERR_NO_GRANT, next, "%s", detail);
 }
 
 /* need->resource is a pattern. */
