@@ -1600,7 +1600,7 @@ components:
     confirmations: {type: object, properties: {grants: {type: [array, 'null'], items: {type: object}, description: "Up
       to 1,000 of the caller's grants that require a confirmation: id, name, target, accounts, db_roles, kube_groups,
       confirm_ms, resource_count, and resources, which has up to 20 names"},
-      devices: {type: [array, 'null'], items: {type: object}, description: "The caller's devices: id, name,
+      devices: {type: [array, 'null'], items: {type: object}, description: "The caller's devices: id, name, copied_at,
       entry_node_id, and entry_node_name, which is null for a browser"}, console_address: {type: [string, 'null'],
       description: "The HOST:PORT at which an authority serves the web console; empty if none does"},
       windows: {type: [array, 'null'], items: {type: object}, description: "The open windows: device_id,

@@ -5,6 +5,7 @@
 #include "authority/nouns/access/lease.h"
 #include "base/text.h"
 #include "pki/totp.h"
+#include "json/json.h"
 
 #include <setjmp.h>
 
@@ -556,6 +557,24 @@ static void the_lists_show_only_what_the_caller_may_see(void **state)
     assert_int_equal(listed(s, &s->ana, "", "windows"), 0);
 }
 
+static void the_lists_name_the_organization_and_a_copied_key(void **state)
+{
+    struct scene *s = *state;
+    char user[UUID_TEXT_MAX];
+    struct mp_writer w;
+    AUTO_BUF(doc, 65536);
+    AUTO_BUF(json, 65536);
+    run_sql(s, "UPDATE organization_resources SET organization_id = 'acme'");
+    run_sql(s, "UPDATE access_grants SET organization_id = 'acme'");
+    run_sql(s, "UPDATE admin_devices SET copied_at = 1000");
+    uuid_format(&s->ana.user, user);
+    mp_writer_init(&w, &doc);
+    assert_int_equal(confirmations_query(fsm_db(s->w->fsm), user, "", s->w->now_ms, &w), 0);
+    assert_int_equal(json_from_doc(buf_blob(&doc), 0, &json), 0);
+    assert_non_null(strstr(buf_cstr(&json), "\"acme/db1\""));
+    assert_non_null(strstr(buf_cstr(&json), "\"copied_at\":\"1970"));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -577,6 +596,7 @@ int main(void)
         TEST(a_correction_of_the_clock_closes_later_windows),
         TEST(rows_expire_and_are_bounded),
         TEST(the_lists_show_only_what_the_caller_may_see),
+        TEST(the_lists_name_the_organization_and_a_copied_key),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -166,6 +166,7 @@ export interface ConfirmableGrant extends Partial<Record<"name" | "accounts" | "
 export interface ConfirmingDevice {
   id: string;
   name: string;
+  copied_at?: string | null; // A second computer has joined with the device's key.
   entry_node_id: string; // The cluster's ID stands for a browser.
   entry_node_name?: string | null;
 }

@@ -24,6 +24,10 @@ export function MyConfirmations({ own }: { own: Confirmations }) {
         return (
           <section key={d.id + d.entry_node_id} class="card device" aria-label={`Confirmations on ${place}`}>
             <div class="row"><h3>{place}</h3>{d.entry_node_name != null && <span class="note">logged in as the device {d.name}</span>}</div>
+            {d.copied_at != null && (
+              <div class="trouble"><p>The key of this device was used on a second computer, which can also have this node's name. Do not confirm.
+                Run <code>rap logout</code>, and log in again.</p></div>
+            )}
             <ul class="lines">{grants.map((g) => <GrantRow key={g.id} device={d} grant={g} end={windowEnd(own, d, g)} />)}</ul>
           </section>
         );

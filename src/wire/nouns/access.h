@@ -153,7 +153,7 @@ ANSWER(confirmations,
        KEYS(DOCS, "grants",
             "Up to 1,000 of the caller's grants that require a confirmation: id, name, target, accounts, db_roles, "
             "kube_groups, confirm_ms, resource_count, and resources, which has up to 20 names")
-       KEYS(DOCS, "devices", "The caller's devices: id, name, entry_node_id, and entry_node_name, which is null for a browser")
+       KEYS(DOCS, "devices", "The caller's devices: id, name, copied_at, entry_node_id, and entry_node_name, which is null for a browser")
        KEYS(TEXT, "console_address", "The HOST:PORT at which an authority serves the web console; empty if none does")
        KEYS(DOCS, "windows", "The open windows: device_id, entry_node_id, grant_id, confirmed_at and ends_at"))
 

@@ -13,13 +13,15 @@ static const struct {
     const char *key, *sql;
 } confirmation_lists[] = {
     {"grants",
-     "SELECT held.*, (SELECT count(*) " COVERED_RESOURCES ") AS resource_count, (SELECT json_group_array(name) FROM (SELECT r.name "
-     COVERED_RESOURCES " ORDER BY r.name LIMIT 20)) AS resources FROM (SELECT g.id, g.name, " FSM_GRANT_QUALIFIED_TARGET " AS target,"
+     "SELECT held.*, (SELECT count(*) " COVERED_RESOURCES ") AS resource_count, (SELECT json_group_array(name) FROM (SELECT"
+     " coalesce(nullif(r.organization_id, '') || '/', '') || r.name AS name " COVERED_RESOURCES " ORDER BY r.name LIMIT 20))"
+     " AS resources FROM (SELECT g.id, g.name, " FSM_GRANT_QUALIFIED_TARGET " AS target,"
      " g.ssh_logins AS accounts, g.db_roles, g.kube_groups, g.confirm_ms FROM " COVERAGE_GRANTS_OF_USER("?1") " LEFT JOIN"
      " organization_resources r ON r.id = g.resource_id WHERE g.confirm_ms IS NOT NULL AND ?2 IN ('', " SQL_GRANT_ORGANIZATION ")"
      " AND ?3 ORDER BY target, g.id LIMIT 1000) held"},
     {"devices",
-     "SELECT d.id, d.name, coalesce(n.id, d.cluster_id) AS entry_node_id, n.name AS entry_node_name FROM admin_devices d LEFT JOIN"
+     "SELECT d.id, d.name, d.copied_at, coalesce(n.id, d.cluster_id) AS entry_node_id, n.name AS entry_node_name"
+     " FROM admin_devices d LEFT JOIN"
      " nodes n ON n.enrollment_status = 'enrolled' AND n.id = coalesce((SELECT id FROM nodes WHERE device_id = d.id AND"
      " enrollment_status = 'enrolled'), d.node_id) AND NOT EXISTS (SELECT 1 FROM cluster_authorities WHERE node_id = n.id AND"
      " status <> 'removed') WHERE d.user_id = ?1 AND ?2 IN ('', d.organization_id) AND d.trust_state <> 'revoked' AND"
