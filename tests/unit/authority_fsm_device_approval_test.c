@@ -314,6 +314,49 @@ static void test_a_copied_device_key_gets_no_approval(void **state)
     assert_int_equal(fsm_count(s->w, APPROVED), 0);
 }
 
+static bool owns_laptop(struct scene *s, const struct admin *who)
+{
+    char sql[200], id[UUID_TEXT_MAX];
+    (void)snprintf(sql, sizeof sql,
+                   "SELECT count(*) FROM nodes WHERE name = 'ana-laptop' AND device_id = '%s'",
+                   fsm_id(&who->device, id));
+    return fsm_count(s->w, sql) == 1;
+}
+
+/* The new owner could end the approval with a logout, and revoking the laptop's device would no longer end it. */
+static void test_another_login_cannot_take_an_approved_node(void **state)
+{
+    struct scene *s = *state;
+    struct admin earlier = s->ana;
+    s->ana.key = NULL;
+    fsm_world_run(s->w, FSM_HOUR / 60);
+    log_in_on_laptop(s);
+    approve(s, LAPTOP);
+    fsm_must(s->w, admit(s, &earlier, 50, LAPTOP, blob_of(NULL, 0)));
+    assert_true(owns_laptop(s, &s->ana));
+
+    const struct admin on_laptop = s->ana;
+    log_in(s);
+    join(s, &s->ana, OTHER, "ana-home");
+    fsm_must(s->w, admit(s, &s->ana, 51, LAPTOP, blob_of(NULL, 0)));
+    assert_true(owns_laptop(s, &on_laptop));
+    pki_key_free(earlier.key);
+}
+
+/* The client discards this node and joins again. If the new login owned the node, a move to another machine would count as a copy of
+ * the new key. */
+static void test_a_new_login_does_not_take_an_unapproved_node_after_the_expiry(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(db_run(fsm_select(fsm_db(s->w->fsm),
+                                       "UPDATE node_identities SET certificate_not_after ="
+                                       " certificate_not_before + 1 WHERE node_id = ?",
+                                       fake(LAPTOP).id_text)),
+                     0);
+    log_in_on_laptop(s);
+    assert_false(owns_laptop(s, &s->ana));
+}
+
 static void test_an_approved_client_node_does_not_qualify_another_user(void **state)
 {
     struct scene *s = *state;
@@ -425,6 +468,8 @@ int main(void)
         TEST(test_only_an_approved_node_gets_a_certificate_after_the_expiry),
         TEST(test_other_expired_logins_do_not_displace_an_approved_node),
         TEST(test_a_copied_device_key_gets_no_approval),
+        TEST(test_another_login_cannot_take_an_approved_node),
+        TEST(test_a_new_login_does_not_take_an_unapproved_node_after_the_expiry),
         TEST(test_an_approved_client_node_does_not_qualify_another_user),
         TEST(test_a_logout_ends_the_approval_and_the_name_does_not_carry_it),
         cmocka_unit_test(test_each_revocation_ends_the_approval_also_after_the_login_expired),

@@ -13,6 +13,26 @@
 
 #define TOKEN_LIFE_MAX_MS (3600LL * 1000)
 
+/* The request does not prove the node's key. An approved node therefore passes only to a later login that has no node of its own. An
+ * unapproved node with an expired certificate does not pass at all, because its client joins again. */
+static int may_transfer(struct fsm_ctx *x, const char *node_id)
+{
+    if (x->v->level < LEVEL_PRESENCE) {
+        return 1;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT 1 FROM nodes n JOIN admin_devices old ON old.id = n.device_id JOIN admin_devices d"
+        " ON d.id = ?2 WHERE n.id = ?1 AND (d.id = old.id OR iif(n.approved_at IS NULL, EXISTS"
+        " (SELECT 1 FROM node_identities WHERE node_id = n.id AND certificate_not_after > ?3),"
+        " d.created_at >= old.created_at AND NOT EXISTS (SELECT 1 FROM nodes"
+        " WHERE device_id = d.id)))",
+        node_id);
+    db_bind_text(st, x->person.device_id);
+    db_bind_int(st, x->now_ms);
+    return fsm_exists(st);
+}
+
 /* Transfers the client node to the device of a new login on the same computer. Returns 1 if it has done so. */
 static int keep(struct fsm_ctx *x, const struct uuid *node_id)
 {
@@ -23,7 +43,7 @@ static int keep(struct fsm_ctx *x, const struct uuid *node_id)
     db_bind_text(st, fsm_id(node_id, id));
     db_bind_text(st, x->person.id);
     int rc = fsm_exists(st);
-    if (rc != 1) {
+    if (rc != 1 || (rc = may_transfer(x, id)) != 1) {
         return rc;
     }
     st = db_prepare(x->db, "UPDATE nodes SET device_id = ? WHERE id = ?");
@@ -69,16 +89,16 @@ static int put_kept(struct fsm_ctx *x, const struct computer_admit *b)
 bool computer_needs_certificate(struct fsm *f, const struct uuid *node_id, int64_t now_ms,
                                 uint8_t ret_key[PKI_KEY_BYTES])
 {
-    char id[UUID_TEXT_MAX], key[HEX32];
+    char id[UUID_TEXT_MAX];
     if (device_is_approved(f->db, fsm_level(f), fsm_id(node_id, id)) != 1) {
         return false;
     }
     struct db_stmt *st = fsm_select(f->db,
-                                    "SELECT hex(public_key) FROM node_identities WHERE node_id = ?"
+                                    "SELECT 1 FROM node_identities WHERE node_id = ?"
                                     " AND identity_status = 'active' AND certificate_not_after < ?",
                                     id);
     db_bind_int(st, now_ms + CLIENT_CLOCK_MARGIN_MS);
-    return fsm_one_text(st, key, sizeof key) == 1 && hex_decode(key, ret_key, PKI_KEY_BYTES) == 0;
+    return fsm_exists(st) == 1 && node_public_key(f->db, node_id, ret_key);
 }
 
 /* It may be gone: then the handler has a new one made. */
