@@ -14,10 +14,12 @@
 struct owned {
     struct fsm_world w;
     struct test_ca ca;
+    struct epoch_start start; /* without the statement */
 };
 
 static void owned_init(struct owned *o)
 {
+    o->start = (struct epoch_start){0};
     test_ca_init(&o->ca, 1, 2);
     fsm_world_init_owned(&o->w, &o->ca);
     fsm_world_raise_to(&o->w, LEVEL_MEMBERS); /* make-believe authorities */
@@ -63,7 +65,8 @@ static int start_epoch(struct owned *o, uint64_t epoch,
     assert_int_equal(statement_sign(signer, &s, &bytes), 0);
     struct cmd c = fsm_envelope(&o->w, CMD_EPOCH_START);
     c.actor_kind = blob_str(ACTOR_OWNER);
-    int rc = fsm_do_cmd(&o->w, c, &(struct epoch_start){.statement = buf_blob(&bytes)});
+    o->start.statement = buf_blob(&bytes);
+    int rc = fsm_do_cmd(&o->w, c, &o->start);
     buf_fini(&voters);
     buf_fini(&bytes);
     return rc;
@@ -97,6 +100,31 @@ static void test_epoch_starts_with_one_voter_and_everybody_else_joining(void **s
                                      " WHERE ended_at IS NULL"),
                      0);
     assert_int_equal(start_epoch(&o, 3, NULL, o.ca.root_key), 0); /* and again */
+    owned_fini(&o);
+}
+
+static void as_restore(struct recovery_statement *s)
+{
+    s->kind = RECOVERY_RESTORE;
+}
+
+static void test_a_host_that_replaces_an_authority_does_not_inherit_its_approval(void **state)
+{
+    (void)state;
+    static const uint8_t issuer_fingerprint[32] = {7};
+    struct owned o;
+    owned_init(&o);
+    fsm_world_raise(&o.w);
+    assert_int_equal(
+        db_exec(fsm_db(o.w.fsm), "UPDATE nodes SET approved_at = 1 WHERE name = 'second'", NULL),
+        0);
+    o.start = (struct epoch_start){
+        .address = blob_str("127.0.0.1:7443"),
+        .issuer_fingerprint = blob_of(issuer_fingerprint, sizeof issuer_fingerprint),
+        .cert = fsm_fake_cert(&(struct fsm_fake_cert){
+            .key = 9, .issuer = 9, .serial = 9, .not_after_ms = o.w.now_ms + FSM_HOUR})};
+    fsm_must(&o.w, start_epoch(&o, 2, as_restore, o.ca.root_key));
+    assert_int_equal(fsm_count(&o.w, "SELECT count(*) FROM nodes WHERE approved_at NOT NULL"), 0);
     owned_fini(&o);
 }
 
@@ -354,6 +382,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_epoch_starts_with_one_voter_and_everybody_else_joining),
+        cmocka_unit_test(test_a_host_that_replaces_an_authority_does_not_inherit_its_approval),
         cmocka_unit_test(test_epoch_is_not_started_by_a_statement_that_does_not_fit),
         cmocka_unit_test(test_tokens_of_networks_rise_after_an_epoch),
         cmocka_unit_test(test_report_comes_in_order_and_only_from_the_authority_itself),

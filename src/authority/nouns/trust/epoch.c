@@ -6,6 +6,7 @@
  * What others hand over is in divergence.c, whom the leader hears in partition.c. */
 #include "authority/state/command.h"
 #include "authority/nouns/trust/epoch.h"
+#include "authority/nouns/identity/device_approval.h"
 #include "authority/nouns/membership/gate_settings.h"
 #include "authority/nouns/membership/authority.h"
 #include "authority/nouns/trust/certificate.h"
@@ -108,6 +109,9 @@ static int replace_voter(struct fsm_ctx *x, const struct epoch_start *b, const s
     }
     if (rc == 0) {
         rc = fsm_ban(x, n->fingerprint, blob_str("restored elsewhere"), not_after);
+    }
+    if (rc == 0) {
+        rc = fsm_device_approval_end(x, n, blob_str("restored elsewhere"));
     }
     if (rc == 0) {
         rc = replace_rows(x, n->id, b, &cert);
