@@ -5,10 +5,12 @@ import os
 import signal
 import time
 
-from lib import (CONFLICT, DENIED, FAILED, NOT_FOUND, OK, USAGE, expect, wait_until)
+from lib import (CONFLICT, DENIED, FAILED, NOT_FOUND, OK, USAGE, expect, free_port, items, wait_until)
 from pg import postgres
+from presence import Laptop
+from services import Echo, offer, talk
 from cluster_tests import all_items, events
-from mirror_tests import EDIT, caught_up, enable, mirrored, status
+from mirror_tests import EDIT, caught_up, enable, mirrored, status, verified
 from recovery_tests import (backup, other_owner, owner_copy, recover, restore, wait_state,
                             wait_voters)
 
@@ -236,3 +238,38 @@ def test_restored_cluster_is_obeyed_by_nodes_that_saw_later_epochs(env):
     wait_until(lambda: c.n1.get("/v1/config")["epoch"] == epoch, "n1 to obey")
     new.ok("node", "revoke", "n1", "--reason", "lost", "--yes")
     wait_until(lambda: c.n1.status()["health"] == "revoked", "n1 to be cut off")
+
+
+def test_terms_approvals_and_confirmations_survive_a_restore_from_a_backup_and_from_the_mirror(env):
+    api = f"127.0.0.1:{free_port()}"
+    c = env.cluster(authorities=1, nodes=1)
+    a1, owner, file = c.a1, owner_copy(c), os.path.join(env.folder, "backup")
+    a1.stop()
+    a1.start(args=("--api", api))
+    pg = postgres(env)
+    pg.prepare(a1)
+    enable(c, pg)
+    offer(a1, "echo", c.n1, Echo(env).target)
+    laptop = Laptop(env).log_in(a1, api.partition(":")[2], "ana").enrol()
+    a1.ok("grant", "create", "--user", "ana", "--resource", "echo", "--confirm", "1h", "--devices", "approved")
+    node = items(a1.cli("device", "list"))[0]["client_node_name"]
+    a1.ok("device", "approve", node, "--fingerprint", laptop.ok("status", "--json").json["device_fingerprint"])
+    laptop.confirm("echo")
+    backup(a1, file)
+    verified(a1)
+    row = pg.value("SELECT g.confirm_ms || ' ' || g.devices || ' ' || n.name FROM rap.access_confirmations c JOIN"
+                        " rap.access_grants g ON g.id = c.grant_id JOIN rap.nodes n ON n.id = c.entry_node_id"
+                        " WHERE n.approved_at IS NOT NULL AND c.confirmed_at IS NOT NULL")
+    expect(row == f"3600000 approved {node}", "the mirror has the terms, the approval and the confirmation", row)
+
+    for name, source in (("from-mirror", ("--from-postgres", pg.dsn())), ("from-backup", (file,))):
+        a1.kill9()
+        del c.nodes[a1.name]
+        a1 = c.add(name, a1.port)
+        a1.ok("authority", "restore", *source, "--listen", a1.address, "--owner-dir", owner, "--as", "a1", "--yes")
+        a1.start(args=("--api", api))
+        grant, = items(a1.cli("grant", "list"))
+        expect((grant["confirm"], grant["devices"]) == ("1h", "approved"), f"the terms are restored {name}", grant)
+        wait_until(lambda: talk(laptop.start("connect", "echo", "--stdio")) == b"hello\n", f"a connection {name}")
+        a1.ok("device", "unapprove", node)
+        wait_until(lambda: laptop.rap("connect", "echo", "--stdio").rc == DENIED, f"a refusal {name}")

@@ -295,3 +295,16 @@ def test_a_split_under_one_postgresql(env):
         there = pg.value(f"SELECT count(*) || ' ' || max(seq) FROM rap.cluster_audit_events"
                          f" WHERE cluster_id = '{cluster}'").split()
         expect(there == [str(len(all_items(node, "audit")))] * 2, "each event once", there)
+
+
+def test_a_split_leaves_the_approval_of_a_host_in_the_old_cluster(env):
+    c = env.cluster(authorities=1, nodes=2)
+    c.a1.ok("device", "approve", "n2", "--fingerprint", c.n2.ok("status")["device_fingerprint"])
+    new = NewCluster(env, "n1")
+    begin(c, new)
+    file = os.path.join(c.folder, "report")
+    wait_no_gaps(c, new, c.a1, new.grow(), file)
+    c.a1.ok(*finish_args(c, file))
+    old = c.a1.ok("node", "show", "n2")
+    expect(old["membership_status"] == "disabled" and old["approved_at"], "the approved node is disabled", old)
+    expect(not any(n["approved_at"] for n in items(new.seed.cli("node", "list"))), "the new cluster has no approval")

@@ -103,6 +103,19 @@ static void test_a_grant_that_no_one_could_use_is_refused(void **state)
                  "grant_term_requires_user_subject");
     refuse_grant(s, "'group':'builders','resource':'*','devices':'approved'",
                  "grant_term_requires_user_subject");
+    assert_int_equal(db_exec(fsm_db(s->w->fsm),
+                             "UPDATE node_capabilities SET capability = 'can_run_vpn_connector'"
+                             " WHERE capability = 'can_accept_client_ingress'",
+                             NULL),
+                     0);
+    run(s, "role.assign", "", "{'node':'host','role':'vpn-connector'}");
+    run(s, "role.assign", "", "{'node':'laptop','role':'vpn-connector'}");
+    run(s, "vpn.create", "", "{'name':'office','network':'10.20.0.0/16','nodes':['host']}");
+    run(s, "vpn.create", "", "{'name':'branch','network':'10.30.0.0/16','nodes':['laptop']}");
+    refuse_grant(s, "'network':'branch','resource':'office','confirm':'1h'",
+                 "grant_term_requires_user_subject");
+    refuse_grant(s, "'network':'branch','resource':'office','devices':'approved'",
+                 "grant_term_requires_user_subject");
     refuse_grant(s, "'user':'ci','resource':'db','confirm':'1h'", "grant_subject_cannot_confirm");
     expect_text(buf_blob(&s->w->doc), "ci is a service account");
     refuse_grant(s, "'team':'partner:ops','resource':'db','confirm':'1h'",
@@ -118,6 +131,8 @@ static void test_a_grant_that_no_one_could_use_is_refused(void **state)
     fsm_must(s->w, try_grant(s, "'user':'ana','resource':'desk','devices':'approved'"));
     fsm_must(s->w, try_grant(s, "'node':'laptop','resource':'db','name':'n'"));
     assert_int_equal(try_as(s, NULL, "grant.set", "n", "{'confirm':'1h'}"), -ERR_INVALID);
+    fsm_must(s->w, try_grant(s, "'network':'branch','resource':'office','name':'site'"));
+    assert_int_equal(try_as(s, NULL, "grant.set", "site", "{'devices':'approved'}"), -ERR_INVALID);
     pki_key_free(guest.key);
 }
 
