@@ -7,6 +7,8 @@ import shutil
 from browser import Passkey
 from computers import Computer
 from lib import OK, NotRun, expect, items, wait_until
+from logins import totp
+from presence import PASSWORD, Laptop
 from ssh_host import Host
 from udp_gate import turn_gate_off
 from vnc_server import VncServer
@@ -118,3 +120,32 @@ def test_a_web_application_refuses_new_requests_after_the_window_and_keeps_webso
 
     expect(ana.ask("POST", "/v1/access-confirmations", confirmation, passkey)[0] == 200, "ana confirms again")
     expect(ana.request("app").status == 200, "the same session works again at once")
+
+
+def test_the_confirmation_page_takes_a_password_with_a_totp_code(env):
+    site, laptop = publish_host_and_application(env), Computer(env)
+    seen = browse(site, "confirm_by_password", laptop=log_in(site, laptop))
+    expect(seen["confirmed"]["status"] == OK, "the waiting command succeeds", seen["confirmed"])
+    expect(laptop.ok("ssh", "dev@web1", "id -un").out == "dev\n", "the laptop connects")
+
+
+def test_an_access_request_and_its_confirmation_outlast_an_idle_client_node(env):
+    site, laptop = publish_host_and_application(env), Laptop(env)
+    site.a1.ok("user", "create", "bob")
+    laptop.environ["RAP_COMPUTER_IDLE"] = "2s"
+    laptop.ok("login", f"https://127.0.0.1:{site.port}", "--code", site.a1.ok("user", "code", "bob")["code"])
+    laptop.enrol()
+    site.a1.ok("team", "create", "sre")
+    site.a1.ok("grant", "create", "--user", "bob", "--resource", "web1", "--login", "dev", "--reviewers", "sre", "--confirm", "15m")
+    screen = laptop.terminal("ssh", "dev@web1", "echo is-$(id -un)")
+
+    def answer_late(prompt, text):
+        screen.wait_for(prompt)
+        wait_until(lambda: not laptop.nodes(), "the idle node to stop")
+        screen.answer("", text)
+    answer_late("Reason.*: $", "an incident\n")
+    screen.wait_for("is waiting for")
+    site.a1.ok("access", "approve", items(site.a1.cli("access", "list"))[0]["id"])
+    answer_late("Password for bob.*: $", f"{PASSWORD}\n")
+    screen.answer("code.*: $", f"{totp(laptop.secret, 1)}\n")
+    expect(screen.finish() == OK and "is-dev" in screen.text, "the shell opens", screen.text)

@@ -402,6 +402,21 @@ def test_the_company_confirms_what_somebody_decides_in_a_browser(env):
     expect("Generate codes" in seen["text"], "and the company's sign-in is not taken for a recovery code", seen["text"])
 
 
+def test_the_confirmation_page_takes_sso_and_a_script_does_not_wait_for_it(env):
+    site, a1, provider = company(env)
+    laptop = Terminal(env, name="laptop")
+    expect(laptop.sign_in(provider, "dev1", way_in(site))[0] == OK, "dev1 logs in")
+    a1.ok("grant", "set", items(a1.cli("grant", "list"))[0]["id"], "--confirm", "15m")
+    laptop.start("access", "confirm", "db")
+    rc, output = laptop.end()
+    expect(rc == DENIED and "--browser" in output, "a script fails at once", rc, output)
+    client = {"program": env.rap, "environment": clean_env() | {"HOME": laptop.home}}
+    seen = site.browse("confirm_by_provider", login="dev1", laptop=client)
+    expect(seen["confirmed"]["status"] == OK, "the waiting command succeeds", seen["confirmed"])
+    event, = items(a1.cli("audit", "list", "--event-type", "access_confirmed"))
+    expect(event["details"]["factor"] == "provider", "the audit log has the factor", event)
+
+
 def test_the_company_confirms_what_somebody_decides(env):
     site, a1, provider = company(env)
     here, boss = Terminal(env, name="here"), Terminal(env, name="boss").log_in(a1, f"127.0.0.1:{site.port}", "boss", "--role", "platform_admin")
