@@ -155,8 +155,8 @@ bool authority_person_needs_barrier(struct authority *a, const struct authority_
  * make: {cluster_id, cluster_name, root, proof}. */
 int authority_code_root(struct authority *a, struct blob person, struct blob code_id,
                         struct mp_writer *w, struct errmsg *em);
-/* Somebody signs in on a new device, which signed this (method login.factor), with a factor.
- * 0: cb exactly once, never inside this call, with the device; else why not. */
+/* Logs a new device in with a factor (method login.factor). The device has signed the request.
+ * After a result of 0, the callback receives the device exactly once, and never inside this call. */
 int authority_sign_in(struct authority *a, const struct authority_call *call, struct errmsg *em);
 /* --- people whom a provider of their company's vouches for (nouns/identity/oidc/idp.h) --- */
 /* "providers" by which people sign in, for any device; "unseen_names" of those that most authorities have yet to see. */

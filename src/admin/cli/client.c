@@ -277,7 +277,7 @@ static void exchange_sign(struct exchange *x, const char *method, const char *ta
     if (s.touch[0] != '\0') {
         exchange_header(x, "Rap-Touch", s.touch);
     }
-    if (r->totp[0] != '\0' && !r->unknown) { /* it opens a secret: for nobody but an authority */
+    if (r->totp[0] != '\0' && !r->unknown) { /* only an authority may see the code */
         exchange_header(x, "Rap-Totp", r->totp);
     }
     go_there(x, r);

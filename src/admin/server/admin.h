@@ -29,7 +29,7 @@ struct admin_call {
     struct blob args; /* document; valid until the answer */
     /* An encoded person_call (wire/messages/person_msg.h): whoever signed it asks. Empty: the actor below does. */
     struct blob person;
-    /* Header Rap-Totp, for one look: whoever looks wipes it. */
+    /* The header Rap-Totp. The function that reads it also wipes it. */
     char totp[ADMIN_TOTP_MAX];
     uint64_t totp_step; /* of that code, once the authority has verified it */
     char pages

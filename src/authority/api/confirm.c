@@ -213,7 +213,10 @@ int person_link_confirmed(struct authority *a, struct authority_call *call,
                                             .enrolls_factor = true,
                                             .needs_presence = true};
     const int rc = step_up_rule_get(state_db(a), fsm_level(a->fsm), &request, &mfa, &rule);
-    return rc != 0 ? rc : verify_factor(a, c, &wants, &who, touch, rule, em);
+    if (rc != 0) {
+        return rc;
+    }
+    return verify_factor(a, c, &wants, &who, touch, rule, em);
 }
 
 /* --- signing in --- */

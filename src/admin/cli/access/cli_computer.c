@@ -209,11 +209,14 @@ int computer_logged_in(struct cli *c)
     struct pki_cert cert;
     struct buf token;
     int rc = computer_dir(c->remote->at.name, dir, &em);
-    const int renewed = rc == 0 ? renew_or_remove(c, dir) : CLI_OK;
+    if (rc != 0) {
+        return cli_fail(c, rc, NULL, "%s", em.text);
+    }
+    const int renewed = renew_or_remove(c, dir);
     if (renewed != CLI_OK) {
         return renewed;
     }
-    if (rc == 0 && computer_has_joined(dir) && cli_read_identity(dir, &cert)) {
+    if (computer_has_joined(dir) && cli_read_identity(dir, &cert)) {
         buf_init(&token, TOKEN_TEXT_MAX);
         uuid_format(&cert.node_id, member);
         int asked = get_token(c, dir, member, &token);
@@ -313,10 +316,10 @@ int computer_begin(struct cli *c)
         rc = computer_dir(at.name, dir, &em);
         if (rc == 0 && (!computer_has_joined(dir) || has_expired(dir) || is_due(at.name) ||
                         needs_login(c, at.name))) {
-            int opened = c->remote != NULL ? CLI_OK : remote_open(c);
-            opened = opened != CLI_OK ? opened : renew_or_remove(c, dir);
-            opened = opened != CLI_OK || computer_has_joined(dir) ? opened : computer_join(c);
-            if (opened != CLI_OK) {
+            int opened;
+            if ((c->remote == NULL && (opened = remote_open(c)) != CLI_OK) ||
+                (opened = renew_or_remove(c, dir)) != CLI_OK ||
+                (!computer_has_joined(dir) && (opened = computer_join(c)) != CLI_OK)) {
                 return opened;
             }
         }

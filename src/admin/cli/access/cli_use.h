@@ -30,7 +30,7 @@ const char *use_name(const char *typed, char buf[RESOURCE_TEXT_MAX + 1]);
 void use_show_resources(struct cli *c, struct blob doc);
 int use_refused(struct cli *c, const struct access_answer *a);
 int use_failed(struct cli *c, int rc, const char *detail);
-/* One of many connections has ended: says why, where its program is told nothing but that it is closed.
+/* Reports why one of many connections has ended, because its program sees only a closed socket.
  * tunnel_config.unconfirmed reports a closed confirmation window instead. */
 void use_connection_ended(struct cli *c, const char *resource, int rc, const char *detail);
 

@@ -651,9 +651,9 @@ int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
     const char *id = fresh ? fsm_id(&b->lease_id, fresh_id) : held.id;
     rc = fresh ? replace_lease(x, &a, &held, &offer, id) : lease_store_address(x, id, a.address);
     rc = rc != 0 || fresh || serves ? rc : fsm_lease_extend(x, id, &offer);
+    /* The review that a confirmation causes may still wait in the backlog. */
     if (rc == 0 && serves && offer.has_window) {
-        rc = fsm_lease_lost(
-            x, id, "grant_changed"); /* The review of a confirmation may wait in the backlog. */
+        rc = fsm_lease_lost(x, id, "grant_changed");
     }
     rc = rc != 0 ? rc : note_name(x, &a, id, fresh);
     const char *sql = x->v->level >= LEVEL_PRESENCE

@@ -48,8 +48,8 @@ int fsm_device_logins_expire(struct fsm_ctx *x, int64_t before_ms);
 /* Forgets the devices whose sign-in ended by then. */
 int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms);
 struct check_source;
-/* Whose device has this key, and one page of what that person may use at this entry node (user_resources.h).
- * -ERR_NOT_LOGGED_IN. */
+/* Writes the user of the device with this key, and one page of the user's resources at this entry node (user_resources.h).
+ * Returns -ERR_NOT_LOGGED_IN if there is no such device. */
 int query_of_device(struct fsm *f, struct blob key, const char *entry_node_id, struct blob cursor,
                     int64_t now_ms, const struct check_source *checks, struct mp_writer *w,
                     struct errmsg *em);

@@ -288,7 +288,10 @@ int access_device_load_own(struct db *db, const char *device_id, const char *ent
                    " admin_devices WHERE id = ?1",
                    device_id),
         node_id, sizeof node_id);
-    return rc < 0 ? rc : access_device_load(db, device_id, node_id, ret);
+    if (rc < 0) {
+        return rc;
+    }
+    return access_device_load(db, device_id, node_id, ret);
 }
 
 int access_device_name_node(struct db *db, const struct access_device *device,
