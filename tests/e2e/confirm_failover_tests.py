@@ -7,19 +7,11 @@ import time
 from computers import Computer
 from lib import DENIED, OK, expect, free_port, items, wait_until
 from platform_issuer import PlatformIssuer
-from presence import Laptop, refusal_of
+from presence import Laptop, echoes, refusal_of
 from services import Echo, offer
 from ssh_host import Host
 from udp_gate import turn_gate_off
 from upgrading import make_leader, using_release
-
-
-def echoes(connection):
-    try:
-        connection.sendall(b"hello")
-        return connection.recv(5) == b"hello"
-    except ConnectionError:
-        return False
 
 
 def test_a_window_holds_across_pool_failover_and_elections(env):

@@ -20,6 +20,14 @@ def refusal_of(target):
     return f"{target} requires a confirmation; run `rap access confirm {target}`, or confirm in the web console"
 
 
+def echoes(connection):
+    try:
+        connection.sendall(b"hello")
+        return connection.recv(5) == b"hello"
+    except ConnectionError:
+        return False
+
+
 class Laptop(Computer):
     """A client device of a Unix user other than root. Log in and call `enrol` before the user gets a grant with --confirm."""
 
