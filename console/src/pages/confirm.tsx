@@ -51,7 +51,7 @@ async function findRequest(browser: Device, link: ConfirmationLink, key: Bytes):
     throw new Problem("code", "The request comes from a device that is not logged in as you. Sign in here as the user who ran the command.");
   }
   if (grants.length < new Set(link.grants).size) {
-    throw new Problem("code", "A grant of this request was changed or revoked. Run the command again.");
+    throw new Problem("code", "This link names a grant that you cannot confirm. Run the command again.");
   }
   const names = await call<Confirmation>(browser, "POST", `${CONFIRMATIONS}?dry_run=true`, { device_id: link.device, entry_node_id: link.node, grants: link.grants });
   const node = link.node === browser.clusterId ? "an authority" : names.entry_node_name; // All authorities share one window.

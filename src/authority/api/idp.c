@@ -113,11 +113,11 @@ int authority_idp_asked(struct authority *a, struct authority_call *call,
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
                           renews ? "renewing an SSO login" : "logging in with SSO", LEVEL_29);
     }
-    int rc = msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c);
-    rc = rc != 0 ? rc : person_check(&a->cfg.cluster_id, authority_now_ms(a), &c, touch, em);
-    rc = rc != 0 ? rc : wait(a, &c, em);
-    rc = rc != 0 || renews ? rc : person_link_confirmed(a, call, &c, touch, em);
-    if (rc != 0) {
+    int rc;
+    if ((rc = msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c)) != 0 ||
+        (rc = person_check(&a->cfg.cluster_id, authority_now_ms(a), &c, touch, em)) != 0 ||
+        (rc = wait(a, &c, em)) != 0 ||
+        (!renews && (rc = person_link_confirmed(a, call, &c, touch, em)) != 0)) {
         return rc;
     }
     struct db_stmt *st = renews ? idp_of_device(a->fsm, fsm_hex(c.device_key, key))

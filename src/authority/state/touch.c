@@ -128,7 +128,10 @@ int fsm_totp_step_use(struct fsm_ctx *x, const struct touch_by *by, uint64_t ste
                                     by->id);
     db_bind_int(st, (int64_t)step);
     const int rc = db_run(st);
-    return rc != 0 ? rc : 1;
+    if (rc != 0) {
+        return rc;
+    }
+    return 1;
 }
 
 static int check_totp(struct fsm_ctx *x, const struct touch_by *by, uint64_t step)
@@ -141,10 +144,13 @@ static int check_totp(struct fsm_ctx *x, const struct touch_by *by, uint64_t ste
         return fsm_refuse(x, -ERR_FACTOR_NEEDED, WHY_NEW(totp_required), TOTP_REQUIRED_TEXT);
     }
     const int rc = fsm_totp_step_use(x, by, step);
-    if (rc != 0) {
-        return rc < 0 ? rc : 0;
+    if (rc < 0) {
+        return rc;
     }
-    return fsm_refuse(x, -ERR_TOUCH_WRONG, WHY_NEW(totp_already_used), TOTP_USED_TEXT);
+    if (rc == 0) {
+        return fsm_refuse(x, -ERR_TOUCH_WRONG, WHY_NEW(totp_already_used), TOTP_USED_TEXT);
+    }
+    return 0;
 }
 
 /* A factor that is limited to an organization must not obtain a factor or a device without that limit. */
@@ -158,9 +164,12 @@ static int check_factor_reach(struct fsm_ctx *x, const struct touch_by *by, enum
         fsm_select(x->db, "SELECT coalesce(organization_id, '') FROM admin_factors WHERE id = ?",
                    by->id),
         reach, sizeof x->person.touch_reach);
-    if (rc < 0 || !command_of(x->cmd->kind)->about_people || reach[0] == '\0' ||
+    if (rc < 0) {
+        return rc;
+    }
+    if (!command_of(x->cmd->kind)->about_people || reach[0] == '\0' ||
         strcmp(reach, x->person.reach) == 0) {
-        return rc < 0 ? rc : 0;
+        return 0;
     }
     return fsm_refuse(x, -ERR_DENIED, WHY_NEW(factor_limited_to_organization),
                       "this factor is limited to organization %s, and this device is not; use "

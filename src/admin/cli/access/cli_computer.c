@@ -198,8 +198,14 @@ static int renew_or_remove(struct cli *c, const char *dir)
 {
     struct certificate_request request = {.c = c, .exit_code = CLI_OK};
     struct errmsg em = ERRMSG_INIT;
-    const int rc = has_expired(dir) ? computer_remove(dir, stays_expired, &request, &em) : 0;
-    return rc != 0 ? cli_fail(c, rc, NULL, "%s", em.text) : request.exit_code;
+    if (!has_expired(dir)) {
+        return CLI_OK;
+    }
+    const int rc = computer_remove(dir, stays_expired, &request, &em);
+    if (rc != 0) {
+        return cli_fail(c, rc, NULL, "%s", em.text);
+    }
+    return request.exit_code;
 }
 
 int computer_logged_in(struct cli *c)

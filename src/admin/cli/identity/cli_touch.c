@@ -45,7 +45,9 @@ int touch_take(struct cli *c, const struct touch_ask *ask)
                       "your password or a recovery code is required, and no terminal is available "
                       "for the prompt");
     }
-    rc = rc != CLI_OK ? rc : take(c, ask, &typed);
+    if (rc == CLI_OK) {
+        rc = take(c, ask, &typed);
+    }
     buf_wipe(&typed);
     return rc;
 }

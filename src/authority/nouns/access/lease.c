@@ -635,14 +635,12 @@ int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
     }
     (void)snprintf(a.holder.entry, sizeof a.holder.entry, "%s", entry.id);
     (void)fsm_hex(b->device_key, a.key);
-    rc = find_person(x, &entry, &a);
-    rc = rc != 0 ? rc : fsm_user_check_backlog(x, a.holder.user);
-    rc = rc != 0 ? rc : find_resource(x, b, &ask, &a);
-    rc = rc != 0 ? rc : find_lease(x, &a, &held);
-    rc = rc != 0 ? rc : access_rule_set(x->v->level)->offer(x, &held, &offer);
-    rc = rc != 0 ? rc : refuse_offer(x, &a, ask.resource, &offer);
-    rc = rc != 0 ? rc : lease_find_address(x, b, address);
-    if (rc != 0) {
+    if ((rc = find_person(x, &entry, &a)) != 0 ||
+        (rc = fsm_user_check_backlog(x, a.holder.user)) != 0 ||
+        (rc = find_resource(x, b, &ask, &a)) != 0 || (rc = find_lease(x, &a, &held)) != 0 ||
+        (rc = access_rule_set(x->v->level)->offer(x, &held, &offer)) != 0 ||
+        (rc = refuse_offer(x, &a, ask.resource, &offer)) != 0 ||
+        (rc = lease_find_address(x, b, address)) != 0) {
         return rc;
     }
     a.address = blob_str(address);
@@ -655,11 +653,13 @@ int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
     if (rc == 0 && serves && offer.has_window) {
         rc = fsm_lease_lost(x, id, "grant_changed");
     }
-    rc = rc != 0 ? rc : note_name(x, &a, id, fresh);
+    if (rc != 0 || (rc = note_name(x, &a, id, fresh)) != 0) {
+        return rc;
+    }
     const char *sql = x->v->level >= LEVEL_PRESENCE
                           ? FSM_SQL_LEASE_(CONFIG_VERSION_) " WHERE l.id = ?"
                           : FSM_SQL_LEASE " WHERE l.id = ?";
-    return rc != 0 ? rc : fsm_doc_put(x, sql, id);
+    return fsm_doc_put(x, sql, id);
 }
 
 int fsm_lease_lost(struct fsm_ctx *x, const char *id, const char *reason)

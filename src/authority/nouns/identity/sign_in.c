@@ -123,12 +123,15 @@ static int use_up(struct fsm_ctx *x, const struct touch_by *by, uint64_t totp_st
             break;
     }
     const int rc = fsm_totp_step_use(x, by, totp_step);
+    if (rc < 0) {
+        return rc;
+    }
     if (rc == 0) {
         return fsm_refuse(
             x, -ERR_TOUCH_WRONG, WHY(totp_code_invalid),
             "a password login requires an unused TOTP code from your authenticator app");
     }
-    return rc < 0 ? rc : 0;
+    return 0;
 }
 
 /* Whom a provider vouches for is theirs to let go: what they made here themself must not bring them in again. */

@@ -129,8 +129,11 @@ int fsm_computer_admit(struct fsm_ctx *x, const struct computer_admit *b)
                           "the join request of a client must expire within an hour");
     }
     int rc = keep(x, &b->node_id);
-    if (rc != 0) {
-        return rc < 0 ? rc : put_kept(x, b);
+    if (rc < 0) {
+        return rc;
+    }
+    if (rc > 0) {
+        return put_kept(x, b);
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT id FROM node_join_tokens WHERE device_id = ? AND"
                                            " used_count = 0 ORDER BY id");
