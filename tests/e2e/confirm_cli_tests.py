@@ -16,7 +16,7 @@ from browser import SITE
 from kubernetes_lab import PROGRAMS, KubernetesLab
 from lib import DENIED, NOT_FOUND, OK, UNAVAILABLE, USAGE, NotRun, Result, expect, free_port, items, parse_json, wait_until
 from logins import totp
-from presence import PASSWORD, Laptop, Phone, read_link, refusal_of
+from presence import PASSWORD, Laptop, Phone, connects, read_link, refusal_of
 from services import Echo, Person, keep_secret, offer
 from ssh_host import Host
 
@@ -71,15 +71,6 @@ def watch_browser(laptop):
 
 def expect_refusal(done, target):
     expect(done.rc == DENIED and done.err == f"rap: {refusal_of(target)}\n" and done.out == "", f"{target} needs a confirmation", done)
-
-
-def echoes(address):
-    with socket.create_connection(address, timeout=20) as s:
-        try:
-            s.sendall(b"hello")
-            return s.recv(5) == b"hello"
-        except ConnectionError:
-            return False
 
 
 def test_only_a_foreground_terminal_prompts_for_a_confirmation(env):
@@ -149,7 +140,7 @@ def test_a_passkey_confirms_for_a_port_and_a_service_name(env):
     def named():
         return next(n for n in laptop.ok("names", "echo", "--json").json["names"])
     host, _, port = named()["address"].partition(":")
-    expect(not echoes((host, int(port))) and refusal_of("echo") in named()["why"], "rap names shows the refusal", named())
+    expect(not connects((host, int(port))) and refusal_of("echo") in named()["why"], "rap names shows the refusal", named())
 
     connect = laptop.terminal("connect", "echo", "--port", forwarded := free_port(), piped=True)
     url, code = read_link(connect)
@@ -159,18 +150,18 @@ def test_a_passkey_confirms_for_a_port_and_a_service_name(env):
     connect.wait_for(CONFIRMED)
     expect(connect.process.stdout.readline() == f"127.0.0.1:{forwarded}\n".encode(), "standard output has only the address")
     addresses = [("127.0.0.1", forwarded), (host, int(port))]
-    expect(all(map(echoes, addresses)) and named()["why"] == "", "the port and the name work", named())
+    expect(all(map(connects, addresses)) and named()["why"] == "", "the port and the name work", named())
 
     def close_window():
         """A change of the grant's resources closes its windows."""
         site.admin.ok("grant", "set", grant, "--resource", "*")
-        wait_until(lambda: not echoes(addresses[0]), "the window to close")
+        wait_until(lambda: not connects(addresses[0]), "the window to close")
     close_window()
-    expect(not any(echoes(a) for a in addresses * 3) and refusal_of("echo") in named()["why"], "new connections fail", named())
+    expect(not any(connects(a) for a in addresses * 3) and refusal_of("echo") in named()["why"], "new connections fail", named())
     again = laptop.terminal("access", "confirm", "e*")
     phone.confirm(*read_link(again))
     expect(again.finish() == OK and re.search(CONFIRMED, again.text), "the command prints the window's end", again.text)
-    expect(all(map(echoes, addresses)), "both work again without a restart")
+    expect(all(map(connects, addresses)), "both work again without a restart")
     connect.answer("", "\x03").finish()
     expect(connect.text.count(refusal_of("echo")) == 1, "rap connect has reported the closed window once", connect.text)
 
@@ -182,7 +173,7 @@ def test_a_passkey_confirms_for_a_port_and_a_service_name(env):
     result = json.loads(headless.communicate(timeout=60)[0])
     left = datetime.datetime.fromisoformat(result["until"]).timestamp() - time.time()
     expect(result["grants"] == [grant] and 13 * 60 < left <= 15 * 60, "a login at a host confirms without a terminal", result)
-    expect(echoes(("127.0.0.1", on_host.connect("echo")[0])), "that login connects")
+    expect(connects(("127.0.0.1", on_host.connect("echo")[0])), "that login connects")
 
 
 def test_one_confirmation_opens_fifty_hosts_for_ansible(env):

@@ -7,7 +7,7 @@ import time
 from computers import Computer
 from lib import DENIED, OK, expect, free_port, items, wait_until
 from platform_issuer import PlatformIssuer
-from presence import Laptop, echoes, refusal_of
+from presence import Laptop, connects, echoes, refusal_of
 from services import Echo, offer
 from ssh_host import Host
 from udp_gate import turn_gate_off
@@ -45,7 +45,7 @@ def test_a_window_holds_across_pool_failover_and_elections(env):
         member.kill9()
 
     def expect_closed():
-        expect(not echoes(connect()), "the open session gets no new connection")
+        expect(not connects(("127.0.0.1", port)), "the open session gets no new connection")
         done = laptop.rap("connect", "db", "--stdio", stdin="hi")
         expect(done.rc == DENIED and refusal_of("db") in done.err, "a new session is refused", done)
 

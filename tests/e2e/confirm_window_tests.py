@@ -12,7 +12,7 @@ import time
 from clocks import Clock
 from lib import DENIED, OK, expect, free_port, items, wait_until
 from pg import ADMIN, Postgres, binary
-from presence import Laptop, echoes, refusal_of
+from presence import Laptop, connects, echoes, refusal_of
 from services import Echo, Person, Web, keep_secret, offer, spawn, talk
 from ssh_host import Host, key_of, ssh
 from udp_gate import turn_gate_off
@@ -67,11 +67,6 @@ class WindowLab:
         events = items(self.admin.cli("audit", "list", "--event-type", "access_refused"))
         details = [json.loads(e["details"]) if isinstance(e["details"], str) else e["details"] for e in events]
         return {d["resource"] for d in details if d.get("reason") == "confirmation_required"}
-
-
-def connects(address):
-    with socket.create_connection(address, timeout=20) as connection:
-        return echoes(connection)
 
 
 def open_echo(lab, address):

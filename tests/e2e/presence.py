@@ -5,6 +5,7 @@ import hmac
 import os
 import re
 import shutil
+import socket
 import urllib.parse
 
 from browser import Browser, Passkey, QuickKey
@@ -25,6 +26,15 @@ def echoes(connection):
         connection.sendall(b"hello")
         return connection.recv(5) == b"hello"
     except ConnectionError:
+        return False
+
+
+def connects(address):
+    """Whether a new connection echoes. A refusal is a reset, which can arrive before connect() returns."""
+    try:
+        with socket.create_connection(address, timeout=60) as connection:
+            return echoes(connection)
+    except ConnectionResetError:
         return False
 
 
