@@ -667,13 +667,13 @@ void egress_tick(struct access *a, uint64_t now_ms)
             egress_dial_tick(st, now_ms);
             egress_sign_in_tick(st, now_ms);
             database_connection_tick(st, now_ms);
-            if (st->way == NULL && st->lost_ms != 0 &&
+            if (st->way == NULL && st->lost_ms != 0 && now_ms > st->lost_ms &&
                 !egress_still_waits(s, now_ms - st->lost_ms)) {
                 set_reason(s, "network_lost");
                 egress_stream_end(st, -ERR_TIMEOUT, "the client was unreachable for five minutes");
             }
         }
-        if (s->held && s->hold == NULL && now_ms - s->hold_lost_ms > ACCESS_WAIT_MS) {
+        if (s->held && s->hold == NULL && now_ms > s->hold_lost_ms + ACCESS_WAIT_MS) {
             egress_give_up_hold(s);
         } else if (!LIST_EMPTY(&s->ssh_attempts)) {
             egress_session_look(s);

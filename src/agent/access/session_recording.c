@@ -184,7 +184,7 @@ void session_recordings_tick(struct access *a, uint64_t now_ms)
             session_recording_stop(r, r->cast.stopped_by);
         }
         if (session_recording_is_required(s) && r->stopped_ms != 0 &&
-            now_ms - r->stopped_ms > EXPLAIN_MS) {
+            now_ms > r->stopped_ms + EXPLAIN_MS) {
             session_recording_fail(r, r->state.stopped_by);
         } else if (r == NULL || !r->state.of_requests) {
             ssh_recording_check(s, now_ms);

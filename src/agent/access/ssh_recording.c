@@ -185,7 +185,7 @@ static bool has_unverified_login(const struct session *s, uint64_t now_ms)
     LIST_FOREACH(st, &s->streams, entry_)
     {
         if (st->tcp != NULL && st->ssh_logins[0] == '\0' && st->restricted_login[0] == '\0' &&
-            (now_ms - st->from_ms > HANDSHAKE_MS || duct_bytes_read(&st->duct) > HANDSHAKE_BYTES)) {
+            (now_ms > st->from_ms + HANDSHAKE_MS || duct_bytes_read(&st->duct) > HANDSHAKE_BYTES)) {
             return true;
         }
     }
