@@ -132,6 +132,9 @@ if(RAP_TESTS)
     if(name STREQUAL authority_auto_approve_test)
       target_link_options(${name} PRIVATE -Wl,--wrap=call_internal)
     endif()
+    if(name STREQUAL authority_health_test)
+      target_link_options(${name} PRIVATE -Wl,--wrap=clock_mono_ms)
+    endif()
     if(name MATCHES "^authority_") # lib/ready_schema.c, lib/record_answers.c
       target_link_options(${name} PRIVATE -Wl,--wrap=fsm_schema_new -Wl,--wrap=fsm_schema_raise
                           -Wl,--undefined=__wrap_fsm_schema_raise -Wl,--wrap=fsm_apply

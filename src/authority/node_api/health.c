@@ -467,7 +467,8 @@ static void find_stale(struct authority *a)
     struct live_node *tmp;
     HASH_ITER(hh, a->serve->live, n, tmp)
     {
-        if (now_ms - n->seen_mono_ms > limit_ms && strcmp(n->committed, "stale") != 0 &&
+        /* A member that was just added has a time after now_ms. */
+        if (now_ms > n->seen_mono_ms + limit_ms && strcmp(n->committed, "stale") != 0 &&
             !n->proposing) {
             struct buf services;
             const int64_t services_at_ms = service_states_encode(a, n, &services);
