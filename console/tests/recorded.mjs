@@ -26,8 +26,8 @@ await run(async (given, browser) => {
   await sees(terminal, /^ *@/);
   const column = await edge(terminal);
   await terminal.setViewportSize({ width: 1400, height: 700 });
-  await terminal.keyboard.type("echo wi''der\n");
-  await sees(terminal, "wider");
+  await terminal.keyboard.type("printf 'wider-\\303\\251t\\303\\251\\n'\n");
+  await sees(terminal, "wider-été");
   await terminal.keyboard.type("exit\n");
   await terminal.getByText("The session has ended").waitFor();
 
@@ -36,10 +36,13 @@ await run(async (given, browser) => {
   await go(boss.page, "Sessions");
   const film = await opened(boss, () => boss.page.getByRole("link", { name: "Play dev on web1" }).first().click());
   await film.getByLabel("Playback speed").selectOption("8");
-  await sees(film, "42-été");
+  await sees(film, "wider-été"); // Earlier output is cleared, and may be on the screen too briefly to be seen.
+  await film.getByLabel("Play or pause").filter({ hasText: /^Play$/ }).waitFor();
   const place = film.getByLabel("Playback position");
+  await place.fill("0");
+  await film.locator(".xterm-rows").getByText("wider-été").waitFor({ state: "detached" });
   await place.fill(await place.getAttribute("max")); // all of it at once, and each part in the size that it was written for
-  await sees(film, "wider");
+  await sees(film, "wider-été");
   await film.getByRole("timer").filter({ hasText: /^(\d+:\d\d) \/ \1$/ }).waitFor();
   await film.locator("#name").filter({ hasText: /^dev: / }).waitFor();
   if (await edge(film) !== column) {
