@@ -166,7 +166,8 @@ def close_output_early(client):
 def use_terminal(client):
     t = Terminal(client, "db1")
     t.wait(r"This session is recorded\.[^$]*\$ ")
-    t.type("echo $0 $([ $SSH_TTY = $(tty) ] && echo same)\n", "-bash same")
+    t.type("echo $0 $([ $SSH_TTY = $(tty) ] && echo same)\n", r"-bash same[^$]*\$ ")
+    # Before it shows a prompt, Readline reads the size and writes it back, which would undo a change in between.
     t.resize(50, 132)
     t.type('until [ "$(stty size)" = "50 132" ]; do sleep 0.05; done; echo resized$((1+1))\n', "resized2")
     t.type("sh -c 'echo go$((1+1)); exec sleep 60'\n", "go2")
