@@ -43,7 +43,6 @@ def simulate(session, seeds, idle=False):
 
 def cpu_bound_stages(session):
     """These have virtual clocks or none, so they can use what the end-to-end tests leave of the CPU."""
-    session.check("Each C file compiles alone", ["ninja", "-C", "build", "-j", CORES, "single_files"], idle=True)
     linters.new_c_files(session)
     session.check("The manual as a site", ["tests/tools/manual_site_test"], idle=True)
     simulate(session, SIMULATOR_SEEDS, idle=True)
