@@ -24,7 +24,8 @@ import traceback
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
-sys.dont_write_bytecode = True
+if __name__ == "__main__":  # The runner imports this module, and writes the bytecode.
+    sys.dont_write_bytecode = True
 
 import crashes  # noqa: E402 pylint: disable=wrong-import-position
 import lib  # noqa: E402 pylint: disable=wrong-import-position
