@@ -545,6 +545,7 @@ class Env:
     """What one test has: a directory, the binary, and the processes to end with it."""
 
     templates = {}  # (authorities, nodes) -> Cluster that was stopped
+    in_worker = False  # whether this process is a worker.py
     stock_tcp = False  # whether the hosts of a Net get Debian's TCP settings
 
     def __init__(self, rap, folder, keep=False, long=False, shared=None, client=None):
@@ -569,10 +570,15 @@ class Env:
         """Records that the test continues without one of its checks. The summary lists the part as skipped."""
         self.skipped_parts.append((part, reason))
 
+    @property
     def child_setup(self):
-        """In the child: do not outlive the test (unless it is meant to)."""
-        if not self.keep:
-            LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+        """The preexec_fn of a process that must not outlive the thread that starts it, or None if it needs none.
+
+        A preexec_fn makes subprocess copy the whole interpreter instead of using vfork. A worker's main thread does
+        without one: the worker kills its children when it exits, and its supervisor does so if the worker is killed."""
+        if self.keep or (self.in_worker and threading.current_thread() is threading.main_thread()):
+            return None
+        return lambda: LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 
     @staticmethod
     def release(commit):

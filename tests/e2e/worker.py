@@ -164,6 +164,7 @@ def main():
     answers = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)  # only results go to the runner
     lib.PORTS = range(*o["ports"])
+    lib.Env.in_worker = True
     tests = dict(all_tests())
     inbox = queue.Queue()
     background = BackgroundErrors()
@@ -191,6 +192,9 @@ def main():
         pass
     finally:
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
+        for pid in crashes.children(os.getpid()):
+            with contextlib.suppress(OSError):
+                os.kill(pid, signal.SIGKILL)
         if not keep:
             shutil.rmtree(folder, ignore_errors=True)
 
