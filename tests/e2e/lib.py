@@ -21,6 +21,7 @@ import threading
 import time
 
 import crashes
+from template_pool import StoppedNode
 
 CHECKOUT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PORTS = range(10000, 20000)  # below the default ports of `rap connect`; a worker narrows it (run)
@@ -127,7 +128,7 @@ TAKEN_PORTS = set()
 
 def free_port():
     """A UDP and TCP port on loopback that nobody has, below the ephemeral range, so that it is still free
-    when a node that was killed starts again. A port is not returned twice until release_ports()."""
+    when a node that was killed starts again. A port is not returned twice until the worker releases it."""
     for port in random.sample(PORTS, len(PORTS)):
         if port in TAKEN_PORTS:
             continue
@@ -140,13 +141,6 @@ def free_port():
         TAKEN_PORTS.add(port)
         return port
     raise Failure(f"no port is free between {PORTS.start} and {PORTS.stop - 1}")
-
-
-def release_ports():
-    """Makes the ports of finished tests available again once they fill a third of the range. Until then they stay
-    unused, because a process of a finished test may still send to them. Cluster templates keep their ports."""
-    if len(TAKEN_PORTS) > len(PORTS) // 3:
-        TAKEN_PORTS.intersection_update(n.port for c in Env.templates.values() for n in c.nodes.values())
 
 
 def clean_env():
@@ -544,12 +538,12 @@ def has_quorum(status):
 class Env:
     """What one test has: a directory, the binary, and the processes to end with it."""
 
-    templates = {}  # (authorities, nodes) -> Cluster that was stopped
+    templates = {}  # name -> the nodes of a stopped cluster, for an Env without a pool
     in_worker = False  # whether this process is a worker.py
     stock_tcp = False  # whether the hosts of a Net get Debian's TCP settings
 
-    def __init__(self, rap, folder, keep=False, long=False, shared=None, client=None):
-        self.rap, self.folder, self.keep = rap, folder, keep
+    def __init__(self, rap, folder, keep=False, long=False, shared=None, client=None, pool=None):
+        self.rap, self.folder, self.keep, self.pool = rap, folder, keep, pool
         self.other_client = client
         self.shared = shared or os.path.dirname(folder)  # a directory of all tests of this run
         self.long = long  # instead of the short form that every run can afford
@@ -609,17 +603,21 @@ class Env:
     def cluster(self, authorities=3, nodes=2, run_args=()):
         """A running cluster of its own for this test: a copy of one that was bootstrapped once and
         stopped cleanly. run_args: more for `rap agent run`, on each."""
-        key = (authorities, nodes)
-        if key not in Env.templates:
-            folder = os.path.join(os.path.dirname(self.folder), f"template-{authorities}-{nodes}")
+        def create(folder):
             shutil.rmtree(folder, ignore_errors=True)  # An earlier test may have failed to create it.
             made = Cluster(self, folder)
             self.clusters.append(made)
             made.bootstrap(authorities, nodes)
             made.stop_all()
-            Env.templates[key] = made
-        template, c = Env.templates[key], self.new_cluster()
-        for n in template.nodes.values():
+            return [StoppedNode(n.name, n.port, n.id, n.dir) for n in made.nodes.values()]
+
+        name = f"template-{authorities}-{nodes}"
+        if self.pool is not None:
+            template = self.pool.borrow(name, create)
+        elif (template := Env.templates.get(name)) is None:
+            template = Env.templates[name] = create(os.path.join(os.path.dirname(self.folder), name))
+        c = self.new_cluster()
+        for n in template:
             copy = c.add(n.name, n.port)
             copy.id, copy.run_args = n.id, [str(a) for a in run_args]
             shutil.copytree(n.dir, copy.dir, symlinks=True, ignore=skip_sockets)

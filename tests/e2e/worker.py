@@ -30,6 +30,7 @@ if __name__ == "__main__":  # The runner imports this module, and writes the byt
 import crashes  # noqa: E402 pylint: disable=wrong-import-position
 import lib  # noqa: E402 pylint: disable=wrong-import-position
 import openssh  # noqa: E402 pylint: disable=wrong-import-position
+from template_pool import TemplatePool  # noqa: E402 pylint: disable=wrong-import-position
 
 MODULES = sorted(f.removesuffix(".py") for f in os.listdir(HERE) if f.endswith("_tests.py"))
 TEST_LIMIT, LONG_LIMIT = 480, 1800  # seconds; against a hang, not a measure of speed
@@ -148,6 +149,13 @@ def run_test(env, test, background, newest_openssh):
     return result
 
 
+def release_ports(pool):
+    """Makes the ports of finished tests available again once they fill a third of the range. Until then they stay
+    unused, because a process of a finished test may still send to them. The pool's templates keep their ports."""
+    if len(lib.TAKEN_PORTS) > len(lib.PORTS) // 3:
+        lib.TAKEN_PORTS.intersection_update(pool.ports())
+
+
 def listen(inbox):
     """Passes the runner's lines to inbox, and ends the worker when they end."""
     for line in sys.stdin:
@@ -173,20 +181,24 @@ def main():
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the runner handles it, and closes our input
     signal.signal(signal.SIGHUP, on_term)
     folder = tempfile.mkdtemp(prefix="rap-e2e-")
+    # The runner could not remove the templates of a worker under sudo, so that worker has a pool of its own.
+    pool = TemplatePool(o["shared"] if os.stat(o["shared"]).st_uid == os.geteuid() else folder)
+    lib.TAKEN_PORTS.update(port for port in pool.ports() if port in lib.PORTS)  # This worker may replace one that died.
     keep = False
     try:
         threading.Thread(target=listen, args=(inbox,), daemon=True).start()
         while (task := inbox.get()) is not None:
             label, name = task
-            lib.release_ports()
+            release_ports(pool)
             # The name is short because a socket's path has room for 107 bytes.
             env = lib.Env(o["rap"], os.path.join(folder, f"{label}-{name[:16]}"), long=o["long"], shared=o["shared"],
-                          client=o["client"])
+                          client=o["client"], pool=pool)
             result = run_test(env, tests[name], background, o["newest_openssh"])
             if o["keep_logs"] and result["outcome"] == "failed":
                 keep, result["kept"] = True, env.folder
             else:
                 shutil.rmtree(env.folder, ignore_errors=True)
+            pool.release()
             print(json.dumps(result), file=answers, flush=True)
     except KeyboardInterrupt:
         pass
