@@ -8,6 +8,7 @@ import pwd
 import shutil
 import signal
 import subprocess
+import tempfile
 
 from lib import LIBC, PR_SET_PDEATHSIG, Failure, expect, free_port, wait_until
 
@@ -67,9 +68,21 @@ class Postgres:
             self.command([binary("pg_basebackup"), "-D", self.data, "-h", of.dir, "-p",
                           str(of.port), "-U", ADMIN, "-c", "fast", "-X", "stream", "-R"])
         else:
-            self.command([binary("initdb"), "-D", self.data, "-U", ADMIN, "-A", "trust", "-N",
-                          "--locale=C", "-E", "UTF8"])
+            self.create_data()
         env.processes.append(self)
+
+    def create_data(self):
+        """The first server of a run archives the output of initdb, and the others unpack it, which is much cheaper."""
+        archive = os.path.join(self.env.shared, f"initdb-{os.geteuid()}.tar")
+        if os.path.exists(archive):
+            subprocess.run(["tar", "-C", self.dir, "-xf", archive], check=True)
+            return
+        self.command([binary("initdb"), "-D", self.data, "-U", ADMIN, "-A", "trust", "-N",
+                      "--locale=C", "-E", "UTF8"])
+        fd, draft = tempfile.mkstemp(dir=self.env.shared)
+        with open(fd, "wb") as f:
+            subprocess.run(["tar", "-C", self.dir, "-c", "data"], stdout=f, check=True)
+        os.rename(draft, archive)
 
     def own(self, path):
         if self.user:
@@ -160,7 +173,7 @@ class Postgres:
         if sql == "SELECT 1":
             db = "postgres"
         done = subprocess.run(
-            ["psql", "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1", "-h", self.dir, "-p",
+            [binary("psql"), "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1", "-h", self.dir, "-p",
              str(self.port), "-U", user, "-d", db, "-c", sql],
             capture_output=True, text=True, check=False, timeout=60,
             env={"PATH": os.environ["PATH"], "LC_ALL": "C"})
