@@ -20,6 +20,14 @@ def ip(*args):
     return done.stdout
 
 
+def ip_batch(space, *commands):
+    """Runs several commands of `ip` in one process. The first failure ends it."""
+    done = subprocess.run(["ip", "-n", space, "-batch", "-"], input="".join(f"{command}\n" for command in commands),
+                          capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise Failure(f"ip -n {space}: {'; '.join(commands)}: {done.stderr.strip()}")
+
+
 class Net:
     def __init__(self, env):
         need_root()
@@ -57,12 +65,9 @@ class Net:
         """A wire from this interface of the host to the router, with an address."""
         n = next(self.plugs)
         space, wire = self.space_of(name), f"{self.tag}w{n}"[-15:]
-        ip("-n", self.router, "link", "add", wire, "type", "veth", "peer", "name", nic, "netns", space)
-        ip("-n", self.router, "address", "add", f"10.77.{n}.1/30", "dev", wire)
-        ip("-n", self.router, "link", "set", wire, "up")
-        ip("-n", space, "address", "add", f"10.77.{n}.2/30", "dev", nic)
-        ip("-n", space, "link", "set", nic, "up")
-        ip("-n", space, "route", "add", "default", "via", f"10.77.{n}.1")
+        ip_batch(self.router, f"link add {wire} type veth peer name {nic} netns {space}",
+                 f"address add 10.77.{n}.1/30 dev {wire}", f"link set {wire} up")
+        ip_batch(space, f"address add 10.77.{n}.2/30 dev {nic}", f"link set {nic} up", f"route add default via 10.77.{n}.1")
         self.addresses[name], self.wires[name], self.nics[name] = f"10.77.{n}.2", wire, nic
 
     def replug(self, node, nic):
