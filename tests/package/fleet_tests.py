@@ -15,9 +15,7 @@ NODES = 9
 
 def make_fleet(t):
     """Three authorities and nine nodes, from one image. The first node has a disk of its own, which somebody may fill."""
-    first, = t.boot("image")
-    first.install(t.deb)
-    hosts = t.boot("a1", "a2", "a3", *(f"n{i}" for i in range(1, NODES + 1)), image=first.to_image())
+    hosts = t.boot_installed("a1", "a2", "a3", *(f"n{i}" for i in range(1, NODES + 1)))
     a1, canary = hosts[0], hosts[3]
     canary.run("mount", "-t", "tmpfs", "-o", "size=96m,mode=700,uid=rap,gid=rap", "none", DATA)
     init(a1)

@@ -12,7 +12,7 @@ import time
 import types
 import uuid
 
-from hosts import DATA, HERE, die_with_parent, expect, in_parallel, init, items, join, token, wait_until  # first: it extends the import path
+from hosts import DATA, HERE, die_with_parent, expect, init, items, join, token, wait_until  # first: it extends the import path
 from firewalls import add_packages
 from lib import NotRun
 from netns import ip
@@ -34,7 +34,7 @@ class Deployment:
 
     def __init__(self, t):
         self.t, net = t, t.fleet.net
-        self.a1, self.e1, self.phone = a1, e1, phone = t.boot("a1", "e1", "phone")
+        self.a1, self.e1, self.phone = a1, e1, phone = *t.boot_installed("a1"), *t.boot("e1", "phone")
         lan = net.space_of("lan")
         net.space(lan)
         ip("-n", lan, "link", "add", "nic", "type", "veth", "peer", "name", "lan", "netns", a1.space)
@@ -49,7 +49,7 @@ class Deployment:
         e1.run("rm", "-f", *(f"/usr/bin/{program}" for program in PROGRAMS))
         phone.run("rm", "-f", "/etc/resolv.conf", "/usr/sbin/resolvconf")
         phone.write("/usr/sbin/resolvconf", '#!/bin/sh\n[ "$1" != -a ] || cat >/etc/resolv.conf\n', 0o755)  # wg-quick sets DNS with it
-        in_parallel(2, (a1, e1), lambda h: h.install(t.deb))
+        e1.install(t.deb)
         init(a1, "--api", f"{a1.ip}:7443")
         e1.run("tee", "-a", "/etc/rap/rap.yaml", stdin=f"wireguard: {e1.ip}:51820\nwireguard-dns: {a1.ip}\n")
         join(e1, token(a1, "--auto-approve"))

@@ -52,6 +52,14 @@ class Fleet:
         self.hosts += new
         return boot(*new)
 
+    def build_image(self, deb):
+        """Returns a system on which the package is installed. It is usable after close(), as long as the folder exists."""
+        host, = self.boot("image")
+        host.install(deb)
+        image = host.to_image()
+        os.truncate(f"{host.upper}/up/etc/machine-id", 0)  # Each host makes its own.
+        return image
+
     def close(self):
         """Raises crashes.Crash if a RAP process has crashed on a host."""
         self.crashes.let_die()

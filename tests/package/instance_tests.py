@@ -6,8 +6,7 @@ B = ("--instance", "b")
 
 
 def test_a_host_belongs_to_two_clusters(t):
-    a1, n1 = t.boot("a1", "n1")
-    in_parallel(2, (a1, n1), lambda h: h.install(t.deb))
+    a1, n1 = t.boot_installed("a1", "n1")
     init(a1)
     a1.rap("init", "--cluster", "site-b", "--listen", f"{a1.ip}:7500", "--api", f"{a1.ip}:7543", *B)
     expect("api: " not in a1.run("grep", "-v", "^#", "/etc/rap/rap.yaml").out and ":7543" in a1.run("ss", "-Hltn").out,

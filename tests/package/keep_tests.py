@@ -16,10 +16,10 @@ class Office(tunnel_tests.Site):
     """Nobody is granted the network yet. n1 is a node, or somebody's laptop."""
 
     def __init__(self, t, laptop=False):
-        super().__init__(t)
+        super().__init__(t, bare=("n1",))
         a1, n1 = self.a1, self.n1
         self.before = self.looks(n1)
-        in_parallel(3, self.hosts, lambda h: h.install(t.client_deb if laptop and h is n1 else t.deb))
+        n1.install(t.client_deb if laptop else t.deb)
         init(a1, "--api", f"{a1.ip}:7443")
         text = token(a1, "--auto-approve", "--uses", "2")
         for h in (self.n5,) if laptop else (self.n5, n1):

@@ -44,8 +44,10 @@ class Site:
 
     def __init__(self, t, server_deb=None):
         self.t, self.log = t, os.path.join(t.folder, "queries")
-        self.a1, self.laptop = t.boot("a1", "laptop")
-        self.a1.install(server_deb or t.deb)
+        self.a1, = t.boot("a1") if server_deb else t.boot_installed("a1")
+        self.laptop, = t.boot("laptop")
+        if server_deb:
+            self.a1.install(server_deb)
         init(self.a1, "--api", f"{self.a1.ip}:7443")
         self.serve("resolver", self.log, PORTAL, self.a1.ip)
         self.serve("serve", "remote", 5432)

@@ -20,9 +20,11 @@ PEER = os.path.join(HERE, "../e2e/network_peer.py")
 class Site:
     """a1 decides, n5 leads to a network, and n1 has a tunnel there."""
 
-    def __init__(self, t):
+    def __init__(self, t, bare):
+        """The hosts whose names are in `bare` do not have the package yet."""
         self.t, self.net = t, t.fleet.net
-        self.a1, self.n1, self.n5 = self.hosts = t.boot("a1", "n1", "n5")
+        self.a1, self.n1, self.n5 = self.hosts = [(t.boot if name in bare else t.boot_installed)(name)[0] for name in ("a1", "n1", "n5")]
+        self.bare = [h for h in self.hosts if h.name in bare]
         lan = self.net.space_of("lan")
         self.net.space(lan)
         ip("-n", lan, "link", "add", "nic", "type", "veth", "peer", "name", "lan", "netns", self.n5.space)
@@ -39,7 +41,7 @@ class Site:
         server.stdout.readline()
 
     def lead(self):
-        in_parallel(3, self.hosts, lambda h: h.install(self.t.deb))
+        in_parallel(3, self.bare, lambda h: h.install(self.t.deb))
         a1 = self.a1
         init(a1)
         text = token(a1, "--auto-approve", "--uses", "2")
@@ -68,7 +70,7 @@ class Site:
 
 def test_purge_leaves_the_networks_of_a_host_as_they_were(t):
     """While the one leads to a network, and the other has a tunnel there."""
-    c = Site(t)
+    c = Site(t, bare=("a1", "n1", "n5"))
     before = {h: c.looks(h) for h in c.hosts}
     c.lead()
     c.goes_on("its start")
@@ -86,8 +88,7 @@ def test_purge_leaves_the_networks_of_a_host_as_they_were(t):
 
 
 def test_sandbox_of_rap_net_lets_it_enable_ipv6_forwarding(t):
-    h, = t.boot("n5")
-    h.install(t.deb)
+    h, = t.boot_installed("n5")
     ip("-n", h.space, "address", "add", "fd00:1::15/64", "dev", "eth0", "nodad")
 
     def settings():
@@ -116,7 +117,7 @@ def packages(t, *names):
 
 
 def test_network_goes_on_beside_other_firewalls_and_what_manages_networks(t):
-    c = Site(t)
+    c = Site(t, bare=("n5",))
     n5 = c.n5
     start_firewalld(t, n5, "network-manager")
     n5.write("/etc/systemd/network/90-all.network", "[Match]\nName=*\n[Network]\nDHCP=yes\nKeepConfiguration=yes\n")
@@ -195,11 +196,11 @@ def test_wireguard_go_runs_in_its_own_service_if_the_kernel_has_no_wireguard(t):
         raise NotRun("this kernel supports WireGuard")
     if not (shutil.which("wg") and shutil.which("wireguard-go")):
         raise NotRun("wireguard-tools or wireguard-go is not installed")
-    c = Site(t)
+    c = Site(t, bare=("n5",))
     a1, n5 = c.a1, c.n5
     key, conf = wireguard_partner(t, c)
     before = c.looks(n5)
-    in_parallel(3, c.hosts, lambda h: h.install(t.deb))
+    n5.install(t.deb)
     n5.run("rm", "-f", "/usr/bin/wg", "/usr/bin/wireguard-go")
     n5.copy_in(shutil.which("wg"), "/usr/bin/wg")
     n5.write("/etc/rap/secrets/partner", key + "\n", 0o600)
@@ -233,7 +234,7 @@ def test_wireguard_go_runs_in_its_own_service_if_the_kernel_has_no_wireguard(t):
 
 
 def test_split_dns_works_with_systemd_resolved(t):
-    c = Site(t)
+    c = Site(t, bare=("n1",))
     n1 = c.n1
     version = n1.run("dpkg-query", "--show", "--showformat=${Version}", "systemd").out.strip()
     folder = packages(t, f"systemd-resolved={version}", f"libnss-resolve={version}")

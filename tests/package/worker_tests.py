@@ -10,8 +10,7 @@ def test_workers_of_desktops_pass_their_gates_as_installed(t):
     """Each is shut in by its unit, and shuts itself in there."""
     if t.root is not None:
         raise NotRun("a fresh system lacks the libraries of rap-workspace, and test hosts cannot download them")
-    a1, = t.boot("a1")
-    a1.install(t.deb)
+    a1, = t.boot_installed("a1")
     init(a1)
     refused = a1.rap("workspace", "open", "a1", "vnc", check=False)
     expect(refused.rc != 0 and "install rap-workspace" in refused.err, "what is missing", refused)
