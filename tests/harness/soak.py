@@ -102,7 +102,11 @@ def packages(session):
     sudo = [] if os.geteuid() == 0 else ["sudo"]
     session.prepare("Builds of earlier releases", ["tools/build_releases", "--soak"])
     portable = ["--portable", "build-package"] if session.check("Bundles", ["./dev", "package", "--portable"]) else []
-    if portable and session.check("Packaging", ["./dev", "package"]):
+    packaged = session.check("Packaging", ["./dev", "package"])
+    # Some tests cannot run on the fresh systems below. CI leaves out parts of them, so they run in full here.
+    if packaged and build_release(session, "package tests"):
+        session.root_suite("Package tests on this machine's system", ["tests/package/run", "--retry", "--jobs", 2, "--deb", "build-package"])
+    if packaged and portable:
         session.root_suite("The .rpm and releases on this machine's system, which has rpm and the workers' libraries",
                            ["tests/package/run", "--retry", "--deb", "build-package", *portable, "portable_rpm_restarts",
                             "line_installs_the_rpm", "reload_firewalld", "a_release_", "keyless_ssh"])

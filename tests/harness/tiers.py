@@ -82,7 +82,7 @@ def tests_with_own_hosts(session):
     session.root_suite("Jepsen", ["jepsen/run", "--brief"])
     # The packages are not compressed, which saves time on every test host.
     if session.prepare("Packaging", ["packaging/build", "build-package", "build"], env={"DPKG_DEB_COMPRESSOR_TYPE": "none"}):
-        session.root_suite("Package tests", ["tests/package/run", "--retry", "--jobs", 2, "--deb", "build-package"])
+        session.root_suite("Package tests", ["tests/package/run", "--short", "--retry", "--jobs", 2, "--deb", "build-package"])
 
 
 def rest(session):

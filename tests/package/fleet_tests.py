@@ -10,12 +10,13 @@ from releasing import bad, patched
 
 WINDOW = "10s"  # a node that is not well by then goes back
 BACK = 60       # seconds, from the start of a bad release to the old one
-NODES = 9
+NODES, SHORT_FORM_NODES = 9, 2
 
 
 def make_fleet(t):
-    """Three authorities and nine nodes, from one image. The first node has a disk of its own, which somebody may fill."""
-    hosts = t.boot_installed("a1", "a2", "a3", *(f"n{i}" for i in range(1, NODES + 1)))
+    """Three authorities and some nodes, from one image. The first node has a disk of its own, which somebody may fill."""
+    nodes = NODES if t.long else SHORT_FORM_NODES
+    hosts = t.boot_installed("a1", "a2", "a3", *(f"n{i}" for i in range(1, nodes + 1)))
     a1, canary = hosts[0], hosts[3]
     canary.run("mount", "-t", "tmpfs", "-o", "size=96m,mode=700,uid=rap,gid=rap", "none", DATA)
     init(a1)
@@ -63,7 +64,7 @@ def goes_back(releases, name, hosts, old):
     """A bad release, on the canary alone."""
     began = time.monotonic()
     releases.a1.rap("rollout", "start", name, "--canary", "n1", "--window", WINDOW)
-    now = wait_until(lambda: rollout(*hosts[:3]) if rollout(*hosts[:3])["status"] == "halted" else None, f"{name} to be halted", BACK)
+    now = wait_until(lambda: (seen := rollout(*hosts[:3]))["status"] == "halted" and seen, f"{name} to be halted", BACK)
     wait_until(lambda: runs(hosts[3]) == old, "the canary to run what it ran", BACK)
     took = time.monotonic() - began
     why = next(n["detail"] for n in now["nodes"] if n["node_name"] == "n1")
@@ -87,11 +88,12 @@ def test_a_fleet_takes_a_good_release_and_one_host_a_bad_one(t):
                 rap, folder, like = build, env.folder, env.rap
             return bad(Of, mode, by)
         return make
-    releases.add("crashes", broken("crash"))
-    releases.add("hangs", broken("hang "))
-    releases.add("deaf", lambda env, by: patched(env, "deaf", by, (b"rap/1\0", b"rax/1\0"))[0])
-    releases.add("greedy", broken("disk "))
-    for name in ("crashes", "hangs", "deaf", "greedy"):
+    faulty = {"crashes": broken("crash"), "hangs": broken("hang ")}
+    if t.long:
+        faulty |= {"deaf": lambda env, by: patched(env, "deaf", by, (b"rap/1\0", b"rax/1\0"))[0], "greedy": broken("disk ")}
+    for name, make in faulty.items():
+        releases.add(name, make)
+    for name in faulty:
         goes_back(releases, name, hosts, old)
     hosts[3].run("sh", "-c", f"rm -f {DATA}/filled")
 
@@ -109,7 +111,7 @@ def test_a_fleet_takes_a_good_release_and_one_host_a_bad_one(t):
     began = time.monotonic()
     hosts[0].rap("rollout", "start", "good", "--canary", "n1", "--watch", "2s", "--at-most", "8")
     worker.start()
-    wait_until(lambda: rollout(*authorities)["status"] == "done", "all to have the good one", 300)
+    wait_until(lambda: rollout(*authorities)["status"] == "done", "all to have the good one", 300, every=1)
     done.set()
     worker.join()
     took = time.monotonic() - began

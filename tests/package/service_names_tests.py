@@ -254,7 +254,7 @@ def test_service_names_fall_back_to_listeners_without_nftables(t):
 def test_service_names_survive_the_upgrade_from_the_nss_module(t):
     old = glob.glob(os.path.join(os.path.dirname(release_program("c5a8116a")), "rap_0.1.*+" + t.deb.rpartition("+")[2]))
     if not old:
-        raise NotRun("the package of release 0.1.0 is not built for this Debian version")
+        raise NotRun("the package of release 0.1.0 is not built for this Debian version: run `tools/build_releases --soak`")
     s = Site(t, old[0])
     laptop = s.laptop
     laptop.install(old[0])

@@ -117,15 +117,18 @@ def packages(t, *names):
 
 
 def test_network_goes_on_beside_other_firewalls_and_what_manages_networks(t):
+    """The short form has only firewalld. The long form adds NetworkManager, systemd-networkd, ufw and Docker."""
     c = Site(t, bare=("n5",))
     n5 = c.n5
-    start_firewalld(t, n5, "network-manager")
-    n5.write("/etc/systemd/network/90-all.network", "[Match]\nName=*\n[Network]\nDHCP=yes\nKeepConfiguration=yes\n")
-    n5.run("systemctl", "restart", "NetworkManager", "systemd-networkd")
+    start_firewalld(t, n5, *(["network-manager"] if t.long else []))
+    if t.long:
+        n5.write("/etc/systemd/network/90-all.network", "[Match]\nName=*\n[Network]\nDHCP=yes\nKeepConfiguration=yes\n")
+        n5.run("systemctl", "restart", "NetworkManager", "systemd-networkd")
     c.lead()
     c.goes_on("the installation")
-    wait_until(lambda: "unmanaged" in n5.run("nmcli", "-g", "GENERAL.STATE", "device", "show", "rap0").out, "NetworkManager to ignore the tunnel")
-    wait_until(lambda: "unmanaged" in n5.run("networkctl", "list", "rap0").out, "systemd-networkd to ignore the tunnel")
+    if t.long:
+        wait_until(lambda: "unmanaged" in n5.run("nmcli", "-g", "GENERAL.STATE", "device", "show", "rap0").out, "NetworkManager to ignore the tunnel")
+        wait_until(lambda: "unmanaged" in n5.run("networkctl", "list", "rap0").out, "systemd-networkd to ignore the tunnel")
     expect("forward_dropped" not in n5.run("rap", "doctor", "-o", "json").out, "doctor does not blame firewalld")
     c.serve(n5.space)
     wait_until(lambda: c.connects(ROUTER), "the router's own service to answer", 20)
@@ -144,6 +147,8 @@ def test_network_goes_on_beside_other_firewalls_and_what_manages_networks(t):
     n5.run("systemctl", "restart", "firewalld")
     c.goes_on("a restart of firewalld")
     expect("rap" in n5.run("firewall-cmd", "--get-active-zones").out, "it has its own rules, and ours")
+    if not t.long:
+        return
 
     n5.run("systemctl", "disable", "--now", "firewalld")
     add_packages(t, n5, "ufw")
