@@ -103,17 +103,11 @@ if(RAP_TESTS)
   target_compile_options(unit_tests PUBLIC -O0 -g1 -U_FORTIFY_SOURCE)
   target_link_libraries(unit_tests PUBLIC ${RAP_LIBS} PkgConfig::CMOCKA PkgConfig::JANSSON)
   target_precompile_headers(unit_tests PRIVATE <errno.h> <fcntl.h> <unistd.h> <uv.h> <base/clock.h> <base/file.h>
-                            <base/log.h> <base/text.h> <pki/pki.h> <wire/cmd.h>)
-  # These define a function such as `send` or `revoke`, which the precompiled header declares.
-  set(with_a_system_calls_name "^(agent_join_prepare|authority_fsm_(factor|held|person)|worker_screen)_test$")
+                            <base/log.h> <base/text.h> <pki/pki.h> <wire/cmd.h> <unit/rename_main.h>)
+  include(${CMAKE_SOURCE_DIR}/cmake/unit_tests.cmake)
   foreach(src ${unit_sources})
     get_filename_component(name ${src} NAME_WE)
-    add_executable(${name} ${src})
-    target_link_libraries(${name} PRIVATE unit_tests)
-    if(NOT name MATCHES ${with_a_system_calls_name})
-      target_precompile_headers(${name} REUSE_FROM unit_tests)
-    endif()
-    add_test(NAME ${name} COMMAND ${name})
+    rap_unit_test(${name} ${src})
     set_tests_properties(${name} PROPERTIES TIMEOUT 900) # for a test that hangs: a busy machine may take minutes
     if(name STREQUAL agent_update_test) # it notes what is done to the disk
       target_link_options(${name} PRIVATE -Wl,--wrap=open -Wl,--wrap=write -Wl,--wrap=pwrite -Wl,--wrap=fsync
@@ -135,15 +129,10 @@ if(RAP_TESTS)
     if(name STREQUAL authority_health_test)
       target_link_options(${name} PRIVATE -Wl,--wrap=clock_mono_ms)
     endif()
-    if(name MATCHES "^authority_") # lib/ready_schema.c, lib/record_answers.c
-      target_link_options(${name} PRIVATE -Wl,--wrap=fsm_schema_new -Wl,--wrap=fsm_schema_raise
-                          -Wl,--undefined=__wrap_fsm_schema_raise -Wl,--wrap=fsm_apply
-                          -Wl,--undefined=__wrap_fsm_apply)
-    endif()
   endforeach()
-  target_link_libraries(wire_http1_differential_test PRIVATE reference_http)
-  target_link_libraries(pki_gnutls_test PRIVATE PkgConfig::NGTCP2)
-  target_link_libraries(fabric_https_test PRIVATE PkgConfig::NGTCP2)
+  target_link_libraries(wire_tests PRIVATE reference_http)
+  target_link_libraries(pki_tests PRIVATE PkgConfig::NGTCP2)
+  target_link_libraries(fabric_tests PRIVATE PkgConfig::NGTCP2)
   # cmake/client_tests.cmake builds these files. This target puts them into compile_commands.json, for clangd and clang-tidy.
   file(GLOB raptest_sources CONFIGURE_DEPENDS client/*.c)
   add_library(raptest_files OBJECT EXCLUDE_FROM_ALL ${raptest_sources})
