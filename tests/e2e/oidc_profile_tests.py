@@ -67,7 +67,8 @@ def check_cli(env, authority, name, provider, login_words, user):
 
 
 def test_each_provider_type_logs_in_renews_steps_up_and_logs_out(env):
-    """With --long, both clients use both paths to each provider. Otherwise each client uses one, and the providers alternate."""
+    """With --long, both clients use both paths to each provider. Otherwise each client uses one, and the providers alternate.
+    The console then uses only three providers, which cover each kind of logout and of step-up authentication."""
     site = Site(env, nodes=1, run_args=("--agent-heartbeat", "1s"))
     a1, n1, ingress_port = site.cluster.a1, site.cluster.n1, free_port()
     n1.stop()
@@ -86,7 +87,11 @@ def test_each_provider_type_logs_in_renews_steps_up_and_logs_out(env):
         a1.ok("team", "create", name, "--from", name, "--group", provider.profile.group)
 
     def paths(name, client):
-        return list(ports) if env.long else [list(ports)[(list(providers).index(name) + (client == "cli")) % 2]]
+        if env.long:
+            return list(ports)
+        if client == "console" and name not in ("entra", "google", "okta"):
+            return []
+        return [list(ports)[(list(providers).index(name) + (client == "cli")) % 2]]
 
     for name, provider in providers.items():
         for path in paths(name, "cli"):
@@ -108,8 +113,8 @@ def test_each_provider_type_logs_in_renews_steps_up_and_logs_out(env):
     expect(members == users, "each user in the team of their group", members)
     states = [device["trust_state"] for device in items(a1.cli("device", "list"))]
     expect(states == ["revoked"] * sum(map(len, users.values())), "every device to be logged out", states)
-    step_ups = sum(len(paths(name, "cli")) for name, profile in PROFILES.items() if profile.reauthenticates)
-    for event in ("user_created", "factor_added"):
+    for client, event in ("cli", "user_created"), ("console", "factor_added"):
+        step_ups = sum(len(paths(name, client)) for name, profile in PROFILES.items() if profile.reauthenticates)
         confirmed = [d for d in audit_details(a1, event) if d.get("by", {}).get("confirmed_by") == "provider"]
         expect(len(confirmed) == step_ups, f"each step-up authentication in the audit log as {event}", confirmed)
     shown = a1.ok("user", "show", user := users["google"][0])
