@@ -89,26 +89,31 @@ function findRoughEdges() {
   ];
 }
 
+const runAxe = async (rules) => (await globalThis.axe.run({ runOnly: rules, resultTypes: ["violations"] })).violations;
+
+const findTooWide = () => (document.documentElement.scrollWidth <= innerWidth ? []
+  : [...document.querySelectorAll("body *")].filter((e) => e.getBoundingClientRect().right > innerWidth).map((e) => e.outerHTML.slice(0, 200)));
+
 /** What axe finds on this view, and what is wider than the screen: on a phone and a desktop, light and dark. Its pictures, where
- * given.pictures is a folder. A view whose colours another view already covers can skip the dark scheme. */
+ * given.pictures is a folder. A view whose colours another view already covers can skip the dark scheme.
+ *
+ * With given.auditsOnce, axe checks only the light desktop view. The layout is still checked at both sizes. */
 export async function inspect(page, given, name, { skipsDark = false } = {}) {
   const found = [];
+  const auditsOnce = given.auditsOnce && !given.pictures;
   if (!await page.evaluate(() => "axe" in globalThis)) {
     await page.evaluate(AXE);
   }
   for (const [size, width, height] of SIZES) {
     await page.setViewportSize({ width, height });
-    for (const [colorScheme, rules] of Object.entries(RULES).slice(0, skipsDark ? 1 : 2).reverse()) {
+    for (const [colorScheme, rules] of Object.entries(RULES).slice(0, skipsDark || auditsOnce ? 1 : 2).reverse()) {
       const view = `${name}-${size}-${colorScheme}`;
       await page.emulateMedia({ colorScheme });
       // axe would compare the colours of two schemes if it ran before the page is drawn in the new one.
       await page.evaluate(() => document.hidden || new Promise((drawn) => requestAnimationFrame(() => setTimeout(drawn))));
       await page.evaluate(finishAnimations); // Firefox cannot emulate reduced motion
-      const { violations, wide } = await page.evaluate(async (only) => ({
-        violations: (await globalThis.axe.run({ runOnly: only, resultTypes: ["violations"] })).violations,
-        wide: document.documentElement.scrollWidth <= innerWidth ? []
-          : [...document.querySelectorAll("body *")].filter((e) => e.getBoundingClientRect().right > innerWidth).map((e) => e.outerHTML.slice(0, 200)),
-      }), rules);
+      const violations = auditsOnce && size === "phone" ? [] : await page.evaluate(runAxe, rules);
+      const wide = await page.evaluate(findTooWide);
       found.push(...violations.map((v) => `${view}: ${v.id}: ${v.nodes.map((n) => n.html).join(" ")}`));
       found.push(...(await page.evaluate(findRoughEdges)).map((fault) => `${view}: ${fault}`));
       wide.length > 0 && found.push(`${view}: wider than the screen: ${wide.slice(-3).join(" ")}`);

@@ -5,11 +5,11 @@
  * or "other" (sign-in, errors, dialogs and a guest's views). */
 import assert from "node:assert/strict";
 import { inspect, run } from "./browser.mjs";
-import { arrived, go, opened, PAGES, signIn } from "./steps.mjs";
+import { arrived, go, opened, PAGES, signIn, waitInPage } from "./steps.mjs";
 
 await run(async (given, browser) => {
   const found = [];
-  const look = async (page, name) => found.push(...(await inspect(page, given, `${given.furnished ? "" : "empty-"}${name}`, { skipsDark: given.skipsDark })));
+  const look = async (page, name) => found.push(...(await inspect(page, given, `${given.furnished ? "" : "empty-"}${name}`)));
   const boss = await browser();
   const { page, errors } = boss;
 
@@ -32,7 +32,7 @@ await run(async (given, browser) => {
   }
   for (const { path, name, one } of given.part === "other" ? [] : PAGES) {
     await (path === "requests" && !given.furnished ? page.goto(`${given.url}/#/requests`) : go(page, name)); // No row links to an empty list.
-    await page.waitForFunction((title) => document.title.includes(`${title} · `), name);
+    await waitInPage(page, (title) => document.title.includes(`${title} · `), name);
     await arrived(page);
     given.part === "pages" && await look(page, path || "overview");
     given.furnished && path === "mesh" && await page.getByText("n2 has no link.").waitFor(); // it is silent
@@ -76,7 +76,7 @@ await run(async (given, browser) => {
   await look(guest.page, "denied");
   for (const path of [...PAGES.map((p) => p.path).filter((path) => !["", "organization"].includes(path)), "mine"]) {
     await guest.page.goto(`${given.url}/#/${path}`);
-    await guest.page.waitForFunction((name) => document.title.startsWith(name), PAGES.find((p) => p.path === path).name);
+    await waitInPage(guest.page, (name) => document.title.startsWith(name), PAGES.find((p) => p.path === path).name);
     await arrived(guest.page);
     const text = await guest.page.locator("main").textContent();
     assert.doesNotMatch(text, /rap (grant|user|node|release|resource|team|token|cluster) /, `a user without a role on #/${path}`);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { inspect, run } from "./browser.mjs";
 import { counter } from "./counting.mjs";
-import { arrived, button, go, PAGES, signIn } from "./steps.mjs";
+import { arrived, button, go, PAGES, signIn, waitInPage } from "./steps.mjs";
 
 /** The addresses and shortcuts of earlier versions: the path, the key after "g", and the page. */
 const OLD = [["", "o", "Overview"], ["mine", "m", "My services"], ["organization", "z", "Organization"], ["clusters", "b", "Clusters"],
@@ -16,7 +16,7 @@ const OLD = [["", "o", "Overview"], ["mine", "m", "My services"], ["organization
 await run(async (given, browser) => {
   const { page, context, errors } = await browser();
   const shows = async (name) => {
-    await page.waitForFunction((title) => document.title.includes(`${title} · `), name);
+    await waitInPage(page, (title) => document.title.includes(`${title} · `), name);
     await arrived(page);
     assert.equal(await page.locator("main .refused").count(), 0, name);
   };
@@ -43,7 +43,7 @@ await run(async (given, browser) => {
   for (const [size, width, height] of [["phone", 390, 844], ["desktop", 1280, 800]]) {
     await page.setViewportSize({ width, height });
     clicks[size] = {};
-    for (const { name } of PAGES) {
+    for (const name of given.counted ?? PAGES.map((p) => p.name)) {
       await page.evaluate(() => void (location.hash = "#/nowhere")); // No entry is current there, so no tab is in reach.
       await shows("Page not found");
       await count.reset();

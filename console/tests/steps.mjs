@@ -7,7 +7,10 @@ export const PAGES = [...table.matchAll(/\{ path: "(\w*)", name: "([^"]+)"[^{]*?
   path, name, entry: /\bentry: "(\w+)"/.exec(row)[1], key: /\bkey: "(.)"/.exec(row)?.[1], one: /\bpage: (lazyPage\([^)]+\)), one: (?!\1)/.test(row),
 }));
 
-export const arrived = (page) => page.waitForFunction(() => document.querySelector("main h1") !== null && document.querySelector("main .loading") === null);
+/** Waits until a function returns true in the page. By default, Playwright polls on every frame, which keeps the browser drawing. */
+export const waitInPage = (page, condition, argument) => page.waitForFunction(condition, argument, { polling: 50 });
+
+export const arrived = (page) => waitInPage(page, () => document.querySelector("main h1") !== null && document.querySelector("main .loading") === null);
 export const overview = (page) => page.getByRole("heading", { name: "Recent activity" }).waitFor();
 export const button = (page, name) => page.getByRole("button", { name, exact: true });
 
@@ -64,7 +67,7 @@ export async function signOut(page, login) {
 /** Waits until the form has the code of an invite link. */
 export function hasInvite(page, link) {
   const code = new URLSearchParams(new URL(link).hash.slice(1)).get("code");
-  return page.waitForFunction((expected) => document.querySelector("input#code")?.value === expected, code);
+  return waitInPage(page, (expected) => document.querySelector("input#code")?.value === expected, code);
 }
 
 /** If the console is already open, only the fragment changes, and `goto` returns while the previous form is still shown. */

@@ -71,7 +71,9 @@ class Site:
         return f"{leaf}.crt", f"{leaf}.key"
 
     def browse(self, test, **given):
-        """Runs console/tests/TEST.mjs; what it saw."""
+        """Runs console/tests/TEST.mjs; what it saw. Without --long, axe checks each view once, unless the test passes
+        auditsOnce=False."""
+        given.setdefault("auditsOnce", not self.env.long)
         chromium = shutil.which("chromium")
         libraries = os.path.join(HERE, "../../console/node_modules/playwright-core")
         expect(chromium and os.path.isdir(libraries), "Chromium and playwright-core: `./dev deps test` brings them")
@@ -98,7 +100,7 @@ def test_a_browser_signs_in_with_a_code_and_admits_a_host(env):
            "what to pass on", made.err)
     laptop.ok("user", "create", "eve")
     laptop.ok("user", "disable", "eve", "--reason", MARKUP)
-    seen = site.browse("by_code", link=link, host="web1")
+    seen = site.browse("by_code", link=link, host="web1", auditsOnce=False)
     print(f"    the overview is there {min(seen['loads']):.0f} ms after the page was asked for")
     expect(seen["address"] == f"{site.url}/", "the code is not in the address any more", seen["address"])
     expect(MARKUP in seen["text"] and seen["images"] == 0, "text stays text", seen["text"])

@@ -55,15 +55,13 @@ def furnish(env, c):
 
 
 def inspect_furnished_console(env, part):
-    """Each part is a test of its own, because all views together exceed the time limit of one test on a busy machine.
-    With --long, each view is also inspected in the dark scheme."""
+    """Each part is a test of its own, because all views together exceed the time limit of one test on a busy machine."""
     site = Site(env, nodes=2, run_args=QUICK)
     a1 = site.cluster.a1
     furnish(env, site.cluster)
     boss = a1.ok("user", "create", "boss", "--role", "platform_admin", "--grant", "web1")["code"]
     guest = a1.ok("user", "create", "guest", "--grant", "web1", "--grant", "desk1")["code"]
-    site.browse("every_page", link=f"{site.url}/#code={boss}", guest=f"{site.url}/#code={guest}", furnished=True, part=part,
-                skipsDark=not env.long)
+    site.browse("every_page", link=f"{site.url}/#code={boss}", guest=f"{site.url}/#code={guest}", furnished=True, part=part)
 
 
 def test_everybody_can_use_every_page(env):
@@ -85,6 +83,7 @@ def test_everybody_can_use_every_page_of_a_cluster_that_begins(env):
 
 
 def test_every_page_is_two_clicks_away_in_a_menu_of_eight_entries(env):
+    """Without --long, the clicks are counted for five pages, which cover each kind of link that leads to a page."""
     site = Site(env)
     c, a1 = site.cluster, site.cluster.a1
     c.add("web1").join_start(c.token("--uses", "1")[0])
@@ -95,7 +94,8 @@ def test_every_page_is_two_clicks_away_in_a_menu_of_eight_entries(env):
         return f"{site.url}/#code={a1.ok('user', 'create', name, *options)['code']}"
     others = {"none": (invite("ana"), "My services"), "tenant": (invite("tom"), "Organization")}
     a1.ok("user", "role", "add", "tom", "organization_admin", "--organization", "acme")
-    seen = site.browse("navigation", owner=invite("boss", "--role", "owner"), others=others)
+    seen = site.browse("navigation", owner=invite("boss", "--role", "owner"), others=others, auditsOnce=False,
+                       counted=None if env.long else ["Overview", "Join requests", "Teams", "Audit log", "My devices"])
     expect(seen["clicks"]["phone"].pop("Join requests") <= 3, "on a phone, a join request is one tap from Nodes", seen["clicks"])
     for size, clicks in seen["clicks"].items():
         expect(set(clicks.values()) == {1, 2}, f"each page takes one or two clicks on a {size}", clicks)
