@@ -55,9 +55,9 @@ def sanitizers(session):
                   [*ctest.all_but(PLANTED_BUG_SEARCHES + AT_FULL_SIZE + SLOW_UNDER_SANITIZERS), "-LE", "^tools$"])
 
 
-def build_client(session, target, *options):
+def build_client(session, target, *options, cmake_options=()):
     """Builds the client for another system. Its tests must not find an earlier program if this build is skipped."""
-    if session.check(f"Client for {target}", ["packaging/cross/build", *options, target, "-DRAP_WERROR=ON"]):
+    if session.check(f"Client for {target}", ["packaging/cross/build", *options, target, "-DRAP_WERROR=ON", *cmake_options]):
         return True
     for name in ("rap", "raptest", "raptest-short"):
         for suffix in ("", ".exe"):
@@ -67,7 +67,8 @@ def build_client(session, target, *options):
 
 def other_clients(session):
     """The full tier has no time to build the libraries of another system, so it uses them only if they are in the cache."""
-    build_client(session, "posix")
+    # The soak builds this client with -O2. It does not link with -O0, which keeps unreachable calls of Linux-only code.
+    build_client(session, "posix", cmake_options=["-DCMAKE_C_FLAGS_RELEASE=-Og -pipe -DNDEBUG"])
     for target in ("windows-amd64", *MACOS_TARGETS):
         build_client(session, target, "--cached")
 
