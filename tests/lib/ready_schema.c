@@ -7,7 +7,7 @@
 
 #include <pthread.h>
 
-#define KEPT 8
+#define KEPT 64
 
 int __real_fsm_schema_new(const struct db_migration *schema, struct db **ret, struct errmsg *em);
 int __wrap_fsm_schema_new(const struct db_migration *schema, struct db **ret, struct errmsg *em);
