@@ -234,11 +234,12 @@ def use_secrets_program(lab):
 
 def cancel_in_pool(lab):
     """The statement runs on the second node of the pool, and the first one returns before Ctrl-C."""
+    keep_secret(lab.secrets, "pooled", SECRET)  # Either node may serve, and n2 has pinned the other secret to another target.
     lab.admin.ok("pool", "create", "databases")
     for node in (lab.c.n2, lab.c.n3):
         lab.admin.ok("pool", "add", "databases", node.name)
     lab.admin.ok("resource", "create", "pooled", "--pool", "databases", "--protocol", "postgres", "--target",
-                 f"localhost:{lab.pg.port}", "--credential", "file:db", "--record", "must")
+                 f"localhost:{lab.pg.port}", "--credential", "file:pooled", "--record", "must")
     lab.admin.ok("grant", "create", "--user", "ana", "--resource", "pooled", "--login", "app")
 
     def serving_nodes():
