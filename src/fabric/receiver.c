@@ -195,7 +195,7 @@ void receiver_read(struct fabric *f, bool spare)
     struct tally t = {0};
     while (r->group == NULL && turn_has_room(f, &t) &&
            read_batch(f, *fd, r->coalesced ? READ_SLOTS_COALESCED : RX_SLOTS, &t)) {
-        r->coalesced = t.bytes / t.messages > RX_SLOT_BYTES / 4;
+        r->coalesced = t.bytes > t.messages * (RX_SLOT_BYTES / 4);
     }
     if (is_burst(&t) && f->now_ns >= r->retry_ns && !f->closing) {
         begin_group(f, spare, *fd);
