@@ -8,7 +8,7 @@ import subprocess
 import threading
 
 from lib import (CONFLICT, DEGRADED, DENIED, FAILED, LIMIT, OK, TIMED_OUT, UNAVAILABLE, USAGE, Failure, expect,
-                 in_parallel, items, reason_of, says, wait_until)
+                 in_parallel, items, reason_of, says, need_root, wait_until)
 from cluster_tests import events
 from join_tests import token_parts
 from pg import ADMIN, ROLE, Postgres, binary, postgres
@@ -67,6 +67,7 @@ def tokens(node, count):
 
 def test_mirror_follows_the_log(env):
     """Rows of before and after, each once."""
+    need_root()  # for the role vpn-connector
     c = env.cluster(authorities=3, nodes=2)
     pg = postgres(env)
     made = pg.prepare(c.a1)
