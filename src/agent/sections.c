@@ -24,6 +24,7 @@ const struct config_section config_sections[] = {
     ROWS(workspaces, config_workspace),
     ROWS(checks, config_check),
     ROWS(probes, config_probe),
+    ROWS(accounts, config_account),
     ROWS(qos, config_qos),
     ROWS(resources, config_resource),
     ROWS_WITH(intents, config_intent, destinations),

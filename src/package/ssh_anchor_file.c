@@ -43,3 +43,11 @@ int ssh_anchor_read(const char *path, struct buf *out, struct errmsg *em)
     }
     return file_read(path, out, em);
 }
+
+int account_limits_read(const char *anchor, struct buf *out, struct errmsg *em)
+{
+    char *path = xasprintf("%s" ACCOUNT_LIMITS_SUFFIX, anchor);
+    const int rc = ssh_anchor_read(path, out, em);
+    free(path);
+    return rc;
+}

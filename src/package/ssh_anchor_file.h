@@ -10,6 +10,8 @@
 #define SSH_ANCHOR_FILE "ssh-anchor"
 /* The anchor of the packaged service. The key command of any other node names its anchor with an option. */
 #define SSH_ANCHOR_OF_SERVICE HANDOVER_DIR "/" SSH_ANCHOR_FILE
+/* After the anchor's path: the file with the host's account_limits. It exists once root has turned personal accounts on. */
+#define ACCOUNT_LIMITS_SUFFIX ".accounts"
 #define SSH_ANCHOR_OPTION " ssh-server keys --anchor "
 #define SSH_PROOF_READERS "# The node proves a login only to the accounts that run the key commands below."
 #define SSH_KEYS_USER "rap-ssh" /* the packages' account for the key command */
@@ -22,5 +24,7 @@ bool ssh_conf_is_of_other_node(const char *data_dir, const char *rap_conf);
 bool ssh_anchor_find(const char *data_dir, const char *rap_conf, char ret[PATH_MAX]);
 /* -ERR_NOT_FOUND: there is none. -ERR_DENIED: also if a user other than root can change it. */
 int ssh_anchor_read(const char *path, struct buf *out, struct errmsg *em);
+/* Reads the account limits beside an anchor, with the same errors. */
+int account_limits_read(const char *anchor, struct buf *out, struct errmsg *em);
 
 #endif

@@ -27,6 +27,7 @@
 #include "wire/gate_key.h"
 #include "wire/limits.h"
 #include "wire/msg.h"
+#include "wire/messages/account_msg.h"
 #include "wire/messages/health_msg.h"
 #include "wire/messages/recording_share.h"
 #include "wire/messages/load_msg.h"
@@ -238,6 +239,7 @@ MSG_DECLARE(op_request, OP_REQUEST_FIELDS)
     X(T, 53, LIST, organization_relays, RELAYS_MAX, 0) /* of bin: config_relay that serves one organization */ \
     X(T, 54, BIN, wireguard, WIREGUARD_CONFIG_MAX_BYTES, 0) /* config_wireguard, for a gateway */ \
     X(T, 55, LIST, probes, CONFIG_PROBES_MAX, 0) /* of bin: config_probe (wire/messages/health_msg.h) */ \
+    X(T, 56, LIST, accounts, CONFIG_ACCOUNTS_MAX, 0) /* of bin: config_account (wire/messages/account_msg.h) */ \
     X(T, 64, LIST, relays, RELAYS_MAX, 0)      /* of bin: config_relay */   \
     X(T, 72, I64, leaf_life_ms, 0, 0)          /* of an authority's own certificate; 0: the default */ \
     X(T, 73, LIST, disabled_keys, 20000, 0)    /* of bin 32: members that are disabled */ \

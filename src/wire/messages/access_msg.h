@@ -209,6 +209,7 @@ enum access_record { RECORD_OFF = 0, RECORD_TRY = 1, RECORD_MUST = 2 };
     X(T, 46, U64, serves_if, 0, 0)      /* enum lease_feature: replaces `serves`, so that a node without one of them refuses the lease */ \
     X(T, 47, U64, features, 0, 0)       /* for the entry node: the `serves_if` of the serving nodes */ \
     X(T, 48, U64, ssh_record, 0, 0)     /* enum access_record, for both ends: the serving node records native SSH sessions */ \
+    X(T, 49, U64, unix_uid, 0, 0)       /* for the serving node: the config_account that +me, +sudo and +GROUP refer to; 0: they mean nothing */ \
     X(T, 60, BIN, identity, LEASE_IDENTITY_MAX, 0) /* for the serving node of a resource with --identity: lease_identity */
 MSG_DECLARE(config_lease, CONFIG_LEASE_FIELDS)
 
