@@ -1,0 +1,14 @@
+/* Ends the processes of personal accounts. */
+#ifndef RAP_AGENT_ACCOUNTS_PROCESSES_H
+#define RAP_AGENT_ACCOUNTS_PROCESSES_H
+
+#include "base/err.h"
+
+enum process_scope {
+    PROCESSES_ALL,    /* with the account's real UID or login UID */
+    PROCESSES_OF_SUDO /* with its login UID and another real UID */
+};
+/* Sends SIGTERM, and SIGKILL half a second later. -ERR_TIMEOUT: a process remains after a second. */
+int processes_end(const uint32_t *uids, size_t count, enum process_scope scope, struct errmsg *em);
+
+#endif
