@@ -1,0 +1,94 @@
+#include "agent/accounts/processes.h"
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "wire/messages/ssh_login.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+/* These have the login UID while they supervise a session or a job, or if the user has restarted them without systemd. */
+#define SERVICES "sshd,sshd-session,sshd-auth,cron,crond,atd,rap"
+#define PASS_MS 20
+#define GRACE_MS 500
+
+struct targets {
+    const uint32_t *uids;
+    size_t count;
+    enum process_scope scope;
+};
+
+/* Replaces `text` with the file, and returns the number after `label`, or -1. */
+static int64_t read_number(const char *dir, const char *name, const char *label, struct buf *text)
+{
+    char path[64];
+    buf_clear(text);
+    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
+    const char *at = file_read(path, text, NULL) == 0 ? strstr(buf_cstr(text), label) : NULL;
+    return at == NULL ? -1 : strtoll(at + strlen(label), NULL, 10);
+}
+
+/* Returns whether the process is a target that has not exited yet. */
+static bool signal_target(const struct targets *t, int64_t pid, int signum, struct buf *text)
+{
+    char dir[32], name[64] = "";
+    (void)snprintf(dir, sizeof dir, "/proc/%lld", (long long)pid);
+    /* If the pid is reused after this, the descriptor still refers to the former process. */
+    const int fd = pid > 1 && pid != getpid() ? open(dir, O_RDONLY | O_CLOEXEC) : -1;
+    if (fd < 0) {
+        return false;
+    }
+    const int64_t login = read_number(dir, "loginuid", "", text);
+    const int64_t real = read_number(dir, "status", "\nUid:", text);
+    (void)sscanf(buf_cstr(text), "Name: %63[^\n]", name);
+    const bool is_left = real != login && !account_list_has(blob_str(SERVICES), blob_str(name));
+    bool found = false;
+    for (size_t i = 0; i < t->count && real >= 0; i++) {
+        found |= t->uids[i] == real ? t->scope == PROCESSES_ALL : t->uids[i] == login && is_left;
+    }
+    if (found) { /* A zombie too, because its other threads may still run. */
+        (void)syscall(SYS_pidfd_send_signal, fd, signum, NULL, 0);
+    }
+    (void)close(fd);
+    return found && strstr(buf_cstr(text), "\nState:\tZ") == NULL;
+}
+
+/* Returns whether a target may remain. */
+static bool signal_targets(const struct targets *t, int signum, uint64_t until_ms)
+{
+    AUTO_BUF(text, 1U << 20);
+    int64_t newest, pid = read_number("/proc/sys/kernel", "ns_last_pid", "", &text);
+    DIR *proc = opendir("/proc");
+    bool remains = proc == NULL;
+    for (const struct dirent *entry; proc != NULL && (entry = readdir(proc)) != NULL;) {
+        remains |= signal_target(t, strtoll(entry->d_name, NULL, 10), signum, &text);
+    }
+    (void)(proc != NULL && closedir(proc));
+    /* A process that keeps forking and exiting is always ahead of the listing, so follow the pids that are newer. */
+    while ((newest = read_number("/proc/sys/kernel", "ns_last_pid", "", &text)) > pid &&
+           clock_mono_ms() < until_ms) {
+        remains |= signal_target(t, ++pid, signum, &text);
+    }
+    return remains || pid != newest;
+}
+
+int processes_end(const uint32_t *uids, size_t count, enum process_scope scope, struct errmsg *em)
+{
+    const struct targets t = {.uids = uids, .count = count, .scope = scope};
+    const uint64_t kill_ms = clock_mono_ms() + GRACE_MS, end_ms = kill_ms + GRACE_MS;
+    int signum = SIGTERM;
+    for (; count > 0 && clock_mono_ms() < kill_ms && signal_targets(&t, signum, kill_ms);
+         signum = 0) {
+        clock_pause_ms(PASS_MS);
+    }
+    while (count > 0 && signal_targets(&t, SIGKILL, end_ms)) {
+        if (clock_mono_ms() >= end_ms) {
+            return errmsg_set(em, -ERR_TIMEOUT, "some processes of personal accounts do not exit");
+        }
+        clock_pause_ms(PASS_MS);
+    }
+    return 0;
+}
