@@ -36,6 +36,17 @@ enum lease_cover lease_grant_cover(const struct lease_grant *grant, const struct
     return grant->ssh_record > use->record ? COVER_NEEDS_RECORDING : COVER_APPLIES;
 }
 
+int64_t lease_grant_end_ms(const struct lease_grant *grant, int64_t now_ms)
+{
+    int64_t end_ms = INT64_MAX;
+    (void)grant_hours_joined(grant->hours, grant->zone_rule, now_ms, &end_ms);
+    end_ms = grant->expires_at_ms != 0 && grant->expires_at_ms < end_ms ? grant->expires_at_ms
+                                                                        : end_ms;
+    return grant->connect_until_ms != 0 && grant->connect_until_ms < end_ms
+               ? grant->connect_until_ms
+               : end_ms;
+}
+
 /* --- the list --- */
 
 bool lease_grants_next(struct mp_list *rest, struct lease_grant *ret)

@@ -28,6 +28,8 @@ enum lease_cover {
 /* Whether one grant applies at now_ms, or why not. */
 enum lease_cover lease_grant_cover(const struct lease_grant *grant, const struct lease_use *use,
                                    int64_t now_ms);
+/* When a grant that applies now stops covering new connections, or INT64_MAX. */
+int64_t lease_grant_end_ms(const struct lease_grant *grant, int64_t now_ms);
 
 /* Removes the next grant from `rest`, and skips those that this version cannot decode. ret points into the list. */
 bool lease_grants_next(struct mp_list *rest, struct lease_grant *ret);

@@ -1,7 +1,6 @@
 #include "agent/accounts/sudo.h"
 
 #include "agent/access/lease_grants.h"
-#include "wire/grant_hours.h"
 
 #include <sys/param.h>
 
@@ -18,14 +17,10 @@ static int64_t lease_sudo_end(const struct config_lease *lease, int64_t now_ms, 
     struct mp_list rest = lease->grants;
     for (struct lease_grant g; lease_grants_next(&rest, &g);) {
         const enum lease_cover cover = lease_grant_cover(&g, &use, now_ms);
-        int64_t until_ms = INT64_MAX;
         if (cover == COVER_OUTSIDE_HOURS) { /* A schedule opens at a full minute. */
             *next_ms = MIN(*next_ms, (now_ms / MINUTE_MS + 1) * MINUTE_MS);
         } else if (cover == COVER_APPLIES) {
-            (void)grant_hours_joined(g.hours, g.zone_rule, now_ms, &until_ms);
-            until_ms = g.expires_at_ms == 0 ? until_ms : MIN(until_ms, g.expires_at_ms);
-            until_ms = g.connect_until_ms == 0 ? until_ms : MIN(until_ms, g.connect_until_ms);
-            end_ms = MAX(end_ms, until_ms);
+            end_ms = MAX(end_ms, lease_grant_end_ms(&g, now_ms));
         }
     }
     /* Without grants, a lease only ever loses accounts, so bisection finds the time. */
