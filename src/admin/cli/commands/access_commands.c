@@ -288,13 +288,16 @@ const struct cli_cmd cli_access_commands[] = {
      "if it has the option command= and --restricted-keys lists its account. The key then works regardless of --login, "
      "so list only accounts whose keys a service such as a Git forge manages.\n\n"
      "The command also records or updates the SSH trust anchor, against which each login is verified.\n\n"
+     "Personal accounts, sudo and groups are off at first, and an omitted option keeps its value. A group such as sudo, "
+     "wheel or docker gives its members root, and the group rap gives them control of the daemon.\n\n"
      "Run the command again after you change the ports, a ForceCommand or a Match block of sshd.",
      CLI_OFFLINE | CLI_HOST, NULL,
      {SSHD_CONFIG_OPTION,
       {"restricted-keys", "LIST", "Accounts whose keys with command= work with --record must, such as git, or none (default: unchanged)",
        false, false},
+      ACCOUNT_OPTIONS,
       {"new-anchor", NULL, "Replace the SSH trust anchor with the root CA and the authorities that the node reports now", false, false}}},
-    {"ssh-server", "off", "", "Disable keyless SSH on this host", NULL, CLI_OFFLINE | CLI_HOST, NULL,
+    {"ssh-server", "off", "", "Disable keyless SSH on this host, and lock its personal accounts", NULL, CLI_OFFLINE | CLI_HOST, NULL,
      {SSHD_CONFIG_OPTION}},
     {"ssh-server", "keys", "USER TYPE KEY", "Authorize a key for keyless SSH (called by sshd)",
      "This is the AuthorizedKeysCommand of sshd. It verifies that a quorum has signed a lease for the account, and that "

@@ -12,6 +12,11 @@
     {"owner-dir", "DIR", "Directory with root.key and root.crt (default: DATA-DIR/owner/CLUSTER-ID)", false, false}
 #define PASSPHRASE \
     {"passphrase-file", "F|-", "File with the passphrase of the root key (or set RAP_OWNER_PASSPHRASE)", false, false}
+#define ACCOUNT_OPTIONS \
+    {"accounts", "on|off", "Allow personal accounts (--login +me) on the host; off locks them all", false, false}, \
+    {"sudo", "on|off", "Allow sudo for personal accounts (--login +sudo)", false, false}, \
+    {"groups", "LIST", "Unix groups that personal accounts may join (--login +GROUP), or none", false, false}, \
+    {"uids", "A-B", "UIDs that personal accounts may have (at first: 70000-99999)", false, false}
 
 /* The function of a command with CLI_SUBNETS or CLI_NAMES. Other systems than Linux do not link it. */
 #define WITH_TUN(run) (OS_HAS_TUN ? (run) : NULL)

@@ -106,6 +106,7 @@ struct server {
     char data_dir[PATH_MAX], anchor[PATH_MAX + 16];
     bool is_service; /* The node is the packaged service, whose key command needs no options. */
     const char *restricted_line; /* from restricted_accounts_choose */
+    struct host_accounts accounts;
 };
 
 int sshd_find_config(struct cli *c, bool on, char ret[PATH_MAX])
@@ -226,6 +227,9 @@ static int put_file(const struct server *s, struct buf *out, struct errmsg *em)
     buf_add_str(out, "# Created by `rap ssh-server on`, removed by `rap ssh-server off`.\n# For "
                      "connections from this host's node, grants determine the allowed "
                      "logins.\n" SSH_PROOF_READERS "\n");
+    if (s->accounts.opted_in) {
+        host_accounts_put_match(out);
+    }
     if (rc == 0) {
         rc = put_users(s, &all, out, em);
     }
@@ -271,7 +275,7 @@ static int update_anchor(struct cli *c, const struct server *s, const char *rap_
         return CLI_OK;
     }
     if (!exists && !is_other_node && rap_conf[0] != '\0' &&
-        strstr(rap_conf, SSH_ANCHOR_OPTION) == NULL) {
+        strstr(rap_conf, SSH_ANCHOR_OPTION) == NULL && !s->accounts.limits.accounts) {
         cli_note(c, SSHD_UNVERIFIED ": %s", em.text);
         return CLI_OK;
     }
@@ -338,6 +342,10 @@ static int write_file(const struct server *s, struct sshd_settings *ret,
 
 static int say(struct cli *c, const struct server *s, bool on, bool reloaded)
 {
+    const struct account_limits *limits = &s->accounts.limits;
+    char groups[SSH_LOGINS_MAX_BYTES + 1], uids[PERSONAL_UIDS_MAX_BYTES + 1];
+    text_copy(groups, sizeof groups, limits->groups.len > 0 ? limits->groups : blob_str("none"));
+    text_copy(uids, sizeof uids, limits->uids);
     if (c->json && strcmp(c->cmd->noun, "join") == 0) {
         return CLI_OK; /* That command prints a document of its own. */
     }
@@ -350,12 +358,20 @@ static int say(struct cli *c, const struct server *s, bool on, bool reloaded)
         mp_doc_bool(&b.w, &b.d, "reloaded", reloaded);
         mp_doc_bool(&b.w, &b.d, "verified",
                     on && stat(s->anchor, &anchor) == 0 && anchor.st_size > 0);
+        mp_doc_str(&b.w, &b.d, "accounts", limits->accounts ? "on" : "off");
+        mp_doc_str(&b.w, &b.d, "sudo", limits->sudo ? "on" : "off");
+        mp_doc_str(&b.w, &b.d, "groups", groups);
+        mp_doc_str(&b.w, &b.d, "uids", limits->accounts ? uids : NULL);
         out_doc(c, util_body_end(&b));
         util_body_fini(&b);
         return CLI_OK;
     }
     fprintf(c->out, "%s %s%s.\n", on ? "Wrote" : "Removed", s->file,
             reloaded ? " and reloaded sshd" : "");
+    if (limits->accounts) {
+        fprintf(c->out, "Personal accounts are on: sudo %s, groups %s, UIDs %s.\n",
+                limits->sudo ? "on" : "off", groups, uids);
+    }
     if (!reloaded) {
         cli_note(c,
                  "sshd was not reloaded because it is stopped or socket-activated; if it is "
@@ -375,8 +391,11 @@ int cli_run_ssh_server_on(struct cli *c)
     struct sshd_settings now;
     struct errmsg em = ERRMSG_INIT;
     AUTO_BUF(restricted, CONFIG_MAX);
+    AUTO_BUF(limits, ACCOUNT_LIMITS_MAX);
+    s.accounts = (struct host_accounts){.anchor = s.anchor, .stored = &limits};
     int rc;
     if ((rc = find_server(c, true, &s)) != CLI_OK ||
+        (rc = host_accounts_choose(c, &s.accounts)) != CLI_OK ||
         (rc = restricted_accounts_choose(c, s.config, &restricted)) != CLI_OK) {
         return rc;
     }
@@ -392,6 +411,10 @@ int cli_run_ssh_server_on(struct cli *c)
     struct errmsg no_recording = ERRMSG_INIT;
     rc = write_file(&s, &now, &no_recording, &em);
     rc = rc != 0 ? rc : sshd_set_mark(s.config, s.mark, &em);
+    /* The limits come last, so the helper never sees those of a command that fails. */
+    if (rc == 0 && s.accounts.opted_in) {
+        rc = host_accounts_save(c, &s.accounts, &em);
+    }
     if (rc != 0 && was_on) { /* people may have no other way in */
         (void)file_write_atomic(s.file, buf_blob(&before), 0644, NULL);
         (void)sshd_set_mark(s.config, s.mark, NULL);
@@ -425,7 +448,7 @@ int cli_run_ssh_server_on(struct cli *c)
 
 int cli_run_ssh_server_off(struct cli *c)
 {
-    struct server s;
+    struct server s = {.is_service = false};
     struct sshd_settings now;
     struct errmsg em = ERRMSG_INIT;
     int rc = find_server(c, false, &s);

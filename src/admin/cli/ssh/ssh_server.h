@@ -5,6 +5,7 @@
 #include "admin/cli/cli_priv.h"
 #include "admin/cli/ssh/sshd_settings.h"
 #include "package/ssh_anchor_file.h"
+#include "wire/messages/account_msg.h"
 
 #include <limits.h>
 #include <pwd.h>
@@ -77,6 +78,20 @@ int sshd_check_pam(struct errmsg *em);
 bool sshd_has_recorded(const char *data_dir);
 /* A check of `rap doctor`, as sshd_check. */
 int sshd_recording_check(const struct cli *c, struct cli_check *ret);
+
+/* --- account_options.c: personal accounts. Functions without `em` return an exit code. --- */
+struct host_accounts {
+    const char *anchor;
+    struct buf *stored; /* the caller's, for the file that `limits` points into */
+    struct account_limits limits;
+    bool opted_in; /* now or earlier */
+};
+/* Applies the options to `limits`. Values that pass need no quotes in a shell. */
+int account_options_parse(struct cli *c, struct account_limits *limits);
+/* Applies the options to the stored limits, checks them against this host, and changes no file. */
+int host_accounts_choose(struct cli *c, struct host_accounts *h);
+void host_accounts_put_match(struct buf *out);
+int host_accounts_save(const struct cli *c, struct host_accounts *h, struct errmsg *em);
 
 /* --- restricted_accounts.c: `rap ssh-server on --restricted-keys` --- */
 bool restricted_accounts_include(const char *config, const char *account);

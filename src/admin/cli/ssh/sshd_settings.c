@@ -16,15 +16,15 @@
 #define UNREADABLE(...) errmsg_set(em, -ERR_IO, "cannot read the output of `sshd -T`: " __VA_ARGS__)
 
 const struct sshd_requirement sshd_recording_requirements[] = {
-    {"AuthorizedKeysFile", "none", false},
-    {"TrustedUserCAKeys", "none", false},
-    {"PasswordAuthentication", "no", false},
-    {"KbdInteractiveAuthentication", "no", false},
-    {"HostbasedAuthentication", "no", false},
-    {"GSSAPIAuthentication", "no", true},
-    {"PermitUserRC", "no", false},
-    {"PermitTunnel", "no", false},
-    {NULL, NULL, false},
+    {"AuthorizedKeysFile", "none", false, true},
+    {"TrustedUserCAKeys", "none", false, true},
+    {"PasswordAuthentication", "no", false, true},
+    {"KbdInteractiveAuthentication", "no", false, true},
+    {"HostbasedAuthentication", "no", false, true},
+    {"GSSAPIAuthentication", "no", true, true},
+    {"PermitUserRC", "no", false, false},
+    {"PermitTunnel", "no", false, false},
+    {NULL, NULL, false, false},
 };
 
 /* --- the output --- */

@@ -26,6 +26,7 @@ struct sshd_settings {
 struct sshd_requirement {
     const char *keyword, *value;
     bool optional; /* an sshd that is built without the feature does not print it */
+    bool is_login; /* It disables a login method. These come first. */
 };
 extern const struct sshd_requirement sshd_recording_requirements[];
 
