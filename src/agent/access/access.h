@@ -69,6 +69,7 @@ struct access_config {
     /* Receives what a connection to a resource of this node has shown (login_failures.h). May be NULL. */
     void (*note_outcome)(void *data, const struct uuid *resource_id, const struct uuid *lease_id,
                          const struct serving_outcome *outcome);
+    void (*accounts_changed)(void *data); /* The account_link may have changed. May be NULL. */
 };
 
 struct access_counts {
@@ -79,11 +80,21 @@ struct access_counts {
     uint64_t reports;           /* that no authority has heard of yet */
 };
 
+/* What the node knows about the host's personal accounts and their helper (wire/messages/account_msg.h). */
+struct account_link {
+    bool has_limits;              /* Keyless SSH is on, and the host has a limits file. */
+    struct account_limits limits; /* from that file; zeros if it is absent or invalid */
+    struct account_status status; /* the last one, also after the helper has stopped; or zeros */
+    struct buf limits_bytes, status_bytes;
+    bool is_reachable; /* The helper has answered on the current connection. */
+};
+
 int access_open(const struct access_config *cfg, struct access **ret, struct errmsg *em);
 /* A newer configuration is in force: what it does not list any more ends. */
 void access_config_changed(struct access *a);
 /* Desktops behind this node that browsers show (agent/desktop/adapter.h). */
 struct adapters *access_desks(struct access *a);
+const struct account_link *access_accounts(const struct access *a);
 void access_counts(const struct access *a, struct access_counts *ret);
 /* cb on a later turn; a is freed when it returns. */
 void access_close(struct access *a, void (*cb)(void *data), void *data);

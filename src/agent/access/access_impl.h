@@ -189,6 +189,10 @@ struct access {
     struct verified_servers verified_servers;
     LIST_HEAD(, target_lookup) lookups; /* in progress */
     LIST_HEAD(, ssh_account_lookup) account_lookups;
+    struct account_link accounts;
+    struct frame_pipe *helper;               /* to rap-accounts; may be NULL */
+    bool awaits_status;                      /* The helper has not answered the last proof. */
+    uint64_t proof_version, proof_ms;        /* of that proof */
     LIST_HEAD(, cancellation) cancellations; /* of database statements */
     struct adapters *desks;                  /* that browsers show */
     unsigned open; /* things that end later: the last one out frees it all */

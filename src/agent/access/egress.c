@@ -652,6 +652,7 @@ static void look_at_waiting(struct access *a, uint64_t now_ms)
 
 void egress_recheck(struct access *a)
 {
+    account_link_update(a);
     leases_refresh(&a->leases, a->cfg.config(a->cfg.data));
     look_at_waiting(a, clock_mono_ms());
     egress_check_sessions(a);

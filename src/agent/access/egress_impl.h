@@ -281,6 +281,9 @@ void egress_give_up_hold(struct session *s);
 /* Call before a stream ends. */
 void egress_abandon_tentative(struct stream *st);
 
+/* ssh_account.c: reads the limits, connects to the helper, and sends the configuration unless the helper has it or is busy. */
+void account_link_update(struct access *a);
+
 /* egress_keep.c */
 void egress_leave(struct access *a);
 void egress_take(struct access *a);

@@ -31,6 +31,9 @@ static void serving_close(struct access *a)
 {
     egress_withdraw(a);
     egress_close(a);
+    if (a->helper != NULL) {
+        frame_pipe_abort(a->helper);
+    }
 }
 
 static void serving_release(struct access *a)
@@ -40,6 +43,8 @@ static void serving_release(struct access *a)
     login_history_fini(&a->login_history);
     adapters_fini(a->desks);
     free(a->desks);
+    buf_fini(&a->accounts.limits_bytes);
+    buf_fini(&a->accounts.status_bytes);
 }
 
 const struct access_serving access_serving = {.open = serving_open,
@@ -60,4 +65,9 @@ const struct access_serving access_serving = {.open = serving_open,
 struct adapters *access_desks(struct access *a)
 {
     return a->desks;
+}
+
+const struct account_link *access_accounts(const struct access *a)
+{
+    return &a->accounts;
 }

@@ -1,6 +1,9 @@
 #include "agent/access/ssh_account.h"
 
 #include "agent/access/session_recording.h"
+#include "agent/update/ssh_anchor.h"
+#include "base/clock.h"
+#include "base/os/local.h"
 #include "base/share.h"
 #include "base/text.h"
 #include "base/thread.h"
@@ -12,6 +15,7 @@
 
 #define ACCOUNT_LOOKUPS_MAX 64
 #define PASSWD_ENTRY_MAX 16384
+#define PROOF_RETRY_MS 5000 /* The helper may accept a rejected proof after root has replaced the anchor. */
 
 enum ssh_keyless ssh_keyless_at(const struct access *a, const struct addr *peer)
 {
@@ -122,5 +126,88 @@ void ssh_account_cancel(struct ssh_account_lookup *l)
 {
     if (l != NULL) {
         l->cb = NULL;
+    }
+}
+
+/* --- the helper for personal accounts --- */
+
+static void announce_accounts(const struct access *a)
+{
+    if (a->cfg.accounts_changed != NULL && !a->closing) {
+        a->cfg.accounts_changed(a->cfg.data);
+    }
+}
+
+/* Returns whether the bytes differ from the kept ones. `msg` points into the copy, and is zero if that is invalid. */
+static bool keep_message(const struct msg_desc *desc, struct blob bytes, struct buf *kept,
+                         void *msg)
+{
+    const bool differs = !blob_equal(bytes, buf_blob(kept));
+    buf_fini(kept);
+    buf_init(kept, ACCOUNT_STATUS_MAX);
+    buf_add(kept, bytes.data, bytes.len);
+    if (msg_decode(desc, MSG_LENIENT, buf_blob(kept), msg) != 0) {
+        memset(msg, 0, desc->size);
+    }
+    return differs;
+}
+
+static void on_account_status(void *data, struct blob frame)
+{
+    struct access *a = data;
+    (void)keep_message(&account_status_desc, frame, &a->accounts.status_bytes, &a->accounts.status);
+    a->accounts.is_reachable = true;
+    a->awaits_status = false;
+    announce_accounts(a);
+    account_link_update(a);
+    egress_tick(a, clock_mono_ms()); /* Logins may wait for this status. */
+}
+
+static void on_helper_closed(void *data, int rc)
+{
+    struct access *a = data;
+    (void)rc;
+    free(a->helper);
+    a->helper = NULL;
+    a->accounts.is_reachable = a->awaits_status = false;
+    a->proof_version = 0;
+    announce_accounts(a);
+    access_release(a);
+}
+
+static bool helper_is_behind(const struct access *a, const struct config *c)
+{
+    const struct account_status *status = &a->accounts.status;
+    return status->epoch != c->body.epoch || status->config_version < c->body.config_version;
+}
+
+void account_link_update(struct access *a)
+{
+    static const struct frame_pipe_vtab vtab = {on_account_status, on_helper_closed, NULL};
+    struct account_link *l = &a->accounts;
+    const struct config *c = a->cfg.config(a->cfg.data);
+    char anchor[PATH_MAX];
+    AUTO_BUF(limits, ACCOUNT_LIMITS_MAX);
+    AUTO_BUF(proof, SSH_PROOF_MAX);
+    l->has_limits = ssh_anchor_in_use(a->cfg.member->data_dir, anchor) &&
+                    account_limits_read(anchor, &limits, NULL) != -ERR_NOT_FOUND;
+    if (keep_message(&account_limits_desc, buf_blob(&limits), &l->limits_bytes, &l->limits)) {
+        announce_accounts(a);
+    }
+    const int fd = l->has_limits && a->helper == NULL ? os_local_open(ACCOUNTS_SOCKET, 0) : -1;
+    if (fd >= 0) {
+        a->helper = xcalloc(1, sizeof *a->helper);
+        CHECK(uv_pipe_init(a->cfg.loop, &a->helper->pipe, 0) == 0);
+        CHECK(uv_pipe_open(&a->helper->pipe, fd) == 0);
+        frame_pipe_start(a->helper, &vtab, a, ACCOUNT_STATUS_MAX);
+        access_hold(a);
+    }
+    if (a->helper != NULL && !a->awaits_status && c != NULL &&
+        (a->proof_version != c->body.config_version ||
+         (helper_is_behind(a, c) && clock_mono_ms() - a->proof_ms >= PROOF_RETRY_MS)) &&
+        ssh_proof_build(a->cfg.member, buf_blob(&c->bytes), &proof, NULL) == 0) {
+        a->awaits_status = frame_pipe_send(a->helper, buf_blob(&proof)) == 0;
+        a->proof_version = c->body.config_version;
+        a->proof_ms = clock_mono_ms();
     }
 }

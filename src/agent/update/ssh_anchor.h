@@ -48,6 +48,8 @@ int ssh_proof_build(struct member *m, struct blob signed_config, struct buf *out
                     struct errmsg *em);
 /* Builds the proof of a stopped node from its files. -ERR_BUSY: the node runs. */
 int ssh_proof_load(const char *data_dir, struct buf *out, struct errmsg *em);
+/* Finds the anchor of this node's key command. False: keyless SSH is off, or the command has no anchor. */
+bool ssh_anchor_in_use(const char *data_dir, char ret[PATH_MAX]);
 /* Whether sshd runs the key command as this user. Other local users may not read the configuration. */
 bool ssh_proof_is_for(const char *data_dir, uid_t uid);
 

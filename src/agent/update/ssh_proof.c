@@ -87,6 +87,14 @@ static bool read_sshd_drop_in(const char *data_dir, struct buf *out)
     return rc == 0;
 }
 
+bool ssh_anchor_in_use(const char *data_dir, char ret[PATH_MAX])
+{
+    AUTO_BUF(text, SSHD_DROP_IN_MAX);
+    return ssh_server_mark_is_set(data_dir) && read_sshd_drop_in(data_dir, &text) &&
+           !ssh_conf_is_of_other_node(data_dir, buf_cstr(&text)) &&
+           ssh_anchor_find(data_dir, buf_cstr(&text), ret);
+}
+
 /* The name ends at the first white space or quote. */
 static bool user_has_id(const char *text, uid_t uid)
 {
