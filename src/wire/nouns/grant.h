@@ -77,6 +77,8 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
         "The option --login applies to hosts on which `rap ssh-server on` has enabled keyless SSH. The options --db-role and "
         "--kube-group apply to resources that have a credential. By default, a user gets the Unix account with the user's "
         "own name, the first database role of the secret, and no Kubernetes group.\n\n"
+        "In --login, +me is the user's personal account, which a host creates at the first login. The name +sudo gives that "
+        "account sudo, and +GROUP adds it to a Unix group.\n\n"
         "In a grant that has neither --db-role nor --kube-group, --login also names roles and groups. With a wildcard or "
         "labels, root and postgres name only Unix accounts.\n\n"
         "A schedule ends with a time zone, which follows daylight saving time, or with a fixed offset such as +01:00. "

@@ -34,7 +34,8 @@ static int find_checked_accounts(struct db *state, const char *resource_id,
     while ((rc = db_step(st)) == 1) {
         struct blob rest = blob_str(db_col_text(st, "ssh_logins")), account;
         while (count < PROBE_ACCOUNTS_MAX && account_list_next(&rest, &account)) {
-            if (ssh_login_is_valid(account) && !account_list_has(blob_str(ret), account)) {
+            if (ssh_login_is_valid(account) && account.data[0] != '+' &&
+                !account_list_has(blob_str(ret), account)) {
                 count += account_list_add(ret, SSH_LOGINS_MAX_BYTES, account);
             }
         }

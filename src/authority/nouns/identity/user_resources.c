@@ -98,18 +98,8 @@ static int put_status(const struct page *page, const char *id, struct mp_doc *d)
     return resource_put_status(page->fsm, id, buf_blob(&check), page->w, d);
 }
 
-/* Only the sshd of a serving node itself asks that node about a login. */
-static bool is_on_serving_node(struct blob target)
-{
-    char host[RESOURCE_REF_MAX_BYTES + 1];
-    protocol_target_host(target, host);
-    return strcmp(host, "localhost") == 0 || (strncmp(host, "127.", strlen("127.")) == 0 &&
-                                              host[strspn(host, "0123456789.")] == '\0');
-}
-
 /* Adds what the serving nodes have reported. A node of an earlier release does not report whether keyless SSH is on. */
-static int put_observations(const struct page *page, const struct access_entry *e,
-                            struct blob target, struct mp_doc *d)
+static int put_observations(const struct page *page, const struct access_entry *e, struct mp_doc *d)
 {
     const char *id = e->facts.resource.id;
     if (fsm_level(page->fsm) < LEVEL_RESOURCE_CHECKS) {
@@ -127,7 +117,7 @@ static int put_observations(const struct page *page, const struct access_entry *
     int rc = db_step(st);
     if (rc == 1 && strcmp(e->protocol, "ssh") == 0) {
         access_put_text(page->w, d, "keyless_ssh",
-                        is_on_serving_node(target) ? db_col_text(st, "keyless") : "unavailable");
+                        e->facts.resource.is_remote ? "unavailable" : db_col_text(st, "keyless"));
     }
     if (rc == 1) {
         rc = put_status(page, id, d);
@@ -169,7 +159,7 @@ static int put_resource(void *data, const struct access_entry *e)
         put_labels(db_col_text(st, "labels"), w, &d);
         mp_doc_int(w, &d, "open", db_col_int(st, "open"));
         put_address(e, target, w, &d);
-        rc = put_observations(page, e, target, &d);
+        rc = put_observations(page, e, &d);
         if (r->kind == RESOURCE_KUBERNETES) {
             mp_doc_bool(w, &d, "impersonates", true);
         }

@@ -4,6 +4,7 @@
 #include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/summary.h"
+#include "wire/personal_account.h"
 
 #define FAILED_TESTS_MAX 200
 
@@ -188,7 +189,10 @@ static bool every_grant_has(const struct access_state *s, const struct access_de
 static bool can_be_granted(const struct access_case *c, const char *account)
 {
     const struct blob name = blob_str(account);
-    if (strchr(".@+", account[0]) != NULL) {
+    if (account[0] == '+') {
+        return c->resource.kind == RESOURCE_SSH && personal_group_is_valid(blob_str(account + 1));
+    }
+    if (strchr(".@", account[0]) != NULL) {
         return false;
     }
     if (c->resource.kind == RESOURCE_SSH) {

@@ -131,6 +131,15 @@ static enum resource_kind read_resource_kind(struct db_stmt *row)
                                                                           : RESOURCE_OTHER;
 }
 
+/* Only the sshd of a serving node itself asks that node about a login. */
+static bool is_on_serving_node(struct blob target)
+{
+    char host[RESOURCE_REF_MAX_BYTES + 1];
+    protocol_target_host(target, host);
+    return strcmp(host, "localhost") == 0 || (strncmp(host, "127.", strlen("127.")) == 0 &&
+                                              host[strspn(host, "0123456789.")] == '\0');
+}
+
 void candidates_read_resource(struct db_stmt *row, struct access_resource *ret)
 {
     text_copy(ret->id, sizeof ret->id, blob_str(db_col_text(row, "id")));
@@ -140,12 +149,14 @@ void candidates_read_resource(struct db_stmt *row, struct access_resource *ret)
     ret->record = read_record(row, "record");
     ret->is_postgres = protocol_family(blob_str(db_col_text(row, "protocol"))) == FAMILY_POSTGRES;
     ret->self_service = db_col_int(row, "self_service") != 0;
+    ret->is_remote = !is_on_serving_node(blob_str(db_col_text(row, "target_ref")));
 }
 
 void candidates_read_user(struct db_stmt *row, struct access_subject *ret)
 {
     text_copy(ret->own_account, sizeof ret->own_account, blob_str(db_col_text(row, "account")));
     ret->disabled = strcmp(db_col_text(row, "status"), "disabled") == 0;
+    ret->is_local_user = db_col_int(row, "is_local") != 0;
 }
 
 /* --- one subject and one resource --- */
@@ -164,8 +175,10 @@ int candidates_load_resource(struct db *db, const char *id, struct access_resour
 
 int candidates_load_user(struct db *db, const char *id, struct access_subject *ret)
 {
-    struct db_stmt *st = fsm_select(
-        db, "SELECT status, " OWN_SSH_LOGIN("?1") " AS account FROM admin_users WHERE id = ?1", id);
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT status, " IS_LOCAL_USER ", " OWN_SSH_LOGIN(
+                                        "?1") " AS account FROM admin_users u WHERE id = ?1",
+                                    id);
     const int rc = db_step(st);
     if (rc == 1) {
         candidates_read_user(st, ret);
@@ -212,6 +225,7 @@ static int load_subject(struct db *db, const struct access_pair *pair, struct ac
             rc = candidates_load_user(db, pair->subject_id, subject);
             return rc != 0 ? rc : load_grants(db, CANDIDATES(FSM_SUBJECTS_OF_USER("?1")), pair, r);
         case SUBJECT_TEAM:
+            subject->is_local_user = true;
             text_copy(subject->own_account, sizeof subject->own_account,
                       blob_str(ACCOUNT_OF_MEMBER));
             return load_grants(db, CANDIDATES("(SELECT 'team' AS kind, ?1 AS id) w"), pair, r);

@@ -8,7 +8,9 @@
 /* The columns depend on the level, which the evaluator's input must not: a caller could get it wrong, and lose a term. */
 #define GRANT_COLUMNS "g.*"
 
-#define RESOURCE_COLUMNS "r.id, r.organization_id, r.protocol, r.record, r.self_service, r.has_roles"
+#define RESOURCE_COLUMNS "r.id, r.organization_id, r.protocol, r.record, r.self_service, r.has_roles, r.target_ref"
+/* Of the user u. A guest's login has a colon. */
+#define IS_LOCAL_USER "instr(u.login, ':') = 0 AS is_local"
 
 /* The caller frees ret->memory, also after an error. */
 int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_grant *ret);

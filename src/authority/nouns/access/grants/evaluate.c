@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "wire/grant_hours.h"
+#include "wire/personal_account.h"
 
 #include <stdlib.h>
 
@@ -22,6 +23,21 @@ bool resource_has_roles(enum resource_kind kind)
     return kind == RESOURCE_KUBERNETES || kind == RESOURCE_DATABASE;
 }
 
+bool resource_has_personal_accounts(const struct access_resource *r)
+{
+    return r->kind == RESOURCE_SSH && !r->self_service && !r->is_remote;
+}
+
+bool logins_have_personal_term(struct blob logins)
+{
+    for (struct blob name; account_list_next(&logins, &name);) {
+        if (personal_term_of(name) != PERSONAL_TERM_NONE) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* An organization administrator can log in with a code that they made for a user, but cannot grant SSH accounts. A device that is
  * limited to an organization therefore opens none. Nor does a WireGuard device, whose gateway could put its own SSH key into the
  * request. A grant for several resources can also name groups and roles that must not reach sshd. */
@@ -35,9 +51,11 @@ static void find_ssh_accounts(const struct access_case *c, const struct access_d
     if (p->grant->ssh_logins[0] == '\0') {
         text_copy(p->accounts, sizeof p->accounts, blob_str(c->subject.own_account));
     }
+    const bool personal = c->subject.is_local_user && resource_has_personal_accounts(&c->resource);
     for (struct blob rest = blob_str(p->grant->ssh_logins), name;
          account_list_next(&rest, &name);) {
-        if (ssh_login_is_valid(name)) {
+        if (ssh_login_is_valid(name) &&
+            (personal || personal_term_of(name) == PERSONAL_TERM_NONE)) {
             (void)account_list_add(p->accounts, SSH_LOGINS_MAX_BYTES, name);
         }
     }
@@ -58,7 +76,8 @@ void access_find_roles(unsigned role_terms, struct blob logins, struct blob opti
         return;
     }
     for (struct blob name; account_list_next(&names, &name);) {
-        if (separate || (role_terms & ROLE_TERM_NO_SUPERUSER) == 0 || !is_superuser(name)) {
+        if (personal_term_of(name) == PERSONAL_TERM_NONE &&
+            (separate || (role_terms & ROLE_TERM_NO_SUPERUSER) == 0 || !is_superuser(name))) {
             (void)account_list_add(ret, SSH_LOGINS_MAX_BYTES, name);
         }
     }
@@ -77,11 +96,14 @@ static void find_accounts(const struct access_case *c, const struct access_devic
 }
 
 /* A grant without roles gives a database's default role, unless it has --db-role none. The other exception is a wildcard grant
- * with --login root --record must, which gave that role in no release. */
+ * with --login root --record must, which gave that role in no release. A grant with a + name is meant for hosts. */
 static bool withholds_default_role(const struct access_grant *g)
 {
     if ((g->role_terms & ROLE_TERM_SEPARATE) != 0) {
         return strcmp(g->db_roles, "none") == 0;
+    }
+    if (logins_have_personal_term(blob_str(g->ssh_logins))) {
+        return true;
     }
     return (g->role_terms & ROLE_TERM_NO_SUPERUSER) != 0 && g->record == RECORD_MUST &&
            g->ssh_logins[0] != '\0' && strcmp(g->ssh_logins, "none") != 0;

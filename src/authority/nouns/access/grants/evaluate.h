@@ -22,6 +22,7 @@ struct access_subject {
     /* The account that a grant without --login opens; "" if the subject has none. */
     char own_account[NAME_MAX_BYTES + 1];
     bool disabled;
+    bool is_local_user; /* or a service account, but neither a guest nor a node */
 };
 
 enum resource_kind {
@@ -42,7 +43,11 @@ struct access_resource {
     enum access_record record;
     bool self_service;
     bool is_postgres; /* nodes of release 0.2.0 can log in to it, with the default role */
+    bool is_remote;   /* its target is not on the serving node's loopback interface */
 };
+/* Whether +me, +sudo and +GROUP mean anything there. */
+bool resource_has_personal_accounts(const struct access_resource *r);
+bool logins_have_personal_term(struct blob logins);
 
 /* The options of a grant that apply to resources with roles. Below level 31 they had no such meaning, so a grant of that time has
  * neither bit until the option is set again. */

@@ -1,6 +1,7 @@
 /* Checks and stores the terms of a grant. */
 #include "authority/nouns/access/grants/grant_terms.h"
 
+#include "authority/nouns/access/grants/grant_personal.h"
 #include "authority/nouns/access/grants/grant_presence.h"
 #include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_rules.h"
@@ -13,6 +14,7 @@
 #include "authority/nouns/identity/organization.h"
 #include "authority/state/fsm_person.h"
 #include "wire/messages/ssh_login.h"
+#include "wire/personal_account.h"
 #include "wire/protocol.h"
 
 /* The result is "" for a pattern. */
@@ -49,15 +51,15 @@ static int check_role(struct fsm_ctx *x, const char *option, enum protocol_famil
         !(is_database && memchr(name.data, ':', name.len) != NULL)) {
         return 0;
     }
-    return fsm_refuse(x, -ERR_INVALID, WHY_NEW(grant_role_invalid),
-                      "%s must be none or a list of %s, and \"%.*s\" is not a valid name: the "
-                      "limit is 64 letters, digits and . _ - @ + $ /%s",
-                      option,
-                      is_database ? "database roles such as readonly,app"
-                      : family == FAMILY_KUBERNETES
-                          ? "Kubernetes groups such as viewers,team:dev"
-                          : "Unix accounts, Kubernetes groups or database roles",
-                      (int)name.len, (const char *)name.data, is_database ? "" : " :");
+    return fsm_refuse(
+        x, -ERR_INVALID, WHY_NEW(grant_role_invalid),
+        "%s must be none or a list of %s, and \"%.*s\" is not a valid name: the "
+        "limit is 64 letters, digits and . _ - @ + $ /%s, and a name cannot start with . - @ or +",
+        option,
+        is_database                   ? "database roles such as readonly,app"
+        : family == FAMILY_KUBERNETES ? "Kubernetes groups such as viewers,team:dev"
+                                      : "Unix accounts, Kubernetes groups or database roles",
+        (int)name.len, (const char *)name.data, is_database ? "" : " :");
 }
 
 /* "dev,root". From level 31, a pattern can cover resources of every kind, and the evaluator keeps other names from sshd. */
@@ -76,7 +78,10 @@ static int check_logins(struct fsm_ctx *x, const struct grant_create *b, const c
             continue;
         }
         const struct blob name = blob_of(text.data + from, i - from);
-        if (has_roles) {
+        if (x->v->level >= LEVEL_PERSONAL_ACCOUNTS && family == FAMILY_OTHER &&
+            personal_term_of(name) != PERSONAL_TERM_NONE) {
+            rc = grant_personal_check(x, b, name);
+        } else if (has_roles) {
             rc = check_role(x, "--login", family, name);
         } else if (!is_login(x->v->level, name)) {
             return fsm_refuse(
@@ -84,7 +89,7 @@ static int check_logins(struct fsm_ctx *x, const struct grant_create *b, const c
                 WHY(grant_login_invalid, (int)(i - from), (const char *)text.data + from),
                 "--login must be none or a list of Unix accounts such as dev,root, and \"%.*s\" is "
                 "not a valid account name: the limit is 64 letters, digits and . _ - @ +, with an "
-                "optional DOMAIN\\ in front",
+                "optional DOMAIN\\ in front, and a name cannot start with . - @ or +",
                 (int)(i - from), (const char *)text.data + from);
         }
         from = i + 1;
@@ -420,6 +425,7 @@ int grant_terms_check(struct fsm_ctx *x, const struct grant_create *b, enum gran
     if (rc != 0 || (rc = check_role_options(x, b, ret->resource, change)) != 0 ||
         (rc = load_protocol(x, ret->resource, protocol)) != 0 ||
         (rc = grant_presence_check(x, b, protocol)) != 0 ||
+        (rc = grant_personal_warn(x, b, ret->resource)) != 0 ||
         (rc = grant_check_unique(x, b, ret, change)) != 0) {
         return rc;
     }

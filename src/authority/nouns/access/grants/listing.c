@@ -269,8 +269,8 @@ int access_each_resource(struct db *db, const char *user_id, const struct access
     " || name FROM nodes WHERE id = g.subject_id) WHEN 'group' THEN (SELECT 'group:' || name FROM" \
     " node_groups WHERE id = g.subject_id) WHEN 'network' THEN (SELECT 'network:' || name FROM"   \
     " organization_resources WHERE id = g.subject_id) END) AS name, coalesce(u.id, g.subject_id)" \
-    " AS id, u.status, iif(?3, " OWN_SSH_LOGIN("u.id") ", NULL) AS account, g.id AS grant_id"     \
-    " FROM (SELECT id,"                                                                           \
+    " AS id, u.status, iif(?3, " OWN_SSH_LOGIN("u.id") ", NULL) AS account, g.id AS grant_id,"    \
+    IS_LOCAL_USER " FROM (SELECT id,"                                                             \
     " subject_kind, subject_id FROM access_grants WHERE resource_id = ?1 UNION ALL SELECT g.id,"  \
     " g.subject_kind, g.subject_id FROM organization_resources r CROSS JOIN access_grants g ON"   \
     " g.pattern IS NOT NULL AND g.organization_id = r.organization_id AND r.name GLOB g.pattern"  \

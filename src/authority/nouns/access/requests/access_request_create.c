@@ -3,6 +3,7 @@
 
 #include "authority/nouns/access/requests/request_rules.h"
 #include "authority/state/command.h"
+#include "wire/personal_account.h"
 
 int access_request_check_reason(struct fsm_ctx *x, struct blob reason)
 {
@@ -164,6 +165,12 @@ static int check_arguments(struct fsm_ctx *x, const struct access_request_create
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(access_account_invalid),
                           "a request takes one account, role or group; omit the option to request "
                           "all of the grant");
+    }
+    if (x->v->level >= LEVEL_PERSONAL_ACCOUNTS &&
+        personal_term_of(b->account) == PERSONAL_TERM_GROUP) {
+        return fsm_refuse(x, -ERR_INVALID, WHY_NEW(access_unix_group_not_requestable),
+                          "a Unix group cannot be requested, because a running process would keep "
+                          "it afterwards; request +sudo, or ask an administrator for a grant");
     }
     return access_request_check_reason(x, b->reason);
 }
