@@ -155,7 +155,7 @@ if(RAP_TESTS)
   # Everything that the end-to-end tests run.
   add_custom_target(e2e_programs)
   add_dependencies(e2e_programs installed diskfault nftfault netprobe clockskew heard shadow stocklimits attacker badrelease idleleader
-                   hostilefront link_emulator sandboxprobe tokenfault)
+                   hostilefront link_emulator mock_quorum sandboxprobe tokenfault)
 
   # Everything that ctest runs.
   add_custom_target(test_programs)

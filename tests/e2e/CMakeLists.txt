@@ -17,6 +17,10 @@ add_executable(hostilefront hostilefront.c ${main_sources} ${CMAKE_SOURCE_DIR}/s
 target_link_libraries(hostilefront PRIVATE rap_node rap_authority)
 target_include_directories(hostilefront PRIVATE ${CMAKE_BINARY_DIR})
 target_link_options(hostilefront PRIVATE -Wl,--wrap=http_run)
+# Authorities that sign whatever a test asks for (account_helper_tests.py).
+add_executable(mock_quorum mock_quorum.c)
+target_link_libraries(mock_quorum PRIVATE rap_testlib)
+target_include_directories(mock_quorum PRIVATE ..)
 # A link with delay and loss (emulated_link.py).
 add_executable(link_emulator link_emulator.c)
 target_include_directories(link_emulator PRIVATE ${CMAKE_SOURCE_DIR}/src)

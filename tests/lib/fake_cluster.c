@@ -173,6 +173,7 @@ void fake_body(const struct fake_config *s, struct buf *out)
         .cluster_name = blob_str("prod"),
         .node_name = blob_str("n1"),
         .membership_status = blob_str("active"),
+        .accounts = s->accounts,
         .audit_seq = s->audit_seq,
         .audit_head = blob_of(s->audit_head, s->audit_seq == 0 ? 0 : sizeof s->audit_head),
     };

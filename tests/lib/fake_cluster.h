@@ -56,6 +56,7 @@ struct fake_config {
     uint64_t audit_seq;
     uint8_t audit_head[PKI_HASH_BYTES]; /* with audit_seq */
     struct blob lease;                  /* one, encoded; a view */
+    struct mp_list accounts;            /* a view */
 };
 /* Good defaults for this node. */
 void fake_config_init(struct fake_config *s, const struct fake_cluster *c,
