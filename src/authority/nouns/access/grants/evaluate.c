@@ -30,12 +30,7 @@ bool resource_has_personal_accounts(const struct access_resource *r)
 
 bool logins_have_personal_term(struct blob logins)
 {
-    for (struct blob name; account_list_next(&logins, &name);) {
-        if (personal_term_of(name) != PERSONAL_TERM_NONE) {
-            return true;
-        }
-    }
-    return false;
+    return personal_term_of(logins) != PERSONAL_TERM_NONE || text_contains(logins, ",+");
 }
 
 /* An organization administrator can log in with a code that they made for a user, but cannot grant SSH accounts. A device that is
