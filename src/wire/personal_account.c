@@ -25,11 +25,16 @@ static bool is_unix_name(struct blob name, const char *first, const char *others
     return strspn(text, first) > 0 && strspn(text, others) == name.len;
 }
 
+bool personal_name_has_suffix(struct blob name)
+{
+    const size_t len = strlen(PERSONAL_SUFFIX);
+    return name.len >= len && memcmp(name.data + name.len - len, PERSONAL_SUFFIX, len) == 0;
+}
+
 bool personal_name_is_valid(struct blob name)
 {
-    const size_t suffix_len = strlen(PERSONAL_SUFFIX);
-    return name.len > suffix_len && is_unix_name(name, LOWER_CASE, LOWER_CASE DIGITS "._-") &&
-           memcmp(name.data + name.len - suffix_len, PERSONAL_SUFFIX, suffix_len) == 0;
+    return personal_name_has_suffix(name) &&
+           is_unix_name(name, LOWER_CASE, LOWER_CASE DIGITS "._-");
 }
 
 bool personal_group_is_valid(struct blob group)

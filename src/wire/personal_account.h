@@ -24,6 +24,7 @@ enum personal_term {
 /* What a name in --login stands for. It does not validate the group. */
 enum personal_term personal_term_of(struct blob login);
 
+bool personal_name_has_suffix(struct blob name);
 /* Accepts a lower-case letter, then characters of a-z0-9._- that end in PERSONAL_SUFFIX. */
 bool personal_name_is_valid(struct blob name);
 /* Accepts letters, digits and . _ -, with a letter or _ at the start. */

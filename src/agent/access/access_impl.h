@@ -139,7 +139,7 @@ struct leases {
         struct uuid id, entry_node_id;
         int64_t expires_at_ms, max_session_ms; /* the latter as lease_max_session_ms */
         struct mp_list grants;                 /* in text */
-        uint64_t ssh_record, clipboard_shut;
+        uint64_t ssh_record, clipboard_shut, unix_uid;
         enum protocol_family family; /* as lease_family */
         bool serves, lists_grants;
         const char *ssh_logins, *ssh_logins_after, *ssh_login_ends; /* in text */

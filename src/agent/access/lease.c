@@ -99,6 +99,7 @@ void leases_refresh(struct leases *all, const struct config *c)
                                                       .expires_at_ms = l.expires_at_ms,
                                                       .max_session_ms = lease_max_session_ms(&l),
                                                       .ssh_record = l.ssh_record,
+                                                      .unix_uid = l.unix_uid,
                                                       .clipboard_shut = l.clipboard_shut,
                                                       .family = lease_family(&l),
                                                       .lists_grants = lease_lists_grants(&l),
@@ -156,6 +157,31 @@ int lease_find(const struct config *c, const struct lease_wanted *w, int64_t now
         }
     }
     return rc;
+}
+
+struct config_account lease_personal_account(const struct config *c, uint64_t unix_uid)
+{
+    struct config_iter it;
+    struct config_account account;
+    config_iter_init(&it, c == NULL || unix_uid == 0 ? (struct mp_list){0} : c->body.accounts);
+    while (config_next(&it, &config_account_desc, &account) == 1) {
+        if (account.uid == unix_uid) {
+            return account;
+        }
+    }
+    return (struct config_account){.uid = 0};
+}
+
+struct blob lease_name_for(const struct config *c, uint64_t unix_uid, struct blob account,
+                           bool has_limits)
+{
+    const bool has_suffix = personal_name_has_suffix(account);
+    if (has_suffix && blob_equal(account, lease_personal_account(c, unix_uid).name)) {
+        return blob_str(PERSONAL_ME);
+    }
+    return (has_suffix && has_limits) || personal_term_of(account) != PERSONAL_TERM_NONE
+               ? blob_str(",")
+               : account;
 }
 
 void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network,

@@ -8,6 +8,7 @@
 #include "wire/messages/recording_msg.h"
 
 #include <arpa/inet.h>
+#include <pwd.h>
 
 /* The name is only the key's comment, so a replaced character does no harm. */
 static void set_login_user(struct sshd_login *login, struct blob name)
@@ -67,11 +68,11 @@ static int find_signed_lease(const struct sshd_question *q, const struct config 
 
 /* The daemon can ask for more recording than the lease does. An authority records its browser terminals itself. */
 static int apply_lease_recording(const struct sshd_question *q, const struct config *c,
-                                 const struct config_lease *l, struct sshd_login *login,
-                                 struct errmsg *em)
+                                 const struct config_lease *l, struct blob name,
+                                 struct sshd_login *login, struct errmsg *em)
 {
     const struct lease_use use = {
-        .opened_at_ms = q->now_ms, .connected_at_ms = q->now_ms, .account = q->account};
+        .opened_at_ms = q->now_ms, .connected_at_ms = q->now_ms, .account = name};
     const enum access_record required = lease_ssh_record(l, &use, q->now_ms);
     if (required > login->record && !config_lists_authority(c, &l->entry_node_id)) {
         login->record = required;
@@ -100,15 +101,23 @@ static int verify_listed_connection(const struct sshd_question *q, const struct 
         target_parse(&l, &target, NULL) != 0 || !target.allowed) {
         return errmsg_set(em, -ERR_TARGET_REFUSED, "the lease is not for SSH on this host");
     }
+    const uint64_t uid = q->is_reserved ? l.unix_uid : 0;
+    const struct blob name = lease_name_for(c, uid, q->account, q->is_reserved);
     if (!lease_admits_connection(&l, q->now_ms, q->now_ms) ||
         (q->key.len > 0 &&
-         !account_list_has(lease_ssh_logins(&l, q->account, q->now_ms, accounts), q->account))) {
+         !account_list_has(lease_ssh_logins(&l, name, q->now_ms, accounts), name))) {
         return errmsg_set(em, -ERR_NO_GRANT, "the lease does not allow this account now");
+    }
+    const struct config_account listed = lease_personal_account(c, uid);
+    if (q->is_reserved && (q->entry == NULL || q->entry->pw_uid != uid ||
+                           !personal_gecos_is_of(q->entry->pw_gecos, &listed.user_id))) {
+        return errmsg_set(em, -ERR_CONFLICT,
+                          "RAP has not created this account for the lease's user");
     }
     set_login_user(ret, l.login);
     text_copy(ret->target_host, sizeof ret->target_host, blob_str(target.host));
     ret->target_port = (uint16_t)strtoul(target.port, NULL, 10);
-    return apply_lease_recording(q, c, &l, ret, em);
+    return apply_lease_recording(q, c, &l, name, ret, em);
 }
 
 static int admit_listed_connection(const struct sshd_question *q, const struct config *c,
@@ -129,7 +138,13 @@ int ssh_verify_answer(const struct sshd_question *q, const struct access_answer 
 {
     struct mp_reader r;
     struct config *c = NULL;
+    struct account_limits limits;
     int rc = 0, admitted = 0;
+    if (q->is_reserved && (q->believes_daemon || q->key.len == 0 ||
+                           msg_decode(&account_limits_desc, MSG_LENIENT, q->limits, &limits) != 0 ||
+                           !limits.accounts)) {
+        return errmsg_set(em, -ERR_DENIED, "personal accounts are off, or the host has no anchor");
+    }
     mp_reader_init(&r, answer->doc);
     const uint32_t count = mp_get_array(&r, UINT16_MAX);
     if (count > 0 && !q->believes_daemon &&

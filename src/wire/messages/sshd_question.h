@@ -19,7 +19,10 @@ struct sshd_login {
 struct sshd_question {
     bool believes_daemon; /* The host has no anchor yet. */
     struct blob anchor, account;
-    struct blob key; /* empty: a restricted key, which the host has authorized for the account */
+    struct blob key;    /* empty: a restricted key, which the host has authorized for the account */
+    bool is_reserved;   /* The account has PERSONAL_SUFFIX, and the host has a limits file. */
+    struct blob limits; /* from that file */
+    const struct passwd *entry; /* of a reserved account; NULL: it has none */
     int64_t now_ms;
     int (*admit)(const void *data, const struct sshd_login *login, struct errmsg *em);
     const void *data;

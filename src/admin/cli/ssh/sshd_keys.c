@@ -17,6 +17,7 @@
 #include "package/handover.h"
 #include "pki/derived/ssh_key.h"
 #include "pki/library.h"
+#include "wire/messages/account_msg.h"
 #include "wire/messages/ssh_login.h"
 #include "wire/messages/sshd_question.h"
 
@@ -43,6 +44,9 @@ struct key_question {
     const struct restricted_key *restricted; /* NULL: the key of a device */
     bool user_rc;                            /* the recorder runs ~/.ssh/rc */
     struct buf *sockets;                     /* for find_connection */
+    const char *anchor;                      /* NULL: the key command has none */
+    bool is_reserved;                        /* as in sshd_question, like the next */
+    struct blob limits;
 };
 
 struct loopback_socket {
@@ -197,16 +201,14 @@ static bool may_be_marked(const char *data_dir)
 }
 
 /* Returns false if the host has no anchor yet. Any other failure leaves `out` empty, which refuses every login. */
-static bool read_anchor_for_login(const struct cli *c, struct buf *out)
+static bool read_anchor_for_login(const struct key_question *q, struct buf *out)
 {
-    const char *named = cli_get(c, "anchor");
-    const int rc = named == NULL && !ssh_same_data_dir(c->data_dir, FILE_SERVICE_DIR)
-                       ? -ERR_NOT_FOUND
-                       : ssh_anchor_read(named == NULL ? SSH_ANCHOR_OF_SERVICE : named, out, NULL);
+    const int rc = q->anchor == NULL ? -ERR_NOT_FOUND : ssh_anchor_read(q->anchor, out, NULL);
     if (rc != 0) {
         buf_clear(out);
     }
-    return rc != -ERR_NOT_FOUND || named != NULL || !may_be_marked(c->data_dir);
+    return rc != -ERR_NOT_FOUND || cli_get(q->c, "anchor") != NULL ||
+           !may_be_marked(q->c->data_dir);
 }
 
 int sshd_connect_to_node(const char *data_dir, uint32_t timeout_ms)
@@ -231,7 +233,7 @@ static bool ask_for_keys(const struct key_question *q, int node, struct blob dev
     AUTO_BUF(anchor, SSH_ANCHOR_MAX);
     AUTO_BUF(raw, ACCESS_ANSWER_MAX);
     /* The anchor is read first, so that the updater cannot move it past the answer. */
-    const bool anchored = read_anchor_for_login(q->c, &anchor);
+    const bool anchored = read_anchor_for_login(q, &anchor);
     struct access_request rq = {.verb = ACCESS_SSH_KEYS,
                                 .recorder = RECORDER_THERE,
                                 .ssh_key = device_key,
@@ -244,6 +246,9 @@ static bool ask_for_keys(const struct key_question *q, int node, struct blob dev
                                         .anchor = buf_blob(&anchor),
                                         .account = blob_str(q->account),
                                         .key = device_key,
+                                        .is_reserved = q->is_reserved,
+                                        .limits = q->limits,
+                                        .entry = q->is_reserved ? getpwnam(q->account) : NULL,
                                         .now_ms = clock_wall_ms(),
                                         .admit = put_key,
                                         .data = q};
@@ -309,14 +314,14 @@ static int authorize_restricted_key(struct key_question q, const char *config,
 }
 
 /* An account that `rap ssh-server on` has verified keeps its keyless login while sshd cannot be asked, so that its user can correct
- * sshd_config. */
+ * sshd_config. A personal account may be newer than that command, so it is verified at each login. */
 static int authorize_for_recording(struct key_question q, struct errmsg *em)
 {
     char config[PATH_MAX];
     struct sshd_settings host; /* of a connection through the node that need not be recorded */
     int rc = sshd_marked_config(q.c->data_dir, config, em);
     /* A mark that cannot be read, as may happen under SELinux, must not lock directory accounts out. */
-    if (rc != -ERR_NOT_FOUND && !sshd_recording_verifies(q.account)) {
+    if (rc != -ERR_NOT_FOUND && (q.is_reserved || !sshd_recording_verifies(q.account))) {
         rc = rc != 0 ? rc : sshd_recording_verify_login(config, q.account, em);
         if (rc != 0) {
             return rc;
@@ -326,7 +331,7 @@ static int authorize_for_recording(struct key_question q, struct errmsg *em)
         rc = sshd_query(config, (struct sshd_connection){SSHD_ADDRESS, q.account, 0}, &host, em);
     }
     q.user_rc = rc == 0 && host.user_rc;
-    if (authorize_device_key(&q)) {
+    if (authorize_device_key(&q) || q.is_reserved) {
         return 0;
     }
     return rc != 0 ? rc : authorize_restricted_key(q, config, &host, em);
@@ -335,18 +340,27 @@ static int authorize_for_recording(struct key_question q, struct errmsg *em)
 int cli_run_ssh_server_keys(struct cli *c)
 {
     AUTO_BUF(sockets, SIZE_MAX);
-    const struct key_question q = {.c = c,
-                                   .sockets = &sockets,
-                                   .account = c->operands[0],
-                                   .key = {c->operands[1], c->operands[2]}};
+    AUTO_BUF(limits, ACCOUNT_LIMITS_MAX);
+    struct key_question q = {.c = c,
+                             .sockets = &sockets,
+                             .anchor = cli_get(c, "anchor"),
+                             .account = c->operands[0],
+                             .key = {c->operands[1], c->operands[2]}};
     struct errmsg em = ERRMSG_INIT;
     const bool chained = c->rest != NULL && c->rest[0] != NULL;
+    if (q.anchor == NULL && ssh_same_data_dir(c->data_dir, FILE_SERVICE_DIR)) {
+        q.anchor = SSH_ANCHOR_OF_SERVICE;
+    }
+    q.is_reserved = q.anchor != NULL && personal_name_has_suffix(blob_str(q.account)) &&
+                    account_limits_read(q.anchor, &limits, NULL) != -ERR_NOT_FOUND;
+    q.limits = buf_blob(&limits);
     pki_library_start_quickly(); /* sshd runs this command twice for each login. */
     if (!chained && geteuid() == 0) {
         if (authorize_for_recording(q, &em) != 0) {
             cli_note(c, "this key is refused in sessions that must be recorded: %s", em.text);
         }
-    } else if (!authorize_device_key(&q) && chained && sshd_check_program(c->rest[0], &em) == 0) {
+    } else if (!authorize_device_key(&q) && chained && !q.is_reserved &&
+               sshd_check_program(c->rest[0], &em) == 0) {
         (void)execv(c->rest[0], c->rest);
     }
     return CLI_OK;
