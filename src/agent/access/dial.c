@@ -12,6 +12,7 @@
 
 #define ATTEMPT_MS 4000
 #define ACCOUNT_LOOKUP_MS 1000 /* a login does not wait longer for a diagnosis */
+#define ACCOUNT_CREATION_MS (10000 - TICK_MS)
 
 struct dial {
     struct stream *stream; /* NULL: nobody waits any more */
@@ -25,6 +26,7 @@ struct dial {
     bool ssh, second; /* look at the list once more, for what was put off */
     bool recorded;    /* the session must be recorded, so it comes from SSHD_RECORDED_NET */
     bool is_checked;  /* the target has accepted the connection of a target check */
+    bool awaits_helper;
     struct ssh_account_lookup *account; /* after the connection is made; or NULL */
     uv_tcp_t *tcp;
     uv_connect_t connect;
@@ -296,6 +298,30 @@ static void enter_network(struct stream *st, const struct config_lease *l)
     egress_dialled(st, rc, em.text);
 }
 
+/* sshd runs no key command for a missing account, so a first login waits here until the helper has created it. */
+static void look_up_target(struct dial *d)
+{
+    struct stream *st = d->stream;
+    d->awaits_helper = d->ssh && !st->is_target_check && personal_account_is_pending(st) &&
+                       clock_mono_ms() - d->began_ms < ACCOUNT_CREATION_MS;
+    if (d->awaits_helper) {
+        return;
+    }
+    /* A numeric address needs no thread, which on a busy host would wait for a processor. */
+    static const struct addrinfo numeric = {
+        .ai_family = AF_INET, .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
+    if (strchr(d->target.host, ':') == NULL &&
+        getaddrinfo(d->target.host, d->target.port, &numeric, &d->numeric) == 0) {
+        on_looked_up(&d->lookup, NULL, d->numeric);
+        return;
+    }
+    const int rc = target_lookup_join(d->a, &d->target, st->session->organization, &d->lookup,
+                                      &d->em);
+    if (rc != 0) {
+        finish(d, rc);
+    }
+}
+
 void egress_dial(struct stream *st, const struct config_lease *l)
 {
     if (blob_equal(l->protocol, blob_str("network"))) {
@@ -321,18 +347,7 @@ void egress_dial(struct stream *st, const struct config_lease *l)
         finish(d, rc);
         return;
     }
-    /* A numeric address needs no thread, which on a busy host would wait for a processor. */
-    static const struct addrinfo numeric = {
-        .ai_family = AF_INET, .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
-    if (strchr(d->target.host, ':') == NULL &&
-        getaddrinfo(d->target.host, d->target.port, &numeric, &d->numeric) == 0) {
-        on_looked_up(&d->lookup, NULL, d->numeric);
-        return;
-    }
-    rc = target_lookup_join(a, &d->target, st->session->organization, &d->lookup, &d->em);
-    if (rc != 0) {
-        finish(d, rc);
-    }
+    look_up_target(d);
 }
 
 void egress_dial_cancel(struct stream *st)
@@ -343,7 +358,7 @@ void egress_dial_cancel(struct stream *st)
     }
     st->dial = NULL;
     d->stream = NULL;
-    if (d->lookup.is_waiting) {
+    if (d->lookup.is_waiting || d->awaits_helper) {
         finish(d, -ERR_CANCELED);
     } else if (d->tcp != NULL && !uv_is_closing((uv_handle_t *)d->tcp)) {
         uv_close((uv_handle_t *)d->tcp, on_failed);
@@ -353,7 +368,9 @@ void egress_dial_cancel(struct stream *st)
 void egress_dial_tick(struct stream *st, uint64_t now_ms)
 {
     struct dial *d = st->dial;
-    if (d != NULL && d->account != NULL) {
+    if (d != NULL && d->awaits_helper) {
+        look_up_target(d);
+    } else if (d != NULL && d->account != NULL) {
         if (now_ms > d->attempt_ms + ACCOUNT_LOOKUP_MS) {
             finish(d, 0);
         }

@@ -522,21 +522,20 @@ static int decide(struct way *w)
         refuse(w, rc, em.text);
     } else if (rq.look && !egress_admit_target_check(&rq, &l)) {
         char logins[SSH_LOGINS_MAX_BYTES + 1];
-        const struct blob wanted = access_request_ssh_login(&rq);
-        answer(w, &(struct access_answer){
-                      .expires_at_ms = l.expires_at_ms,
-                      .node_id = a->node_id,
-                      .lease_id = l.lease_id,
-                      .ssh_logins = ask.ssh_key.len > 0 && ssh_server_asks(a)
-                                        ? lease_ssh_logins(&l, wanted, clock_wall_ms(), logins)
-                                        : blob_of(NULL, 0),
-                      .egress_count = rq.egress_count});
+        answer(w, &(struct access_answer){.expires_at_ms = l.expires_at_ms,
+                                          .node_id = a->node_id,
+                                          .lease_id = l.lease_id,
+                                          .ssh_logins = ask.ssh_key.len > 0 && ssh_server_asks(a)
+                                                            ? ssh_offered_logins(a, &l, &rq, logins)
+                                                            : blob_of(NULL, 0),
+                                          .egress_count = rq.egress_count});
         way_close(w);
     } else if (rq.resume && rq.stream != 0) {
         resume_stream(w, s, &rq);
     } else {
         s = s != NULL ? s : begin_session(w, &rq, &ask, &l);
         s->expires_at_ms = l.expires_at_ms;
+        s->unix_uid = l.unix_uid;
         egress_note_client(s, &rq);
         ssh_server_note_request(s, &rq, ask.ssh_key);
         ssh_recording_note_entry(s, &rq, &l);

@@ -45,13 +45,18 @@ static int check_clipboard(const struct access_request *rq, const struct config_
                             "in a browser: open it in the web console");
 }
 
+struct blob egress_name_for(const struct access *a, uint64_t unix_uid, struct blob account)
+{
+    return lease_name_for(a->cfg.config(a->cfg.data), unix_uid, account, a->accounts.has_limits);
+}
+
 struct lease_use egress_session_use(const struct session *s, struct blob account,
                                     int64_t connected_at_ms)
 {
     return (struct lease_use){.opened_at_ms = s->opened_at_ms,
                               .connected_at_ms = connected_at_ms,
                               .record = ssh_recording_mode(s),
-                              .account = account};
+                              .account = egress_name_for(s->a, s->unix_uid, account)};
 }
 
 bool egress_is_unconfirmed(const struct config_lease *l, int64_t opened_at_ms, struct blob account,
@@ -102,7 +107,8 @@ static int check_new_connection(struct way *w, const struct session *s,
     if (rq->resume) {
         return 0;
     }
-    if (egress_is_unconfirmed(l, use.opened_at_ms, access_request_ssh_login(rq), now_ms, em)) {
+    const struct blob name = egress_name_for(w->a, l->unix_uid, access_request_ssh_login(rq));
+    if (egress_is_unconfirmed(l, use.opened_at_ms, name, now_ms, em)) {
         const bool is_final = !rq->may_recheck && !w->awaits_config;
         w->is_unconfirmed = rq->stream == 0 ? !rq->has_moved
                                             : !(is_final && may_cancel_statement(s, l));
@@ -233,6 +239,7 @@ void egress_check_sessions(struct access *a)
             egress_session_end(s, e.rc, e.reason, e.why);
         } else if (rc == 0 && l->serves && !cut_off) {
             s->expires_at_ms = l->expires_at_ms;
+            s->unix_uid = l->unix_uid;
             end_uncovered_streams(s, l, now_ms);
         } else {
             egress_session_end(s, -ERR_LEASE_ENDED,

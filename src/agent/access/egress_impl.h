@@ -115,6 +115,7 @@ struct session {
     struct uuid id;    /* made here: reports and people know it by this */
     struct uuid asked; /* what its client calls it */
     struct uuid entry, lease_id, resource_id;
+    uint64_t unix_uid; /* of the lease */
     uint8_t device_key[PKI_KEY_BYTES];
     uint8_t ssh_key[PKI_KEY_BYTES];  /* access_ask; zero: none */
     struct buf ssh_request;          /* the access_request in which the device signed that key */
@@ -188,6 +189,10 @@ enum lease_cover ssh_server_cover(const struct stream *st, const struct lease_li
 void ssh_server_note_request(struct session *s, const struct access_request *rq, struct blob key);
 /* Whether the lease lists the account that the stream has announced. */
 bool ssh_login_is_granted(const struct stream *st);
+/* The accounts from which a client chooses. The personal account's name replaces +me, and other + names are omitted. */
+struct blob ssh_offered_logins(const struct access *a, const struct config_lease *l,
+                               const struct access_request *rq,
+                               char memory[SSH_LOGINS_MAX_BYTES + 1]);
 /* Starts to observe the login, if the stream has connected to an SSH server. */
 void ssh_server_connected(struct stream *st);
 
@@ -244,6 +249,8 @@ int egress_check_terms(struct way *w, const struct session *s, const struct acce
 /* Whether a new connection of a session lacks only a confirmation. If so, writes the message and its reason. The account may be empty. */
 bool egress_is_unconfirmed(const struct config_lease *l, int64_t opened_at_ms, struct blob account,
                            int64_t now_ms, struct errmsg *em);
+/* Calls lease_name_for with the node's configuration and limits. */
+struct blob egress_name_for(const struct access *a, uint64_t unix_uid, struct blob account);
 /* What the lease's grants are compared with. The account may be empty. */
 struct lease_use egress_session_use(const struct session *s, struct blob account,
                                     int64_t connected_at_ms);
@@ -283,6 +290,8 @@ void egress_abandon_tentative(struct stream *st);
 
 /* ssh_account.c: reads the limits, connects to the helper, and sends the configuration unless the helper has it or is busy. */
 void account_link_update(struct access *a);
+/* Whether the stream may log in to a personal account that the helper has yet to open or refuse. */
+bool personal_account_is_pending(const struct stream *st);
 
 /* egress_keep.c */
 void egress_leave(struct access *a);

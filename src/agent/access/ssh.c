@@ -57,20 +57,21 @@ static bool admits(const struct session *s, struct blob login, struct blob key)
     const struct lease_use use = egress_session_use(s, login, now_ms);
     if (login.len == 0 || key.len != sizeof s->ssh_key ||
         !pki_equal(key, blob_of(s->ssh_key, sizeof s->ssh_key)) ||
-        !find_served_lease(s, now_ms, &l) || lease_family(&l) != FAMILY_OTHER) {
+        !find_served_lease(s, now_ms, &l) || lease_family(&l) != FAMILY_OTHER ||
+        (personal_term_of(use.account) == PERSONAL_TERM_ME && !s->a->accounts.limits.accounts)) {
         return false;
     }
     return lease_lists_grants(&l)
                ? lease_grants_cover(l.grants, &use, now_ms, now_ms) == COVER_APPLIES
-               : account_list_has(lease_ssh_logins(&l, login, now_ms, logins), login);
+               : account_list_has(lease_ssh_logins(&l, use.account, now_ms, logins), use.account);
 }
 
 static enum lease_cover account_cover(const struct stream *st, struct blob account,
                                       const struct lease_line *l, int64_t now_ms)
 {
     char memory[SSH_LOGINS_MAX_BYTES + 1];
+    const struct lease_use use = egress_session_use(st->session, account, st->connected_at_ms);
     if (l->lists_grants) {
-        const struct lease_use use = egress_session_use(st->session, account, st->connected_at_ms);
         return lease_grants_cover(l->grants, &use, st->session->a->rechecked_at_ms, now_ms);
     }
     const struct blob logins = l->ssh_logins_ms == 0 || l->ssh_logins_ms > now_ms
@@ -78,7 +79,7 @@ static enum lease_cover account_cover(const struct stream *st, struct blob accou
                                    : lease_remaining_logins(blob_str(l->ssh_logins_after),
                                                             blob_str(l->ssh_login_ends), now_ms,
                                                             memory);
-    return account_list_has(logins, account) ? COVER_APPLIES : COVER_NO_GRANT;
+    return account_list_has(logins, use.account) ? COVER_APPLIES : COVER_NO_GRANT;
 }
 
 enum lease_cover ssh_server_cover(const struct stream *st, const struct lease_line *l,
@@ -106,6 +107,11 @@ static bool is_logging_in(const struct stream *st)
            clock_mono_ms() - st->from_ms <= LOGIN_MS;
 }
 
+static struct blob announced_name(const struct stream *st)
+{
+    return egress_name_for(st->session->a, st->session->unix_uid, blob_str(st->ssh_login));
+}
+
 /* The accounts of the lease. The list includes the announced account, if that is granted. */
 static struct blob granted_logins(const struct stream *st, char memory[SSH_LOGINS_MAX_BYTES + 1])
 {
@@ -114,14 +120,31 @@ static struct blob granted_logins(const struct stream *st, char memory[SSH_LOGIN
     if (!find_served_lease(st->session, now_ms, &l)) {
         return blob_str("");
     }
-    return lease_ssh_logins(&l, blob_str(st->ssh_login), now_ms, memory);
+    return lease_ssh_logins(&l, announced_name(st), now_ms, memory);
 }
 
 bool ssh_login_is_granted(const struct stream *st)
 {
     char memory[SSH_LOGINS_MAX_BYTES + 1];
-    return st->ssh_login[0] != '\0' &&
-           account_list_has(granted_logins(st, memory), blob_str(st->ssh_login));
+    return account_list_has(granted_logins(st, memory), announced_name(st));
+}
+
+struct blob ssh_offered_logins(const struct access *a, const struct config_lease *l,
+                               const struct access_request *rq,
+                               char memory[SSH_LOGINS_MAX_BYTES + 1])
+{
+    char names[SSH_LOGINS_MAX_BYTES + 1];
+    const struct blob personal = lease_personal_account(a->cfg.config(a->cfg.data), l->unix_uid)
+                                     .name;
+    const struct blob wanted = egress_name_for(a, l->unix_uid, access_request_ssh_login(rq));
+    struct blob rest = lease_ssh_logins(l, wanted, clock_wall_ms(), names), name;
+    for (memory[0] = '\0'; account_list_next(&rest, &name);) {
+        const struct blob account = personal_term_of(name) == PERSONAL_TERM_ME ? personal : name;
+        if (blob_equal(egress_name_for(a, l->unix_uid, account), name)) {
+            (void)account_list_add(memory, SSH_LOGINS_MAX_BYTES, account);
+        }
+    }
+    return blob_str(memory);
 }
 
 void ssh_server_connected(struct stream *st)

@@ -211,3 +211,19 @@ void account_link_update(struct access *a)
         a->proof_ms = clock_mono_ms();
     }
 }
+
+bool personal_account_is_pending(const struct stream *st)
+{
+    const struct access *a = st->session->a;
+    const struct blob name = egress_session_use(st->session, blob_str(st->ssh_login), 0).account;
+    struct config_iter it;
+    config_iter_init(&it, a->accounts.status.accounts);
+    for (struct host_account found; config_next(&it, &host_account_desc, &found) == 1;) {
+        if (found.uid == st->session->unix_uid && a->accounts.is_reachable &&
+            (found.open || (found.refusal != ACCOUNT_REFUSAL_NONE && !a->awaits_status))) {
+            return false;
+        }
+    }
+    return a->helper != NULL && st->session->unix_uid != 0 &&
+           (name.len == 0 || personal_term_of(name) == PERSONAL_TERM_ME);
+}
