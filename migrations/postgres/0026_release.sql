@@ -102,3 +102,27 @@ CREATE TABLE rap.access_confirmations (
     PRIMARY KEY ("cluster_id", "id")
 );
 SELECT rap.protect('access_confirmations');
+ALTER TABLE rap.clusters ADD COLUMN "unix_uids" text;
+CREATE TABLE rap.unix_account_uses (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "id" text COLLATE "C" NOT NULL,
+    "user_id" text,
+    "resource_id" text,
+    "idle_at" bigint,
+    "server_id" text,
+    "ends_at" bigint,
+    "group_ends" text,
+    PRIMARY KEY ("cluster_id", "id")
+);
+SELECT rap.protect('unix_account_uses');
+CREATE TABLE rap.unix_accounts (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "uid" bigint NOT NULL,
+    "last_uid" bigint,
+    "name" text,
+    "user_id" text,
+    "created_at" bigint,
+    "replaced_at" bigint,
+    PRIMARY KEY ("cluster_id", "uid")
+);
+SELECT rap.protect('unix_accounts');

@@ -150,3 +150,32 @@ CREATE UNIQUE INDEX access_confirmations_by_device ON access_confirmations (devi
 CREATE INDEX access_confirmations_by_grant ON access_confirmations (grant_id, id);
 CREATE INDEX access_confirmations_by_node ON access_confirmations (entry_node_id, id);
 CREATE INDEX access_confirmations_by_time ON access_confirmations (confirmed_at, id);
+
+-- Personal Unix accounts (nouns/access/accounts/unix_account.h).
+ALTER TABLE clusters ADD COLUMN unix_uids TEXT; -- 'A-B'; NULL: the default range
+CREATE TABLE unix_accounts (
+    uid INTEGER PRIMARY KEY NOT NULL,
+    cluster_id TEXT NOT NULL,
+    last_uid INTEGER NOT NULL, -- equals uid, unless the row has no name and holds the UIDs that a recovery has skipped
+    name TEXT,
+    user_id TEXT,
+    created_at INTEGER NOT NULL,
+    replaced_at INTEGER        -- by `rap user renumber`
+) STRICT, WITHOUT ROWID;
+CREATE UNIQUE INDEX unix_accounts_by_name ON unix_accounts (name);
+CREATE UNIQUE INDEX unix_accounts_by_user ON unix_accounts (user_id) WHERE replaced_at IS NULL;
+CREATE TABLE unix_account_uses (
+    id TEXT PRIMARY KEY NOT NULL,
+    cluster_id TEXT NOT NULL,
+    user_id TEXT NOT NULL,
+    resource_id TEXT NOT NULL,
+    idle_at INTEGER NOT NULL, -- 30 days after the expiry of the last lease with +me
+    -- The evaluator's last decision. All three are NULL while no grant or approval has +me.
+    server_id TEXT,           -- the node or pool that serves the resource
+    ends_at INTEGER,
+    group_ends TEXT           -- '{"adm":1780003600000}', with a key for each grant that has the group
+) STRICT, WITHOUT ROWID;
+CREATE UNIQUE INDEX unix_account_uses_by_user ON unix_account_uses (user_id, resource_id);
+CREATE INDEX unix_account_uses_by_resource ON unix_account_uses (resource_id, id);
+CREATE INDEX unix_account_uses_by_server ON unix_account_uses (server_id, user_id);
+CREATE INDEX unix_account_uses_by_time ON unix_account_uses (idle_at, id);

@@ -142,6 +142,7 @@ static void test_plans_account_for_every_row_that_ends_with_an_object(void **sta
         " egress_pool_members vpn_connection_route_policies" /* keys of the object */
         " access_grants service_channel_leases"              /* conflicts and access changes */
         " access_confirmations" /* they give no access without their grant */
+        " unix_account_uses"    /* the same, and a new lease restores them */
         " wireguard_addresses"  /* assigned by the cluster, not by a user */
         " team_members policy_former_members access_requests " /* policy/losses.c */;
     (void)state;

@@ -299,6 +299,8 @@ const struct reference reference_rules[] = {
     RULE(USER, "admin_role_bindings", "user_id", DELETE, KEEP, ),
     RULE(USER, "policy_former_users", "user_id", DELETE, KEEP, .since = LEVEL_FORMER_POLICY_USERS),
     RULE(USER, "policy_former_members", "user_id", DELETE, KEEP, .since = LEVEL_FORMER_POLICY_USERS),
+    RULE(USER, "unix_account_uses", "user_id", DELETE, KEEP, .since = LEVEL_PERSONAL_ACCOUNTS),
+    KEPT(USER, "unix_accounts", "user_id", .since = LEVEL_PERSONAL_ACCOUNTS), /* so that no other user gets the name or UID */
     KEPT(USER, "access_sessions", "user_id", ),
     KEPT(USER, "scim_directories", "spared_user_id", .since = LEVEL_SCIM),
     KEPT(USER, "cluster_peer_users", "user_id", .since = LEVEL_PEER_USERS), /* fsm_peering_users_follow deletes the row */
@@ -406,6 +408,8 @@ const struct reference reference_rules[] = {
     RULE(RESOURCE, "service_channel_leases", "resource_id", CALL, KEEP, .call = end_leases),
     OPEN_REQUESTS_END(RESOURCE, "resource_id", KEEP),
     RULE(RESOURCE, "wireguard_addresses", "resource_id", DELETE, KEEP, .since = LEVEL_GATEWAY_GROUPS),
+    RULE(RESOURCE, "unix_account_uses", "resource_id", DELETE, KEEP, .since = LEVEL_PERSONAL_ACCOUNTS),
+    KEPT(OTHER, "unix_account_uses", "server_id", .since = LEVEL_PERSONAL_ACCOUNTS), /* follows the resource */
     KEPT(RESOURCE, "access_sessions", "resource_id", ),
     KEPT(RESOURCE, "admin_devices", "exit_resource_id", .since = LEVEL_WIREGUARD_EXITS), /* or the gateway would resolve the device's names */
 

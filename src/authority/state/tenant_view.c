@@ -107,6 +107,7 @@ static const struct visible_table visible_tables[] = {
     {.name = "admin_devices", .rows = MEMBER("t.user_id"),
      .columns = DEVICE_COLUMNS, .masks = {DEVICE_NAME(HOST_NAMED_29)}},
     {.name = "team_members", .rows = MEMBER("t.user_id"), .columns = " team_id user_id "},
+    {.name = "unix_accounts", .rows = MEMBER("t.user_id"), .columns = " uid name user_id replaced_at "},
     {.name = "idp_people", .rows = MEMBER("t.user_id"), .columns = " user_id idp_id joined "},
     /* These three give the kind of a user's MFA factor. */
     {.name = "admin_factors", .rows = MEMBER("t.user_id"), .columns = " user_id kind "},
