@@ -823,9 +823,10 @@ components:
       factors: {type: [string, 'null'], description: "The MFA policy: optional, privileged or required"},
       workloads: {type: [string, 'null'], description: "The workload policy: any or signed"},
       recording_retention_ms: {type: [integer, 'null']}, recording_size_mib: {type: [integer, 'null']},
-      recording_storage_mib: {type: [integer, 'null']}, capabilities: {type: [string, 'null'], description: "The
-      capabilities that roles need: reported or verified"}, workload_health: {type: [object, 'null'], description: "The
-      number of workloads that should run (total), and of those that lack instances (short) or reports (unknown)"},
+      recording_storage_mib: {type: [integer, 'null']}, unix_uids: {type: [string, 'null'], description: "The range of
+      UIDs for new personal accounts"}, capabilities: {type: [string, 'null'], description: "The capabilities that
+      roles need: reported or verified"}, workload_health: {type: [object, 'null'], description: "The number of
+      workloads that should run (total), and of those that lack instances (short) or reports (unknown)"},
       config_copies: {type: [object, 'null'], description: "The number of configuration copies requested, and the
       lowest number that a node has"}, local_admin_seq: {type: [integer, 'null'], description: "The sequence number of
       the owner's last change of local_admin"}, nodes_by_health: {type: [object, 'null']},
@@ -1271,9 +1272,11 @@ components:
       cannot log in as this user, but whose SCIM deactivation disables the user"},
       disabled_by: {type: [string, 'null'], description: "scim, administrator, or both separated by a comma; null if
       active"}, scim_state: {type: [string, 'null'], description: "deactivated, or reactivated until the user's next
-      SSO login; otherwise null"}, policy_name: {type: [string, 'null'], description: "The policy that owns the user
-      (see `rap help apply`); null if there is none"}, warnings: {type: [array, 'null'], items: {type: string},
-      description: "After a change, notices about the user's policy and SSO account"}}}
+      SSO login; otherwise null"}, unix_account: {type: [string, 'null'], description: "The personal account that +me
+      opens; null before the first login with +me"}, unix_uid: {type: [integer, 'null'], description: "The UID of that
+      account"}, policy_name: {type: [string, 'null'], description: "The policy that owns the user (see `rap help
+      apply`); null if there is none"}, warnings: {type: [array, 'null'], items: {type: string}, description: "After a
+      change, notices about the user's policy and SSO account"}}}
     team: {type: object, properties: {name: {type: [string, 'null']}, members_count: {type: [integer, 'null']},
       resources: {type: [array, 'null'], items: {type: string}, description: "The targets of the team's grants; at
       most 1,024"}, created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
@@ -1928,10 +1931,11 @@ paths:
       only an owner or root on an authority can set it"}, recording_retention: {type: string, examples: [15m],
       description: "How long session recordings are kept, from 1d to 3660d (default: 90d)"}, recording_size_mib: {type: integer,
       minimum: 0, description: "Size limit of one session recording in MiB (default: 2048)"}, recording_storage_mib: {type: integer,
-      minimum: 0, description: "Size limit of all session recordings on an authority in MiB (default: 4096)"}, gate: {type: string,
-      enum: ["on", "off", "rotate"], description: "With on, nodes answer UDP handshakes only from hosts with the
-      current gate key; rotate replaces that key"}, force: {type: boolean, description: "With --gate on, lock out the
-      nodes, client devices and join tokens that lack the key"}}}}}},
+      minimum: 0, description: "Size limit of all session recordings on an authority in MiB (default: 4096)"},
+      unix_uids: {type: string, description: "Range of UIDs for new personal Unix accounts (default: 70000-99999)"},
+      gate: {type: string, enum: ["on", "off", "rotate"], description: "With on, nodes answer UDP handshakes only from
+      hosts with the current gate key; rotate replaces that key"}, force: {type: boolean, description: "With --gate
+      on, lock out the nodes, client devices and join tokens that lack the key"}}}}}},
       responses: {'200': {$ref: '#/components/responses/cluster'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/summary:
@@ -3011,6 +3015,12 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [login], properties: {login: {type: string, description: "The name of the removed user"}}}}}},
       responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
+  /v1/users/{id}/renumber:
+    post: {operationId: user.renumber, tags: [user], x-right: cluster_admin, summary: "Give a user's personal Unix
+      account a new name and UID", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/user'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/teams:
     get: {operationId: team.list, tags: [team], x-right: auditor, summary: "List teams",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},

@@ -135,6 +135,7 @@ static void test_every_command_and_option_for_these_objects_is_known(void **stat
     /* These change credentials or the state of operation, which a policy does not describe. */
     static const char outside[] =
         " user.code user.reset user.disable user.enable user.remove user.unlink user.readmit"
+        " user.renumber"
         " role.require role.disable role.enable vpn.move vpn.fence vpn.disable vpn.enable ";
     /* The planner writes these fields itself, or a policy has no use for them. */
     static const char handled[] =

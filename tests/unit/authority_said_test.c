@@ -272,6 +272,7 @@ static const struct row {
     LOGIN_CALLS,
     RECORDING_CALLS,
     DEVICE_APPROVAL_CALLS,
+    {"user.renumber", "ana", "", "", ""},
 };
 
 union body {

@@ -13,6 +13,7 @@ ANSWER(cluster, KEYS(TEXT, "id name slug status region root_id metadata") KEYS(T
        KEYS(TEXT, "factors", "The MFA policy: optional, privileged or required")
        KEYS(TEXT, "workloads", "The workload policy: any or signed")
        KEYS(NUMBER, "recording_retention_ms recording_size_mib recording_storage_mib")
+       KEYS(TEXT, "unix_uids", "The range of UIDs for new personal accounts")
        KEYS(TEXT, "capabilities", "The capabilities that roles need: reported or verified")
        KEYS(DOC, "workload_health", "The number of workloads that should run (total), and of those that lack instances (short) or reports (unknown)")
        KEYS(DOC, "config_copies", "The number of configuration copies requested, and the lowest number that a node has")
@@ -87,6 +88,7 @@ CHANGE(cluster, update, CLUSTER_UPDATE, CLUSTER_ADMIN, "PATCH", "/v1/cluster", 2
              .key = "recording_retention_ms"),
         NUMBER("recording_size_mib", "N", "Size limit of one session recording in MiB (default: 2048)"),
         NUMBER("recording_storage_mib", "N", "Size limit of all session recordings on an authority in MiB (default: 4096)"),
+        OPTION("unix_uids", "A-B", "Range of UIDs for new personal Unix accounts (default: 70000-99999)"),
         OPTION("gate", "on|off|rotate",
                "With on, nodes answer UDP handshakes only from hosts with the current gate key; rotate replaces that key"),
         FLAG("force", "With --gate on, lock out the nodes, client devices and join tokens that lack the key")},
@@ -155,7 +157,8 @@ MSG_DECLARE(cluster_init, CLUSTER_INIT_FIELDS)
     X(T, 22, U64, recording_storage_mib, 0, MSG_SINCE(LEVEL_30))   \
     X(T, 23, STR, gate, 16, MSG_SINCE(LEVEL_GATE)) /* on, off, rotate */ \
     X(T, 24, FLAG, force, 0, MSG_SINCE(LEVEL_GATE))                    \
-    X(T, 25, FIX, gate_key, GATE_KEY_BYTES, MSG_SINCE(LEVEL_GATE)) /* with rotate */
+    X(T, 25, FIX, gate_key, GATE_KEY_BYTES, MSG_SINCE(LEVEL_GATE)) /* with rotate */ \
+    X(T, 26, STR, unix_uids, 64, MSG_SINCE(LEVEL_PERSONAL_ACCOUNTS))
 MSG_DECLARE(cluster_update, CLUSTER_UPDATE_FIELDS)
 
 /* One step that the leader takes for the UDP gate. Without a key and a node, it ends a rotation that is complete. */

@@ -22,6 +22,8 @@ ANSWER(user, COL("NAME", "login", TEXT)
             "The unlinked accounts, which cannot log in as this user, but whose SCIM deactivation disables the user")
        WIDE("DISABLED BY", "disabled_by", TEXT, "scim, administrator, or both separated by a comma; null if active")
        WIDE("SCIM", "scim_state", TEXT, "deactivated, or reactivated until the user's next SSO login; otherwise null")
+       WIDE("UNIX ACCOUNT", "unix_account", TEXT, "The personal account that +me opens; null before the first login with +me")
+       WIDE("UID", "unix_uid", NUMBER, "The UID of that account")
        WIDE("POLICY", "policy_name", TEXT, "The policy that owns the user (see `rap help apply`); null if there is none")
        KEYS(LIST, "warnings", "After a change, notices about the user's policy and SSO account"))
 
@@ -102,7 +104,12 @@ CHANGE(user, readmit, USER_READMIT, CLUSTER_ADMIN, "POST", "/v1/users/readmit", 
     .fields = {WORD("login", "NAME", "The name of the removed user")},
     .done = "Readmitted {login}. The next SSO login creates the user again, with the grants of their teams.")
 
-EVENTS("service_account_key_created",
+CHANGE(user, renumber, USER_RENUMBER, CLUSTER_ADMIN, "POST", "/v1/users/{id}/renumber", 200,
+    "Give a user's personal Unix account a new name and UID", .fields = {ID("U")},
+    .details = "Every host locks the old account, ends its processes and keeps its home directory.",
+    .done = "User {id} now has the personal account {answer.unix_account} with UID {answer.unix_uid}.")
+
+EVENTS("service_account_key_created", "unix_account_assigned",
        "user_code_created", "user_code_revoked", "user_created", "user_disabled", "user_enabled", "user_readmitted", "user_removed", "user_reset",
        "user_role_added", "user_role_removed")
 /* clang-format on */
@@ -150,6 +157,9 @@ MSG_DECLARE(user_remove, USER_REMOVE_FIELDS)
     X(T, 1, ID, user_id, 0, MSG_REQUIRED) \
     X(T, 2, ID, idp_id, 0, 0) /* absent: every provider */
 MSG_DECLARE(user_unlink, USER_UNLINK_FIELDS)
+
+#define USER_RENUMBER_FIELDS(X, T) X(T, 1, ID, user_id, 0, MSG_REQUIRED)
+MSG_DECLARE(user_renumber, USER_RENUMBER_FIELDS)
 
 #define USER_READMIT_FIELDS(X, T) X(T, 1, STR, login, NAME_MAX_BYTES, MSG_REQUIRED)
 MSG_DECLARE(user_readmit, USER_READMIT_FIELDS)

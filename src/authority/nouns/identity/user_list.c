@@ -1,5 +1,6 @@
 #include "authority/nouns/identity/user_list.h"
 
+#include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/identity/mfa.h"
 #include "authority/nouns/identity/oidc/account.h"
@@ -88,7 +89,8 @@ static const struct query_list user_list = {
     TEAM_RESOURCES("w.id") " AS team_resources FROM ("                                   \
     USER_WITH_TARGETS(TARGETS_30) ") w"
 #define USER_WITH_FORMER_ACCOUNTS \
-    "SELECT a.*, " FORMER_ACCOUNTS("a.id") " AS former_accounts, " SCIM_USER_STATUS("a") " FROM (" USER_WITH_ACCOUNTS ") a"
+    "SELECT a.*, " SQL_UNIX_ACCOUNT("name", "a.id") " AS unix_account, " SQL_UNIX_ACCOUNT("uid", "a.id") " AS unix_uid, " \
+    FORMER_ACCOUNTS("a.id") " AS former_accounts, " SCIM_USER_STATUS("a") " FROM (" USER_WITH_ACCOUNTS ") a"
 
 ROWS(users, .large_documents = true,
      .find = {.noun = "user",

@@ -1,5 +1,6 @@
 /* The cluster itself and its terms. */
 #include "authority/state/command.h"
+#include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/access/recording.h"
 #include "authority/nouns/deployment/workload_release.h"
 #include "authority/nouns/identity/mfa.h"
@@ -161,7 +162,7 @@ static int update_widens(struct db *db, const void *body, bool *ret)
     (void)db;
     const struct cluster_update *b = body;
     *ret = b->factors.len > 0 || b->workloads.len > 0 || b->capabilities.len > 0 ||
-           b->gate.len > 0 || recording_settings_are_changed(b);
+           b->gate.len > 0 || b->unix_uids.len > 0 || recording_settings_are_changed(b);
     return 0;
 }
 
@@ -188,7 +189,8 @@ COMMAND(cluster_update, IN_CLUSTER, WIDENS_WHEN(update_widens),
                         NUMBER(recording_storage_mib, "recording_storage_mib", .since = LEVEL_30),
                         TEXT(gate, "gate", .since = LEVEL_GATE),
                         FLAG(force, "force", .since = LEVEL_GATE),
-                        MADE_BY(gate_key, .make = make_gate_key, .since = LEVEL_GATE))});
+                        MADE_BY(gate_key, .make = make_gate_key, .since = LEVEL_GATE),
+                        TEXT(unix_uids, "unix_uids", .since = LEVEL_PERSONAL_ACCOUNTS))});
 
 int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
 {
@@ -219,7 +221,7 @@ int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
     if (rc == 0) {
         rc = fsm_gate_update(x, b);
     }
-    if (rc != 0) {
+    if (rc != 0 || (rc = fsm_unix_uids_set(x, b->unix_uids)) != 0) {
         return rc;
     }
     struct db_stmt *st = db_prepare(
@@ -252,6 +254,9 @@ int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
         fsm_json_str(&j, "region", b->region);
         fsm_json_int(&j, "test_telemetry", (int64_t)b->test_telemetry);
         fsm_json_int(&j, "heartbeat_sample_ms", b->heartbeat_sample_ms);
+        if (b->unix_uids.len > 0) {
+            fsm_json_str(&j, "unix_uids", b->unix_uids);
+        }
         const struct fsm_audit a = {
             .event = "cluster_updated", .subject_type = "cluster", .subject_id = x->cluster_id};
         rc = fsm_audit_add(x, &a, fsm_json_end(&j));
@@ -280,6 +285,9 @@ static int put_cluster(struct db_stmt *st, struct mp_writer *w, struct errmsg *e
  workloads " AS workloads,") \
     " LIMIT 1"
 
+/* Below LEVEL_PERSONAL_ACCOUNTS the table lacks the column, so SQLite reads the outer NULL. */
+#define UNIX_UIDS \
+    "(SELECT (SELECT coalesce(unix_uids, '" PERSONAL_UIDS_DEFAULT "') FROM clusters) FROM (SELECT NULL AS unix_uids)) AS unix_uids, "
 #define RECORDING_SETTINGS                                                \
     "coalesce(c.recording_retention_ms, ?) AS recording_retention_ms,"    \
     " coalesce(c.recording_size_mib, ?) AS recording_size_mib,"           \
@@ -289,7 +297,7 @@ static int query_cluster(struct db *db, const struct query_args *args, struct mp
                          struct errmsg *em)
 {
     (void)args;
-    struct db_stmt *st = db_prepare(db, CLUSTER_WITH_POLICY(RECORDING_SETTINGS
+    struct db_stmt *st = db_prepare(db, CLUSTER_WITH_POLICY(UNIX_UIDS RECORDING_SETTINGS
                                                             "coalesce(c.mfa_policy, 'optional')",
                                                             "coalesce(c.workload_policy, 'any')"));
     db_bind_int(st, RECORDING_RETENTION_MS);

@@ -1,4 +1,5 @@
 /* Schema levels: the state changes its shape at an index of the log, on every replica alike. */
+#include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/access/lease_terms.h"
 #include "authority/nouns/access/resource_credential.h"
 #include "authority/nouns/membership/role.h"
@@ -148,6 +149,10 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     }
     if (rc == 0 && from < LEVEL_GATEWAY_GROUPS && b->level >= LEVEL_GATEWAY_GROUPS) {
         rc = fsm_gateway_groups_upgrade(x);
+    }
+    /* The state may come from a backup of an earlier level, whose restore could not skip UIDs. */
+    if (rc == 0 && from < LEVEL_PERSONAL_ACCOUNTS && x->v->epoch > 1) {
+        rc = fsm_unix_uids_skip(x);
     }
     if (rc != 0) {
         return rc;

@@ -5,6 +5,7 @@
  *     authority_damaged     nor one that does not verify
  * What others hand over is in divergence.c, whom the leader hears in partition.c. */
 #include "authority/state/command.h"
+#include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/trust/epoch.h"
 #include "authority/nouns/identity/device_approval.h"
 #include "authority/nouns/membership/gate_settings.h"
@@ -333,7 +334,7 @@ int fsm_epoch_start(struct fsm_ctx *x, const struct epoch_start *b)
     if (rc == 0 && s.kind == RECOVERY_RESTORE) {
         rc = fsm_gate_restored(x);
     }
-    if (rc != 0) {
+    if (rc != 0 || (rc = fsm_unix_uids_skip(x)) != 0) {
         return rc;
     }
     x->v->epoch = s.epoch;
