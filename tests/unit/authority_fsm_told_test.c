@@ -57,7 +57,8 @@ static int on_access(void *data, int action, const char *table, const char *colu
     struct reads *r = data;
     (void)db;
     (void)trigger;
-    if (action != SQLITE_READ || column[0] == '\0' || strncmp(table, "sqlite_", 7) == 0) {
+    if (action != SQLITE_READ || column[0] == '\0' || strncmp(table, "sqlite_", 7) == 0 ||
+        strcmp(table, "json_each") == 0) {
         return SQLITE_OK;
     }
     r->count++;

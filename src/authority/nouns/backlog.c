@@ -1,5 +1,6 @@
 #include "authority/nouns/backlog.h"
 
+#include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/requests/request_rules.h"
 #include "authority/state/fsm_cut.h"
@@ -146,7 +147,9 @@ int fsm_backlog_review(struct fsm_ctx *x, enum backlog_task task, struct node_id
                                                                  : 0;
     for (; rc == 0 && done < ids->count && x->backlog.reviews < limit; done++) {
         x->backlog.reviews++;
-        rc = (task == BACKLOG_LEASES ? fsm_lease_lost : request_review)(x, ids->id[done], reason);
+        rc = task == BACKLOG_LEASES     ? fsm_lease_lost(x, ids->id[done], reason)
+             : task == BACKLOG_REQUESTS ? request_review(x, ids->id[done], reason)
+                                        : fsm_unix_use_review(x, ids->id[done]);
     }
     return rc != 0 ? rc : add_reviews(x, task, ids, done, reason);
 }

@@ -12,13 +12,14 @@ enum backlog_task {
     BACKLOG_LEASES = 1,   /* fsm_lease_lost */
     BACKLOG_REQUESTS = 2, /* request_review */
     BACKLOG_OBJECT = 3,   /* fsm_references_resume */
+    BACKLOG_ACCOUNTS = 4, /* fsm_unix_use_review */
 };
 
 /* Whether the command may end another row of a stepwise reference rule. */
 bool fsm_backlog_has_room(struct fsm_ctx *x);
 /* Leaves the remaining rows of the object's stepwise rules to later entries. The object's row must still exist. */
 int fsm_backlog_add_object(struct fsm_ctx *x, enum object_kind kind, const struct reference_end *e);
-/* Reviews these requests or leases, and leaves those beyond the bound to later entries. It may reorder `ids`. */
+/* Reviews these requests, leases or uses of personal accounts, and leaves those beyond the bound to later entries. It may reorder `ids`. */
 int fsm_backlog_review(struct fsm_ctx *x, enum backlog_task task, struct node_ids *ids,
                        const char *reason);
 /* Does the next part of the backlog. */

@@ -5,6 +5,7 @@
 #include "authority/state/fsm_person.h"
 #include "authority/nouns/backlog.h"
 #include "authority/nouns/identity/device.h"
+#include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/confirmation.h"
 #include "authority/nouns/access/lease.h"
@@ -241,7 +242,8 @@ int fsm_lease_expire(struct fsm_ctx *x, const struct lease_expire *b)
         rc = leases_follow_grants(x);
         rc = rc != 0 ? rc : fsm_scim_expire(x, b->before_ms);
     }
-    if (rc != 0 || (rc = fsm_confirmations_expire(x, b->before_ms)) != 0) {
+    if (rc != 0 || (rc = fsm_confirmations_expire(x, b->before_ms)) != 0 ||
+        (rc = fsm_unix_uses_expire(x, b->before_ms)) != 0) {
         return rc;
     }
     return fsm_devices_expire(x, settled_ms - SIGN_IN_KEPT_MS);
@@ -540,7 +542,11 @@ int fsm_lease_store_terms(struct fsm_ctx *x, const char *id, const struct lease_
     db_bind_int(st, offer->grant_ends_ms);
     db_bind_int(st, offer->until_ms);
     db_bind_int(st, offer->approved);
-    return db_run(st);
+    const int rc = db_run(st);
+    if (rc != 0 || !offer->has_own_account) {
+        return rc;
+    }
+    return fsm_unix_use_record(x, id);
 }
 
 static int insert_lease(struct fsm_ctx *x, const struct asking *a, const struct lease_offer *g,

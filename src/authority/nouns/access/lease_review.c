@@ -1,5 +1,6 @@
 /* Finds the requests and leases that a changed row or the passing of time can affect, and decides them again. No command revokes by
  * itself, so a new command cannot forget to. */
+#include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/access/confirmation.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/lease_terms.h"
@@ -64,12 +65,12 @@ static const struct input request_inputs[] = {
 #define OF_DEVICE LEASES "WHERE l.user_id = (SELECT user_id FROM admin_devices WHERE id = ?1) AND +l.device_id = ?1"
 #define OF_POOL_MEMBERS \
     LEASES "JOIN egress_pool_members m ON m.node_id = l.entry_node_id WHERE m.pool_id = ?1 AND +l.user_id IS NULL"
-#define OF_PATTERN                                                                                   \
-    "SELECT l.id FROM " USERS_OF_SUBJECT " CROSS JOIN service_channel_leases l ON l.user_id IS u.id" \
+#define OF_PATTERN(table)                                                                 \
+    "SELECT l.id FROM " USERS_OF_SUBJECT " CROSS JOIN " table " l ON l.user_id IS u.id" \
     " CROSS JOIN organization_resources r ON r.id = l.resource_id WHERE r.name GLOB ?1"
 
 /* clang-format off */
-static const struct grant_selects leases_of_grant = {OF_PATTERN, LEASES "WHERE +l.resource_id = ?1 AND l.user_id = ?2"};
+static const struct grant_selects leases_of_grant = {OF_PATTERN("service_channel_leases"), LEASES "WHERE +l.resource_id = ?1 AND l.user_id = ?2"};
 static const struct input lease_inputs[] = {
     {"team_members", " team_id user_id ", "user_id", OF_USER, "left_team", NULL},
     {"admin_users", " login status ", "id", OF_USER, "user_changed", NULL},
@@ -86,6 +87,22 @@ static const struct input lease_inputs[] = {
     {"cluster_clock", " set_at ", "cluster_id", LEASES "WHERE ?1 IS NOT NULL", "clock_set_back", NULL},
     {"access_grants", GRANT_INPUTS, NULL, OF_RESOURCE HELD_BY_SUBJECT("l.user_id"), "grant_changed", &leases_of_grant},
     {"access_confirmations", " confirmed_at closed_at ", "device_id", OF_DEVICE, "confirmation_ended", NULL},
+    {0},
+};
+
+/* The uses of personal accounts (accounts/unix_account.h) outlast their leases. Their review needs no reason. */
+#define USES "SELECT l.id FROM unix_account_uses l WHERE "
+static const struct grant_selects uses_of_grant = {OF_PATTERN("unix_account_uses"), USES "l.resource_id = ?1 AND l.user_id = ?2"};
+static const struct input use_inputs[] = {
+    {"team_members", " team_id user_id ", "user_id", USES "l.user_id = ?1", "", NULL},
+    {"admin_users", " status ", "id", USES "l.user_id = ?1", "", NULL},
+    {"organization_resources", " labels organization_id name protocol self_service target_ref node_id egress_pool_id ", "id",
+     USES "l.resource_id = ?1", "", NULL},
+    {"access_grants", GRANT_INPUTS, NULL, USES "l.resource_id = ?1" HELD_BY_SUBJECT("l.user_id"), "", &uses_of_grant},
+    {"access_requests", " expires_at ended_at ", "id",
+     USES "(user_id, resource_id) = (SELECT user_id, resource_id FROM access_requests WHERE id = ?1)", "", NULL},
+    {"cluster_clock", " set_at ", "cluster_id", USES "?1 IS NOT NULL", "", NULL},
+    {"clusters", " unix_uids ", "id", USES "?1 IS NOT NULL AND " SQL_UNIX_ACCOUNT("uid", "l.user_id") " IS NULL", "", NULL},
     {0},
 };
 /* clang-format on */
@@ -231,10 +248,12 @@ int access_review_changes(struct fsm_ctx *x, struct told_mark since)
 {
     int rc;
     if ((rc = fsm_confirmations_review(x, since)) != 0 ||
-        (rc = review_affected(x, since, request_inputs, BACKLOG_REQUESTS)) != 0) {
+        (rc = review_affected(x, since, request_inputs, BACKLOG_REQUESTS)) != 0 ||
+        (rc = review_affected(x, since, lease_inputs, BACKLOG_LEASES)) != 0 ||
+        x->v->level < LEVEL_PERSONAL_ACCOUNTS) {
         return rc;
     }
-    return review_affected(x, since, lease_inputs, BACKLOG_LEASES);
+    return review_affected(x, since, use_inputs, BACKLOG_ACCOUNTS);
 }
 
 static struct db_stmt *select_outlasting(struct db *db, int64_t now_ms, int64_t limit)

@@ -266,6 +266,7 @@ int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource)
     " OR EXISTS (SELECT 1 FROM access_grants WHERE expires_at <= ?1)"                \
     " OR EXISTS (SELECT 1 FROM admin_login_codes WHERE expires_at <= ?1)"
 #define DUE_OR_DEVICES(over) DUE " OR EXISTS (SELECT 1 FROM admin_devices WHERE " over ")"
+#define OR_IDLE " OR EXISTS (SELECT 1 FROM unix_account_uses WHERE idle_at <= ?1)"
 
 bool leases_overdue(struct fsm *f, int64_t now_ms)
 {
@@ -285,7 +286,7 @@ bool leases_overdue(struct fsm *f, int64_t now_ms)
         return true;
     }
     struct db_stmt *st = db_prepare(
-        f->db, fsm_level(f) >= LEVEL_PRESENCE  ? DUE_OR_DEVICES(DEVICE_FORGOTTEN_32("?2"))
+        f->db, fsm_level(f) >= LEVEL_PRESENCE  ? DUE_OR_DEVICES(DEVICE_FORGOTTEN_32("?2")) OR_IDLE
                : fsm_level(f) >= LEVEL_30      ? DUE_OR_DEVICES(DEVICE_FORGOTTEN_30("?2"))
                : fsm_level(f) >= LEVEL_29      ? DUE_OR_DEVICES(DEVICE_FORGOTTEN("?2"))
                : fsm_level(f) >= LEVEL_FACTORS ? DUE_OR_DEVICES("expires_at <= ?2")

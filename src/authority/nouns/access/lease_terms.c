@@ -1,6 +1,7 @@
 /* The stored form of a lease's decision, and its copy in a node's configuration. */
 #include "authority/nouns/access/lease_terms.h"
 
+#include "authority/nouns/access/accounts/unix_account.h"
 #include "wire/access_rules.h"
 #include "wire/grant_hours.h"
 
@@ -19,7 +20,8 @@
     X(T, 9, FLAG, restricted, 0, 0) /* by access rules */   \
     X(T, 10, LIST, grants, LEASE_GRANTS_MAX, 0)             \
     X(T, 11, U64, feature, 0, 0) /* enum lease_feature: the serving node must apply roles and record requests */ \
-    X(T, 12, FLAG, has_window, 0, 0) /* a grant of the lease has --confirm, so `grants` alone decides */
+    X(T, 12, FLAG, has_window, 0, 0) /* a grant of the lease has --confirm, so `grants` alone decides */ \
+    X(T, 13, FLAG, is_personal, 0, 0) /* it has a + name, so the serving node gets the user's UID */
 MSG_DECLARE(lease_terms, LEASE_TERMS_FIELDS)
 MSG_DEFINE(lease_terms, LEASE_TERMS_FIELDS)
 
@@ -253,7 +255,12 @@ void lease_terms_encode(const struct access_case *c, enum device_kind device,
     bool listed = t.restricted || t.feature != 0 || t.has_window ||
                   needs_list(&m, c->resource.kind, max_session_ms);
     for (size_t i = 0; i < d->count; i++) {
-        listed = listed || awaits_confirmation(c->resource.kind, &d->parts[i]);
+        const struct grant_part *p = &d->parts[i];
+        const bool awaits = awaits_confirmation(c->resource.kind, p);
+        listed = listed || awaits;
+        t.is_personal |= (p->in_lease || awaits) &&
+                         logins_have_personal_term(blob_str(p->accounts));
+        offer->has_own_account |= p->in_lease && accounts_include(p->accounts, PERSONAL_ME);
     }
     if (listed) {
         list_grants(&m, c->resource.kind, &grants, &t);
@@ -298,6 +305,8 @@ static struct mp_list grants_within(const struct lease_terms *t, enum lease_rule
     return (struct mp_list){.count = 0};
 }
 
+#define UID_OF_LEASE "SELECT " SQL_UNIX_ACCOUNT("uid", "l.user_id") " FROM service_channel_leases l WHERE l.id = ?"
+
 int lease_terms_cut(const struct lease_cut *c, struct config_lease *ret)
 {
     struct lease_terms t;
@@ -318,6 +327,12 @@ int lease_terms_cut(const struct lease_cut *c, struct config_lease *ret)
     if (!c->serves) {
         return 0;
     }
+    int64_t uid = 0;
+    const int rc = t.is_personal ? fsm_one_int(fsm_select(c->state, UID_OF_LEASE, c->id), &uid) : 0;
+    if (rc < 0) {
+        return rc;
+    }
+    ret->unix_uid = (uint64_t)uid;
     ret->clipboard_shut = t.clipboard_shut;
     ret->grants = grants_within(&t, c->scope);
     /* Without the list, a node would admit a recorded account on an unrecorded connection that an authority opened earlier. */

@@ -46,6 +46,7 @@ struct lease_offer {
     /* From level 31: */
     bool approved;         /* the lease keeps its approval */
     bool has_window;       /* a grant of the lease has --confirm */
+    bool has_own_account;  /* a grant of the lease has +me */
     int64_t grant_ends_ms; /* of the grant or its approval; 0: never */
     /* With LEASE_DEVICE_UNAPPROVED: the node to approve, or "" if the device cannot be approved. */
     char unapproved_node[NAME_MAX_BYTES + 1];

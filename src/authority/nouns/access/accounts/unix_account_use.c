@@ -1,0 +1,181 @@
+/* Decides which personal accounts each node keeps unlocked, and writes them into its configuration. */
+#include "authority/nouns/access/accounts/unix_account.h"
+
+#include "authority/nouns/access/grants/candidates.h"
+#include "authority/nouns/node_config/peers.h"
+#include "authority/nouns/node_config/told.h"
+
+#define IDLE_MS (30LL * 86400 * 1000)
+#define LIST_MAX_BYTES (56U << 10) /* The shares in wire/limits.h leave 63 KiB of a configuration. */
+#define GROUP_ENDS_MAX_BYTES 1024
+
+/* When the grant stops covering the account, or 0. The approval of a lease is stored in that lease. */
+static int find_end(struct db *db, const struct access_pair *pair, const struct grant_part *p,
+                    int64_t *ret_ms)
+{
+    *ret_ms = grant_applies(p) || p->state == GRANT_NO_ROOM ? p->expires_at_ms : 0;
+    if (p->state != GRANT_REQUESTABLE) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT max(coalesce(grant_ends_at, expires_at)) FROM service_channel_leases WHERE"
+        " user_id = ? AND +grant_id = ? AND +resource_id = ? AND approved_by_user_id IS NOT NULL",
+        pair->subject_id);
+    db_bind_text(st, p->grant->id);
+    db_bind_text(st, pair->resource_id);
+    return fsm_one_int(st, ret_ms);
+}
+
+/* Raises *ret_ends_ms to the end of the last grant with +me. A group that several grants have appears several times. */
+static int decide(struct fsm_ctx *x, const struct access_pair *pair, int64_t *ret_ends_ms,
+                  struct fsm_json *ret_groups)
+{
+    const struct access_question q = {
+        .now_ms = x->now_ms, .ignore_hours = true, .assume_presence = true};
+    struct access_result r;
+    const struct access_decision *d = &r.decision;
+    int rc = access_evaluate(x->db, pair, &q, &r);
+    for (size_t i = 0; rc >= 0 && d->reason == ACCESS_BY_GRANT && i < d->count; i++) {
+        int64_t ends_ms;
+        struct blob rest = blob_str(d->parts[i].accounts), term;
+        rc = find_end(x->db, pair, &d->parts[i], &ends_ms);
+        while (ends_ms > x->now_ms && account_list_next(&rest, &term)) {
+            char name[SSH_LOGINS_MAX_BYTES + 1];
+            text_copy(name, sizeof name, term);
+            if (personal_term_of(term) == PERSONAL_TERM_ME && ends_ms > *ret_ends_ms) {
+                *ret_ends_ms = ends_ms;
+            } else if (personal_term_of(term) == PERSONAL_TERM_GROUP &&
+                       ret_groups->out.len < GROUP_ENDS_MAX_BYTES) {
+                fsm_json_int(ret_groups, name + 1, ends_ms);
+            }
+        }
+    }
+    access_result_fini(&r);
+    return rc < 0 ? rc : 0;
+}
+
+/* ?2 is the end of +me or 0, and ?3 the groups. ?4 limits idle_at after the clock was set back. */
+#define DECIDED "(idle_at, server_id, ends_at, group_ends)"
+#define DECISION                                                                                            \
+    "(min(idle_at, ?4), (SELECT coalesce(node_id, egress_pool_id) FROM organization_resources WHERE id ="    \
+    " resource_id AND ?2), min(nullif(?2, 0), idle_at, ?4), iif(?2, nullif(?3, '{}'), NULL))"
+#define STORE_DECISION "UPDATE unix_account_uses SET " DECIDED " = " DECISION " WHERE id = ?1 AND " DECIDED " IS NOT " DECISION
+#define OF_USE(column) "SELECT " column " FROM unix_account_uses WHERE id = ?"
+
+int fsm_unix_use_review(struct fsm_ctx *x, const char *id)
+{
+    char user[UUID_TEXT_MAX], resource[UUID_TEXT_MAX];
+    int rc = fsm_one_text(fsm_select(x->db, OF_USE("user_id"), id), user, sizeof user);
+    if (rc != 1 || (rc = fsm_one_text(fsm_select(x->db, OF_USE("resource_id"), id), resource,
+                                      sizeof resource)) != 1) {
+        return rc;
+    }
+    int64_t ends_ms = 0;
+    struct fsm_json groups;
+    fsm_json_begin(&groups);
+    rc = decide(x, &(struct access_pair){SUBJECT_USER, user, resource}, &ends_ms, &groups);
+    if (rc == 0) {
+        struct db_stmt *st = fsm_select(x->db, STORE_DECISION, id);
+        db_bind_int(st, ends_ms);
+        db_bind_opt(st, fsm_json_end(&groups));
+        db_bind_int(st, x->now_ms + LEASE_LIFE_MAX_MS + IDLE_MS);
+        rc = db_run(st);
+    }
+    fsm_json_fini(&groups);
+    if (rc != 0 || ends_ms == 0) {
+        return rc;
+    }
+    return fsm_unix_account_assign(x, user);
+}
+
+/* A new use gets the id of its lease. */
+#define RECORD_USE                                                                                     \
+    "INSERT INTO unix_account_uses (id, cluster_id, user_id, resource_id, idle_at) SELECT id,"          \
+    " cluster_id, user_id, resource_id, expires_at + ?2 FROM service_channel_leases WHERE id = ?1"      \
+    " ON CONFLICT DO UPDATE SET idle_at = max(idle_at, excluded.idle_at) RETURNING id"
+
+int fsm_unix_use_record(struct fsm_ctx *x, const char *lease_id)
+{
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = fsm_select(x->db, RECORD_USE, lease_id);
+    db_bind_int(st, IDLE_MS);
+    const int rc = fsm_one_text(st, id, sizeof id);
+    if (rc != 1) {
+        return rc;
+    }
+    return fsm_unix_use_review(x, id);
+}
+
+int fsm_unix_uses_expire(struct fsm_ctx *x, int64_t before_ms)
+{
+    if (x->v->level < LEVEL_PERSONAL_ACCOUNTS) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT id FROM unix_account_uses WHERE idle_at <= ? ORDER BY idle_at, id LIMIT ?");
+    db_bind_int(st, before_ms);
+    db_bind_int(st, FSM_EXPIRE_STEP);
+    return fsm_each(x, st, "DELETE FROM unix_account_uses WHERE id = ?");
+}
+
+/* --- the list of a node --- */
+
+/* A group lasts until its last grant ends, on any resource of the node. */
+#define GROUPS(text, condition)                                                                         \
+    "iif(has_groups, (SELECT group_concat(" text ") FROM (SELECT g.key, max(min(g.value, v.value ->> 0)) AS" \
+    " until FROM json_each(uses) v, json_each(v.value ->> 1) g GROUP BY 1 ORDER BY 1) WHERE " condition "), '')"
+#define LISTED_ACCOUNTS                                                                                       \
+    "SELECT *, " GROUPS("key", "until = ends") " AS lasting, " GROUPS("key || '=' || until", "until < ends")   \
+    " AS ending FROM (SELECT a.user_id, a.name, a.uid, max(u.ends_at) AS ends, max(u.idle_at) AS idle,"       \
+    " count(u.group_ends) AS has_groups, json_group_array(json_array(u.ends_at, u.group_ends)) AS uses"       \
+    " FROM " SQL_UNIX_ACCOUNTS_OF_NODE " GROUP BY u.user_id) ORDER BY idle DESC, uid"
+
+/* Accounts and groups that do not fit are left out, which only narrows access. */
+static int put_account(struct db *db, struct db_stmt *row, struct buf *raw, uint32_t *count)
+{
+    (void)db;
+    char lasting[SSH_LOGINS_MAX_BYTES + 1] = "", ending[SSH_LOGINS_MAX_BYTES + 1] = "";
+    accounts_add(lasting, SSH_LOGINS_MAX_BYTES, db_col_text(row, "lasting"));
+    accounts_add(ending, SSH_LOGINS_MAX_BYTES, db_col_text(row, "ending"));
+    struct config_account account = {.name = blob_str(db_col_text(row, "name")),
+                                     .uid = (uint64_t)db_col_int(row, "uid"),
+                                     .ends_at_ms = db_col_int(row, "ends"),
+                                     .groups = blob_str(lasting),
+                                     .group_ends = blob_str(ending)};
+    const int rc = uuid_parse(db_col_text(row, "user_id"), &account.user_id);
+    if (rc == 0 && *count < CONFIG_ACCOUNTS_MAX && raw->len < LIST_MAX_BYTES) {
+        msg_list_add(&config_account_desc, &account, raw, count);
+    }
+    return rc;
+}
+
+static int cut_accounts(struct db *db, unsigned level, const char *node_id, struct config_body *ret,
+                        struct buf *raw)
+{
+    (void)level;
+    return told_rows(db, LISTED_ACCOUNTS, node_id, put_account, raw, &ret->accounts);
+}
+
+/* ?1 is a node, a pool or a user. A lease with only +sudo has its user's UID too, but no use. */
+#define NODES_TO_TELL                                                                                         \
+    "WITH servers (id) AS (SELECT ?1 UNION SELECT server_id FROM unix_account_uses WHERE user_id = ?1 UNION"   \
+    " SELECT coalesce(r.node_id, r.egress_pool_id) FROM service_channel_leases l JOIN organization_resources"  \
+    " r ON r.id = l.resource_id WHERE l.user_id = ?1) SELECT id AS node_id FROM nodes WHERE id IN servers"     \
+    " UNION ALL SELECT node_id FROM egress_pool_members WHERE pool_id IN servers"
+
+static int tell_servers(struct fsm_ctx *x, const struct told_row *row)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    const char *column = told_is_of(row, "unix_accounts") ? "user_id" : "server_id";
+    return fsm_nodes_config(x, fsm_select(x->db, NODES_TO_TELL, told_text(row, column, id)));
+}
+
+static const struct told_way unix_account_ways[] = {
+    {"unix_account_uses", " user_id idle_at server_id ends_at group_ends ", tell_servers},
+    {"unix_accounts", " uid name user_id replaced_at ", tell_servers},
+    {0},
+};
+
+const struct telling unix_account_telling = {
+    .since = LEVEL_PERSONAL_ACCOUNTS, .cut = cut_accounts, .ways = unix_account_ways};
