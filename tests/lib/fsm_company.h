@@ -117,6 +117,7 @@ struct says {
     int64_t age_ms;
     const struct soft_passkey *by;
     size_t flip; /* this byte of it is another one; 0: none */
+    const char *user_name;
 };
 
 static inline void write_token(struct company *c, const struct admin *device, const struct says *s,
@@ -130,10 +131,11 @@ static inline void write_token(struct company *c, const struct admin *device, co
     (void)snprintf(
         claims, sizeof claims,
         "{\"iss\":\"%s\",\"sub\":\"%s\",\"aud\":%s,\"nonce\":\"%s\",\"iat\":%lld,\"exp\":%lld,"
-        "\"preferred_username\":\"Ana.B@corp.example\",\"realm\":{\"roles\":[\"x\"]}%s}",
+        "\"preferred_username\":\"%s\",\"realm\":{\"roles\":[\"x\"]}%s}",
         s->issuer == NULL ? ISSUER : s->issuer, s->subject == NULL ? "42" : s->subject,
         s->audience == NULL ? "\"rap\"" : s->audience, s->nonce == NULL ? nonce : s->nonce, at,
-        at + 300, s->more == NULL ? ",\"groups\":[\"\\/dev\"]" : s->more);
+        at + 300, s->user_name == NULL ? "Ana.B@corp.example" : s->user_name,
+        s->more == NULL ? ",\"groups\":[\"\\/dev\"]" : s->more);
     b64url_encode(blob_str(s->head == NULL ? "{\"alg\":\"RS256\",\"kid\":\"k1\"}" : s->head), out);
     buf_add_str(out, ".");
     b64url_encode(blob_str(claims), out);

@@ -1,6 +1,6 @@
 /* Recoveries, reports and merges in the replicated state (decision 0007). */
 #include "authority/state/fsm_impl.h"
-#include "lib/fsm_fixture.h"
+#include "lib/fsm_request.h"
 #include "lib/pki_fixture.h"
 #include "pki/statement.h"
 #include "wire/node_msg.h"
@@ -108,22 +108,80 @@ static void as_restore(struct recovery_statement *s)
     s->kind = RECOVERY_RESTORE;
 }
 
+/* Assigns an account to a new user, and returns its UID. */
+static int64_t next_unix_uid(struct owned *o, uint32_t n)
+{
+    char login[16];
+    struct admin user;
+    (void)snprintf(login, sizeof login, "user%u", n);
+    admin_make(&o->w, n, login, "", "", &user);
+    fsm_request_must(&o->w, "grant.create", "",
+                     "{\"user\":\"%s\",\"resource\":\"web\",\"login\":\"+me\"}", login);
+    fsm_must(&o->w, fsm_request_lease(&o->w, &user, "web"));
+    pki_key_free(user.key);
+    return fsm_count(&o->w,
+                     "SELECT uid FROM unix_accounts WHERE name NOT NULL ORDER BY user_id DESC");
+}
+
+static void serve_ssh(struct owned *o)
+{
+    fsm_world_raise(&o->w);
+    fsm_request_must(&o->w, "resource.create", "",
+                     "{\"name\":\"web\",\"protocol\":\"ssh\",\"node\":\"second\"}");
+}
+
+static void restore_second(struct owned *o, uint64_t epoch)
+{
+    static const uint8_t issuer_fingerprint[32] = {7};
+    o->start = (struct epoch_start){
+        .address = blob_str("127.0.0.1:7443"),
+        .issuer_fingerprint = blob_of(issuer_fingerprint, sizeof issuer_fingerprint),
+        .cert = fsm_fake_cert(&(struct fsm_fake_cert){
+            .key = 9, .issuer = 9, .serial = 9, .not_after_ms = o->w.now_ms + FSM_HOUR})};
+    fsm_must(&o->w, start_epoch(o, epoch, as_restore, o->ca.root_key));
+}
+
+static void test_a_restore_and_a_recovery_each_skip_1000_free_uids(void **state)
+{
+    (void)state;
+    struct owned o;
+    owned_init(&o);
+    serve_ssh(&o);
+    assert_int_equal(next_unix_uid(&o, 1), 70000);
+    fsm_must(&o.w, start_epoch(&o, 2, NULL, o.ca.root_key));
+    assert_int_equal(next_unix_uid(&o, 2), 71001);
+
+    /* The ten UIDs below the used ones count, and the skipped ones stay skipped in a later range. */
+    fsm_request_must(&o.w, "cluster.update", "", "{\"unix_uids\":\"69990-99999\"}");
+    restore_second(&o, 500);
+    assert_int_equal(next_unix_uid(&o, 3), 71992);
+    fsm_request_must(&o.w, "cluster.update", "", "{\"unix_uids\":\"70500-99999\"}");
+    assert_int_equal(next_unix_uid(&o, 4), 71993);
+    owned_fini(&o);
+}
+
+static void test_the_restore_of_an_earlier_level_skips_uids_at_the_raise(void **state)
+{
+    (void)state;
+    struct owned o;
+    owned_init(&o);
+    fsm_world_raise_to(&o.w, LEVEL_31);
+    restore_second(&o, 2);
+    serve_ssh(&o);
+    assert_int_equal(next_unix_uid(&o, 1), 71000);
+    owned_fini(&o);
+}
+
 static void test_a_host_that_replaces_an_authority_does_not_inherit_its_approval(void **state)
 {
     (void)state;
-    static const uint8_t issuer_fingerprint[32] = {7};
     struct owned o;
     owned_init(&o);
     fsm_world_raise(&o.w);
     assert_int_equal(
         db_exec(fsm_db(o.w.fsm), "UPDATE nodes SET approved_at = 1 WHERE name = 'second'", NULL),
         0);
-    o.start = (struct epoch_start){
-        .address = blob_str("127.0.0.1:7443"),
-        .issuer_fingerprint = blob_of(issuer_fingerprint, sizeof issuer_fingerprint),
-        .cert = fsm_fake_cert(&(struct fsm_fake_cert){
-            .key = 9, .issuer = 9, .serial = 9, .not_after_ms = o.w.now_ms + FSM_HOUR})};
-    fsm_must(&o.w, start_epoch(&o, 2, as_restore, o.ca.root_key));
+    restore_second(&o, 2);
     assert_int_equal(fsm_count(&o.w, "SELECT count(*) FROM nodes WHERE approved_at NOT NULL"), 0);
     owned_fini(&o);
 }
@@ -382,6 +440,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_epoch_starts_with_one_voter_and_everybody_else_joining),
+        cmocka_unit_test(test_a_restore_and_a_recovery_each_skip_1000_free_uids),
+        cmocka_unit_test(test_the_restore_of_an_earlier_level_skips_uids_at_the_raise),
         cmocka_unit_test(test_a_host_that_replaces_an_authority_does_not_inherit_its_approval),
         cmocka_unit_test(test_epoch_is_not_started_by_a_statement_that_does_not_fit),
         cmocka_unit_test(test_tokens_of_networks_rise_after_an_epoch),
