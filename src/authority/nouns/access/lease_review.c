@@ -48,9 +48,6 @@ static const struct input request_inputs[] = {
     {"team_members", " team_id user_id ", "user_id", REQUESTS_OF_USER, "left_team", NULL},
     {"organization_resources", " labels ", "id", REQUESTS_OF_RESOURCE, "resource_labelled", NULL},
     {"organization_resources", " record ", "id", REQUESTS_OF_RESOURCE, "resource_changed", NULL},
-    /* Such a change ends every lease of the resource. Only requests for personal accounts depend on it too. */
-    {"organization_resources", " protocol target_ref ", "id", REQUESTS_OF_RESOURCE " AND ',' || account GLOB '*,+*'",
-     "resource_changed", NULL},
     {"access_grants", GRANT_INPUTS "reviewers_team_id ", NULL, REQUESTS_OF_RESOURCE HELD_BY_SUBJECT("q.user_id"),
      "grant_changed", &requests_of_grant},
     {0},
