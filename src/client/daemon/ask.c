@@ -57,7 +57,9 @@ static bool send_request(int fd, const struct access_request *rq, uint32_t timeo
     uint32_t len = 0;
     buf_init(&out, RPC_FRAME_MAX);
     buf_add(&out, &len, sizeof len);
-    msg_encode(&access_request_desc, rq, &out);
+    if (rq != NULL) {
+        msg_encode(&access_request_desc, rq, &out);
+    }
     len = htobe32((uint32_t)(out.len - sizeof len));
     memcpy(out.data, &len, sizeof len);
     const bool sent = move(fd, out.data, out.len, true, timeout_ms);
@@ -90,7 +92,9 @@ int ask_node_on(int fd, const struct access_request *rq, uint32_t timeout_ms, st
     } else if (rc == 0 && !move(fd, in, be32toh(len), false, timeout_ms)) {
         rc = fail(em, "cannot communicate with the local node");
     }
-    rc = rc != 0 ? rc : msg_decode(&access_answer_desc, MSG_LENIENT, buf_blob(raw), ret);
+    if (rc == 0 && rq != NULL) {
+        rc = msg_decode(&access_answer_desc, MSG_LENIENT, buf_blob(raw), ret);
+    }
     close(fd);
     return rc;
 }

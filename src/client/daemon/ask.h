@@ -8,7 +8,7 @@
  * -ERR_UNREACHABLE: no node runs here, -ERR_DENIED: this user may not, -ERR_TIMEOUT. */
 int ask_node(const char *data_dir, const struct access_request *rq, uint32_t timeout_ms,
              struct buf *raw, struct access_answer *ret, struct errmsg *em);
-/* The same on a connected socket, which it closes. */
+/* The same on a connected socket, which it closes. If rq is NULL, it sends an empty frame and sets only `raw`. */
 int ask_node_on(int fd, const struct access_request *rq, uint32_t timeout_ms, struct buf *raw,
                 struct access_answer *ret, struct errmsg *em);
 

@@ -248,6 +248,16 @@ static int put_file(const struct server *s, struct buf *out, struct errmsg *em)
                            : 0;
 }
 
+/* The anchor whose limits the present rap.conf protects. It may belong to another node than this command's. */
+static const char *find_accounts_anchor(const struct server *s, char named[PATH_MAX])
+{
+    AUTO_BUF(text, CONFIG_MAX);
+    const bool found = file_read(s->file, &text, NULL) == 0 &&
+                       strstr(buf_cstr(&text), "User *" PERSONAL_SUFFIX) != NULL &&
+                       ssh_anchor_find(FILE_SERVICE_DIR, buf_cstr(&text), named);
+    return found ? named : s->anchor;
+}
+
 static void forget(const struct server *s)
 {
     (void)unlink(s->mark);
@@ -399,6 +409,11 @@ int cli_run_ssh_server_on(struct cli *c)
         (rc = restricted_accounts_choose(c, s.config, &restricted)) != CLI_OK) {
         return rc;
     }
+    char anchor[PATH_MAX];
+    if (strcmp(find_accounts_anchor(&s, anchor), s.anchor) != 0) {
+        return cli_fail(c, -ERR_CONFLICT, "run `sudo rap ssh-server off` first, which locks them",
+                        "another node on this host has personal accounts");
+    }
     s.restricted_line = buf_cstr(&restricted);
     AUTO_BUF(before, CONFIG_MAX);
     AUTO_BUF(anchor_before, SSH_ANCHOR_MAX);
@@ -412,7 +427,7 @@ int cli_run_ssh_server_on(struct cli *c)
     rc = write_file(&s, &now, &no_recording, &em);
     rc = rc != 0 ? rc : sshd_set_mark(s.config, s.mark, &em);
     /* The limits come last, so the helper never sees those of a command that fails. */
-    if (rc == 0 && s.accounts.opted_in) {
+    if (rc == 0 && s.accounts.opted_in && (rc = host_accounts_verify(c, s.config, &em)) == 0) {
         rc = host_accounts_save(c, &s.accounts, &em);
     }
     if (rc != 0 && was_on) { /* people may have no other way in */
@@ -432,7 +447,11 @@ int cli_run_ssh_server_on(struct cli *c)
                                : NULL;
         return cli_fail(c, rc, next, "nothing was changed: %s", em.text);
     }
-    rc = say(c, &s, true, reload_sshd(now.pid_file) == 1);
+    const bool reloaded = reload_sshd(now.pid_file) == 1;
+    if (s.accounts.opted_in && (rc = host_accounts_apply(c, &s.accounts)) != CLI_OK) {
+        return rc;
+    }
+    rc = say(c, &s, true, reloaded);
     restricted_accounts_print(c, s.config);
     if (sshd_selinux_state(c->data_dir) == SSHD_SELINUX_UNLABELLED) {
         cli_note(c, SELINUX_BLOCKS "; %s", selinux_repair_hint());
@@ -448,11 +467,13 @@ int cli_run_ssh_server_on(struct cli *c)
 
 int cli_run_ssh_server_off(struct cli *c)
 {
+    char anchor[PATH_MAX];
     struct server s = {.is_service = false};
     struct sshd_settings now;
     struct errmsg em = ERRMSG_INIT;
-    int rc = find_server(c, false, &s);
-    if (rc != CLI_OK) {
+    int rc;
+    if ((rc = find_server(c, false, &s)) != CLI_OK ||
+        (rc = host_accounts_turn_off(c, find_accounts_anchor(&s, anchor))) != CLI_OK) {
         return rc;
     }
     if (!file_exists(s.file)) {

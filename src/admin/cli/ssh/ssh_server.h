@@ -91,7 +91,12 @@ int account_options_parse(struct cli *c, struct account_limits *limits);
 /* Applies the options to the stored limits, checks them against this host, and changes no file. */
 int host_accounts_choose(struct cli *c, struct host_accounts *h);
 void host_accounts_put_match(struct buf *out);
+/* -ERR_CONFLICT: sshd does not apply those Match blocks. */
+int host_accounts_verify(struct cli *c, const char *config, struct errmsg *em);
 int host_accounts_save(const struct cli *c, struct host_accounts *h, struct errmsg *em);
+/* Makes the helper apply the saved limits, and waits for it. */
+int host_accounts_apply(struct cli *c, const struct host_accounts *h);
+int host_accounts_turn_off(struct cli *c, const char *anchor);
 
 /* --- restricted_accounts.c: `rap ssh-server on --restricted-keys` --- */
 bool restricted_accounts_include(const char *config, const char *account);

@@ -148,6 +148,10 @@ static void read_lines(struct settings_reader *r, struct sshd_settings *out)
             append_value(r, "SetEnv", s.value, out->environment, sizeof out->environment);
         } else if (ssh_setting_is(&s, "AcceptEnv") && accepts_startup_variable(value)) {
             out->bypass = "AcceptEnv";
+        } else if (ssh_setting_is(&s, "DenyUsers") && strcmp(value, "*") == 0) {
+            out->denies_all = true;
+        } else if (ssh_setting_is(&s, "AllowUsers") || ssh_setting_is(&s, "AllowGroups")) {
+            out->allow_list = ssh_setting_is(&s, "AllowUsers") ? "AllowUsers" : "AllowGroups";
         }
         free(value);
     }
@@ -163,6 +167,7 @@ static void find_bypass(struct settings_reader *r, struct sshd_settings *out)
         const bool absent = q->optional && !ssh_setting_find(r->output, q->keyword, &value);
         if (!absent && !has_value(r, q->keyword, q->value)) {
             out->bypass = q->keyword;
+            out->other_login = q->is_login ? q->keyword : out->other_login;
         }
     }
     /* sshd prints this after all lists, so its presence also shows that AcceptEnv is complete. */
@@ -176,7 +181,7 @@ static void find_bypass(struct settings_reader *r, struct sshd_settings *out)
 int sshd_settings_parse(struct blob output, struct sshd_settings *ret, struct errmsg *em)
 {
     struct settings_reader r = {.output = output, .em = em};
-    struct blob algorithms;
+    struct blob algorithms, pam;
     *ret = (struct sshd_settings){.bypass = NULL};
     if (output.len == 0) {
         return UNREADABLE("it is empty");
@@ -195,6 +200,7 @@ int sshd_settings_parse(struct blob output, struct sshd_settings *ret, struct er
     ret->keys = is_enabled(&r, "PubkeyAuthentication");
     ret->user_rc = is_enabled(&r, "PermitUserRC");
     ret->strict_modes = is_enabled(&r, "StrictModes");
+    ret->lacks_pam = !ssh_setting_find(output, "UsePAM", &pam) || !blob_equal(pam, blob_str("yes"));
     find_bypass(&r, ret);
     if (strcmp(ret->command, "none") == 0) {
         ret->command[0] = '\0';

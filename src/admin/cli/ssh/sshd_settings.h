@@ -14,12 +14,16 @@ struct sshd_settings {
     char pid_file[SSHD_VALUE_MAX];        /* "none" if sshd writes none */
     char ports[1024];                     /* on which sshd listens, separated by commas */
     char environment[4 * SSHD_VALUE_MAX]; /* the variables of SetEnv, each after a newline */
-    const char *bypass;   /* a setting that would let a session escape its recording; NULL: none */
-    bool forced;          /* ForceCommand or ChrootDirectory is set */
-    bool keys;            /* PubkeyAuthentication */
-    bool user_rc;         /* PermitUserRC */
-    bool strict_modes;    /* StrictModes */
-    bool refuses_ed25519; /* as under a FIPS crypto policy */
+    const char *bypass; /* a setting that would let a session escape its recording; NULL: none */
+    const char *other_login; /* a setting that allows a login without the key command; NULL: none */
+    const char *allow_list;  /* AllowUsers or AllowGroups, if it is set */
+    bool denies_all;         /* DenyUsers * */
+    bool lacks_pam;          /* UsePAM is not yes */
+    bool forced;             /* ForceCommand or ChrootDirectory is set */
+    bool keys;               /* PubkeyAuthentication */
+    bool user_rc;            /* PermitUserRC */
+    bool strict_modes;       /* StrictModes */
+    bool refuses_ed25519;    /* as under a FIPS crypto policy */
 };
 
 /* The settings that connections must have if they must be recorded. The list ends with a NULL keyword. */
