@@ -2,7 +2,7 @@
 # Installs RAP on this host, joins the cluster and turns on keyless SSH. It is safe to run this script again.
 #
 # Usage: RAP_TOKEN=TOKEN sh install.sh [--name N] [--listen IP:PORT] [--advertise HOST:PORT] [--role R] [--timeout T]
-#        [--https-fallback URL] [--again]
+#        [--https-fallback URL] [--again] [--accounts on|off] [--sudo on|off] [--groups LIST] [--uids A-B]
 #
 # Everything is inside one pair of braces, so a shell runs no part of a truncated copy.
 {
@@ -72,18 +72,19 @@
 
     # --- What this host needs ---
 
-    # Sets again.
+    # Sets again, and ssh if `rap join` must apply options for personal accounts.
     check_options() {
-        again=no
+        again=no ssh=
         while [ $# -gt 0 ]; do
+            case ${1%%=*} in --accounts | --sudo | --groups | --uids) ssh=--ssh ;; esac
             case $1 in
             --again) again=yes ;;
-            --name=* | --listen=* | --advertise=* | --role=* | --timeout=* | --https-fallback=*) ;;
-            --name | --listen | --advertise | --role | --timeout | --https-fallback)
+            --name=* | --listen=* | --advertise=* | --role=* | --timeout=* | --https-fallback=* | --accounts=* | --sudo=* | --groups=* | --uids=*) ;;
+            --name | --listen | --advertise | --role | --timeout | --https-fallback | --accounts | --sudo | --groups | --uids)
                 [ $# -gt 1 ] || fail "$1 needs a value"
                 shift
                 ;;
-            *) fail "the only options are --name, --listen, --advertise, --role, --timeout, --https-fallback and --again" ;;
+            *) fail "the only options are --name, --listen, --advertise, --role, --timeout, --https-fallback, --again, --accounts, --sudo, --groups and --uids" ;;
             esac
             shift
         done
@@ -317,7 +318,7 @@
 
     join_cluster() {
         if [ "$in_this_cluster" = yes ]; then
-            if ! is_older "$(version_of "$rap")" 0.3.0; then
+            if [ -n "$ssh" ] || ! is_older "$(version_of "$rap")" 0.3.0; then
                 set -- "$@" --if-needed
             elif [ "$again" = no ] || as_root "$rap" status --check </dev/null >/dev/null 2>&1; then
                 # Before version 0.3.0, `rap join` has no --if-needed.
@@ -341,7 +342,7 @@
     install_if_needed
     # The PATH of sudo may lack the program's directory.
     rap=$(command -v /usr/bin/rap || command -v rap) || fail "the installation has no program rap."
-    join_cluster "$@"
+    join_cluster "$@" ${ssh:+"$ssh"}
     as_root "$rap" ssh-server on </dev/null ||
         fail "this host has joined the cluster, but keyless SSH is off. Fix the cause, and run the line again."
     systemctl --quiet is-active ssh.service sshd.service ssh.socket sshd.socket ||

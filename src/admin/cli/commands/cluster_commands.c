@@ -136,7 +136,7 @@ const struct cli_cmd cli_cluster_commands[] = {
      "With --publish-ssh, each admitted host is reachable at once by the users whose grants match its name or the "
      "token's labels. The resource is deleted when its node is revoked. If the authority has packages, the command prints "
      "one line that installs RAP on the new host, joins the cluster and turns on keyless SSH. With -o json, that line is "
-     "the field install_command.\n\n"
+     "the field install_command. The options --accounts, --sudo, --groups and --uids go into that line, not into the token.\n\n"
      "With --provider, the token is public: a host or pod must also present an OIDC token of its platform that matches "
      "every --claim. Such a token has no expiry and no limit of uses, unless --ttl or --uses sets one.",
      CLI_MUTATES | CLI_ROLES, cli_run_token_create,
@@ -148,6 +148,7 @@ const struct cli_cmd cli_cluster_commands[] = {
       {"auto-approve", NULL, "Admit hosts without an administrator's approval", false, false},
       {"publish-ssh", NULL, "Create an SSH resource with the name of each admitted host", false, false},
       {"label", "K=V", "Label of those resources, by which grants select them", false, true},
+      ACCOUNT_OPTIONS,
       {"provider", "P", "Create a public token for hosts that have an OIDC token of this provider", false, false},
       {"claim", "NAME=VALUE", "Claim that the OIDC token must have; repeat a name for alternatives", false, true},
       {"unbound", NULL, "Also accept an OIDC token whose audience names only the cluster", false, false},
@@ -163,7 +164,7 @@ const struct cli_cmd cli_cluster_commands[] = {
      "the command starts the service as `rap init` does.\n\n"
      "On a host that is already a member, the command exits with 5. With --if-needed, a member of the token's cluster "
      "starts its service instead, and the command exits with 0 once the node runs. The token is not used up, and the other "
-     "options except --ssh are ignored. With both --if-needed and --again, the host joins as a new node only if it belongs to another "
+     "options except --ssh and those for personal accounts are ignored. With both --if-needed and --again, the host joins as a new node only if it belongs to another "
      "cluster or its membership is revoked.\n\n"
      "If UDP is blocked, the host connects over HTTPS, through the proxy in HTTPS_PROXY if that variable is set. The "
      "node keeps using that proxy. Because sudo removes the variable, run `sudo --preserve-env=HTTPS_PROXY,NO_PROXY rap "
@@ -175,10 +176,11 @@ const struct cli_cmd cli_cluster_commands[] = {
       {"listen", "IP:PORT", "UDP address to listen on (default: [::]:7400)", false, false},
       ADVERTISE, NAME,
       {"ssh", NULL, "Turn on keyless SSH after joining, as `rap ssh-server on` does", false, false},
+      ACCOUNT_OPTIONS,
       {"role", "R", "Node role to request", false, true},
       {"https-fallback", "URL,...",
        "HTTPS addresses for when UDP fails, or auto, always or off; the node stores the value (default: auto)", false, false},
-      {"again", NULL, "Discard this host's existing membership, because it has ended or was cloned", false, false},
+      {"again", NULL, "Discard this host's existing membership, because it has ended or was cloned; turns personal accounts off", false, false},
       {"if-needed", NULL, "Succeed if this host is already a running member of the token's cluster", false, false},
       NO_SERVICE}},
 

@@ -5,6 +5,7 @@
 #include "admin/cli/monitoring/host_firewall.h"
 #include "admin/cli/monitoring/doctor_fallback.h"
 #include "client/https/carrier.h"
+#include "admin/cli/ssh/account_options.h"
 #include "admin/cli/ssh/ssh_server.h"
 #include "base/clock.h"
 #include "package/service.h"
@@ -394,15 +395,17 @@ static int join_as_member(struct cli *c, const struct join_token *token, const s
 /* Runs before the join, so that a host without sshd does not use up the token. */
 static int check_ssh_option(struct cli *c)
 {
-    char config[PATH_MAX];
+    AUTO_BUF(options, ACCOUNT_OPTIONS_MAX);
     if (cli_get(c, "ssh") == NULL) {
-        return CLI_OK;
+        return account_options_format(c, &options)
+                   ? cli_usage(c, NULL, "--accounts, --sudo, --groups and --uids need --ssh")
+                   : CLI_OK;
     }
     if (cli_get(c, "no-wait") != NULL) {
         return cli_usage(c, "omit --no-wait, or run `sudo rap ssh-server on` after the approval",
                          "--ssh cannot be combined with --no-wait");
     }
-    return sshd_find_config(c, true, config);
+    return sshd_check_options(c);
 }
 
 static int apply_ssh_option(struct cli *c)
@@ -462,6 +465,12 @@ int cli_run_join(struct cli *c)
         .progress = on_progress,
         .data = &say,
     };
+    /* Root has allowed personal accounts for the membership that now ends, and not for the next one. */
+    char anchor[PATH_MAX];
+    if (o.again && geteuid() == 0 && sshd_find_anchor(c, anchor) &&
+        (rc = host_accounts_turn_off(c, anchor)) != CLI_OK) {
+        goto out;
+    }
     if (o.again && (c->own_dir || further) && c->ops->stop_service != NULL) {
         (void)c->ops->stop_service(c->data_dir, NULL); /* one that runs on is named by the join */
     }

@@ -1,5 +1,6 @@
 #include "admin/cli/cli_util.h"
 
+#include "admin/cli/ssh/account_options.h"
 #include "base/quantity.h"
 #include "base/rng.h"
 #include "base/text.h"
@@ -334,6 +335,7 @@ static void put_install_command(struct cli *c, struct buf *token, struct buf *ou
     }
     if (rc == 0 && command[0] != '\0' && text_is_clean(command, strlen(command))) {
         buf_addf(out, "RAP_TOKEN=%s %s", buf_cstr(token), command);
+        (void)account_options_format(c, out);
         return;
     }
     cli_note(c, "there is no one-line install command, because %s",
@@ -342,15 +344,28 @@ static void put_install_command(struct cli *c, struct buf *token, struct buf *ou
                                     : "the authority did not answer the request for it");
 }
 
-/* A line to paste, and what whoever pastes it has to know. */
-static const char *ssh_option(const struct cli *c)
+/* The options of `rap join` in a line to paste. */
+static const char *ssh_options(const struct cli *c, struct buf *text)
 {
-    return cli_get(c, "publish-ssh") == NULL ? "" : " --ssh";
+    buf_add_str(text, cli_get(c, "publish-ssh") == NULL ? "" : " --ssh");
+    (void)account_options_format(c, text);
+    return buf_cstr(text);
+}
+
+/* These options go only into the printed line. The cluster never sees them, so a token cannot opt a host in. */
+static int check_account_options(struct cli *c)
+{
+    AUTO_BUF(options, ACCOUNT_OPTIONS_MAX);
+    if (account_options_format(c, &options) && cli_get(c, "publish-ssh") == NULL) {
+        return cli_usage(c, NULL, "--accounts, --sudo, --groups and --uids need --publish-ssh");
+    }
+    return account_options_parse(c, &(struct account_limits){.accounts = false});
 }
 
 static void print_token(struct cli *c, struct blob answer, struct buf *token, struct buf *install)
 {
     char id[UUID_TEXT_MAX];
+    AUTO_BUF(options, ACCOUNT_OPTIONS_MAX);
     const char *ttl = cli_get(c, "ttl") == NULL ? "1h" : cli_get(c, "ttl");
     const char *from = cli_get(c, "from"), *name = cli_get(c, "name");
     bool lets_in = cli_get(c, "auto-approve") != NULL;
@@ -366,7 +381,7 @@ static void print_token(struct cli *c, struct blob answer, struct buf *token, st
                 "%s\n\nThe line installs RAP, joins the cluster and turns on keyless SSH.\n",
                 buf_cstr(install));
     } else {
-        fprintf(c->out, "sudo rap join %s%s\n\n", buf_cstr(token), ssh_option(c));
+        fprintf(c->out, "sudo rap join %s%s\n\n", buf_cstr(token), ssh_options(c, &options));
     }
     if (install->len == 0 && cli_get(c, "publish-ssh") != NULL) {
         fputs("Install RAP on the host first. The option --ssh turns on keyless SSH.\n", c->out);
@@ -382,6 +397,7 @@ static void print_public_token(struct cli *c, struct blob answer, struct buf *to
                                struct buf *install)
 {
     char id[UUID_TEXT_MAX];
+    AUTO_BUF(options, ACCOUNT_OPTIONS_MAX);
     mp_find_str(answer, "id", id, sizeof id);
     fprintf(c->out,
             "This token is not secret. A host also needs an OIDC token of %s that matches the "
@@ -392,7 +408,7 @@ static void print_public_token(struct cli *c, struct blob answer, struct buf *to
         fprintf(c->out, "export RAP_ID_TOKEN_COMMAND, and paste:\n\n%s\n\n", buf_cstr(install));
     } else {
         fprintf(c->out, "run:\n\nsudo RAP_ID_TOKEN_COMMAND=PROGRAM rap join TOKEN%s\n\n",
-                ssh_option(c));
+                ssh_options(c, &options));
     }
     if (cli_get(c, "auto-approve") == NULL) {
         fputs("Then approve the join request: rap node pending\n", c->out);
@@ -426,7 +442,10 @@ static void show(struct cli *c, struct blob answer, struct buf *token, struct bu
         }
     }
     if (cli_get(c, "print-join") != NULL) {
-        char *join = xasprintf("sudo rap join %s", buf_cstr(token));
+        AUTO_BUF(options, ACCOUNT_OPTIONS_MAX);
+        const bool has_options = account_options_format(c, &options);
+        char *join = xasprintf("sudo rap join %s%s%s", buf_cstr(token), has_options ? " --ssh" : "",
+                               buf_cstr(&options));
         mp_doc_str(&b.w, &b.d, "join_command", join);
         explicit_bzero(join, strlen(join));
         free(join);
@@ -457,7 +476,10 @@ int cli_run_token_create(struct cli *c)
     buf_init(&token, TOKEN_TEXT_MAX);
     buf_init(&install, TOKEN_TEXT_MAX + 2 * INSTALL_COMMAND_MAX);
     rng_bytes(secret, sizeof secret);
-    int rc = request_body(c, secret, &body);
+    int rc = check_account_options(c);
+    if (rc == CLI_OK) {
+        rc = request_body(c, secret, &body);
+    }
     rc = rc != CLI_OK || !is_public(c) ? rc : check_public_level(c);
     rc = rc != CLI_OK ? rc : client_send(c, "POST", &path, util_body_end(&body), &answer);
     if (rc != CLI_OK) {

@@ -395,6 +395,18 @@ static int say(struct cli *c, const struct server *s, bool on, bool reloaded)
     return CLI_OK;
 }
 
+int sshd_check_options(struct cli *c)
+{
+    struct server s;
+    AUTO_BUF(limits, ACCOUNT_LIMITS_MAX);
+    int rc;
+    if ((rc = sshd_find_config(c, true, s.config)) != CLI_OK ||
+        (rc = find_server(c, false, &s)) != CLI_OK) {
+        return rc;
+    }
+    return host_accounts_choose(c, &(struct host_accounts){.anchor = s.anchor, .stored = &limits});
+}
+
 int cli_run_ssh_server_on(struct cli *c)
 {
     struct server s;

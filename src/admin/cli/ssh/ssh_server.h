@@ -21,6 +21,8 @@
 
 /* Finds sshd's configuration file, and checks that this user may turn keyless SSH on or off. Returns an exit code. */
 int sshd_find_config(struct cli *c, bool on, char ret[PATH_MAX]);
+/* Checks what `rap ssh-server on` can check before the host has joined. Returns an exit code. */
+int sshd_check_options(struct cli *c);
 /* A check of `rap doctor`: 1 there is something to say, 0 nothing. */
 int sshd_check(const struct cli *c, struct cli_check *ret);
 /* Like sshd, requires of a program that decides logins that only root can change it. */
@@ -37,6 +39,8 @@ int sshd_connect_to_node(const char *data_dir, uint32_t timeout_ms);
 /* As ssh_anchor_record, with the proof of a running or stopped node. -ERR_NOT_FOUND: the host has not joined yet.
  * -ERR_UNREACHABLE: the node gives no proof. */
 int sshd_anchor_record(const struct cli *c, const char *path, bool replace, struct errmsg *em);
+/* Finds the anchor of this command's node. False: it has none. */
+bool sshd_find_anchor(const struct cli *c, char ret[PATH_MAX]);
 /* Replaces the anchor after root has created a new membership. */
 void sshd_anchor_renew(struct cli *c);
 /* A check of `rap doctor`, as sshd_check. */
@@ -79,15 +83,13 @@ bool sshd_has_recorded(const char *data_dir);
 /* A check of `rap doctor`, as sshd_check. */
 int sshd_recording_check(const struct cli *c, struct cli_check *ret);
 
-/* --- account_options.c: personal accounts. Functions without `em` return an exit code. --- */
+/* --- host_accounts.c: personal accounts. Functions without `em` return an exit code. --- */
 struct host_accounts {
     const char *anchor;
     struct buf *stored; /* the caller's, for the file that `limits` points into */
     struct account_limits limits;
     bool opted_in; /* now or earlier */
 };
-/* Applies the options to `limits`. Values that pass need no quotes in a shell. */
-int account_options_parse(struct cli *c, struct account_limits *limits);
 /* Applies the options to the stored limits, checks them against this host, and changes no file. */
 int host_accounts_choose(struct cli *c, struct host_accounts *h);
 void host_accounts_put_match(struct buf *out);

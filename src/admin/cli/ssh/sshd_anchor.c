@@ -87,7 +87,7 @@ static bool read_own_drop_in(const struct cli *c, struct buf *out)
     return true;
 }
 
-static bool find_anchor_in_use(const struct cli *c, char ret[PATH_MAX])
+bool sshd_find_anchor(const struct cli *c, char ret[PATH_MAX])
 {
     AUTO_BUF(text, DROP_IN_BYTES);
     (void)read_own_drop_in(c, &text); /* The service has an anchor also while keyless SSH is off. */
@@ -98,7 +98,7 @@ void sshd_anchor_renew(struct cli *c)
 {
     char path[PATH_MAX];
     struct errmsg em = ERRMSG_INIT;
-    if (geteuid() == 0 && find_anchor_in_use(c, path) &&
+    if (geteuid() == 0 && sshd_find_anchor(c, path) &&
         sshd_anchor_record(c, path, true, &em) != 0) {
         cli_note(c,
                  "cannot record the SSH trust anchor: %s; for keyless SSH, run `sudo rap "
@@ -115,7 +115,7 @@ static const char *diagnose_anchor(const struct cli *c, struct errmsg *em)
     bool current = false;
     AUTO_BUF(anchor, SSH_ANCHOR_MAX);
     AUTO_BUF(proof, SSH_PROOF_MAX);
-    if (!find_anchor_in_use(c, path) ||
+    if (!sshd_find_anchor(c, path) ||
         (strcmp(path, SSH_ANCHOR_OF_SERVICE) == 0 && !file_exists(path))) {
         (void)errmsg_set(em, -ERR_NOT_FOUND, SSHD_UNVERIFIED);
         return "ssh_anchor_missing";

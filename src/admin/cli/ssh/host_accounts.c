@@ -1,0 +1,203 @@
+/* How the host's root allows personal accounts: the options --accounts, --sudo, --groups and --uids. They are stored beside the SSH
+ * trust anchor, where the root helper rap-accounts reads them. */
+#include "admin/cli/ssh/ssh_server.h"
+
+#include "admin/cli/ssh/account_options.h"
+#include "base/file.h"
+#include "base/os/local.h"
+#include "base/process/subprocess.h"
+#include "base/text.h"
+#include "client/daemon/ask.h"
+#include "package/service.h"
+#include "wire/messages/recording_msg.h"
+#include "wire/messages/ssh_login.h"
+
+#include <grp.h>
+#include <libgen.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define HELPER_WAIT_MS 30000
+#define HELPER_LOCK_MS 120000 /* It runs usermod once for each account. */
+#define HELPER_UNIT "rap-accounts.service"
+#define SAMPLE_ACCOUNT "user" PERSONAL_SUFFIX
+
+/* --- the options --- */
+
+/* Checks the groups, and at the first opt-in the accounts that rap.conf would lock out. */
+static int check_host_allows(struct cli *c, const struct host_accounts *h)
+{
+    char name[256];
+    struct blob rest = h->limits.groups, group;
+    while (cli_get(c, "groups") != NULL && account_list_next(&rest, &group)) {
+        text_copy(name, sizeof name, group);
+        if (getgrnam(name) == NULL) {
+            return cli_fail(c, -ERR_NOT_FOUND, "create the group first",
+                            "--groups: this host has no group %s", name);
+        }
+    }
+    setpwent();
+    for (const struct passwd *p;
+         h->limits.accounts && h->stored->len == 0 && (p = getpwent()) != NULL;) {
+        text_copy(name, sizeof name, blob_str(p->pw_name));
+        if (text_cut_suffix(name, PERSONAL_SUFFIX) && strstr(p->pw_gecos, PERSONAL_GECOS) == NULL) {
+            return cli_fail(c, -ERR_CONFLICT, "rename the account with `usermod --login`",
+                            "account %s would be locked out, because its suffix is reserved for "
+                            "personal accounts",
+                            p->pw_name);
+        }
+    }
+    return CLI_OK;
+}
+
+static int read_limits(struct host_accounts *h, struct errmsg *em)
+{
+    int rc = account_limits_read(h->anchor, h->stored, em);
+    if (rc == 0 &&
+        msg_decode(&account_limits_desc, MSG_LENIENT, buf_blob(h->stored), &h->limits) != 0) {
+        rc = errmsg_set(em, -ERR_MALFORMED, "%s" ACCOUNT_LIMITS_SUFFIX " is damaged", h->anchor);
+    }
+    if (rc != 0) {
+        h->limits = (struct account_limits){.uids = blob_str(PERSONAL_UIDS_DEFAULT)};
+    }
+    h->opted_in = rc != -ERR_NOT_FOUND;
+    return h->opted_in ? rc : 0;
+}
+
+int host_accounts_choose(struct cli *c, struct host_accounts *h)
+{
+    struct errmsg em = ERRMSG_INIT;
+    if (read_limits(h, &em) != 0 && cli_get(c, "accounts") == NULL) {
+        return cli_fail(c, -ERR_CONFLICT, "add --accounts, and set all limits again", "%s",
+                        em.text);
+    }
+    const int rc = account_options_parse(c, &h->limits);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    h->opted_in = h->opted_in || h->limits.accounts;
+    return check_host_allows(c, h);
+}
+
+/* --- sshd --- */
+
+void host_accounts_put_match(struct buf *out)
+{
+    buf_add_str(out,
+                "# Personal accounts can log in only through the node, and only by a grant.\n"
+                "Match User *" PERSONAL_SUFFIX " Address *,!" SSHD_NET ",!" SSHD_RECORDED_NET "\n"
+                "    DenyUsers *\n"
+                "Match User *" PERSONAL_SUFFIX "\n");
+    for (const struct sshd_requirement *q = sshd_recording_requirements; q->is_login; q++) {
+        buf_addf(out, "    %s %s\n", q->keyword, q->value);
+    }
+}
+
+int host_accounts_verify(struct cli *c, const char *config, struct errmsg *em)
+{
+    struct sshd_settings direct, keyless;
+    int rc;
+    if ((rc = sshd_query(config, (struct sshd_connection){"127.0.0.1", SAMPLE_ACCOUNT, 0}, &direct,
+                         em)) != 0 ||
+        (rc = sshd_query(config, (struct sshd_connection){SSHD_ADDRESS, SAMPLE_ACCOUNT, 0},
+                         &keyless, em)) != 0) {
+        return rc;
+    }
+    const char *setting = strstr(keyless.command, SSHD_KEYS_COMMAND) == NULL
+                              ? "AuthorizedKeysCommand"
+                          : direct.denies_all ? keyless.other_login
+                                              : "DenyUsers";
+    if (setting != NULL) {
+        return errmsg_set(em, -ERR_CONFLICT, "an earlier Match block sets %s for personal accounts",
+                          setting);
+    }
+    if (keyless.allow_list != NULL) {
+        cli_note(c, "sshd admits personal accounts only if %s includes *" PERSONAL_SUFFIX,
+                 keyless.allow_list);
+    }
+    if (keyless.lacks_pam) {
+        cli_note(c, "set UsePAM yes in sshd, or RAP cannot end the processes that sudo starts");
+    }
+    return 0;
+}
+
+/* --- the helper --- */
+
+int host_accounts_save(const struct cli *c, struct host_accounts *h, struct errmsg *em)
+{
+    char path[PATH_MAX + 32];
+    struct stat st;
+    AUTO_BUF(encoded, ACCOUNT_LIMITS_MAX);
+    h->limits.daemon_uid = stat(c->data_dir, &st) == 0 ? st.st_uid : 0;
+    msg_encode(&account_limits_desc, &h->limits, &encoded);
+    (void)snprintf(path, sizeof path, "%s" ACCOUNT_LIMITS_SUFFIX, h->anchor);
+    return file_write_atomic(path, buf_blob(&encoded), 0644, em);
+}
+
+/* Makes a running helper read its limits. Returns whether it then reports the limits in `h`. */
+static bool ask_helper(const struct host_accounts *h, struct buf *raw, struct account_status *ret)
+{
+    struct account_limits applied;
+    const int fd = os_local_open(ACCOUNTS_SOCKET, HELPER_WAIT_MS);
+    return fd >= 0 && ask_node_on(fd, NULL, HELPER_WAIT_MS, raw, NULL, NULL) == 0 &&
+           msg_decode(&account_status_desc, MSG_LENIENT, buf_blob(raw), ret) == 0 &&
+           msg_decode(&account_limits_desc, MSG_LENIENT, ret->limits, &applied) == 0 &&
+           msg_equal(&account_limits_desc, &applied, &h->limits);
+}
+
+/* In a build directory, the helper is beside this program. */
+static void find_helper(char ret[PATH_MAX])
+{
+    char dir[PATH_MAX - 32];
+    (void)handover_lasting_path(dir, sizeof dir);
+    (void)snprintf(ret, PATH_MAX, "%s/rap-accounts", dirname(dir));
+    if (!file_exists(ret)) {
+        (void)snprintf(ret, PATH_MAX, "%s/lib/rap/rap-accounts", dirname(dir));
+    }
+}
+
+int host_accounts_apply(struct cli *c, const struct host_accounts *h)
+{
+    char helper[PATH_MAX];
+    struct account_status status;
+    AUTO_BUF(raw, ACCOUNT_STATUS_MAX);
+    const bool has_unit = strcmp(h->anchor, SSH_ANCHOR_OF_SERVICE) == 0 && service_installed();
+    if (has_unit && h->limits.accounts) { /* The answer below shows the result. */
+        (void)service_run((char *[]){"systemctl", "start", HELPER_UNIT, NULL}, NULL);
+    }
+    const bool applied = ask_helper(h, &raw, &status);
+    find_helper(helper);
+    const struct subprocess lock = {.argv = (const char *[]){helper, h->anchor, NULL},
+                                    .err = SUBPROCESS_INHERIT,
+                                    .timeout_ms = HELPER_LOCK_MS};
+    if (!h->limits.accounts && subprocess_run(&lock, NULL) != 0) {
+        return cli_fail(c, -ERR_IO, "fix the cause, then run the command again",
+                        "personal accounts may still be open, because %s failed", helper);
+    }
+    if (h->limits.accounts && !applied && has_unit) {
+        return cli_fail(c, -ERR_IO,
+                        "see `journalctl -u " HELPER_UNIT
+                        "`; if the unit is missing, install the current package",
+                        "the limits are saved, but " HELPER_UNIT " has not applied them");
+    }
+    if (!h->limits.accounts) {
+        cli_note(c, "all personal accounts are locked, and their sudo rules are removed");
+    } else if (!applied) {
+        cli_note(c, "personal accounts need `%s %s` to run as root under a supervisor", helper,
+                 h->anchor);
+    }
+    return CLI_OK;
+}
+
+int host_accounts_turn_off(struct cli *c, const char *anchor)
+{
+    AUTO_BUF(stored, ACCOUNT_LIMITS_MAX);
+    struct host_accounts h = {.anchor = anchor, .stored = &stored};
+    struct errmsg em = ERRMSG_INIT;
+    (void)read_limits(&h, NULL); /* A damaged file is replaced. */
+    h.limits = (struct account_limits){.uids = h.limits.uids};
+    if (h.opted_in && host_accounts_save(c, &h, &em) != 0) {
+        return cli_fail(c, -ERR_IO, NULL, "cannot turn off personal accounts: %s", em.text);
+    }
+    return h.opted_in ? host_accounts_apply(c, &h) : CLI_OK;
+}
