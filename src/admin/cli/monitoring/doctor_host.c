@@ -60,6 +60,9 @@ static void check_host(struct cli *c, struct blob status,
     if (!has_token && sshd_recording_check(c, &server) == 1) {
         found(data, &server);
     }
+    if (!has_token && host_accounts_check(c, &server) == 1) {
+        found(data, &server);
+    }
     if (!has_token && restricted_accounts_check(c, &server) == 1) {
         found(data, &server);
     }

@@ -201,3 +201,58 @@ int host_accounts_turn_off(struct cli *c, const char *anchor)
     }
     return h.opted_in ? host_accounts_apply(c, &h) : CLI_OK;
 }
+
+static void find_refusal(const struct account_status *status, struct cli_check *ret)
+{
+    struct mp_reader r;
+    struct host_account a;
+    mp_reader_init(&r, status->accounts.raw);
+    for (uint32_t i = 0; i < status->accounts.count; i++) {
+        if (msg_decode(&host_account_desc, MSG_LENIENT, mp_get_bin(&r, SIZE_MAX), &a) == 0 &&
+            a.refusal != ACCOUNT_REFUSAL_NONE) {
+            ret->code = "account_refused";
+            (void)snprintf(
+                ret->text, sizeof ret->text,
+                "this host has refused the personal account with UID %llu, or a part of it: %s",
+                (unsigned long long)a.uid, account_refusal_name(a.refusal));
+            return;
+        }
+    }
+}
+
+int host_accounts_check(const struct cli *c, struct cli_check *ret)
+{
+    char anchor[PATH_MAX];
+    struct errmsg em = ERRMSG_INIT;
+    struct account_status status;
+    AUTO_BUF(stored, ACCOUNT_LIMITS_MAX);
+    AUTO_BUF(raw, ACCOUNT_STATUS_MAX);
+    struct host_accounts h = {.anchor = anchor, .stored = &stored};
+    const int rc = geteuid() == 0 && sshd_find_anchor(c, anchor) ? read_limits(&h, &em) : 0;
+    if (rc == 0 && !h.limits.accounts) {
+        return 0;
+    }
+    *ret = (struct cli_check){.check = "personal_accounts",
+                              .code = "ok",
+                              .result = CLI_CHECK_PASS,
+                              .text = "the helper for personal accounts is running"};
+    if (rc != 0 || !ask_helper(&h, &raw, &status)) {
+        ret->code = "accounts_helper_down";
+        (void)snprintf(ret->text, sizeof ret->text, "personal accounts do not work: %s",
+                       rc != 0 ? em.text : "rap-accounts does not answer with this host's limits");
+    } else if (status.error.len > 0) {
+        ret->code = "accounts_helper_error";
+        (void)snprintf(ret->text, sizeof ret->text,
+                       "rap-accounts has not applied the configuration: %.*s",
+                       (int)status.error.len, (const char *)status.error.data);
+    } else {
+        find_refusal(&status, ret);
+    }
+    if (strcmp(ret->code, "ok") != 0) {
+        ret->result = CLI_CHECK_WARN;
+        (void)snprintf(ret->next, sizeof ret->next,
+                       "see `journalctl -u " HELPER_UNIT
+                       "`, fix the cause, then run `sudo rap ssh-server on`");
+    }
+    return 1;
+}

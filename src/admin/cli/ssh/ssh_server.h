@@ -99,6 +99,8 @@ int host_accounts_save(const struct cli *c, struct host_accounts *h, struct errm
 /* Makes the helper apply the saved limits, and waits for it. */
 int host_accounts_apply(struct cli *c, const struct host_accounts *h);
 int host_accounts_turn_off(struct cli *c, const char *anchor);
+/* A check of `rap doctor`, as sshd_check. */
+int host_accounts_check(const struct cli *c, struct cli_check *ret);
 
 /* --- restricted_accounts.c: `rap ssh-server on --restricted-keys` --- */
 bool restricted_accounts_include(const char *config, const char *account);
