@@ -159,6 +159,7 @@ static void find_helper(char ret[PATH_MAX])
 int host_accounts_apply(struct cli *c, const struct host_accounts *h)
 {
     char helper[PATH_MAX];
+    struct errmsg em = ERRMSG_INIT;
     struct account_status status;
     AUTO_BUF(raw, ACCOUNT_STATUS_MAX);
     const bool has_unit = strcmp(h->anchor, SSH_ANCHOR_OF_SERVICE) == 0 && service_installed();
@@ -170,9 +171,10 @@ int host_accounts_apply(struct cli *c, const struct host_accounts *h)
     const struct subprocess lock = {.argv = (const char *[]){helper, h->anchor, NULL},
                                     .err = SUBPROCESS_INHERIT,
                                     .timeout_ms = HELPER_LOCK_MS};
-    if (!h->limits.accounts && subprocess_run(&lock, NULL) != 0) {
+    if (!h->limits.accounts && subprocess_run(&lock, &em) != 0) {
         return cli_fail(c, -ERR_IO, "fix the cause, then run the command again",
-                        "personal accounts may still be open, because %s failed", helper);
+                        "personal accounts may still be open: %s",
+                        em.text[0] != '\0' ? em.text : "rap-accounts has failed");
     }
     if (h->limits.accounts && !applied && has_unit) {
         return cli_fail(c, -ERR_IO,
