@@ -10,7 +10,7 @@ from pathlib import Path
 
 import prom
 from api_tests import Laptop
-from lib import CONFLICT, LIMIT, USAGE, clean_env, expect, free_port, wait_until
+from lib import CONFLICT, LIMIT, USAGE, clean_env, expect, free_port, run_rap, wait_until
 from release_file_tests import bundle, program, write
 from releasing import Signers, number_of
 from shares import FAST_HEARTBEAT, share_alerts, wait_for_no_share_alert
@@ -246,3 +246,29 @@ def test_the_install_line_is_offered_by_a_node_that_became_an_authority_while_ru
     write(Path(a2.dir, "packages", "rap-1.0-linux-amd64.tar.gz"), b"not an archive")
     c.promote(a2.start(args=("--api", f"127.0.0.1:{free_port()}")))
     wait_until(lambda: a2.get("/v1/installer")["command"], "the new authority to offer a line")
+
+
+def test_the_install_line_passes_account_limits_to_join(env):
+    authority = Authority(env)
+    create, options = ("token", "create", "--publish-ssh"), "--accounts on --sudo on --groups adm,tty --uids 80000-80009"
+    for refused in (("token", "create", "--accounts", "on"), (*create, "--sudo", "on"), (*create, "--accounts", "on", "--groups", "$(id)")):
+        expect(authority.a1.cli(*refused).rc == USAGE, "a usage error", refused)
+    expect(authority.a1.ok("token", "list")["items"] == [], "no token was created")
+    said = run_rap(env.rap, *create, *options.split(), "--data-dir", authority.a1.dir)
+    expect(f" --ssh {options}\n" in said.out, "without packages, the line for `rap join` has the options", said)
+
+    write(authority.packages / "rap-1.0-linux-amd64.tar.gz", b"not an archive")
+    made = authority.a1.ok(*create, "--print-join", *options.split())
+    expect(made["join_command"].endswith(f" --ssh {options}") and made["install_command"].endswith(f" {options}"), "both lines", made)
+    done = run_on_pretended_system(authority, made["install_command"], "getconf", "exit 1")
+    expect("such as musl" in done.stderr, "the script accepts the options", done)
+
+    # Only the script's steps that change the host are replaced.
+    steps = "check_system check_membership install_if_needed systemctl as_root".split()
+    stubs = "".join(f"{step}() {{ :; }}\n" for step in steps) + 'as_root_with_tokens() { echo "$*"; }; in_this_cluster=no\n'
+    script = authority.request("/install.sh").read().decode().replace('    check_options "$@"\n', stubs + 'check_options "$@"\n')
+    write(authority.folder / "bin/rap", b"#!/bin/sh\n")
+    write(authority.folder / "install.sh", script.encode())
+    for given, passed in ((options, f" {options} --ssh"), ("--accounts=on", " --accounts=on --ssh"), ("", "")):
+        done = shell(f"sh {authority.folder}/install.sh {given}", RAP_TOKEN="x", PATH=f"{authority.folder}/bin:/usr/bin:/bin")
+        expect(done.stdout.endswith(f" join --token-file -{passed}\n"), "the arguments of `rap join`", given, done)
