@@ -2,6 +2,7 @@
 
 #include "base/file.h"
 #include "base/text.h"
+#include "wire/messages/ssh_login.h"
 
 #include <sys/stat.h>
 #include <time.h>
@@ -59,7 +60,7 @@ void listed_resource_read(struct blob row, struct listed_resource *ret)
     ret->needs_request = verdict[0] == '\0' ? mp_find_bool(row, "approval")
                                             : strcmp(verdict, "request") == 0;
     if (ret->needs_request) {
-        memcpy(ret->requestable, ret->accounts, sizeof ret->requestable);
+        accounts_add(ret->requestable, sizeof ret->requestable - 1, ret->accounts);
         ret->accounts[0] = '\0';
     }
 }

@@ -17,7 +17,7 @@ struct completion {
 /* The shells expand the words, and would remove a backslash. */
 static bool is_completable_account(struct blob account)
 {
-    return ssh_login_is_valid(account) && !text_contains(account, "\\");
+    return ssh_login_is_valid(account) && account.data[0] != '+' && !text_contains(account, "\\");
 }
 
 static void complete_accounts(const struct completion *x, const char *accounts, const char *name)

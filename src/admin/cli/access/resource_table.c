@@ -63,7 +63,10 @@ static void add_unconfirmed_accounts(struct blob row, const char *listed, struct
 static void format_accounts(struct blob row, struct buf *cell)
 {
     struct listed_resource resource;
+    char terms[sizeof resource.accounts];
     listed_resource_read(row, &resource);
+    mp_find_str(row, "personal_terms", terms, sizeof terms);
+    accounts_add(resource.accounts, sizeof resource.accounts - 1, terms);
     add_account_list(resource.accounts, "", cell);
     add_unconfirmed_accounts(row, resource.accounts, cell);
     add_account_list(resource.requestable, " on request", cell);

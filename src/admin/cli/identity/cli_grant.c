@@ -48,7 +48,7 @@ static void note_keyless_ssh(struct cli *c, const char *resource)
 static void note_database_roles(struct cli *c)
 {
     const char *login = cli_get(c, "login"), *record = cli_get(c, "record");
-    const bool has_logins = login != NULL && strcmp(login, "none") != 0;
+    const bool has_logins = login != NULL && strcmp(login, "none") != 0 && login[0] != '+';
     const bool has_groups = cli_get(c, "kube-group") != NULL;
     if (has_logins && !has_groups) {
         cli_note(c, "Without --db-role or --kube-group, --login also names database roles and "

@@ -39,7 +39,7 @@ static void add_to_list(struct buf *list, struct blob one)
 static void add_valid_accounts(const char *accounts, struct buf *out)
 {
     for (struct blob rest = blob_str(accounts), one; account_list_next(&rest, &one);) {
-        if (ssh_login_is_valid(one)) {
+        if (ssh_login_is_valid(one) && one.data[0] != '+') {
             add_to_list(out, one);
         }
     }

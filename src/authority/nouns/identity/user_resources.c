@@ -1,5 +1,6 @@
 #include "authority/nouns/identity/user_resources.h"
 
+#include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/access/grants/listing.h"
 #include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/summary.h"
@@ -20,10 +21,12 @@ struct page {
     size_t at; /* where the list begins */
     uint32_t count;
     bool has_confirmations;
+    char personal_name[PERSONAL_NAME_MAX_BYTES + 1];
     char cursor[RESOURCES_CURSOR_MAX + 1]; /* the last row */
 };
 
-static void put_decision(const struct access_entry *e, struct mp_writer *w, struct mp_doc *d)
+static void put_decision(const struct access_entry *e, const char *personal_name,
+                         struct mp_writer *w, struct mp_doc *d)
 {
     const struct access_decision *decision = &e->decision;
     const struct access_grant *g = decision->decisive->grant;
@@ -35,11 +38,16 @@ static void put_decision(const struct access_entry *e, struct mp_writer *w, stru
     access_put_text(w, d, "hours", g->hours);
     mp_doc_bool(w, d, "approval", g->approval);
     mp_doc_int(w, d, "max_session_ms", zero_if_never(g->max_session_ms));
-    access_put_text(w, d, "ssh_logins",
-                    decision->verdict == ACCESS_ALLOW     ? accounts.allowed
-                    : decision->verdict == ACCESS_REQUEST ? accounts.requestable
-                                                          : decision->decisive->accounts);
-    access_put_text(w, d, "requestable_accounts", accounts.requestable);
+    /* Every release chooses its account from ssh_logins, so that list has no + name. */
+    access_put_accounts(w, d, "ssh_logins",
+                        decision->verdict == ACCESS_ALLOW     ? accounts.allowed
+                        : decision->verdict == ACCESS_REQUEST ? accounts.requestable
+                                                              : decision->decisive->accounts,
+                        personal_name, LIST_ACCOUNTS);
+    access_put_accounts(w, d, "personal_terms", accounts.allowed, personal_name,
+                        LIST_PERSONAL_TERMS);
+    access_put_accounts(w, d, "requestable_accounts", accounts.requestable, personal_name,
+                        LIST_BOTH);
     AUTO_BUF(rules, RULES_LISTED_MAX_BYTES);
     if (e->facts.resource.kind == RESOURCE_SUBNET) {
         access_sum_rules(decision, &rules);
@@ -153,8 +161,9 @@ static int put_resource(void *data, const struct access_entry *e)
         mp_doc_str(w, &d, "name", e->name);
         access_put_text(w, &d, "organization_id", r->organization);
         mp_doc_str(w, &d, "protocol", e->protocol);
-        put_decision(e, w, &d);
-        page->has_confirmations |= access_put_confirmations(&e->decision, "", w, &d);
+        put_decision(e, page->personal_name, w, &d);
+        page->has_confirmations |= access_list_confirmations(&e->decision, "", page->personal_name,
+                                                             w, &d);
         access_put_text(w, &d, "purpose", db_col_text(st, "purpose"));
         put_labels(db_col_text(st, "labels"), w, &d);
         mp_doc_int(w, &d, "open", db_col_int(st, "open"));
@@ -194,7 +203,12 @@ int user_resources_put(struct fsm *f, const struct user_resources_query *q, stru
     access_schema_view_begin(&view, page.db, fsm_level(f));
     int rc = access_device_load_own(page.db, q->device_id, q->entry_node_id,
                                     &listing.question.device);
-    rc = rc != 0 ? rc : access_each_resource(page.db, q->user_id, &listing);
+    if (rc == 0 && fsm_level(f) >= LEVEL_PERSONAL_ACCOUNTS) {
+        rc = unix_account_name(page.db, q->user_id, page.personal_name);
+    }
+    if (rc >= 0) {
+        rc = access_each_resource(page.db, q->user_id, &listing);
+    }
     access_schema_view_end(&view, page.db);
     mp_list_end(w, page.at, page.count);
     if (rc == 1) {

@@ -100,8 +100,21 @@ void access_sum_accounts(const struct access_decision *d, struct access_accounts
     memcpy(ret->requestable, added, strlen(added) + 1);
 }
 
-bool access_put_confirmations(const struct access_decision *decision, const char *account,
-                              struct mp_writer *w, struct mp_doc *d)
+void access_put_accounts(struct mp_writer *w, struct mp_doc *d, const char *key,
+                         const char *accounts, const char *personal_name, enum listed_names wanted)
+{
+    char list[ACCOUNTS_LISTED_MAX_BYTES + 1] = "";
+    for (struct blob rest = blob_str(accounts), one; account_list_next(&rest, &one);) {
+        one = personal_term_of(one) == PERSONAL_TERM_ME ? blob_str(personal_name) : one;
+        if (wanted & (personal_term_of(one) ? LIST_PERSONAL_TERMS : LIST_ACCOUNTS)) {
+            (void)account_list_add(list, ACCOUNTS_LISTED_MAX_BYTES, one);
+        }
+    }
+    access_put_text(w, d, key, list);
+}
+
+bool access_list_confirmations(const struct access_decision *decision, const char *account,
+                               const char *personal_name, struct mp_writer *w, struct mp_doc *d)
 {
     size_t at = 0;
     uint32_t count = 0;
@@ -118,7 +131,7 @@ bool access_put_confirmations(const struct access_decision *decision, const char
         }
         mp_doc_begin(w, &row);
         mp_doc_str(w, &row, "grant_id", p->grant->id);
-        access_put_text(w, &row, "accounts", p->accounts);
+        access_put_accounts(w, &row, "accounts", p->accounts, personal_name, LIST_BOTH);
         mp_doc_int(w, &row, "confirm_ms", p->grant->confirm_ms);
         mp_doc_time(w, &row, "confirmed_until", grant_applies(p) ? p->connect_until_ms : 0);
         mp_doc_end(w, &row);

@@ -1,6 +1,7 @@
 /* Chooses the grant of an access request, at its creation and at its approval. */
 #include "authority/nouns/access/requests/request_rules.h"
 
+#include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/access/grants/candidates.h"
 #include "authority/nouns/access/requests/access_request_impl.h"
 #include "base/text.h"
@@ -35,8 +36,15 @@ static int try_part(struct fsm_ctx *x, const struct access_request_create *b,
 {
     const int64_t max_ms = grant_lease_life_ms(p->grant);
     struct request_terms *t = &s->terms;
+    char own[PERSONAL_NAME_MAX_BYTES + 1] = ""; /* Clients know +me by this name. */
+    const bool has_me = accounts_include(p->accounts, PERSONAL_ME);
+    const int rc = has_me ? unix_account_name(x->db, x->person.id, own) : 0;
+    if (rc < 0) {
+        return rc;
+    }
+    const struct blob wanted = b->account.len > 0 ? b->account : blob_str(p->accounts);
     text_copy(t->account, sizeof t->account,
-              b->account.len > 0 ? b->account : blob_str(p->accounts));
+              has_me && blob_equal(wanted, blob_str(own)) ? blob_str(PERSONAL_ME) : wanted);
     if (!accounts_include(p->accounts, t->account)) {
         const bool has_accounts = resource->kind == RESOURCE_SSH && !resource->self_service;
         return note_mismatch(s, has_accounts && x->person.reach[0] != '\0' ? MISMATCH_DEVICE
