@@ -35,7 +35,8 @@ static void change_one_term(struct prng *rng, int64_t now_ms, struct access_gran
 {
     static const char *const logins[] = {
         "",        "none",          "dev",          "root",      "dev,root",
-        "devs,de", "postgres,root", "root,ana,dev", MODEL_GROUP, ("dev," MODEL_GROUP)};
+        "devs,de", "postgres,root", "root,ana,dev", MODEL_GROUP, ("dev," MODEL_GROUP),
+        "+me",     "+sudo",         "+me,dev,+adm"};
     static const char *const roles[] = {"", "none", "root", "ana,dev"};
     static const char *const rules[] = {"", "10.20.3.0/24:22", "10.20.4.7 [fd00:1::7]:22"};
     static const int64_t sessions[] = {ACCESS_NEVER, MODEL_HOUR_MS, 2 * MODEL_HOUR_MS,
@@ -141,7 +142,8 @@ void access_case_draw(struct prng *rng, struct drawn_case *ret)
         RESOURCE_SSH,      RESOURCE_SSH,    RESOURCE_SSH,        RESOURCE_DESKTOP,
         RESOURCE_DESKTOP,  RESOURCE_SUBNET, RESOURCE_KUBERNETES, RESOURCE_DATABASE,
         RESOURCE_DATABASE, RESOURCE_OTHER};
-    static const char *const accounts[] = {NULL, "", "", "dev", "root", "ana", "de", "dev,root"};
+    static const char *const accounts[] = {NULL,  "",   "",         "dev", "root",
+                                           "ana", "de", "dev,root", "+me", "+sudo"};
     static const char *const organizations[] = {"", "acme", "globex"};
     struct access_question *q = &ret->question;
     struct access_resource *r = &ret->facts.resource;
@@ -161,6 +163,8 @@ void access_case_draw(struct prng *rng, struct drawn_case *ret)
     r->kind = ONE_OF(rng, kinds);
     r->record = prng_below(rng, 4) == 0 ? (enum access_record)prng_below(rng, 3) : RECORD_OFF;
     r->self_service = prng_below(rng, 10) == 0;
+    r->is_remote = prng_below(rng, 4) == 0;
+    ret->facts.subject.is_local_user = prng_below(rng, 4) != 0;
     draw_grants(rng, ret);
     if (ret->facts.count > 0 && prng_below(rng, 2) == 0) {
         q->held_grant_id = ret->grants[prng_below(rng, ret->facts.count)].id;
@@ -318,11 +322,11 @@ void access_case_describe(const struct access_case *c, const struct access_quest
 {
     struct access_decision decision;
     struct model_answer model;
-    buf_addf(out, "subject: account \"%s\", disabled %d\n", c->subject.own_account,
-             c->subject.disabled);
-    buf_addf(out, "resource: kind %d, organization \"%s\", record %d, self-service %d\n",
+    buf_addf(out, "subject: account \"%s\", disabled %d, local %d\n", c->subject.own_account,
+             c->subject.disabled, c->subject.is_local_user);
+    buf_addf(out, "resource: kind %d, organization \"%s\", record %d, self-service %d, remote %d\n",
              (int)c->resource.kind, c->resource.organization, (int)c->resource.record,
-             c->resource.self_service);
+             c->resource.self_service, c->resource.is_remote);
     buf_addf(out, "device: kind %d, organization \"%s\", ends in %lld\n", (int)q->device.kind,
              q->device.organization, offset_ms(q, q->device.ends_ms));
     buf_addf(

@@ -132,7 +132,8 @@ static bool is_revoked_by(const struct access_world *world, const struct world_s
                                 *after = &world->facts->resources[l->resource];
     return is_step(step, "lease.revoke", l->id) ||
            (is_step(step, "resource.set", NULL) && before->terms.kind != after->terms.kind) ||
-           (after->target[0] == '\0' && strcmp(before->node_id, after->node_id) != 0) ||
+           strcmp(before->target, after->target) != 0 ||
+           (!after->terms.is_remote && strcmp(before->node_id, after->node_id) != 0) ||
            (after->terms.record == RECORD_MUST && before->terms.record != RECORD_MUST);
 }
 

@@ -108,9 +108,21 @@ static void list_roles(enum resource_kind kind, const struct access_grant *g, st
     (void)snprintf(names, sizeof names, "%s", from_login ? g->ssh_logins : option);
     for (const char *name; (name = strsep(&rest, ",")) != NULL;) {
         const bool superuser = strcmp(name, "root") == 0 || strcmp(name, "postgres") == 0;
-        if (strcmp(name, "none") != 0 && !(restricted && superuser)) {
+        if (strcmp(name, "none") != 0 && name[0] != '+' && !(restricted && superuser)) {
             len += (size_t)snprintf(p->accounts + len, sizeof p->accounts - len, "%s%s",
                                     len == 0 ? "" : ",", name);
+        }
+    }
+}
+
+static void remove_personal_names(char *accounts)
+{
+    for (char *name; (name = strchr(accounts, '+')) != NULL;) {
+        const char *comma = strchr(name, ',');
+        if (comma == NULL) {
+            name[name == accounts ? 0 : -1] = '\0';
+        } else {
+            memmove(name, comma + 1, strlen(comma));
         }
     }
 }
@@ -154,12 +166,17 @@ static void judge_grant(const struct access_case *c, const struct access_questio
         if (group != NULL) {
             group[group == p->accounts ? 0 : -1] = '\0';
         }
+        if (!c->subject.is_local_user || c->resource.is_remote) {
+            remove_personal_names(p->accounts);
+        }
     } else if (roles && (g->role_terms & ROLE_TERM_LOGIN) != 0) {
         list_roles(c->resource.kind, g, p);
     }
     const bool names_logins = g->ssh_logins[0] != '\0' && strcmp(g->ssh_logins, "none") != 0;
     const bool has_default_role = (g->role_terms & ROLE_TERM_SEPARATE) != 0
                                       ? strcmp(g->db_roles, "none") != 0
+                                  : strchr(g->ssh_logins, '+') != NULL
+                                      ? false
                                       : (g->role_terms & ROLE_TERM_NO_SUPERUSER) == 0 ||
                                             !names_logins || g->record != RECORD_MUST;
     const bool no_role = c->resource.kind == RESOURCE_DATABASE && p->accounts[0] == '\0' &&

@@ -31,7 +31,8 @@ static const char *const state_words[] = {"chosen",
                                           "excludes_device",
                                           "no_role",
                                           "expired"};
-static const char *const probed_accounts[] = {"", "dev", "root", "ana"};
+static const char *const probed_accounts[] = {"", "dev", "root", "ana", "+me", "+sudo"};
+#define PROBED_ROLES 4 /* The others are no valid roles. */
 
 /* --- lines --- */
 
@@ -131,7 +132,9 @@ static const struct access_decision *ask_model(struct comparison *x, const char 
 static size_t count_accounts(const struct comparison *x)
 {
     const enum resource_kind kind = x->c.facts.resource.kind;
-    return kind == RESOURCE_SSH || resource_has_roles(kind) ? ARRAY_SIZE(probed_accounts) : 1;
+    return kind == RESOURCE_SSH       ? ARRAY_SIZE(probed_accounts)
+           : resource_has_roles(kind) ? PROBED_ROLES
+                                      : 1;
 }
 
 static const char *name_state(const struct comparison *x, const struct grant_part *p)
@@ -205,23 +208,34 @@ static void check_grant_who(struct access_world *world, size_t resource, uint32_
 
 /* --- `rap whoami` and `rap access eligible` --- */
 
+/* Clients get the personal name in place of +me. */
+static bool lists_account(const char *list, const char *account)
+{
+    return strcmp(account, "+me") == 0 ? strstr(list, "_rap") != NULL
+                                       : model_has_accounts(list, account);
+}
+
 static void read_own_resource(struct comparison *x, struct blob row)
 {
     char id[UUID_TEXT_MAX], verdict[16], allowed[SSH_LOGINS_MAX_BYTES + 1],
-        requestable[sizeof allowed], rules[1024];
+        requestable[sizeof allowed], terms[sizeof allowed], rules[1024];
     mp_find_str(row, "id", id, sizeof id);
     mp_find_str(row, "verdict", verdict, sizeof verdict);
     mp_find_str(row, "ssh_logins", allowed, sizeof allowed);
     mp_find_str(row, "requestable_accounts", requestable, sizeof requestable);
+    mp_find_str(row, "personal_terms", terms, sizeof terms);
     mp_find_str(row, "access_rules", rules, sizeof rules);
+    WORLD_EXPECT(x->world, NULL, strchr(allowed, '+') == NULL, "a client could choose from %s",
+                 allowed);
     const bool allows = strcmp(verdict, "allow") == 0;
     ADD_ROW(&x->actual, row, "id", "verdict", "state");
     for (size_t i = 1; i < ARRAY_SIZE(probed_accounts); i++) {
         const char *account = probed_accounts[i];
         buf_addf(&x->actual, "\n%s %s %s\n", id, account,
-                 allows && model_has_accounts(allowed, account) ? "allow"
-                 : model_has_accounts(requestable, account)     ? "request"
-                                                                : "deny");
+                 (allows && lists_account(allowed, account)) || lists_account(terms, account)
+                     ? "allow"
+                 : lists_account(requestable, account) ? "request"
+                                                       : "deny");
     }
     for (size_t i = 0; allows && i < WORLD_RULES; i++) {
         buf_addf(&x->actual, "\n%s %s %d\n", id, world_rules[i],

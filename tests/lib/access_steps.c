@@ -93,6 +93,7 @@ static void put_term(const struct draw *d, enum grant_term term, bool in_policy)
 {
     static const char *const logins[] = {"dev", "root", "dev,root",
                                          "ops", "none", ("dev," MODEL_GROUP)};
+    static const char *const personal[] = {"+me", "+me", "+sudo", "+me,dev,+sudo", "+adm"};
     static const char *const roles[] = {"dev", "root", "dev,root", "none"};
     static const char *const clipboards[] = {"in", "out", "none"};
     static const char *const sessions[] = {"1h", "2h", "12h"};
@@ -101,7 +102,9 @@ static void put_term(const struct draw *d, enum grant_term term, bool in_policy)
     switch (term) {
         case TERM_LOGIN:
             put_json(d, in_policy ? ", \"login\": [%s]" : ", \"login\": \"%s\"",
-                     ONE_OF(d->rng, logins));
+                     fsm_level(d->world->w->fsm) >= LEVEL_PERSONAL_ACCOUNTS && one_in(d, 3)
+                         ? ONE_OF(d->rng, personal)
+                         : ONE_OF(d->rng, logins));
             break;
         case TERM_RULES:
             put_json(d, ", \"to\": [\"%s\"]", ONE_OF(d->rng, world_rules));
@@ -323,6 +326,9 @@ static void draw_resource_change(const struct draw *d)
         begin_step(d, "resource.set", r->name);
         put_json(d, "{\"credential_ref\": \"%s\"}",
                  r->terms.kind == RESOURCE_OTHER ? "file:secret" : "none");
+    } else if (strcmp(r->name, "web1") == 0 && one_in(d, r->terms.is_remote ? 2 : 5)) {
+        begin_step(d, "resource.set", r->name);
+        put_json(d, "{\"target_ref\": \"%s:22\"}", r->terms.is_remote ? "127.0.0.1" : "10.1.0.9");
     } else if (r->node_id[0] != '\0' && one_in(d, 2)) {
         begin_step(d, "resource.set", r->name);
         put_json(d, "{%s}", ONE_OF(d->rng, settings));

@@ -277,6 +277,8 @@ static void load_subjects(struct db *db, struct world_facts *f)
             .name = subject_rows[i].name,
             .id = keep_text(f, st, "id"),
             .shares = keep_text(f, st, "shares"),
+            .terms.is_local_user = subject_rows[i].kind != SUBJECT_NODE &&
+                                   strcmp(subject_rows[i].name, "partner:gus") != 0,
             .terms.disabled = strcmp(db_col_text(st, "status"), "disabled") == 0};
         text_copy(s->terms.own_account, sizeof s->terms.own_account,
                   blob_str(subject_rows[i].own_account));
@@ -305,6 +307,8 @@ static void load_resources(struct db *db, unsigned level, struct world_facts *f)
             .target = keep_text(f, st, "target_ref"),
             .terms = {.kind = lacks_roles ? RESOURCE_OTHER : resource_rows[i].kind,
                       .record = (enum access_record)read_word(st, "record", record_words),
+                      .is_remote = db_col_text(st, "target_ref")[0] != '\0' &&
+                                   strncmp(db_col_text(st, "target_ref"), "127.", 4) != 0,
                       .self_service = strcmp(name, "acme/shell") == 0}};
         text_copy(r->terms.id, sizeof r->terms.id, blob_str(db_col_text(st, "id")));
         text_copy(r->terms.organization, sizeof r->terms.organization,
