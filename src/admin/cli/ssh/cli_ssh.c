@@ -16,6 +16,7 @@
 #include "package/handover.h"
 #include "package/install_hint.h"
 #include "wire/messages/ssh_login.h"
+#include "wire/personal_account.h"
 
 #include <errno.h>
 #include <strings.h>
@@ -235,9 +236,21 @@ void ssh_put_proxy_command(const struct ssh_way *w, const char *resource, const 
 
 /* --- as whom --- */
 
+/* Returns an empty name if the list lacks the account. The serving node lists +me by the personal account's name. */
+static struct blob find_login(const char *logins, const char *login)
+{
+    const bool is_me = strcmp(login, PERSONAL_ME) == 0;
+    for (struct blob rest = blob_str(logins), one; account_list_next(&rest, &one);) {
+        if (is_me ? personal_name_is_valid(one) : blob_equal(one, blob_str(login))) {
+            return one;
+        }
+    }
+    return blob_str("");
+}
+
 static bool has_login(const char *logins, const char *login)
 {
-    return account_list_has(blob_str(logins), blob_str(login));
+    return find_login(logins, login).len > 0;
 }
 
 /* What ssh would use by its own configuration, and by what was typed. "": it does not say. */
@@ -405,6 +418,9 @@ static void choose_user(struct cli *c, const struct use *u, const char *resource
         (user[0] == '\0' || ssh_is_local_account(user) ||
          hint_account_was_granted(c, resource, user))) {
         (void)snprintf(user, sizeof user, "%.*s", (int)strcspn(t->logins, ","), t->logins);
+        (void)snprintf(ret->user, sizeof ret->user, "User=%s", user);
+    } else if (user[0] == '+' && has_login(t->logins, user)) {
+        text_copy(user, sizeof user, find_login(t->logins, user));
         (void)snprintf(ret->user, sizeof ret->user, "User=%s", user);
     }
     if (has_login(t->logins, user)) {
