@@ -7,6 +7,12 @@ static const char *const obstacle_names[] = {
     [SSH_OBSTACLE_SHELL_MISSING] = "shell_missing",
     [SSH_OBSTACLE_SHELL_DISABLED] = "shell_disabled",
     [SSH_OBSTACLE_NOT_GRANTED] = "not_granted",
+    [SSH_OBSTACLE_ACCOUNTS_OFF] = "accounts_off",
+    [SSH_OBSTACLE_HELPER_DOWN] = "helper_down",
+    [SSH_OBSTACLE_UID_UNASSIGNED] = "uid_unassigned",
+    [SSH_OBSTACLE_UID_OUTSIDE_LIMITS] = "uid_outside_limits",
+    [SSH_OBSTACLE_ACCOUNT_COLLISION] = "account_collision",
+    [SSH_OBSTACLE_ACCOUNT_FAILED] = "account_failed",
 };
 
 const char *ssh_obstacle_name(enum ssh_obstacle obstacle)

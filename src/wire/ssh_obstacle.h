@@ -12,6 +12,13 @@ enum ssh_obstacle {
     SSH_OBSTACLE_SHELL_MISSING,
     SSH_OBSTACLE_SHELL_DISABLED, /* sshd accepts the login, but the shell exits at once */
     SSH_OBSTACLE_NOT_GRANTED, /* only for the client, because the audit log has its own event for this */
+    /* The rest concern a personal account. */
+    SSH_OBSTACLE_ACCOUNTS_OFF,
+    SSH_OBSTACLE_HELPER_DOWN,
+    SSH_OBSTACLE_UID_UNASSIGNED,
+    SSH_OBSTACLE_UID_OUTSIDE_LIMITS,
+    SSH_OBSTACLE_ACCOUNT_COLLISION,
+    SSH_OBSTACLE_ACCOUNT_FAILED,
 };
 
 /* Returns "" for SSH_OBSTACLE_NONE. */

@@ -24,7 +24,9 @@ const REASONS: Record<string, string> = {
   credential_rejected: "the credential was rejected", login_failed: "the target did not complete the login",
   login_abandoned: "the client did not log in", database_refused: "the database refused the connection", role_denied: "the role is not granted",
   client_unsupported: "the client needs an unsupported feature", recorded: "the required recording was impossible", broken: "the connection broke",
-  confirmation_required: "a confirmation was required",
+  confirmation_required: "a confirmation was required", accounts_off: "personal accounts are off", helper_down: "rap-accounts is not running",
+  uid_unassigned: "the user has no UID", uid_outside_limits: "the host does not allow the UID",
+  account_collision: "the account's name, UID or home is in use", account_failed: "the account could not be created",
 };
 
 export const causeOf = ({ outcome, reason }: Session): string =>

@@ -127,7 +127,7 @@ static void on_account_state(void *data, enum ssh_account_state state)
 static void find_ssh_obstacle(struct dial *d)
 {
     struct stream *st = d->stream;
-    if (!d->ssh || !ssh_login_is_granted(st)) {
+    if (!d->ssh || st->ssh_obstacle != SSH_OBSTACLE_NONE || !ssh_login_is_granted(st)) {
         return;
     }
     const struct addr peer = egress_peer_address(d->tcp);
@@ -302,10 +302,15 @@ static void enter_network(struct stream *st, const struct config_lease *l)
 static void look_up_target(struct dial *d)
 {
     struct stream *st = d->stream;
-    d->awaits_helper = d->ssh && !st->is_target_check && personal_account_is_pending(st) &&
-                       clock_mono_ms() - d->began_ms < ACCOUNT_CREATION_MS;
-    if (d->awaits_helper) {
-        return;
+    if (d->ssh && !st->is_target_check && ssh_login_may_be_personal(st)) {
+        account_link_update(d->a); /* Root may have opted in since the last tick. */
+        const enum ssh_obstacle obstacle = personal_account_obstacle(st->session);
+        st->ssh_obstacle = st->ssh_login[0] == '\0' ? SSH_OBSTACLE_NONE : obstacle;
+        d->awaits_helper = obstacle == SSH_OBSTACLE_HELPER_DOWN && d->a->helper != NULL &&
+                           clock_mono_ms() - d->began_ms < ACCOUNT_CREATION_MS;
+        if (d->awaits_helper) {
+            return;
+        }
     }
     /* A numeric address needs no thread, which on a busy host would wait for a processor. */
     static const struct addrinfo numeric = {
@@ -369,6 +374,7 @@ void egress_dial_tick(struct stream *st, uint64_t now_ms)
 {
     struct dial *d = st->dial;
     if (d != NULL && d->awaits_helper) {
+        d->awaits_helper = false;
         look_up_target(d);
     } else if (d != NULL && d->account != NULL) {
         if (now_ms > d->attempt_ms + ACCOUNT_LOOKUP_MS) {

@@ -189,6 +189,8 @@ enum lease_cover ssh_server_cover(const struct stream *st, const struct lease_li
 void ssh_server_note_request(struct session *s, const struct access_request *rq, struct blob key);
 /* Whether the lease lists the account that the stream has announced. */
 bool ssh_login_is_granted(const struct stream *st);
+/* Whether the lease lists +me, and the stream has announced no other account that the client could have chosen. */
+bool ssh_login_may_be_personal(const struct stream *st);
 /* The accounts from which a client chooses. The personal account's name replaces +me, and other + names are omitted. */
 struct blob ssh_offered_logins(const struct access *a, const struct config_lease *l,
                                const struct access_request *rq,
@@ -290,8 +292,8 @@ void egress_abandon_tentative(struct stream *st);
 
 /* ssh_account.c: reads the limits, connects to the helper, and sends the configuration unless the helper has it or is busy. */
 void account_link_update(struct access *a);
-/* Whether the stream may log in to a personal account that the helper has yet to open or refuse. */
-bool personal_account_is_pending(const struct stream *st);
+/* What keeps the session's personal account closed. With a->helper, a later status may end SSH_OBSTACLE_HELPER_DOWN. */
+enum ssh_obstacle personal_account_obstacle(const struct session *s);
 
 /* egress_keep.c */
 void egress_leave(struct access *a);

@@ -129,6 +129,15 @@ bool ssh_login_is_granted(const struct stream *st)
     return account_list_has(granted_logins(st, memory), announced_name(st));
 }
 
+bool ssh_login_may_be_personal(const struct stream *st)
+{
+    char memory[SSH_LOGINS_MAX_BYTES + 1];
+    const bool was_offered = st->session->unix_uid != 0 && ssh_server_asks(st->session->a);
+    return account_list_has(granted_logins(st, memory), blob_str(PERSONAL_ME)) &&
+           (st->ssh_login[0] == '\0' || blob_equal(announced_name(st), blob_str(PERSONAL_ME)) ||
+            (!was_offered && !ssh_login_is_granted(st)));
+}
+
 struct blob ssh_offered_logins(const struct access *a, const struct config_lease *l,
                                const struct access_request *rq,
                                char memory[SSH_LOGINS_MAX_BYTES + 1])
@@ -160,7 +169,7 @@ void ssh_server_connected(struct stream *st)
     const bool granted = ssh_login_is_granted(st);
     ssh_audit_begin(st, granted ? SSH_LOGIN_GRANTED : SSH_LOGIN_NOT_GRANTED);
     const struct addr peer = egress_peer_address(st->tcp);
-    if (!granted && st->ssh_login[0] != '\0' &&
+    if (!granted && st->ssh_login[0] != '\0' && st->ssh_obstacle == SSH_OBSTACLE_NONE &&
         ssh_keyless_at(st->session->a, &peer) == SSH_KEYLESS_ON) {
         st->ssh_obstacle = SSH_OBSTACLE_NOT_GRANTED; /* after the audit has taken its own copy */
     }

@@ -212,18 +212,35 @@ void account_link_update(struct access *a)
     }
 }
 
-bool personal_account_is_pending(const struct stream *st)
+enum ssh_obstacle personal_account_obstacle(const struct session *s)
 {
-    const struct access *a = st->session->a;
-    const struct blob name = egress_session_use(st->session, blob_str(st->ssh_login), 0).account;
+    const struct access *a = s->a;
+    const struct account_link *l = &a->accounts;
     struct config_iter it;
-    config_iter_init(&it, a->accounts.status.accounts);
-    for (struct host_account found; config_next(&it, &host_account_desc, &found) == 1;) {
-        if (found.uid == st->session->unix_uid && a->accounts.is_reachable &&
-            (found.open || (found.refusal != ACCOUNT_REFUSAL_NONE && !a->awaits_status))) {
-            return false;
-        }
+    struct host_account found;
+    if (!l->limits.accounts) {
+        return SSH_OBSTACLE_ACCOUNTS_OFF;
     }
-    return a->helper != NULL && st->session->unix_uid != 0 &&
-           (name.len == 0 || personal_term_of(name) == PERSONAL_TERM_ME);
+    if (!uid_range_has(l->limits.uids, s->unix_uid)) {
+        return s->unix_uid == 0 ? SSH_OBSTACLE_UID_UNASSIGNED : SSH_OBSTACLE_UID_OUTSIDE_LIMITS;
+    }
+    config_iter_init(&it, l->status.accounts);
+    bool is_listed = false;
+    while (!is_listed && config_next(&it, &host_account_desc, &found) == 1) {
+        is_listed = found.uid == s->unix_uid;
+    }
+    if (is_listed && found.open && (l->is_reachable || a->helper == NULL)) {
+        return SSH_OBSTACLE_NONE;
+    }
+    if (l->is_reachable && helper_is_behind(a, a->cfg.config(a->cfg.data))) {
+        return l->status.error.len > 0 && !a->awaits_status ? SSH_OBSTACLE_ACCOUNT_FAILED
+                                                            : SSH_OBSTACLE_HELPER_DOWN;
+    }
+    if (!l->is_reachable || !is_listed || found.refusal == ACCOUNT_REFUSAL_NONE) {
+        return SSH_OBSTACLE_HELPER_DOWN;
+    }
+    return found.refusal >= ACCOUNT_REFUSAL_NAME_TAKEN &&
+                   found.refusal <= ACCOUNT_REFUSAL_HOME_TAKEN
+               ? SSH_OBSTACLE_ACCOUNT_COLLISION
+               : SSH_OBSTACLE_ACCOUNT_FAILED;
 }

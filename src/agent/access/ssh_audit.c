@@ -208,7 +208,7 @@ void ssh_audit_key_authorized(struct stream *st, struct blob account)
     text_copy(t->authorized, sizeof t->authorized, blob_str(st->ssh_logins));
     text_copy(t->account, sizeof t->account, account);
     t->kind = SSH_LOGIN_GRANTED;
-    if (t->obstacle != SSH_OBSTACLE_SHELL_DISABLED) { /* sshd asks only about valid accounts */
+    if (t->obstacle < SSH_OBSTACLE_SHELL_DISABLED) { /* sshd does not ask about these accounts */
         t->obstacle = SSH_OBSTACLE_NONE;
     }
 }
@@ -219,7 +219,7 @@ void ssh_audit_key_refused(struct stream *st, struct blob account)
     if (t != NULL && t->authorized[0] == '\0') {
         text_copy(t->account, sizeof t->account, account);
         t->kind = SSH_LOGIN_NOT_GRANTED;
-        t->obstacle = SSH_OBSTACLE_NONE;
+        t->obstacle = t->obstacle >= SSH_OBSTACLE_ACCOUNTS_OFF ? t->obstacle : SSH_OBSTACLE_NONE;
     }
     const bool waits = t != NULL && (t->auth != NULL || may_offer_restricted_key(st));
     if (!waits || !account_list_add(t->refused, SSH_LOGINS_MAX_BYTES, account)) {

@@ -45,6 +45,40 @@ static void explain_obstacle(const struct ssh_login_watch *w)
                                                                : "nologin or false",
                      w->account);
             break;
+        case SSH_OBSTACLE_ACCOUNTS_OFF:
+            cli_note(w->c,
+                     "personal accounts are off on %s: ask an administrator to run `sudo rap "
+                     "ssh-server on --accounts on` on that host",
+                     w->resource);
+            break;
+        case SSH_OBSTACLE_HELPER_DOWN:
+        case SSH_OBSTACLE_ACCOUNT_FAILED:
+            cli_note(
+                w->c,
+                "rap-accounts on %s %s: ask an administrator to run `sudo rap doctor` on that host",
+                w->resource,
+                w->obstacle == SSH_OBSTACLE_HELPER_DOWN
+                    ? "is not running or does not answer"
+                    : "could not create or unlock your account");
+            break;
+        case SSH_OBSTACLE_UID_UNASSIGNED:
+            cli_note(w->c,
+                     "RAP has assigned you no UID on %s: ask an administrator to check the range "
+                     "of `rap cluster update --unix-uids`",
+                     w->resource);
+            break;
+        case SSH_OBSTACLE_UID_OUTSIDE_LIMITS:
+            cli_note(w->c,
+                     "%s does not allow your UID: ask an administrator to widen the range with "
+                     "`sudo rap ssh-server on --uids` on that host",
+                     w->resource);
+            break;
+        case SSH_OBSTACLE_ACCOUNT_COLLISION:
+            cli_note(w->c,
+                     "the name, UID or home directory of %s is already in use on %s: ask an "
+                     "administrator to run `rap user renumber` for you",
+                     w->account, w->resource);
+            break;
     }
 }
 
@@ -58,6 +92,7 @@ static void stop_watching(struct ssh_login_watch *w)
 static bool explains_at_once(const struct ssh_login_watch *w)
 {
     const bool is_likely_mistake = w->obstacle == SSH_OBSTACLE_ACCOUNT_MISSING ||
+                                   w->obstacle >= SSH_OBSTACLE_ACCOUNTS_OFF ||
                                    w->has_other_accounts;
     return w->in_browser || (is_likely_mistake && isatty(STDERR_FILENO));
 }

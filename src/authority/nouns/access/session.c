@@ -471,7 +471,8 @@ static int query_sessions_30(struct db *db, const struct query_args *args, struc
     "('login_denied', 'keyless_off', 'account_missing', 'shell_missing', 'secret_unusable'," \
     " 'tls_failed', 'credential_rejected', 'login_failed', 'login_abandoned', 'database_refused'," \
     " 'role_denied', 'client_unsupported', 'target_unreachable', 'target_refused', 'recorded'," \
-    " 'no_grant', 'confirmation_required', 'busy')"
+    " 'no_grant', 'confirmation_required', 'busy', 'accounts_off', 'helper_down'," \
+    " 'uid_unassigned', 'uid_outside_limits', 'account_collision', 'account_failed')"
 /* The byte counts are reliable only if the serving node has reported a regular end. */
 #define OUTCOME \
     "CASE WHEN s.closed_at IS NULL THEN 'open' WHEN s.reason IN " FAILURE_REASONS " THEN 'failed'" \
