@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { accessOf } from "../src/api/access";
-import type { AccessRequest, Grant, Person, Resource } from "../src/api/types";
-import { commandsFor } from "../src/api/ways";
+import type { AccessRequest, Grant, Person, Resource, Service } from "../src/api/types";
+import { commandsFor, terminalAccounts } from "../src/api/ways";
 import { Input, type Layout, type Values } from "../src/forms/form";
 import { createGrant, editGrant } from "../src/forms/grant";
+import { withName } from "../src/forms/grant_rows";
 import { errorOf } from "../src/forms/refusal";
 import { createResource } from "../src/forms/resource";
 
@@ -37,6 +38,26 @@ test("each kind of name goes into its own option", async () => {
     const values = { kind: "user", user: "ana", resource, login: JSON.stringify([{ accounts: "a", access: "", ...more }]) };
     assert.equal((await layout.plan(new Input(fieldsOf(layout, values), values))).steps[0]!.command.replace(/.*--resource \S+ /, ""), options);
   }
+});
+
+test("the checkboxes for a personal account and sudo keep the typed accounts", () => {
+  assert.deepEqual([withName("", "+me", true), withName("none", "+me", true), withName("deploy, +me", "+sudo", true), withName("+me,deploy", "+me", false)],
+    ["+me", "+me", "deploy,+me,+sudo", "deploy"]);
+});
+
+test("the review says what +me, +sudo and +GROUP give", async () => {
+  const layout = createGrant().layout(ANSWERS, ADMIN);
+  const values = { kind: "user", user: "ana", resource: "web1", login: JSON.stringify([{ accounts: "+me,+adm", access: "" }, { accounts: "+sudo", access: "*" }]) };
+  const plan = await layout.plan(new Input(fieldsOf(layout, values), values));
+  assert.deepEqual(plan.effects.slice(1, 3), [
+    "Keyless SSH login as the user's personal account, with the Unix group adm in the personal account, is available always.",
+    "The use of sudo in the personal account is available on request, after an administrator approves."]);
+  assert.deepEqual(plan.steps.map(({ request }) => (request[2] as { login: string }).login), ["+me,+adm", "+sudo"]);
+});
+
+test("the terminal never offers a + name as an account", () => {
+  const service = { protocol: "ssh", ssh_logins: "none", confirmations: [{ accounts: "+sudo,ana_rap,a+b" }, { accounts: null }] } as Service;
+  assert.deepEqual(terminalAccounts(service), ["ana_rap", "a+b"]);
 });
 
 test("an edit changes the option that holds the grant's names", () => {

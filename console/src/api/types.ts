@@ -30,6 +30,7 @@ export interface Service {
   max_session_ms?: number | null;
   impersonates?: boolean; // A Kubernetes resource with a credential.
   ssh_logins?: string | null; // SSH accounts, Kubernetes groups or database roles, such as "dev,root".
+  personal_terms?: string | null; // What the personal account has, such as "+sudo,+adm".
   requestable_accounts?: string | null;
   access_rules?: string | null; // for a subnet: the allowed addresses and ports
   labels?: string[] | null;

@@ -35,9 +35,9 @@ export const hasDesktop = (s: Typed): boolean => DESKTOPS.includes(s.protocol);
 
 export const terminalUrl = (name: string, account?: string | null): string => `terminal#${encodeURIComponent(account == null ? name : `${account}@${name}`)}`;
 
-/** The accounts that the user's grants give on an SSH resource. */
+/** The accounts that the user's grants give on an SSH resource. +sudo and +GROUP are no accounts. */
 export const terminalAccounts = (s: Service): string[] => !hasTerminal(s) ? []
-  : [...new Set([s.ssh_logins, ...(s.confirmations ?? []).map((c) => c.accounts)].join().split(","))].filter((name) => !["", "none"].includes(name));
+  : [...new Set([s.ssh_logins, ...(s.confirmations ?? []).map((c) => c.accounts)].join().split(","))].filter((name) => !/^(\+|(none)?$)/.test(name));
 
 /** Whether the user is refused, and cannot change that by a confirmation. */
 export const isUnavailable = (s: Service): boolean => s.verdict === "deny" && s.state !== "unconfirmed";

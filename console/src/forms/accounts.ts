@@ -15,10 +15,19 @@ export interface AccountTerms {
   access: (names: string[]) => string; // The subject of "… is available always."
 }
 
+/** +me is the user's personal account. +sudo and +GROUP add to that account, and open no login. */
+function sshAccess(names: string[]): string {
+  const extras = names.filter((name) => name.startsWith("+") && name !== "+me");
+  const accounts = names.filter((name) => !extras.includes(name)).map((name) => (name === "+me" ? "the user's personal account" : name));
+  const login = `Keyless SSH login as ${list(accounts) || "the user's own name"}`;
+  const added = `${list(extras.map((name) => (name === "+sudo" ? "sudo" : `the Unix group ${name.slice(1)}`)))} in the personal account`;
+  return extras.length === 0 ? login : accounts.length === 0 ? `The use of ${added}` : `${login}, with ${added},`;
+}
+
 const TERMS: Record<AccountKind, AccountTerms> = {
   account: { key: "login", option: "login", label: "SSH accounts", noun: "account", unset: "the user's own name", example: "root",
-    hint: "Unix accounts for keyless SSH, such as deploy,root.",
-    access: (names) => (names[0] === "none" ? "A connection without keyless SSH login" : `Keyless SSH login as ${list(names) || "the user's own name"}`) },
+    hint: "Unix accounts for keyless SSH, such as deploy,root. `+me` is the personal account, and `+sudo` gives it sudo.",
+    access: (names) => (names[0] === "none" ? "A connection without keyless SSH login" : sshAccess(names)) },
   group: { key: "kube_group", option: "kube-group", label: "Kubernetes groups", noun: "group", unset: "no group", example: "editors",
     hint: "Kubernetes RBAC sees each group with the prefix `rap:`.",
     access: (names) => (names.length === 0 || names[0] === "none" ? "Access without a Kubernetes group" : `Membership in ${list(names.map((name) => `rap:${name}`))}`) },

@@ -24,6 +24,7 @@ export const SETTINGS: (Field & { needsOwner?: true })[] = [
   { key: "recording_retention", option: "recording-retention", kind: "duration", label: "Keep session recordings for" },
   { key: "recording_size_mib", option: "recording-size-mib", kind: "number", label: "Size limit of one recording (MiB)", advanced: true },
   { key: "recording_storage_mib", option: "recording-storage-mib", kind: "number", label: "Recordings per authority (MiB)", advanced: true },
+  { key: "unix_uids", option: "unix-uids", label: "UIDs of new personal Unix accounts", hint: "A range such as 70000-99999.", advanced: true },
   { key: "metadata", option: "metadata", kind: "textarea", label: "Metadata", cleared: "{}", hint: "Your own data, as a JSON object.", advanced: true, validate: jsonError },
   { key: "test_telemetry", option: "test-telemetry", kind: "switch", label: "Mark telemetry as test data", advanced: true },
 ];
@@ -36,7 +37,7 @@ function metadataText(metadata: unknown): string {
 
 export const settingsOf = (c: Cluster): Values => ({
   name: c.name, region: c.region ?? "", factors: c.factors ?? "optional", workloads: c.workloads ?? "any", capabilities: c.capabilities ?? "reported",
-  metadata: metadataText(c.metadata), test_telemetry: onOff(c.test_telemetry),
+  unix_uids: c.unix_uids ?? "", metadata: metadataText(c.metadata), test_telemetry: onOff(c.test_telemetry),
   recording_retention: durationOption(c.recording_retention_ms), recording_size_mib: String(c.recording_size_mib ?? ""), recording_storage_mib: String(c.recording_storage_mib ?? ""),
 });
 

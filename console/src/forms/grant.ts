@@ -181,7 +181,7 @@ export const createGrant = (initial: Values = {}) => form({
           { key: kind, option: kind, label: SUBJECTS[kind]!.label, required: true, suggest: SUBJECTS[kind]!.names },
           ...targetFields(value, person),
           { key: "login", kind: "custom", label: kinds[0]?.label ?? "Access", validate: (text) => (kinds.length === 0 ? undefined : checkRows(text, kinds)),
-            render: (props) => h(GrantRows, { ...props, value: JSON.stringify(all), choices, kinds }) },
+            render: (props) => h(GrantRows, { ...props, value: JSON.stringify(all), choices, kinds, hasUsers: hasUsers(kind) }) },
           ...conditions().filter((field) => !hidden.includes(field.key)),
           isClusterAdmin(person) && rows.length === 1 && NAME,
         ];

@@ -14,6 +14,10 @@ export interface Row extends Partial<Record<AccountTerms["key"], string>> {
 }
 
 const ROWS_MAX = 8;
+const PERSONAL_NAMES: Choice[] = [["+me", "Personal account"], ["+sudo", "sudo"]];
+
+export const withName = (accounts: string, name: string, isOn: boolean): string =>
+  [...splitItems(accounts).filter((other) => other !== name && other !== "none"), ...(isOn ? [name] : [])].join(",");
 
 /** The field's value is JSON, or the accounts with which the form was opened. */
 export const rowsOf = (value: string): Row[] => (value.startsWith("[{") ? JSON.parse(value) as Row[] : [{ accounts: value, access: ALWAYS }]);
@@ -44,13 +48,13 @@ export function AccessMenu({ choices, value, set, ...attributes }: { choices: Ch
 }
 
 /** Without `kinds`, only the access of the first row can be chosen. */
-export function GrantRows({ value, set, control, choices, kinds }: ControlProps & { choices: Choice[]; kinds: AccountTerms[] }) {
+export function GrantRows({ value, set, control, choices, kinds, hasUsers }: ControlProps & { choices: Choice[]; kinds: AccountTerms[]; hasUsers: boolean }) {
   const [terms, ...others] = kinds;
   const rows = rowsOf(value);
   const root = useRef<HTMLDivElement>(null);
   const count = useRef(rows.length);
   useLayoutEffect(() => {
-    count.current !== rows.length && [...root.current?.querySelectorAll("input") ?? []].at(-kinds.length)?.focus();
+    count.current !== rows.length && [...root.current?.querySelectorAll<HTMLInputElement>("[type=text]") ?? []].at(-kinds.length)?.focus();
     count.current = rows.length;
   }, [rows.length]);
   const store = (all: Row[]) => set(JSON.stringify(all));
@@ -68,6 +72,17 @@ export function GrantRows({ value, set, control, choices, kinds }: ControlProps 
               autocapitalize="none" placeholder={i === 0 ? terms.unset : `such as ${terms.example}`} onInput={(e) => change(i, { accounts: e.currentTarget.value })} />
             <AccessMenu aria-label={`Access${place}`} choices={choices} value={row.access} set={(access) => change(i, { access })} />
             {rows.length > 1 && <button type="button" aria-label={`Remove row ${i + 1}`} onClick={() => store(rows.filter((other) => other !== row))}>×</button>}
+            {hasUsers && terms.key === "login" && (
+              <p>
+                {PERSONAL_NAMES.map(([name, label]) => (
+                  <label key={name} class="check">
+                    <input type="checkbox" aria-label={label + place} checked={splitItems(row.accounts).includes(name)}
+                      onChange={(e) => change(i, { accounts: withName(row.accounts, name, e.currentTarget.checked) })} />
+                    {label}
+                  </label>
+                ))}
+              </p>
+            )}
             {others.map(({ key, label, unset }) => (
               <label key={key}>
                 {label + place}

@@ -69,7 +69,7 @@ function confirmation({ confirmations }: Service): string | false {
 
 const limits = (s: Service, listsAccounts: boolean): string => [
   (s.verdict === "allow" || s.state === "unconfirmed") && !listsAccounts && s.ssh_logins != null && !["", "none"].includes(s.ssh_logins) && `as ${s.ssh_logins}`,
-  s.access_rules != null && `only to ${s.access_rules}`,
+  s.personal_terms, s.access_rules != null && `only to ${s.access_rules}`,
   isUnavailable(s) && (s.state === "device_unapproved" ? "requires an approved device" : "not available now"), confirmation(s),
   (s.verdict === undefined ? s.approval : s.verdict === "request") && "approval required",
   s.verdict === "allow" && s.requestable_accounts != null && `${s.requestable_accounts} on request`, s.hours, s.max_session_ms != null && s.max_session_ms > 0 &&

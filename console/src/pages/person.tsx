@@ -1,5 +1,5 @@
 /** The roles, access and devices of one user. */
-import { disableUser, enableUser, removeUser } from "../api/acts";
+import { disableUser, enableUser, removeUser, renumberUser } from "../api/acts";
 import { Problem } from "../api/problem";
 import { optional, reads, withPages } from "../api/reads";
 import type { User, UserAccess } from "../api/types";
@@ -40,6 +40,7 @@ export function PersonPage() {
               {home === null && <FormButton form={editUser(user)} />}
               {isDisabled(user) && <PermittedAct act={enableUser(user)} />}
               {(!isDisabled(user) || user.disabled_by === "scim") && <PermittedAct act={disableUser(user)} />}
+              {user.unix_account != null && <PermittedAct act={renumberUser(user)} />}
               {home === null && <PermittedAct act={removeUser(user)} />}
             </>}>
               {isDisabled(user) ? "This user is disabled and has no access." : isInvited(user) ? "This user is invited, and has not used the invite yet." : "This user is active."}
@@ -48,7 +49,8 @@ export function PersonPage() {
             {isBlocked(user) && <p class="banner">{scimBlock(user)}</p>}
             <LastRefusal key={user.id} of={{ user: user.login }} />
             <Facts of={[["Name", user.display_name], ["Email", user.email], ["Roles", privileges(user).join(", ") || "none"], ["Teams", user.team_names?.join(", ")],
-              ["MFA factor", home === null && factor(user)], ["Last login", lastLogin(user)]]} />
+              ["MFA factor", home === null && factor(user)], ["Last login", lastLogin(user)],
+              ["Personal Unix account", user.unix_account != null && `${user.unix_account} (UID ${user.unix_uid})`]]} />
             <Access of={user} />
             {home === null && <JobRules of={user} />}
             <Devices of={user} />

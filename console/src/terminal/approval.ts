@@ -73,7 +73,8 @@ export async function obtainApproval(a: Attempt): Promise<Explanation> {
   if (need === undefined) {
     return before;
   }
-  const login = accountsIn(need.accounts).includes(a.account) ? a.account : undefined;
+  const account = before.account ?? a.account; // The cluster answers with +me for the user's personal account.
+  const login = accountsIn(need.accounts).includes(account) ? account : undefined;
   const own = (await list<AccessRequest>(a, `${REQUESTS}?relation=requester&`).catch(() => []))
     .filter((r) => login === undefined || accountsIn(r.account).includes(login))
     .filter((r) => r.status !== "pending" || r.lease_id == null); // A connection attempt requests access for one device only.

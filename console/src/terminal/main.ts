@@ -70,14 +70,16 @@ function tell(text: string, over: boolean): void {
 /** The accounts that the user can open now, and those that need a request. */
 function accountsOf(p: Person): [granted: string[], requestable: string[]] {
   const service = (p.resources ?? []).find((s) => fullName(s) === resource);
-  return service === undefined ? [[], []] : [terminalAccounts(service), accountsIn(service.requestable_accounts)];
+  return service === undefined ? [[], []] : [terminalAccounts(service), accountsIn(service.requestable_accounts).filter((name) => !name.startsWith("+"))];
 }
 
-/** The account of the link, or else the last one. An account that needs a request again is not opened unasked. */
+/** The account of the link, or else the last one. An account that needs a request again is not opened unasked.
+ * The link of a request for +me or +sudo leads to the personal account. */
 function firstAccount(p: Person): string {
   const [granted, requestable] = accountsOf(p);
   const last = read(`rap-user ${resource}`);
-  return wantedAccount ?? (last !== null && !requestable.includes(last) ? last : granted[0] ?? last ?? requestable[0] ?? p.login);
+  const wanted = wantedAccount?.startsWith("+") === true ? [...granted, ...requestable].find((name) => name.endsWith("_rap")) : wantedAccount;
+  return wanted ?? (last !== null && !requestable.includes(last) ? last : granted[0] ?? last ?? requestable[0] ?? p.login);
 }
 
 /** A button for each of the user's other accounts. */
