@@ -1,7 +1,6 @@
 /** Which version runs where: the cluster rollout, the channels, the pinned nodes and the releases. */
-import { backRollout, pauseRollout, resumeRollout } from "../api/acts";
 import { optional, reads } from "../api/reads";
-import { blockRelease, cancelRollout, promoteRelease, unblockRelease, unpinNode } from "../api/release_acts";
+import { backRollout, blockRelease, cancelRollout, pauseRollout, promoteRelease, resumeRollout, unblockRelease, unpinNode } from "../api/release_acts";
 import type { Channel, Release, Rollout } from "../api/types";
 import { href } from "../base/address";
 import { count } from "../base/format";

@@ -1,6 +1,6 @@
 /** Does everything run that should? */
-import { approveWorkload, restartWorkload, startWorkload, stopWorkload } from "../api/acts";
 import { optional, reads } from "../api/reads";
+import { approveWorkload, restartWorkload, startWorkload, stopWorkload } from "../api/release_acts";
 import type { Instance, Workload } from "../api/types";
 import { here, href, useFilter } from "../base/address";
 import { count, named } from "../base/format";
