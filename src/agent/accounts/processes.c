@@ -12,7 +12,6 @@
 
 /* These have the login UID while they supervise a session or a job, or if the user has restarted them without systemd. */
 #define SERVICES "sshd,sshd-session,sshd-auth,cron,crond,atd,rap"
-#define PASS_MS 20
 #define GRACE_MS 500
 
 struct targets {
@@ -49,15 +48,18 @@ static bool signal_target(const struct targets *t, int64_t pid, int signum, stru
     for (size_t i = 0; i < t->count && real >= 0; i++) {
         found |= t->uids[i] == real ? t->scope == PROCESSES_ALL : t->uids[i] == login && is_left;
     }
-    if (found) { /* A zombie too, because its other threads may still run. */
+    /* A zombie has exited, unless it has other threads. */
+    found = found && (strstr(buf_cstr(text), "\nState:\tZ") == NULL ||
+                      strstr(buf_cstr(text), "\nThreads:\t1\n") == NULL);
+    if (found) {
         (void)syscall(SYS_pidfd_send_signal, fd, signum, NULL, 0);
     }
     (void)close(fd);
-    return found && strstr(buf_cstr(text), "\nState:\tZ") == NULL;
+    return found;
 }
 
 /* Returns whether a target may remain. */
-static bool signal_targets(const struct targets *t, int signum, uint64_t until_ms)
+static bool signal_targets(const struct targets *t, int signum)
 {
     AUTO_BUF(text, 1U << 20);
     int64_t newest, pid = read_number("/proc/sys/kernel", "ns_last_pid", "", &text);
@@ -68,6 +70,7 @@ static bool signal_targets(const struct targets *t, int signum, uint64_t until_m
     }
     (void)(proc != NULL && closedir(proc));
     /* A process that keeps forking and exiting is always ahead of the listing, so follow the pids that are newer. */
+    const uint64_t until_ms = clock_mono_ms() + GRACE_MS / 5;
     while ((newest = read_number("/proc/sys/kernel", "ns_last_pid", "", &text)) > pid &&
            clock_mono_ms() < until_ms) {
         remains |= signal_target(t, ++pid, signum, &text);
@@ -78,17 +81,13 @@ static bool signal_targets(const struct targets *t, int signum, uint64_t until_m
 int processes_end(const uint32_t *uids, size_t count, enum process_scope scope, struct errmsg *em)
 {
     const struct targets t = {.uids = uids, .count = count, .scope = scope};
-    const uint64_t kill_ms = clock_mono_ms() + GRACE_MS, end_ms = kill_ms + GRACE_MS;
-    int signum = SIGTERM;
-    for (; count > 0 && clock_mono_ms() < kill_ms && signal_targets(&t, signum, kill_ms);
-         signum = 0) {
-        clock_pause_ms(PASS_MS);
-    }
-    while (count > 0 && signal_targets(&t, SIGKILL, end_ms)) {
-        if (clock_mono_ms() >= end_ms) {
+    const uint64_t kill_ms = clock_mono_ms() + GRACE_MS;
+    for (int signum = SIGTERM; count > 0 && signal_targets(&t, signum);) {
+        if (signum == SIGKILL && clock_mono_ms() >= kill_ms + GRACE_MS) {
             return errmsg_set(em, -ERR_TIMEOUT, "some processes of personal accounts do not exit");
         }
-        clock_pause_ms(PASS_MS);
+        clock_pause_ms(20);
+        signum = clock_mono_ms() < kill_ms ? 0 : SIGKILL;
     }
     return 0;
 }
