@@ -57,14 +57,12 @@ static void check_host(struct cli *c, struct blob status,
     if (!has_token && sshd_anchor_check(c, status, &server) == 1) {
         found(data, &server);
     }
-    if (!has_token && sshd_recording_check(c, &server) == 1) {
-        found(data, &server);
-    }
-    if (!has_token && host_accounts_check(c, &server) == 1) {
-        found(data, &server);
-    }
-    if (!has_token && restricted_accounts_check(c, &server) == 1) {
-        found(data, &server);
+    int (*const checks[])(const struct cli *, struct cli_check *) = {
+        sshd_recording_check, host_accounts_check, restricted_accounts_check};
+    for (size_t i = 0; !has_token && i < ARRAY_SIZE(checks); i++) {
+        if (checks[i](c, &server) == 1) {
+            found(data, &server);
+        }
     }
 }
 

@@ -22,8 +22,6 @@
 #define HELPER_UNIT "rap-accounts.service"
 #define SAMPLE_ACCOUNT "user" PERSONAL_SUFFIX
 
-/* --- the options --- */
-
 /* Checks the groups, and at the first opt-in the accounts that rap.conf would lock out. */
 static int check_host_allows(struct cli *c, const struct host_accounts *h)
 {
