@@ -1,0 +1,29 @@
+/* Makes the host's personal accounts match a verified configuration. Each pass starts from what it finds on the host. */
+#ifndef RAP_AGENT_ACCOUNTS_RECONCILE_H
+#define RAP_AGENT_ACCOUNTS_RECONCILE_H
+
+#include "agent/accounts/unix_account.h"
+#include "agent/config.h"
+
+struct account_plan {
+    struct config_account config;
+    bool wanted;                           /* It is to be open, */
+    char groups[SSH_LOGINS_MAX_BYTES + 1]; /* with these groups. */
+    struct unix_account *found;            /* NULL: it must be created */
+};
+
+struct reconciliation {
+    struct account_limits limits;                      /* The caller sets only this. */
+    struct host_account accounts[CONFIG_ACCOUNTS_MAX]; /* one for each config_account */
+    struct account_plan plans[CONFIG_ACCOUNTS_MAX];
+    struct unix_accounts host;
+    int64_t now_ms,
+        deadline_ms; /* by the wall clock: the pass, and the next change of its result */
+    bool changed,
+        unfinished;  /* The pass has locked or opened an account; it has run out of time. */
+    char error[256]; /* the first failure */
+    struct buf problems, earlier_problems;
+};
+void accounts_reconcile(const struct config_body *body, struct reconciliation *r);
+
+#endif
