@@ -18,9 +18,9 @@ if(NOT EXISTS ${CMAKE_SOURCE_DIR}/src/programs/client.files)
 endif()
 if(RAP_OS MATCHES "^(posix|darwin|windows)$") # Such a build has only the client.
   set(unbatched tests)
-elseif(RAP_HARDEN) # The workload supervisor, the updater and the desktop workers ship with only the files that they call.
+elseif(RAP_HARDEN) # The workload supervisor, the root helpers and the desktop workers ship with only the files that they call.
   list(APPEND unbatched src/base src/package src/wire src/pki src/desktop_worker src/agent/workload src/agent/secret
-       src/agent/update src/agent/config.c src/agent/config_witness.c src/agent/sections.c)
+       src/agent/update src/agent/accounts src/agent/access/lease_grants.c src/agent/config.c src/agent/config_witness.c src/agent/sections.c)
 endif()
 execute_process(COMMAND ${RAP_PYTHON} ${CMAKE_CURRENT_LIST_DIR}/../tools/batch_sources ${CMAKE_SOURCE_DIR}
                         ${CMAKE_BINARY_DIR}/batches ${unbatched}
