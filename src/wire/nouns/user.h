@@ -107,7 +107,7 @@ CHANGE(user, readmit, USER_READMIT, CLUSTER_ADMIN, "POST", "/v1/users/readmit", 
 CHANGE(user, renumber, USER_RENUMBER, CLUSTER_ADMIN, "POST", "/v1/users/{id}/renumber", 200,
     "Give a user's personal Unix account a new name and UID", .fields = {ID("U")},
     .details = "Every host locks the old account, ends its processes and keeps its home directory.",
-    .done = "User {id} now has the personal account {answer.unix_account} with UID {answer.unix_uid}.")
+    .done = "User {id} now has the personal account {answer.unix_account}, with a new UID.")
 
 EVENTS("service_account_key_created", "unix_account_assigned",
        "user_code_created", "user_code_revoked", "user_created", "user_disabled", "user_enabled", "user_readmitted", "user_removed", "user_reset",
