@@ -109,7 +109,7 @@ static int install_rules(const struct host_account *accounts, size_t count, stru
     for (const struct host_account *a = accounts; a < accounts + count; a++) {
         char end[32];
         struct tm utc;
-        const time_t last_second = a->sudo_until_ms / 1000 - 1; /* NOTAFTER is inclusive. */
+        const time_t last_second = (a->sudo_until_ms - 1) / 1000; /* NOTAFTER is inclusive. */
         if (a->sudo_until_ms != 0 && gmtime_r(&last_second, &utc) != NULL) {
             (void)strftime(end, sizeof end, "%Y%m%d%H%M%SZ", &utc);
             buf_addf(&timed, "#%u ALL=(ALL:ALL) NOTAFTER=%s NOPASSWD: ALL\n", (uid_t)a->uid, end);
