@@ -220,6 +220,21 @@ static void test_a_remote_target_ends_an_approval_of_sudo_and_allows_no_other(vo
            "access_account_not_requestable");
 }
 
+static void test_an_organization_administrator_cannot_approve_sudo(void **state)
+{
+    struct scene *s = *state;
+    struct admin tom;
+    char id[UUID_TEXT_MAX];
+    admin_make(s->w, 3, "tom", "organization_admin", "acme", &tom);
+    run(s, "resource.create", "",
+        "{'name':'crm','protocol':'ssh','node':'host','organization_id':'acme'}");
+    run(s, "grant.create", "", "{'user':'ana','resource':'crm','login':'+sudo','approval':true}");
+    run_as(s, &s->ana, "access.request", "", "{'resource':'crm','reason':'x'}");
+    text_copy(id, sizeof id, blob_str(fsm_doc_text(s->w, "id")));
+    refuse(s, &tom, "access.approve", id, "{}", "account_approval_requires_reviewer");
+    pki_key_free(tom.key);
+}
+
 static void test_the_bypass_warning_compares_the_names_like_accounts(void **state)
 {
     struct scene *s = *state;
@@ -321,6 +336,7 @@ int main(void)
         TEST(test_the_names_are_never_roles_or_groups),
         TEST(test_an_approval_adds_sudo_to_the_open_lease_until_it_is_revoked),
         TEST(test_a_remote_target_ends_an_approval_of_sudo_and_allows_no_other),
+        TEST(test_an_organization_administrator_cannot_approve_sudo),
         TEST(test_the_bypass_warning_compares_the_names_like_accounts),
         TEST(test_a_policy_grants_tests_and_exports_the_names),
         TEST(test_a_client_gets_the_personal_name_before_its_first_lease),

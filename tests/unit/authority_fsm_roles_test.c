@@ -153,7 +153,7 @@ static void test_only_unix_accounts_reach_sshd(void **state)
            "Unix accounts");
     refuse(s, "grant.create", "", "{'user':'ana','resource':'*','login':'a b'}",
            "not a valid name");
-    refuse(s, "grant.create", "", "{'user':'ana','resource':'*','login':'+dev'}",
+    refuse(s, "grant.create", "", "{'user':'ana','resource':'*','login':'@dev'}",
            "not a valid name");
     run(s, "grant.create", "", "{'user':'ana','resource':'*','login':'team:dev,deploy,app$'}");
     open_session(s);
