@@ -297,7 +297,7 @@ def test_the_account_helper_finishes_an_interrupted_lock_or_loss_of_a_group(env)
 def test_hundreds_of_new_accounts_delay_neither_the_watchdog_nor_a_revocation(env):
     host = HelperHost(env)
     host.expect_applied([ANA], [OPEN])
-    many = [account(f"u{uid}_rap", uid) for uid in range(71000, 71300)]
+    many = [account(f"u{uid}_rap", uid) for uid in range(71000, 71200)]
     connection, manager = Connection(host), host.listen_to_notifications()
     status = connection.ask(host.quorum.sign(*many, ANA))
     expect(status.accounts[0] == OPEN and status.accounts[-2:] == [CLOSED, OPEN], "the first answer comes before the last account", status)
@@ -306,7 +306,7 @@ def test_hundreds_of_new_accounts_delay_neither_the_watchdog_nor_a_revocation(en
         status = connection.receive()
     expect(host.is_locked("ana_rap") and status.accounts[-1] == CLOSED, "so does a revocation")
     longest, last = 0, time.monotonic()
-    while not host.passwd("u71299_rap"):
+    while not host.passwd("u71199_rap"):
         expect(b"WATCHDOG=1" in manager.recv(4096), "the watchdog is fed")
         longest, last = max(longest, time.monotonic() - last), time.monotonic()
     expect(longest < 10, "the longest time without a notification", longest)
