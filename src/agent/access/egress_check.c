@@ -109,12 +109,12 @@ static int check_new_connection(struct way *w, const struct session *s,
     }
     const struct blob login = access_request_ssh_login(rq);
     char offered[SSH_LOGINS_MAX_BYTES + 1];
-    /* `rap ssh` learns the personal name only after a confirmation, while +GROUP may keep the lease open. */
-    const bool is_me = login.len > 0 ? personal_term_of(login) == PERSONAL_TERM_ME
-                                     : l->unix_uid != 0 && rq->look &&
-                                           ssh_offered_logins(w->a, l, rq, offered).len == 0;
-    const struct blob name = is_me ? login : egress_name_for(w->a, l->unix_uid, login);
-    if (egress_is_unconfirmed(l, use.opened_at_ms, name, now_ms, em)) {
+    /* A lease has no personal account before the first confirmation of +me, and +GROUP may keep it open meanwhile. */
+    const bool is_me = login.len == 0
+                           ? rq->look && ssh_offered_logins(w->a, l, rq, offered).len == 0
+                           : w->a->accounts.has_limits && personal_name_has_suffix(login);
+    if (egress_is_unconfirmed(l, use.opened_at_ms, is_me ? blob_str(PERSONAL_ME) : login, now_ms,
+                              em)) {
         const bool is_final = !rq->may_recheck && !w->awaits_config;
         w->is_unconfirmed = rq->stream == 0 ? !rq->has_moved
                                             : !(is_final && may_cancel_statement(s, l));
