@@ -2,6 +2,7 @@
 
 #include "admin/cli/access/cli_use.h"
 #include "base/os/stdio.h"
+#include "wire/personal_account.h"
 #include "wire/ssh_auth.h"
 
 #include <unistd.h>
@@ -92,8 +93,9 @@ static void stop_watching(struct ssh_login_watch *w)
 static bool explains_at_once(const struct ssh_login_watch *w)
 {
     const bool is_likely_mistake = w->obstacle == SSH_OBSTACLE_ACCOUNT_MISSING ||
-                                   w->obstacle >= SSH_OBSTACLE_ACCOUNTS_OFF ||
-                                   w->has_other_accounts;
+                                   w->has_other_accounts ||
+                                   (w->obstacle >= SSH_OBSTACLE_ACCOUNTS_OFF &&
+                                    personal_name_has_suffix(blob_str(w->account)));
     return w->in_browser || (is_likely_mistake && isatty(STDERR_FILENO));
 }
 
