@@ -223,15 +223,17 @@ static void test_a_remote_target_ends_an_approval_of_sudo_and_allows_no_other(vo
 static void test_an_organization_administrator_cannot_approve_sudo(void **state)
 {
     struct scene *s = *state;
-    struct admin tom;
+    struct admin tom, mia;
     char id[UUID_TEXT_MAX];
+    admin_make(s->w, 2, "mia", "organization_user", "acme", &mia);
     admin_make(s->w, 3, "tom", "organization_admin", "acme", &tom);
     run(s, "resource.create", "",
         "{'name':'crm','protocol':'ssh','node':'host','organization_id':'acme'}");
-    run(s, "grant.create", "", "{'user':'ana','resource':'crm','login':'+sudo','approval':true}");
-    run_as(s, &s->ana, "access.request", "", "{'resource':'crm','reason':'x'}");
+    run(s, "grant.create", "", "{'user':'mia','resource':'crm','login':'+sudo','approval':true}");
+    run_as(s, &mia, "access.request", "", "{'resource':'crm','reason':'x'}");
     text_copy(id, sizeof id, blob_str(fsm_doc_text(s->w, "id")));
     refuse(s, &tom, "access.approve", id, "{}", "account_approval_requires_reviewer");
+    pki_key_free(mia.key);
     pki_key_free(tom.key);
 }
 
