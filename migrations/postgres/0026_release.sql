@@ -126,3 +126,14 @@ CREATE TABLE rap.unix_accounts (
     PRIMARY KEY ("cluster_id", "uid")
 );
 SELECT rap.protect('unix_accounts');
+CREATE TABLE rap.host_accounts (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "node_id" text COLLATE "C" NOT NULL,
+    "uid" bigint NOT NULL,
+    "is_open" bigint,
+    "refusal" text,
+    "unix_groups" text,
+    "has_sudo" bigint,
+    PRIMARY KEY ("cluster_id", "node_id", "uid")
+);
+SELECT rap.protect('host_accounts');

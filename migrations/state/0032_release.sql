@@ -179,3 +179,15 @@ CREATE UNIQUE INDEX unix_account_uses_by_user ON unix_account_uses (user_id, res
 CREATE INDEX unix_account_uses_by_resource ON unix_account_uses (resource_id, id);
 CREATE INDEX unix_account_uses_by_server ON unix_account_uses (server_id, user_id);
 CREATE INDEX unix_account_uses_by_time ON unix_account_uses (idle_at, id);
+
+-- The last reported state of each personal account on each host (nouns/access/accounts/host_account.h).
+CREATE TABLE host_accounts (
+    node_id TEXT NOT NULL,
+    uid INTEGER NOT NULL,
+    cluster_id TEXT NOT NULL,
+    is_open INTEGER NOT NULL,
+    refusal TEXT,     -- such as 'uid_taken'
+    unix_groups TEXT, -- 'adm,docker'
+    has_sudo INTEGER NOT NULL,
+    PRIMARY KEY (node_id, uid)
+) STRICT, WITHOUT ROWID;

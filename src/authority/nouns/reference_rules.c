@@ -366,6 +366,7 @@ const struct reference reference_rules[] = {
     RULE(NODE, "mesh_routes", "from_node_id", DELETE, DELETE, ),
     RULE(NODE, "mesh_routes", "to_node_id", DELETE, DELETE, ),
     RULE(NODE, "node_role_assignments", "node_id", DELETE, KEEP, ),
+    RULE(NODE, "host_accounts", "node_id", DELETE, KEEP, .since = LEVEL_PERSONAL_ACCOUNTS),
     RULE(NODE, "node_capabilities", "node_id", DELETE, KEEP, ),
     RULE(NODE, "node_latest_state", "node_id", DELETE, KEEP, ),
     RULE(NODE, "node_identities", "node_id", DELETE, KEEP, ),
