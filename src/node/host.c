@@ -85,6 +85,11 @@ static void on_web_settings(void *data, const struct uuid *lease_id, struct buf 
     }
 }
 
+static void on_accounts_changed(void *data)
+{
+    node_report_soon(data);
+}
+
 static void add_serving(struct node *n, struct access_config *config)
 {
     config->serving = &access_serving;
@@ -97,6 +102,7 @@ static void add_serving(struct node *n, struct access_config *config)
     config->web_settings = on_web_settings;
     config->identity_headers = web_identity_headers;
     config->note_outcome = resource_faults_note;
+    config->accounts_changed = on_accounts_changed;
     config->desk = workspaces_open;
     config->network = vpns_let_in;
 }

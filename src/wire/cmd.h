@@ -306,6 +306,7 @@
     X(ALERT_MUTE, 190, alert_mute, 0, LEVEL_29, CMD_BY_PEOPLE) \
     X(CLUSTER_VIEWED, 193, cluster_viewed, 0, LEVEL_30, CMD_BY_SYSTEM) \
     X(GATE_STEP, 240, gate_step, 0, LEVEL_GATE, CMD_BY_SYSTEM) \
+    X(HOST_ACCOUNT_REPORT, 241, host_account_report, 0, LEVEL_PERSONAL_ACCOUNTS, CMD_BY_SYSTEM) \
     X(TEAM_CREATE, 166, team_create, 0, LEVEL_29, CMD_BY_PEOPLE) \
     X(TEAM_MEMBER, 167, team_member, 1, LEVEL_29, CMD_BY_PEOPLE) \
     X(TEAM_DELETE, 168, team_delete, 1, LEVEL_29, CMD_BY_PEOPLE) \

@@ -109,6 +109,8 @@ MSG_DECLARE(clock_answer, CLOCK_ANSWER_FIELDS)
     X(T, 22, I64, page_ends_ms, 0, 0)    /* of the certificate in api-cert */ \
     X(T, 23, STR, ingress_url, INGRESS_URL_MAX, 0) /* of the web console, while the ingress is open */ \
     X(T, 24, STR, keyless_ssh, 15, 0) /* as in wire/nouns/node.h */ \
+    X(T, 25, STR, personal_accounts, 15, 0) /* on, off or helper_down; absent if the host has never opted in */ \
+    X(T, 26, BIN, account_status, ACCOUNT_STATUS_MAX, 0) /* the helper's last one */ \
     X(T, 40, BIN, load, LOAD_REPORT_MAX, 0) /* load_report */ \
     X(T, 50, LIST, services, SERVICE_SAMPLES_MAX, 0) /* of bin: service_sample (wire/messages/health_msg.h) */ \
     X(T, 51, LIST, checks, RESOURCE_CHECKS_MAX, 0) /* of bin: check_sample */ \

@@ -163,6 +163,9 @@ export const SAYS: Record<string, Says> = {
   group_moved: (s, d) => (d("old_name") === s ? `moved the group ${s}` : `moved or renamed the group ${d("old_name")}, now ${s}`),
   guest_skipped: on("skipped an entry in the user list of", "peer"),
   handshake_refused: phrase("refused a TLS handshake"),
+  host_account_changed: (s, d) => `observed that the account ${d("account")} on ${s} ${d("change") === "sudo" ? `has sudo ${d("sudo")}`
+    : d("change") === "groups" ? `has the groups ${d("groups") || "none"}` : `is ${d("change")}`}`,
+  host_account_refused: (s, d) => `observed that ${s} refuses the account ${d("account")} or one of its rights (${words(d("cause"))})`,
   https_process_restarted: (s, d) => `restarted the HTTPS process of ${s} (${d("cause")})`,
   health_changed: (s, d) => `marked ${s} as ${health(d("to"))} (previously ${health(d("from"))})`,
   idp_changed: phrase("changed an identity provider"),

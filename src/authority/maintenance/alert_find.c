@@ -285,6 +285,20 @@ static void say_ssh_anchor(const struct hearing *h, const struct live_node *n, s
         n->release.programs[0] != '\0' ? "Install the current package, and run" : "Run", one->next);
 }
 
+static bool has_account_problem(const struct hearing *h, const struct live_node *n)
+{
+    (void)h;
+    return n->account_problem[0] != '\0';
+}
+
+static void say_account_problem(const struct hearing *h, const struct live_node *n,
+                                struct finding *one)
+{
+    (void)h;
+    say(one->title, "Personal accounts on %s have a problem", one->subject_name);
+    say(one->detail, "%s", n->account_problem);
+}
+
 static const struct trouble {
     const char *kind;
     bool (*has)(const struct hearing *h, const struct live_node *n);
@@ -307,6 +321,8 @@ static const struct trouble {
      "helper programs that do not match their release", "rap doctor", 60000, false},
     {"keyless_ssh", lacks_ssh_anchor, say_ssh_anchor, "keyless SSH without a current trust anchor",
      "sudo rap ssh-server on", 10000, true},
+    {"personal_accounts", has_account_problem, say_account_problem,
+     "a problem with personal accounts", "sudo journalctl -u rap-accounts", 3000, true},
     {"page_certificate", is_page_ending, say_page, "an expiring HTTPS certificate", "rap doctor", 0,
      false}};
 

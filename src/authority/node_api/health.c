@@ -179,6 +179,22 @@ static void look_for_twin(struct authority *a, struct live_node *n, const struct
     }
 }
 
+/* Each change is an audit event, so each costs a token. What is left out is found again with the next heartbeat. */
+static void take_host_accounts(struct authority *a, struct live_node *n, const struct heartbeat *hb)
+{
+    static const struct budget_rate rate = {.burst = 256, .per_minute = 30};
+    struct host_account_findings f;
+    host_accounts_compare(a->fsm, hb, &f);
+    memcpy(n->account_problem, f.problem, sizeof n->account_problem);
+    for (size_t i = 0;
+         i < f.count && authority_has_budget(a, CMD_HOST_ACCOUNT_REPORT,
+                                             blob_of(hb->node_id.b, sizeof hb->node_id.b), &rate);
+         i++) {
+        call_system(a, "host_account.report", &host_account_report_desc, &f.changes[i], call_ignore,
+                    NULL);
+    }
+}
+
 void health_seen(struct authority *a, const struct heartbeat *hb)
 {
     gate_report_take(a, hb);
@@ -200,6 +216,7 @@ void health_seen(struct authority *a, const struct heartbeat *hb)
         a->serve->work_changed = a->serve->work_changed || n->work.changed;
         service_report_store(&n->services, hb);
         resource_faults_review(a, n);
+        take_host_accounts(a, n, hb);
         release_seen_take(&n->release, hb);
         load_seen_store(&n->load, hb, n->seen_mono_ms);
         n->observed_ms = time_clamp_ms(hb->sent_at_ms);

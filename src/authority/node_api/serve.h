@@ -11,6 +11,7 @@
 #include "authority/node_api/service_live.h"
 #include "authority/node_api/twins.h"
 #include "authority/node_api/work_live.h"
+#include "authority/nouns/access/accounts/host_account.h"
 #include "base/list.h"
 
 /* --- config subscriptions (push.c) --- */
@@ -112,7 +113,7 @@ struct live_node {
     uint8_t report[PKI_HASH_BYTES]; /* of what it says of itself, as committed */
     bool report_known;
     bool heard; /* a heartbeat of its own came in this leadership: */
-    char version[33], keyless_ssh[16];
+    char version[33], keyless_ssh[16], account_problem[HOST_ACCOUNT_PROBLEM_MAX];
     uint64_t disk, disk_left_mib; /* enum disk_room */
     char ingress_url[INGRESS_URL_MAX + 1];
     char ingress[INGRESS_MAX_BYTES + 1]; /* "": it has not that role */

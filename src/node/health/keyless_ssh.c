@@ -1,4 +1,4 @@
-/* Reports the state of the SSH trust anchor: as a field for the leader's alerts, and as a fact, which is replicated. */
+/* Reports the state of the SSH trust anchor and of personal accounts: as a field for the leader's alerts, and as a fact, which is replicated. */
 #include "agent/update/ssh_anchor.h"
 #include "node/api.h"
 
@@ -18,6 +18,26 @@ static void document_keyless_ssh(struct node *n, struct mp_writer *w, struct mp_
     mp_doc_str(w, doc, "keyless_ssh", observe_keyless_ssh(n));
 }
 
+/* The limits are facts, so that every authority can explain them. */
+static void report_personal_accounts(struct node *n, struct heartbeat *hb)
+{
+    const struct account_link *link = access_accounts(n->access);
+    const struct account_limits *l = &link->limits;
+    hb->account_status = buf_blob(&link->status_bytes);
+    if (!link->has_limits) {
+        return;
+    }
+    const char *state = !l->accounts ? "off" : link->is_reachable ? "on" : "helper_down";
+    hb->personal_accounts = blob_str(state);
+    node_add_fact(n, hb, "personal_accounts", "%s", state);
+    if (l->accounts) {
+        node_add_fact(n, hb, "personal_sudo", "%s", l->sudo ? "on" : "off");
+        node_add_fact(n, hb, "personal_groups", "%.*s", (int)l->groups.len,
+                      l->groups.len == 0 ? "" : (const char *)l->groups.data);
+        node_add_fact(n, hb, "personal_uids", "%.*s", (int)l->uids.len, (const char *)l->uids.data);
+    }
+}
+
 static void report_keyless_ssh(struct node *n, struct heartbeat *hb, struct buf *links,
                                struct buf *routes)
 {
@@ -26,6 +46,7 @@ static void report_keyless_ssh(struct node *n, struct heartbeat *hb, struct buf 
     (void)routes;
     hb->keyless_ssh = blob_str(state);
     node_add_fact(n, hb, "keyless_ssh", "%s", state);
+    report_personal_accounts(n, hb);
 }
 
 static void measure_keyless_ssh(struct node *n, struct prom *p)

@@ -149,8 +149,9 @@ QUERY(node, heartbeats, heartbeats, AUDITOR, "/v1/nodes/{id}/heartbeats",
     .many = true, .answer = "heartbeat", .empty = "No heartbeat samples are stored for this node yet.")
 
 EVENTS("capability_policy_automatic", "capability_policy_manual", "capability_unverified",
-       "capability_verified", "certificate_revoked", "health_changed", "https_process_restarted",
-       "node_removed", "node_renamed", "node_revoked", "node_updated", "role_not_required", "role_required")
+       "capability_verified", "certificate_revoked", "health_changed", "host_account_changed", "host_account_refused",
+       "https_process_restarted", "node_removed", "node_renamed", "node_revoked", "node_updated",
+       "role_not_required", "role_required")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_NODE_H)
@@ -198,6 +199,15 @@ MSG_DECLARE(cert_renew, CERT_RENEW_FIELDS)
     X(T, 8, STR, services, SERVICE_STATES_MAX_BYTES, MSG_SINCE(LEVEL_31)) \
     X(T, 9, I64, services_at_ms, 0, MSG_SINCE(LEVEL_31))
 MSG_DECLARE(node_health, NODE_HEALTH_FIELDS)
+
+#define HOST_ACCOUNT_REPORT_FIELDS(X, T)                         \
+    X(T, 1, ID, node_id, 0, MSG_REQUIRED)                        \
+    X(T, 2, U64, uid, 0, MSG_REQUIRED)                           \
+    X(T, 3, FLAG, open, 0, 0)                                    \
+    X(T, 4, STR, refusal, 32, 0) /* an account_refusal_name */   \
+    X(T, 5, STR, groups, SSH_LOGINS_MAX_BYTES, 0)                \
+    X(T, 6, FLAG, sudo, 0, 0)
+MSG_DECLARE(host_account_report, HOST_ACCOUNT_REPORT_FIELDS)
 
 /* One node's whole row: whoever prepares the command also fills in what stays as it is. */
 #define NODE_MESH_SET_FIELDS(X, T)                                       \
