@@ -1565,9 +1565,11 @@ components:
       first grant, such as outside_hours"}, detail: {type: [string, 'null'], description: "The reason as a sentence"},
       resource_verdict: {type: [string, 'null'], description: "The verdict for a connection to the resource, whatever
       the account"}, login: {type: [string, 'null']}, resource: {type: [string, 'null']},
-      account: {type: [string, 'null']}, resource_id: {type: [string, 'null'], description: "null if a user without a
-      role has no grant for the resource, or it does not exist"}, accounts: {type: [string, 'null'], description: "The
-      Unix accounts, Kubernetes groups or database roles that need no request, separated by commas"},
+      account: {type: [string, 'null']}, unix_account: {type: [string, 'null'], description: "Only with a name such as
+      +me: the personal account that the user has or would get"}, unix_uid: {type: [integer, 'null'], description: "The
+      UID of that account, once it is assigned"}, resource_id: {type: [string, 'null'], description: "null if a user
+      without a role has no grant for the resource, or it does not exist"}, accounts: {type: [string, 'null'],
+      description: "The Unix accounts, Kubernetes groups or database roles that need no request, separated by commas"},
       at: {type: [string, 'null'], format: date-time, description: "The time to which the answer applies"},
       until: {type: [string, 'null'], format: date-time, description: "With allow, the access lasts at least until
       this time; null if it has no end"}, grants: {type: [array, 'null'], items: {type: object}, description: "Up to

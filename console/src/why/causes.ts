@@ -24,6 +24,8 @@ const NEEDS_CREDENTIAL = "A database or a Kubernetes cluster can be recorded onl
 const SIGN_IN = "The user signs in again in the web console, or with `rap login`.";
 const LIFT_INTENT = "If the intent is no longer needed, a cluster administrator can run `rap intent disable NAME`.";
 const BY_GRANT: Cause = { check: "Grant", fixes: ["changeGrants"] };
+const ACCOUNT: Cause = { check: "Account" };
+const PRIVILEGE: Cause = { check: "Account", isHint: true };
 const OTHER_ORGANIZATION: Cause = { check: "Device", fixes: ["invite"], advice: "An invite link from a cluster administrator has no such limit." };
 
 /** Null: the code is no problem, or the evaluator's current verdict already reports it. */
@@ -71,6 +73,11 @@ export const CAUSES: Record<string, Cause | null> = {
   health_check_failed: { check: "Target", fixes: ["editTarget"], advice: "Start the service at the target, or correct the address." },
   recording_requires_account: { check: "Recording", isHint: true, advice: IN_CONSOLE },
   no_ingress: { check: "Ingress", isHint: true, advice: "A cluster administrator can add one with `rap node role add NODE web-ingress`. `rap doctor` on that node shows what it lacks." },
+  // Personal accounts. The detail has the command.
+  personal_unavailable: { check: "Account", isHint: true }, personal_not_granted: { check: "Account", isHint: true, fixes: ["changeGrants"] },
+  account_reserved: { check: "Account", fixes: ["changeGrants"] },
+  accounts_off: ACCOUNT, helper_down: ACCOUNT, uid_unassigned: ACCOUNT, uid_outside_limits: ACCOUNT, name_taken: ACCOUNT, uid_taken: ACCOUNT, home_taken: ACCOUNT,
+  account_failed: ACCOUNT, sudo_off: PRIVILEGE, sudo_failed: PRIVILEGE, group_not_allowed: PRIVILEGE, group_missing: PRIVILEGE,
   // The serving node's checks, which bring their own advice. Others are among the refused connections.
   wrong_protocol: { check: "Target", fixes: ["editTarget"] },
   target_error: { check: "Target" },
@@ -90,6 +97,7 @@ export const CAUSES: Record<string, Cause | null> = {
     onNode: ["sudo rap doctor", "sudo journalctl -u rap -n 50"] },
   sshd_refused: { check: "Login", advice: "The log of sshd has the reason, such as a locked or excluded account.", onNode: ["sudo journalctl -u ssh -u sshd -n 50"] },
   keyless_off: { check: "Keyless SSH", advice: "Turn on keyless SSH on the host.", onNode: ["sudo rap ssh-server on"] },
+  account_collision: { check: "Account", advice: "A cluster administrator can run `rap user renumber USER`." },
   account_missing: { check: "Account", advice: "Create the account on the host, or grant another account." },
   shell_missing: { check: "Account", advice: "Install the account's login shell, or choose another one with `usermod -s`." },
   target_refused: { check: "Target", fixes: ["allowLocal", "editTarget"] },

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "wire/credential.h"
 #include "wire/messages/ssh_login.h"
+#include "wire/personal_account.h"
 
 #define CONFIG_POLL_MS 50
 #define CONFIG_WAIT_MS 2000 /* for the configuration that has a new credential or target */
@@ -171,6 +172,9 @@ static void on_probed_account(void *data, enum ssh_account_state state)
 static void look_up_next_account(struct target_probe *p)
 {
     while (account_list_next(&p->accounts, &p->account)) {
+        if (personal_term_of(p->account) != PERSONAL_TERM_NONE) {
+            continue; /* The authority knows the state of personal accounts from heartbeats. */
+        }
         p->account_lookup = ssh_account_lookup(p->a, p->account, p->ask.caller, on_probed_account,
                                                p);
         if (p->account_lookup != NULL) {

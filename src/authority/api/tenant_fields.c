@@ -71,10 +71,11 @@ static const struct {
     {"confirmations.windows", " device_id entry_node_id grant_id confirmed_at ends_at "},
     {"eligible", " resource_name protocol accounts max_duration max_duration_ms reviewers hours"
                  " organization_id resource_id grant_id "},
-    {"explanation", " verdict reason detail resource_verdict login resource resource_id account"
-                    " accounts at until grants grant_count obstacles devices commands"
-                    " near_misses last_refusal checks connection confirmations confirm_device_id "
-                    "confirm_node_id "},
+    {"explanation",
+     " verdict reason detail resource_verdict login resource resource_id account"
+     " accounts at until grants grant_count obstacles devices commands unix_account unix_uid"
+     " near_misses last_refusal checks connection confirmations confirm_device_id "
+     "confirm_node_id "},
     {"explanation.confirmations", " grant_id accounts confirm_ms confirmed_until "},
     {"explanation.checks", " step result reason account detail fix "},
     {"explanation.last_refusal", " at reason detail account outdated "},

@@ -91,6 +91,11 @@ static void print_verdict(struct report *r, struct blob doc)
     if (!allowed) {
         print_field(r, "", doc, "detail");
     }
+    if (add_field(r, "Personal account: ", doc, "unix_account")) {
+        const long long uid = mp_find_int(doc, "unix_uid");
+        buf_addf(&r->line, uid == 0 ? " (gets its UID at the first login)" : " (UID %lld)", uid);
+        end_line(r);
+    }
     char detail[FIELD_MAX_BYTES];
     mp_find_str(doc, "detail", detail, sizeof detail);
     /* A database or a Kubernetes cluster has no other way to log in. */

@@ -2,6 +2,7 @@
 #include "authority/nouns/identity/scim/scim.h"
 #include "authority/nouns/access/explain/explain_impl.h"
 
+#include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/grants/summary.h"
@@ -138,6 +139,34 @@ static int load_device(struct explanation *e, struct errmsg *em)
         return rc;
     }
     return question_for_device(e, id, node_id, &e->question, e->approved_grant_id);
+}
+
+/* A question about the user's personal name is one about +me. */
+static int load_personal_account(struct explanation *e)
+{
+    if (e->kind != SUBJECT_USER || fsm_level(e->fsm) < LEVEL_PERSONAL_ACCOUNTS) {
+        return 0;
+    }
+    const int rc = unix_account_name(e->db, e->subject_id, e->unix_account);
+    if (rc < 0) {
+        return rc;
+    }
+    e->unix_uid = (uint32_t)fsm_number(
+        fsm_select(e->db, "SELECT " SQL_UNIX_ACCOUNT("uid", "?"), e->subject_id));
+    if (strcmp(e->account, e->unix_account) == 0) {
+        text_copy(e->account, sizeof e->account, blob_str(PERSONAL_ME));
+    }
+    return 0;
+}
+
+bool explain_concerns_personal_account(const struct explanation *e)
+{
+    const struct access_case *c = &e->result.facts;
+    bool found = e->account[0] == '+';
+    for (size_t i = 0; !found && e->account[0] == '\0' && i < c->count; i++) {
+        found = logins_have_personal_term(blob_str(c->grants[i].ssh_logins));
+    }
+    return found;
 }
 
 /* --- decisions in words --- */
@@ -489,6 +518,13 @@ static int put_answer(const struct explanation *e, struct mp_writer *w)
     mp_doc_str(w, &d, "resource", e->resource);
     access_put_text(w, &d, "resource_id", e->resource_id);
     access_put_text(w, &d, "account", e->account);
+    if (explain_concerns_personal_account(e) && e->result.facts.subject.is_local_user &&
+        resource_has_personal_accounts(&e->result.facts.resource)) {
+        access_put_text(w, &d, "unix_account", e->unix_account);
+        if (e->unix_uid != 0) {
+            mp_doc_int(w, &d, "unix_uid", e->unix_uid);
+        }
+    }
     mp_doc_time(w, &d, "at", e->question.now_ms);
     mp_doc_time(w, &d, "until", decision->verdict == ACCESS_ALLOW ? zero_if_never(find_end(e)) : 0);
     mp_doc_int(w, &d, "grant_count", (int64_t)decision->count);
@@ -559,7 +595,7 @@ int access_explain(struct fsm *f, const struct explain_query *query, struct mp_w
     }
     int rc;
     if ((rc = read_arguments(&e, em)) != 0 || (rc = find_pair(&e, em)) != 0 ||
-        (rc = load_device(&e, em)) != 0) {
+        (rc = load_device(&e, em)) != 0 || (rc = load_personal_account(&e)) != 0) {
         return rc;
     }
     if (e.resource_id[0] == '\0') {

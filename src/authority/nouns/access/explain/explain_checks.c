@@ -178,7 +178,7 @@ static bool account_is_implied(const struct explanation *e)
 enum probe_result explain_sum_checks(const struct explanation *e, const struct connection_checks *c)
 {
     enum probe_result worst = c->omission == NULL ? PROBE_PASSED : PROBE_NOT_CHECKED;
-    bool an_account_may_work = false;
+    bool an_account_may_work = c->personal_account_works;
     for (const struct probe_finding *f = c->findings; f < c->findings + c->count; f++) {
         an_account_may_work = an_account_may_work ||
                               (f->account.len > 0 &&

@@ -6,7 +6,9 @@
 #include "authority/nouns/access/grants/candidates.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/state/tenant_view.h"
+#include "wire/ip6_prefix.h"
 #include "wire/messages/probe_msg.h"
+#include "wire/personal_account.h"
 
 /* A refused connection after which no connection succeeded. */
 struct open_refusal {
@@ -33,6 +35,8 @@ struct explanation {
     char resource_id[QUERY_FOUND_MAX];    /* "": it does not exist, or is concealed */
     char resource[RESOURCE_TEXT_MAX + 1]; /* as a command takes it */
     char account[SSH_LOGIN_MAX_BYTES + 1];
+    char unix_account[PERSONAL_NAME_MAX_BYTES + 1]; /* that the user has or would get */
+    uint32_t unix_uid;                              /* 0: not assigned yet */
 
     char approved_grant_id[UUID_TEXT_MAX];
     struct access_question question;
@@ -42,6 +46,8 @@ struct explanation {
 /* explain.c. As access_evaluate, also at level 30. */
 int explain_evaluate(const struct explanation *e, const struct access_pair *pair,
                      const struct access_question *q, struct access_result *ret);
+/* Whether the account of the question, or else a grant, has a name such as +me. */
+bool explain_concerns_personal_account(const struct explanation *e);
 
 /* explain_scope.c. Fills in the caller, the subject and the resource, or refuses the caller. */
 int explain_find(struct explanation *e, const char *user, const char *resource, struct errmsg *em);
@@ -58,13 +64,13 @@ int explain_put_obstacles(const struct explanation *e, struct mp_writer *w, stru
 struct connection_checks {
     char node_id[UUID_TEXT_MAX],
         node[NAME_MAX_BYTES + 1]; /* to ask; "": an obstacle is in the way */
-    bool has_other_nodes;
+    bool has_other_nodes, personal_account_works;
     struct probe_finding findings[PROBE_FINDINGS_MAX];
     size_t count;
     const char *omission; /* a sentence on what was not checked; NULL: nothing */
     char secret_path[PROBE_PATH_MAX + 1];
 };
-/* Prepares the probe, or reads its answer into `c`, whose first three members the caller has set. */
+/* Prepares the probe, or reads its answer into `c`, whose first four members the caller has set. */
 int explain_run_checks(const struct explanation *e, struct connection_checks *c);
 enum probe_result explain_sum_checks(const struct explanation *e,
                                      const struct connection_checks *c);
@@ -72,6 +78,23 @@ void explain_describe_check(const struct explanation *e, const struct connection
                             const struct probe_finding *f, struct buf *out);
 void explain_put_checks(const struct explanation *e, const struct connection_checks *c,
                         struct mp_writer *w);
+
+struct obstacle_list {
+    const struct explanation *e;
+    struct db_stmt *resource;
+    const struct grant_part *grant; /* that allows the access or could be requested; may be NULL */
+    const char *node;               /* that the next obstacles concern; NULL: none */
+    char network6[IP6_PREFIX_TEXT_MAX]; /* of a subnet; "": none */
+    struct mp_writer *w;
+    uint32_t count;
+    enum probe_result worst; /* what the obstacles mean for a connection */
+    struct connection_checks checks;
+};
+
+/* explain_obstacles.c. Leaves l->worst unchanged. */
+void explain_add_obstacle(struct obstacle_list *l, const char *reason, const char *detail);
+/* explain_accounts.c. Adds the obstacles of personal accounts at the node in l->checks. */
+int explain_check_accounts(struct obstacle_list *l);
 
 /* explain_intents.c. Finds the routing intent that most restricts the subject's connections to the resource. */
 enum intent_effect {

@@ -12,18 +12,6 @@
 #include "wire/target_ranges.h"
 #include "wire/vpn_routes.h"
 
-struct obstacle_list {
-    const struct explanation *e;
-    struct db_stmt *resource;
-    const struct grant_part *grant; /* that allows the access or could be requested; may be NULL */
-    const char *node;               /* that the next obstacles concern; NULL: none */
-    char network6[IP6_PREFIX_TEXT_MAX]; /* of a subnet; "": none */
-    struct mp_writer *w;
-    uint32_t count;
-    enum probe_result worst; /* what the obstacles mean for a connection */
-    struct connection_checks checks;
-};
-
 /* A command, which consists of the words that are not NULL. */
 struct remedy {
     const char *verb, *object, *options;
@@ -66,6 +54,11 @@ static void write_obstacle(struct obstacle_list *l, const char *reason, struct r
     mp_doc_str(l->w, &d, "command", command.len == 0 ? NULL : buf_cstr(&command));
     mp_doc_end(l->w, &d);
     l->count++;
+}
+
+void explain_add_obstacle(struct obstacle_list *l, const char *reason, const char *detail)
+{
+    write_obstacle(l, reason, NO_REMEDY, detail);
 }
 
 static void put_obstacle(struct obstacle_list *l, const char *reason, struct remedy remedy,
@@ -388,7 +381,7 @@ static int check_connection(struct obstacle_list *l)
 /* A probe does not log in to sshd, nor to every service. A real login that has failed there must not be reported as working. */
 static int check_last_login(struct obstacle_list *l)
 {
-    const char *account = l->e->account;
+    const char *account = l->e->account[0] == '+' ? l->e->unix_account : l->e->account;
     struct open_refusal r;
     if (l->worst >= PROBE_WARNING || l->checks.count == 0) {
         return 0;
@@ -496,7 +489,8 @@ static int check_layers(struct obstacle_list *l)
                      "The subnet is disabled.");
     }
     if ((rc = check_serving_nodes(l)) != 0 || (rc = check_serving_role(l)) != 0 ||
-        (rc = check_intents(l)) != 0 || (rc = check_entry_nodes(l)) != 0) {
+        (rc = explain_check_accounts(l)) != 0 || (rc = check_intents(l)) != 0 ||
+        (rc = check_entry_nodes(l)) != 0) {
         return rc;
     }
     if (fsm_level(l->e->fsm) < LEVEL_ADDITIVE_GRANTS && account_needs_grant_list(l)) {
