@@ -296,6 +296,7 @@ export const SAYS: Record<string, Says> = {
   trust_root_prepared: phrase("prepared a new root CA"),
   trust_root_retired: phrase("retired a root CA"),
   trust_root_rolled_back: phrase("rolled back a root CA rotation"),
+  unix_account_assigned: (s, d) => `assigned the personal account ${d("account")} with UID ${d("uid")} to ${s}`,
   user_code_created: (s) => `created an invite code for ${s}`,
   user_code_revoked: (s) => `revoked an unused invite code for ${s}`,
   user_created: on("created", "user"),
