@@ -31,6 +31,7 @@ install(FILES packaging/firewalld/host.xml RENAME rap-host.xml DESTINATION lib/f
 install(FILES packaging/firewalld/to.xml RENAME rap-to.xml DESTINATION lib/firewalld/policies)
 install(FILES packaging/rap.tmpfiles RENAME rap.conf DESTINATION lib/tmpfiles.d)
 install(PROGRAMS packaging/package-setup DESTINATION lib/rap)
+install(PROGRAMS packaging/accounts-setup DESTINATION lib/rap)
 install(PROGRAMS packaging/selinux-setup DESTINATION lib/rap)
 install(FILES packaging/rap.cil DESTINATION lib/rap)
 install(DIRECTORY docs/prometheus docs/grafana docs/scenarios DESTINATION ${CMAKE_INSTALL_DOCDIR})

@@ -8,7 +8,7 @@ set(RAP_PROGRAM "${CMAKE_INSTALL_PREFIX}/${bindir}/rap")
 set(RAP_LIBDIR "${CMAKE_INSTALL_PREFIX}/lib/rap")
 foreach(unit rap.service rap@.service rap-enrol.service rap-workload@.service rap-net@.service rap-connect@.service
              rap-names.service rap-names@.service rap-names-enable@.service rap-net-wireguard@.service
-             rap-update@.service rap-selinux.service)
+             rap-update@.service rap-selinux.service rap-accounts.service)
   configure_file("${source}/packaging/${unit}.in" "${root}${units}/${unit}" @ONLY)
   message(STATUS "Installing: ${root}${units}/${unit}")
 endforeach()
@@ -28,6 +28,8 @@ foreach(unit rap-workload.socket rap-net.socket rap-names-enable.socket rap-net-
 endforeach()
 configure_file("${source}/packaging/rap-names-node.conf" "${root}${units}/rap-names.service.d/node.conf" COPYONLY)
 message(STATUS "Installing: ${root}${units}/rap-names.service.d/node.conf")
+configure_file("${source}/packaging/rap-accounts-boot.conf" "${root}${units}/multi-user.target.d/rap-accounts.conf" COPYONLY)
+message(STATUS "Installing: ${root}${units}/multi-user.target.d/rap-accounts.conf")
 configure_file("${source}/packaging/rap-needrestart.conf" "${root}/etc/needrestart/conf.d/rap.conf" COPYONLY)
 message(STATUS "Installing: ${root}/etc/needrestart/conf.d/rap.conf")
 if(NOT EXISTS "${root}/etc/rap/rap.yaml")

@@ -55,6 +55,8 @@ fi
 
 %preun
 [ "$1" != 0 ] || /usr/lib/rap/package-setup remove
+# After a downgrade, package-setup is the earlier release's. One that does not know personal accounts could never lock them.
+grep -q accounts-setup /usr/lib/rap/package-setup || /usr/lib/rap/accounts-setup remove
 
 %postun
 [ ! -e /run/rap-network-setup ] || sh /run/rap-network-setup removed
