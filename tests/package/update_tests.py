@@ -11,7 +11,7 @@ from lib import NotRun, release_program
 
 PROGRAMS = "/var/lib/rap.programs"
 BUILD_LINE = re.compile(rb"(rap-build: number=)(\d{14})( version=)\d")
-HELPERS = ("rap-net", "rap-workload", "rap-update", "names-enable")
+HELPERS = ("rap-net", "rap-workload", "rap-update", "rap-accounts", "names-enable")
 METRICS = "metrics: 127.0.0.1:9464\n"
 ROLLOUT_S = 240
 # Connects to the socket $1 of type $2, and prints the program of the process that systemd starts for the unit $3.
@@ -98,6 +98,12 @@ def expect_started_from(host, folder, sockets):
         host.run("perl", "-e", PROGRAM_BEHIND_SOCKET, path, kind, unit, folder)
 
 
+def expect_accounts_helper_from(host, folder):
+    if host.run("test", "-x", "/usr/sbin/sshd", check=False).rc == 0:
+        wait_until(lambda: host.run("sh", "-c", "readlink /proc/$(systemctl show -p MainPID --value rap-accounts)/exe").out.startswith(folder),
+                   f"rap-accounts to run from {folder}")
+
+
 def workload_pid(host, name):
     host.write(f"/root/{name}.yaml", f"name: {name}\nrun: sleep 1000\nnodes: [{host.name}]\n")
     host.rap("workload", "apply", f"/root/{name}.yaml")
@@ -124,7 +130,7 @@ def forward_and_back(t, a1, later_files, workers=()):
     expect(launcher == "/usr/bin/rap\n", "the launcher is the package's", launcher)
     if a1.run("test", "-x", "/usr/sbin/sshd", check=False).rc == 0:
         a1.run("sh", "-c", "ssh-keygen -A && systemctl restart ssh")
-        config = a1.run("cat", a1.rap("ssh-server", "on").json["file"]).out
+        config = a1.run("cat", a1.rap("ssh-server", "on", "--accounts", "on").json["file"]).out
         expect("/usr/bin/rap ssh-server keys" in config, "sshd gets a path that stays valid", config)
     else:
         t.skip_part("sshd", "openssh-server is not installed on the test hosts")
@@ -136,9 +142,11 @@ def forward_and_back(t, a1, later_files, workers=()):
     finish_rollout(a1, "back")
     expect_programs(a1, 0, helpers)
     expect_started_from(a1, "/usr/lib/rap/", sockets[:1])
+    expect_accounts_helper_from(a1, "/usr/lib/rap/")
     finish_rollout(a1, "start", "1.0", "--watch", "1s")
     roll_out(a1, "2.0", *later_files(2))
     expect_programs(a1, 2, helpers)
+    expect_accounts_helper_from(a1, PROGRAMS)
     finish_rollout(a1, "back")
     expect_programs(a1, 1, helpers)
     expect(workload_pid(a1, "early") == pid, "the workload kept running")

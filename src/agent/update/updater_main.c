@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "package/handover.h"
 #include "package/service.h"
+#include "package/ssh_anchor_file.h"
 
 #include <errno.h>
 #include <sys/socket.h>
@@ -84,6 +85,17 @@ static void restart_name_services(void)
     }
 }
 
+static void restart_accounts_helper(void)
+{
+    struct errmsg em = ERRMSG_INIT;
+    char *restart[] = {"systemctl", "--no-block", "try-restart", "rap-accounts.service", NULL};
+    /* An older package lacks the unit, but such a host has no limits either. */
+    if (file_exists(SSH_ANCHOR_OF_SERVICE ACCOUNT_LIMITS_SUFFIX) &&
+        service_run(restart, &em) != 0) {
+        log_warn(LOG_BASE, "cannot restart rap-accounts.service", "why=\"%s\"", em.text);
+    }
+}
+
 int updater_main(void)
 {
     static uint8_t request[UPDATER_REQUEST_MAX];
@@ -108,6 +120,7 @@ int updater_main(void)
         (void)handover_installed(host.dir, &now); /* Without a release, the name stays. */
         log_info(LOG_BASE, "switched the programs of this host", "to=%s", now.name);
         restart_name_services();
+        restart_accounts_helper();
     }
     send_updater_reply(rc, &em);
     return rc != 0;
