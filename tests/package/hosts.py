@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.join(HERE, "../e2e"))
 
 from crashes import Watch  # noqa: E402 pylint: disable=wrong-import-position
 from lib import (  # noqa: E402 pylint: disable=wrong-import-position
-    LIBC, PR_SET_PDEATHSIG, Failure, Result, expect, in_parallel, parse_json, wait_until)
+    LIBC, PR_SET_PDEATHSIG, Failure, NotRun, Result, expect, in_parallel, parse_json, release_program, releases, wait_until)
 from netns import Net  # noqa: E402 pylint: disable=wrong-import-position
 
 
@@ -220,6 +220,16 @@ def newest_deb(folder, package="rap"):
     if not found:
         sys.exit(f"{folder}: no {package}_*.deb; `./dev package` makes one")
     return found[-1]
+
+
+def release_package(deb):
+    """The package of the latest release, for the same Debian version as the package `deb`."""
+    commit, system = releases()[-1], os.path.basename(deb).rpartition("+")[2]
+    found = glob.glob(os.path.join(os.path.dirname(release_program(commit)), f"rap_*+{system}"))
+    if not found:
+        raise NotRun(f"the release {commit} has no package for {system}: tools/build_releases packs it for this "
+                     "machine's Debian version if debhelper is installed")
+    return found[0]
 
 
 # --- what a fleet owner types ---

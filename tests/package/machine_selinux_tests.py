@@ -1,15 +1,35 @@
-"""A host on which Debian's SELinux policy is enforcing from boot. This test runs only with --machines."""
+"""A host on which Debian's SELinux policy is enforcing from boot. These tests run only with --machines."""
 
 import re
 import time
 
 from hosts import Failure, expect, init, items, join, token  # first: it extends the import path
+import account_lab
 from bundle_tests import portable, unpack
 from machine import LIMIT_S, SELINUX, Machine
 from machine_site import patiently
 from update_tests import PROGRAMS, later_bundle, later_deb, register_key, status
 
 FALLBACK = "running the package's version"
+
+
+class AuditLog:
+    def __init__(self, vm):
+        self.vm, self.checkpoints = vm, 0
+        expect(vm.run("getenforce").out == "Enforcing\n", "SELinux is enforcing")
+        vm.run("systemctl", "start", "auditd")
+
+    def new_events(self):
+        """Returns the events since the last call. auditd writes in order, so a message of ours marks their end."""
+        start, end = f"checkpoint-{self.checkpoints}-", f"checkpoint-{self.checkpoints + 1}-"
+        self.checkpoints += 1
+        self.vm.run("auditctl", "-m", end)
+        patiently(lambda: self.vm.run("grep", "-q", end, "/var/log/audit/audit.log"), "auditd to write its log")
+        log = self.vm.run("cat", "/var/log/audit/audit.log").out.rpartition(start)[2].partition(end)[0]
+        events = {}
+        for serial, record in re.findall(r"msg=audit\((\S+)\):(.*)", log):
+            events[serial] = events.get(serial, "") + record + "\n"
+        return list(events.values())
 
 
 class Lab:
@@ -25,28 +45,14 @@ class Lab:
         self.laptop.install(t.client_deb)
         self.laptop.rap("login", f"https://{self.a1.ip}:7443", "--code", self.a1.rap("user", "create", "ana").json["code"])
         self.vm.wait_up()
-        expect(self.sh("getenforce") == "Enforcing\n", "SELinux is enforcing")
-        self.sh("useradd --create-home deploy; systemctl start auditd; "
-                "auditctl -a always,exit -F arch=b64 -S execve -F subj_type=sshd_t")
-        self.checkpoints = 0
+        self.audit = AuditLog(self.vm)
+        self.sh("useradd --create-home deploy; auditctl -a always,exit -F arch=b64 -S execve -F subj_type=sshd_t")
 
     def sh(self, script):
         return self.vm.run("sh", "-ec", script).out
 
     def ssh(self, *arguments):
         return self.laptop.run("rap", "ssh", "deploy@vm", "-o", "BatchMode=yes", *arguments, timeout=LIMIT_S).out
-
-    def new_audit_events(self):
-        """Returns the events since the last call. auditd writes in order, so a message of ours marks their end."""
-        start, end = f"checkpoint-{self.checkpoints}-", f"checkpoint-{self.checkpoints + 1}-"
-        self.checkpoints += 1
-        self.vm.run("auditctl", "-m", end)
-        patiently(lambda: self.vm.run("grep", "-q", end, "/var/log/audit/audit.log"), "auditd to write its log")
-        log = self.vm.run("cat", "/var/log/audit/audit.log").out.rpartition(start)[2].partition(end)[0]
-        events = {}
-        for serial, record in re.findall(r"msg=audit\((\S+)\):(.*)", log):
-            events[serial] = events.get(serial, "") + record + "\n"
-        return list(events.values())
 
 
 def denials_for_rap(events):
@@ -61,7 +67,7 @@ def key_commands_of_the_release(events):
 
 
 def check_no_denials(lab):
-    events = lab.new_audit_events()
+    events = lab.audit.new_events()
     expect(not denials_for_rap(events), "SELinux denies RAP's programs nothing", *denials_for_rap(events))
     return events
 
@@ -134,7 +140,7 @@ def lose_the_labels(lab):
     of the audit log."""
     lab.sh(f"find {PROGRAMS} ! -name ssh-anchor -exec chcon -h -t var_lib_t {{}} +")
     check_recorded_login(lab)
-    events = lab.new_audit_events()
+    events = lab.audit.new_events()
     expect(denials_for_rap(events) and not key_commands_of_the_release(events), "sshd may not start the release", events)
     patiently(lambda: FALLBACK in lab.sh("journalctl --identifier=rap"), "the key command's warning")
     patiently(lambda: "SELinux" in status(lab.vm).get("programs_error", ""), "the node to report the label")
@@ -182,6 +188,36 @@ def test_sshd_admits_records_and_follows_a_release_under_enforcing_selinux(t):
         try:
             step(lab)
         except Failure:
-            print(lab.vm.log(), *denials_for_rap(lab.new_audit_events()), sep="\n", flush=True)
+            print(lab.vm.log(), *denials_for_rap(lab.audit.new_events()), sep="\n", flush=True)
             raise
         print(f"    {step.__name__}: {time.monotonic() - began:.0f} s", flush=True)
+
+
+def check_labels_of_accounts(lab):
+    wrong = lab.sh("restorecon -nvR /home /etc/passwd /etc/shadow /etc/group /etc/gshadow /etc/sudoers.d /run/rap-accounts /var/lib/rap.*")
+    expect(not wrong, "every file has the type that the policy declares", wrong)
+    check_no_denials(lab)
+
+
+def remove_the_accounts_package(lab):
+    shrink_the_policy(lab)
+    remove_the_package(lab)
+    account_lab.expect_locked_without_rap(lab)
+
+
+def test_personal_accounts_work_across_a_reboot_under_enforcing_selinux(t):
+    vm = Machine(t.fleet, "web1", [*SELINUX, "audit=1"])
+    vm.start()
+    lab = account_lab.Lab(t, vm, approval_s=120)
+    lab.audit = AuditLog(vm)
+    vm.run("systemctl", "enable", "auditd")
+    try:
+        lab.run_steps((account_lab.install_with_the_opt_in, account_lab.log_in_on_both_hosts, account_lab.record_a_session,
+                       account_lab.let_sudo_expire_without_the_cluster, check_labels_of_accounts,
+                       account_lab.use_sudo_rs, account_lab.kill_and_freeze_the_helper, account_lab.start_jobs,
+                       account_lab.reboot_with_an_approval, check_labels_of_accounts,
+                       account_lab.offboard_without_a_lease, account_lab.enable_the_user_again, check_labels_of_accounts,
+                       remove_the_accounts_package))
+    except Failure:
+        print(*denials_for_rap(lab.audit.new_events()), sep="\n", flush=True)
+        raise
