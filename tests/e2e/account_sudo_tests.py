@@ -118,8 +118,9 @@ def test_the_end_of_sudo_ends_stubborn_processes_and_spares_sshd_and_cron(env):
     s = Scene(env)
     s.start_jobs()
     s.host.ok("mkdir", "-p", "/var/spool/cron/crontabs")
+    s.host.ok("sh", "-c", "for i in $(seq 500); do sleep 600 & done >/dev/null 2>&1")  # A listing of /proc is stale by its end.
     expect((said := s.shell.run("sudo -n /usr/sbin/cron")) == "", "she starts cron", said)
-    s.shell.run("""sudo -n setsid -f sh -c 'trap "touch /run/terminated" TERM; while :; do /mnt/root-job 600; done' >/dev/null 2>&1""")
+    s.shell.run("""sudo -n setsid -f sh -c 'trap ": >/run/terminated" TERM; while :; do /mnt/root-job 600 & wait; done' >/dev/null 2>&1""")
     s.shell.run(f"sudo -n setsid -f {FORKER} >/dev/null 2>&1")
 
     def forker_runs():
@@ -167,6 +168,7 @@ def test_a_sudo_rule_that_cannot_work_is_reported_and_changes_no_file_of_the_hos
 
     def expect_failure(cause):
         wait_until(lambda: cause in host.helper_log(), f"the helper to log: {cause}")
+        wait_until(lambda: "sudo_failed" in s.admin.cli("audit", "list").out, "the host's report")
         expect(not s.has_sudo() and s.shell.run("echo open") == "open", "the account works without sudo")
 
     s.approve()
