@@ -14,7 +14,7 @@ static const struct { const char *reason, *text; } account_obstacles[] = {
     {"personal_unavailable", "Names such as +me apply only to this cluster's users, on an SSH resource whose target is localhost and that is not self-service."},
     {"personal_not_granted", "$3 applies only to the personal account. An administrator can run `rap grant create --user $2 --resource $1 --login +me`."},
     {"account_reserved", "$1 opens $3 only as its user's personal account. An administrator can grant +me instead."},
-    {"node_outdated", "$1 is too old for personal accounts. A cluster administrator can upgrade it with `rap rollout start`."},
+    {"node_outdated", "$1 is too old for personal accounts. A cluster administrator can upgrade it with `rap rollout start VERSION`."},
     {"accounts_off", "$1 does not allow personal accounts." BY_ROOT("--accounts on")},
     {"helper_down", "rap-accounts is not running on $1. Root on that host can run `sudo systemctl start rap-accounts`."},
     {"uid_unassigned", "The cluster has no free UID. A cluster administrator can run `rap cluster update --unix-uids A-B`."},
@@ -105,9 +105,8 @@ static const char *find_name_problem(const struct explanation *e, struct db_stmt
         return e->account[0] != '\0' ? problem : ""; /* +me has the obstacle */
     }
     if (term == PERSONAL_TERM_SUDO) {
-        return !column_is(host, "sudo", "on")              ? "sudo_off"
-               : column_is(host, "refusal", "sudo_failed") ? "sudo_failed"
-                                                           : "";
+        const char *failure = column_is(host, "refusal", "sudo_failed") ? "sudo_failed" : "";
+        return column_is(host, "sudo", "on") ? failure : "sudo_off";
     }
     if (!accounts_include(db_col_text(host, "groups"), name + strlen("+"))) {
         return "group_not_allowed";
@@ -160,10 +159,8 @@ int explain_check_accounts(struct obstacle_list *l)
     db_bind_int(host, e->unix_uid);
     const int rc = db_step(host);
     if (rc == 1) {
-        l->node = l->checks.node;
         check_account_names(l, host);
-        l->node = NULL;
     }
     db_done(host);
-    return rc < 0 ? rc : 0;
+    return rc;
 }

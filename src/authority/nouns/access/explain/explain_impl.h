@@ -93,7 +93,7 @@ struct obstacle_list {
 
 /* explain_obstacles.c. Leaves l->worst unchanged. */
 void explain_add_obstacle(struct obstacle_list *l, const char *reason, const char *detail);
-/* explain_accounts.c. Adds the obstacles of personal accounts at the node in l->checks. */
+/* explain_accounts.c. Adds the obstacles of personal accounts at the node in l->checks. Negative: an error. */
 int explain_check_accounts(struct obstacle_list *l);
 
 /* explain_intents.c. Finds the routing intent that most restricts the subject's connections to the resource. */

@@ -208,7 +208,7 @@ static int check_serving_nodes(struct obstacle_list *l)
         db_col_text(l->resource, "node_id"));
     db_bind_text(node, db_col_text(l->resource, "egress_pool_id"));
     db_bind_text(node, preferred);
-    const int rc = db_step(node);
+    int rc = db_step(node);
     if (rc == 0) {
         put_obstacle(l, "no_serving_node", NO_REMEDY, "No node serves the resource.");
     } else if (rc == 1) {
@@ -225,6 +225,7 @@ static int check_serving_nodes(struct obstacle_list *l)
         }
         /* A tenant could otherwise find the address of a node by trying targets. */
         check_target(l, l->e->sees_cluster ? db_col_text(node, "address") : "");
+        rc = explain_check_accounts(l);
     }
     l->node = NULL;
     db_done(node);
@@ -489,8 +490,7 @@ static int check_layers(struct obstacle_list *l)
                      "The subnet is disabled.");
     }
     if ((rc = check_serving_nodes(l)) != 0 || (rc = check_serving_role(l)) != 0 ||
-        (rc = explain_check_accounts(l)) != 0 || (rc = check_intents(l)) != 0 ||
-        (rc = check_entry_nodes(l)) != 0) {
+        (rc = check_intents(l)) != 0 || (rc = check_entry_nodes(l)) != 0) {
         return rc;
     }
     if (fsm_level(l->e->fsm) < LEVEL_ADDITIVE_GRANTS && account_needs_grant_list(l)) {
