@@ -129,7 +129,7 @@ static void a_refusal_is_audited_and_alerted_until_it_ends(void **state)
     struct scene *s = *state;
     for (size_t i = 0; i < 2; i++) {
         assert_int_equal(BEAT(ANA(.refusal = ACCOUNT_REFUSAL_UID_TAKEN)), 1 - i);
-        assert_non_null(strstr(found.problem, "ana_rap (uid_taken)"));
+        assert_non_null(strstr(found.problem, "ana_rap is refused (uid_taken)"));
     }
     assert_int_equal(BEAT(ANA(.refusal = ACCOUNT_REFUSAL_HOME_TAKEN)), 1);
     assert_int_equal(BEAT(.state = "on"), 1);
@@ -146,7 +146,7 @@ static void a_stopped_or_failing_helper_locks_nothing(void **state)
     assert_int_equal(BEAT(.state = "helper_down", .has_no_status = true), 0);
     assert_non_null(strstr(found.problem, "not running"));
     assert_int_equal(BEAT(.error = "usermod failed"), 0);
-    assert_non_null(strstr(found.problem, "could not change"));
+    assert_non_null(strstr(found.problem, "reports an error"));
     assert_int_equal(take_heartbeat(s, &(struct heartbeat){.node_id = s->host}), 0);
     assert_string_equal(found.problem, "");
     EXPECT_EVENTS("unlocked");

@@ -295,8 +295,9 @@ static void say_account_problem(const struct hearing *h, const struct live_node 
                                 struct finding *one)
 {
     (void)h;
-    say(one->title, "Personal accounts on %s have a problem", one->subject_name);
-    say(one->detail, "%s", n->account_problem);
+    say(one->title, "%s on %s", n->account_problem, one->subject_name);
+    say(one->detail, "The host's personal accounts may differ from the grants. `rap access explain "
+                     "USER RESOURCE` shows the fix for a user.");
 }
 
 static const struct trouble {

@@ -3,13 +3,12 @@
 #include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/state/command.h"
-#include "wire/messages/account_msg.h"
 #include "wire/messages/ssh_login.h"
 
 /* The accounts that node ?1 may report: those of its list, and those that it has reported while they were on that list. */
 /* clang-format off */
 #define REPORTABLE_ACCOUNTS \
-    "SELECT a.uid, a.name, a.user_id, (SELECT login FROM admin_users WHERE id = a.user_id) AS login, h.is_open, h.refusal," \
+    "SELECT a.uid, a.name, (SELECT login FROM admin_users WHERE id = a.user_id) AS login, h.is_open, h.refusal," \
     " h.unix_groups, h.has_sudo FROM unix_accounts a LEFT JOIN host_accounts h ON h.node_id = ?1 AND h.uid = a.uid WHERE" \
     " a.uid IN (SELECT uid FROM host_accounts WHERE node_id = ?1 UNION SELECT a.uid FROM " SQL_UNIX_ACCOUNTS_OF_NODE ")"
 /* clang-format on */
@@ -40,8 +39,7 @@ static void compare_account(struct db_stmt *row, const struct host_account_repor
                             bool helper_has_error, struct host_account_findings *f)
 {
     if (r->refusal.len > 0) {
-        (void)snprintf(f->problem, sizeof f->problem,
-                       "The host refuses %s (%.*s). `rap access explain` shows the fix.",
+        (void)snprintf(f->problem, sizeof f->problem, "Personal account %s is refused (%.*s)",
                        db_col_text(row, "name"), (int)r->refusal.len,
                        (const char *)r->refusal.data);
     }
@@ -96,14 +94,11 @@ void host_accounts_compare(struct fsm *f, const struct heartbeat *hb,
         compare_accounts(fsm_db(f), hb, &status, ret);
     }
     if (blob_equal(hb->personal_accounts, blob_str("helper_down"))) {
-        text_copy(ret->problem, sizeof ret->problem,
-                  blob_str("rap-accounts is not running, so no account is opened or locked."));
+        (void)snprintf(ret->problem, sizeof ret->problem, "rap-accounts is not running");
     } else if (!blob_equal(hb->personal_accounts, blob_str("on"))) {
-        text_copy(ret->problem, sizeof ret->problem, blob_str(""));
+        ret->problem[0] = '\0';
     } else if (status.error.len > 0) {
-        text_copy(
-            ret->problem, sizeof ret->problem,
-            blob_str("rap-accounts rejects a configuration, or could not change an account."));
+        (void)snprintf(ret->problem, sizeof ret->problem, "rap-accounts reports an error");
     }
 }
 

@@ -11,7 +11,7 @@
 struct host_account_findings {
     struct host_account_report changes[64]; /* Further ones wait for the next heartbeat. */
     size_t count;
-    char problem[HOST_ACCOUNT_PROBLEM_MAX]; /* a sentence for an alert; "": none */
+    char problem[HOST_ACCOUNT_PROBLEM_MAX]; /* the title of an alert; "": none */
 };
 /* The changes point into the heartbeat. */
 void host_accounts_compare(struct fsm *f, const struct heartbeat *hb,
