@@ -1003,8 +1003,9 @@ components:
       cpu_percent, memory_bytes, memory_used_bytes, connections, received_bytes_per_second and sent_bytes_per_second
       from the last heartbeat; an unknown value, or an unknown load, is null"}, keyless_ssh: {type: [string, 'null'],
       description: "off, verified, revertible, unverified, outdated or broken, as last reported; null if not reported"},
-      approved_at: {type: [string, 'null'], format: date-time, description: "When `rap device approve` approved the
-      node; null if it is not approved"}, fingerprint: {type: [string, 'null']},
+      personal_accounts: {type: [string, 'null'], description: "on, off or helper_down, and then the host's limits;
+      null if it has never opted in"}, approved_at: {type: [string, 'null'], format: date-time, description: "When
+      `rap device approve` approved the node; null if it is not approved"}, fingerprint: {type: [string, 'null']},
       enrollment_status: {type: [string, 'null']}, certificate_serial: {type: [string, 'null']},
       group_id: {type: [string, 'null']}, capabilities: {type: [array, 'null'], items: {type: string}},
       unverified_capabilities: {type: [array, 'null'], items: {type: string}},

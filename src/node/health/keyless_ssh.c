@@ -55,6 +55,8 @@ static void measure_keyless_ssh(struct node *n, struct prom *p)
     prom_gauge(p, "rap_ssh_anchor_needed", "1 if keyless SSH has no current trust anchor.",
                trust == SSH_TRUST_UNVERIFIED || trust == SSH_TRUST_BROKEN ||
                    trust == SSH_TRUST_OUTDATED);
+    prom_gauge(p, "rap_access_personal_accounts", "Personal accounts in the helper's last status.",
+               access_accounts(n->access)->status.accounts.count);
 }
 
 const struct part keyless_ssh_part = {

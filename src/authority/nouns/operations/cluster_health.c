@@ -1,5 +1,6 @@
 /* What is laid over rows of the state from other rows: whose capability is verified, what became of a
  * role, what a cluster lacks. Derived each time, never stored. */
+#include "authority/nouns/access/grants/summary.h"
 #include "authority/nouns/membership/capability.h"
 #include "authority/nouns/membership/cluster.h"
 #include "authority/nouns/membership/role.h"
@@ -28,7 +29,11 @@ void query_node_more(struct fsm *f, const char *node_id, struct mp_writer *w, st
     mp_doc_key(w, d, "unverified_capabilities");
     put_words(w, st);
     st = db_prepare(db,
-                    "SELECT test_telemetry, s.column1 AS ssh FROM nodes LEFT JOIN (VALUES"
+                    "SELECT iif(json_valid(facts), (facts ->> 'personal_accounts') || coalesce("
+                    "', sudo ' || (facts ->> 'personal_sudo') || ', UIDs ' || (facts ->>"
+                    " 'personal_uids') || coalesce(', groups ' || nullif(facts ->>"
+                    " 'personal_groups', ''), ''), ''), NULL) AS accounts,"
+                    " test_telemetry, s.column1 AS ssh FROM nodes LEFT JOIN (VALUES"
                     " ('off'), ('verified'), ('revertible'), ('unverified'), ('outdated'),"
                     " ('broken')) s ON"
                     " ssh = iif(json_valid(facts), facts ->> 'keyless_ssh', NULL) WHERE id = ?");
@@ -36,6 +41,8 @@ void query_node_more(struct fsm *f, const char *node_id, struct mp_writer *w, st
     const bool found = db_step(st) == 1, has_ssh = found && !db_col_is_null(st, "ssh");
     mp_doc_bool(w, d, "test_telemetry", found && db_col_int(st, "test_telemetry") != 0);
     mp_doc_str(w, d, "keyless_ssh", has_ssh ? db_col_text(st, "ssh") : NULL);
+    const char *limits = found ? db_col_text(st, "accounts") : ""; /* a node's own text */
+    access_put_text(w, d, "personal_accounts", text_is_clean(limits, strlen(limits)) ? limits : "");
     db_done(st);
     query_node_mesh(f, node_id, w, d);
     if (fsm_level(f) < LEVEL_MEMBERS) {
