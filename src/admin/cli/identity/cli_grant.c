@@ -4,6 +4,7 @@
 
 #include "admin/cli/cli_util.h"
 #include "wire/messages/ssh_login.h"
+#include "wire/personal_account.h"
 
 #define MATCHES_SHOWN 6
 
@@ -44,11 +45,22 @@ static void note_keyless_ssh(struct cli *c, const char *resource)
     }
 }
 
+/* +me, +sudo and +GROUP are never roles. */
+static bool may_name_role(const char *login)
+{
+    for (struct blob rest = blob_str(login), name; account_list_next(&rest, &name);) {
+        if (personal_term_of(name) == PERSONAL_TERM_NONE) {
+            return strcmp(login, "none") != 0;
+        }
+    }
+    return false;
+}
+
 /* A grant for several resources can reach databases that its author did not think of. */
 static void note_database_roles(struct cli *c)
 {
     const char *login = cli_get(c, "login"), *record = cli_get(c, "record");
-    const bool has_logins = login != NULL && strcmp(login, "none") != 0 && login[0] != '+';
+    const bool has_logins = login != NULL && may_name_role(login);
     const bool has_groups = cli_get(c, "kube-group") != NULL;
     if (has_logins && !has_groups) {
         cli_note(c, "Without --db-role or --kube-group, --login also names database roles and "

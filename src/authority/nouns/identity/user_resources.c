@@ -162,8 +162,8 @@ static int put_resource(void *data, const struct access_entry *e)
         access_put_text(w, &d, "organization_id", r->organization);
         mp_doc_str(w, &d, "protocol", e->protocol);
         put_decision(e, page->personal_name, w, &d);
-        page->has_confirmations |= access_list_confirmations(&e->decision, "", page->personal_name,
-                                                             w, &d);
+        page->has_confirmations |= access_put_confirmations(&e->decision, "", page->personal_name,
+                                                            w, &d);
         access_put_text(w, &d, "purpose", db_col_text(st, "purpose"));
         put_labels(db_col_text(st, "labels"), w, &d);
         mp_doc_int(w, &d, "open", db_col_int(st, "open"));

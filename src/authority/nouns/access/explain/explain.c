@@ -529,7 +529,7 @@ static int put_answer(const struct explanation *e, struct mp_writer *w)
     mp_doc_time(w, &d, "until", decision->verdict == ACCESS_ALLOW ? zero_if_never(find_end(e)) : 0);
     mp_doc_int(w, &d, "grant_count", (int64_t)decision->count);
     int rc = 0;
-    if (access_put_confirmations(decision, e->account, w, &d) && e->about_caller) {
+    if (access_put_confirmations(decision, e->account, PERSONAL_ME, w, &d) && e->about_caller) {
         rc = access_put_confirming_device(e->db, &e->question.device, w, &d);
     }
     mp_doc_key(w, &d, "grants");

@@ -1,6 +1,7 @@
 #include "authority/nouns/access/grants/summary.h"
 
 #include "authority/state/fsm_impl.h"
+#include "wire/personal_account.h"
 
 #define CONFIRMATIONS_LISTED_MAX 16
 
@@ -106,15 +107,16 @@ void access_put_accounts(struct mp_writer *w, struct mp_doc *d, const char *key,
     char list[ACCOUNTS_LISTED_MAX_BYTES + 1] = "";
     for (struct blob rest = blob_str(accounts), one; account_list_next(&rest, &one);) {
         one = personal_term_of(one) == PERSONAL_TERM_ME ? blob_str(personal_name) : one;
-        if (wanted & (personal_term_of(one) ? LIST_PERSONAL_TERMS : LIST_ACCOUNTS)) {
+        const bool is_account = personal_term_of(one) == PERSONAL_TERM_NONE;
+        if (wanted == LIST_BOTH || wanted == (is_account ? LIST_ACCOUNTS : LIST_PERSONAL_TERMS)) {
             (void)account_list_add(list, ACCOUNTS_LISTED_MAX_BYTES, one);
         }
     }
     access_put_text(w, d, key, list);
 }
 
-bool access_list_confirmations(const struct access_decision *decision, const char *account,
-                               const char *personal_name, struct mp_writer *w, struct mp_doc *d)
+bool access_put_confirmations(const struct access_decision *decision, const char *account,
+                              const char *personal_name, struct mp_writer *w, struct mp_doc *d)
 {
     size_t at = 0;
     uint32_t count = 0;

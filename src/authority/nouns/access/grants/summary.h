@@ -5,7 +5,6 @@
 #include "authority/nouns/access/grants/evaluate.h"
 #include "base/buf.h"
 #include "base/db.h"
-#include "wire/personal_account.h"
 
 /* These names are part of the API. */
 const char *access_verdict_name(enum access_verdict verdict);
@@ -29,15 +28,14 @@ struct access_accounts {
     char requestable[ACCOUNTS_LISTED_MAX_BYTES + 1]; /* only those that are not allowed */
 };
 void access_sum_accounts(const struct access_decision *d, struct access_accounts *ret);
-enum listed_names { LIST_ACCOUNTS = 1, LIST_PERSONAL_TERMS = 2, LIST_BOTH = 3 };
+enum listed_names { LIST_ACCOUNTS, LIST_PERSONAL_TERMS, LIST_BOTH };
 /* Writes a list for a client. +me counts as an account, and appears as personal_name. The other + names are the personal terms. */
 void access_put_accounts(struct mp_writer *w, struct mp_doc *d, const char *key,
                          const char *accounts, const char *personal_name, enum listed_names wanted);
 /* Writes the member `confirmations`: the grants for the account that a confirmation opens, or has opened. Returns false and writes
  * nothing if there are none. The account "" stands for all. */
-bool access_list_confirmations(const struct access_decision *decision, const char *account,
-                               const char *personal_name, struct mp_writer *w, struct mp_doc *d);
-#define access_put_confirmations(decision, account, w, d) access_list_confirmations(decision, account, PERSONAL_ME, w, d)
+bool access_put_confirmations(const struct access_decision *decision, const char *account,
+                              const char *personal_name, struct mp_writer *w, struct mp_doc *d);
 /* Writes confirm_device_id and confirm_node_id, which access_confirm takes with those grants. */
 int access_put_confirming_device(struct db *db, const struct access_device *device,
                                  struct mp_writer *w, struct mp_doc *d);
