@@ -7,6 +7,7 @@ import pty
 import time
 
 from access_tests import offer
+from account_host import AccountHost
 from alert_tests import KEY, Hook, Post, hear
 from api_tests import Laptop
 from console_tests import Site
@@ -201,6 +202,16 @@ def test_a_browser_requests_access_and_a_reviewer_decides(env):
     expect(seen["pending_buttons"] == ["Withdraw"], "a pending request can only be withdrawn", seen["pending_buttons"])
     grants = sorted((g["ssh_logins"], g["name"], g["reviewers"]) for g in items(a1.cli("grant", "list")) if g["parent_grant_id"] is None)
     expect(grants == [("dev", None, None), ("ops", None, "sre")], "the form made two grants without names", grants)
+
+
+def test_a_browser_grants_opens_and_renumbers_a_personal_account(env):
+    site = Site(env, nodes=1)
+    c = site.cluster
+    AccountHost(env, c.n1).opt_in("--sudo", "on").publish(c.a1, "web1")
+    users = {"bob": (), "boss": ("--role", "cluster_admin")}
+    links = {name: f"{site.url}/#code={c.a1.ok('user', 'create', name, *more)['code']}" for name, more in users.items()}
+    seen = site.browse("personal_account", **links)
+    expect([command.split(" --login ")[1] for command in seen["commands"]] == ["+me", "+sudo --reviewers admins"], "the two grants", seen)
 
 
 def test_no_command_chooses_silently_among_several_grants(env):
