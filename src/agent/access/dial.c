@@ -118,7 +118,9 @@ static void on_account_state(void *data, enum ssh_account_state state)
     struct dial *d = data;
     d->account = NULL;
     if (d->stream != NULL) { /* otherwise the socket is closing */
-        d->stream->ssh_obstacle = obstacles[state];
+        /* Root has deleted a personal account. The helper restores it, and `useradd` would cause a collision. */
+        const bool is_lost = state == SSH_ACCOUNT_MISSING && ssh_login_may_be_personal(d->stream);
+        d->stream->ssh_obstacle = is_lost ? SSH_OBSTACLE_ACCOUNT_FAILED : obstacles[state];
         finish(d, 0);
     }
 }
