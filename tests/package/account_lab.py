@@ -177,6 +177,16 @@ def let_sudo_expire_without_the_cluster(lab):
     return delay
 
 
+def revoke_sudo(lab):
+    lab.open_shell()
+    request, _ = lab.approve_sudo(3600)
+    lab.shell.run("sudo -n setsid -f sleep 7002 >/dev/null 2>&1")
+    lab.wait(lambda: lab.runs(7002), "root's process")
+    lab.a1.rap("access", "revoke", request)
+    lab.wait(lambda: not lab.runs(7002), "root's process to end")
+    expect(not lab.has_sudo() and lab.shell.run("id -u") == UID, "the shell stays open, although its sshd runs as root")
+
+
 def use_sudo_rs(lab):
     """Ubuntu has it in the place of sudo. Its rules have no deadline, so only systemd can end them without the helper."""
     if not lab.holds("command -v sudo-rs"):

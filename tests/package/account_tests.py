@@ -15,7 +15,7 @@ def approve_sudo_within_five_seconds(lab):
 def test_personal_accounts_follow_approvals_a_reboot_and_offboarding(t):
     Lab(t, *t.boot("web1")).run_steps((
         steps.install_with_the_opt_in, steps.log_in_on_both_hosts, steps.record_a_session, approve_sudo_within_five_seconds,
-        steps.use_sudo_rs, steps.kill_and_freeze_the_helper, steps.start_jobs, steps.reboot_with_an_approval,
+        steps.revoke_sudo, steps.use_sudo_rs, steps.kill_and_freeze_the_helper, steps.start_jobs, steps.reboot_with_an_approval,
         steps.offboard_without_a_lease, steps.enable_the_user_again))
 
 

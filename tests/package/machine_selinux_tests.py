@@ -213,7 +213,7 @@ def test_personal_accounts_work_across_a_reboot_under_enforcing_selinux(t):
     vm.run("systemctl", "enable", "auditd")
     try:
         lab.run_steps((account_lab.install_with_the_opt_in, account_lab.log_in_on_both_hosts, account_lab.record_a_session,
-                       account_lab.let_sudo_expire_without_the_cluster, check_labels_of_accounts,
+                       account_lab.let_sudo_expire_without_the_cluster, account_lab.revoke_sudo, check_labels_of_accounts,
                        account_lab.use_sudo_rs, account_lab.kill_and_freeze_the_helper, account_lab.start_jobs,
                        account_lab.reboot_with_an_approval, check_labels_of_accounts,
                        account_lab.offboard_without_a_lease, account_lab.enable_the_user_again, check_labels_of_accounts,
