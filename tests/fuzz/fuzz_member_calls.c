@@ -28,6 +28,7 @@ static const char *const views[] = {
     [VIEW_SESSIONS] = "sessions",
     [VIEW_ALERTS] = "alerts",
     [VIEW_AUDIT] = "audit",
+    [VIEW_EXPLANATION] = "access-explanation?user=ana&resource=shell",
 };
 
 static const char *const changes[] = {

@@ -211,7 +211,8 @@ static void add_users(void)
     test_device_init(&scene.invited_device, "ben", &scene.cluster->member->cluster_id);
     test_device_invite(&scene.device, "ana");
     test_device_invite(&scene.invited_device, "ben");
-    (void)cluster_admin("POST /v1/grants {'user':'ana','resource':'shell'}");
+    (void)cluster_admin(
+        "POST /v1/grants {'user':'ana','resource':'shell','login':'ana,+me,+sudo,+adm'}");
     scene.device_id = log_in(&scene.device);
     scene.session_id = uuid_new();
     scene.lease_id = take_lease();

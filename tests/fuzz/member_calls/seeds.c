@@ -87,7 +87,7 @@ static struct blob device_key(void)
 static void add_heartbeat(struct heartbeat *hb)
 {
     hb->health = blob_str("healthy");
-    hb->agent_version = blob_str("0.3.0");
+    hb->agent_version = blob_str(hb->personal_accounts.len > 0 ? "0.4.0" : "0.3.0");
     hb->sent_at_ms = scene->now_ms;
     add(HEARTBEAT, SERVER, encode(&heartbeat_desc, hb));
 }
@@ -131,6 +131,43 @@ static void seed_health(void)
     act(WAIT, 20);
     act(ADMIN_VIEW, VIEW_ALERTS);
     finish("alerts", "alerts ok|disk");
+}
+
+#define ANA_UID 70000
+#define ACCOUNT_STATUS(...) \
+    MESSAGE(account_status, .limits = MESSAGE(account_limits, .uids = blob_str("70000-99999")), __VA_ARGS__)
+#define ACCOUNT_BEAT(...) BEAT(.personal_accounts = blob_str("on"), .account_status = ACCOUNT_STATUS(__VA_ARGS__))
+
+static void seed_personal_accounts(void)
+{
+    const struct blob stranger = MESSAGE(host_account, .uid = UINT64_MAX, .refusal = UINT64_MAX);
+    ACCOUNT_BEAT(.accounts = LIST(stranger, MESSAGE(host_account, .uid = ANA_UID, .open = true)));
+    ACCOUNT_BEAT(.accounts = LIST(MESSAGE(host_account, .uid = ANA_UID, .open = true,
+                                          .groups = blob_str("adm,audit"))));
+    ACCOUNT_BEAT(.accounts = LIST(MESSAGE(host_account, .uid = ANA_UID, .open = true,
+                                          .sudo_until_ms = INT64_MIN)));
+    ACCOUNT_BEAT(.epoch = 1);
+    act(ADMIN_VIEW, VIEW_AUDIT);
+    finish("accounts-changed", "'change':'unlocked'|adm,audit|'change':'sudo'|'change':'locked'");
+
+    BEAT(.personal_accounts = blob_str("on"),
+         .facts = blob_str("{\"personal_accounts\":\"on\",\"personal_sudo\":\"off\","
+                           "\"personal_groups\":\"adm\",\"personal_uids\":\"70000-99999\"}"),
+         .account_status = ACCOUNT_STATUS(.accounts = LIST(
+                                              MESSAGE(host_account, .uid = ANA_UID,
+                                                      .refusal = ACCOUNT_REFUSAL_UID_TAKEN))));
+    act(WAIT, 20);
+    act(ADMIN_VIEW, VIEW_NODE);
+    act(ADMIN_VIEW, VIEW_EXPLANATION);
+    act(WAIT, 20);
+    act(ADMIN_VIEW, VIEW_ALERTS);
+    finish("accounts-refused", "sudo off, UIDs 70000-99999|'uid_taken'|ana_rap is refused");
+
+    ACCOUNT_BEAT(.accounts = LIST(blob_str("text")), .error = blob_str("usermod failed"));
+    act(WAIT, 20);
+    act(WAIT, 20);
+    act(ADMIN_VIEW, VIEW_ALERTS);
+    finish("accounts-malformed", "rap-accounts reports an error");
 }
 
 static struct blob link_to(struct uuid peer)
@@ -474,6 +511,7 @@ void fuzz_generate_seeds(void)
     scene = scene_get();
     buf_init(&script, RPC_FRAME_MAX);
     seed_health();
+    seed_personal_accounts();
     seed_mesh();
     seed_services();
     seed_config();
