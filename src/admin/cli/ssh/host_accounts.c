@@ -14,6 +14,7 @@
 
 #include <grp.h>
 #include <libgen.h>
+#include <shadow.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -22,27 +23,46 @@
 #define HELPER_UNIT "rap-accounts.service"
 #define SAMPLE_ACCOUNT "user" PERSONAL_SUFFIX
 
-/* Checks the groups, and at the first opt-in the accounts that rap.conf would lock out. */
-static int check_host_allows(struct cli *c, const struct host_accounts *h)
+static int check_groups_exist(struct cli *c, struct blob groups)
 {
-    char name[256];
-    struct blob rest = h->limits.groups, group;
-    while (cli_get(c, "groups") != NULL && account_list_next(&rest, &group)) {
+    char name[PERSONAL_NAME_MAX_BYTES + 1];
+    for (struct blob group; account_list_next(&groups, &group);) {
         text_copy(name, sizeof name, group);
         if (getgrnam(name) == NULL) {
             return cli_fail(c, -ERR_NOT_FOUND, "create the group first",
                             "--groups: this host has no group %s", name);
         }
     }
+    return CLI_OK;
+}
+
+static bool is_locked_account(const char *name)
+{
+    const struct spwd *shadow = getspnam(name);
+    return shadow != NULL && shadow->sp_expire == 1;
+}
+
+/* The first opt-in reserves the suffix, and the helper locks the accounts that a new range of UIDs excludes. */
+static int check_no_lockout(struct cli *c, const struct host_accounts *h)
+{
     setpwent();
-    for (const struct passwd *p;
-         h->limits.accounts && h->stored->len == 0 && (p = getpwent()) != NULL;) {
-        text_copy(name, sizeof name, blob_str(p->pw_name));
-        if (text_cut_suffix(name, PERSONAL_SUFFIX) && strstr(p->pw_gecos, PERSONAL_GECOS) == NULL) {
+    for (const struct passwd *p; (p = getpwent()) != NULL;) {
+        if (!personal_name_has_suffix(blob_str(p->pw_name))) {
+            continue;
+        }
+        const bool is_personal = strstr(p->pw_gecos, PERSONAL_GECOS) != NULL;
+        if (!is_personal && h->stored->len == 0) {
             return cli_fail(c, -ERR_CONFLICT, "rename the account with `usermod --login`",
                             "account %s would be locked out, because its suffix is reserved for "
                             "personal accounts",
                             p->pw_name);
+        }
+        if (is_personal && cli_get(c, "uids") != NULL &&
+            !uid_range_has(h->limits.uids, p->pw_uid) && !is_locked_account(p->pw_name)) {
+            return cli_fail(c, -ERR_CONFLICT,
+                            "include that UID, or first lock all accounts with --accounts off",
+                            "--uids excludes the UID %u of %s, which is in use",
+                            (unsigned)p->pw_uid, p->pw_name);
         }
     }
     return CLI_OK;
@@ -69,12 +89,15 @@ int host_accounts_choose(struct cli *c, struct host_accounts *h)
         return cli_fail(c, -ERR_CONFLICT, "add --accounts, and set all limits again", "%s",
                         em.text);
     }
-    const int rc = account_options_parse(c, &h->limits);
-    if (rc != CLI_OK) {
+    int rc = account_options_parse(c, &h->limits);
+    if (rc != CLI_OK || !h->limits.accounts) {
         return rc;
     }
-    h->opted_in = h->opted_in || h->limits.accounts;
-    return check_host_allows(c, h);
+    h->opted_in = true;
+    if (cli_get(c, "groups") != NULL && (rc = check_groups_exist(c, h->limits.groups)) != CLI_OK) {
+        return rc;
+    }
+    return check_no_lockout(c, h);
 }
 
 /* --- sshd --- */
@@ -101,10 +124,10 @@ int host_accounts_verify(struct cli *c, const char *config, struct errmsg *em)
                          &keyless, em)) != 0) {
         return rc;
     }
-    const char *setting = strstr(keyless.command, SSHD_KEYS_COMMAND) == NULL
-                              ? "AuthorizedKeysCommand"
-                          : direct.denies_all ? keyless.other_login
-                                              : "DenyUsers";
+    const char *setting = direct.denies_all ? keyless.other_login : "DenyUsers";
+    if (strstr(keyless.command, SSHD_KEYS_COMMAND) == NULL) {
+        setting = "AuthorizedKeysCommand";
+    }
     if (setting != NULL) {
         return errmsg_set(em, -ERR_CONFLICT, "an earlier Match block sets %s for personal accounts",
                           setting);
