@@ -167,6 +167,20 @@ def test_turning_accounts_off_locks_them_before_sshd_would_accept_their_keys(env
     expect(done.rc == OK and host.is_locked(ANA) and not has_sudo() and content(host, DROP_IN) is None, "off needs no running helper", done)
 
 
+def test_a_mistaken_command_locks_no_personal_account(env):
+    c, host, ana = host_with_ana(env)
+    shell, before = Shell(ana, "web1"), content(host, LIMITS)
+    expect(shell.run("id -un") == ANA, "her shell opens")
+    done = host.rap(*c.n1.join_args(c.token("--auto-approve")[0], "--again"))
+    expect(done.rc == CONFLICT and "stop the daemon" in done.err and content(host, LIMITS) == before, "a join that cannot begin", done)
+    expect_refusal(host, CONFLICT, f"excludes the UID 70000 of {ANA}", "--uids", "80000-89999")
+    expect(limits_after(host, "--uids", "70000-89999")["uids"] == "70000-89999", "the range may include more")
+    expect(shell.run("id -un") == ANA, "her shell has stayed open")
+    c.a1.ok("user", "disable", "ana")
+    wait_until(lambda: host.is_locked(ANA), "her account to be locked")
+    expect(limits_after(host, "--uids", "80000-89999")["uids"] == "80000-89999", "the range may exclude a locked account")
+
+
 def test_doctor_reports_the_account_helper(env):
     c, host, _ = host_with_ana(env)
 
@@ -219,5 +233,5 @@ def test_an_image_keeps_its_account_limits_when_it_joins(env):
     before = content(host, LIMITS)
     expect(content(host, ANCHOR) == b"" and before, "the image has limits and an empty anchor")
     host.start_helper()
-    host.ok("rap", *c.add("clone").join_args(c.token("--auto-approve")[0]), *image)  # as rap-enrol.service does
+    host.ok("rap", *c.add("clone").join_args(c.token("--auto-approve")[0], "--again"), *image)  # It has no membership to end.
     expect(content(host, ANCHOR) and content(host, LIMITS) == before and host.helper.poll() is None, "the join keeps both limits and helper")

@@ -13,6 +13,8 @@
 #include "wire/http/fallback_addresses.h"
 #include "wire/token.h"
 
+#include <sys/stat.h>
+
 #define DEFAULT_LISTEN "[::]:7400"
 #define UNATTENDED_PAUSE_MS 2000
 #define JOIN_STATUS_TIMEOUT_MS 10000
@@ -418,6 +420,24 @@ static int apply_ssh_option(struct cli *c)
     return rc;
 }
 
+/* Root has allowed personal accounts for the membership that --again ends, and not for the next one. An image has an empty anchor,
+ * and no membership to end. */
+static int end_personal_accounts(struct cli *c, bool stops_service)
+{
+    char anchor[PATH_MAX];
+    struct stat st;
+    if (geteuid() != 0 || !sshd_find_anchor(c, anchor) ||
+        (stat(anchor, &st) == 0 && st.st_size == 0)) {
+        return CLI_OK;
+    }
+    if (!stops_service && ask_own_node(c) != OWN_NODE_STOPPED) { /* The join would fail too. */
+        struct errmsg em = ERRMSG_INIT;
+        (void)errmsg_set(&em, 0, "data directory %s is in use by another rap process", c->data_dir);
+        return cli_fail_here(c, -ERR_BUSY, NULL, "join", &em);
+    }
+    return host_accounts_turn_off(c, anchor);
+}
+
 int cli_run_join(struct cli *c)
 {
     struct join_say say = {.c = c};
@@ -465,13 +485,11 @@ int cli_run_join(struct cli *c)
         .progress = on_progress,
         .data = &say,
     };
-    /* Root has allowed personal accounts for the membership that now ends, and not for the next one. */
-    char anchor[PATH_MAX];
-    if (o.again && geteuid() == 0 && sshd_find_anchor(c, anchor) &&
-        (rc = host_accounts_turn_off(c, anchor)) != CLI_OK) {
+    const bool stops_service = (c->own_dir || further) && c->ops->stop_service != NULL;
+    if (o.again && (rc = end_personal_accounts(c, stops_service)) != CLI_OK) {
         goto out;
     }
-    if (o.again && (c->own_dir || further) && c->ops->stop_service != NULL) {
+    if (o.again && stops_service) {
         (void)c->ops->stop_service(c->data_dir, NULL); /* one that runs on is named by the join */
     }
     int err = c->ops->join(&o, &pending, &node_id, &em);
