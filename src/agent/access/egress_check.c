@@ -93,6 +93,20 @@ static bool may_cancel_statement(const struct session *s, const struct config_le
     return st != NULL && lease_family(l) == FAMILY_POSTGRES;
 }
 
+/* A lease has no personal name before the first confirmation of +me, and +GROUP may keep it open meanwhile. So a request stands for
+ * +me if it announces a reserved name, or if it asks for the accounts and there are none. */
+static struct blob account_to_confirm(const struct access *a, const struct access_request *rq,
+                                      const struct config_lease *l)
+{
+    char offered[SSH_LOGINS_MAX_BYTES + 1];
+    const struct blob login = access_request_ssh_login(rq);
+    if ((a->accounts.has_limits && personal_name_has_suffix(login)) ||
+        (login.len == 0 && rq->look && ssh_offered_logins(a, l, rq, offered).len == 0)) {
+        return blob_str(PERSONAL_ME);
+    }
+    return login;
+}
+
 static int check_new_connection(struct way *w, const struct session *s,
                                 const struct access_request *rq, const struct config_lease *l,
                                 struct errmsg *em)
@@ -107,14 +121,7 @@ static int check_new_connection(struct way *w, const struct session *s,
     if (rq->resume) {
         return 0;
     }
-    const struct blob login = access_request_ssh_login(rq);
-    char offered[SSH_LOGINS_MAX_BYTES + 1];
-    /* A lease has no personal account before the first confirmation of +me, and +GROUP may keep it open meanwhile. */
-    const bool is_me = login.len == 0
-                           ? rq->look && ssh_offered_logins(w->a, l, rq, offered).len == 0
-                           : w->a->accounts.has_limits && personal_name_has_suffix(login);
-    if (egress_is_unconfirmed(l, use.opened_at_ms, is_me ? blob_str(PERSONAL_ME) : login, now_ms,
-                              em)) {
+    if (egress_is_unconfirmed(l, use.opened_at_ms, account_to_confirm(w->a, rq, l), now_ms, em)) {
         const bool is_final = !rq->may_recheck && !w->awaits_config;
         w->is_unconfirmed = rq->stream == 0 ? !rq->has_moved
                                             : !(is_final && may_cancel_statement(s, l));

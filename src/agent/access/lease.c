@@ -179,9 +179,11 @@ struct blob lease_name_for(const struct config *c, uint64_t unix_uid, struct blo
     if (has_suffix && blob_equal(account, lease_personal_account(c, unix_uid).name)) {
         return blob_str(PERSONAL_ME);
     }
-    return (has_suffix && has_limits) || personal_term_of(account) != PERSONAL_TERM_NONE
-               ? blob_str(",")
-               : account;
+    if ((has_suffix && has_limits) || personal_term_of(account) != PERSONAL_TERM_NONE) {
+        return blob_str(
+            ","); /* The separator is in no list. An empty name would match any grant. */
+    }
+    return account;
 }
 
 void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network,

@@ -132,10 +132,15 @@ bool ssh_login_is_granted(const struct stream *st)
 bool ssh_login_may_be_personal(const struct stream *st)
 {
     char memory[SSH_LOGINS_MAX_BYTES + 1];
+    if (!account_list_has(granted_logins(st, memory), blob_str(PERSONAL_ME))) {
+        return false;
+    }
+    if (st->ssh_login[0] == '\0' || blob_equal(announced_name(st), blob_str(PERSONAL_ME))) {
+        return true;
+    }
+    /* A client that was not offered the personal name announces its local account. */
     const bool was_offered = st->session->unix_uid != 0 && ssh_server_asks(st->session->a);
-    return account_list_has(granted_logins(st, memory), blob_str(PERSONAL_ME)) &&
-           (st->ssh_login[0] == '\0' || blob_equal(announced_name(st), blob_str(PERSONAL_ME)) ||
-            (!was_offered && !ssh_login_is_granted(st)));
+    return !was_offered && !ssh_login_is_granted(st);
 }
 
 struct blob ssh_offered_logins(const struct access *a, const struct config_lease *l,

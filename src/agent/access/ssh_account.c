@@ -181,30 +181,26 @@ static bool helper_is_behind(const struct access *a, const struct config *c)
     return status->epoch != c->body.epoch || status->config_version < c->body.config_version;
 }
 
-void account_link_update(struct access *a)
+static void connect_to_helper(struct access *a)
 {
     static const struct frame_pipe_vtab vtab = {on_account_status, on_helper_closed, NULL};
-    struct account_link *l = &a->accounts;
-    const struct config *c = a->cfg.config(a->cfg.data);
-    char anchor[PATH_MAX];
-    AUTO_BUF(limits, ACCOUNT_LIMITS_MAX);
+    const int fd = os_local_open(ACCOUNTS_SOCKET, 0);
+    if (fd < 0) {
+        return;
+    }
+    a->helper = xcalloc(1, sizeof *a->helper);
+    CHECK(uv_pipe_init(a->cfg.loop, &a->helper->pipe, 0) == 0);
+    CHECK(uv_pipe_open(&a->helper->pipe, fd) == 0);
+    frame_pipe_start(a->helper, &vtab, a, ACCOUNT_STATUS_MAX);
+    access_hold(a);
+}
+
+static void send_proof_if_due(struct access *a, const struct config *c)
+{
     AUTO_BUF(proof, SSH_PROOF_MAX);
-    l->has_limits = ssh_anchor_in_use(a->cfg.member->data_dir, anchor) &&
-                    account_limits_read(anchor, &limits, NULL) != -ERR_NOT_FOUND;
-    if (keep_message(&account_limits_desc, buf_blob(&limits), &l->limits_bytes, &l->limits)) {
-        announce_accounts(a);
-    }
-    const int fd = l->has_limits && a->helper == NULL ? os_local_open(ACCOUNTS_SOCKET, 0) : -1;
-    if (fd >= 0) {
-        a->helper = xcalloc(1, sizeof *a->helper);
-        CHECK(uv_pipe_init(a->cfg.loop, &a->helper->pipe, 0) == 0);
-        CHECK(uv_pipe_open(&a->helper->pipe, fd) == 0);
-        frame_pipe_start(a->helper, &vtab, a, ACCOUNT_STATUS_MAX);
-        access_hold(a);
-    }
-    if (a->helper != NULL && !a->awaits_status && c != NULL &&
-        (a->proof_version != c->body.config_version ||
-         (helper_is_behind(a, c) && clock_mono_ms() - a->proof_ms >= PROOF_RETRY_MS)) &&
+    const bool is_new = a->proof_version != c->body.config_version;
+    const bool is_retry = helper_is_behind(a, c) && clock_mono_ms() - a->proof_ms >= PROOF_RETRY_MS;
+    if ((is_new || is_retry) &&
         ssh_proof_build(a->cfg.member, buf_blob(&c->bytes), &proof, NULL) == 0) {
         a->awaits_status = frame_pipe_send(a->helper, buf_blob(&proof)) == 0;
         a->proof_version = c->body.config_version;
@@ -212,35 +208,68 @@ void account_link_update(struct access *a)
     }
 }
 
+void account_link_update(struct access *a)
+{
+    struct account_link *l = &a->accounts;
+    const struct config *c = a->cfg.config(a->cfg.data);
+    char anchor[PATH_MAX];
+    AUTO_BUF(limits, ACCOUNT_LIMITS_MAX);
+    l->has_limits = ssh_anchor_in_use(a->cfg.member->data_dir, anchor) &&
+                    account_limits_read(anchor, &limits, NULL) != -ERR_NOT_FOUND;
+    if (keep_message(&account_limits_desc, buf_blob(&limits), &l->limits_bytes, &l->limits)) {
+        announce_accounts(a);
+    }
+    if (l->has_limits && a->helper == NULL) {
+        connect_to_helper(a);
+    }
+    if (a->helper != NULL && !a->awaits_status && c != NULL) {
+        send_proof_if_due(a, c);
+    }
+}
+
+/* Returns zeros if the status omits the account. */
+static struct host_account find_reported_account(const struct account_status *status, uint64_t uid)
+{
+    struct config_iter it;
+    struct host_account account;
+    config_iter_init(&it, status->accounts);
+    while (config_next(&it, &host_account_desc, &account) == 1) {
+        if (account.uid == uid) {
+            return account;
+        }
+    }
+    return (struct host_account){.uid = 0};
+}
+
 enum ssh_obstacle personal_account_obstacle(const struct session *s)
 {
     const struct access *a = s->a;
     const struct account_link *l = &a->accounts;
-    struct config_iter it;
-    struct host_account found;
     if (!l->limits.accounts) {
         return SSH_OBSTACLE_ACCOUNTS_OFF;
     }
     if (!uid_range_has(l->limits.uids, s->unix_uid)) {
         return s->unix_uid == 0 ? SSH_OBSTACLE_UID_UNASSIGNED : SSH_OBSTACLE_UID_OUTSIDE_LIMITS;
     }
-    config_iter_init(&it, l->status.accounts);
-    bool is_listed = false;
-    while (!is_listed && config_next(&it, &host_account_desc, &found) == 1) {
-        is_listed = found.uid == s->unix_uid;
+    const struct host_account account = find_reported_account(&l->status, s->unix_uid);
+    if (!l->is_reachable) { /* The last status counts until a new connection can replace it. */
+        return account.open && a->helper == NULL ? SSH_OBSTACLE_NONE : SSH_OBSTACLE_HELPER_DOWN;
     }
-    if (is_listed && found.open && (l->is_reachable || a->helper == NULL)) {
+    if (account.open) {
         return SSH_OBSTACLE_NONE;
     }
-    if (l->is_reachable && helper_is_behind(a, a->cfg.config(a->cfg.data))) {
-        return l->status.error.len > 0 && !a->awaits_status ? SSH_OBSTACLE_ACCOUNT_FAILED
-                                                            : SSH_OBSTACLE_HELPER_DOWN;
+    if (helper_is_behind(a, a->cfg.config(a->cfg.data))) {
+        const bool has_rejected = l->status.error.len > 0 && !a->awaits_status;
+        return has_rejected ? SSH_OBSTACLE_ACCOUNT_FAILED : SSH_OBSTACLE_HELPER_DOWN;
     }
-    if (!l->is_reachable || !is_listed || found.refusal == ACCOUNT_REFUSAL_NONE) {
-        return SSH_OBSTACLE_HELPER_DOWN;
+    switch (account.refusal) {
+        case ACCOUNT_REFUSAL_NONE: /* The helper has yet to reach the account. */
+            return SSH_OBSTACLE_HELPER_DOWN;
+        case ACCOUNT_REFUSAL_NAME_TAKEN:
+        case ACCOUNT_REFUSAL_UID_TAKEN:
+        case ACCOUNT_REFUSAL_HOME_TAKEN:
+            return SSH_OBSTACLE_ACCOUNT_COLLISION;
+        default:
+            return SSH_OBSTACLE_ACCOUNT_FAILED;
     }
-    return found.refusal >= ACCOUNT_REFUSAL_NAME_TAKEN &&
-                   found.refusal <= ACCOUNT_REFUSAL_HOME_TAKEN
-               ? SSH_OBSTACLE_ACCOUNT_COLLISION
-               : SSH_OBSTACLE_ACCOUNT_FAILED;
 }
