@@ -42,25 +42,38 @@ int unix_account_name(struct db *db, const char *user_id, char ret[PERSONAL_NAME
     return rc;
 }
 
-/* A run of free UIDs begins at the start of the range, or after a row. CAST reads the number before the dash. */
-#define FIRST_FREE_RUN                                                                                           \
-    "SELECT first, min(high, coalesce((SELECT min(uid) - 1 FROM main.unix_accounts WHERE uid > first), high))"    \
-    " AS last FROM (SELECT CAST(substr(uids, instr(uids, '-') + 1) AS INTEGER) AS"                                \
-    " high, max(last_uid + 1, CAST(uids AS INTEGER)) AS first FROM (SELECT coalesce(unix_uids, ?) AS uids FROM"   \
-    " main.clusters), (SELECT 0 AS last_uid UNION ALL SELECT last_uid FROM main.unix_accounts)) WHERE first <="   \
-    " high AND first > coalesce((SELECT last_uid FROM main.unix_accounts WHERE uid <= first ORDER BY uid DESC"    \
-    " LIMIT 1), 0) ORDER BY first LIMIT 1"
+static int load_uid_range(struct db *db, struct uid_range *ret)
+{
+    char text[PERSONAL_UIDS_MAX_BYTES + 1];
+    const int rc = fsm_one_text(
+        fsm_select(db, "SELECT coalesce(unix_uids, ?) FROM main.clusters", PERSONAL_UIDS_DEFAULT),
+        text, sizeof text);
+    if (rc < 0) {
+        return rc;
+    }
+    return uid_range_parse(blob_str(text), ret) ? 0 : -ERR_CORRUPT;
+}
 
 int unix_uids_find_free(struct db *db, struct uid_range *ret)
 {
-    struct db_stmt *st = fsm_select(db, FIRST_FREE_RUN, PERSONAL_UIDS_DEFAULT);
-    const int rc = db_step(st);
-    if (rc == 1) {
-        *ret = (struct uid_range){.first = (uint32_t)db_col_int(st, "first"),
-                                  .last = (uint32_t)db_col_int(st, "last")};
+    int rc = load_uid_range(db, ret);
+    if (rc != 0) {
+        return rc;
     }
-    db_done(st);
-    return rc;
+    struct db_stmt *used = db_prepare(
+        db, "SELECT uid, last_uid FROM main.unix_accounts WHERE last_uid >= ? ORDER BY uid");
+    db_bind_int(used, ret->first);
+    while ((rc = db_step(used)) == 1 && db_col_int(used, "uid") <= ret->first) {
+        ret->first = (uint32_t)db_col_int(used, "last_uid") + 1;
+    }
+    if (rc == 1 && db_col_int(used, "uid") <= ret->last) {
+        ret->last = (uint32_t)db_col_int(used, "uid") - 1;
+    }
+    db_done(used);
+    if (rc < 0) {
+        return rc;
+    }
+    return ret->first <= ret->last;
 }
 
 #define INSERT_ROW "INSERT INTO unix_accounts (cluster_id, uid, last_uid, name, user_id, created_at) VALUES (?, ?, ?, ?, ?, ?)"
