@@ -293,6 +293,17 @@ static void test_every_member_of_a_pool_lists_the_account(void **state)
     assert_list(s, HOST, "");
 }
 
+static void test_a_disabled_node_lists_no_account(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "own", ME);
+    log_in_and_out(s);
+    run(s, "node.disable", "host", "{'reason':'test'}");
+    assert_list(s, HOST, "");
+    run(s, "node.enable", "host", "{}");
+    assert_list(s, HOST, ANA);
+}
+
 static void test_a_policy_locks_and_restores_the_account(void **state)
 {
     static const char with_grant[] = POLICY_HEAD
@@ -508,6 +519,22 @@ static void test_a_change_for_many_accounts_continues_in_the_backlog(void **stat
     assert_list(s, HOST, "");
 }
 
+/* A team's grant for many hosts has more uses than a plan may end leases. */
+static void test_a_policy_can_lock_more_accounts_than_one_entry_reviews(void **state)
+{
+    static const char with_grant[] = POLICY_HEAD
+        "grants: {own: {team: dev, resource: db, login: ['+me']}}\n";
+    struct scene *s = *state;
+    begin_team(s);
+    fsm_must(s->w, policy_apply_text(s->w, NULL, with_grant, POLICY_FORCE));
+    add_members(s, 1500, "u%d_rap");
+    fsm_must(s->w, policy_apply_text(s->w, NULL, POLICY_HEAD, POLICY_FORCE));
+    while (backlog_is_pending(s->w->fsm)) {
+        fsm_world_run(s->w, 0);
+    }
+    assert_list(s, HOST, "");
+}
+
 /* --- SSO and SCIM --- */
 
 static void begin_company(struct company *c, struct fsm_world *w)
@@ -572,6 +599,7 @@ int main(void)
         T(test_an_exhausted_range_leaves_the_lease_without_a_uid_until_it_grows),
         T(test_each_change_locks_the_account_and_its_reversal_restores_it),
         T(test_every_member_of_a_pool_lists_the_account),
+        T(test_a_disabled_node_lists_no_account),
         T(test_a_policy_locks_and_restores_the_account),
         T(test_schedules_confirmations_and_device_approval_lock_nothing),
         T(test_the_account_ends_with_its_last_grant),
@@ -583,6 +611,7 @@ int main(void)
         T(test_a_group_ends_at_the_idle_limit_of_its_own_resource),
         T(test_a_full_list_keeps_the_most_recent_accounts),
         T(test_a_change_for_many_accounts_continues_in_the_backlog),
+        T(test_a_policy_can_lock_more_accounts_than_one_entry_reviews),
         FSM_TEST(test_sso_names_in_any_script_get_distinct_accounts),
         FSM_TEST(test_scim_locks_the_account),
     };

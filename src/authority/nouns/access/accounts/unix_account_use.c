@@ -5,6 +5,8 @@
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/node_config/told.h"
 
+#include <sys/param.h>
+
 #define IDLE_MS (30LL * 86400 * 1000)
 #define LIST_MAX_BYTES (56U << 10) /* The shares in wire/limits.h leave 63 KiB of a configuration. */
 #define GROUP_ENDS_MAX_BYTES 1024
@@ -55,38 +57,62 @@ static int decide(struct fsm_ctx *x, const struct access_pair *pair, int64_t *re
     return rc < 0 ? rc : 0;
 }
 
-/* ?2 is the end of +me or 0, and ?3 the groups. ?4 limits idle_at after the clock was set back. */
+struct account_use {
+    char user[UUID_TEXT_MAX], resource[UUID_TEXT_MAX], server[UUID_TEXT_MAX];
+    int64_t idle_at_ms;
+};
+
+/* Returns 1, 0 if the use has been deleted, or an error. */
+static int load_use(struct db *db, const char *id, struct account_use *ret)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT u.user_id, u.resource_id, u.idle_at, coalesce(r.node_id, r.egress_pool_id) AS"
+        " server_id FROM unix_account_uses u JOIN organization_resources r ON r.id = u.resource_id"
+        " WHERE u.id = ?",
+        id);
+    const int rc = db_step(st);
+    if (rc == 1) {
+        text_copy(ret->user, sizeof ret->user, blob_str(db_col_text(st, "user_id")));
+        text_copy(ret->resource, sizeof ret->resource, blob_str(db_col_text(st, "resource_id")));
+        text_copy(ret->server, sizeof ret->server, blob_str(db_col_text(st, "server_id")));
+        ret->idle_at_ms = db_col_int(st, "idle_at");
+    }
+    db_done(st);
+    return rc;
+}
+
 #define DECIDED "(idle_at, server_id, ends_at, group_ends)"
-#define DECISION                                                                                            \
-    "(min(idle_at, ?4), (SELECT coalesce(node_id, egress_pool_id) FROM organization_resources WHERE id ="    \
-    " resource_id AND ?2), min(nullif(?2, 0), idle_at, ?4), iif(?2, nullif(?3, '{}'), NULL))"
+#define DECISION "(?2, ?3, nullif(?4, 0), nullif(?5, '{}'))"
 #define STORE_DECISION "UPDATE unix_account_uses SET " DECIDED " = " DECISION " WHERE id = ?1 AND " DECIDED " IS NOT " DECISION
-#define OF_USE(column) "SELECT " column " FROM unix_account_uses WHERE id = ?"
 
 int fsm_unix_use_review(struct fsm_ctx *x, const char *id)
 {
-    char user[UUID_TEXT_MAX], resource[UUID_TEXT_MAX];
-    int rc = fsm_one_text(fsm_select(x->db, OF_USE("user_id"), id), user, sizeof user);
-    if (rc != 1 || (rc = fsm_one_text(fsm_select(x->db, OF_USE("resource_id"), id), resource,
-                                      sizeof resource)) != 1) {
+    struct account_use use;
+    int rc = load_use(x->db, id, &use);
+    if (rc != 1) {
         return rc;
     }
+    /* The stored time can be later than any lease allows if the clock was set back. */
+    const int64_t idle_at_ms = MIN(use.idle_at_ms, x->now_ms + LEASE_LIFE_MAX_MS + IDLE_MS);
     int64_t ends_ms = 0;
     struct fsm_json groups;
     fsm_json_begin(&groups);
-    rc = decide(x, &(struct access_pair){SUBJECT_USER, user, resource}, &ends_ms, &groups);
+    rc = decide(x, &(struct access_pair){SUBJECT_USER, use.user, use.resource}, &ends_ms, &groups);
+    const bool is_granted = ends_ms != 0;
     if (rc == 0) {
         struct db_stmt *st = fsm_select(x->db, STORE_DECISION, id);
-        db_bind_int(st, ends_ms);
-        db_bind_opt(st, fsm_json_end(&groups));
-        db_bind_int(st, x->now_ms + LEASE_LIFE_MAX_MS + IDLE_MS);
+        db_bind_int(st, idle_at_ms);
+        db_bind_opt(st, blob_str(is_granted ? use.server : ""));
+        db_bind_int(st, MIN(ends_ms, idle_at_ms));
+        db_bind_opt(st, is_granted ? fsm_json_end(&groups) : blob_str(""));
         rc = db_run(st);
     }
     fsm_json_fini(&groups);
-    if (rc != 0 || ends_ms == 0) {
+    if (rc != 0 || !is_granted) {
         return rc;
     }
-    return fsm_unix_account_assign(x, user);
+    return fsm_unix_account_assign(x, use.user);
 }
 
 /* A new use gets the id of its lease. */
@@ -121,15 +147,22 @@ int fsm_unix_uses_expire(struct fsm_ctx *x, int64_t before_ms)
 
 /* --- the list of a node --- */
 
-/* A group lasts until its last grant ends, on any resource of the node. */
-#define GROUPS(text, condition)                                                                         \
-    "iif(has_groups, (SELECT group_concat(" text ") FROM (SELECT g.key, max(min(g.value, v.value ->> 0)) AS" \
-    " until FROM json_each(uses) v, json_each(v.value ->> 1) g GROUP BY 1 ORDER BY 1) WHERE " condition "), '')"
-#define LISTED_ACCOUNTS                                                                                       \
-    "SELECT *, " GROUPS("key", "until = ends") " AS lasting, " GROUPS("key || '=' || until", "until < ends")   \
-    " AS ending FROM (SELECT a.user_id, a.name, a.uid, max(u.ends_at) AS ends, max(u.idle_at) AS idle,"       \
-    " count(u.group_ends) AS has_groups, json_group_array(json_array(u.ends_at, u.group_ends)) AS uses"       \
-    " FROM " SQL_UNIX_ACCOUNTS_OF_NODE " GROUP BY u.user_id) ORDER BY idle DESC, uid"
+/* clang-format off */
+/* One row for each user of node ?1. `uses` has an element [ends_at, group_ends] for each resource. */
+#define USES_BY_USER \
+    "SELECT a.user_id, a.name, a.uid, max(u.ends_at) AS ends, max(u.idle_at) AS idle, count(u.group_ends) AS has_groups," \
+    " json_group_array(json_array(u.ends_at, u.group_ends)) AS uses FROM " SQL_UNIX_ACCOUNTS_OF_NODE " GROUP BY u.user_id"
+/* The groups of such a row. A group lasts until its last grant ends, but no longer than the use that has this grant. */
+#define GROUPS_OF_USER \
+    "SELECT g.key AS unix_group, max(min(g.value, v.value ->> 0)) AS until" \
+    " FROM json_each(uses) v, json_each(v.value ->> 1) g GROUP BY 1 ORDER BY 1"
+#define GROUP_LIST(element, condition) \
+    "iif(has_groups, (SELECT group_concat(" element ") FROM (" GROUPS_OF_USER ") WHERE " condition "), '')"
+/* The most recently used accounts come first. */
+#define LISTED_ACCOUNTS \
+    "SELECT *, " GROUP_LIST("unix_group", "until = ends") " AS lasting, " \
+    GROUP_LIST("unix_group || '=' || until", "until < ends") " AS ending FROM (" USES_BY_USER ") ORDER BY idle DESC, uid"
+/* clang-format on */
 
 /* Accounts and groups that do not fit are left out, which only narrows access. */
 static int put_account(struct db *db, struct db_stmt *row, struct buf *raw, uint32_t *count)
