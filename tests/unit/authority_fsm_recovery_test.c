@@ -1,4 +1,5 @@
 /* Recoveries, reports and merges in the replicated state (decision 0007). */
+#include "authority/maintenance/alerts.h"
 #include "authority/state/fsm_impl.h"
 #include "lib/fsm_request.h"
 #include "lib/pki_fixture.h"
@@ -157,6 +158,29 @@ static void test_a_restore_and_a_recovery_each_skip_1000_free_uids(void **state)
     assert_int_equal(next_unix_uid(&o, 3), 71992);
     fsm_request_must(&o.w, "cluster.update", "", "{\"unix_uids\":\"70500-99999\"}");
     assert_int_equal(next_unix_uid(&o, 4), 71993);
+    owned_fini(&o);
+}
+
+static size_t count_uid_alerts(struct owned *o)
+{
+    static struct findings f;
+    f.count = 0;
+    alert_find_unix_uids(o->w.fsm, &f);
+    return f.count;
+}
+
+static void test_a_restore_that_uses_up_a_small_range_raises_an_alert(void **state)
+{
+    (void)state;
+    struct owned o;
+    owned_init(&o);
+    serve_ssh(&o);
+    fsm_request_must(&o.w, "cluster.update", "", "{\"unix_uids\":\"70000-70499\"}");
+    assert_int_equal(count_uid_alerts(&o), 0);
+    restore_second(&o, 2);
+    assert_int_equal(count_uid_alerts(&o), 1);
+    fsm_request_must(&o.w, "cluster.update", "", "{\"unix_uids\":\"70000-70500\"}");
+    assert_int_equal(count_uid_alerts(&o), 0);
     owned_fini(&o);
 }
 
@@ -441,6 +465,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_epoch_starts_with_one_voter_and_everybody_else_joining),
         cmocka_unit_test(test_a_restore_and_a_recovery_each_skip_1000_free_uids),
+        cmocka_unit_test(test_a_restore_that_uses_up_a_small_range_raises_an_alert),
         cmocka_unit_test(test_the_restore_of_an_earlier_level_skips_uids_at_the_raise),
         cmocka_unit_test(test_a_host_that_replaces_an_authority_does_not_inherit_its_approval),
         cmocka_unit_test(test_epoch_is_not_started_by_a_statement_that_does_not_fit),

@@ -3,6 +3,7 @@
 #include "authority/maintenance/alerts.h"
 
 #include "authority/mirror/mirror.h"
+#include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/operations/alert.h"
 #include "authority/nouns/membership/cluster.h"
 #include "authority/nouns/operations/fault.h"
@@ -465,6 +466,21 @@ static void find_recorded_sessions(struct authority *a, struct findings *f)
     say(one->next, "rap session list --all");
 }
 
+/* A recovery skips UIDs, so it can use up a small range. */
+void alert_find_unix_uids(struct fsm *fsm, struct findings *f)
+{
+    struct uid_range free_uids;
+    if (fsm_level(fsm) < LEVEL_PERSONAL_ACCOUNTS ||
+        unix_uids_find_free(fsm_db(fsm), &free_uids) != 0) {
+        return;
+    }
+    struct finding *one = findings_add(f, "unix_uids", "", "", "warn");
+    say(one->title, "No UID is free for personal accounts");
+    say(one->detail, "Users who have no personal account yet cannot log in with +me. Extend the "
+                     "range in the cluster and on its hosts.");
+    say(one->next, "rap cluster update --unix-uids A-B");
+}
+
 static void find_faults(struct authority *a, struct findings *f)
 {
     struct db_stmt *st = faults_open(state_db(a));
@@ -540,6 +556,7 @@ void alert_find(struct authority *a, struct findings *ret)
     alert_find_scim(a->fsm, authority_now_ms(a), ret);
     find_recorded_sessions(a, ret);
     alert_find_recording_shares(a, ret);
+    alert_find_unix_uids(a->fsm, ret);
     find_faults(a, ret);
     find_rollouts(a, ret);
     alert_find_workload_data(a->fsm, ret);

@@ -50,6 +50,8 @@ void alert_find_shares(struct authority *a, struct findings *f);
 bool alert_share_lasts(struct authority *a, const char *kind, const char *subject_id);
 /* alert_time_zones.c */
 void alert_find_time_zones(struct fsm *fsm, int64_t now_ms, struct findings *f);
+/* alert_find.c. The range for personal accounts has no free UID. */
+void alert_find_unix_uids(struct fsm *fsm, struct findings *f);
 /* alert_workload_data.c */
 void alert_find_workload_data(struct fsm *fsm, struct findings *f);
 /* release_alerts.c: adds the alerts about releases, channels and pinned nodes. */
