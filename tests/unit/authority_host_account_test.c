@@ -152,6 +152,19 @@ static void a_stopped_or_failing_helper_locks_nothing(void **state)
     EXPECT_EVENTS("unlocked");
 }
 
+/* The helper reports an account as not open as soon as it must be locked, even if usermod then fails. */
+static void a_refusal_does_not_prove_a_lock(void **state)
+{
+    struct scene *s = *state;
+    (void)BEAT(ANA(.open = true, .groups = blob_str("adm")));
+    (void)BEAT(.error = "usermod failed", ANA(.refusal = ACCOUNT_REFUSAL_FAILED));
+    (void)BEAT(.error = "usermod failed", ANA(.refusal = ACCOUNT_REFUSAL_UID_OUTSIDE_LIMITS));
+    EXPECT_EVENTS("unlocked");
+    (void)BEAT(ANA(.refusal = ACCOUNT_REFUSAL_UID_OUTSIDE_LIMITS));
+    (void)BEAT(.error = "usermod failed", ANA(.refusal = ACCOUNT_REFUSAL_FAILED));
+    EXPECT_EVENTS("unlocked locked !uid_outside_limits !account_failed");
+}
+
 static void a_malformed_status_locks_nothing(void **state)
 {
     struct scene *s = *state;
@@ -322,6 +335,7 @@ int main(void)
         AFTER_LOGIN(a_command_that_two_leaders_propose_is_audited_once),
         AFTER_LOGIN(a_refusal_is_audited_and_alerted_until_it_ends),
         AFTER_LOGIN(a_stopped_or_failing_helper_locks_nothing),
+        AFTER_LOGIN(a_refusal_does_not_prove_a_lock),
         AFTER_LOGIN(a_malformed_status_locks_nothing),
         AFTER_LOGIN(a_node_reports_only_the_accounts_of_its_list),
         AFTER_LOGIN(the_lock_of_a_deleted_user_is_audited_and_rows_go_with_the_node),

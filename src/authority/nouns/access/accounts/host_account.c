@@ -43,8 +43,9 @@ static void compare_account(struct db_stmt *row, const struct host_account_repor
                        db_col_text(row, "name"), (int)r->refusal.len,
                        (const char *)r->refusal.data);
     }
-    /* The error may be that this account could not be locked. */
-    const bool is_unknown = helper_has_error && !r->open && r->refusal.len == 0;
+    /* The error may be that this account could not be locked, or not be read. */
+    const bool is_unknown = helper_has_error && !r->open &&
+                            (db_col_int(row, "is_open") != 0 || r->refusal.len == 0);
     if (!is_unknown && f->count < ARRAY_SIZE(f->changes) &&
         (find_account_change(row, r) != NULL || refusal_differs(row, r))) {
         f->changes[f->count++] = *r;
