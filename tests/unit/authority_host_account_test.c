@@ -317,6 +317,17 @@ static void names_that_cannot_work_are_explained(void **state)
     EXPECT_COLUMN("obstacles", "reason", "personal_unavailable");
 }
 
+static void sudo_and_groups_do_not_work_while_the_login_awaits_an_approval(void **state)
+{
+    struct scene *s = *state;
+    MUST("grant.set", "own", "{\"login\":\"+me,+sudo\",\"approval\":true}");
+    EXPECT_CLEAR("+sudo");
+    grant(s, "user", "ana", "web1", "\"name\":\"rights\",\"login\":\"+sudo,+adm\"");
+    EXPECT_FAILS("+sudo", "personal_not_allowed", "`rap access explain ana +me@web1`");
+    EXPECT_FAILS("+adm", "personal_not_allowed", "+adm applies only");
+    EXPECT_CLEAR("+me");
+}
+
 static void an_older_level_has_no_reports(void **state)
 {
     struct scene *s = *state;
@@ -344,6 +355,7 @@ int main(void)
         AFTER_LOGIN(an_exhausted_range_stops_only_new_accounts),
         AFTER_LOGIN(each_refusal_is_explained_with_its_fix),
         BEFORE_LOGIN(names_that_cannot_work_are_explained),
+        BEFORE_LOGIN(sudo_and_groups_do_not_work_while_the_login_awaits_an_approval),
         cmocka_unit_test_setup_teardown(an_older_level_has_no_reports, setup_30, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

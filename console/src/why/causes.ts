@@ -75,6 +75,7 @@ export const CAUSES: Record<string, Cause | null> = {
   no_ingress: { check: "Ingress", isHint: true, advice: "A cluster administrator can add one with `rap node role add NODE web-ingress`. `rap doctor` on that node shows what it lacks." },
   // Personal accounts. The detail has the command.
   personal_unavailable: { check: "Account", isHint: true }, personal_not_granted: { check: "Account", isHint: true, fixes: ["changeGrants"] },
+  personal_not_allowed: { check: "Account", isHint: true },
   account_reserved: { check: "Account", fixes: ["changeGrants"] },
   accounts_off: ACCOUNT, helper_down: ACCOUNT, uid_unassigned: ACCOUNT, uid_outside_limits: ACCOUNT, name_taken: ACCOUNT, uid_taken: ACCOUNT, home_taken: ACCOUNT,
   account_failed: ACCOUNT, sudo_off: PRIVILEGE, sudo_failed: PRIVILEGE, group_not_allowed: PRIVILEGE, group_missing: PRIVILEGE,

@@ -13,6 +13,7 @@
 static const struct { const char *reason, *text; } account_obstacles[] = {
     {"personal_unavailable", "Names such as +me apply only to this cluster's users, on an SSH resource whose target is localhost and that is not self-service."},
     {"personal_not_granted", "$3 applies only to the personal account. An administrator can run `rap grant create --user $2 --resource $1 --login +me`."},
+    {"personal_not_allowed", "$3 applies only to the personal account, which $2 cannot open now. `rap access explain $2 +me@$1` shows why."},
     {"account_reserved", "$1 opens $3 only as its user's personal account. An administrator can grant +me instead."},
     {"node_outdated", "$1 is too old for personal accounts. A cluster administrator can upgrade it with `rap rollout start VERSION`."},
     {"accounts_off", "$1 does not allow personal accounts." BY_ROOT("--accounts on")},
@@ -75,6 +76,13 @@ static const char *find_account_problem(const struct explanation *e, struct db_s
     return db_col_int(host, "is_open") == 0 ? db_col_text(host, "refusal") : "";
 }
 
+static bool is_allowed_now(const struct access_decision *d, const char *name)
+{
+    struct access_accounts all;
+    access_sum_accounts(d, &all);
+    return accounts_include(all.allowed, name);
+}
+
 static bool has_grant_for_me(const struct access_decision *d)
 {
     for (size_t i = 0; i < d->count; i++) {
@@ -98,8 +106,12 @@ static const char *find_name_problem(const struct explanation *e, struct db_stmt
     if (term == PERSONAL_TERM_ME) {
         return problem;
     }
-    if (!has_grant_for_me(&e->result.decision)) {
+    const struct access_decision *d = &e->result.decision;
+    if (!has_grant_for_me(d)) {
         return "personal_not_granted";
+    }
+    if (is_allowed_now(d, name) && !is_allowed_now(d, PERSONAL_ME)) {
+        return "personal_not_allowed";
     }
     if (problem[0] != '\0') {
         return e->account[0] != '\0' ? problem : ""; /* +me has the obstacle */
