@@ -268,6 +268,34 @@ static void test_each_gap_keeps_the_nodes(void **state)
     lab_fini(&l);
 }
 
+static void expect_stranded(struct lab *l, const char *facts, const char *brief)
+{
+    struct db *db = fsm_db(l->w.fsm);
+    struct split s;
+    struct split_gaps gaps;
+    assert_int_equal(db_run(fsm_select(db, "UPDATE nodes SET facts = ? WHERE name <> 'n1'", facts)),
+                     0);
+    assert_int_equal(split_get(db, &l->split_id, &s), 1);
+    split_gaps_init(&gaps);
+    assert_int_equal(split_gaps_find_stranded(db, &s, blob_str(""), true, &gaps), 0);
+    assert_string_equal(gaps.brief, brief);
+    split_gaps_fini(&gaps);
+}
+
+static void test_a_leaving_host_must_lock_its_personal_accounts(void **state)
+{
+    (void)state;
+    struct lab l;
+    lab_init(&l);
+    assert_int_equal(begin(&l, (struct begin){0}), 0);
+    expect_stranded(&l, "{\"personal_accounts\":\"on\"}", "personal_accounts n2");
+    expect_stranded(&l, "{\"personal_accounts\":\"helper_down\"}", "personal_accounts n2");
+    expect_stranded(&l, "{\"personal_accounts\":\"off\"}", "");
+    expect_stranded(&l, "{}", "");
+    expect_stranded(&l, "not JSON", "");
+    lab_fini(&l);
+}
+
 static void test_nodes_leave_at_once_and_the_seed_last(void **state)
 {
     (void)state;
@@ -554,6 +582,7 @@ int main(void)
         cmocka_unit_test(test_only_the_owner_begins_a_split_of_his_own_cluster),
         cmocka_unit_test(test_a_node_that_left_already_is_no_part_of_a_split),
         cmocka_unit_test(test_each_gap_keeps_the_nodes),
+        cmocka_unit_test(test_a_leaving_host_must_lock_its_personal_accounts),
         cmocka_unit_test(test_nodes_leave_at_once_and_the_seed_last),
         cmocka_unit_test(test_a_gateway_that_leaves_ends_the_access_of_its_devices),
         cmocka_unit_test(test_a_gateway_continues_with_the_member_that_stays),

@@ -318,6 +318,24 @@ static int check_resources(struct db *db, const struct split *s, struct split_ga
     return rc;
 }
 
+/* A node that stops before it learns that it has left would keep the accounts unlocked, and no cluster could lock them. */
+static int check_personal_accounts(struct db *db, const struct split *s, struct split_gaps *g)
+{
+    int rc;
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT n.name" GOING GOING_WHERE
+                                    " AND iif(json_valid(n.facts), n.facts ->>"
+                                    " 'personal_accounts', NULL) <> 'off' ORDER BY n.name",
+                                    s->id);
+    while ((rc = db_step(st)) == 1) {
+        add(g, "personal_accounts", db_col_text(st, "name"),
+            "personal accounts do not move to the new cluster; run `sudo rap ssh-server on "
+            "--accounts off` on this host, which locks them and keeps their files");
+    }
+    db_done(st);
+    return rc;
+}
+
 int split_gaps_find_stranded(struct db *db, const struct split *s, struct blob signed_report,
                              bool drop_resources, struct split_gaps *g)
 {
@@ -331,7 +349,11 @@ int split_gaps_find_stranded(struct db *db, const struct split *s, struct blob s
             "HTTPS API or is a web ingress; set `api` on another authority of that cluster",
             s->name);
     }
-    return drop_resources ? 0 : check_resources(db, s, g);
+    const int rc = check_personal_accounts(db, s, g);
+    if (rc != 0 || drop_resources) {
+        return rc;
+    }
+    return check_resources(db, s, g);
 }
 
 /* --- the start --- */

@@ -5,7 +5,7 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 
-#define SPLIT_GAPS_MAX_BYTES 524288 /* their documents: at most three a node, one a role or resource, a few more */
+#define SPLIT_GAPS_MAX_BYTES 524288 /* their documents: at most four a node, one a role or resource, a few more */
 
 struct split {
     char id[UUID_TEXT_MAX];
@@ -43,8 +43,9 @@ void split_gaps_fini(struct split_gaps *g);
 int split_gaps_find(struct db *db, const struct split *s, struct blob signed_report, int64_t now_ms,
                     struct split_gaps *g, struct errmsg *em);
 
-/* Appends the gaps for what the split would strand: resources, unless `drop_resources`, and administrators. Only the
- * leader checks these, because they guard against mistakes of the owner. Call it after split_gaps_find succeeded. */
+/* Appends the gaps for what the split would strand: administrators, personal accounts, and resources unless
+ * `drop_resources`. Only the leader checks these, because they guard against mistakes of the owner. Call it after
+ * split_gaps_find succeeded. */
 int split_gaps_find_stranded(struct db *db, const struct split *s, struct blob signed_report,
                              bool drop_resources, struct split_gaps *g);
 
