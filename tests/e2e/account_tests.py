@@ -133,5 +133,7 @@ def test_a_node_of_the_last_release_opens_no_personal_account(env):
     expect(output_of(ssh(ana, "deploy@web1")) == "deploy", "the grant's other account works")
     for whom in ("+me@web1", "ana_rap@web1", "+sudo@web1"):
         expect(ssh(ana, whom).rc == 255, f"{whom} stays closed")
-    told = c.a1.cli("access", "explain", "ana", "+me@web1")
-    expect("upgrade" in told.out.lower(), "explain names the cause", told)
+    told = c.a1.cli("access", "explain", "ana", "+me@web1").json
+    cause = "web1 is too old for personal accounts. A cluster administrator can upgrade it with `rap rollout start VERSION`."
+    expect((told["connection"], [(o["reason"], o["detail"]) for o in told["obstacles"]]) == ("fails", [("node_outdated", cause)]),
+           "explain names the cause", told)
