@@ -22,7 +22,7 @@ def test_a_collision_and_a_limit_of_the_host_are_explained_audited_and_alerted(e
         return wait_until(ask, f"{target} to have the obstacles {reasons}")
 
     def events():
-        found = [e for e in items(a1.cli("audit", "list", "--user", "ana")) if e["event_type"].startswith("host_account_")]
+        found = [e for e in items(a1.cli("audit", "list", "--user", "ana", "--category", "access")) if e["event_type"].startswith("host_account_")]
         return [(e["account"], e["details"].get("cause") or e["details"]["change"]) for e in sorted(found, key=lambda e: e["seq"])]
 
     def alerted(words):

@@ -29,8 +29,9 @@ static const struct {
     {"health", {"health_*"}},
     {"faults", {"fault_*", "faults_*"}},
     {"access",
-     {"user_*", "team_*", "device_*", "grant_*", "lease_*", "access_*", "factor_*", "re[cs]o*",
-      "ssh_*"}}, /* recovery_*, resource_* */
+     /* The last three are recovery_* and resource_*, ssh_* and user_*, and host_account_* and unix_account_*. */
+     {"team_*", "device_*", "grant_*", "lease_*", "access_*", "factor_*", "re[cs]o*",
+      "[su]s[he][_r]*", "[hu]*_account_*"}},
     {"security",
      {"forgery_*", "*_denied", "*_refused", "refusal_*", "node_revoked", "certificate_revoked"}},
 };
