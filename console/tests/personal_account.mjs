@@ -1,4 +1,5 @@
-/** boss grants a personal account always and sudo on request. bob opens a terminal and requests sudo, and boss renumbers bob. */
+/** boss grants a personal account always and sudo on request. bob opens a terminal and requests sudo, and boss renumbers bob.
+ * boss also grants a group that the host does not allow, and finds the cause on each page that reports it. */
 import assert from "node:assert/strict";
 import { inspect, run } from "./browser.mjs";
 import { fill, submit } from "./forms.mjs";
@@ -43,6 +44,30 @@ await run(async (given, browser) => {
   await bob.page.getByRole("link", { name: /web1 as \+sudo/ }).click();
   const second = await opened(bob, () => bob.page.getByRole("link", { name: "Open terminal", exact: true }).click());
   await second.locator(".xterm-rows").getByText("bob_rap@").first().waitFor();
+
+  await boss.page.goto(`${given.url}/#/people/bob`);
+  await button(boss.page, "Grant access").click();
+  const refused = async (values, text, name) => {
+    await fill(dialog, values);
+    await button(dialog, "Continue").click();
+    await dialog.locator('[data-key="login"]').getByText(text).waitFor();
+    await look(boss.page, name);
+  };
+  await refused({ "Resource": "web1", "SSH accounts": "+1st" }, /must be \+me, \+sudo or \+GROUP/, "bad_group");
+  await refused({ "SSH accounts": "+docker", "Session recording": ["must"] }, /\+docker with “Session recording”/, "recorded_group");
+  await refused({ "Session recording": [""], "Access": ["*"] }, /\+docker with access on request/, "requested_group");
+  await submit(boss.page, null, { Access: [""] }, "Grant");
+  for (const [name, path, text] of [
+    ["alert", "alerts", /bob_rap .*\(group_not_allowed\) on n1/],
+    ["node", "nodes/n1", "on, sudo on, UIDs 70000-99999"],
+    ["audit", "audit", /the account bob_rap on n1 has sudo$/],
+    ["explain", "why?user=bob&resource=web1", "web1 does not allow the group docker."],
+  ]) {
+    await boss.page.goto(`${given.url}/#/${path}`);
+    await boss.page.getByText(text).first().waitFor();
+    await look(boss.page, name);
+  }
+  await boss.page.getByText("The personal Unix account is bob_rap (UID 70000).").waitFor();
 
   await boss.page.goto(`${given.url}/#/people/bob`);
   await boss.page.getByText("bob_rap (UID 70000)").waitFor();

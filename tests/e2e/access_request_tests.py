@@ -205,7 +205,7 @@ def test_a_browser_requests_access_and_a_reviewer_decides(env):
 
 
 def test_a_browser_grants_opens_and_renumbers_a_personal_account(env):
-    site = Site(env, nodes=1)
+    site = Site(env, nodes=1, run_args=("--agent-heartbeat", "1s"))  # An alert needs two heartbeats.
     c = site.cluster
     AccountHost(env, c.n1).opt_in("--sudo", "on").publish(c.a1, "web1")
     users = {"bob": (), "boss": ("--role", "cluster_admin")}

@@ -163,7 +163,7 @@ export const SAYS: Record<string, Says> = {
   group_moved: (s, d) => (d("old_name") === s ? `moved the group ${s}` : `moved or renamed the group ${d("old_name")}, now ${s}`),
   guest_skipped: on("skipped an entry in the user list of", "peer"),
   handshake_refused: phrase("refused a TLS handshake"),
-  host_account_changed: (s, d) => `observed that the account ${d("account")} on ${s} ${d("change") === "sudo" ? `has sudo ${d("sudo")}`
+  host_account_changed: (s, d) => `observed that the account ${d("account")} on ${s} ${d("change") === "sudo" ? (d("sudo") === "on" ? "has sudo" : "has lost sudo")
     : d("change") === "groups" ? `has the groups ${d("groups") || "none"}` : `is ${d("change")}`}`,
   host_account_refused: (s, d) => `observed that ${s} refuses the account ${d("account")} or one of its rights (${words(d("cause"))})`,
   https_process_restarted: (s, d) => `restarted the HTTPS process of ${s} (${d("cause")})`,

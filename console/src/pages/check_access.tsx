@@ -129,6 +129,7 @@ function Explained({ to, known }: { to: Question; known: Explanation }) {
       <div class="why-verdict" role="status">
         <h2><Mark of={e.verdict === "request" || e.reason === "unconfirmed" ? "degraded" : isBlocked ? "unhealthy" : isProbing ? "unknown" : MARKS[e.connection ?? "not_checked"]} />{verdictOf(e, isBlocked, isProbing)}</h2>
         {e.until != null && <p>The access lasts until {exact(e.until)}.</p>}
+        {e.unix_account != null && <p>The personal Unix account is {e.unix_account}{e.unix_uid != null && ` (UID ${e.unix_uid})`}.</p>}
         {e.reason === "no_account" && e.resource_verdict === "allow" && <p>The connection is allowed, so other accounts, groups or roles may work. An SSH host may also accept a key or password.</p>}
       </div>
       {e.last_refusal != null && <p class="why-refusal"><RefusalText e={e} /></p>}

@@ -117,6 +117,7 @@ const Facts = ({ node }: { node: Node }) => (
         {lacksSshAnchor(node.keyless_ssh) && <Words text=": run `sudo rap ssh-server on` on the host" />}
       </dd>
     </div>
+    {node.personal_accounts != null && <div><dt>Personal accounts</dt><dd>{node.personal_accounts.replace("helper_down", "rap-accounts is not running")}</dd></div>}
     <div><dt>Capabilities</dt><dd>{node.capabilities.map((c) => c.replace("can_", "").replaceAll("_", " ")).join(", ")}</dd></div>
     {node.joined_at != null && <div><dt>Joined</dt><dd>{exact(node.joined_at)}</dd></div>}
     <div><dt>Fingerprint</dt><dd><code>{blocks((node.fingerprint ?? "").slice(0, 16)).join(" ")}</code></dd></div>
