@@ -69,6 +69,14 @@ static int store_proof(struct blob bytes, struct blob anchor, struct errmsg *em)
     return file_write_atomic(STORED_PROOF, buf_blob(&stored), 0600, em);
 }
 
+static bool is_older_config(const struct config *c, const struct config *held)
+{
+    if (c->body.epoch != held->body.epoch) {
+        return c->body.epoch < held->body.epoch;
+    }
+    return c->body.config_version < held->body.config_version || c->set.seq < held->set.seq;
+}
+
 /* A configuration applies even if it cannot be stored, because it may revoke access. */
 static int take_proof(struct blob proof, struct errmsg *em)
 {
@@ -81,15 +89,11 @@ static int take_proof(struct blob proof, struct errmsg *em)
         (rc = ssh_anchor_verify(buf_blob(&anchor), proof, clock_wall_ms(), &c, &next, em)) != 0) {
         return rc;
     }
-    struct config *held = helper.config;
-    const bool same_epoch = held != NULL && c->body.epoch == held->body.epoch;
-    if (same_epoch
-            ? c->body.config_version < held->body.config_version || c->set.seq < held->set.seq
-            : held != NULL && c->body.epoch < held->body.epoch) {
+    if (helper.config != NULL && is_older_config(c, helper.config)) {
         config_free(c);
         return errmsg_set(em, -ERR_ROLLBACK, "the configuration is older than the stored one");
     }
-    config_free(held);
+    config_free(helper.config);
     helper.config = c;
     return store_proof(proof, buf_blob(&next), em);
 }
@@ -189,10 +193,11 @@ static int read_limits(struct account_limits *limits, struct errmsg *em)
 {
     buf_clear(&helper.limits);
     int rc = account_limits_read(helper.anchor_path, &helper.limits, em);
-    if (rc == 0 && (rc = msg_decode(&account_limits_desc, MSG_LENIENT, buf_blob(&helper.limits),
-                                    limits)) != 0) {
-        errmsg_set_text(
-            em, "the account limits are damaged: run `sudo rap ssh-server on --accounts on`");
+    if (rc == 0 &&
+        msg_decode(&account_limits_desc, MSG_LENIENT, buf_blob(&helper.limits), limits) != 0) {
+        rc = errmsg_set(
+            em, -ERR_MALFORMED,
+            "the account limits are damaged: run `sudo rap ssh-server on --accounts on`");
     }
     if (rc != 0) {
         *limits = (struct account_limits){.uids = blob_str(PERSONAL_UIDS_DEFAULT)};

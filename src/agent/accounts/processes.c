@@ -2,6 +2,8 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/notify.h"
+#include "base/process/subprocess.h"
 #include "wire/messages/ssh_login.h"
 
 #include <dirent.h>
@@ -19,6 +21,20 @@ struct targets {
     size_t count;
     enum process_scope scope;
 };
+
+int tool_run(const char *const *argv, uint64_t timeout_ms, struct buf *output, struct errmsg *em)
+{
+    AUTO_BUF(own_output, 1U << 16);
+    const struct subprocess tool = {.argv = argv,
+                                    .out = SUBPROCESS_CAPTURE,
+                                    .err = SUBPROCESS_CAPTURE,
+                                    .output = output != NULL ? output : &own_output,
+                                    .timeout_ms = timeout_ms};
+    notify_send("WATCHDOG=1");
+    const int status = subprocess_run(&tool, em);
+    return status <= 0 ? status
+                       : errmsg_set(em, -ERR_IO, "%s failed: %s", argv[0], buf_cstr(tool.output));
+}
 
 /* Replaces `text` with the file, and returns the number after `label`, or -1. */
 static int64_t read_number(const char *dir, const char *name, const char *label, struct buf *text)
@@ -43,14 +59,14 @@ static bool signal_target(const struct targets *t, int64_t pid, int signum, stru
     const int64_t login = read_number(dir, "loginuid", "", text);
     const int64_t real = read_number(dir, "status", "\nUid:", text);
     (void)sscanf(buf_cstr(text), "Name: %63[^\n]", name);
-    const bool is_left = real != login && !account_list_has(blob_str(SERVICES), blob_str(name));
-    bool found = false;
-    for (size_t i = 0; i < t->count && real >= 0; i++) {
-        found |= t->uids[i] == real ? t->scope == PROCESSES_ALL : t->uids[i] == login && is_left;
-    }
+    const bool is_of_sudo = real != login && !account_list_has(blob_str(SERVICES), blob_str(name));
     /* A zombie has exited, unless it has other threads. */
-    found = found && (strstr(buf_cstr(text), "\nState:\tZ") == NULL ||
-                      strstr(buf_cstr(text), "\nThreads:\t1\n") == NULL);
+    const bool has_exited = real < 0 || (strstr(buf_cstr(text), "\nState:\tZ") != NULL &&
+                                         strstr(buf_cstr(text), "\nThreads:\t1\n") != NULL);
+    bool found = false;
+    for (const uint32_t *uid = t->uids; uid < t->uids + t->count && !has_exited && !found; uid++) {
+        found = (*uid == login && is_of_sudo) || (*uid == real && t->scope == PROCESSES_ALL);
+    }
     if (found) {
         (void)syscall(SYS_pidfd_send_signal, fd, signum, NULL, 0);
     }
@@ -64,11 +80,14 @@ static bool signal_targets(const struct targets *t, int signum)
     AUTO_BUF(text, 1U << 20);
     int64_t newest, pid = read_number("/proc/sys/kernel", "ns_last_pid", "", &text);
     DIR *proc = opendir("/proc");
-    bool remains = proc == NULL;
-    for (const struct dirent *entry; proc != NULL && (entry = readdir(proc)) != NULL;) {
+    if (proc == NULL) {
+        return true;
+    }
+    bool remains = false;
+    for (const struct dirent *entry; (entry = readdir(proc)) != NULL;) {
         remains |= signal_target(t, strtoll(entry->d_name, NULL, 10), signum, &text);
     }
-    (void)(proc != NULL && closedir(proc));
+    (void)closedir(proc);
     /* A process that keeps forking and exiting is always ahead of the listing, so follow the pids that are newer. */
     const uint64_t until_ms = clock_mono_ms() + GRACE_MS / 5;
     while ((newest = read_number("/proc/sys/kernel", "ns_last_pid", "", &text)) > pid &&

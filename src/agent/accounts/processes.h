@@ -1,8 +1,13 @@
-/* Ends the processes of personal accounts. */
+/* Runs the host's programs, such as usermod, and ends the processes of personal accounts. */
 #ifndef RAP_AGENT_ACCOUNTS_PROCESSES_H
 #define RAP_AGENT_ACCOUNTS_PROCESSES_H
 
+#include "base/buf.h"
 #include "base/err.h"
+
+/* Appends to `output`, which may be NULL. -ERR_IO: the program has failed, and `em` has its output. */
+int tool_run(const char *const *argv, uint64_t timeout_ms, struct buf *output, struct errmsg *em);
+#define TOOL_ARGV(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 enum process_scope {
     PROCESSES_ALL,    /* with the account's real UID or login UID */

@@ -17,11 +17,11 @@ struct reconciliation {
     struct host_account accounts[CONFIG_ACCOUNTS_MAX]; /* one for each config_account */
     struct account_plan plans[CONFIG_ACCOUNTS_MAX];
     struct unix_accounts host;
-    int64_t now_ms,
-        deadline_ms; /* by the wall clock: the pass, and the next change of its result */
-    bool changed,
-        unfinished;  /* The pass has locked or opened an account; it has run out of time. */
-    char error[256]; /* the first failure */
+    int64_t now_ms;      /* the start of the pass, by the wall clock */
+    int64_t deadline_ms; /* when its result changes next */
+    bool changed;        /* It has locked or opened an account. */
+    bool unfinished;     /* It has run out of time. */
+    char error[256];     /* the first failure */
     struct buf problems, earlier_problems;
 };
 void accounts_reconcile(const struct config_body *body, struct reconciliation *r);

@@ -3,7 +3,7 @@
 #include "agent/access/lease_grants.h"
 #include "agent/accounts/processes.h"
 #include "base/file.h"
-#include "base/process/subprocess.h"
+#include "base/text.h"
 
 #include <errno.h>
 #include <pwd.h>
@@ -18,16 +18,32 @@
 #define INCLUDE "/etc/sudoers.d/rap"
 #define INCLUDE_TEXT "# Written by rap-accounts. Do not edit.\n#includedir " RULES_DIR "\n"
 #define TEXT_MAX (128U << 10)
+#define HOLDERS_MAX (2 * CONFIG_ACCOUNTS_MAX)
 #define MINUTE_MS 60000
+#define SUDO_TIMEOUT_MS 5000
+
+/* For a lease that lists accounts in place of grants. */
+static int64_t end_of_logins(const struct config_lease *l)
+{
+    char ends[SSH_LOGINS_MAX_BYTES + 1];
+    if (!account_list_has(l->ssh_logins, blob_str(PERSONAL_SUDO))) {
+        return 0;
+    }
+    if (l->ssh_logins_ms == 0 || account_list_has(l->ssh_logins_after, blob_str(PERSONAL_SUDO))) {
+        return INT64_MAX;
+    }
+    text_copy(ends, sizeof ends, l->ssh_login_ends);
+    const char *entry = strstr(ends, PERSONAL_SUDO "=");
+    return entry == NULL ? l->ssh_logins_ms : strtoll(strchr(entry, '=') + 1, NULL, 10);
+}
 
 /* When the lease stops giving sudo: now_ms or earlier if it gives none now. */
 static int64_t lease_sudo_end(const struct config_lease *lease, int64_t now_ms, int64_t *next_ms)
 {
-    char memory[SSH_LOGINS_MAX_BYTES + 1];
     const struct blob sudo = blob_str(PERSONAL_SUDO);
     const struct lease_use use = {
         .opened_at_ms = now_ms, .connected_at_ms = now_ms, .record = RECORD_MUST, .account = sudo};
-    int64_t end_ms = now_ms;
+    int64_t end_ms = lease_lists_grants(lease) ? 0 : end_of_logins(lease);
     struct mp_list rest = lease->grants;
     for (struct lease_grant g; lease_grants_next(&rest, &g);) {
         const enum lease_cover cover = lease_grant_cover(&g, &use, now_ms);
@@ -35,12 +51,6 @@ static int64_t lease_sudo_end(const struct config_lease *lease, int64_t now_ms, 
             *next_ms = MIN(*next_ms, (now_ms / MINUTE_MS + 1) * MINUTE_MS);
         } else if (cover == COVER_APPLIES) {
             end_ms = MAX(end_ms, lease_grant_end_ms(&g, now_ms));
-        }
-    }
-    /* Without grants, a lease only ever loses accounts, so bisection finds the time. */
-    for (int64_t step_ms = 1LL << 40; step_ms > 0 && !lease_lists_grants(lease); step_ms /= 2) {
-        if (account_list_has(lease_ssh_logins(lease, sudo, end_ms + step_ms - 1, memory), sudo)) {
-            end_ms += step_ms;
         }
     }
     return MIN(end_ms, lease->expires_at_ms);
@@ -88,19 +98,18 @@ int sudo_suspend(struct errmsg *em)
     return update_file(RULES, blob_str(""), em);
 }
 
-static int run_tool(const char *const *argv, struct buf *output, struct errmsg *em)
+/* The directory comes first, because sudo-rs complains about an include that leads nowhere. */
+static int set_include(bool allowed, struct errmsg *em)
 {
-    const struct subprocess p = {.argv = argv,
-                                 .out = SUBPROCESS_CAPTURE,
-                                 .err = SUBPROCESS_CAPTURE,
-                                 .output = output,
-                                 .timeout_ms = 5000};
-    buf_clear(output);
-    const int status = subprocess_run(&p, em);
-    return status > 0 ? errmsg_set(em, -ERR_IO, "%s: %s", argv[0], buf_cstr(output)) : status;
+    if (file_exists(INCLUDE) && !file_has(INCLUDE, blob_str(INCLUDE_TEXT))) {
+        return allowed ? errmsg_set(em, -ERR_EXISTS, INCLUDE " is not RAP's; rename it") : 0;
+    }
+    const bool has_directory = file_mkdirs(RULES_DIR, NULL) == 0;
+    return update_file(INCLUDE, blob_str(allowed && has_directory ? INCLUDE_TEXT : ""), em);
 }
 
-static int install_rules(const struct host_account *accounts, size_t count, struct errmsg *em)
+static int install_rules(bool allowed, const struct host_account *accounts, size_t count,
+                         struct errmsg *em)
 {
     AUTO_BUF(output, TEXT_MAX);
     AUTO_BUF(timed, TEXT_MAX);
@@ -117,72 +126,87 @@ static int install_rules(const struct host_account *accounts, size_t count, stru
             last = a->sudo_until_ms > last->sudo_until_ms ? a : last;
         }
     }
-    if (file_has(RULES, buf_blob(&timed)) || file_has(RULES, buf_blob(&plain))) {
-        return 0;
+    int rc = set_include(allowed, em);
+    if (timed.len == 0 && (allowed || rc == 0)) {
+        return sudo_suspend(em); /* A host without sudo is no error until a user needs it. */
     }
-    int rc = run_tool((const char *[]){"sudo", "--version", NULL}, &output, em);
+    if (rc != 0 || file_has(RULES, buf_blob(&timed)) || file_has(RULES, buf_blob(&plain))) {
+        return rc;
+    }
+    rc = tool_run(TOOL_ARGV("sudo", "--version"), SUDO_TIMEOUT_MS, &output, em);
     const struct buf *rules = strstr(buf_cstr(&output), "sudo-rs") != NULL ? &plain : &timed;
     if (rc != 0 || (rc = file_write_atomic(DRAFT, buf_blob(rules), 0440, em)) != 0 ||
-        (rc = run_tool((const char *[]){"visudo", "-cf", DRAFT, NULL}, &output, em)) != 0 ||
+        (rc = tool_run(TOOL_ARGV("visudo", "-cf", DRAFT), SUDO_TIMEOUT_MS, NULL, em)) != 0 ||
         (rc = file_rename(DRAFT, RULES, em)) != 0) {
         return rc;
     }
     const struct passwd *user = getpwuid((uid_t)last->uid);
     const char *ask[] = {"sudo", "-l", "-U", user != NULL ? user->pw_name : "", "/bin/sh", NULL};
-    if (run_tool(ask, &output, NULL) != 0) {
+    if (tool_run(ask, SUDO_TIMEOUT_MS, NULL, NULL) != 0) {
         return errmsg_set(em, -ERR_IO, "sudo ignores the rule; include /etc/sudoers.d in sudoers");
     }
     return 0;
 }
 
-/* The directory comes first, because sudo-rs complains about an include that leads nowhere. */
-static int set_include(bool allowed, struct errmsg *em)
+static void refuse_rules(struct host_account *accounts, size_t count, enum account_refusal refusal)
 {
-    if (file_exists(INCLUDE) && !file_has(INCLUDE, blob_str(INCLUDE_TEXT))) {
-        return allowed ? errmsg_set(em, -ERR_EXISTS, INCLUDE " is not RAP's; rename it") : 0;
+    for (struct host_account *a = accounts; a < accounts + count; a++) {
+        if (a->sudo_until_ms != 0 && a->refusal == ACCOUNT_REFUSAL_NONE) {
+            a->refusal = refusal;
+        }
+        a->sudo_until_ms = 0;
     }
-    const bool has_directory = file_mkdirs(RULES_DIR, NULL) == 0;
-    return update_file(INCLUDE, blob_str(allowed && has_directory ? INCLUDE_TEXT : ""), em);
+}
+
+/* Lists the recorded holders that have no rule now, and returns their number. */
+static size_t find_former_holders(const struct host_account *accounts, size_t count,
+                                  uint32_t ret[HOLDERS_MAX])
+{
+    AUTO_BUF(recorded, HOLDERS_MAX * sizeof *ret);
+    size_t found = 0;
+    (void)file_read(HOLDERS, &recorded, NULL);
+    for (size_t at = 0; at + sizeof *ret <= recorded.len; at += sizeof *ret) {
+        uint32_t uid;
+        memcpy(&uid, recorded.data + at, sizeof uid);
+        bool has_rule = false;
+        for (size_t i = 0; i < count && !has_rule; i++) {
+            has_rule = accounts[i].uid == uid && accounts[i].sudo_until_ms != 0;
+        }
+        if (!has_rule) {
+            ret[found++] = uid;
+        }
+    }
+    return found;
+}
+
+static int record_holders(const struct host_account *accounts, size_t count, struct blob former,
+                          struct errmsg *em)
+{
+    AUTO_BUF(uids, TEXT_MAX);
+    for (size_t i = 0; i < count; i++) {
+        if (accounts[i].sudo_until_ms != 0) {
+            buf_add(&uids, &(uint32_t){(uint32_t)accounts[i].uid}, sizeof(uint32_t));
+        }
+    }
+    buf_add(&uids, former.data, former.len);
+    return update_file(HOLDERS, buf_blob(&uids), em);
 }
 
 int sudo_apply(bool allowed, struct host_account *accounts, size_t count, struct errmsg *em)
 {
-    AUTO_BUF(former, CONFIG_ACCOUNTS_MAX * sizeof(uint32_t) * 2);
-    uint32_t uids[3 * CONFIG_ACCOUNTS_MAX]; /* those that hold sudo, then those that have lost it */
-    size_t held = 0;
-    for (size_t i = 0; i < count && allowed; i++) {
-        uids[held] = (uint32_t)accounts[i].uid;
-        held += accounts[i].sudo_until_ms != 0;
+    uint32_t former[HOLDERS_MAX];
+    if (!allowed) {
+        refuse_rules(accounts, count, ACCOUNT_REFUSAL_SUDO_OFF);
     }
-    size_t total = held;
-    (void)file_read(HOLDERS, &former, NULL);
-    for (size_t at = 0; at + sizeof *uids <= former.len; at += sizeof *uids) {
-        memcpy(&uids[total], former.data + at, sizeof *uids);
-        size_t first = 0;
-        while (uids[first] != uids[total]) {
-            first++;
-        }
-        total += first == total;
-    }
-    int rc = set_include(allowed, em);
-    if (held == 0) {
-        rc = allowed ? 0 : rc; /* A host without sudo is no error until a user needs it. */
-    } else if (rc == 0 &&
-               (rc = update_file(HOLDERS, blob_of(uids, total * sizeof *uids), em)) == 0) {
-        rc = install_rules(accounts, count, em);
-    }
-    for (size_t i = 0; i < count && (!allowed || rc != 0); i++) {
-        struct host_account *a = &accounts[i];
-        if (a->sudo_until_ms != 0 && a->refusal == ACCOUNT_REFUSAL_NONE) {
-            a->refusal = allowed ? ACCOUNT_REFUSAL_SUDO_FAILED : ACCOUNT_REFUSAL_SUDO_OFF;
-        }
-        a->sudo_until_ms = 0;
-    }
-    int end_rc;
-    if (((held == 0 || rc != 0) && (end_rc = sudo_suspend(em)) != 0) ||
-        (end_rc = processes_end(uids + held, total - held, PROCESSES_OF_SUDO, em)) != 0 ||
-        (end_rc = update_file(HOLDERS, blob_of(uids, held * sizeof *uids), em)) != 0) {
-        return end_rc;
+    const size_t lost = find_former_holders(accounts, count, former);
+    /* The record precedes the rules, so that it is complete if the helper is killed. */
+    int rc = record_holders(accounts, count, blob_of(former, lost * sizeof *former), em);
+    if (rc != 0 || (rc = install_rules(allowed, accounts, count, em)) != 0) {
+        refuse_rules(accounts, count, ACCOUNT_REFUSAL_SUDO_FAILED);
+        (void)sudo_suspend(NULL);
+        (void)processes_end(former, lost, PROCESSES_OF_SUDO, NULL);
+    } else if ((rc = processes_end(former, lost, PROCESSES_OF_SUDO, em)) == 0) {
+        rc = record_holders(accounts, count, blob_str(""), em);
     }
     return rc;
 }

@@ -1,11 +1,10 @@
 #include "agent/accounts/unix_account.h"
 
+#include "agent/accounts/processes.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
-#include "base/notify.h"
 #include "base/os/files.h"
-#include "base/process/subprocess.h"
 #include "base/text.h"
 #include "wire/messages/ssh_login.h"
 
@@ -18,18 +17,7 @@
 #define LOCKED_DATE "1970-01-02" /* day 1 in /etc/shadow, where 0 is ambiguous */
 #define SHADOW_DAY_MS 86400000
 #define TOOL_TIMEOUT_MS 20000 /* usermod waits 15 s for its lock, and the watchdog allows 30 s. */
-#define RUN_TOOL(em, ...) run_tool((const char *const[]){__VA_ARGS__, NULL}, em)
-
-static int run_tool(const char *const *argv, struct errmsg *em)
-{
-    AUTO_BUF(output, 1U << 16);
-    notify_send("WATCHDOG=1");
-    const struct subprocess tool = {
-        .argv = argv, .err = SUBPROCESS_CAPTURE, .output = &output, .timeout_ms = TOOL_TIMEOUT_MS};
-    const int status = subprocess_run(&tool, em);
-    return status <= 0 ? status
-                       : errmsg_set(em, -ERR_IO, "%s failed: %s", argv[0], buf_cstr(&output));
-}
+#define RUN_TOOL(em, ...) tool_run(TOOL_ARGV(__VA_ARGS__), TOOL_TIMEOUT_MS, NULL, em)
 
 struct unix_account *unix_accounts_find(const struct unix_accounts *host, struct blob name)
 {
@@ -76,9 +64,9 @@ static void read_group(FILE *f, struct unix_accounts *host)
         }
         for (char **member = gr->gr_mem; *member != NULL; member++) {
             struct unix_account *a = unix_accounts_find(host, blob_str(*member));
-            if (a != NULL &&
-                (!account_list_add(a->groups, SSH_LOGINS_MAX_BYTES, name) || a->locked)) {
-                a->open = a->locked = false;
+            if (a != NULL) {
+                a->open = account_list_add(a->groups, SSH_LOGINS_MAX_BYTES, name) && a->open;
+                a->locked = false; /* Locking also removes all groups. */
             }
         }
     }
@@ -119,14 +107,16 @@ static void read_useradd_default(const char *start, char ret[128])
     }
 }
 
-/* -ERR_NOT_FOUND: there is no home yet. */
-static int check_home(const struct unix_account *a, struct errmsg *em)
+/* A home that does not exist yet is no collision. */
+static enum account_refusal check_home(const struct unix_account *a, struct errmsg *em)
 {
     struct stat st;
     if (lstat(a->home, &st) != 0) {
-        return file_errno("read", a->home, em);
+        const bool is_absent = file_errno("read", a->home, em) == -ERR_NOT_FOUND;
+        return is_absent ? ACCOUNT_REFUSAL_NONE : ACCOUNT_REFUSAL_FAILED;
     }
-    return S_ISDIR(st.st_mode) && st.st_uid == a->uid ? 0 : ACCOUNT_REFUSAL_HOME_TAKEN;
+    const bool is_own = S_ISDIR(st.st_mode) && st.st_uid == a->uid;
+    return is_own ? ACCOUNT_REFUSAL_NONE : ACCOUNT_REFUSAL_HOME_TAKEN;
 }
 
 /* After an interrupted `useradd -m`, nothing tells a partial home from a complete one. Here, only a complete one gets the name. */
@@ -150,21 +140,24 @@ static int make_home(const struct unix_account *a, struct errmsg *em)
     return rc;
 }
 
-/* A name service that fails may know the name or the number. */
-static int nss_result(const void *entry, enum account_refusal refusal, struct errmsg *em)
+/* Takes the result of a lookup, with its errno. A name service that fails may know the name or the number. */
+static enum account_refusal check_unknown(const void *entry, enum account_refusal if_known,
+                                          struct errmsg *em)
 {
     const int error = errno;
-    errno = 0;
+    errno = 0; /* for the next lookup */
     if (entry != NULL) {
-        return (int)refusal;
+        return if_known;
     }
-    return error == 0 || error == ENOENT
-               ? 0
-               : errmsg_set(em, -ERR_IO, "cannot query the name service: %s", strerror(error));
+    if (error == 0 || error == ENOENT) {
+        return ACCOUNT_REFUSAL_NONE;
+    }
+    (void)errmsg_set(em, -ERR_IO, "cannot query the name service: %s", strerror(error));
+    return ACCOUNT_REFUSAL_FAILED;
 }
 
-int unix_account_create(const struct config_account *wanted, struct unix_account *a,
-                        struct errmsg *em)
+enum account_refusal unix_account_create(const struct config_account *wanted,
+                                         struct unix_account *a, struct errmsg *em)
 {
     char parent[128] = "/home", id[16];
     *a = (struct unix_account){
@@ -178,35 +171,41 @@ int unix_account_create(const struct config_account *wanted, struct unix_account
     const struct group *gr = getgrnam(a->name);
     /* An interrupted run can leave the group behind. */
     const bool has_group = gr != NULL && gr->gr_gid == a->uid && gr->gr_mem[0] == NULL;
-    int rc;
-    if ((!has_group && (rc = nss_result(gr, ACCOUNT_REFUSAL_NAME_TAKEN, em)) != 0) ||
-        (rc = nss_result(getpwnam(a->name), ACCOUNT_REFUSAL_NAME_TAKEN, em)) != 0 ||
-        (rc = nss_result(getpwuid(a->uid), ACCOUNT_REFUSAL_UID_TAKEN, em)) != 0 ||
-        (!has_group && (rc = nss_result(getgrgid(a->uid), ACCOUNT_REFUSAL_UID_TAKEN, em)) != 0) ||
-        ((rc = check_home(a, em)) != 0 && rc != -ERR_NOT_FOUND) ||
-        (!has_group && (rc = RUN_TOOL(em, "groupadd", "-g", id, a->name)) != 0)) {
-        return rc;
+    enum account_refusal why;
+    if ((!has_group && (why = check_unknown(gr, ACCOUNT_REFUSAL_NAME_TAKEN, em)) != 0) ||
+        (why = check_unknown(getpwnam(a->name), ACCOUNT_REFUSAL_NAME_TAKEN, em)) != 0 ||
+        (why = check_unknown(getpwuid(a->uid), ACCOUNT_REFUSAL_UID_TAKEN, em)) != 0 ||
+        (!has_group &&
+         (why = check_unknown(getgrgid(a->uid), ACCOUNT_REFUSAL_UID_TAKEN, em)) != 0) ||
+        (why = check_home(a, em)) != 0) {
+        return why;
     }
-    return RUN_TOOL(em, "useradd", "-u", id, "-g", id, "-c", a->gecos, "-p", "*", "-e", LOCKED_DATE,
-                    "-s", file_exists("/bin/bash") ? "/bin/bash" : "/bin/sh", "-d", a->home, "-M",
-                    "-l", "-K", "PASS_MAX_DAYS=-1", a->name);
+    const char *shell = file_exists("/bin/bash") ? "/bin/bash" : "/bin/sh";
+    if ((!has_group && RUN_TOOL(em, "groupadd", "-g", id, a->name) != 0) ||
+        RUN_TOOL(em, "useradd", "-u", id, "-g", id, "-c", a->gecos, "-p", "*", "-e", LOCKED_DATE,
+                 "-s", shell, "-d", a->home, "-M", "-l", "-K", "PASS_MAX_DAYS=-1", a->name) != 0) {
+        return ACCOUNT_REFUSAL_FAILED;
+    }
+    return ACCOUNT_REFUSAL_NONE;
 }
 
-int unix_account_set(struct unix_account *a, bool open, const char *groups, struct errmsg *em)
+enum account_refusal unix_account_set(struct unix_account *a, bool open, const char *groups,
+                                      struct errmsg *em)
 {
-    int rc = open && !a->open ? check_home(a, em) : 0;
-    if (rc == -ERR_NOT_FOUND) {
-        rc = make_home(a, em);
+    const bool unlocks = open && !a->open;
+    const enum account_refusal refusal = unlocks ? check_home(a, em) : ACCOUNT_REFUSAL_NONE;
+    if (refusal != ACCOUNT_REFUSAL_NONE) {
+        return refusal;
     }
-    if (rc != 0 ||
-        (rc = RUN_TOOL(em, "usermod", "-e", open ? "" : LOCKED_DATE, "-G", groups, a->name)) != 0) {
-        return rc;
+    if ((unlocks && !file_exists(a->home) && make_home(a, em) != 0) ||
+        RUN_TOOL(em, "usermod", "-e", open ? "" : LOCKED_DATE, "-G", groups, a->name) != 0) {
+        return ACCOUNT_REFUSAL_FAILED;
     }
     log_info(LOG_AGENT, open ? "account open" : "account locked", "name=%s uid=%u groups=%s",
              a->name, a->uid, groups);
     a->open = open;
     a->locked = !open;
-    return 0;
+    return ACCOUNT_REFUSAL_NONE;
 }
 
 int unix_account_log_out(const struct unix_account *a, struct errmsg *em)
@@ -214,13 +213,14 @@ int unix_account_log_out(const struct unix_account *a, struct errmsg *em)
     char linger[64], user[64];
     (void)snprintf(linger, sizeof linger, "/var/lib/systemd/linger/%s", a->name);
     (void)snprintf(user, sizeof user, "/run/systemd/users/%u", a->uid);
-    int rc;
-    if ((file_exists(linger) && file_exists("/run/systemd/seats") &&
-         (rc = RUN_TOOL(em, "loginctl", "disable-linger", a->name)) != 0) ||
-        /* This fails if logind has just released the user by itself. */
-        (file_exists(user) && (rc = RUN_TOOL(em, "loginctl", "terminate-user", a->name)) != 0 &&
-         file_exists(user))) {
+    int rc = 0;
+    if (file_exists(linger) && file_exists("/run/systemd/seats")) {
+        rc = RUN_TOOL(em, "loginctl", "disable-linger", a->name);
+    }
+    if (rc != 0 || !file_exists(user)) {
         return rc;
     }
-    return 0;
+    rc = RUN_TOOL(em, "loginctl", "terminate-user", a->name);
+    return file_exists(user) ? rc
+                             : 0; /* It fails if logind has just released the user by itself. */
 }

@@ -21,10 +21,11 @@ struct unix_accounts {
 int unix_accounts_read(struct unix_accounts *host, struct errmsg *em);
 struct unix_account *unix_accounts_find(const struct unix_accounts *host, struct blob name);
 
-/* These two return a positive enum account_refusal if they find a collision, and then change nothing. A new account is locked. */
-int unix_account_create(const struct config_account *wanted, struct unix_account *a,
-                        struct errmsg *em);
-int unix_account_set(struct unix_account *a, bool open, const char *groups, struct errmsg *em);
+/* These two change nothing if they find a collision. With ACCOUNT_REFUSAL_FAILED, `em` has the error. A new account is locked. */
+enum account_refusal unix_account_create(const struct config_account *wanted,
+                                         struct unix_account *a, struct errmsg *em);
+enum account_refusal unix_account_set(struct unix_account *a, bool open, const char *groups,
+                                      struct errmsg *em);
 /* Makes logind forget the account. Runs no program if logind is absent or does not know the account. */
 int unix_account_log_out(const struct unix_account *a, struct errmsg *em);
 
