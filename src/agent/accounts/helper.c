@@ -48,10 +48,10 @@ static void load_config(void)
         (void)ssh_anchor_verify(proof.claim, buf_blob(&stored), clock_wall_ms(), &helper.config,
                                 NULL, NULL);
     }
-    if (helper.config != NULL &&
-        (ssh_anchor_read(helper.anchor_path, &bytes, NULL) != 0 ||
-         msg_decode(&ssh_anchor_desc, MSG_LENIENT, buf_blob(&bytes), &anchor) != 0 ||
-         !uuid_equal(&anchor.cluster_id, &helper.config->body.cluster_id) ||
+    /* An unreadable anchor revokes nothing, but that of another membership does. */
+    if (helper.config != NULL && ssh_anchor_read(helper.anchor_path, &bytes, NULL) == 0 &&
+        msg_decode(&ssh_anchor_desc, MSG_LENIENT, buf_blob(&bytes), &anchor) == 0 &&
+        (!uuid_equal(&anchor.cluster_id, &helper.config->body.cluster_id) ||
          !uuid_equal(&anchor.node_id, &helper.config->body.node_id))) {
         config_free(helper.config);
         helper.config = NULL;
@@ -188,11 +188,16 @@ static void send_status(const struct config_body *body)
     }
 }
 
-/* Limits that are absent or unusable turn accounts off. */
+/* Limits that are absent or unusable turn accounts off. After an I/O error, the previous ones stay in force. */
 static int read_limits(struct account_limits *limits, struct errmsg *em)
 {
+    AUTO_BUF(bytes, ACCOUNT_LIMITS_MAX);
+    int rc = account_limits_read(helper.anchor_path, &bytes, em);
+    if (rc == -ERR_IO && limits->accounts) {
+        return 0;
+    }
     buf_clear(&helper.limits);
-    int rc = account_limits_read(helper.anchor_path, &helper.limits, em);
+    buf_add(&helper.limits, bytes.data, bytes.len);
     if (rc == 0 &&
         msg_decode(&account_limits_desc, MSG_LENIENT, buf_blob(&helper.limits), limits) != 0) {
         rc = errmsg_set(
