@@ -3,8 +3,8 @@
 import contextlib
 
 from account_host import ANCHOR
-from account_mock_daemon import OPEN, HelperHost, account
-from lib import expect
+from account_mock_daemon import OPEN, HelperHost, Observed, account, sudo_lease
+from lib import expect, wait_until
 
 ANA, BEN, CY = account("ana_rap", 70000), account("ben_rap", 70001), account("cy_rap", 70002)
 RULES = "/run/rap-accounts/sudoers.d/rules"
@@ -25,3 +25,18 @@ def test_an_unreadable_anchor_or_limits_file_locks_no_account(env):
     for path in (ANCHOR, f"{ANCHOR}.accounts"):
         with unreadable(host, path):
             expect(host.send().accounts == [OPEN] and host.runs(70000), f"the account stays open without {path}", host.helper_log())
+
+
+def test_an_unreadable_shadow_file_ends_only_the_access_that_is_revoked(env):
+    host = HelperHost(env, sudo=True)
+    ana, lease = account("ana_rap", 70000, "adm"), sudo_lease(70000)
+    observed = [Observed(True, "", "adm"), OPEN]
+    host.expect_applied([ana, BEN], observed, lease=lease)
+    host.start_process("ana_rap")
+    host.start_process("ben_rap")
+    with unreadable(host, "/etc/shadow"):
+        status = host.send()
+        expect("/etc/shadow" in status.error and status.accounts == observed and host.path(RULES).exists(), "sudo stays", status)
+        host.configure(ana)
+        expect(not host.path(RULES).exists() and host.runs(70000) and not host.runs(70001), "revocations apply", host.helper_log())
+    wait_until(lambda: host.is_locked("ben_rap"), "the retry to lock the account")

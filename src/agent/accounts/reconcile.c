@@ -149,15 +149,16 @@ static bool lock_others(struct reconciliation *r)
     return ended;
 }
 
-static enum account_refusal open_account(struct account_plan *p, bool processes_ended,
-                                         struct errmsg *em)
+static enum account_refusal open_account(struct unix_accounts *host, struct account_plan *p,
+                                         bool processes_ended, struct errmsg *em)
 {
-    struct unix_account created, *a = p->found != NULL ? p->found : &created;
+    struct unix_account *a = p->found != NULL ? p->found : &host->all[host->count];
     if (p->found == NULL) {
         const enum account_refusal refusal = unix_account_create(&p->config, a, em);
         if (refusal != ACCOUNT_REFUSAL_NONE) {
             return refusal;
         }
+        host->count++;
     } else if (!a->kept && !a->locked) {
         errmsg_set_text(em, "the account must be locked first");
         return ACCOUNT_REFUSAL_FAILED;
@@ -177,7 +178,7 @@ static void open_accounts(struct reconciliation *r, size_t count, bool processes
         if (!p->wanted || (status->open && accounts_include(p->found->groups, p->groups))) {
             continue;
         }
-        const enum account_refusal refusal = open_account(p, processes_ended, &em);
+        const enum account_refusal refusal = open_account(&r->host, p, processes_ended, &em);
         if (refusal == ACCOUNT_REFUSAL_NONE) {
             r->changed = true;
             status->open = true;
@@ -193,33 +194,47 @@ static void open_accounts(struct reconciliation *r, size_t count, bool processes
     }
 }
 
-void accounts_reconcile(const struct config_body *body, struct reconciliation *r)
+/* Leaves room for `more` new accounts. After an error, the accounts remain as the previous pass has left them. */
+static bool read_host(struct reconciliation *r, size_t more)
 {
     struct errmsg em = ERRMSG_INIT;
+    struct unix_accounts host = {.allowed_groups = r->limits.groups};
+    if (unix_accounts_read(&host, &em) != 0) {
+        note_failure(r, ALL_ACCOUNTS, &em);
+        free(host.all);
+        for (size_t i = 0; i < r->host.count; i++) {
+            r->host.all[i].listed = false;
+            r->host.all[i].kept = false;
+        }
+        return false;
+    }
+    free(r->host.all);
+    r->host = host;
+    r->host.all = xrealloc(host.all, (host.count + more + 1) * sizeof *host.all);
+    return true;
+}
+
+void accounts_reconcile(const struct config_body *body, struct reconciliation *r)
+{
     struct config_iter it;
     buf_fini(&r->earlier_problems);
-    free(r->host.all);
     *r = (struct reconciliation){.limits = r->limits,
-                                 .host.allowed_groups = r->limits.groups,
+                                 .host = r->host,
                                  .now_ms = clock_wall_ms(),
                                  .deadline_ms = INT64_MAX,
                                  .earlier_problems = r->problems,
                                  .problems.max = CONFIG_MAX_BYTES};
-    const bool has_read = unix_accounts_read(&r->host, &em) == 0;
-    if (!has_read) {
-        note_failure(r, ALL_ACCOUNTS, &em);
-    }
+    const bool has_read = read_host(r, body->accounts.count);
     config_iter_init(&it, body->accounts);
     for (size_t i = 0; i < body->accounts.count; i++) {
         CHECK(config_next(&it, &config_account_desc, &r->plans[i].config) == 1);
         plan_account(r, &r->plans[i], &r->accounts[i]);
     }
     apply_sudo(body, r);
-    if (!has_read) {
-        return;
-    }
     const bool processes_ended = lock_others(r);
-    open_accounts(r, body->accounts.count, processes_ended);
+    if (has_read) {
+        open_accounts(r, body->accounts.count, processes_ended);
+    }
     if (r->changed) {
         apply_sudo(body, r);
     }

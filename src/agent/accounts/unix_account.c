@@ -203,6 +203,7 @@ enum account_refusal unix_account_set(struct unix_account *a, bool open, const c
     }
     log_info(LOG_AGENT, open ? "account open" : "account locked", "name=%s uid=%u groups=%s",
              a->name, a->uid, groups);
+    text_copy(a->groups, sizeof a->groups, blob_str(groups));
     a->open = open;
     a->locked = !open;
     return ACCOUNT_REFUSAL_NONE;
