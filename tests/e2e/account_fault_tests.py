@@ -3,7 +3,7 @@
 import contextlib
 
 from account_host import ANCHOR
-from account_mock_daemon import OPEN, HelperHost, Observed, account, sudo_lease
+from account_mock_daemon import CLOSED, OPEN, HelperHost, Observed, account, sudo_lease
 from lib import expect, wait_until
 
 ANA, BEN, CY = account("ana_rap", 70000), account("ben_rap", 70001), account("cy_rap", 70002)
@@ -40,3 +40,20 @@ def test_an_unreadable_shadow_file_ends_only_the_access_that_is_revoked(env):
         host.configure(ana)
         expect(not host.path(RULES).exists() and host.runs(70000) and not host.runs(70001), "revocations apply", host.helper_log())
     wait_until(lambda: host.is_locked("ben_rap"), "the retry to lock the account")
+
+
+def test_the_stored_proof_unlocks_no_account(env):
+    host = HelperHost(env)
+    host.expect_applied([ANA, BEN], [OPEN, OPEN])
+    host.set_limits(accounts=False)
+    host.send()
+    host.helper.wait(30)
+    host.set_limits()  # Ana has left in the meantime.
+    host.start_helper()
+    expect(host.send().accounts == [CLOSED, CLOSED] and host.is_locked("ana_rap"), "turning accounts on waits for the node")
+    host.expect_applied([BEN], [OPEN])
+
+    host.ok("mount", "--bind", "-o", "ro", "/var/lib/rap.accounts", "/var/lib/rap.accounts")
+    expect("Read-only" in host.configure().error and host.is_locked("ben_rap"), "a revocation applies even if it cannot be stored")
+    host.restart_helper()
+    expect(host.is_locked("ben_rap"), "a restart does not undo it")

@@ -275,7 +275,8 @@ def test_killing_the_account_helper_at_any_step_leaves_no_half_made_account_open
         if is_usable(host, name):
             expect_complete(name, uid, cut)
         host.start_helper()
-        expect(host.send().accounts == [Observed(True, "", "adm")] and is_usable(host, name) and host.groups(name) == {"adm"},
+        status = host.configure(account(name, uid, "adm"))
+        expect(status.accounts == [Observed(True, "", "adm")] and is_usable(host, name) and host.groups(name) == {"adm"},
                f"the next run opens the account after {cut}", host.helper_log()[-600:])
         expect_complete(name, uid, cut)
 
@@ -290,8 +291,9 @@ def test_the_account_helper_finishes_an_interrupted_lock_or_loss_of_a_group(env)
             host.start_process("ana_rap")
             interrupt(host, cut, *after)
             host.start_helper()
-            expect(not host.runs(70000) and not host.groups("ana_rap") and is_usable(host, "ana_rap") == bool(after),
-                   f"the next run finishes after {cut}", after, host.helper_log()[-600:])
+            expect(not host.runs(70000) and not host.groups("ana_rap"), f"the next run finishes after {cut}", after, host.helper_log()[-600:])
+            host.configure(*after)
+            expect(is_usable(host, "ana_rap") == bool(after), f"the node's configuration decides after {cut}", after)
 
 
 def test_hundreds_of_new_accounts_delay_neither_the_watchdog_nor_a_revocation(env):

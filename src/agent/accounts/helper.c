@@ -45,6 +45,7 @@ static void load_config(void)
     struct ssh_anchor anchor;
     if (helper.config == NULL && file_read(STORED_PROOF, &stored, NULL) == 0 &&
         msg_decode(&ssh_proof_desc, MSG_LENIENT, buf_blob(&stored), &proof) == 0) {
+        helper.pass.may_unlock = false;
         (void)ssh_anchor_verify(proof.claim, buf_blob(&stored), clock_wall_ms(), &helper.config,
                                 NULL, NULL);
     }
@@ -95,6 +96,7 @@ static int take_proof(struct blob proof, struct errmsg *em)
     }
     config_free(helper.config);
     helper.config = c;
+    helper.pass.may_unlock = true;
     return store_proof(proof, buf_blob(&next), em);
 }
 

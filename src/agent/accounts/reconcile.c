@@ -96,7 +96,7 @@ static void plan_account(struct reconciliation *r, struct account_plan *p,
         status->refusal = ACCOUNT_REFUSAL_NAME_TAKEN;
     } else {
         status->refusal = choose_groups(r, &p->config, p->groups);
-        p->wanted = true;
+        p->wanted = r->may_unlock || (a != NULL && a->open);
         p->found = a;
     }
     if (p->found != NULL) {
@@ -219,6 +219,7 @@ void accounts_reconcile(const struct config_body *body, struct reconciliation *r
     struct config_iter it;
     buf_fini(&r->earlier_problems);
     *r = (struct reconciliation){.limits = r->limits,
+                                 .may_unlock = r->may_unlock,
                                  .host = r->host,
                                  .now_ms = clock_wall_ms(),
                                  .deadline_ms = INT64_MAX,

@@ -13,7 +13,8 @@ struct account_plan {
 };
 
 struct reconciliation {
-    struct account_limits limits;                      /* The caller sets only this. */
+    struct account_limits limits; /* The caller sets only this and the next. */
+    bool may_unlock; /* false for a stored configuration, which may predate a revocation */
     struct host_account accounts[CONFIG_ACCOUNTS_MAX]; /* one for each config_account */
     struct account_plan plans[CONFIG_ACCOUNTS_MAX];
     struct unix_accounts host;
