@@ -57,3 +57,15 @@ def test_the_stored_proof_unlocks_no_account(env):
     expect("Read-only" in host.configure().error and host.is_locked("ben_rap"), "a revocation applies even if it cannot be stored")
     host.restart_helper()
     expect(host.is_locked("ben_rap"), "a restart does not undo it")
+
+
+def test_an_account_that_fails_slowly_keeps_no_other_account_waiting(env):
+    host = HelperHost(env)
+    host.expect_applied([ANA, BEN], [OPEN, OPEN])
+    host.write("/run/stub-usermod", 'case $5 in ana_rap | dan_rap) sleep 1.1; exit 1 ;; esac; exec /usr/sbin/usermod "$@"')
+    host.configure(account("dan_rap", 70003), CY)
+    wait_until(lambda: host.is_locked("ben_rap"), "the second account to be locked", limit=15)
+    wait_until(lambda: host.send().accounts == [Observed(False, "account_failed"), OPEN], "the second account to open", limit=15)
+    host.stop_helper()
+    host.set_limits(accounts=False)
+    expect(host.run("rap-accounts", ANCHOR).rc == 1 and host.is_locked("cy_rap"), "turning accounts off locks the others")

@@ -118,23 +118,37 @@ static void apply_sudo(const struct config_body *body, struct reconciliation *r)
     }
 }
 
-/* Locks the accounts that are not kept. Returns whether all their processes have ended. */
-static bool lock_others(struct reconciliation *r)
+/* Locks the accounts that are not kept. With accounts off, no later pass would finish this. */
+static void lock_accounts(struct reconciliation *r)
+{
+    struct errmsg em = ERRMSG_INIT;
+    const uint64_t until_ms = r->limits.accounts ? clock_mono_ms() + STAGE_MS : UINT64_MAX;
+    for (size_t n = 0; n < r->host.count; n++) {
+        const size_t i = (r->first_to_lock + n) % r->host.count;
+        struct unix_account *a = &r->host.all[i];
+        if (a->kept || a->locked) {
+            continue;
+        }
+        if (clock_mono_ms() > until_ms) {
+            r->first_to_lock = i;
+            r->unfinished = true;
+            return;
+        }
+        note_refusal(r, blob_str(a->name), unix_account_set(a, false, "", &em), &em);
+        r->changed = r->changed || a->locked;
+    }
+}
+
+/* Ends the sessions and processes of the accounts that are not kept. Returns whether no process remains. */
+static bool end_sessions(struct reconciliation *r)
 {
     struct errmsg em = ERRMSG_INIT;
     uint32_t *uids = xcalloc(r->host.count + 1, sizeof *uids);
     size_t count = 0;
     bool logind_works = true; /* If it hangs, a pass waits for it only once. */
-    const uint64_t until_ms = clock_mono_ms() + STAGE_MS;
-    for (struct unix_account *a = r->host.all; a < r->host.all + r->host.count; a++) {
-        if (a->kept) {
-            continue;
-        }
-        uids[count++] = a->uid;
-        if (!a->locked && !r->unfinished) {
-            note_refusal(r, blob_str(a->name), unix_account_set(a, false, "", &em), &em);
-            r->changed = r->changed || a->locked;
-            r->unfinished = clock_mono_ms() > until_ms;
+    for (const struct unix_account *a = r->host.all; a < r->host.all + r->host.count; a++) {
+        if (!a->kept) {
+            uids[count++] = a->uid;
         }
         if (a->locked && !a->listed && logind_works && unix_account_log_out(a, &em) != 0) {
             note_failure(r, a->name, &em);
@@ -172,11 +186,18 @@ static void open_accounts(struct reconciliation *r, size_t count, bool processes
 {
     struct errmsg em = ERRMSG_INIT;
     const uint64_t until_ms = clock_mono_ms() + STAGE_MS;
-    for (size_t i = 0; i < count && !r->unfinished; i++) {
+    bool is_late = false;
+    for (size_t n = 0; n < count; n++) {
+        const size_t i = (r->first_to_open + n) % count;
         struct account_plan *p = &r->plans[i];
         struct host_account *status = &r->accounts[i];
         if (!p->wanted || (status->open && accounts_include(p->found->groups, p->groups))) {
             continue;
+        }
+        if (is_late) {
+            r->first_to_open = i;
+            r->unfinished = true;
+            return;
         }
         const enum account_refusal refusal = open_account(&r->host, p, processes_ended, &em);
         if (refusal == ACCOUNT_REFUSAL_NONE) {
@@ -189,7 +210,7 @@ static void open_accounts(struct reconciliation *r, size_t count, bool processes
         }
         /* A collision recurs in every pass, and must not keep the accounts after it waiting. */
         if (refusal == ACCOUNT_REFUSAL_NONE || refusal == ACCOUNT_REFUSAL_FAILED) {
-            r->unfinished = clock_mono_ms() > until_ms;
+            is_late = clock_mono_ms() > until_ms;
         }
     }
 }
@@ -221,6 +242,8 @@ void accounts_reconcile(const struct config_body *body, struct reconciliation *r
     *r = (struct reconciliation){.limits = r->limits,
                                  .may_unlock = r->may_unlock,
                                  .host = r->host,
+                                 .first_to_lock = r->first_to_lock,
+                                 .first_to_open = r->first_to_open,
                                  .now_ms = clock_wall_ms(),
                                  .deadline_ms = INT64_MAX,
                                  .earlier_problems = r->problems,
@@ -232,8 +255,9 @@ void accounts_reconcile(const struct config_body *body, struct reconciliation *r
         plan_account(r, &r->plans[i], &r->accounts[i]);
     }
     apply_sudo(body, r);
-    const bool processes_ended = lock_others(r);
-    if (has_read) {
+    lock_accounts(r);
+    const bool processes_ended = end_sessions(r);
+    if (has_read && !r->unfinished) {
         open_accounts(r, body->accounts.count, processes_ended);
     }
     if (r->changed) {

@@ -23,6 +23,8 @@ struct reconciliation {
     bool changed;        /* It has locked or opened an account. */
     bool unfinished;     /* It has run out of time. */
     char error[256];     /* the first failure */
+    /* Where each stage last ran out of time. It resumes there, so that an account that keeps failing slowly blocks no other. */
+    size_t first_to_lock, first_to_open;
     struct buf problems, earlier_problems;
 };
 void accounts_reconcile(const struct config_body *body, struct reconciliation *r);
