@@ -3,7 +3,7 @@
 import contextlib
 
 from account_host import ANCHOR
-from account_mock_daemon import CLOSED, OPEN, HelperHost, Observed, account, sudo_lease
+from account_mock_daemon import CLOSED, OPEN, Connection, HelperHost, Observed, account, sudo_lease
 from lib import expect, wait_until
 
 ANA, BEN, CY = account("ana_rap", 70000), account("ben_rap", 70001), account("cy_rap", 70002)
@@ -69,3 +69,12 @@ def test_an_account_that_fails_slowly_keeps_no_other_account_waiting(env):
     host.stop_helper()
     host.set_limits(accounts=False)
     expect(host.run("rap-accounts", ANCHOR).rc == 1 and host.is_locked("cy_rap"), "turning accounts off locks the others")
+
+
+def test_no_status_reports_an_account_as_locked_before_it_is(env):
+    host = HelperHost(env)
+    host.expect_applied([ANA, BEN], [OPEN, OPEN])
+    host.write("/run/stub-usermod", 'sleep 1.1; exec /usr/sbin/usermod "$@"')
+    connection = Connection(host)
+    expect("not locked yet" in (status := connection.ask(host.quorum.sign())).error, "the first status omits an open account", status)
+    expect(not connection.receive().error and host.is_locked("ana_rap") and host.is_locked("ben_rap"), "the next one is complete")

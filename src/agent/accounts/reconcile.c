@@ -130,6 +130,9 @@ static void lock_accounts(struct reconciliation *r)
             continue;
         }
         if (clock_mono_ms() > until_ms) {
+            /* Without an error, the status would mean that the remaining accounts are locked. */
+            errmsg_set_text(&em, "some are not locked yet");
+            note_failure(r, ALL_ACCOUNTS, &em);
             r->first_to_lock = i;
             r->unfinished = true;
             return;
