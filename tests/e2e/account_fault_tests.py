@@ -4,10 +4,14 @@ import contextlib
 
 from account_host import ANCHOR
 from account_mock_daemon import CLOSED, OPEN, Connection, HelperHost, Observed, account, sudo_lease
-from lib import expect, wait_until
+from lib import OK, expect, wait_until
 
 ANA, BEN, CY = account("ana_rap", 70000), account("ben_rap", 70001), account("cy_rap", 70002)
 RULES = "/run/rap-accounts/sudoers.d/rules"
+
+
+def has_sudo(host, name):
+    return host.run("setpriv", f"--reuid={name}", f"--regid={name}", "--clear-groups", "/usr/bin/sudo", "-n", "true").rc == OK
 
 
 @contextlib.contextmanager
@@ -78,3 +82,15 @@ def test_no_status_reports_an_account_as_locked_before_it_is(env):
     connection = Connection(host)
     expect("not locked yet" in (status := connection.ask(host.quorum.sign())).error, "the first status omits an open account", status)
     expect(not connection.receive().error and host.is_locked("ana_rap") and host.is_locked("ben_rap"), "the next one is complete")
+
+
+def test_a_slow_sudo_or_one_denied_account_takes_sudo_from_no_other(env):
+    host = HelperHost(env, sudo=True)
+    host.write("/etc/sudoers.d/zz", "ben_rap ALL=(ALL:ALL) !ALL\n", 0o440)
+    host.expect_applied([BEN, ANA], [OPEN, OPEN], lease=sudo_lease(70000), second_lease=sudo_lease(70001))
+    expect(has_sudo(host, "ana_rap") and not has_sudo(host, "ben_rap"), "the host's own rule affects only its account")
+
+    host.configure(ANA)
+    host.write("/run/stub-sudo", "exec sleep 100")  # as when it waits for DNS
+    host.expect_applied([ANA], [OPEN], lease=sudo_lease(70000))
+    expect(has_sudo(host, "ana_rap") and "NOTAFTER" in host.path(RULES).read_text(), "the rule is written, with its deadline")

@@ -49,7 +49,7 @@ def account(name, uid, groups="", group_ends="", ends_in=86400, user=None):
 
 
 def sudo_lease(uid):
-    return pack({1: b"l" * 16, 2: b"k" * 32, 3: b"e" * 16, 4: b"r" * 16, 5: "web1", 7: "ssh", 8: "ana", 9: in_ms(3600), 11: True,
+    return pack({1: uid.to_bytes(16, "big"), 2: b"k" * 32, 3: b"e" * 16, 4: b"r" * 16, 5: "web1", 7: "ssh", 8: "ana", 9: in_ms(3600), 11: True,
                  18: "+me,+sudo", 49: uid})
 
 
@@ -69,10 +69,11 @@ class Quorum:
         program = os.path.join(os.path.dirname(env.rap), "tests", "e2e", "mock_quorum")
         self.process, self.version = spawn(env, [program], stdin=subprocess.PIPE, stdout=subprocess.PIPE), 10
 
-    def sign(self, *accounts, signers=0b011, lease=b"", node=NODE_ID, change=""):
+    def sign(self, *accounts, signers=0b011, lease=b"", second_lease=b"", node=NODE_ID, change=""):
         """Returns the proof of the next version."""
         self.version += 1
-        self.process.stdin.write(framed(pack({1: self.version, 2: signers, 3: list(map(pack, accounts)), 4: lease, 5: node, 6: change})))
+        request = {1: self.version, 2: signers, 3: list(map(pack, accounts)), 4: lease, 5: node, 6: change, 7: second_lease}
+        self.process.stdin.write(framed(pack(request)))
         self.process.stdin.flush()
         return read_frame(self.process.stdout)
 

@@ -9,7 +9,8 @@
     X(T, 3, LIST, accounts, CONFIG_ACCOUNTS_MAX, 0)         \
     X(T, 4, BIN, lease, CONFIG_MAX_BYTES, 0)                \
     X(T, 5, ID, node_id, 0, 0)                              \
-    X(T, 6, STR, change, 32, 0) /* of the cluster, before it signs */
+    X(T, 6, STR, change, 32, 0) /* of the cluster, before it signs */ \
+    X(T, 7, BIN, second_lease, CONFIG_MAX_BYTES, 0)
 MSG_DECLARE(signing_request, SIGNING_REQUEST_FIELDS)
 MSG_DEFINE(signing_request, SIGNING_REQUEST_FIELDS)
 
@@ -25,6 +26,7 @@ static void sign(struct ssh_scene *s, const struct signing_request *rq, struct b
     }
     s->config.version = rq->version;
     s->config.accounts = rq->accounts;
+    s->config.second_lease = rq->second_lease;
     s->config.node_id = rq->node_id;
     s->witness.who = (unsigned)rq->signers;
     ssh_scene_put_config(s, rq->lease, &config);

@@ -218,7 +218,11 @@ void fake_body(const struct fake_config *s, struct buf *out)
     if (s->lease.len > 0) {
         mp_writer_init(&w, &leases);
         mp_put_bin(&w, s->lease);
-        body.leases = (struct mp_list){.raw = buf_blob(&leases), .count = 1};
+        if (s->second_lease.len > 0) {
+            mp_put_bin(&w, s->second_lease);
+        }
+        body.leases = (struct mp_list){.raw = buf_blob(&leases),
+                                       .count = s->second_lease.len > 0 ? 2 : 1};
     }
     msg_encode(&config_body_desc, &body, out);
     buf_fini(&leases);

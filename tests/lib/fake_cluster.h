@@ -55,7 +55,7 @@ struct fake_config {
     const uint8_t *retired[4]; /* CAs */
     uint64_t audit_seq;
     uint8_t audit_head[PKI_HASH_BYTES]; /* with audit_seq */
-    struct blob lease;                  /* one, encoded; a view */
+    struct blob lease, second_lease;    /* encoded; views */
     struct mp_list accounts;            /* a view */
 };
 /* Good defaults for this node. */

@@ -20,7 +20,8 @@
 #define TEXT_MAX (128U << 10)
 #define HOLDERS_MAX (2 * CONFIG_ACCOUNTS_MAX)
 #define MINUTE_MS 60000
-#define SUDO_TIMEOUT_MS 5000
+#define VISUDO_TIMEOUT_MS 5000
+#define SUDO_TIMEOUT_MS 1500 /* It may wait for DNS, so the rules do not depend on its answers. */
 
 /* For a lease that lists accounts in place of grants. */
 static int64_t end_of_logins(const struct config_lease *l)
@@ -108,13 +109,29 @@ static int set_include(bool allowed, struct errmsg *em)
     return update_file(INCLUDE, blob_str(allowed && has_directory ? INCLUDE_TEXT : ""), em);
 }
 
+/* One working rule is enough, because the host's own rules may deny another account. */
+static int check_rules_apply(const struct host_account *accounts, size_t count, struct errmsg *em)
+{
+    for (const struct host_account *a = accounts; a < accounts + count; a++) {
+        const struct passwd *user = a->sudo_until_ms != 0 ? getpwuid((uid_t)a->uid) : NULL;
+        if (user == NULL) {
+            continue;
+        }
+        const int rc = tool_run(TOOL_ARGV("sudo", "-l", "-U", user->pw_name, "/bin/sh"),
+                                SUDO_TIMEOUT_MS, NULL, NULL);
+        if (rc == 0 || rc == -ERR_TIMEOUT) {
+            return 0;
+        }
+    }
+    return errmsg_set(em, -ERR_IO, "sudo ignores the rule; include /etc/sudoers.d in sudoers");
+}
+
 static int install_rules(bool allowed, const struct host_account *accounts, size_t count,
                          struct errmsg *em)
 {
     AUTO_BUF(output, TEXT_MAX);
     AUTO_BUF(timed, TEXT_MAX);
     AUTO_BUF(plain, TEXT_MAX); /* for sudo-rs, which rejects NOTAFTER */
-    const struct host_account *last = accounts;
     for (const struct host_account *a = accounts; a < accounts + count; a++) {
         char end[32];
         struct tm utc;
@@ -123,7 +140,6 @@ static int install_rules(bool allowed, const struct host_account *accounts, size
             (void)strftime(end, sizeof end, "%Y%m%d%H%M%SZ", &utc);
             buf_addf(&timed, "#%u ALL=(ALL:ALL) NOTAFTER=%s NOPASSWD: ALL\n", (uid_t)a->uid, end);
             buf_addf(&plain, "#%u ALL=(ALL:ALL) NOPASSWD: ALL\n", (uid_t)a->uid);
-            last = a->sudo_until_ms > last->sudo_until_ms ? a : last;
         }
     }
     int rc = set_include(allowed, em);
@@ -133,19 +149,14 @@ static int install_rules(bool allowed, const struct host_account *accounts, size
     if (rc != 0 || file_has(RULES, buf_blob(&timed)) || file_has(RULES, buf_blob(&plain))) {
         return rc;
     }
-    rc = tool_run(TOOL_ARGV("sudo", "--version"), SUDO_TIMEOUT_MS, &output, em);
+    (void)tool_run(TOOL_ARGV("sudo", "--version"), SUDO_TIMEOUT_MS, &output, NULL);
     const struct buf *rules = strstr(buf_cstr(&output), "sudo-rs") != NULL ? &plain : &timed;
-    if (rc != 0 || (rc = file_write_atomic(DRAFT, buf_blob(rules), 0440, em)) != 0 ||
-        (rc = tool_run(TOOL_ARGV("visudo", "-cf", DRAFT), SUDO_TIMEOUT_MS, NULL, em)) != 0 ||
+    if ((rc = file_write_atomic(DRAFT, buf_blob(rules), 0440, em)) != 0 ||
+        (rc = tool_run(TOOL_ARGV("visudo", "-cf", DRAFT), VISUDO_TIMEOUT_MS, NULL, em)) != 0 ||
         (rc = file_rename(DRAFT, RULES, em)) != 0) {
         return rc;
     }
-    const struct passwd *user = getpwuid((uid_t)last->uid);
-    const char *ask[] = {"sudo", "-l", "-U", user != NULL ? user->pw_name : "", "/bin/sh", NULL};
-    if (tool_run(ask, SUDO_TIMEOUT_MS, NULL, NULL) != 0) {
-        return errmsg_set(em, -ERR_IO, "sudo ignores the rule; include /etc/sudoers.d in sudoers");
-    }
-    return 0;
+    return check_rules_apply(accounts, count, em);
 }
 
 static void refuse_rules(struct host_account *accounts, size_t count, enum account_refusal refusal)
