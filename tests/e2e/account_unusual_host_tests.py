@@ -1,9 +1,12 @@
 """Personal accounts on hosts with unusual settings, manual changes or a full disk."""
 
 from account_host import AccountHost
+from account_mock_daemon import OPEN, HelperHost, Observed, account
 from lib import OK, expect
 from services import Person
 from ssh_host import ssh
+
+ANA = account("ana_rap", 70000)
 
 
 def test_a_deleted_personal_account_returns_with_its_files(env):
@@ -18,3 +21,23 @@ def test_a_deleted_personal_account_returns_with_its_files(env):
     expect(done.rc == OK or ("rap doctor" in done.err and "useradd" not in done.err), "the advice causes no collision", done)
     host.rap("doctor")
     expect((done := ssh(ana, "web1", "ls")).out == "notes\n", "the advice restores the account", done)
+
+
+def test_an_account_with_a_changed_comment_is_restored_and_still_locked(env):
+    host = HelperHost(env)
+    host.expect_applied([ANA], [OPEN])
+    comment = host.passwd("ana_rap")[4]
+    host.ok("chfn", "--room", "12", "ana_rap")
+    host.ok("chfn", "--full-name", "Ana Lopez", "ana_rap")
+    host.expect_applied([ANA], [OPEN])
+    expect(host.passwd("ana_rap")[4] == comment, "the key command finds the user's id again", host.passwd("ana_rap"))
+    host.start_process("ana_rap")
+    host.stop_helper()
+    host.ok("usermod", "--comment", "", "ana_rap")
+    host.start_helper()
+    host.expect_applied([], [])
+    expect(host.is_locked("ana_rap") and not host.runs(70000), "offboarding locks the account and ends its processes")
+    host.ok("userdel", "ana_rap")
+    host.ok("useradd", "--uid", "70005", "ana_rap")
+    host.expect_applied([ANA], [Observed(False, "name_taken")])
+    expect(not host.is_locked("ana_rap"), "another account with that name is left alone")

@@ -17,7 +17,6 @@
 #include <unistd.h>
 
 #define HELPER_RUN_DIR "/run/rap-accounts"
-#define HELPER_STATE_DIR "/var/lib/rap.accounts" /* not a name that an instance can have */
 #define STORED_PROOF HELPER_STATE_DIR "/proof"
 #define CLIENTS_PER_USER 4
 #define TICK_MS 1000 /* Timers notice neither a step of the wall clock nor a suspend. */

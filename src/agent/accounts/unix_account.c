@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 
 #define LOCKED_DATE "1970-01-02" /* day 1 in /etc/shadow, where 0 is ambiguous */
+#define GECOS_COPY HELPER_STATE_DIR "/%s.%u" /* identifies an account after chfn has replaced its comment */
 #define SHADOW_DAY_MS 86400000
 #define TOOL_TIMEOUT_MS 20000 /* usermod waits 15 s for its lock, and the watchdog allows 30 s. */
 #define RUN_TOOL(em, ...) tool_run(TOOL_ARGV(__VA_ARGS__), TOOL_TIMEOUT_MS, NULL, em)
@@ -32,13 +33,18 @@ struct unix_account *unix_accounts_find(const struct unix_accounts *host, struct
 static void read_passwd(FILE *f, struct unix_accounts *host)
 {
     for (const struct passwd *pw; (pw = fgetpwent(f)) != NULL;) {
+        char path[128];
+        AUTO_BUF(copy, 128);
+        (void)snprintf(path, sizeof path, GECOS_COPY, pw->pw_name, pw->pw_uid);
+        const bool has_mark = strncmp(pw->pw_gecos, PERSONAL_GECOS, strlen(PERSONAL_GECOS)) == 0;
         if (personal_name_is_valid(blob_str(pw->pw_name)) && pw->pw_uid >= PERSONAL_UID_MIN &&
-            strncmp(pw->pw_gecos, PERSONAL_GECOS, strlen(PERSONAL_GECOS)) == 0) {
+            (has_mark || file_read(path, &copy, NULL) == 0)) {
             host->all = xrealloc(host->all, (host->count + 1) * sizeof *host->all);
             struct unix_account *a = &host->all[host->count++];
-            *a = (struct unix_account){.uid = pw->pw_uid};
+            *a = (struct unix_account){.uid = pw->pw_uid, .lost_gecos = !has_mark};
             text_copy(a->name, sizeof a->name, blob_str(pw->pw_name));
-            text_copy(a->gecos, sizeof a->gecos, blob_str(pw->pw_gecos));
+            text_copy(a->gecos, sizeof a->gecos,
+                      has_mark ? blob_str(pw->pw_gecos) : buf_blob(&copy));
             text_copy(a->home, sizeof a->home, blob_str(pw->pw_dir));
         }
     }
@@ -48,7 +54,7 @@ static void read_shadow(FILE *f, struct unix_accounts *host)
 {
     for (const struct spwd *sp; (sp = fgetspent(f)) != NULL;) {
         struct unix_account *a = unix_accounts_find(host, blob_str(sp->sp_namp));
-        if (a != NULL) {
+        if (a != NULL && !a->lost_gecos) {
             a->open = sp->sp_expire < 0 || sp->sp_expire > clock_wall_ms() / SHADOW_DAY_MS + 1;
             a->locked = sp->sp_expire == 1;
         }
@@ -159,7 +165,7 @@ static enum account_refusal check_unknown(const void *entry, enum account_refusa
 enum account_refusal unix_account_create(const struct config_account *wanted,
                                          struct unix_account *a, struct errmsg *em)
 {
-    char parent[128] = "/home", id[16];
+    char parent[128] = "/home", id[16], copy[128];
     *a = (struct unix_account){
         .uid = (uint32_t)wanted->uid, .gecos = PERSONAL_GECOS, .locked = true};
     text_copy(a->name, sizeof a->name, wanted->name);
@@ -180,6 +186,9 @@ enum account_refusal unix_account_create(const struct config_account *wanted,
         (why = check_home(a, em)) != 0) {
         return why;
     }
+    (void)snprintf(copy, sizeof copy, GECOS_COPY, a->name, a->uid);
+    (void)file_write_atomic(copy, blob_str(a->gecos), 0600,
+                            NULL); /* A full /var must not prevent a login. */
     const char *shell = file_exists("/bin/bash") ? "/bin/bash" : "/bin/sh";
     if ((!has_group && RUN_TOOL(em, "groupadd", "-g", id, a->name) != 0) ||
         RUN_TOOL(em, "useradd", "-u", id, "-g", id, "-c", a->gecos, "-p", "*", "-e", LOCKED_DATE,
@@ -198,12 +207,14 @@ enum account_refusal unix_account_set(struct unix_account *a, bool open, const c
         return refusal;
     }
     if ((unlocks && !file_exists(a->home) && make_home(a, em) != 0) ||
-        RUN_TOOL(em, "usermod", "-e", open ? "" : LOCKED_DATE, "-G", groups, a->name) != 0) {
+        RUN_TOOL(em, "usermod", "-e", open ? "" : LOCKED_DATE, "-G", groups, a->name) != 0 ||
+        (a->lost_gecos && RUN_TOOL(em, "usermod", "-c", a->gecos, a->name) != 0)) {
         return ACCOUNT_REFUSAL_FAILED;
     }
     log_info(LOG_AGENT, open ? "account open" : "account locked", "name=%s uid=%u groups=%s",
              a->name, a->uid, groups);
     text_copy(a->groups, sizeof a->groups, blob_str(groups));
+    a->lost_gecos = false;
     a->open = open;
     a->locked = !open;
     return ACCOUNT_REFUSAL_NONE;

@@ -5,9 +5,12 @@
 #include "base/err.h"
 #include "wire/messages/account_msg.h"
 
+#define HELPER_STATE_DIR "/var/lib/rap.accounts" /* not a name that an instance can have */
+
 struct unix_account {
     char name[PERSONAL_NAME_MAX_BYTES + 1], gecos[64], home[256], groups[SSH_LOGINS_MAX_BYTES + 1];
     uint32_t uid;
+    bool lost_gecos;   /* `gecos` is from the copy, and /etc/passwd has another. */
     bool open, locked; /* Neither is set after some interrupted or manual changes. */
     bool listed, kept; /* for the caller: it is to be open; it loses no access */
 };
