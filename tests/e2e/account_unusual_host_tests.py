@@ -1,7 +1,7 @@
 """Personal accounts on hosts with unusual settings, manual changes or a full disk."""
 
 from account_host import AccountHost
-from account_mock_daemon import OPEN, HelperHost, Observed, account
+from account_mock_daemon import OPEN, HelperHost, Observed, account, sudo_lease
 from lib import OK, expect
 from services import Person
 from ssh_host import ssh
@@ -41,3 +41,14 @@ def test_an_account_with_a_changed_comment_is_restored_and_still_locked(env):
     host.ok("useradd", "--uid", "70005", "ana_rap")
     host.expect_applied([ANA], [Observed(False, "name_taken")])
     expect(not host.is_locked("ana_rap"), "another account with that name is left alone")
+
+
+def test_sudo_works_where_root_cannot_list_rules_or_shells_are_denied(env):
+    host = HelperHost(env, sudo=True)
+    sudoers = host.path("/etc/sudoers").read_text()
+    for line in ("Defaults requiretty", "Defaults !root_sudo", "ALL ALL=(ALL) !/bin/sh"):
+        host.expect_applied([ANA], [OPEN])
+        host.write("/etc/sudoers", f"{sudoers}{line}\n", 0o440)
+        status = host.configure(ANA, lease=sudo_lease(70000))
+        done = host.run("script", "-qec", "setpriv --reuid=70000 --regid=70000 --clear-groups sudo -n id -u", "/dev/null")
+        expect(done.rc == OK and not status.error, f"she has sudo with {line}", done, status)

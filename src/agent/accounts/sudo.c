@@ -117,11 +117,14 @@ static int check_rules_apply(const struct host_account *accounts, size_t count, 
         if (user == NULL) {
             continue;
         }
-        const int rc = tool_run(TOOL_ARGV("sudo", "-l", "-U", user->pw_name, "/bin/sh"),
+        const int rc = tool_run(TOOL_ARGV("sudo", "-l", "-U", user->pw_name, "/bin/true"),
                                 SUDO_TIMEOUT_MS, NULL, NULL);
         if (rc == 0 || rc == -ERR_TIMEOUT) {
             return 0;
         }
+    }
+    if (tool_run(TOOL_ARGV("sudo", "-l"), SUDO_TIMEOUT_MS, NULL, NULL) != 0) {
+        return 0; /* With requiretty or !root_sudo, sudo refuses every question of the helper. */
     }
     return errmsg_set(em, -ERR_IO, "sudo ignores the rule; include /etc/sudoers.d in sudoers");
 }
