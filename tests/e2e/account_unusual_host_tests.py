@@ -52,3 +52,11 @@ def test_sudo_works_where_root_cannot_list_rules_or_shells_are_denied(env):
         status = host.configure(ANA, lease=sudo_lease(70000))
         done = host.run("script", "-qec", "setpriv --reuid=70000 --regid=70000 --clear-groups sudo -n id -u", "/dev/null")
         expect(done.rc == OK and not status.error, f"she has sudo with {line}", done, status)
+
+
+def test_a_home_is_created_where_useradd_would_create_it(env):
+    host = HelperHost(env)
+    host.write("/etc/default/useradd", "HOME=/home/former\nHOME=/home/corp/users\n")
+    host.expect_applied([ANA], [OPEN])
+    modes = host.ok("stat", "-c", "%a %u", "/home/corp", "/home/corp/users", "/home/corp/users/ana_rap")
+    expect(modes == "755 0\n755 0\n700 70000\n", "she can reach her home", modes)

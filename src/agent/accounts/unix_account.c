@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <grp.h>
+#include <libgen.h>
 #include <pwd.h>
 #include <shadow.h>
 #include <sys/stat.h>
@@ -107,8 +108,7 @@ static void read_useradd_default(const char *start, char ret[128])
     AUTO_BUF(text, 1U << 16);
     buf_add_str(&text, "\n");
     (void)file_read("/etc/default/useradd", &text, NULL);
-    const char *line = strstr(buf_cstr(&text), start);
-    if (line != NULL) {
+    for (const char *line = buf_cstr(&text); (line = strstr(line, start)) != NULL; line++) {
         (void)sscanf(strchr(line, '/'), "%127s", ret);
     }
 }
@@ -128,14 +128,19 @@ static enum account_refusal check_home(const struct unix_account *a, struct errm
 /* After an interrupted `useradd -m`, nothing tells a partial home from a complete one. Here, only a complete one gets the name. */
 static int make_home(const struct unix_account *a, struct errmsg *em)
 {
-    char skeleton[128] = "/etc/skel", draft[sizeof a->home + 8], owner[32];
+    char skeleton[128] = "/etc/skel", parent[sizeof a->home], draft[sizeof a->home + 8], owner[32];
     read_useradd_default("\nSKEL=/", skeleton);
     (void)snprintf(draft, sizeof draft, "%s.XXXXXX", a->home);
     (void)snprintf(owner, sizeof owner, "+%u:+%u", a->uid, a->uid);
+    text_copy(parent, sizeof parent, blob_str(a->home));
+    const char *folder = dirname(parent);
+    int rc;
+    if (!file_exists(folder) && (rc = RUN_TOOL(em, "mkdir", "-p", "--", folder)) != 0) {
+        return rc;
+    }
     if (mkdtemp(draft) == NULL) {
         return file_errno("create", draft, em);
     }
-    int rc;
     if ((file_exists(skeleton) && (rc = RUN_TOOL(em, "cp", "-RHT", skeleton, draft)) != 0) ||
         (file_exists("/sys/fs/selinux/enforce") &&
          (rc = RUN_TOOL(em, "restorecon", "-RF", draft)) != 0) ||
