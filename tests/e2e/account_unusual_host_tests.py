@@ -60,3 +60,13 @@ def test_a_home_is_created_where_useradd_would_create_it(env):
     host.expect_applied([ANA], [OPEN])
     modes = host.ok("stat", "-c", "%a %u", "/home/corp", "/home/corp/users", "/home/corp/users/ana_rap")
     expect(modes == "755 0\n755 0\n700 70000\n", "she can reach her home", modes)
+
+
+def test_a_read_only_home_is_logged_once(env):
+    host = HelperHost(env)
+    host.ok("mount", "-o", "remount,ro", "/home")
+    for _ in range(2):
+        expect("Read-only" in (status := host.configure(ANA)).error, "the status has the cause", status)
+    expect(host.helper_log().count("Read-only") == 1, "the retry is not logged", host.helper_log())
+    host.ok("mount", "-o", "remount,rw", "/home")
+    host.expect_applied([ANA], [OPEN])

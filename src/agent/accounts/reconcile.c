@@ -7,6 +7,8 @@
 #include "base/log.h"
 #include "base/text.h"
 
+#include <sys/param.h>
+
 #define ALL_ACCOUNTS "accounts" /* in the log, in place of a name */
 #define STAGE_MS 1000 /* Many changes take several passes, so that no deadline waits for them. */
 
@@ -26,7 +28,11 @@ static void note_refusal(struct reconciliation *r, struct blob name, enum accoun
             *at = ' ';
         }
     }
-    if (!text_contains(buf_blob(&r->earlier_problems), line)) {
+    /* The first word names the step. The rest can have a pid or a temporary name, which differs in each pass. */
+    char step[sizeof line];
+    const size_t cause = MIN(name.len + strlen(": "), strlen(line));
+    text_copy(step, sizeof step, blob_of(line, cause + strcspn(line + cause, " ")));
+    if (!text_contains(buf_blob(&r->earlier_problems), step)) {
         log_warn(LOG_AGENT, failed ? "account change failed" : "account refused", "cause=\"%s\"",
                  line);
     }
