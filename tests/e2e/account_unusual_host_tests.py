@@ -70,3 +70,12 @@ def test_a_read_only_home_is_logged_once(env):
     expect(host.helper_log().count("Read-only") == 1, "the retry is not logged", host.helper_log())
     host.ok("mount", "-o", "remount,rw", "/home")
     host.expect_applied([ANA], [OPEN])
+
+
+def test_a_host_without_shadow_passwords_refuses_a_new_account_at_once(env):
+    host = HelperHost(env)
+    host.ok("pwunconv")
+    status = host.configure(ANA)
+    expect("/etc/shadow" in status.error and status.accounts == [Observed(False, "account_failed")], "the login need not wait", status)
+    host.ok("pwconv")
+    host.expect_applied([ANA], [OPEN])

@@ -262,6 +262,9 @@ void accounts_reconcile(const struct config_body *body, struct reconciliation *r
     for (size_t i = 0; i < body->accounts.count; i++) {
         CHECK(config_next(&it, &config_account_desc, &r->plans[i].config) == 1);
         plan_account(r, &r->plans[i], &r->accounts[i]);
+        if (!has_read && r->plans[i].wanted && !r->accounts[i].open) {
+            r->accounts[i].refusal = ACCOUNT_REFUSAL_FAILED; /* Otherwise a login waits in vain. */
+        }
     }
     apply_sudo(body, r);
     lock_accounts(r);
