@@ -79,3 +79,16 @@ def test_a_host_without_shadow_passwords_refuses_a_new_account_at_once(env):
     expect("/etc/shadow" in status.error and status.accounts == [Observed(False, "account_failed")], "the login need not wait", status)
     host.ok("pwconv")
     host.expect_applied([ANA], [OPEN])
+
+
+def test_the_account_helper_stores_its_configuration_once_the_disk_has_room(env):
+    host = HelperHost(env)
+    host.expect_applied([ANA], [OPEN])
+    host.ok("mount", "-o", "remount,size=1m", "/var/lib")
+    host.run("sh", "-c", "head -c 2M /dev/zero >/var/lib/filler")
+    status = host.configure()
+    expect("No space" in status.error and host.is_locked("ana_rap"), "a revocation applies on a full disk", status)
+    host.path("/var/lib/filler").unlink()
+    expect(not (status := host.send()).error, "the error ends without a new configuration", status)
+    host.restart_helper()
+    expect((status := host.send()).version == host.quorum.version, "a restart finds the revocation", status)

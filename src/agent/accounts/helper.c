@@ -26,6 +26,7 @@
 static struct {
     const char *anchor_path;
     struct buf limits, status;
+    struct buf unstored;   /* the proof of `config`, until it is on disk */
     struct config *config; /* NULL: there is no valid one */
     struct errmsg rejection;
     struct reconciliation pass;
@@ -33,7 +34,9 @@ static struct {
     struct frame_pipe *clients[2 * CLIENTS_PER_USER]; /* root's, then the daemon's */
     bool incoming, stopped;
     uint64_t due_ms; /* of the next pass, by the monotonic clock */
-} helper = {.limits.max = ACCOUNT_LIMITS_MAX, .status.max = ACCOUNT_STATUS_MAX};
+} helper = {.limits.max = ACCOUNT_LIMITS_MAX,
+            .status.max = ACCOUNT_STATUS_MAX,
+            .unstored.max = SSH_PROOF_MAX + SSH_ANCHOR_MAX};
 
 /* The stored proof's claim is the anchor as of its configuration, because the host's anchor may have moved past it since. */
 static void load_config(void)
@@ -58,15 +61,19 @@ static void load_config(void)
     }
 }
 
-static int store_proof(struct blob bytes, struct blob anchor, struct errmsg *em)
+/* A configuration applies even if it cannot be stored, because it may revoke access. Each pass tries again. */
+static void store_proof(struct errmsg *em)
 {
-    AUTO_BUF(stored, SSH_PROOF_MAX + SSH_ANCHOR_MAX);
-    struct ssh_proof proof;
-    CHECK(msg_decode(&ssh_proof_desc, MSG_LENIENT, bytes, &proof) == 0);
-    proof.claim = anchor;
-    msg_encode(&ssh_proof_desc, &proof, &stored);
+    static struct log_limit limit;
+    if (helper.unstored.len == 0) {
+        return;
+    }
     (void)mkdir(HELPER_STATE_DIR, 0700);
-    return file_write_atomic(STORED_PROOF, buf_blob(&stored), 0600, em);
+    if (file_write_atomic(STORED_PROOF, buf_blob(&helper.unstored), 0600, em) == 0) {
+        buf_clear(&helper.unstored);
+    } else if (log_allow(&limit, 1)) {
+        log_warn(LOG_AGENT, "configuration not stored", "cause=\"%s\"", em->text);
+    }
 }
 
 static bool is_older_config(const struct config *c, const struct config *held)
@@ -77,7 +84,6 @@ static bool is_older_config(const struct config *c, const struct config *held)
     return c->body.config_version < held->body.config_version || c->set.seq < held->set.seq;
 }
 
-/* A configuration applies even if it cannot be stored, because it may revoke access. */
 static int take_proof(struct blob proof, struct errmsg *em)
 {
     AUTO_BUF(anchor, SSH_ANCHOR_MAX);
@@ -96,7 +102,12 @@ static int take_proof(struct blob proof, struct errmsg *em)
     config_free(helper.config);
     helper.config = c;
     helper.pass.may_unlock = true;
-    return store_proof(proof, buf_blob(&next), em);
+    struct ssh_proof stored;
+    CHECK(msg_decode(&ssh_proof_desc, MSG_LENIENT, proof, &stored) == 0);
+    stored.claim = buf_blob(&next);
+    buf_clear(&helper.unstored);
+    msg_encode(&ssh_proof_desc, &stored, &helper.unstored);
+    return 0;
 }
 
 static void on_client_frame(void *data, struct blob frame)
@@ -230,7 +241,12 @@ static int run_pass(struct errmsg *em)
     const struct config_body *body = helper.config != NULL && r->limits.accounts
                                          ? &helper.config->body
                                          : &none;
+    struct errmsg storing = ERRMSG_INIT;
+    store_proof(&storing);
     accounts_reconcile(body, r);
+    if (r->error[0] == '\0' && r->limits.accounts) {
+        text_copy(r->error, sizeof r->error, blob_str(storing.text));
+    }
     const uint64_t pause_ms = r->unfinished || r->error[0] != '\0' ? RETRY_MS : RECHECK_MS;
     helper.due_ms = r->unfinished && r->changed ? 0 : clock_mono_ms() + pause_ms;
     send_status(body);
