@@ -193,6 +193,7 @@ uint64_t audit_rows(uint64_t kind, int rc)
         case CMD_RELEASE_PIN:
         case CMD_CLUSTER_VIEWED:
         case CMD_GATE_STEP:
+        case CMD_USER_RENUMBER:
         case CMD_HOST_ACCOUNT_REPORT:
             return 0;
     }
