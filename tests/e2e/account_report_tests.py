@@ -52,7 +52,7 @@ def test_a_collision_and_a_limit_of_the_host_are_explained_audited_and_alerted(e
     with contextlib.closing(UnixConnection(f"{cluster.n1.dir}/rap.sock", 10)) as connection:
         connection.request("GET", "/v1/metrics")
         expect(b"\nrap_access_personal_accounts 1\n" in connection.getresponse().read(), "the gauge counts the account")
-    alerted(f"{name} is refused (sudo_off)")
+    alerted(f"{name} lacks a granted right (sudo_off)")
     host.turn("on", "--sudo", "on")
     alerted(None)
     history = [("ana_rap", "uid_taken"), (name, "unlocked"), (name, "sudo_off"), (name, "sudo")]

@@ -39,9 +39,9 @@ static void compare_account(struct db_stmt *row, const struct host_account_repor
                             bool helper_has_error, struct host_account_findings *f)
 {
     if (r->refusal.len > 0) {
-        (void)snprintf(f->problem, sizeof f->problem, "Personal account %s is refused (%.*s)",
-                       db_col_text(row, "name"), (int)r->refusal.len,
-                       (const char *)r->refusal.data);
+        (void)snprintf(f->problem, sizeof f->problem, "Personal account %s %s (%.*s)",
+                       db_col_text(row, "name"), r->open ? "lacks a granted right" : "is refused",
+                       (int)r->refusal.len, (const char *)r->refusal.data);
     }
     /* The error may be that this account could not be locked, or not be read. */
     const bool is_unknown = helper_has_error && !r->open &&
