@@ -251,18 +251,22 @@ int host_accounts_check(const struct cli *c, struct cli_check *ret)
     AUTO_BUF(stored, ACCOUNT_LIMITS_MAX);
     AUTO_BUF(raw, ACCOUNT_STATUS_MAX);
     struct host_accounts h = {.anchor = anchor, .stored = &stored};
-    const int rc = geteuid() == 0 && sshd_find_anchor(c, anchor) ? read_limits(&h, &em) : 0;
-    if (rc == 0 && !h.limits.accounts) {
+    if (geteuid() != 0 || !sshd_find_anchor(c, anchor)) {
+        return 0;
+    }
+    const bool is_readable = read_limits(&h, &em) == 0;
+    if (is_readable && !h.limits.accounts) {
         return 0;
     }
     *ret = (struct cli_check){.check = "personal_accounts",
                               .code = "ok",
                               .result = CLI_CHECK_PASS,
                               .text = "the helper for personal accounts is running"};
-    if (rc != 0 || !ask_helper(&h, &raw, &status)) {
+    if (!is_readable || !ask_helper(&h, &raw, &status)) {
         ret->code = "accounts_helper_down";
         (void)snprintf(ret->text, sizeof ret->text, "personal accounts do not work: %s",
-                       rc != 0 ? em.text : "rap-accounts does not answer with this host's limits");
+                       is_readable ? "rap-accounts does not answer with this host's limits"
+                                   : em.text);
     } else if (status.error.len > 0) {
         ret->code = "accounts_helper_error";
         (void)snprintf(ret->text, sizeof ret->text,

@@ -109,9 +109,13 @@ int fsm_unix_account_assign(struct fsm_ctx *x, const char *user_id)
 {
     char name[PERSONAL_NAME_MAX_BYTES + 1], json[256];
     int rc = unix_account_name(x->db, user_id, name);
+    if (rc == 1) {
+        return 0; /* The user has an account. */
+    }
+    /* If no UID is free, the query finds no account and returns 0. */
     if (rc != 0 || (rc = take_uids(x, 1, name, user_id)) != 0 ||
         (rc = fsm_one_text(fsm_select(x->db, AUDIT_DETAILS, user_id), json, sizeof json)) != 1) {
-        return rc < 0 ? rc : 0;
+        return rc;
     }
     const struct fsm_audit event = {
         .event = "unix_account_assigned", .subject_type = "user", .subject_id = user_id};

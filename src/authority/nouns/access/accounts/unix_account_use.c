@@ -30,8 +30,8 @@ static int find_end(struct db *db, const struct access_pair *pair, const struct 
 }
 
 /* Raises *ret_ends_ms to the end of the last grant with +me. A group that several grants have appears several times. */
-static int decide(struct fsm_ctx *x, const struct access_pair *pair, int64_t *ret_ends_ms,
-                  struct fsm_json *ret_groups)
+static int find_term_ends(struct fsm_ctx *x, const struct access_pair *pair, int64_t *ret_ends_ms,
+                          struct fsm_json *ret_groups)
 {
     const struct access_question q = {
         .now_ms = x->now_ms, .ignore_hours = true, .assume_presence = true};
@@ -54,7 +54,10 @@ static int decide(struct fsm_ctx *x, const struct access_pair *pair, int64_t *re
         }
     }
     access_result_fini(&r);
-    return rc < 0 ? rc : 0;
+    if (rc < 0) {
+        return rc;
+    }
+    return 0;
 }
 
 struct account_use {
@@ -98,7 +101,8 @@ int fsm_unix_use_review(struct fsm_ctx *x, const char *id)
     int64_t ends_ms = 0;
     struct fsm_json groups;
     fsm_json_begin(&groups);
-    rc = decide(x, &(struct access_pair){SUBJECT_USER, use.user, use.resource}, &ends_ms, &groups);
+    rc = find_term_ends(x, &(struct access_pair){SUBJECT_USER, use.user, use.resource}, &ends_ms,
+                        &groups);
     const bool is_granted = ends_ms != 0;
     if (rc == 0) {
         struct db_stmt *st = fsm_select(x->db, STORE_DECISION, id);
