@@ -215,7 +215,7 @@ def kill_and_freeze_the_helper(lab):
 def start_jobs(lab):
     lab.open_shell()
     lab.ssh(f"set -e; mkdir -p .config/systemd/user; printf '{LINGERING_UNIT}' >.config/systemd/user/job.service; "
-            "systemctl --user enable --now job; echo '@reboot exec sleep 7005' | crontab -")
+            "systemctl --user enable job; echo '@reboot exec sleep 7005' | crontab -")
     lab.sh(f"loginctl enable-linger {ACCOUNT}")
 
 
