@@ -130,7 +130,7 @@ def install_with_the_opt_in(lab):
 
     def install(host):
         host.write("/etc/hosts", f"127.0.0.1 localhost\n{host.ip} {host.name}\n")
-        if not lab.t.root:  # This machine's own system comes without /var/spool.
+        if host.run("test", "-d", "/var/spool/cron/atjobs", check=False).rc != 0:  # This machine's own system hides it.
             host.run("sh", "-ec", AT_SPOOL)
         host.run("sh", "-ec", "ssh-keygen -A; systemctl enable --now ssh cron atd")
         host.run("sh", stdin=line, timeout=2 * host.command_limit_s)
@@ -232,11 +232,18 @@ def reboot_with_an_approval(lab):
 
 
 def offboard_without_a_lease(lab):
-    lab.ssh("tmux new-session -d 'exec sleep 7003' && echo 'exec sleep 7006' | at now")
-    jobs = (7003, 7004, 7005, 7006)
-    lab.wait(lambda: all(map(lab.runs, jobs)), "tmux, the lingering unit, cron and at")
-    lab.sh("systemctl stop atd")
-    lab.ssh("echo 'touch at-has-run' | at now")
+    lab.ssh("tmux new-session -d 'exec sleep 7003'")
+    jobs, schedulers = [7003, 7004, 7005], ["cron"]
+    if lab.holds("selinuxenabled"):
+        lab.t.skip_part("at", "Debian's SELinux policy does not let at write to its spool")
+    else:
+        jobs.append(7006)
+        schedulers.append("atd")
+        lab.ssh("echo 'exec sleep 7006' | at now")
+        lab.wait(lambda: lab.runs(7006), "the job of at")
+        lab.sh("systemctl stop atd")
+        lab.ssh("echo 'touch at-has-run' | at now")
+    lab.wait(lambda: all(map(lab.runs, jobs)), "tmux, the lingering unit and the cron job")
     for lease in items(lab.a1.rap("lease", "list")):
         lab.a1.rap("lease", "revoke", lease["id"])
     lab.wait(lambda: lab.shell.run("true") is None and not lab.has_rule(), "the shell and sudo to end with the lease")
@@ -246,7 +253,7 @@ def offboard_without_a_lease(lab):
     lab.wait(lambda: lab.is_locked() and not lab.holds(f"pgrep -U {UID}"), "the account to be locked, and its processes to end")
     lab.wait(lambda: not lab.holds(f"test -e /var/lib/systemd/linger/{ACCOUNT}"), "lingering to end")
     lab.sh("rm /run/crond.reboot; systemctl restart cron atd")  # Both now try to start a job.
-    for service in ("cron", "atd"):
+    for service in schedulers:
         lab.wait(lambda service=service: f"pam_unix({service}:account): account {ACCOUNT} has expired" in lab.sh("journalctl --boot"),
                  f"{service} to refuse the job")
     expect(not lab.holds(f"pgrep -U {UID} || test -e {HOME}/at-has-run"), "no job has started")

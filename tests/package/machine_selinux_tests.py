@@ -194,7 +194,8 @@ def test_sshd_admits_records_and_follows_a_release_under_enforcing_selinux(t):
 
 
 def check_labels_of_accounts(lab):
-    wrong = lab.sh("restorecon -nvR /home /etc/passwd /etc/shadow /etc/group /etc/gshadow /etc/sudoers.d /run/rap-accounts /var/lib/rap.*")
+    wrong = lab.sh("restorecon -nv /home/* /home/*/.bashrc /etc/passwd /etc/shadow /etc/group /etc/gshadow; "  # not the user's own files
+                   "restorecon -nvR /etc/sudoers.d /run/rap-accounts /var/lib/rap.*")
     expect(not wrong, "every file has the type that the policy declares", wrong)
     check_no_denials(lab)
 
