@@ -32,6 +32,7 @@ const struct leak_list leak_lists[] = {
     {"lease_peers", &config_peer_desc, "node", "sessions run between the two nodes"},
     {"checks", &config_check_desc, "health check", "the node checks this resource's target"},
     {"probes", &config_probe_desc, "login check", "the node can test the login to this resource"},
+    {"accounts", &config_account_desc, "personal account", "the host keeps this account unlocked"},
     {"workloads", &config_workload_desc, "workload", "the node runs this workload"},
     {"vpns", &config_vpn_desc, "network",
      "the node is an active or standby router for this subnet"},
