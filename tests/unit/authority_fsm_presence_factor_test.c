@@ -277,6 +277,7 @@ static void test_every_command_about_users_is_classified(void **state)
         CMD_USER_REMOVE,
         CMD_USER_ROLE,
         CMD_USER_READMIT,
+        CMD_USER_RENUMBER,
         CMD_DEVICE_REVOKE,
         CMD_DEVICE_APPROVE,
         CMD_IDP_CREATE,
