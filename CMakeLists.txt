@@ -1,7 +1,13 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(rap VERSION 0.4.0 LANGUAGES C ASM)
 
-set(CMAKE_C_STANDARD 17)
+# Debian's cross compilers for arm64 and Windows are older, so they are exempt.
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
+  message(FATAL_ERROR "RAP needs GCC 16, but ${CMAKE_C_COMPILER} is ${CMAKE_C_COMPILER_VERSION}. "
+                      "Run ./dev clean, and build with ./dev, which selects the compiler.")
+endif()
+
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -15,6 +21,10 @@ set(RAP_SANITIZE "" CACHE STRING "Sanitizers, e.g. address,undefined")
 
 add_compile_definitions(_GNU_SOURCE SQLITE_ENABLE_PREUPDATE_HOOK SQLITE_ENABLE_SESSION)
 add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Wvla -fno-strict-aliasing)
+# From GCC 15, {0} clears only the first member of a union. Structures that are compared or hashed also need clear padding.
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+  add_compile_options(-fzero-init-padding-bits=all)
+endif()
 # Replicas on all architectures must compute the same, and plain char is signed only on x86.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   add_compile_options(-fsigned-char)

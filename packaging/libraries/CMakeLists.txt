@@ -1,6 +1,6 @@
 # ngtcp2 and libraft as static libraries. packaging/libraries/build unpacks their sources into SOURCES.
 # As in Debian's packages, ngtcp2 has its assertions and libraft does not: a faulty authority could trigger those of libraft.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(rap_libraries LANGUAGES C)
 
 include(../../cmake/harden.cmake)
