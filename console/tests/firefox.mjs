@@ -1,11 +1,9 @@
 /** Debian's own Firefox, as people have it. Playwright speaks WebDriver BiDi with it, which knows no passkeys: for those there is Marionette,
  * the port that Firefox has for drivers. */
 import { copyFile, readFile, writeFile } from "node:fs/promises";
-import { createRequire } from "node:module";
 import { connect } from "node:net";
 import { join } from "node:path";
-
-const { _bidiFirefox: firefox } = createRequire(import.meta.url)("playwright-core"); // the one way to a Firefox that nobody has changed
+import { firefox } from "playwright-core";
 
 /** given: as for open() of browser.mjs. What the home knows of certificates has to be in the profile: passkeys are for sites that are
  * trusted. */
@@ -22,6 +20,7 @@ export async function launch(given, profile) {
   };
   await writeFile(join(profile, "user.js"), Object.entries(settings).map(([name, value]) => `user_pref("${name}", ${JSON.stringify(value)});\n`).join(""));
   const own = await firefox.launch({
+    channel: "moz-firefox", // WebDriver BiDi, which an unpatched Firefox speaks
     executablePath: given.firefox,
     ignoreDefaultArgs: true, // Playwright has a profile of its own, which nobody can fill before
     args: [...given.display ? [] : ["--headless"], "--marionette", "--remote-debugging-port=0", "--profile", profile],
