@@ -22,7 +22,7 @@ jobs:
       image: debian:12
       options: --privileged --init --volume /tmp --sysctl net.ipv6.conf.all.disable_ipv6=0
     steps:
-      # Without git, the checkout has no history. The sanitizers of gcc 12 crash with Ubuntu's 32 bits of address randomization.
+      # Without git, the checkout has no history. Older sanitizers crash with Ubuntu's 32 bits of address randomization.
       - name: Prepare the container
         run: |
           apt-get update
@@ -30,6 +30,10 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
           sysctl -w vm.mmap_rnd_bits=28 fs.inotify.max_user_instances=1024
           sysctl -e -w kernel.apparmor_restrict_unprivileged_userns=0
+      - uses: mamba-org/setup-micromamba@v2 # ./dev gets GCC, CMake and Node.js with it.
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # The upgrade tests build earlier releases.

@@ -29,6 +29,10 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends ca-certificates git xz-utils zstd
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2 # ./dev gets GCC, CMake and Node.js with it.
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # The version depends on the tags.
