@@ -1,5 +1,7 @@
 /** Debian's own Firefox, as people have it. Playwright speaks WebDriver BiDi with it, which knows no passkeys: for those there is Marionette,
- * the port that Firefox has for drivers. */
+ * the port that Firefox has for drivers.
+ *
+ * package.json holds Playwright at 1.64. Later versions send emulation.setMediaFeaturesOverride, which Firefox ESR 153 lacks. */
 import { copyFile, readFile, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
