@@ -157,7 +157,7 @@ def test_turning_accounts_off_locks_them_before_sshd_would_accept_their_keys(env
     expect(host.helper.wait(30) == OK and b"User *_rap" in content(host, DROP_IN), "the helper exits, and the names stay reserved")
 
     host.opt_in("--sudo", "on")
-    expect(not host.is_locked(ANA) and has_sudo(), "the account is back")
+    wait_until(lambda: not host.is_locked(ANA) and has_sudo(), "the node to reconnect, and the account to return")
     host.stop_helper(signal.SIGKILL)
     host.ok("mount", "--bind", "/bin/false", "/usr/sbin/usermod")
     done = host.rap("ssh-server", "off")
