@@ -63,7 +63,7 @@ FINDS_NOTHING = {"batch.apply", "policy.preview", "policy.apply", "install.scrip
                  "role.unassign", "role.disable", "role.enable", "user.role_remove", "authority.transfer", "partition.merge", "mirror.disable", "login.provider", "rollout.start", "rollout.back", "workspace.probe",
                  "access.confirm", "access.explain", "access.request", "resource.jwks", "login.token", "user.readmit", "user.unlink", "session.watch", "session.recording",
                  "session.statements", "session.statement_text", "session.delete_recording", "robot.create", "robot.rule_add", "login.job",
-                 "device.approve", "device.unapprove"}
+                 "device.approve", "device.unapprove", "user.renumber"}
 
 
 class Method:
