@@ -142,14 +142,16 @@ static void announce_accounts(const struct access *a)
 static bool keep_message(const struct msg_desc *desc, struct blob bytes, struct buf *kept,
                          void *msg)
 {
-    const bool differs = !blob_equal(bytes, buf_blob(kept));
+    if (blob_equal(bytes, buf_blob(kept))) {
+        return false;
+    }
     buf_fini(kept);
     buf_init(kept, ACCOUNT_STATUS_MAX);
     buf_add(kept, bytes.data, bytes.len);
     if (msg_decode(desc, MSG_LENIENT, buf_blob(kept), msg) != 0) {
         memset(msg, 0, desc->size);
     }
-    return differs;
+    return true;
 }
 
 static void on_account_status(void *data, struct blob frame)
