@@ -20,7 +20,7 @@ from lib import OK, UNAVAILABLE, USAGE, NotRun, clean_env, expect, parse_json, w
 FAILED = 1
 PASSPHRASE = "Zürich 世界"
 ESCAPE = re.compile(rb"\x1b\[[?\d;]*[A-Za-z]")  # Wine's console moves the cursor between letters
-LINUX_ONLY = re.compile(r"sudo|systemctl|systemd|\w\.rap\b|/var/lib|\.config/rap|--keep|--data-dir D|rap (init|join)")
+LINUX_ONLY = re.compile(r"(?<!--)sudo|systemctl|systemd|\w\.rap\b|/var/lib|\.config/rap|--keep|--data-dir D|rap (init|join)")
 
 
 def check_missing_features(user):
