@@ -14,7 +14,8 @@ from lib import expect
 
 SOURCE = Path(__file__).resolve().parents[2]
 # The licences of the C library, the kernel's headers and the compiler's runtime require no notice in a program.
-TOOLCHAIN = re.compile(r"libc6-dev|linux-libc-dev|libgcc-\d+-dev")
+TOOLCHAIN = re.compile(r"libc6-dev|linux-libc-dev")
+COMPILER_HEADER = re.compile(r"/lib/gcc/[^/]+/[^/]+/include(-fixed)?/")
 SOURCE_OF_ARCHIVE = {"libngtcp2.a": "ngtcp2", "libngtcp2_crypto_gnutls.a": "ngtcp2", "libraft.a": "raft"}
 
 
@@ -58,6 +59,7 @@ def bundled(env, build, target):
     headers = {os.path.normpath(path) for path in output("ninja", "-C", build, "-n", "-t", "deps", *objects).split()
                if path.startswith("/") and not Path(path).is_relative_to(SOURCE) and not Path(path).is_relative_to(build)}
     expect(headers, f"Ninja knows the headers of {target}")
+    headers = {path for path in headers if not COMPILER_HEADER.search(path)}
     archives = set(re.findall(r" (/\S+\.a)\b", commands[-1]))
     from_source = {path for path in archives | headers if "/rap/libraries/" in path}
     static = packages_of(archives - from_source)
