@@ -17,7 +17,7 @@ def declared_tests(directory):
     tests, prefix = {}, os.path.realpath(directory) + "/"
     for path in glob.glob(f"{directory}/tests/**/CTestTestfile.cmake", recursive=True):
         with open(path, encoding="utf-8") as f:
-            for name, command in re.findall(r"^add_test\((?:\[=*\[)?([\w.-]+)(?:\]=*\])? (.*)\)$", f.read(), re.M):
+            for name, command in re.findall(r'^add_test\("([\w.-]+)" (.*)\)$', f.read(), re.M):
                 words = [os.path.realpath(word) for word in re.findall(r'"(/[^"]*)"', command)]
                 tests[name] = [word.removeprefix(prefix) for word in words if word.startswith(prefix)]
     return tests
