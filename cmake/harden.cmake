@@ -11,3 +11,4 @@ elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
 endif()
 add_compile_options(${RAP_HARDENING} -fPIE)
 add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-pie> -Wl,-z,relro,-z,now,-z,noexecstack,-z,nodlopen -Wl,--as-needed)
+add_link_options(-Wl,--build-id) # Core dumps identify a program by it, and only some builds of GCC add one by default.

@@ -6,7 +6,7 @@ if(RAP_HARDEN)
 else()
   list(APPEND small -O2 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong)
 endif()
-set(linked -Wl,-z,relro,-z,now,-z,noexecstack)
+set(linked -Wl,-z,relro,-z,now,-z,noexecstack -Wl,--build-id)
 add_library(nss_rap MODULE src/nss/nss_rap.c)
 target_include_directories(nss_rap PRIVATE src)
 # The module does not name the C library, which every dynamic program has loaded. A static program cannot resolve its
