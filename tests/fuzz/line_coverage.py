@@ -43,6 +43,8 @@ def report(callers, lines, with_files):
     """Prints each class, and returns a sentence for each figure that is below its floor."""
     problems = []
     for caller in callers:
+        # llvm-cov omits a file that has only tables. A parser must not be missing.
+        lines = {path: (0, 0) for path in caller.files if path not in caller.parsers} | lines
         run, total = (sum(lines[path][column] for path in caller.files) for column in (0, 1))
         print(f"{caller.name}: {percent(run, total):.1f} % ({run} of {total} lines in {len(caller.files)} files; "
               f"the floor is {caller.floor} %)")
