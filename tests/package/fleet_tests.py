@@ -103,7 +103,7 @@ def test_a_fleet_takes_a_good_release_and_one_host_a_bad_one(t):
     def approve():
         """Hosts that ask to be let in, one after the other, and how long each waited."""
         try:
-            while not done.is_set():
+            while not done.wait(0.3):  # At this pace, the token's uses outlast the wait for the rollout.
                 waits.append(enrol(guest, text, authorities, f"h{len(waits)}"))
         except Failure as e:
             errors.append(e)
