@@ -21,10 +21,7 @@ set(RAP_SANITIZE "" CACHE STRING "Sanitizers, e.g. address,undefined")
 
 add_compile_definitions(_GNU_SOURCE SQLITE_ENABLE_PREUPDATE_HOOK SQLITE_ENABLE_SESSION)
 add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Wvla -fno-strict-aliasing)
-# From GCC 15, {0} clears only the first member of a union. Structures that are compared or hashed also need clear padding.
-if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
-  add_compile_options(-fzero-init-padding-bits=all)
-endif()
+include(cmake/zero_init.cmake)
 # Replicas on all architectures must compute the same, and plain char is signed only on x86.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   add_compile_options(-fsigned-char)

@@ -1,6 +1,6 @@
 # What the C library loads into every program, and the one program that binds low ports: small, of nothing but the C library, and
 # with options of their own, for a sanitizer's runtime library or -pie has no place there.
-set(small -Wall -Wextra -Wshadow -Wconversion -Wvla -fsigned-char)
+set(small -Wall -Wextra -Wshadow -Wconversion -Wvla -fsigned-char ${RAP_ZERO_INIT})
 if(RAP_HARDEN)
   list(APPEND small ${RAP_HARDENING})
 else()

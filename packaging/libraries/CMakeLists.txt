@@ -4,6 +4,7 @@ cmake_minimum_required(VERSION 4.4)
 project(rap_libraries LANGUAGES C)
 
 include(../../cmake/harden.cmake)
+include(../../cmake/zero_init.cmake)
 add_compile_options(-g1 -pipe -w -ffile-prefix-map=${SOURCES}/=)
 
 set(CMAKE_INSTALL_LIBDIR lib)
