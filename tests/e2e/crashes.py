@@ -37,6 +37,7 @@ REPORT_CHARACTERS = 4000
 LOG_NAME = re.compile(r"(.*\.)?(log|err|stderr)(\.\d+)?")
 LOG_BYTES = 16 << 20  # The end of a larger file is searched.
 DYING_SECONDS = 20
+EXIT_STATUS_FIELD = 49  # in /proc/PID/stat, counted from the field after the name
 
 watches = []
 
@@ -100,15 +101,26 @@ def is_wine(pid):
         return False
 
 
+def exit_signal(pid):
+    """The signal of which a process is exiting, or 0."""
+    try:
+        with open(f"/proc/{pid}/stat", "rb") as f:
+            return int(f.read().rpartition(b")")[2].split()[EXIT_STATUS_FIELD]) & 0x7F
+    except OSError:
+        return 0
+
+
 def is_dying(pid):
-    """Whether a RAP process has received a crash signal, but has not yet exited. The signal is then pending, or has
-    reset its own handler."""
+    """Whether a RAP process has received a crash signal, but has not yet exited. The signal is then pending, has reset
+    its own handler, or has become the exit status."""
     status = status_of(pid)
     if not PROCESS_NAME.fullmatch(status.get("Name", "")) or status["State"][0] in "ZX":
         return False
     pending, caught = int(status["ShdPnd"], 16) | int(status["SigPnd"], 16), int(status["SigCgt"], 16)
     one_handler_missing = (caught & SIGNAL_BITS).bit_count() == len(SIGNALS) - 1
-    return bool(pending & SIGNAL_BITS) or (one_handler_missing and not is_wine(pid))  # Wine never installs one of them.
+    if pending & SIGNAL_BITS or (one_handler_missing and not is_wine(pid)):  # Wine never installs one of them.
+        return True
+    return exit_signal(pid) in SIGNALS
 
 
 def outlasts(condition):
