@@ -1,7 +1,6 @@
 #include "base/float_text.h"
 
 #include <float.h>
-#include <math.h>
 
 void float_text_add(uint64_t bits, size_t size_bytes, struct buf *out)
 {
@@ -16,8 +15,9 @@ void float_text_add(uint64_t bits, size_t size_bytes, struct buf *out)
     const bool is_wide = size_bytes == sizeof wide;
     const double value = is_wide ? wide.value : (double)narrow.value;
     char text[32] = "";
-    if (!isfinite(value)) {
-        buf_add_str(out, isnan(value) ? "NaN" : value < 0 ? "-Infinity" : "Infinity");
+    /* MinGW's isfinite and isnan macros cause a conversion warning for a double. */
+    if (!__builtin_isfinite(value)) {
+        buf_add_str(out, __builtin_isnan(value) ? "NaN" : value < 0 ? "-Infinity" : "Infinity");
         return;
     }
     for (int digits = is_wide ? DBL_DIG : FLT_DIG; digits <= DBL_DECIMAL_DIG; digits++) {
