@@ -585,15 +585,18 @@ def test_mirror_of_two_clusters_in_one_database(env):
         if i == 0:
             pg.prepare(c.a1)
         enable(c, pg)
-    for c in clusters:
-        tokens(c.a1, 5)
+    counts = [5, 25]  # With logs of one length, a position would fit both clusters.
+    for c, count in zip(clusters, counts):
+        tokens(c.a1, count)
     ids = [c.a1.status()["cluster_id"] for c in clusters]
-    for c, cluster in zip(clusters, ids):
+    for c, cluster, count in zip(clusters, ids, counts):
         answer = verified(c.a1)
         rows = {t["table"]: t["mirror_rows"] for t in answer["tables"]}
-        expect(rows["clusters"] == 1 and rows["node_join_tokens"] == 5, "its own rows only", rows)
-        expect(pg.position(cluster)[1] == answer["mirror_index"], "its own position")
-    expect(pg.value("SELECT count(*) FROM rap.node_join_tokens") == "10", "both are there")
+        expect(rows["clusters"] == 1 and rows["node_join_tokens"] == count, "its own rows only", rows)
+        # The log can grow at any time, for example when the node reports its health.
+        indexes = [answer["mirror_index"], pg.position(cluster)[1], status(c.a1)["applied_index"]]
+        expect(indexes == sorted(indexes), "its own position", indexes)
+    expect(pg.value("SELECT count(*) FROM rap.node_join_tokens") == str(sum(counts)), "both are there")
     pg.psql(EDIT + f"DELETE FROM rap.node_join_tokens WHERE cluster_id = '{ids[0]}'")
     expect(clusters[0].a1.cli("mirror", "verify").rc == DEGRADED, "the edited one says so")
     verified(clusters[1].a1)
