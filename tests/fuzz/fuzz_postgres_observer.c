@@ -1,5 +1,6 @@
 /* The input is a sequence of pieces. Each follows a byte with its length and, in the lowest bit, its direction. */
 #include "fuzz/fuzz.h"
+#include "fuzz/support/dialogue.h"
 
 #include "agent/observer/postgres.h"
 #include "lib/transcript_log.h"
@@ -37,7 +38,25 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     observe(blob_of(data, size), UINT8_MAX, &whole);
     observe(blob_of(data, size), 1, &split);
     CHECK(blob_equal(buf_blob(&whole.lines), buf_blob(&split.lines)));
+    fuzz_observe_bytes("recorded", buf_blob(&whole.lines));
     transcript_log_fini(&whole);
     transcript_log_fini(&split);
     return 0;
+}
+
+#define INT8_OID "\0\0\0\x14"
+#define FOUR_TIMES(text) text text text text
+
+/* This target reads a dialogue's byte of options as an empty piece. */
+/* clang-format off */
+static const struct dialogue type_lists[] = {
+    {"declared-types", 0, "types  20 0|prepare s", {CLIENT(POSTGRES, "Ps\0select $1, $2\0\0\2" INT8_OID "\0\0\0\0")}},
+    {"described-types", 0, "described + 20 20|described  23",
+     {SERVER(POSTGRES, "t\0\x41" FOUR_TIMES(FOUR_TIMES(FOUR_TIMES(INT8_OID))) "\0\0\0\x17")}},
+};
+/* clang-format on */
+
+void fuzz_generate_seeds(void)
+{
+    dialogue_seeds(type_lists, ARRAY_SIZE(type_lists));
 }
