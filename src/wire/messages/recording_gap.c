@@ -18,20 +18,20 @@ static const struct {
 };
 
 static const struct {
-    uint64_t gap;
+    uint64_t gap, party;
     const char *text;
 } share_texts[] = {
-    {RECORDING_GAP_STORAGE_LIMIT | RECORDING_PARTY_USER,
+    {RECORDING_GAP_STORAGE_LIMIT, RECORDING_PARTY_USER,
      "your share of the storage is full: ask an administrator to raise --recording-storage-mib"},
-    {RECORDING_GAP_STORAGE_LIMIT | RECORDING_PARTY_ORGANIZATION,
+    {RECORDING_GAP_STORAGE_LIMIT, RECORDING_PARTY_ORGANIZATION,
      "your organization's share is full: ask an administrator to raise --recording-storage-mib"},
-    {RECORDING_GAP_DISK_FULL | RECORDING_PARTY_USER,
+    {RECORDING_GAP_DISK_FULL, RECORDING_PARTY_USER,
      "your share of the disk is full: ask an administrator to free disk space"},
-    {RECORDING_GAP_DISK_FULL | RECORDING_PARTY_ORGANIZATION,
+    {RECORDING_GAP_DISK_FULL, RECORDING_PARTY_ORGANIZATION,
      "your organization's share of the disk is full: ask an administrator to free disk space"},
-    {RECORDING_GAP_SESSION_LIMIT | RECORDING_PARTY_USER,
+    {RECORDING_GAP_SESSION_LIMIT, RECORDING_PARTY_USER,
      "you have too many recordings: ask an administrator to shorten --recording-retention"},
-    {RECORDING_GAP_SESSION_LIMIT | RECORDING_PARTY_ORGANIZATION,
+    {RECORDING_GAP_SESSION_LIMIT, RECORDING_PARTY_ORGANIZATION,
      "your organization has too many recordings: ask an administrator to shorten the retention"},
 };
 
@@ -52,7 +52,7 @@ const char *recording_gap_name(uint64_t gaps)
 const char *recording_gap_text(uint64_t gaps)
 {
     for (size_t i = 0; i < ARRAY_SIZE(share_texts); i++) {
-        if (gaps == share_texts[i].gap) {
+        if (gaps == (share_texts[i].gap | share_texts[i].party)) {
             return share_texts[i].text;
         }
     }
