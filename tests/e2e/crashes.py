@@ -102,7 +102,7 @@ def is_wine(pid):
 
 
 def exit_signal(pid):
-    """The signal of which a process is exiting, or 0."""
+    """Returns the signal that is terminating a process, or 0."""
     try:
         with open(f"/proc/{pid}/stat", "rb") as f:
             return int(f.read().rpartition(b")")[2].split()[EXIT_STATUS_FIELD]) & 0x7F

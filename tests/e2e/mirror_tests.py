@@ -585,7 +585,7 @@ def test_mirror_of_two_clusters_in_one_database(env):
         if i == 0:
             pg.prepare(c.a1)
         enable(c, pg)
-    counts = [5, 25]  # With logs of one length, a position would fit both clusters.
+    counts = [5, 25]  # The logs differ in length, so that the two positions differ.
     for c, count in zip(clusters, counts):
         tokens(c.a1, count)
     ids = [c.a1.status()["cluster_id"] for c in clusters]

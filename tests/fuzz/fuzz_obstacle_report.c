@@ -1,4 +1,4 @@
-/* A serving node's reason why a connection cannot work: the finding of a probe, or the name of an SSH obstacle. */
+/* The input is a serving node's report of why a connection fails: an encoded probe_finding, or an ssh_obstacle name. */
 #include "fuzz/fuzz.h"
 
 #include "wire/messages/probe_msg.h"
@@ -13,7 +13,7 @@ static void read_finding(struct blob input)
     const struct probe_meaning *meaning = probe_meaning(finding.code);
     AUTO_BUF(text, PROBE_DETAIL_MAX);
     probe_describe(meaning, finding.account, &text);
-    /* The health checks remove the full stop. */
+    /* resource_checks_describe drops the last character, which must be a full stop. */
     CHECK(text.err == 0 && text.len > 0 && text.data[text.len - 1] == '.');
     fuzz_observe("%s: %s", meaning->reason, buf_cstr(&text));
 }

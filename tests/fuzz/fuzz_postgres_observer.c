@@ -47,7 +47,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 #define INT8_OID "\0\0\0\x14"
 #define FOUR_TIMES(text) text text text text
 
-/* This target reads a dialogue's byte of options as an empty piece. */
+/* The options must be 0. This target has none, and reads that first byte as an empty piece. */
 /* clang-format off */
 static const struct dialogue type_lists[] = {
     {"declared-types", 0, "types  20 0|prepare s", {CLIENT(POSTGRES, "Ps\0select $1, $2\0\0\2" INT8_OID "\0\0\0\0")}},
