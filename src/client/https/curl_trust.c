@@ -3,6 +3,10 @@
 #include "base/net/ca_store.h"
 
 #define SETOPT(curl, option, value) CHECK(curl_easy_setopt(curl, option, value) == CURLE_OK)
+#define PEM_BEGIN "-----BEGIN CERTIFICATE-----\n"
+#define PEM_END "-----END CERTIFICATE-----\n"
+#define PEM_COLUMNS 64
+#define CA_PEM_MAX ((size_t)1 << 20)
 
 void curl_trust_host(CURL *curl)
 {
@@ -30,6 +34,35 @@ int curl_trust_only(CURL *curl, struct blob pem, struct temp_file *ret_file, str
         SETOPT(curl, CURLOPT_CAPATH, NULL);
         SETOPT(curl, CURLOPT_SSL_OPTIONS, 0L); /* The native store would count in addition. */
     }
+    return rc;
+}
+
+static void write_pem(const char *ca, struct buf *out)
+{
+    while (*ca != '\0') {
+        buf_add_str(out, PEM_BEGIN);
+        for (size_t left = strcspn(ca, " "); left > 0;) {
+            const size_t len = left < PEM_COLUMNS ? left : PEM_COLUMNS;
+            buf_addf(out, "%.*s\n", (int)len, ca);
+            ca += len;
+            left -= len;
+        }
+        buf_add_str(out, PEM_END);
+        ca += strspn(ca, " ");
+    }
+}
+
+int curl_trust_line(CURL *curl, const char *ca, struct temp_file *ret_file, struct errmsg *em)
+{
+    struct buf pem;
+    curl_trust_host(curl);
+    if (ca == NULL || ca[0] == '\0') {
+        return 0;
+    }
+    buf_init(&pem, CA_PEM_MAX);
+    write_pem(ca, &pem);
+    const int rc = curl_trust_only(curl, buf_blob(&pem), ret_file, em);
+    buf_fini(&pem);
     return rc;
 }
 

@@ -12,6 +12,8 @@
 void curl_trust_host(CURL *curl);
 /* Trusts only the CAs in `pem` for the server. The caller removes the file after the transfer. Fails with -ERR_IO. */
 int curl_trust_only(CURL *curl, struct blob pem, struct temp_file *ret_file, struct errmsg *em);
+/* Trusts only the CAs in a text of provider_ca_read, or the host's CAs if `ca` is NULL or empty. Otherwise as curl_trust_only. */
+int curl_trust_line(CURL *curl, const char *ca, struct temp_file *ret_file, struct errmsg *em);
 /* Returns the cause of a failed transfer: a missing trust store, else `detail` unless it is empty, else libcurl's text for the code. The
  * result may point into `scratch`. */
 const char *curl_trust_explain(CURLcode code, const char *detail, struct errmsg *scratch);

@@ -2,11 +2,9 @@
 
 #include "client/https/curl_trust.h"
 #include "json/json.h"
-#include "client/https/https_proxy.h"
 #include "client/https/retry_after.h"
-#include "base/net/place.h"
 #include "base/text.h"
-#include "client/https/curl_nat64.h"
+#include "client/https/curl_route.h"
 #include "pki/id_token.h"
 #include "wire/mp.h"
 
@@ -31,43 +29,7 @@ static bool is_here(const char *url)
     return text_is_url_here(url, strlen(url));
 }
 
-struct exchange {
-    const struct provider *p;
-    char refused[ADDR_TEXT_MAX]; /* "": no address was */
-    struct addr own[OWN_ADDRESSES_MAX];
-    size_t own_count;
-};
-
-/* A provider names the addresses that it is asked at, and could name one that only this host may ask. */
-static curl_socket_t on_open(void *data, curlsocktype purpose, struct curl_sockaddr *to)
-{
-    struct exchange *x = data;
-    struct addr a = {.len = (socklen_t)to->addrlen};
-    (void)purpose;
-    memcpy(&a.ss, &to->addr, to->addrlen < sizeof a.ss ? to->addrlen : sizeof a.ss);
-    enum place place = place_of(&a, x->own, x->own_count);
-    if (place == PLACE_FORBIDDEN || (place == PLACE_HERE && !x->p->local_allowed)) {
-        addr_format(&a, x->refused);
-        return CURL_SOCKET_BAD;
-    }
-    return (curl_socket_t)curl_nat64_socket(to, NAT64_ORDINARY);
-}
-
-/* The host and port of a URL, for whoever asks which proxy leads there. */
-static void host_of(const char *url, char ret[HOSTPORT_MAX + 1])
-{
-    const char *at = strstr(url, "://");
-    at = at == NULL ? url : at + 3;
-    const int len = (int)strcspn(at, "/?");
-    const char *bracket = memchr(at, ']', (size_t)len);
-    const char *from = bracket == NULL ? at : bracket;
-    (void)snprintf(ret, HOSTPORT_MAX + 1, "%.*s%s", len, at,
-                   memchr(from, ':', (size_t)(at + len - from)) == NULL ? ":443" : "");
-}
-
 #define PEM_BEGIN "-----BEGIN CERTIFICATE-----\n"
-#define PEM_END "-----END CERTIFICATE-----\n"
-#define PEM_COLUMNS 64
 #define BASE64 "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/="
 
 bool provider_ca_read(const char *pem, struct buf *out)
@@ -87,73 +49,27 @@ bool provider_ca_read(const char *pem, struct buf *out)
     return out->len > 0 && out->err == 0;
 }
 
-static void write_pem(const char *ca, struct buf *out)
-{
-    while (*ca != '\0') {
-        buf_add_str(out, PEM_BEGIN);
-        for (size_t left = strcspn(ca, " "); left > 0;) {
-            const size_t len = left < PEM_COLUMNS ? left : PEM_COLUMNS;
-            buf_addf(out, "%.*s\n", (int)len, ca);
-            ca += len;
-            left -= len;
-        }
-        buf_add_str(out, PEM_END);
-        ca += strspn(ca, " ");
-    }
-}
-
-/* Without a CA of the provider, the host's CAs count. */
-static int put_ca(CURL *curl, const char *ca, struct temp_file *ret_file, struct errmsg *em)
-{
-    struct buf pem;
-    curl_trust_host(curl);
-    if (ca == NULL || ca[0] == '\0') {
-        return 0;
-    }
-    buf_init(&pem, (size_t)4 * PROVIDER_DOC_MAX);
-    write_pem(ca, &pem);
-    const int rc = curl_trust_only(curl, buf_blob(&pem), ret_file, em);
-    buf_fini(&pem);
-    return rc;
-}
-
 int provider_fetch(const struct provider *p, const char *url, struct provider_request options,
                    long *ret_status, struct buf *ret_doc, struct errmsg *em)
 {
-    char host[HOSTPORT_MAX + 1];
-    struct exchange x = {.p = p};
+    struct curl_route x = {.local_allowed = p->local_allowed, .direct = options.direct};
     struct buf text;
     CURL *curl = curl_easy_init();
     CHECK(curl != NULL);
     struct temp_file ca = {.path = NULL};
-    int rc = put_ca(curl, p->ca, &ca, em);
+    int rc = curl_trust_line(curl, p->ca, &ca, em);
     if (rc != 0) {
         curl_easy_cleanup(curl);
         return rc;
     }
     buf_init(&text, PROVIDER_DOC_MAX);
-    host_of(url, host);
-    struct https_proxy proxy;
-    https_proxy_find(host, &proxy);
-    if (options.direct) {
-        proxy.url[0] = '\0';
-    }
-    SETOPT(curl, CURLOPT_URL, url);
+    curl_route_set(curl, url, &x);
     SETOPT(curl, CURLOPT_PROTOCOLS_STR, is_here(url) ? "http" : "https");
     SETOPT(curl, CURLOPT_NOSIGNAL, 1L);
     SETOPT(curl, CURLOPT_TIMEOUT_MS, LIMIT_MS);
     SETOPT(curl, CURLOPT_WRITEFUNCTION, on_body);
     SETOPT(curl, CURLOPT_WRITEDATA, &text);
     SETOPT(curl, CURLOPT_USERAGENT, "rap");
-    SETOPT(curl, CURLOPT_PROXY, proxy.url);
-    SETOPT(curl, CURLOPT_NOPROXY, "");
-    if (proxy.url[0] == '\0') { /* else it is the proxy that connects there */
-        x.own_count = place_own_addresses(x.own);
-        SETOPT(curl, CURLOPT_OPENSOCKETFUNCTION, on_open);
-        SETOPT(curl, CURLOPT_OPENSOCKETDATA, &x);
-    } else {
-        curl_nat64_enable(curl, NAT64_ORDINARY);
-    }
     if (options.body != NULL) {
         SETOPT(curl, CURLOPT_POSTFIELDS, options.body);
     }
@@ -189,9 +105,9 @@ int provider_fetch(const struct provider *p, const char *url, struct provider_re
                        : "",
                    ca.path == NULL ? curl_trust_advice(code) : "");
     if (rc == -ERR_UNREACHABLE) {
-        https_proxy_add_note(&proxy, connect_status, em);
+        https_proxy_add_note(&x.proxy, connect_status, em);
     }
-    free(proxy.url);
+    free(x.proxy.url);
     if (rc == 0 && json_to_doc_lenient(buf_blob(&text), ret_doc, em) != 0) {
         rc = errmsg_set(em, -ERR_MALFORMED,
                         "%s returned HTTP %ld with a body that is not valid JSON", url,
