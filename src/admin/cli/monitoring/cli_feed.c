@@ -1,42 +1,9 @@
 /* `rap feed create`: turns the options that refer to this host into the fields of the method. */
 #include "admin/cli/cli_util.h"
-#include "base/text_file.h"
+#include "admin/cli/ca_option.h"
 #include "client/https/webhook_url.h"
-#include "client/oidc/provider.h"
 #include "wire/http/feed_options.h"
 #include "wire/nouns/feed.h"
-
-#define PEM_FILE_MAX ((size_t)1 << 20)
-
-/* Replaces or adds an option. The value must stay valid until the command ends. */
-static int override_option(struct cli *c, const char *name, const char *value)
-{
-    const struct cli_opt *opt = cli_find_opt(c->cmd, name, strlen(name));
-    size_t i = 0;
-    while (i < c->given_count && c->given[i].opt != opt) {
-        i++;
-    }
-    if (i == CLI_GIVEN_MAX) {
-        return cli_usage(c, NULL, "too many options");
-    }
-    c->given[i] = (struct cli_given){.opt = opt, .value = value};
-    c->given_count += i == c->given_count;
-    return CLI_OK;
-}
-
-static int read_ca(struct cli *c, const char *file, struct buf *out)
-{
-    struct errmsg em = ERRMSG_INIT;
-    struct buf pem;
-    int rc = text_file_read(file, PEM_FILE_MAX, &pem, &em);
-    if (rc == 0 && !provider_ca_read(buf_cstr(&pem), out)) {
-        rc = errmsg_set(&em, -ERR_INVALID,
-                        "%s must contain PEM certificates of at most %d bytes in all", file,
-                        FEED_CA_MAX_BYTES);
-    }
-    buf_fini(&pem);
-    return rc == 0 ? override_option(c, "ca", buf_cstr(out)) : cli_fail(c, rc, NULL, "%s", em.text);
-}
 
 static struct blob option_text(struct cli *c, const char *name)
 {
@@ -63,9 +30,9 @@ int cli_run_feed_create(struct cli *c)
                  webhook_format_names[format]);
     }
     AUTO_BUF(ca, FEED_CA_MAX_BYTES);
-    int rc = cli_get(c, "ca") == NULL ? CLI_OK : read_ca(c, cli_get(c, "ca"), &ca);
+    int rc = cli_read_ca_option(c, "ca", &ca);
     if (rc == CLI_OK && url.loopback && cli_get(c, "allow-local") == NULL) {
-        rc = override_option(c, "allow-local", "on");
+        rc = cli_override_option(c, "allow-local", "on");
     }
     if (rc != CLI_OK) {
         return rc;
