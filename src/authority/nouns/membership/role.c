@@ -158,6 +158,25 @@ static int find_desktop_role(struct fsm_ctx *x, const struct role_assign *b, con
     return fsm_one_text(st, ret_id, UUID_TEXT_MAX);
 }
 
+int fsm_role_give(struct fsm_ctx *x, const struct role_assign *b, const struct fsm_node *n)
+{
+    char id[UUID_TEXT_MAX];
+    const bool restricted = x->v->level >= LEVEL_30 && b->organization_id.len > 0;
+    int rc;
+    if ((rc = role_checks(x, b, n)) != 0 ||
+        (rc = fsm_role_insert(x, fsm_id(&b->assignment_id, id), n->id, b->role, b->organization_id,
+                              restricted ? blob_str(ROLE_POLICY_RESTRICTED) : b->policy)) != 0 ||
+        (rc = fsm_node_config(x, n->id)) != 0 || (rc = fsm_peers_changed(x, n->id)) != 0) {
+        return rc;
+    }
+    note_relay(x, b->role);
+    if ((rc = fsm_role_audit(x, "role_assigned", n->id, b->role, b->organization_id)) != 0 ||
+        (rc = fsm_role_hold_if_unverified(x, id, b->role)) != 0) {
+        return rc;
+    }
+    return fsm_desktop_role_sync(x, n->id);
+}
+
 COMMAND(role_assign, IN_CLUSTER, WIDENS, .judge = judge_assign,
         .asked = {ASKED(role_assign, role, assign, FRESH(assignment_id),
                         NAMED(node_id, "node", nodes), TEXT(role, "role"),
@@ -182,28 +201,8 @@ int fsm_role_assign(struct fsm_ctx *x, const struct role_assign *b)
         return fsm_doc_put(x, FSM_SQL_ROLE_30 " WHERE a.id = ?", id);
     }
     if (rc == 0) {
-        rc = role_checks(x, b, &n);
-    }
-    if (rc == 0) {
-        const bool restricted = x->v->level >= LEVEL_30 && b->organization_id.len > 0;
-        rc = fsm_role_insert(x, fsm_id(&b->assignment_id, id), n.id, b->role, b->organization_id,
-                             restricted ? blob_str(ROLE_POLICY_RESTRICTED) : b->policy);
-    }
-    if (rc == 0) {
-        rc = fsm_node_config(x, n.id);
-    }
-    if (rc == 0) {
-        rc = fsm_peers_changed(x, n.id);
-    }
-    if (rc == 0) {
-        note_relay(x, b->role);
-        rc = fsm_role_audit(x, "role_assigned", n.id, b->role, b->organization_id);
-    }
-    if (rc == 0) {
-        rc = fsm_role_hold_if_unverified(x, id, b->role);
-    }
-    if (rc == 0) {
-        rc = fsm_desktop_role_sync(x, n.id);
+        (void)fsm_id(&b->assignment_id, id);
+        rc = fsm_role_give(x, b, &n);
     }
     return rc != 0 ? rc
                    : fsm_doc_put(x,

@@ -18,6 +18,8 @@ int fsm_role_audit(struct fsm_ctx *x, const char *event, const char *node_id, st
                    struct blob organization);
 int fsm_role_insert(struct fsm_ctx *x, const char *id, const char *node_id, struct blob role,
                     struct blob organization, struct blob policy);
+/* Checks and makes an assignment, but writes no result. */
+int fsm_role_give(struct fsm_ctx *x, const struct role_assign *b, const struct fsm_node *n);
 bool node_has_role(struct db *db, const char *node_id, const char *role);
 /* As node_has_role, but the node's membership must be active, too. */
 bool member_has_role(struct db *db, const char *node_id, const char *role);
