@@ -109,32 +109,30 @@ bool jwk_put_pem(const char *x, const char *y, struct buf *out)
 }
 
 /* HMAC with a counter, until the result is a valid scalar. Changing this changes the key of every node. */
-static BIGNUM *derive_secret(const struct pki_key *node_key, const EC_GROUP *group)
+static BIGNUM *derive_secret(const uint8_t seed[PKI_KEY_BYTES], const EC_GROUP *group)
 {
-    uint8_t seed[PKI_KEY_BYTES], candidate[PKI_HASH_BYTES];
+    uint8_t candidate[PKI_HASH_BYTES];
     char label[JSON_MAX];
     BIGNUM *secret = BN_secure_new();
     unsigned counter = 0;
     CHECK(secret != NULL);
     BN_set_flags(secret, BN_FLG_CONSTTIME);
-    pki_key_seed(node_key, seed);
     do {
         (void)snprintf(label, sizeof label, "rap-jwt-es256 %u", counter++);
-        pki_hmac_sha256(blob_of(seed, sizeof seed), blob_str(label), candidate);
+        pki_hmac_sha256(blob_of(seed, PKI_KEY_BYTES), blob_str(label), candidate);
         CHECK(BN_bin2bn(candidate, sizeof candidate, secret) != NULL);
     } while (BN_is_zero(secret) || BN_cmp(secret, EC_GROUP_get0_order(group)) >= 0);
-    pki_wipe(seed, sizeof seed);
     pki_wipe(candidate, sizeof candidate);
     return secret;
 }
 
-struct jwt_signer *jwt_signer_new(const struct pki_key *node_key)
+struct jwt_signer *jwt_signer_of_seed(const uint8_t seed[PKI_KEY_BYTES])
 {
     uint8_t bytes[POINT_BYTES];
     struct jwt_signer *s = xcalloc(1, sizeof *s);
     EC_GROUP *group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
     CHECK(group != NULL);
-    BIGNUM *secret = derive_secret(node_key, group);
+    BIGNUM *secret = derive_secret(seed, group);
     EC_POINT *point = EC_POINT_new(group);
     CHECK(point != NULL && EC_POINT_mul(group, point, secret, NULL, NULL, NULL) == 1);
     CHECK(EC_POINT_point2oct(group, point, POINT_CONVERSION_UNCOMPRESSED, bytes, sizeof bytes,
@@ -147,6 +145,28 @@ struct jwt_signer *jwt_signer_new(const struct pki_key *node_key)
     BN_clear_free(secret);
     EC_GROUP_free(group);
     return s;
+}
+
+struct jwt_signer *jwt_signer_new(const struct pki_key *node_key)
+{
+    uint8_t seed[PKI_KEY_BYTES];
+    pki_key_seed(node_key, seed);
+    struct jwt_signer *s = jwt_signer_of_seed(seed);
+    pki_wipe(seed, sizeof seed);
+    return s;
+}
+
+void jwt_acme_account_seed(const struct pki_key *node_key, uint8_t ret[PKI_KEY_BYTES])
+{
+    uint8_t seed[PKI_KEY_BYTES];
+    pki_key_seed(node_key, seed);
+    pki_hmac_sha256(blob_of(seed, sizeof seed), blob_str("rap-acme-account"), ret);
+    pki_wipe(seed, sizeof seed);
+}
+
+const struct jwk *jwt_signer_jwk(const struct jwt_signer *s)
+{
+    return &s->jwk;
 }
 
 void jwt_signer_free(struct jwt_signer *s)
@@ -177,6 +197,13 @@ static void sign(EVP_PKEY *key, struct blob input, uint8_t ret[COORDINATES_BYTES
     CHECK(BN_bn2binpad(ECDSA_SIG_get0_s(signature), ret + COORDINATE_BYTES, COORDINATE_BYTES) > 0);
     ECDSA_SIG_free(signature);
     EVP_MD_CTX_free(ctx);
+}
+
+void jws_sign(const struct jwt_signer *s, struct blob input, struct buf *out)
+{
+    uint8_t signature[COORDINATES_BYTES];
+    sign(s->key, input, signature);
+    b64url_encode(blob_of(signature, sizeof signature), out);
 }
 
 void jwt_sign(const struct jwt_signer *s, struct blob claims, struct buf *out)

@@ -22,6 +22,12 @@ bool jwk_put_pem(const char *x, const char *y, struct buf *out);
 struct jwt_signer;
 /* The signing key is derived from the node's key, so it needs no file and lasts as long as the node's identity. */
 struct jwt_signer *jwt_signer_new(const struct pki_key *node_key);
+/* The seed of the node's ACME account key. It discloses nothing about the node's key. */
+void jwt_acme_account_seed(const struct pki_key *node_key, uint8_t ret[PKI_KEY_BYTES]);
+struct jwt_signer *jwt_signer_of_seed(const uint8_t seed[PKI_KEY_BYTES]);
+const struct jwk *jwt_signer_jwk(const struct jwt_signer *s);
+/* Appends the signature of a JWS signing input (RFC 7515) in base64url. */
+void jws_sign(const struct jwt_signer *s, struct blob input, struct buf *out);
 void jwt_signer_free(struct jwt_signer *s); /* NULL-safe */
 const char *jwt_signer_public_key(const struct jwt_signer *s);
 /* Appends a token with these claims, which are a JSON object. */
