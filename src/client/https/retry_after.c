@@ -4,15 +4,13 @@
 
 #include "base/clock.h"
 
-#define RETRY_AFTER_MAX_S (RETRY_AFTER_MAX_MS / 1000)
-
 /* Returns -1 unless the value is a number. The RFC has no fractions, but some rate limiters send them. They are rounded up. */
 static int64_t parse_delay_s(const char *value)
 {
     const char *p = value;
     int64_t seconds = 0;
     for (; *p >= '0' && *p <= '9'; p++) {
-        seconds = seconds > RETRY_AFTER_MAX_S ? seconds : seconds * 10 + (*p - '0');
+        seconds = seconds > UINT32_MAX ? seconds : seconds * 10 + (*p - '0');
     }
     if (p != value && *p == '.') {
         const size_t digits = strspn(++p, "0123456789");
@@ -28,7 +26,8 @@ static int64_t parse_http_date_s(const char *text)
     return text == NULL || strchr(text, ':') == NULL ? -1 : (int64_t)curl_getdate(text, NULL);
 }
 
-uint32_t retry_after_parse(const char *value, const char *date, int64_t now_ms)
+uint32_t retry_after_parse_up_to(const char *value, const char *date, int64_t now_ms,
+                                 uint32_t max_ms)
 {
     int64_t seconds = parse_delay_s(value);
     if (seconds < 0) {
@@ -39,7 +38,12 @@ uint32_t retry_after_parse(const char *value, const char *date, int64_t now_ms)
     if (seconds <= 0) {
         return 0;
     }
-    return seconds > RETRY_AFTER_MAX_S ? RETRY_AFTER_MAX_MS : (uint32_t)seconds * 1000;
+    return seconds > max_ms / 1000 ? max_ms : (uint32_t)seconds * 1000;
+}
+
+uint32_t retry_after_parse(const char *value, const char *date, int64_t now_ms)
+{
+    return retry_after_parse_up_to(value, date, now_ms, RETRY_AFTER_MAX_MS);
 }
 
 /* The result is a copy, because libcurl reuses its buffer for the next header. NULL: the header is absent. */

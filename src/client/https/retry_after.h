@@ -17,6 +17,9 @@ uint32_t retry_after_ms(CURL *curl);
  * that the two clocks need not agree. If `date` is NULL or malformed, `now_ms` applies. Returns 0 for a malformed or negative value and
  * for a date in the past. */
 uint32_t retry_after_parse(const char *value, const char *date, int64_t now_ms);
+/* The same with another limit than RETRY_AFTER_MAX_MS. */
+uint32_t retry_after_parse_up_to(const char *value, const char *date, int64_t now_ms,
+                                 uint32_t max_ms);
 
 /* Appends the delay to the cause of a failure, unless it is 0. */
 void retry_after_add_note(uint32_t delay_ms, struct errmsg *em);
