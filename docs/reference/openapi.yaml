@@ -131,6 +131,11 @@ components:
     capability: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/capability'}}}}
+    https_certificate_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {type: object, required: [items, next_cursor],
+      properties: {items: {type: array, items: {$ref: '#/components/schemas/https_certificate'}},
+      next_cursor: {type: [string, 'null']}, total: {$ref: '#/components/schemas/total'}}}}}}
     group_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
@@ -835,16 +840,18 @@ components:
       since when there are too few"}, ingress_url: {type: [string, 'null'], description: "The URL of the web console
       at an open web ingress; absent if there is none"}, ingress: {type: [array, 'null'], items: {type: string},
       description: "One entry per web ingress node: \"NODE: open\", or what the node lacks to serve browsers"},
-      security_warnings: {type: [array, 'null'], items: {type: object}, description: "kind, detail and next of each
-      unsafe setting of the authorities, and of each alert about keyless SSH"}, gate: {type: [string, 'null'],
-      description: "on if nodes drop first UDP packets that lack a tag under the gate key, or off"},
-      gate_key_id: {type: [string, 'null'], description: "Identifies the current gate key, and does not disclose it"},
-      gate_rotating: {type: [boolean, 'null'], description: "Whether nodes still accept the previous gate key"},
-      gate_waiting_count: {type: [integer, 'null'], description: "The number of nodes, client devices and join tokens
-      that may lack the current gate key"}, gate_waiting: {type: [array, 'null'], items: {type: string}, description:
-      "The first 100 of them"}, health: {type: [string, 'null'], description: "healthy, degraded, partitioned or
-      no_quorum"}, reasons: {type: [array, 'null'], items: {type: string}, description: "The reasons that the cluster
-      is not healthy, one sentence each"}}}
+      acme: {type: [object, 'null'], description: "name, directory, email, private_ca, and accepted_by and accepted_at
+      of the CA's terms; null while ACME is off"}, security_warnings: {type: [array, 'null'], items: {type: object},
+      description: "kind, detail and next of each unsafe setting of the authorities, and of each alert about keyless
+      SSH"}, gate: {type: [string, 'null'], description: "on if nodes drop first UDP packets that lack a tag under the
+      gate key, or off"}, gate_key_id: {type: [string, 'null'], description: "Identifies the current gate key, and
+      does not disclose it"}, gate_rotating: {type: [boolean, 'null'], description: "Whether nodes still accept the
+      previous gate key"}, gate_waiting_count: {type: [integer, 'null'], description: "The number of nodes, client
+      devices and join tokens that may lack the current gate key"},
+      gate_waiting: {type: [array, 'null'], items: {type: string}, description: "The first 100 of them"},
+      health: {type: [string, 'null'], description: "healthy, degraded, partitioned or no_quorum"},
+      reasons: {type: [array, 'null'], items: {type: string}, description: "The reasons that the cluster is not
+      healthy, one sentence each"}}}
     cluster_summary: {type: object, properties: {cluster: {type: [object, 'null'], description: "The response of GET
       /v1/cluster"}, live: {type: [boolean, 'null'], description: "Whether the leader supplied the load and the
       observed state of roles and workloads"}, voters: {type: [array, 'null'], items: {type: object}, description: "name,
@@ -876,6 +883,11 @@ components:
     local_admin: {type: object, properties: {local_admin: {type: [string, 'null']},
       codes_ended: {type: [integer, 'null'], description: "The number of unused invite codes that became invalid"}}}
     capability: {type: object, properties: {capability: {type: [string, 'null']}, automatic: {type: [boolean, 'null']}}}
+    https_certificate: {type: object, properties: {node_name: {type: [string, 'null']}, name: {type: [string, 'null']},
+      state: {type: string}, expires_at: {type: [string, 'null'], format: date-time},
+      retry_at: {type: [string, 'null'], format: date-time}, problem: {type: [string, 'null']},
+      id: {type: [string, 'null']}, node_id: {type: [string, 'null']}, label: {type: [string, 'null'], description: "The
+      first label of a web application's name; null for the web console"}}}
     group: {type: object, properties: {name: {type: [string, 'null']}, parent_name: {type: [string, 'null']},
       kind: {type: [string, 'null']}, nodes_count: {type: [integer, 'null']}, id: {type: [string, 'null']},
       cluster_id: {type: [string, 'null']}, parent_group_id: {type: [string, 'null']},
@@ -1936,9 +1948,13 @@ paths:
       minimum: 0, description: "Size limit of one session recording in MiB (default: 2048)"}, recording_storage_mib: {type: integer,
       minimum: 0, description: "Size limit of all session recordings on an authority in MiB (default: 4096)"},
       unix_uids: {type: string, description: "Range of UIDs for new personal Unix accounts (default: 70000-99999)"},
-      gate: {type: string, enum: ["on", "off", "rotate"], description: "With on, nodes answer UDP handshakes only from
-      hosts with the current gate key; rotate replaces that key"}, force: {type: boolean, description: "With --gate
-      on, lock out the nodes, client devices and join tokens that lack the key"}}}}}},
+      acme: {type: string, description: "Get HTTPS certificates for this DNS name and the web applications, and accept
+      the CA's terms; or off"}, acme_directory: {type: string, description: "With --acme, the directory of the ACME
+      server (default: letsencrypt)"}, acme_ca: {type: string, description: "With --acme, the root certificate of a
+      private ACME server, or none"}, acme_email: {type: string, description: "With --acme, the contact of new
+      accounts at the CA, or none"}, gate: {type: string, enum: ["on", "off", "rotate"], description: "With on, nodes
+      answer UDP handshakes only from hosts with the current gate key; rotate replaces that key"}, force: {type: boolean,
+      description: "With --gate on, lock out the nodes, client devices and join tokens that lack the key"}}}}}},
       responses: {'200': {$ref: '#/components/responses/cluster'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/summary:
@@ -1982,6 +1998,13 @@ paths:
       required: [capability], properties: {capability: {type: string}, manual: {type: boolean, description: "Turn this
       off, so that each node needs `rap node verify`"}}}}}},
       responses: {'200': {$ref: '#/components/responses/capability'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/cluster/certificates:
+    get: {operationId: cluster.certificates, tags: [cluster], x-right: auditor, summary: "List the HTTPS certificates
+      that ingress nodes get by ACME", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/https_certificate_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/groups:
     get: {operationId: group.list, tags: [group], x-right: auditor, summary: "List node groups",

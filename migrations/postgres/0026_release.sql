@@ -50,7 +50,6 @@ ALTER TABLE rap.clusters ADD COLUMN "gate_enforced" bigint;
 ALTER TABLE rap.nodes ADD COLUMN "gate_key_id" text;
 ALTER TABLE rap.admin_devices ADD COLUMN "approver_device_id" text;
 ALTER TABLE rap.admin_devices ADD COLUMN "approval_proof" text;
--- missing in migrations/postgres: append this as its next file
 ALTER TABLE rap.access_sessions ADD COLUMN "recording_bytes" bigint;
 ALTER TABLE rap.access_sessions ADD COLUMN "recording_deleted_at" bigint;
 ALTER TABLE rap.access_sessions ADD COLUMN "recording_deleted_by" text;
@@ -137,3 +136,34 @@ CREATE TABLE rap.host_accounts (
     PRIMARY KEY ("cluster_id", "node_id", "uid")
 );
 SELECT rap.protect('host_accounts');
+CREATE TABLE rap.acme_budgets (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "directory" text COLLATE "C" NOT NULL,
+    "subject" text COLLATE "C" NOT NULL,
+    "ready_at" bigint,
+    "full_at" bigint,
+    PRIMARY KEY ("cluster_id", "directory", "subject")
+);
+SELECT rap.protect('acme_budgets');
+CREATE TABLE rap.acme_certificates (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "label" text COLLATE "C" NOT NULL,
+    "node_id" text COLLATE "C" NOT NULL,
+    "name" text,
+    "valid_from" bigint,
+    "expires_at" bigint,
+    "attempt_id" text,
+    "thumbprint" text,
+    "attempted_at" bigint,
+    "attempts" bigint,
+    "retry_at" bigint,
+    "error" text,
+    PRIMARY KEY ("cluster_id", "label", "node_id")
+);
+SELECT rap.protect('acme_certificates');
+ALTER TABLE rap.clusters ADD COLUMN "acme_name" text;
+ALTER TABLE rap.clusters ADD COLUMN "acme_directory" text;
+ALTER TABLE rap.clusters ADD COLUMN "acme_ca" text;
+ALTER TABLE rap.clusters ADD COLUMN "acme_email" text;
+ALTER TABLE rap.clusters ADD COLUMN "acme_accepted_by" text;
+ALTER TABLE rap.clusters ADD COLUMN "acme_accepted_at" bigint;

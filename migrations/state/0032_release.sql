@@ -191,3 +191,38 @@ CREATE TABLE host_accounts (
     has_sudo INTEGER NOT NULL,
     PRIMARY KEY (node_id, uid)
 ) STRICT, WITHOUT ROWID;
+
+-- HTTPS certificates by ACME (nouns/network/acme.h).
+ALTER TABLE clusters ADD COLUMN acme_name TEXT; -- NULL: off
+ALTER TABLE clusters ADD COLUMN acme_directory TEXT;
+ALTER TABLE clusters ADD COLUMN acme_ca TEXT;
+ALTER TABLE clusters ADD COLUMN acme_email TEXT;
+ALTER TABLE clusters ADD COLUMN acme_accepted_by TEXT;
+ALTER TABLE clusters ADD COLUMN acme_accepted_at INTEGER;
+CREATE INDEX organization_resources_of_browsers ON organization_resources (id)
+    WHERE protocol IN ('http', 'https', 'prometheus', 'grafana', 'elasticsearch');
+CREATE TABLE acme_certificates (
+    label TEXT NOT NULL, -- '': the web console
+    node_id TEXT NOT NULL,
+    cluster_id TEXT NOT NULL,
+    name TEXT NOT NULL,
+    valid_from INTEGER,
+    expires_at INTEGER,   -- NULL: the node has no certificate
+    attempt_id TEXT,      -- this and the thumbprint are set while the claim is open
+    thumbprint TEXT,
+    attempted_at INTEGER,
+    attempts INTEGER NOT NULL, -- since the last certificate
+    retry_at INTEGER NOT NULL,
+    error TEXT,
+    PRIMARY KEY (label, node_id)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX acme_certificates_by_node ON acme_certificates (node_id);
+-- Token buckets. A bucket without a row is full.
+CREATE TABLE acme_budgets (
+    directory TEXT NOT NULL,
+    subject TEXT NOT NULL, -- such as 'name wiki.rap.example.com'
+    cluster_id TEXT NOT NULL,
+    ready_at INTEGER NOT NULL, -- it has a token from then on
+    full_at INTEGER NOT NULL,
+    PRIMARY KEY (directory, subject)
+) STRICT, WITHOUT ROWID;

@@ -27,6 +27,7 @@
 #include "wire/gate_key.h"
 #include "wire/limits.h"
 #include "wire/msg.h"
+#include "wire/nouns/acme.h"
 #include "wire/messages/account_msg.h"
 #include "wire/messages/health_msg.h"
 #include "wire/messages/recording_share.h"
@@ -111,6 +112,7 @@ MSG_DECLARE(clock_answer, CLOCK_ANSWER_FIELDS)
     X(T, 24, STR, keyless_ssh, 15, 0) /* as in wire/nouns/node.h */ \
     X(T, 25, STR, personal_accounts, 15, 0) /* on, off or helper_down; absent if the host has never opted in */ \
     X(T, 26, BIN, account_status, ACCOUNT_STATUS_MAX, 0) /* the helper's last one */ \
+    X(T, 27, BIN, acme, ACME_STEP_MAX_BYTES, 0) /* acme_step */ \
     X(T, 40, BIN, load, LOAD_REPORT_MAX, 0) /* load_report */ \
     X(T, 50, LIST, services, SERVICE_SAMPLES_MAX, 0) /* of bin: service_sample (wire/messages/health_msg.h) */ \
     X(T, 51, LIST, checks, RESOURCE_CHECKS_MAX, 0) /* of bin: check_sample */ \
@@ -242,6 +244,7 @@ MSG_DECLARE(op_request, OP_REQUEST_FIELDS)
     X(T, 54, BIN, wireguard, WIREGUARD_CONFIG_MAX_BYTES, 0) /* config_wireguard, for a gateway */ \
     X(T, 55, LIST, probes, CONFIG_PROBES_MAX, 0) /* of bin: config_probe (wire/messages/health_msg.h) */ \
     X(T, 56, LIST, accounts, CONFIG_ACCOUNTS_MAX, 0) /* of bin: config_account (wire/messages/account_msg.h) */ \
+    X(T, 57, BIN, acme, CONFIG_MAX_BYTES, 0)   /* config_acme (wire/acme_msg.h), for an ingress node */ \
     X(T, 64, LIST, relays, RELAYS_MAX, 0)      /* of bin: config_relay */   \
     X(T, 72, I64, leaf_life_ms, 0, 0)          /* of an authority's own certificate; 0: the default */ \
     X(T, 73, LIST, disabled_keys, 20000, 0)    /* of bin 32: members that are disabled */ \

@@ -2,6 +2,7 @@
  * the rows includes wire/method_rows.h. */
 #include "wire/nouns/status.h"
 #include "wire/nouns/cluster.h"
+#include "wire/nouns/acme.h"
 #include "wire/nouns/group.h"
 #include "wire/nouns/organization.h"
 #include "wire/nouns/membership.h"

@@ -195,6 +195,7 @@ uint64_t audit_rows(uint64_t kind, int rc)
         case CMD_GATE_STEP:
         case CMD_USER_RENUMBER:
         case CMD_HOST_ACCOUNT_REPORT:
+        case CMD_ACME_STEP:
             return 0;
     }
     return 0;

@@ -217,7 +217,7 @@ static void test_lists_reach_from_the_state_into_files(void **state)
 static void test_a_start_gives_back_what_old_events_took(void **state)
 {
     struct fsm_world *w = *state;
-    enum { PARTS = 6 };
+    enum { PARTS = 7 };
     struct errmsg em = ERRMSG_INIT;
     struct buf before, after;
     struct fsm *other;

@@ -207,11 +207,12 @@ static void rename_state(const char *key, struct buf *cell)
 
 static const char *state_colour(const char *state)
 {
-    static const char *const good[] = {"healthy", "active", "voter",  "approved",
-                                       "ready",   "yes",    "covered"};
-    static const char *const bad[] = {"gap", "revoked", "unhealthy", "rejected", "expired",
-                                      "no",  "offline", "critical",  "no quorum"};
-    static const char *const wait[] = {"pending", "joining", "standby", "degraded", "warning"};
+    static const char *const good[] = {"healthy", "active", "voter",   "approved",
+                                       "ready",   "yes",    "covered", "valid"};
+    static const char *const bad[] = {"gap", "revoked", "unhealthy", "rejected",  "expired",
+                                      "no",  "offline", "critical",  "no quorum", "failed"};
+    static const char *const wait[] = {"expiring", "pending",  "joining",
+                                       "standby",  "degraded", "warning"};
     for (size_t i = 0; i < ARRAY_SIZE(good); i++) {
         if (strcmp(state, good[i]) == 0) {
             return "\033[32m";

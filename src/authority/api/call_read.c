@@ -8,6 +8,7 @@
 #include "authority/nouns/membership/sole_provider.h"
 #include "authority/nouns/operations/cluster_health.h"
 #include "authority/nouns/membership/gate_settings.h"
+#include "authority/nouns/network/acme.h"
 #include "authority/nouns/operations/security_warnings.h"
 #include "authority/nouns/policy/policy.h"
 #include "authority/node_api/serve.h"
@@ -133,6 +134,7 @@ static void put_cluster(const struct pending_call *pc, struct mp_writer *w, stru
     live.quorum = s.quorum;
     put_quorum(a, &s, w, d);
     gate_settings_put(a->fsm, authority_now_ms(a), w, d);
+    acme_settings_put(a->fsm, w, d);
     mp_doc_key(w, d, "security_warnings");
     security_warnings_put(a->fsm, s.quorum ? s.voters : 0, authority_now_ms(a), w);
     if (pc->seen.len > 0 || s.role == CORE_LEADER) {

@@ -115,6 +115,7 @@ static const struct op {
     {"node.health", OP_BY_LEADER, NULL, CMD_NODE_HEALTH},
     {"gate.step", OP_BY_LEADER, NULL, CMD_GATE_STEP},
     {"host_account.report", OP_BY_LEADER, NULL, CMD_HOST_ACCOUNT_REPORT},
+    {"acme.step", OP_BY_LEADER, NULL, CMD_ACME_STEP},
     {"authority.renewed", OP_BY_SELF, NULL, CMD_CERT_RENEW},
     {"authority.commit", OP_BY_LEADER, NULL, CMD_AUTHORITY_ADD},
     {"authority.status", OP_BY_LEADER, NULL, CMD_AUTHORITY_STATUS},

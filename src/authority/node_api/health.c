@@ -217,6 +217,7 @@ void health_seen(struct authority *a, const struct heartbeat *hb)
         service_report_store(&n->services, hb);
         resource_faults_review(a, n);
         take_host_accounts(a, n, hb);
+        acme_report_take(a, hb);
         release_seen_take(&n->release, hb);
         load_seen_store(&n->load, hb, n->seen_mono_ms);
         n->observed_ms = time_clamp_ms(hb->sent_at_ms);

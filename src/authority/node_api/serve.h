@@ -310,5 +310,7 @@ void heartbeat_answer(struct authority *a, struct fabric_request *rq, const stru
                       const struct heartbeat *hb);
 /* gate_reports.c: for the heartbeats of hosts and of client devices. */
 void gate_report_take(struct authority *a, const struct heartbeat *hb);
+/* acme_reports.c */
+void acme_report_take(struct authority *a, const struct heartbeat *hb);
 
 #endif

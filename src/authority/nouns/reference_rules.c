@@ -367,6 +367,7 @@ const struct reference reference_rules[] = {
     RULE(NODE, "mesh_routes", "to_node_id", DELETE, DELETE, ),
     RULE(NODE, "node_role_assignments", "node_id", DELETE, KEEP, ),
     RULE(NODE, "host_accounts", "node_id", DELETE, KEEP, .since = LEVEL_PERSONAL_ACCOUNTS),
+    RULE(NODE, "acme_certificates", "node_id", DELETE, DELETE, .since = LEVEL_ACME),
     RULE(NODE, "node_capabilities", "node_id", DELETE, KEEP, ),
     RULE(NODE, "node_latest_state", "node_id", DELETE, KEEP, ),
     RULE(NODE, "node_identities", "node_id", DELETE, KEEP, ),
@@ -462,6 +463,8 @@ const struct reference reference_rules[] = {
 
     /* The author of a change. What an administrator created belongs to the cluster and outlives that administrator. */
     KEPT(OTHER, NULL, "actor_id", ),
+    KEPT(OTHER, "acme_certificates", "attempt_id", .since = LEVEL_ACME),
+    KEPT(OTHER, NULL, "acme_accepted_by", .since = LEVEL_ACME),
     KEPT(OTHER, NULL, "applied_by", ),
     KEPT(OTHER, NULL, "approved_by", ),
     KEPT(OTHER, NULL, "approved_by_user_id", ),

@@ -45,7 +45,7 @@ bool divergence_is_note(struct blob kind)
         CMD_TERM_START,       CMD_LEVEL_RAISE,        CMD_NODE_HEALTH,         CMD_HEARTBEAT_LOG,
         CMD_MESH_LOG,         CMD_JOIN_EXPIRE,        CMD_PARTITION_SEEN,      CMD_CERT_ALARM,
         CMD_AUTHORITY_STATUS, CMD_AUTHORITY_SET_NEXT, CMD_ALERT_SET,           CMD_ALERT_OVER,
-        CMD_ALERT_TELL,       CMD_GATE_STEP,          CMD_HOST_ACCOUNT_REPORT,
+        CMD_ALERT_TELL,       CMD_GATE_STEP,          CMD_HOST_ACCOUNT_REPORT, CMD_ACME_STEP,
     };
     bool is = false;
     for (size_t i = 0; i < ARRAY_SIZE(notes); i++) {

@@ -22,6 +22,7 @@ ANSWER(cluster, KEYS(TEXT, "id name slug status region root_id metadata") KEYS(T
        KEYS(DOC, "quorum", "The number of authorities in contact, the number needed, and since when there are too few")
        KEYS(TEXT, "ingress_url", "The URL of the web console at an open web ingress; absent if there is none")
        KEYS(LIST, "ingress", "One entry per web ingress node: \"NODE: open\", or what the node lacks to serve browsers")
+       KEYS(DOC, "acme", "name, directory, email, private_ca, and accepted_by and accepted_at of the CA's terms; null while ACME is off")
        KEYS(DOCS, "security_warnings", "kind, detail and next of each unsafe setting of the authorities, and of each alert about keyless SSH")
        KEYS(TEXT, "gate", "on if nodes drop first UDP packets that lack a tag under the gate key, or off")
        KEYS(TEXT, "gate_key_id", "Identifies the current gate key, and does not disclose it")
@@ -89,6 +90,11 @@ CHANGE(cluster, update, CLUSTER_UPDATE, CLUSTER_ADMIN, "PATCH", "/v1/cluster", 2
         NUMBER("recording_size_mib", "N", "Size limit of one session recording in MiB (default: 2048)"),
         NUMBER("recording_storage_mib", "N", "Size limit of all session recordings on an authority in MiB (default: 4096)"),
         OPTION("unix_uids", "A-B", "Range of UIDs for new personal Unix accounts (default: 70000-99999)"),
+        OPTION("acme", "NAME",
+               "Get HTTPS certificates for this DNS name and the web applications, and accept the CA's terms; or off"),
+        OPTION("acme_directory", "URL", "With --acme, the directory of the ACME server (default: letsencrypt)"),
+        OPTION("acme_ca", "FILE", "With --acme, the root certificate of a private ACME server, or none"),
+        OPTION("acme_email", "ADDRESS", "With --acme, the contact of new accounts at the CA, or none"),
         OPTION("gate", "on|off|rotate",
                "With on, nodes answer UDP handshakes only from hosts with the current gate key; rotate replaces that key"),
         FLAG("force", "With --gate on, lock out the nodes, client devices and join tokens that lack the key")},
@@ -127,6 +133,7 @@ EVENTS("certificate_issued", "clock_set_back", "cluster_admin_restored", "cluste
 #include "wire/gate_key.h"
 #include "wire/limits.h"
 #include "wire/msg.h"
+#include "wire/nouns/acme.h"
 
 /* Entry 2 of every log, written by `rap init`: the cluster, its root, the first authority. */
 #define CLUSTER_INIT_FIELDS(X, T)                                  \
@@ -158,7 +165,12 @@ MSG_DECLARE(cluster_init, CLUSTER_INIT_FIELDS)
     X(T, 23, STR, gate, 16, MSG_SINCE(LEVEL_GATE)) /* on, off, rotate */ \
     X(T, 24, FLAG, force, 0, MSG_SINCE(LEVEL_GATE))                    \
     X(T, 25, FIX, gate_key, GATE_KEY_BYTES, MSG_SINCE(LEVEL_GATE)) /* with rotate */ \
-    X(T, 26, STR, unix_uids, 64, MSG_SINCE(LEVEL_PERSONAL_ACCOUNTS))
+    X(T, 26, STR, unix_uids, 64, MSG_SINCE(LEVEL_PERSONAL_ACCOUNTS)) \
+    X(T, 27, STR, acme, ACME_NAME_MAX, MSG_SINCE(LEVEL_ACME)) /* a DNS name, or off */ \
+    X(T, 28, STR, acme_directory, ACME_URL_MAX, MSG_SINCE(LEVEL_ACME)) \
+    X(T, 29, STR, acme_ca, ACME_CA_MAX, MSG_SINCE(LEVEL_ACME))         \
+    X(T, 30, STR, acme_email, ACME_EMAIL_MAX, MSG_SINCE(LEVEL_ACME))   \
+    X(T, 31, ID, ingress_role_id, 0, MSG_SINCE(LEVEL_ACME)) /* for a single authority */
 MSG_DECLARE(cluster_update, CLUSTER_UPDATE_FIELDS)
 
 /* One step that the leader takes for the UDP gate. Without a key and a node, it ends a rotation that is complete. */

@@ -236,7 +236,9 @@ const struct help_example help_examples[] = {
      "rap cluster list --roles\n"},
     {"cluster update",
      "# Require MFA of all administrators.\n"
-     "rap cluster update --factors required\n"},
+     "rap cluster update --factors required\n"
+     "# Get HTTPS certificates from Let's Encrypt, and accept its terms.\n"
+     "rap cluster update --acme rap.example.com\n"},
     {"alert mute",
      "rap alert mute ID --for 2h\n"},
     {"audit list",

@@ -1,8 +1,9 @@
 /* `rap cluster update`. */
 #include "admin/cli/trust/cli_owner.h"
-#include "admin/cli/cli_util.h"
+#include "admin/cli/ca_option.h"
 
 #include "pki/statement.h"
+#include "wire/nouns/acme.h"
 
 /* The owner's next order, signed here. */
 static int put_order(struct cli *c, bool read_only, struct util_body *body)
@@ -53,6 +54,19 @@ static int set_local_admin(struct cli *c, const char *word)
     return rc;
 }
 
+static int update_settings(struct cli *c)
+{
+    AUTO_BUF(ca, ACME_CA_MAX);
+    const char *file = cli_get(c, "acme-ca");
+    const int rc = file != NULL && strcmp(file, "none") == 0
+                       ? CLI_OK
+                       : cli_read_ca_option(c, "acme-ca", &ca);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    return cli_run_method(c);
+}
+
 int cli_run_cluster_update(struct cli *c)
 {
     static const struct {
@@ -66,7 +80,7 @@ int cli_run_cluster_update(struct cli *c)
         others += cli_get(c, decisions[i].option) != NULL;
     }
     if (given == 0) {
-        return cli_run_method(c);
+        return update_settings(c);
     }
     for (const struct cli_opt *o = c->cmd->opts; strcmp(o->name, decisions[0].option) != 0; o++) {
         others += cli_get(c, o->name) != NULL;

@@ -12,6 +12,7 @@
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/membership/role.h"
+#include "authority/nouns/network/acme.h"
 #include "base/rng.h"
 
 int fsm_node_name(struct db *db, const char *node_id, char out[NAME_MAX_BYTES + 1])
@@ -162,7 +163,8 @@ static int update_widens(struct db *db, const void *body, bool *ret)
     (void)db;
     const struct cluster_update *b = body;
     *ret = b->factors.len > 0 || b->workloads.len > 0 || b->capabilities.len > 0 ||
-           b->gate.len > 0 || b->unix_uids.len > 0 || recording_settings_are_changed(b);
+           b->gate.len > 0 || b->unix_uids.len > 0 || b->acme.len > 0 ||
+           recording_settings_are_changed(b);
     return 0;
 }
 
@@ -190,7 +192,12 @@ COMMAND(cluster_update, IN_CLUSTER, WIDENS_WHEN(update_widens),
                         TEXT(gate, "gate", .since = LEVEL_GATE),
                         FLAG(force, "force", .since = LEVEL_GATE),
                         MADE_BY(gate_key, .make = make_gate_key, .since = LEVEL_GATE),
-                        TEXT(unix_uids, "unix_uids", .since = LEVEL_PERSONAL_ACCOUNTS))});
+                        TEXT(unix_uids, "unix_uids", .since = LEVEL_PERSONAL_ACCOUNTS),
+                        TEXT(acme, "acme", .since = LEVEL_ACME),
+                        TEXT(acme_directory, "acme_directory", .since = LEVEL_ACME),
+                        TEXT(acme_ca, "acme_ca", .since = LEVEL_ACME),
+                        TEXT(acme_email, "acme_email", .since = LEVEL_ACME),
+                        MADE_BY(ingress_role_id, .make = acme_make_role_id, .since = LEVEL_ACME))});
 
 int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
 {
@@ -221,7 +228,8 @@ int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
     if (rc == 0) {
         rc = fsm_gate_update(x, b);
     }
-    if (rc != 0 || (rc = fsm_unix_uids_set(x, b->unix_uids)) != 0) {
+    if (rc != 0 || (rc = fsm_unix_uids_set(x, b->unix_uids)) != 0 ||
+        (rc = fsm_acme_update(x, b)) != 0) {
         return rc;
     }
     struct db_stmt *st = db_prepare(

@@ -7,7 +7,7 @@
 
 /* What one noun tells nodes: its section of their configuration, and who is told when a row changes that the section is cut from.
  * To add one: a `const struct telling NAME_telling` in the noun's file, and its name here. */
-#define TELLINGS(T) T(workload) T(workspace) T(vpn) T(config) T(release) T(resource_check) T(wireguard) T(resource_probe) T(unix_account)
+#define TELLINGS(T) T(workload) T(workspace) T(vpn) T(config) T(release) T(resource_check) T(wireguard) T(resource_probe) T(unix_account) T(acme)
 
 /* One version of a row that changed. */
 struct told_row;
