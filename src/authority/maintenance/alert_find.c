@@ -547,6 +547,7 @@ void alert_find(struct authority *a, struct findings *ret)
         find_authorities(a, ret);
     }
     find_certificates(a, ret);
+    alert_find_acme(a->fsm, authority_now_ms(a), ret);
     find_mirror(a, ret);
     alert_find_enforcement(a->fsm, ret);
     alert_find_observed(a, ret);

@@ -36,6 +36,8 @@ void alert_find_peers(struct authority *a, struct findings *f);
 void alert_find_peering(const struct peering *p, int64_t now_ms, struct findings *f);
 /* alert_enforcement.c */
 void alert_find_enforcement(struct fsm *fsm, struct findings *f);
+/* alert_acme.c */
+void alert_find_acme(struct fsm *fsm, int64_t now_ms, struct findings *f);
 /* alert_devices.c */
 void alert_find_devices(struct fsm *fsm, int64_t now_ms, struct findings *f);
 /* alert_feeds.c */
