@@ -237,7 +237,7 @@ static int obey(const char *verb, char *first, char *second, const char *third)
         return lease_as_node(decode_word(first));
     }
     if (strcmp(verb, "challenge") == 0) {
-        return brokered_challenge(NULL, blob_str(first), &content);
+        return brokered_challenge(blob_str(first), &content);
     }
     if (strcmp(verb, "download") == 0) {
         return brokered_offers.open(NULL, blob_str(first), &file);

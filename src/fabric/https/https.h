@@ -54,11 +54,15 @@ int https_identity_made(struct https_identity *id, const char *path, const char 
  * none. *ret_version changes with it. */
 struct blob https_identity_export(struct https_identity *id, uint64_t *ret_version);
 int https_identity_import(struct https_identity *id, struct blob pem, struct errmsg *em);
+/* The same for the clients that ask for one lower-case name. An empty `pem` removes the certificate. After an error, the previous one
+ * stays. */
+int https_identity_import_named(struct https_identity *id, const char *name, struct blob pem,
+                                struct errmsg *em);
 
 #define HTTPS_CHALLENGE_PATH "/.well-known/acme-challenge/"
 #define HTTPS_CHALLENGE_MAX 1024
-/* Appends the answer to an ACME challenge (RFC 8555, section 8.3). The token is unchecked. */
-typedef int https_challenge(void *data, struct blob token, struct buf *out);
+/* Appends the answer to an ACME challenge (RFC 8555, section 8.3). The Host header and the token are unchecked. */
+typedef int https_challenge(void *data, struct blob host, struct blob token, struct buf *out);
 
 struct https_config {
     uv_loop_t *loop;

@@ -9,6 +9,7 @@
 #include <gnutls/crypto.h>
 #include <gnutls/x509.h>
 #include <sys/stat.h>
+#include <uthash.h>
 
 #define LOOK_MS 2000 /* files are looked at this often at most */
 #define PEM_MAX (1u << 20)
@@ -29,8 +30,15 @@ struct stamp {
     ino_t inode;
 };
 
+struct named_creds {
+    char name[256];
+    struct https_creds *creds;
+    UT_hash_handle hh;
+};
+
 struct https_identity {
     struct https_creds *own, *files, *made;
+    struct named_creds *named;
     uint64_t version; /* of `files` and `made` */
     char *cert, *key; /* NULL if no files are configured */
     struct stamp seen[2];
@@ -332,6 +340,38 @@ int https_identity_import(struct https_identity *id, struct blob pem, struct err
     return rc;
 }
 
+static void remove_named(struct https_identity *id, struct named_creds *named)
+{
+    HASH_DEL(id->named, named);
+    https_creds_put(named->creds);
+    free(named);
+}
+
+int https_identity_import_named(struct https_identity *id, const char *name, struct blob pem,
+                                struct errmsg *em)
+{
+    const char *const names[] = {name, name};
+    struct pair p = {.count = 0};
+    struct https_creds *creds = NULL;
+    struct named_creds *named;
+    int rc = 0;
+    if (pem.len > 0 && (rc = read_pair(names, pem, pem, &p, em)) == 0) {
+        rc = use_pair(id, names, &p, &creds, em);
+    }
+    pair_fini(&p);
+    HASH_FIND_STR(id->named, name, named);
+    if (rc == 0 && named != NULL) {
+        remove_named(id, named);
+    }
+    if (creds != NULL) {
+        named = xcalloc(1, sizeof *named);
+        text_copy(named->name, sizeof named->name, blob_str(name));
+        named->creds = creds;
+        HASH_ADD_STR(id->named, name, named);
+    }
+    return rc;
+}
+
 static void name_files(struct https_identity *id, const char *cert, const char *key)
 {
     free(id->cert);
@@ -469,7 +509,11 @@ struct blob https_identity_export(struct https_identity *id, uint64_t *ret_versi
 struct https_creds *https_creds_get(struct https_identity *id, const char *name)
 {
     const bool is_own = for_browsers(id) == NULL || strcasecmp(name, HTTPS_OWN_NAME) == 0;
-    struct https_creds *c = is_own ? id->own : for_browsers(id);
+    char lower[256];
+    struct named_creds *named;
+    text_lower_copy(lower, blob_of(name, strnlen(name, sizeof lower - 1)));
+    HASH_FIND_STR(id->named, lower, named);
+    struct https_creds *c = named != NULL ? named->creds : is_own ? id->own : for_browsers(id);
     if (c != NULL) {
         c->refs++;
     }
@@ -482,6 +526,9 @@ void https_identity_free(struct https_identity *id)
         https_creds_put(id->own);
         https_creds_put(id->files);
         https_creds_put(id->made);
+        while (id->named != NULL) {
+            remove_named(id, id->named);
+        }
         free(id->cert);
         free(id->key);
         free(id);

@@ -28,14 +28,17 @@ static bool is_plain_text(struct blob b)
     return b.len > 0;
 }
 
-static bool answer_challenge(int fd, struct blob target, https_challenge *challenge, void *data)
+static bool answer_challenge(int fd, const struct http1_head *h, https_challenge *challenge,
+                             void *data)
 {
+    const struct blob target = h->target;
     const size_t skip = strlen(HTTPS_CHALLENGE_PATH);
     AUTO_BUF(text, HTTPS_CHALLENGE_MAX);
     AUTO_BUF(out, (size_t)2 * HTTPS_CHALLENGE_MAX);
     if (challenge == NULL || target.len <= skip ||
         memcmp(target.data, HTTPS_CHALLENGE_PATH, skip) != 0 ||
-        challenge(data, blob_of(target.data + skip, target.len - skip), &text) != 0) {
+        challenge(data, http1_value(h, "Host"), blob_of(target.data + skip, target.len - skip),
+                  &text) != 0) {
         return false;
     }
     buf_addf(&out,
@@ -69,7 +72,7 @@ void https_plain_answer(int fd, struct blob request, https_challenge *challenge,
     char *url = NULL;
     bool with_body = true;
     if (http1_read_request(request, &h) > 0) {
-        if (answer_challenge(fd, h.target, challenge, data) || answer_liveness(fd, &h)) {
+        if (answer_challenge(fd, &h, challenge, data) || answer_liveness(fd, &h)) {
             return;
         }
         with_body = !blob_equal(h.method, blob_str("HEAD"));

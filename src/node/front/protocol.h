@@ -25,6 +25,8 @@ enum front_order {
     FRONT_INGRESS,     /* body: struct front_ingress */
     FRONT_WAY_OPENED,  /* id, with a descriptor */
     FRONT_WAY_ENDED,   /* id, error: once for each FRONT_WAY */
+    FRONT_NAMED_CERTIFICATE, /* text: a name; body: its certificate and key, or nothing to remove them */
+    FRONT_CLAIMS, /* body: "\nNAME THUMBPRINT" for each name that an ingress node is ordering */
 };
 enum front_listener { FRONT_API, FRONT_WEB, FRONT_WEB_PLAIN };
 #define FRONT_LISTENERS 3

@@ -89,9 +89,8 @@ int brokered_sign(void *data, struct https_transcript t, uint8_t out[PKI_SIG_BYT
         PKI_SIG_BYTES);
 }
 
-int brokered_challenge(void *data, struct blob token, struct buf *out)
+int brokered_challenge(struct blob token, struct buf *out)
 {
-    (void)data;
     return ask((struct front_msg){.verb = BROKER_CHALLENGE, .body = token},
                &(struct answer){.body = out});
 }

@@ -9,7 +9,8 @@
 
 int brokered_settings(struct front_settings *ret);
 https_sign brokered_sign;
-https_challenge brokered_challenge;
+/* Reads the file that an external ACME client has written for the token. */
+int brokered_challenge(struct blob token, struct buf *out);
 tls_verify_cas brokered_cas;
 extern const struct offers_reader brokered_offers;
 /* These two are members of struct http_daemon. */

@@ -4,8 +4,10 @@
 #include "agent/sandbox/sandbox.h"
 #include "base/log.h"
 #include "base/os/process.h"
+#include "base/text.h"
 #include "node/front/channel.h"
 #include "node/front_process/brokered.h"
+#include "node/front_process/challenges.h"
 #include "node/web_ingress/proxy.h"
 #include "wire/method.h"
 
@@ -17,6 +19,8 @@ static struct frame_pipe channel;
 static struct https_identity *identity;
 static struct http *server;
 static struct ingress_proxy *proxy;
+static struct front_settings settings;
+static struct buf claims;
 
 /* --- requests to the daemon --- */
 
@@ -76,7 +80,27 @@ static void send_call(void *data, struct call *call)
     buf_wipe(&body);
 }
 
+/* An external ACME client's file names its token, so it takes precedence over a claim. */
+static int answer_any_challenge(void *data, struct blob host, struct blob token, struct buf *out)
+{
+    (void)data;
+    return brokered_challenge(token, out) == 0
+               ? 0
+               : challenge_answer(buf_cstr(&claims), &settings.cluster_id, host, token, out);
+}
+
 /* --- orders from the daemon --- */
+
+/* One bad certificate must not stop the process that serves the others. */
+static void take_named_certificate(const struct front_msg *m)
+{
+    char name[256];
+    struct errmsg em = ERRMSG_INIT;
+    text_copy(name, sizeof name, m->text);
+    if (https_identity_import_named(identity, name, m->body, &em) != 0) {
+        log_error(LOG_ADMIN, "cannot load an HTTPS certificate", "why=\"%s\"", em.text);
+    }
+}
 
 static void take_answer(const struct front_msg *m)
 {
@@ -108,6 +132,13 @@ static int obey(const struct front_msg *m, int fd, struct errmsg *em)
             return https_identity_set(identity, m->body, brokered_sign, NULL, em);
         case FRONT_CERTIFICATE:
             return https_identity_import(identity, m->body, em);
+        case FRONT_NAMED_CERTIFICATE:
+            take_named_certificate(m);
+            return 0;
+        case FRONT_CLAIMS:
+            buf_clear(&claims);
+            buf_add(&claims, m->body.data, m->body.len);
+            return 0;
         case FRONT_GUEST:
             take_guest(m, fd);
             return 0;
@@ -192,11 +223,11 @@ void front_main(void)
     static const struct http_daemon daemon = {.open_relay = brokered_relay,
                                               .connect_node = brokered_node,
                                               .start_terminal = send_terminal};
-    static struct front_settings settings;
     struct errmsg em = ERRMSG_INIT;
     enter_sandbox();
     CHECK(brokered_settings(&settings) == 0);
     identity = https_identity_new();
+    buf_init(&claims, FRONT_ORDER_MAX);
     tls_verify_import_cas(brokered_cas);
     const struct http_config config = {.offers = &brokered_offers,
                                        .daemon = &daemon,
@@ -213,7 +244,7 @@ void front_main(void)
     proxy = ingress_proxy_new(&(struct ingress_proxy_config){.loop = http_loop(server),
                                                              .identity = identity,
                                                              .proxies = &settings.proxies,
-                                                             .challenge = brokered_challenge,
+                                                             .challenge = answer_any_challenge,
                                                              .send = send_request});
     front_channel_open(&channel, http_loop(server), FRONT_CHANNEL_FD, &vtab, NULL, FRONT_ORDER_MAX);
     log_set_level(settings.log_level);

@@ -107,9 +107,9 @@ static void send_request(struct front_msg request)
 }
 
 /* fuzz_front tests the broker, which reads the real files. */
-static int answer_challenge(void *data, struct blob token, struct buf *out)
+static int answer_challenge(void *data, struct blob host, struct blob token, struct buf *out)
 {
-    (void)data;
+    (void)data, (void)host;
     if (!blob_equal(token, blob_str("token"))) {
         return -ERR_NOT_FOUND;
     }
