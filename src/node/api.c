@@ -10,17 +10,20 @@
 #include "wire/right.h"
 
 /* Browsers ask people whether to go on; they can compare the fingerprint that is shown here. */
-static int show_made(struct node *n, struct errmsg *em)
+static void show_made(struct node *n)
 {
     char print[HTTPS_PRINT_MAX];
+    struct errmsg em = ERRMSG_INIT;
     char *path = path_join(n->member->data_dir, "browser.pem");
-    int rc = https_identity_made(n->api_identity, path, n->options->api, print, em);
-    if (rc == 0) {
+    const char *listen = n->options->api != NULL ? n->options->api : "";
+    if (https_identity_made(n->api_identity, path, listen, print, &em) == 0) {
         log_info(LOG_ADMIN, "using a self-signed certificate for browsers", "sha256=%s file=%s",
                  print, path);
+    } else {
+        log_warn(LOG_ADMIN, "cannot create a self-signed certificate for browsers", "why=\"%s\"",
+                 em.text);
     }
     free(path);
-    return rc;
 }
 
 void node_api_identity(struct node *n)
@@ -37,9 +40,16 @@ void node_api_identity(struct node *n)
         }
         log_warn(LOG_ADMIN, "cannot load the certificate for browsers", "why=\"%s\"", em.text);
     }
-    if (o->api != NULL && show_made(n, &em) != 0) {
-        log_warn(LOG_ADMIN, "cannot create a self-signed certificate for browsers", "why=\"%s\"",
-                 em.text);
+    if (o->api != NULL) {
+        show_made(n);
+    }
+}
+
+void node_api_self_sign(struct node *n)
+{
+    if (n->api_identity == NULL) {
+        n->api_identity = https_identity_new();
+        show_made(n);
     }
 }
 

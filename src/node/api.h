@@ -8,6 +8,8 @@
 
 /* n->api_identity, NULL without --api and --api-cert. The certificate for browsers may come later. */
 void node_api_identity(struct node *n);
+/* Gives a node without these options a self-signed certificate, for the names that have no other. */
+void node_api_self_sign(struct node *n);
 /* How the certificate for browsers is; false: nobody named one. */
 bool node_api_shown(const struct node *n, struct https_shown *ret);
 

@@ -49,6 +49,7 @@
     P(front)     /* the HTTPS process */                                                     \
     P(installer) /* the install script and the packages for new hosts */                     \
     P(client_downloads) /* the clients that users download from an authority */              \
+    P(acme)      /* the HTTPS certificates of an ingress node */                             \
     P(ingress)   /* the web ingress, if this node has that role */                           \
     P(check_listener) /* health checks in plain HTTP, for load balancers */                  \
     P(supervise) /* last, because it reports readiness to systemd */

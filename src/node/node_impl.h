@@ -89,6 +89,7 @@ struct node {
     struct peerings *peerings; /* peering.c */
     struct feed_runners *feed_runners; /* audit_feed/runner.c */
     struct ingress *ingress;           /* ingress.c */
+    struct acme *acme;                 /* acme/certificates.c */
     struct web_identity *web_identity;
     struct installer *installer; /* install/installer.c; NULL without --api */
     struct client_downloads

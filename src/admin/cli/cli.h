@@ -10,12 +10,14 @@
 #include "wire/http/proxied.h"
 #include "wire/token.h"
 
+struct cluster_update;
 struct cli_init {
     const char *data_dir, *cluster, *name, *listen, *advertise, *owner_dir,
-        *passphrase;          /* NULL ok */
-    const char *factors;      /* the MFA policy; NULL: optional */
-    const char *admin;        /* the name of the first administrator; NULL: none */
-    struct pki_key *root_key; /* init frees it; NULL: generate one */
+        *passphrase;                   /* NULL ok */
+    const char *factors;               /* the MFA policy; NULL: optional */
+    const char *admin;                 /* the name of the first administrator; NULL: none */
+    const struct cluster_update *acme; /* its ACME fields apply; NULL: none */
+    struct pki_key *root_key;          /* init frees it; NULL: generate one */
 };
 struct cli_init_result {
     struct uuid cluster_id, node_id;
@@ -51,6 +53,7 @@ struct cli_run {
     const char *api;                    /* IP:PORT for the API over HTTPS; NULL: off */
     const char *api_cert, *api_key; /* PEM files for browsers; NULL: the node's own certificate */
     const char *apps_domain;        /* of web applications; NULL: by the certificate */
+    const char *acme_eab;           /* the file with an external account binding; NULL: none */
     const char *api_url;            /* what people type for it; NULL: by the certificate */
     const char *packages_url;       /* the mirror for new hosts; NULL: they download from here */
     struct proxies api_proxies;     /* who may say for whom it speaks */
@@ -178,6 +181,7 @@ struct cli_doctor {
     int64_t config_issued_ms, config_expires_ms; /* running: 0 none is held */
     struct blob gateway;       /* the member wireguard_gateway of the node's status; or empty */
     struct blob networks_ipv6; /* likewise */
+    struct blob status;        /* all of it */
     struct blob trust_record;  /* running: the owner's signed_trust in force; empty: none */
     const struct join_token *token; /* NULL: none */
     bool over_https;                /* running: the HTTPS fallback works, so UDP is optional */

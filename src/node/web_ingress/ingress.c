@@ -4,7 +4,10 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "fabric/https/https.h"
+#include "node/acme/certificates.h"
 #include "node/web_ingress/authority_probes.h"
+
+#include <strings.h>
 
 #define LOOK_MS 1000
 #define WAIT_LOOKS 15 /* an authority that is changed for another closes no door, nor ends what people do */
@@ -15,7 +18,9 @@ struct ingress {
     struct node *n;
     uv_timer_t timer;
     bool has_role, plain_told;
-    unsigned unwell; /* looks, by now */
+    bool
+        awaits_certificate; /* from ACME. The listener is open, because a challenge may arrive there. */
+    unsigned unwell;        /* looks, by now */
     bool listens[FRONT_LISTENERS];
     char why[INGRESS_MAX_BYTES + 1]; /* it is closed; "": open */
     struct front_ingress state, sent;
@@ -73,7 +78,7 @@ static const char *not_ready(const struct node *n)
     if (in == NULL) {
         return "the node is stopping";
     }
-    if (!in->listens[FRONT_WEB]) {
+    if (!in->listens[FRONT_WEB] || in->awaits_certificate) {
         return in->why[0] != '\0' ? in->why : "starting";
     }
     if (!front_is_responsive(n)) {
@@ -105,6 +110,7 @@ static void on_process_started(struct node *n)
     if (n->ingress != NULL) {
         memset(&n->ingress->sent, 0, sizeof n->ingress->sent);
         ingress_describe(n);
+        acme_resend(n);
     }
 }
 
@@ -137,6 +143,8 @@ static bool name_it(struct ingress *in)
 {
     const struct cli_run *o = in->n->options;
     struct https_identity *shown = in->n->api_identity; /* NULL: rap.yaml names no certificate */
+    const char *acme = acme_console_name(in->n);
+    const char *apps = o->apps_domain != NULL ? o->apps_domain : acme;
     char name[256];
     struct addr at;
     in->state.port[0] = '\0';
@@ -151,14 +159,14 @@ static bool name_it(struct ingress *in)
                        host + len);
         (void)snprintf(in->state.console, sizeof in->state.console, "%s%s", o->api_url,
                        o->api_url[strlen(o->api_url) - 1] == '/' ? "" : "/");
-    } else if (shown != NULL && https_identity_name(shown, name, sizeof name)) {
-        (void)snprintf(in->state.console, sizeof in->state.console, "https://%s%s/", name,
-                       in->state.port);
+    } else if (acme != NULL || (shown != NULL && https_identity_name(shown, name, sizeof name))) {
+        (void)snprintf(in->state.console, sizeof in->state.console, "https://%s%s/",
+                       acme != NULL ? acme : name, in->state.port);
     }
-    const bool has_domain = o->apps_domain != NULL ||
+    const bool has_domain = apps != NULL ||
                             (shown != NULL && https_identity_wildcard(shown, name, sizeof name));
     if (has_domain && in->state.console[0] != '\0') {
-        text_lower_copy(in->state.pages, blob_str(o->apps_domain != NULL ? o->apps_domain : name));
+        text_lower_copy(in->state.pages, blob_str(apps != NULL ? apps : name));
     }
     return has_domain;
 }
@@ -218,19 +226,13 @@ static int open_port(struct ingress *in, enum front_listener which, unsigned por
 static int open_door(struct ingress *in, struct errmsg *em)
 {
     const char *web = in->n->options->web;
-    return web != NULL ? open_at(in, FRONT_WEB, web, em) : open_port(in, FRONT_WEB, PORT, em);
-}
-
-/* Leads to https://, and is open before there is a certificate: whoever gives one may ask there. */
-static void open_plain(struct ingress *in)
-{
-    struct errmsg why = ERRMSG_INIT;
-    if (in->n->options->web == NULL && in->n->api_identity != NULL &&
-        !in->listens[FRONT_WEB_PLAIN] && open_port(in, FRONT_WEB_PLAIN, PLAIN_PORT, &why) != 0 &&
-        !in->plain_told) {
-        in->plain_told = true;
-        log_warn(LOG_ADMIN, "cannot open the HTTP redirect listener", "why=\"%s\"", why.text);
+    const char *api = in->n->options->api;
+    const int rc = web != NULL ? open_at(in, FRONT_WEB, web, em)
+                               : open_port(in, FRONT_WEB, PORT, em);
+    if (rc == -ERR_BUSY && web == NULL && api != NULL && strcmp(strrchr(api, ':'), ":443") == 0) {
+        return errmsg_set(em, rc, "the option api uses port 443: move it to 7443 in rap.yaml");
     }
+    return rc;
 }
 
 static void close_listener(struct ingress *in, enum front_listener which)
@@ -241,12 +243,46 @@ static void close_listener(struct ingress *in, enum front_listener which)
     }
 }
 
+/* Leads to https://, and is open before there is a certificate: whoever gives one may ask there. With the option web, only ACME needs
+ * it. */
+static void open_plain(struct ingress *in)
+{
+    struct errmsg why = ERRMSG_INIT;
+    char at[ADDR_TEXT_MAX + 8] = "";
+    const char *web = in->n->options->web;
+    if (web != NULL && acme_cluster_name(in->n) == NULL) {
+        close_listener(in, FRONT_WEB_PLAIN);
+        return;
+    }
+    if (in->n->api_identity == NULL || in->listens[FRONT_WEB_PLAIN]) {
+        return;
+    }
+    if (web != NULL) {
+        (void)snprintf(at, sizeof at, "%.*s:%u", (int)(strrchr(web, ':') - web), web, PLAIN_PORT);
+    }
+    const int rc = web != NULL ? open_at(in, FRONT_WEB_PLAIN, at, &why)
+                               : open_port(in, FRONT_WEB_PLAIN, PLAIN_PORT, &why);
+    if (rc != 0 && !in->plain_told) {
+        in->plain_told = true;
+        log_warn(LOG_ADMIN, "cannot open the HTTP redirect listener", "why=\"%s\"", why.text);
+    }
+}
+
+/* Browsers would get a warning at the address that api-url sends them to. */
+static bool api_url_differs(const struct node *n, const char *name)
+{
+    const char *host = n->options->api_url != NULL ? n->options->api_url + strlen("https://")
+                                                   : name;
+    return strcspn(host, ":/") != strlen(name) || strncasecmp(host, name, strlen(name)) != 0;
+}
+
 /* The first thing that is missing, with what helps. Returns whether it may pass by itself. */
 static bool find_missing(struct ingress *in, struct errmsg *why)
 {
     const struct node *n = in->n;
     struct agent_status s;
     struct https_shown shown = {.named = false};
+    const char *acme = acme_console_name(n);
     agent_status(n->agent, &s);
     if (n->api_identity != NULL) {
         https_identity_state(n->api_identity, &shown);
@@ -259,11 +295,16 @@ static bool find_missing(struct ingress *in, struct errmsg *why)
         (void)errmsg_set(why, 0, "configuration: out of date; run `rap doctor` on that node");
     } else if (front_problem(n) != NULL) {
         (void)errmsg_set(why, 0, "process: %.140s", front_problem(n));
-    } else if (!shown.named) {
-        (void)errmsg_set(why, 0, "certificate: none; set api-cert and api-key in its rap.yaml");
-    } else if (shown.ends_ms == 0) {
+    } else if (acme != NULL && api_url_differs(n, acme)) {
+        (void)errmsg_set(why, 0, "certificate: api-url in its rap.yaml must have the name %.100s",
+                         acme);
+    } else if (acme == NULL && !shown.named) {
+        (void)errmsg_set(why, 0,
+                         "certificate: none; run `rap cluster update --acme NAME`, or set api-cert "
+                         "and api-key in its rap.yaml");
+    } else if (acme == NULL && shown.ends_ms == 0) {
         (void)errmsg_set(why, 0, "certificate: %.140s", shown.why.text);
-    } else if (shown.ends_ms <= clock_wall_ms()) {
+    } else if (acme == NULL && shown.ends_ms <= clock_wall_ms()) {
         (void)errmsg_set(why, 0, "certificate: expired; renew %.100s on that node",
                          n->options->api_cert);
     } else if (s.outdated || node_rights(n).cut_off) {
@@ -298,6 +339,8 @@ static void look(struct ingress *in)
         (void)snprintf(text, sizeof text, "%s", why.text);
         (void)errmsg_set(&why, 0, "port: %.150s", text);
     }
+    in->awaits_certificate = why.text[0] == '\0' && acme_console_name(in->n) != NULL &&
+                             acme_console_is_missing(in->n, &why);
     if (strncmp(why.text, in->why, sizeof in->why - 1) != 0) {
         (void)snprintf(in->why, sizeof in->why, "%.*s", (int)sizeof in->why - 1, why.text);
         if (why.text[0] == '\0') {

@@ -161,7 +161,8 @@ static int api_options(struct cli *c, struct cli_run *o)
         return cli_usage(c, "for example --api-proxies 10.0.0.7,10.0.1.0/24", "--api-proxies: %s",
                          em.text);
     }
-    return CLI_OK;
+    o->acme_eab = cli_get(c, "acme-eab");
+    return whole_path(c, "acme-eab");
 }
 
 #define AUDIT_KEPT_MAX 1000000
