@@ -12,6 +12,7 @@
 #include "authority/mirror/mirror.h"
 #include "authority/mirror/mirror_read.h"
 #include "client/ssh/ssh_recorder.h"
+#include "node/acme/client_process.h"
 #include "node/audit_feed/sender.h"
 #include "node/front_process/process.h"
 #include "node/gateway/gateway.h"
@@ -26,6 +27,7 @@ static void doctor(const struct cli_doctor *o)
 {
     node_doctor(o);
     node_doctor_gateway(o);
+    node_doctor_acme(o);
 }
 
 static int join(const struct cli_join *o, bool *ret_pending, struct uuid *ret_node_id,
@@ -110,9 +112,10 @@ static const struct cli_ops ops = {
 
 int main(int argc, char **argv)
 {
-    /* The HTTPS process must be the very program of its daemon. */
+    /* These two processes must be the very program of their daemon. */
     const bool is_front = argc == 2 && strcmp(argv[1], FRONT_COMMAND) == 0;
-    if (!is_front && !may_be_launcher(argv)) {
+    const bool is_acme = argc == 2 && strcmp(argv[1], ACME_COMMAND) == 0;
+    if (!is_front && !is_acme && !may_be_launcher(argv)) {
         handover_exec(argv);
     }
     process_open_streams();
@@ -126,6 +129,9 @@ int main(int argc, char **argv)
     process_keep_memory_private();
     if (is_front) {
         front_main();
+    }
+    if (is_acme) {
+        return acme_process_main();
     }
     if (argc > 1 && strcmp(argv[1], "__keep") == 0) {
         return keep_main(argc, argv);

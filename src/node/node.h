@@ -31,5 +31,7 @@ int node_check_backup_audit(const struct backup_file *f, const char *dir,
 void node_doctor(const struct cli_doctor *o);
 /* Its checks of a WireGuard gateway. After a lost test packet, it adds an nftables table for a moment, to trace the packet. */
 void node_doctor_gateway(const struct cli_doctor *o);
+/* Checks the certificates from ACME, and the DNS records and ports that they need. */
+void node_doctor_acme(const struct cli_doctor *o);
 
 #endif

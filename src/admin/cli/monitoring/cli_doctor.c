@@ -141,6 +141,7 @@ static void ask_daemon(struct doctor_run *r, struct cli_doctor *o)
         char unused[FALLBACK_TEXT_MAX];
         o->over_https = doctor_fallback_describe(buf_blob(&r->status), unused);
         o->gateway = mp_find(buf_blob(&r->status), "wireguard_gateway");
+        o->status = buf_blob(&r->status);
         o->networks_ipv6 = mp_find(buf_blob(&r->status), "networks_ipv6");
         if (client_once(r->c, "GET", "/v1/config", blob_of(NULL, 0), NULL, ASK_MS, &config) == 0) {
             o->config_issued_ms = time_of(buf_blob(&config), "issued_at");

@@ -138,6 +138,14 @@ void host_firewall_check(struct blob status, void (*found)(void *data, const str
     if (is_blocked("udp", listener, &check)) {
         found(data, &check);
     }
+    if (mp_find(status, "acme").len > 0) {
+        if (blocks("tcp", "0.0.0.0:80", "the CA cannot validate this node's names", &check)) {
+            found(data, &check);
+        }
+        if (is_blocked("tcp", "0.0.0.0:443", &check)) {
+            found(data, &check);
+        }
+    }
     mp_reader_init(&listeners, mp_find(status, "doors_open"));
     for (uint32_t n = mp_peek(&listeners) == MP_ARRAY ? mp_get_array(&listeners, 16) : 0; n > 0;
          n--) {
