@@ -184,7 +184,7 @@ static void put_admin(struct birth *b, struct mp_writer *list)
     put_command(b, CMD_USER_CREATE, ACTOR_OWNER, &user, list);
 }
 
-/* Writes the commands for --factors and --admin, and returns their number. A cluster without a stored policy does not require MFA. */
+/* Writes the commands for --factors, --acme and --admin, and returns their number. A cluster without a stored policy does not require MFA. */
 static uint32_t put_optional_commands(struct birth *b, struct mp_writer *list)
 {
     const struct cluster_update update = {.factors = mfa_policy_name(b->o)};
@@ -192,6 +192,10 @@ static uint32_t put_optional_commands(struct birth *b, struct mp_writer *list)
     uint32_t count = 0;
     if (has_policy) {
         put_command(b, CMD_CLUSTER_UPDATE, ACTOR_OWNER, &update, list);
+        count++;
+    }
+    if (b->o->acme != NULL) {
+        put_command(b, CMD_CLUSTER_UPDATE, ACTOR_OWNER, b->o->acme, list);
         count++;
     }
     if (b->o->admin != NULL) {
@@ -250,6 +254,14 @@ static int write_log(struct birth *b, struct errmsg *em)
     return rc;
 }
 
+static bool may_listen_on_low_ports(void)
+{
+    AUTO_BUF(capabilities, 4096);
+    uint32_t count = 0;
+    agent_capabilities(&capabilities, &count);
+    return text_contains(buf_blob(&capabilities), role_capability(blob_str("web-ingress")));
+}
+
 static int check_options(struct birth *b, struct errmsg *em)
 {
     struct addr addr;
@@ -257,6 +269,11 @@ static int check_options(struct birth *b, struct errmsg *em)
     enum mfa_policy policy;
     if (!mfa_policy_parse(mfa_policy_name(o), &policy)) {
         return errmsg_set(em, -ERR_INVALID, "--factors must be optional, privileged or required");
+    }
+    if (o->acme != NULL && !may_listen_on_low_ports()) {
+        return errmsg_set(em, -ERR_DENIED,
+                          "--acme needs ports 80 and 443: run `rap init` as root, or with "
+                          "CAP_NET_BIND_SERVICE");
     }
     if (o->admin != NULL && !text_is_login(o->admin, strlen(o->admin))) {
         return errmsg_set(em, -ERR_INVALID,

@@ -1,5 +1,6 @@
 /* `rap init`. */
 #include "admin/cli/cli_util.h"
+#include "admin/cli/ca_option.h"
 #include "admin/cli/cli_yaml.h"
 #include "admin/cli/membership/cli_instance.h"
 #include "admin/cli/membership/cli_packages.h"
@@ -9,6 +10,7 @@
 #include "base/text.h"
 #include "base/file.h"
 #include "package/service.h"
+#include "wire/acme_msg.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -104,11 +106,16 @@ static char *start_command(struct cli *c)
     return whole;
 }
 
-/* The web console's address without the final slash, or NULL without --api. The caller frees it. */
+/* The web console's address without the final slash, or NULL without --api and --acme. The caller frees it. */
 static char *console_url(struct cli *c, const char *advertised)
 {
     char api[ADDRESS_MAX_BYTES + 1], node[ADDRESS_MAX_BYTES + 1];
     char *host = NULL, *port = NULL, *node_host = NULL, *node_port = NULL;
+    if (cli_get(c, "acme") != NULL) {
+        text_lower_copy(api, blob_str(cli_get(c, "acme")));
+        (void)text_cut_suffix(api, ".");
+        return xasprintf("https://%s", api);
+    }
     (void)snprintf(api, sizeof api, "%s", cli_get(c, "api") == NULL ? "" : cli_get(c, "api"));
     (void)snprintf(node, sizeof node, "%s", advertised);
     if (!addr_split(api, &host, &port) || !addr_split(node, &node_host, &node_port)) {
@@ -179,6 +186,13 @@ static void show_init(struct cli *c, const struct cli_init_result *r, bool runs)
                  ? "The root key stays in the token. Keep a copy of the owner directory: %s"
                  : "Move the root key offline, because it gives full control of the cluster: %s",
              r->owner_dir);
+    if (cli_get(c, "acme") != NULL) {
+        cli_tell(
+            c,
+            "The node now orders a certificate for %s, whose TCP ports 80 and 443 must lead to "
+            "this host. `%srap cluster certificates%s%s` shows the progress.",
+            cli_get(c, "acme"), sudo, option, dir);
+    }
     if (r->invite_code[0] != '\0' && !c->json) { /* standard error often goes to a log */
         show_invite(c, url, r->invite_code);
     }
@@ -203,8 +217,40 @@ static const char *init_advise_on_conflict(struct cli *c)
     return "use another --data-dir, or start the existing node with `rap agent run`";
 }
 
+static struct blob init_option(struct cli *c, const char *name)
+{
+    return blob_str(cli_get(c, name) != NULL ? cli_get(c, name) : "");
+}
+
+/* Exit code. `ret` points into `ca`. */
+static int read_acme_options(struct cli *c, struct buf *ca, struct cluster_update *ret)
+{
+    struct errmsg em = ERRMSG_INIT;
+    const char *api = cli_get(c, "api");
+    const int rc = cli_read_ca_option(c, "acme-ca", ca);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    *ret = (struct cluster_update){.acme = init_option(c, "acme"),
+                                   .acme_directory = init_option(c, "acme-directory"),
+                                   .acme_ca = buf_blob(ca),
+                                   .acme_email = init_option(c, "acme-email"),
+                                   .ingress_role_id = uuid_new()};
+    if (cli_get(c, "acme") != NULL &&
+        (ret->acme.len == 0 || blob_equal(ret->acme, blob_str("off")))) {
+        return cli_usage(c, "for example --acme rap.example.com", "--acme takes a DNS name");
+    }
+    if (ret->acme.len > 0 && api != NULL && strcmp(strrchr(api, ':'), ":443") == 0) {
+        return cli_usage(c, "omit --api, or give it port 7443",
+                         "with --acme, the web ingress listens on port 443");
+    }
+    return acme_settings_check(ret, &em) == 0 ? CLI_OK : cli_usage(c, NULL, "%s", em.text);
+}
+
 int cli_run_init(struct cli *c)
 {
+    AUTO_BUF(acme_ca, ACME_CA_MAX);
+    struct cluster_update acme;
     struct cli_init_result r = {0};
     struct errmsg em = ERRMSG_INIT;
     struct buf passphrase;
@@ -214,7 +260,10 @@ int cli_run_init(struct cli *c)
         return cli_usage(c, "pass the URI to --root-key", "--owner-dir takes a directory");
     }
     int rc = look_at_api(c, cli_get(c, "api"), &writes);
-    rc = rc != CLI_OK ? rc : cli_packages_check(c);
+    if (rc != CLI_OK || (rc = read_acme_options(c, &acme_ca, &acme)) != CLI_OK) {
+        return rc;
+    }
+    rc = cli_packages_check(c);
     rc = rc != CLI_OK ? rc : cli_instance_prepare(c);
     rc = rc != CLI_OK ? rc : cli_new_passphrase(c, &passphrase);
     if (rc != CLI_OK) {
@@ -229,6 +278,7 @@ int cli_run_init(struct cli *c)
         .owner_dir = cli_get(c, "owner-dir"),
         .factors = cli_get(c, "factors"),
         .admin = cli_get(c, "admin"),
+        .acme = acme.acme.len > 0 ? &acme : NULL,
         .passphrase = passphrase.len == 0 ? NULL : buf_cstr(&passphrase),
     };
     const char *uri = cli_get(c, "root-key");
