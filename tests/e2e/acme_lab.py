@@ -198,6 +198,8 @@ class Lab(NetCluster):
         def all_valid():
             rows = self.certificates()
             expect(len(rows) == count and all(row["state"] == "valid" for row in rows.values()), "the certificates", rows)
+            ingress = self.a1.get("/v1/cluster")["ingress"]
+            expect(all(f"{node}: open" in ingress for node, _ in rows), "the ingress nodes", ingress)
             return rows
         return wait_until(all_valid, f"{count} valid certificates", limit)
 
@@ -209,7 +211,7 @@ class Lab(NetCluster):
         return wait_until(has_problem, f"the problem {text!r}")
 
     def alerts(self):
-        return [alert for alert in items(self.a1.cli("alert", "list")) if alert["kind"] == "acme"]
+        return [alert for alert in items(self.a1.cli("alert", "list")) if alert["kind"] == "acme" and alert["ended_at"] is None]
 
     def count(self, kind, status=None):
         return sum(r.kind == kind and status in (None, r.status) for r in self.requests)
