@@ -467,6 +467,50 @@ static void test_files_are_shown_to_browsers_and_read_again(void **state)
 }
 
 /* As a copy that keeps the times does, and a change of rights: by its date the file is the one before. */
+/* Imports a new certificate and its key for wiki.example. */
+static void import_named(struct world *w, uint8_t ret_hash[PKI_HASH_BYTES])
+{
+    char dir[] = "/tmp/rap-https-XXXXXX";
+    AUTO_BUF(pem, 1u << 16);
+    assert_non_null(mkdtemp(dir));
+    char *cert = path_join(dir, "cert"), *key = path_join(dir, "key");
+    write_pair(w, cert, key);
+    assert_int_equal(file_read(cert, &pem, &ERRMSG_INIT), 0);
+    assert_int_equal(file_read(key, &pem, &ERRMSG_INIT), 0);
+    assert_int_equal(
+        https_identity_import_named(w->identity, "wiki.example", buf_blob(&pem), &ERRMSG_INIT), 0);
+    shown(w, "wiki.example", ret_hash);
+    assert_true(unlink(cert) == 0 && unlink(key) == 0 && rmdir(dir) == 0);
+    free(cert);
+    free(key);
+}
+
+static void test_a_named_certificate_is_shown_only_for_its_name(void **state)
+{
+    (void)state;
+    struct world w;
+    uint8_t own[PKI_HASH_BYTES], first[PKI_HASH_BYTES], renewed[PKI_HASH_BYTES],
+        now[PKI_HASH_BYTES];
+    world_open(&w, 0);
+    pki_sha256(buf_blob(&w.leaf), own);
+    import_named(&w, first);
+    assert_memory_not_equal(first, own, sizeof own);
+    import_named(&w, renewed);
+    assert_memory_not_equal(renewed, first, sizeof first);
+    shown(&w, "other.example", now);
+    assert_memory_equal(now, own, sizeof own);
+    assert_int_not_equal(
+        https_identity_import_named(w.identity, "wiki.example", blob_str("damaged"), &ERRMSG_INIT),
+        0);
+    shown(&w, "WIKI.Example", now);
+    assert_memory_equal(now, renewed, sizeof now);
+    assert_int_equal(
+        https_identity_import_named(w.identity, "wiki.example", blob_str(""), &ERRMSG_INIT), 0);
+    shown(&w, "wiki.example", now);
+    assert_memory_equal(now, own, sizeof own);
+    world_close(&w);
+}
+
 static void write_over(const char *from, const char *to)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -600,6 +644,7 @@ int main(void)
         cmocka_unit_test(test_http_without_tls_is_told_the_way),
         cmocka_unit_test(test_who_ends_in_the_middle_of_the_first_words_is_gone),
         cmocka_unit_test(test_files_are_shown_to_browsers_and_read_again),
+        cmocka_unit_test(test_a_named_certificate_is_shown_only_for_its_name),
         cmocka_unit_test(test_a_file_that_keeps_its_date_is_read_again),
         cmocka_unit_test(test_without_files_browsers_get_a_certificate_they_know_and_keep_it),
         cmocka_unit_test(test_only_the_certificate_for_browsers_accepts_tls_1_2),
