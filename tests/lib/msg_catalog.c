@@ -2,6 +2,7 @@
 
 #include "agent/workload/parent_msg.h"
 #include "base/crc32c.h"
+#include "wire/acme_msg.h"
 #include "wire/messages/access_msg.h"
 #include "wire/messages/copy_msg.h"
 #include "wire/messages/peer_msg.h"
@@ -191,6 +192,11 @@ const struct msg_catalog_entry msg_catalog[] = {
     {&signed_backup_desc, false},
     {&synthetic_desc, false},
     {&synthetic_ack_desc, false},
+    {&config_acme_desc, false},
+    {&config_acme_name_desc, false},
+    {&acme_job_desc, true},
+    {&acme_result_desc, true},
+    {&acme_file_desc, false},
 };
 const size_t msg_catalog_count = ARRAY_SIZE(msg_catalog);
 
