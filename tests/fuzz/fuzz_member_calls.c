@@ -29,6 +29,7 @@ static const char *const views[] = {
     [VIEW_ALERTS] = "alerts",
     [VIEW_AUDIT] = "audit",
     [VIEW_EXPLANATION] = "access-explanation?user=ana&resource=shell",
+    [VIEW_CERTIFICATES] = "cluster/certificates",
 };
 
 static const char *const changes[] = {
@@ -37,6 +38,7 @@ static const char *const changes[] = {
     [END_STORAGE_ROLE] = "POST /v1/roles/unassign {'node':'server','role':'config-storage'}",
     [DELETE_SUBNET] = "DELETE /v1/vpn-connections/office",
     [CHANGE_MESH] = "PATCH /v1/mesh {'synthetic':true}",
+    [TURN_ON_ACME] = "PATCH /v1/cluster {'acme':'rap.example.com'}",
 };
 
 static void observe_access(struct blob body)

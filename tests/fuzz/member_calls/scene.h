@@ -52,8 +52,16 @@ enum view {
     VIEW_ALERTS,
     VIEW_AUDIT,
     VIEW_EXPLANATION,
+    VIEW_CERTIFICATES,
 };
-enum change { DISABLE_SERVER, REVOKE_SERVER, END_STORAGE_ROLE, DELETE_SUBNET, CHANGE_MESH };
+enum change {
+    DISABLE_SERVER,
+    REVOKE_SERVER,
+    END_STORAGE_ROLE,
+    DELETE_SUBNET,
+    CHANGE_MESH,
+    TURN_ON_ACME
+};
 
 struct scene {
     const struct cluster *cluster;

@@ -133,6 +133,26 @@ static void seed_health(void)
     finish("alerts", "alerts ok|disk");
 }
 
+#define ACME_BEAT(...) \
+    BEAT(.facts = blob_str("{\"acme\":\"on\"}"), \
+         .acme = MESSAGE(acme_step, .name = blob_str("rap.example.com"), __VA_ARGS__))
+
+static void seed_acme(void)
+{
+    /* The leader ignores the node in a step, and uses the caller. */
+    act(ADMIN_CHANGE, TURN_ON_ACME);
+    ACME_BEAT(.node_id = node_id(STANDBY), .attempt = test_uuid(1), .thumbprint = blob_str("key"));
+    ACME_BEAT(.attempt = test_uuid(1), .error = blob_str("no record"), .retry_after_ms = 1000);
+    act(WAIT, 20);
+    act(ADMIN_VIEW, VIEW_CERTIFICATES);
+    ACME_BEAT(.attempt = test_uuid(2), .thumbprint = blob_str("key"));
+    ACME_BEAT(.attempt = test_uuid(2), .valid_from_ms = scene->now_ms,
+              .expires_at_ms = scene->now_ms + 86400000);
+    act(ADMIN_VIEW, VIEW_CERTIFICATES);
+    act(ADMIN_VIEW, VIEW_ALERTS);
+    finish("acme", "change ok|'failed'|no record|'valid'");
+}
+
 #define ANA_UID 70000
 #define ACCOUNT_STATUS(...) \
     MESSAGE(account_status, .limits = MESSAGE(account_limits, .uids = blob_str("70000-99999")), __VA_ARGS__)
@@ -511,6 +531,7 @@ void fuzz_generate_seeds(void)
     scene = scene_get();
     buf_init(&script, RPC_FRAME_MAX);
     seed_health();
+    seed_acme();
     seed_personal_accounts();
     seed_mesh();
     seed_services();
