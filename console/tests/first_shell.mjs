@@ -38,7 +38,7 @@ await run(async (given, browser) => {
   await signInWithPasskey(page, given.link);
   const counts = counter(page);
   const counted = async () => ({ clicks: await counts.clicks(), prompts: await counts.prompts() });
-  const progress = [await checklist.getByText("of 7 done").innerText()];
+  const progress = [await checklist.getByText("of 8 done").innerText()];
   await picture("checklist");
 
   await counts.reset();
@@ -132,7 +132,7 @@ await run(async (given, browser) => {
 
   await go(page, "Overview");
   await checklist.getByText("Grant access to others (done)").waitFor();
-  progress.push(await checklist.getByText("of 7 done").innerText());
+  progress.push(await checklist.getByText("of 8 done").innerText());
   await look("checklist-later");
   await boss.context.grantPermissions(["clipboard-read", "clipboard-write"]);
   await page.setViewportSize({ width: 390, height: 844 });

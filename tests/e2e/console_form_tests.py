@@ -7,10 +7,10 @@ import re
 import shlex
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from pathlib import Path
 
 from api_tests import Laptop
+from browser import asked
 from console_tests import MARKUP, NAME, Site
 from idp_tests import Provider, Terminal, way_in
 from lib import LIBC, OK, USAGE, clean_env, expect, free_port, items, need_root, run_rap, wait_until
@@ -84,7 +84,7 @@ def test_the_console_leads_from_rap_init_to_a_shell(env):
         expect(seen[task]["clicks"] <= clicks and seen[task]["prompts"] == 1, f"at most {clicks} clicks and one prompt", task, seen[task])
     expect(seen["command"] == "sudo rap join TOKEN --ssh", "one command on the host", seen["command"])
     expect(seen["lines"] == ["rap connect db1 -- psql -U USER", "rap connect db1"], "how to use the database", seen["lines"])
-    expect(seen["progress"] == ["1 of 7 done", "5 of 7 done"], "the checklist follows the cluster", seen["progress"])
+    expect(seen["progress"] == ["2 of 8 done", "6 of 8 done"], "the checklist follows the cluster", seen["progress"])
     reached = {name: [row["login"] for row in a1.get(f"/v1/resources/{name}/who")["items"]] for name in ("web1", "db1", "wiki")}
     expect(reached == {"web1": ["boss"], "db1": ["ana"], "wiki": ["boss"]}, "who has access", reached)
     token, = items(a1.cli("token", "list"))
@@ -146,17 +146,6 @@ def state_of(admin):
     rules = [rule for user in admin.get("/v1/users")["items"] for rule in admin.get(f"/v1/users/{user['id']}/rules")["items"]]
     state["rules"] = [[r["login"], r["claims"], r["unbound"], r["max_login_ms"], r["expires_at"] is None] for r in rules]
     return state | {"cluster": [admin.get("/v1/cluster")[key] for key in ("region", "workloads", "metadata", "recording_retention_ms", "recording_size_mib")]}
-
-
-@contextmanager
-def asked(env, browsing, name):
-    """Yields the text of the script's call of askOutside. The script continues after the block."""
-    path = Path(env.folder, name)
-    wait_until(lambda: path.exists() or browsing.done(), name, limit=420)
-    if browsing.done():
-        browsing.result()
-    yield path.read_text(encoding="utf-8")
-    path.unlink()
 
 
 def use_forms_and_commands(env, part, *setup, use_values=None, **given):

@@ -3,17 +3,14 @@
 import gzip
 import http.client
 import http.server
-import json
 import os
 import re
-import shutil
 import ssl
-import subprocess
-import sys
 import threading
 
 from api_tests import Laptop
-from lib import OK, Failure, expect, free_port, items, need_root, parse_json, wait_until
+from browser import browse, tool, trust_root
+from lib import OK, expect, free_port, items, need_root, wait_until
 from workload_tests import apply, end_all
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -21,23 +18,6 @@ NAME = "console.test"
 FIRST_LOAD_MAX = 60_000  # bytes, compressed
 PAGE_LOAD_MAX = 112_000  # the first load, and the code of any other page
 MARKUP = '<img src=x onerror="document.title=1">'
-
-
-def tool(*args, **kw):
-    try:
-        done = subprocess.run(args, capture_output=True, text=True, check=False, timeout=420, **kw)
-    except subprocess.TimeoutExpired as e:
-        raise Failure(f"{' '.join(args[:2])} did not finish within {e.timeout} s") from None
-    expect(done.returncode == 0, f"{args[0]}: exit {done.returncode}", done.stdout, done.stderr[-1100:])
-    return done.stdout
-
-
-def in_browser(test, given):
-    """The supervisor waits for the browser's own processes, so that the test's CPU time includes theirs. Its report
-    of processes that it had to kill follows the script's JSON, and is cut off."""
-    script = os.path.join(HERE, f"../../console/tests/{test}.mjs")
-    return tool(sys.executable, "-B", os.path.join(HERE, "../harness/supervisor.py"), "timeout", "400", "node", script,
-                json.dumps(given)).partition("\nKilled process")[0]
 
 
 class Site:
@@ -58,31 +38,18 @@ class Site:
     def certify(self):
         folder = os.path.join(self.env.folder, "ca")
         ca, leaf = (os.path.join(folder, n) for n in ("ca", "leaf"))
-        store = os.path.join(self.home, ".pki/nssdb")
-        for made in (folder, store):
-            os.makedirs(made)
+        os.makedirs(folder)
         new = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90")
         tool(*new, "-subj", "/CN=authority of a test", "-addext", "keyUsage=critical,keyCertSign",
              "-keyout", f"{ca}.key", "-out", f"{ca}.crt")
         tool(*new, "-subj", f"/CN={NAME}", "-addext", f"subjectAltName={self.names}", "-addext", "basicConstraints=CA:FALSE",
              "-CA", f"{ca}.crt", "-CAkey", f"{ca}.key", "-keyout", f"{leaf}.key", "-out", f"{leaf}.crt")
-        tool("certutil", "-N", "-d", f"sql:{store}", "--empty-password")
-        tool("certutil", "-A", "-d", f"sql:{store}", "-t", "C,,", "-n", "test", "-i", f"{ca}.crt")
+        trust_root(self.home, f"{ca}.crt")
         return f"{leaf}.crt", f"{leaf}.key"
 
     def browse(self, test, **given):
-        """Runs console/tests/TEST.mjs; what it saw. Without --long, axe checks each view once, unless the test passes
-        auditsOnce=False."""
-        given.setdefault("auditsOnce", not self.env.long)
-        chromium = shutil.which("chromium")
-        libraries = os.path.join(HERE, "../../console/node_modules/playwright-core")
-        expect(chromium and os.path.isdir(libraries), "Chromium and playwright-core: `./dev deps test` brings them")
-        given |= {"url": self.url, "home": self.home, "folder": self.env.folder, "chromium": chromium,
-                  "pictures": os.environ.get("RAP_TEST_PICTURES")}
-        seen = parse_json(in_browser(test, given))
-        expect(seen["found"] == [], "everybody can use it, light and dark", seen["found"])
-        expect(seen["errors"] == [], "the browser has nothing to complain about", seen["errors"])
-        return seen
+        """Runs console/tests/TEST.mjs; what it saw."""
+        return browse(self.env, test, given | {"url": self.url, "home": self.home})
 
 
 def test_a_browser_signs_in_with_a_code_and_admits_a_host(env):

@@ -49,8 +49,20 @@ export interface RoleCoverage {
 export type Cluster = Sure<Schemas["cluster"], "name" | "health" | "reasons" | "nodes_count" | "authorities_count" |
   "pending_requests_count", { nodes_by_health: Record<string, number>; role_coverage: RoleCoverage[];
     workload_health?: { total: number; short: number; unknown: number } | null;
+    acme?: Acme | null;
     security_warnings?: { kind: string; detail: string; next: string }[];
     quorum?: { seen: number; needed: number; lost_at: string | null } | null }>;
+
+export interface Acme {
+  name: string;
+  directory: string;
+  private_ca: boolean;
+  email: string | null;
+  accepted_by: string | null;
+  accepted_at: string | null;
+}
+
+export type HttpsCertificate = Sure<Schemas["https_certificate"], "id" | "node_name" | "name", { state: "pending" | "failed" | "valid" | "expiring" | "expired" }>;
 
 /** Of a node or a cluster. A value that is unknown is null. */
 export interface Load {

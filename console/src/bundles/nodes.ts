@@ -1,8 +1,6 @@
-/** Nodes and their roles. */
+/** The list of nodes, and how nodes join. */
 import "./shared";
 
-export { NodePage } from "../pages/node";
 export { Nodes } from "../pages/nodes";
 export { Requests } from "../pages/requests";
-export { Roles } from "../pages/roles";
 export { Tokens } from "../pages/tokens";

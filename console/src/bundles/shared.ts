@@ -5,6 +5,7 @@ import "../forms/accounts";
 import "../forms/bulk";
 import "../forms/bulk_dialog";
 import "../forms/invite";
+import "../forms/pem";
 import "../forms/rule";
 import "../forms/subnet_enable";
 import "../guides/add_menu";

@@ -85,7 +85,8 @@ function Editor({ form, layout, close, cancel, isHeld }: { form: Form; layout: L
   useLayoutEffect(() => focus(`.stage-focus, .fields > .field ${CONTROL}, [type=submit]`), [plan]);
   useLayoutEffect(() => void (refusal !== null && focus(refusal.key === undefined ? ".refusal-focus" : `[data-key="${refusal.key}"] ${CONTROL}`)), [refusal]);
 
-  const fields = layout.fields((key) => (values[key] ?? "").trim()).filter((field) => field !== false);
+  const typed = (key: string) => (values[key] ?? "").trim();
+  const fields = layout.fields(typed).filter((field) => field !== false);
   const [basic, advanced] = [fields.filter((field) => field.advanced !== true), fields.filter((field) => field.advanced)];
   const entered = Object.fromEntries(Object.entries(values).filter(([key, value]) => value !== current?.[key]));
   const localError = (field: Field) => errorOf(field, values[field.key] ?? "");
@@ -160,6 +161,7 @@ function Editor({ form, layout, close, cancel, isHeld }: { form: Form; layout: L
       {plan === null ? (
         <div class="fields" inert={busy && refusal === null}>
           {basic.map(input)}
+          {layout.note?.(typed)}
           {advanced.length > 0 && <details key="more"><summary>More options</summary>{advanced.map(input)}</details>}
         </div>
       ) : <Review plan={plan} />}

@@ -73,6 +73,7 @@ export interface Layout {
   initial?: Values; // Prefilled values.
   current?: Values; // For an edit, the stored values. Only the differences are sent.
   fields: (value: (key: string) => string) => (Field | false)[];
+  note?: (value: (key: string) => string) => ComponentChildren; // Shown below the fields that are always visible.
   plan: (input: Input) => Plan | Promise<Plan>;
 }
 

@@ -1,9 +1,9 @@
 /** Forms and actions for OIDC identity providers. */
 import { act, at, REVOCATION_TIME, type Act } from "../api/acts";
-import { Problem } from "../api/problem";
 import type { IdentityProvider } from "../api/types";
 import { count } from "../base/format";
 import { command, form, onOff, sentences, type Choice, type Field, type Input } from "./form";
+import { certificatesOf } from "./pem";
 import { isPlatform } from "./rule";
 import { consoleUrl } from "./user";
 
@@ -27,15 +27,6 @@ const ISSUER: Field = { key: "issuer", option: "issuer", label: "Issuer URL", re
 const CLIENT_ID: Field = { key: "client_id", option: "client-id", label: "Client ID", required: true };
 const ALLOW_LOCAL: Field = { key: "local_allowed", option: "allow-local", kind: "switch", label: "Allow a provider on an authority's own host", advanced: true };
 const CA: Field = { key: "ca", kind: "textarea", label: "CA certificate", advanced: true, hint: "PEM text. This is needed only if the authorities do not trust the provider's CA." };
-
-/** The API takes the Base64 text of each certificate, separated by spaces. Other PEM blocks, such as private keys, are not sent. */
-export function certificatesOf(pem: string): string {
-  const blocks = [...pem.matchAll(/-----BEGIN CERTIFICATE-----([A-Za-z0-9+/=\s]+)-----END CERTIFICATE-----/g)];
-  if (blocks.length === 0) {
-    throw new Problem("invalid", "The CA certificate must be PEM text that begins with -----BEGIN CERTIFICATE-----.", { pointer: "/ca" });
-  }
-  return blocks.map((block) => block[1]!.replace(/\s/g, "")).join(" ");
-}
 
 /** The command reads the certificate from a file. */
 function optionsWithCa(input: Input) {

@@ -8,7 +8,7 @@ import { LazyPart } from "./lazy_part";
 const CHANGED = "rap-checklist";
 
 /** A choice about the checklist, which this browser stores for one user of one cluster. */
-export function useChoice(name: "dismissed" | "backed-up"): [boolean, (on: boolean) => void] {
+export function useChoice(name: "dismissed" | "backed-up" | "trusted"): [boolean, (on: boolean) => void] {
   const { device, person } = useSession().session;
   const key = `rap-checklist ${device.clusterId} ${person.login} ${name}`;
   const [, setChanges] = useState(0);

@@ -1,10 +1,12 @@
-/** The steps of the first-run checklist. Each state is read from the cluster, except for the backup, which the cluster cannot observe. */
+/** The steps of the first-run checklist. Each state is read from the cluster, except where the cluster cannot observe it. */
 import type { ComponentChildren } from "preact";
 import { Problem } from "../api/problem";
 import { useReads } from "../api/read";
 import { optional, reads, type Read } from "../api/reads";
-import type { Cluster, Factor, Grant, Page, Resource, Session } from "../api/types";
+import type { Cluster, Factor, Grant, HttpsCertificate, Page, Resource, Session } from "../api/types";
 import { href } from "../base/address";
+import { whyNoPasskey } from "../factors/passkey";
+import { setUpAcme } from "../forms/acme";
 import { FormButton } from "../forms/dialog";
 import { createGrant } from "../forms/grant";
 import { inviteUser } from "../forms/invite";
@@ -16,11 +18,13 @@ import { Mark } from "../parts/state";
 import { Words } from "../parts/words";
 import { useChoice, warningsOf } from "./checklist";
 import { addHost } from "./host";
+import { AcmeProgress, TrustedAddress } from "./https";
+import { provesTrust, trustedUrl } from "./https_state";
 
 const AUTHORITIES_WANTED = 3;
 
 const OBSERVED = {
-  cluster: reads.cluster, users: reads.users("", "2"), providers: optional(reads.identityProviders),
+  cluster: reads.cluster, users: reads.users("", "2"), providers: optional(reads.identityProviders), certificates: optional(reads.certificates("50")),
   hosts: { method: "resource.list", target: "/v1/resources?protocol=ssh&limit=1" } as Read<Page<Resource>>,
   grants: { method: "grant.list", target: "/v1/grants?limit=50" } as Read<Page<Grant>>,
   sessions: { method: "session.list", target: "/v1/sessions?limit=1" } as Read<Page<Session>>,
@@ -33,6 +37,7 @@ interface Item {
   why: string;
   act: ComponentChildren;
   commands?: string[];
+  progress?: ComponentChildren; // It stays when the step is done.
   isWarning?: boolean;
 }
 
@@ -57,15 +62,32 @@ function securitySteps(cluster: Cluster): Item[] {
   ];
 }
 
+/** Without ACME or an ingress, the certificate may come from files or a load balancer. A passkey proves that, or else the user states it. */
+function httpsStep(cluster: Cluster, certificates: HttpsCertificate[], factors: Factor[], [isMarked, mark]: ReturnType<typeof useChoice>): Item {
+  const { acme = null } = cluster;
+  const url = trustedUrl(cluster, certificates);
+  return {
+    title: "Get a trusted HTTPS certificate", isDone: url !== null || (acme === null && (isMarked || provesTrust(factors, location.hostname))),
+    why: "Passkeys and web applications need a DNS name with a certificate that browsers trust.", act: <FormButton form={setUpAcme(acme)} />,
+    progress: url !== null ? <TrustedAddress url={url} />
+      : acme !== null ? <AcmeProgress acme={acme} cluster={cluster} certificates={certificates} />
+      : !isMarked && whyNoPasskey() === "" && !provesTrust(factors, location.hostname) && (
+        <div class="acme-progress"><button type="button" onClick={() => mark(true)}>This address already has one</button></div>
+      ),
+  };
+}
+
 export function ChecklistSteps({ close }: { close: () => void }) {
   const person = usePerson();
   const [isBackedUp, setBackedUp] = useChoice("backed-up");
+  const trusted = useChoice("trusted");
   const seen = useReads(OBSERVED);
   if (seen === null || seen instanceof Problem) {
     return null; // Overview reports a cluster that does not answer.
   }
   const items = ([
     ...person.roles.includes("owner") ? securitySteps(seen.cluster) : [],
+    person.can.includes("cluster.update") && httpsStep(seen.cluster, seen.certificates?.items ?? [], seen.factors.items, trusted),
     { title: "Add a passkey or a password", isDone: seen.factors.items.some((f) => f.kind !== "recovery"),
       why: "You need one to sign in again, and to confirm changes.", act: <a class="button" href={href("keys")}>Account security</a> },
     { title: "Add a host", isDone: seen.hosts.items.length > 0,
@@ -98,6 +120,7 @@ export function ChecklistSteps({ close }: { close: () => void }) {
               <div>
                 <strong>{item.title}</strong><span class="unseen">{item.isDone ? " (done)" : " (to do)"}</span>
                 {!item.isDone && <p><Words text={item.why} /></p>}
+                {item.progress}
                 {(item === next || item.act === null) && !item.isDone && item.commands?.map((text) => <Command key={text} wide text={text} />)}
               </div>
               {!item.isDone && item.act}

@@ -9,7 +9,8 @@ type Name = "AddChoices" | "ChecklistSteps" | "ReadOnlyWarning" | "SinglePoints"
 type Guide = ComponentType<{ close: () => void }>;
 
 const load = async (name: Name): Promise<Guide> =>
-  name === "AddChoices" ? (await loadBundle("guides"))[name] : (await loadBundle("monitoring"))[name];
+  name === "AddChoices" ? (await loadBundle("guides"))[name] : name === "SinglePoints" ? (await loadBundle("monitoring"))[name]
+    : (await loadBundle("setup"))[name];
 
 export function LazyPart({ name, close = () => undefined }: { name: Name; close?: () => void }) {
   const [loaded, setLoaded] = useState<{ Part: Guide } | Problem | null>(null);

@@ -186,7 +186,7 @@ const Ingress = ({ cluster }: { cluster: Cluster | null }) => cluster?.ingress_u
 /** Each state has the form "NODE: TOPIC: TEXT". */
 const IngressProblems = ({ states }: { states: string[] }) => states.length === 0 ? (
   <>
-    <p>The cluster has none. Give a node a wildcard certificate and the role for it.</p>
+    <p>The cluster has none. Assign the role to a node, and get an HTTPS certificate under Settings.</p>
     <Command wide text="rap node role add NODE web-ingress" />
   </>
 ) : <>{states.map((state) => <p key={state}><Words text={state.replace(/^(\S+): (?:[a-z-]+: )?(.*)$/s, "The ingress node $1 is not open: $2.")} /></p>)}</>;

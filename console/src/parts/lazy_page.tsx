@@ -15,9 +15,11 @@ const BUNDLES = {
   confirm: () => import("../bundles/confirm"),
   guides: () => import("../bundles/guides"),
   monitoring: () => import("../bundles/monitoring"),
+  node: () => import("../bundles/node"),
   nodes: () => import("../bundles/nodes"),
   resources: () => import("../bundles/resources"),
   rollouts: () => import("../bundles/rollouts"),
+  setup: () => import("../bundles/setup"),
   users: () => import("../bundles/users"),
 };
 const PREFETCH_AFTER_MS = 1000;
