@@ -31,7 +31,9 @@ function chromiumFor(given) {
   return !given.display && given.stores !== false && !given.warns && existsSync(shell) ? shell : given.chromium;
 }
 
-const resolverRules = ({ url, address = "127.0.0.1" }) => `MAP ${new URL(url).hostname} ${address}, MAP *.apps.test ${address}, ${NO_WEB_FONTS}`;
+/** With usesDns, the test runs the browser on a host that has its own DNS server. */
+const resolverRules = ({ url, usesDns, address = "127.0.0.1" }) => usesDns ? NO_WEB_FONTS
+  : `MAP ${new URL(url).hostname} ${address}, MAP *.apps.test ${address}, ${NO_WEB_FONTS}`;
 
 const launchChromium = (given, profile) => chromium.launchPersistentContext(profile, {
   executablePath: chromiumFor(given),
