@@ -158,6 +158,8 @@ CREATE TABLE rap.acme_certificates (
     "attempts" bigint,
     "retry_at" bigint,
     "error" text,
+    "reserved" text,
+    "reserved_at" bigint,
     PRIMARY KEY ("cluster_id", "label", "node_id")
 );
 SELECT rap.protect('acme_certificates');

@@ -199,7 +199,7 @@ ALTER TABLE clusters ADD COLUMN acme_ca TEXT;
 ALTER TABLE clusters ADD COLUMN acme_email TEXT;
 ALTER TABLE clusters ADD COLUMN acme_accepted_by TEXT;
 ALTER TABLE clusters ADD COLUMN acme_accepted_at INTEGER;
-CREATE INDEX organization_resources_of_browsers ON organization_resources (id)
+CREATE INDEX organization_resources_of_browsers ON organization_resources (self_service, id)
     WHERE protocol IN ('http', 'https', 'prometheus', 'grafana', 'elasticsearch');
 CREATE TABLE acme_certificates (
     label TEXT NOT NULL, -- '': the web console
@@ -214,6 +214,8 @@ CREATE TABLE acme_certificates (
     attempts INTEGER NOT NULL, -- since the last certificate
     retry_at INTEGER NOT NULL,
     error TEXT,
+    reserved TEXT, -- the buckets whose tokens the node holds for a certificate that the CA may have issued
+    reserved_at INTEGER,
     PRIMARY KEY (label, node_id)
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX acme_certificates_by_node ON acme_certificates (node_id);

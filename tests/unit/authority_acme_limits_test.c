@@ -8,8 +8,8 @@
 #define OWN_APPLICATIONS 48
 #define GREEDY_APPLICATIONS 40
 #define FIRST_GREEDY (1 + OWN_APPLICATIONS)
-#define MODEST (FIRST_GREEDY + GREEDY_APPLICATIONS)
-#define NAMES (MODEST + 1)
+#define MODEST (FIRST_GREEDY + 1) /* The organizations take turns. */
+#define NAMES (FIRST_GREEDY + GREEDY_APPLICATIONS + 1)
 #define SHORT_LIVED 1 /* the name whose certificates last six days, so that it is renewed */
 #define ROUND_MS 2000
 #define TROUBLE_MS (7 * ACME_DAY) /* Afterwards, every attempt succeeds. */
@@ -174,6 +174,7 @@ static void run_node(struct sim *s, uint32_t index, struct fsm_entry *out)
     } else {
         step.valid_from_ms = n->names[name].valid_from_ms;
         step.expires_at_ms = n->names[name].expires_at_ms;
+        step.has_order = n->names[name].uncollected_ms != 0;
     }
     fsm_entry_add(out, acme_step_envelope(&s->w), &step);
 }
@@ -201,7 +202,7 @@ static void assert_progress(const struct sim *s)
 {
     int64_t greedy = 0;
     for (size_t name = 0; name < NAMES; name++) {
-        const bool is_greedy = name >= FIRST_GREEDY && name < MODEST;
+        const bool is_greedy = name >= FIRST_GREEDY && name != MODEST;
         greedy += is_greedy && s->is_known[name];
         /* More than two nodes need more short-lived certificates than the CA issues. */
         const bool is_owed = !is_greedy && (name != SHORT_LIVED || s->node_count == 2);
@@ -246,7 +247,7 @@ static void simulate(uint64_t seed, uint32_t node_count)
 static void test_unreliable_nodes_keep_the_limits_and_get_their_certificates(void **state)
 {
     (void)state;
-    for (uint32_t seed = 0; seed < (test_full_size() ? NODES_MAX - 2 : 1); seed++) {
+    for (uint32_t seed = 0; seed < (test_full_size() ? NODES_MAX - 1 : 1); seed++) {
         simulate(seed, 2 + seed);
     }
 }

@@ -212,7 +212,7 @@ static void test_a_single_authority_becomes_the_ingress_node_once(void **state)
 {
     struct fsm_world *w = *state;
     TURN_ON(w);
-    assert_true(fsm_warned(w, "now has the role web-ingress"));
+    assert_true(fsm_warned(w, "gets the role web-ingress"));
     assert_text(acme_config_of(w, acme_authority_id(w))->settings.domain, ACME_TEST_DOMAIN);
     TURN_ON(w);
     assert_false(fsm_warned(w, "web-ingress"));
@@ -543,6 +543,8 @@ static void test_the_second_failure_raises_one_alert_per_node(void **state)
 {
     struct fsm_world *w = *state;
     attempt_fails(w, 2, "app0", 0);
+    w->now_ms += wait_ms(w, 2, "app0");
+    assert_true(claim(w, 2, "app0"));
     assert_string_equal(alert_text(w), "");
     attempt_fails(w, 2, "app0", 0);
     attempt_fails(w, 2, "", 0);
@@ -561,6 +563,71 @@ static void test_the_second_failure_raises_one_alert_per_node(void **state)
     assert_alert_has(w, "bad: edge2 cannot renew");
     fsm_must(w, UPDATE(w, .acme = blob_str("off")));
     assert_string_equal(alert_text(w), "");
+}
+
+static void test_a_certificate_counts_even_if_its_node_has_crashed(void **state)
+{
+    struct fsm_world *w = *state;
+    for (uint32_t node = 4; node <= 7; node++) {
+        acme_add_ingress(w, node);
+        attempt_succeeds(w, node, "");
+    }
+    assert_true(claim(w, 2, "")); /* The CA issues the fifth certificate, and the node crashes. */
+    w->now_ms += CLAIM_MS;
+    assert_false(claim(w, 3, ""));
+}
+
+static void test_a_corrected_name_does_not_wait_for_the_previous_one(void **state)
+{
+    struct fsm_world *w = *state;
+    attempt_fails(w, 2, "", 3 * ACME_DAY);
+    fsm_must(w, UPDATE(w, .acme = blob_str("off")));
+    fsm_must(w, UPDATE(w, .acme = blob_str("corrected.example.com")));
+    assert_int_equal(wait_ms(w, 2, ""), FSM_HOUR);
+    assert_alert_has(w, "for corrected.example.com and others: the order waits");
+}
+
+static void test_a_node_that_has_lost_its_certificates_renews_them_at_once(void **state)
+{
+    struct fsm_world *w = *state;
+    char label[16];
+    acme_publish_many(w, "", "more", 30);
+    for (int i = 0; i < 30; i++) {
+        (void)snprintf(label, sizeof label, "more%d", i);
+        attempt_succeeds(w, 2, label);
+        assert_true(REPORT(w, 2, label, .expires_at_ms = 0));
+    }
+    const int64_t lost_ms = w->now_ms;
+    for (int i = 0; i < 30; i++) {
+        (void)snprintf(label, sizeof label, "more%d", i);
+        attempt_succeeds(w, 2, label);
+    }
+    assert_in_range(w->now_ms - lost_ms, 0, ACME_MINUTE);
+}
+
+static void test_waits_move_back_with_the_clock(void **state)
+{
+    struct fsm_world *w = *state;
+    const int64_t true_ms = w->now_ms + ACME_MINUTE;
+    w->now_ms += 365 * ACME_DAY;
+    attempt_fails(w, 2, "", FSM_HOUR);
+    struct cmd set = acme_step_envelope(w);
+    set.kind = CMD_CLOCK_SET;
+    fsm_must(w, fsm_do_cmd(w, set, &(struct clock_set){.to_ms = true_ms}));
+    w->now_ms = true_ms;
+    assert_tree_follows_rows(w);
+    assert_in_range(wait_ms(w, 2, ""), FSM_HOUR - ACME_MINUTE, FSM_HOUR);
+}
+
+static void test_one_organization_cannot_fill_the_list_of_names(void **state)
+{
+    struct fsm_world *w = *state;
+    acme_publish_many(w, "greedy", "app", ACME_APPLICATIONS_MAX);
+    acme_publish_many(w, "modest", "app", 1);
+    acme_mark_self_service(w);
+    acme_add_ingress(w, 2);
+    TURN_ON(w);
+    assert_true(claim(w, 2, "modest--app0"));
 }
 
 #define INGRESS_TEST(name) cmocka_unit_test_setup_teardown(name, setup_ingress, fsm_signed_teardown)
@@ -592,6 +659,11 @@ int main(void)
         INGRESS_TEST(test_a_certificate_that_a_node_already_has_takes_no_token),
         INGRESS_TEST(test_the_list_follows_the_life_of_a_certificate),
         INGRESS_TEST(test_the_second_failure_raises_one_alert_per_node),
+        INGRESS_TEST(test_a_certificate_counts_even_if_its_node_has_crashed),
+        INGRESS_TEST(test_a_corrected_name_does_not_wait_for_the_previous_one),
+        INGRESS_TEST(test_a_node_that_has_lost_its_certificates_renews_them_at_once),
+        INGRESS_TEST(test_waits_move_back_with_the_clock),
+        SIGNED_TEST(test_one_organization_cannot_fill_the_list_of_names),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -56,6 +56,20 @@ static int keep_past(struct fsm_ctx *x, int64_t was_ms)
     return 0;
 }
 
+/* Otherwise no HTTPS certificate would be ordered until the wrong time has come. */
+static int move_acme_waits(struct fsm_ctx *x)
+{
+    const int rc = db_run(db_prepare(
+        x->db, "UPDATE acme_certificates SET (attempted_at, retry_at, reserved_at) = (SELECT"
+               " attempted_at - ahead_ms, retry_at - ahead_ms, reserved_at - ahead_ms FROM"
+               " cluster_clock)"));
+    if (rc != 0) {
+        return rc;
+    }
+    return db_run(db_prepare(x->db, "UPDATE acme_budgets SET (ready_at, full_at) = (SELECT ready_at"
+                                    " - ahead_ms, full_at - ahead_ms FROM cluster_clock)"));
+}
+
 COMMAND_OF_NOBODY(clock_set);
 
 int fsm_clock_set(struct fsm_ctx *x, const struct clock_set *b)
@@ -86,6 +100,9 @@ int fsm_clock_set(struct fsm_ctx *x, const struct clock_set *b)
     rc = db_run(st);
     rc = rc != 0 || x->v->level < LEVEL_30 ? rc : keep_past(x, b->to_ms + ahead_ms);
     rc = rc != 0 ? rc : move_ends(x);
+    if (rc == 0 && x->v->level >= LEVEL_ACME) {
+        rc = move_acme_waits(x);
+    }
     x->config_changed = true;
     struct fsm_json j;
     fsm_json_begin(&j);

@@ -89,6 +89,11 @@ static bool is_of_current_ca(const struct acme *a, const struct stored_certifica
     return blob_equal(c->file.directory, a->settings.directory);
 }
 
+static bool has_order(const struct acme *a, const struct stored_certificate *c)
+{
+    return blob_equal(c->file.order_directory, a->settings.directory);
+}
+
 /* --- the HTTPS process --- */
 
 static void serve_certificates(struct acme *a)
@@ -191,6 +196,10 @@ static int store_certificate(struct acme *a, struct stored_certificate *c,
     if (r->chain.len == 0 || file.valid_from_ms <= 0 || file.expires_at_ms <= file.valid_from_ms) {
         return errmsg_set(em, -ERR_MALFORMED, "the ACME client returned no certificate");
     }
+    if (file.expires_at_ms <= clock_wall_ms() && c->file.expires_at_ms > clock_wall_ms()) {
+        (void)store_order(a, c, blob_str(""), em); /* Otherwise the next attempt ends here too. */
+        return errmsg_set(em, -ERR_CERT_EXPIRED, "the CA has issued an expired certificate");
+    }
     file.renew_at_ms = certificate_renewal_ms(&file, 0, 0);
     const int rc = certificate_store_put(&a->store, c, &file, em);
     if (rc == 0) {
@@ -281,12 +290,18 @@ static void start_job(struct acme *a, enum acme_task task, const struct stored_c
     pki_wipe(seed, sizeof seed);
 }
 
+/* A time that is too far ahead was set by a wrong clock. */
+static bool is_ask_due(int64_t at_ms, int64_t now_ms)
+{
+    return now_ms >= at_ms || at_ms - now_ms > 2 * ACME_ASK_MAX_MS;
+}
+
 /* The next time is stored first, so that a crash loop does not repeat the request. */
 static void ask_for_renewal_info(struct acme *a, int64_t now_ms)
 {
-    struct stored_certificate *c = now_ms >= a->ask_pause_ms ? a->store.all : NULL;
+    struct stored_certificate *c = is_ask_due(a->ask_pause_ms, now_ms) ? a->store.all : NULL;
     while (c != NULL && !(c->is_wanted && is_of_current_ca(a, c) && c->file.renewal_id.len > 0 &&
-                          now_ms < c->file.renew_at_ms && now_ms >= c->file.ask_at_ms)) {
+                          now_ms < c->file.renew_at_ms && is_ask_due(c->file.ask_at_ms, now_ms))) {
         c = c->hh.next;
     }
     if (c != NULL) {
@@ -309,6 +324,7 @@ static struct acme_step describe_certificate(struct acme *a, const struct wanted
     return (struct acme_step){.label = name->entry.label,
                               .name = blob_str(c->name),
                               .attempt = name->entry.attempt,
+                              .has_order = has_order(a, c),
                               .valid_from_ms = counts ? c->file.valid_from_ms : 0,
                               .expires_at_ms = counts ? c->file.expires_at_ms : 0};
 }
@@ -329,7 +345,7 @@ static bool continue_attempt(struct acme *a, struct buf *out_step)
         step.error = blob_str(a->attempt.error);
         step.retry_after_ms = a->attempt.retry_after_ms;
         msg_encode(&acme_step_desc, &step, out_step);
-    } else if (blob_equal(c->file.order_directory, a->settings.directory)) {
+    } else if (has_order(a, c)) {
         start_job(a, ACME_COLLECT, c);
     } else {
         a->attempt.has_ordered = true;
@@ -508,7 +524,9 @@ static void configure_acme(struct node *n, const struct config *cfg, const struc
     if (a == NULL || blob_equal(section, buf_blob(&a->settings_bytes))) {
         return;
     }
-    const bool was_off = a->domain[0] == '\0';
+    char previous[ACME_DOMAIN_MAX + 1], directory[ACME_URL_MAX + 1];
+    memcpy(previous, a->domain, sizeof previous);
+    text_copy(directory, sizeof directory, a->settings.directory);
     buf_clear(&a->settings_bytes);
     buf_add(&a->settings_bytes, section.data, section.len);
     if (msg_decode(&config_acme_desc, MSG_LENIENT, buf_blob(&a->settings_bytes), &a->settings) !=
@@ -516,7 +534,11 @@ static void configure_acme(struct node *n, const struct config *cfg, const struc
         a->settings = (struct config_acme){.names.count = 0};
     }
     text_copy(a->domain, sizeof a->domain, a->settings.domain);
-    if (was_off && a->domain[0] != '\0') {
+    if (strcmp(previous, a->domain) != 0 ||
+        !blob_equal(blob_str(directory), a->settings.directory)) {
+        a->last_error[0] = '\0';
+    }
+    if (previous[0] == '\0' && a->domain[0] != '\0') {
         start_acme(a);
     }
     serve_names(a);

@@ -43,7 +43,8 @@ EVENTS("cluster_acme_changed", "certificate_obtained")
     X(T, 6, I64, valid_from_ms, 0, 0)                                                \
     X(T, 7, I64, expires_at_ms, 0, 0) /* 0: it has none from the current CA */       \
     X(T, 8, STR, error, ACME_ERROR_MAX, 0)                                           \
-    X(T, 9, U64, retry_after_ms, 0, 0) /* as the CA requested */
+    X(T, 9, U64, retry_after_ms, 0, 0) /* as the CA requested */                    \
+    X(T, 10, FLAG, has_order, 0, 0)    /* it has stored an order, which may have a certificate */
 MSG_DECLARE(acme_step, ACME_STEP_FIELDS)
 #define ACME_STEP_MAX_BYTES 1024
 

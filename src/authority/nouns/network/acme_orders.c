@@ -14,26 +14,32 @@
 static_assert(ACME_APPLICATIONS_MAX == 1000, "the SQL has this number");
 
 /* The names that need a certificate: the console, and each web application whose label the reverse proxy reads back as that resource.
- * Self-service resources come last, so that an organization cannot delay the cluster's own. */
+ * Self-service resources come last, and their organizations take turns, so that none can delay the others. The inner limit bounds the
+ * cost. */
 #define WANTED                                                                                     \
-    "SELECT '' AS label, NULL AS tenant, 0 AS place UNION ALL SELECT label, iif(self_service,"     \
-    " organization_id, NULL), row_number() OVER (ORDER BY self_service IS 1, id) FROM (SELECT id," \
-    " organization_id, self_service, iif(organization_id = '', '', organization_id || '--') ||"    \
-    " name AS label FROM organization_resources WHERE protocol IN ('http', 'https', 'prometheus'," \
-    " 'grafana', 'elasticsearch')) WHERE length(label) <= 63 AND label NOT GLOB '*[^a-z0-9-]*'"    \
-    " AND label NOT GLOB '-*' AND label NOT GLOB '*-' AND instr(label, '--') ="                    \
-    " iif(organization_id = '', 0, length(organization_id) + 1)"
+    "SELECT '' AS label, NULL AS tenant, 0 AS place UNION ALL SELECT label, tenant, row_number()"  \
+    " OVER (ORDER BY tenant IS NOT NULL, turn, id) FROM (SELECT *, row_number() OVER (PARTITION"   \
+    " BY tenant ORDER BY id) AS turn FROM (SELECT id, iif(self_service, organization_id, NULL) AS" \
+    " tenant, iif(organization_id = '', '', organization_id || '--') || name AS label FROM"        \
+    " organization_resources WHERE protocol IN ('http', 'https', 'prometheus', 'grafana',"         \
+    " 'elasticsearch') AND length(label) <= 63 AND label NOT GLOB '*[^a-z0-9-]*' AND label NOT"    \
+    " GLOB '-*' AND label NOT GLOB '*-' AND instr(label, '--') = iif(organization_id = '', 0,"     \
+    " length(organization_id) + 1) ORDER BY self_service, id LIMIT 2 * " APPLICATIONS_MAX "))"
 #define INGRESS_NODES                                                                              \
     "SELECT DISTINCT r.node_id FROM node_role_assignments r JOIN cluster_memberships m ON"         \
     " m.node_id = r.node_id WHERE r.role = 'web-ingress' AND r.status = 'active' AND"              \
     " m.membership_status = 'active'"
-#define IS_NEW_NAME \
-    "NOT EXISTS (SELECT 1 FROM acme_certificates WHERE label = w.label AND expires_at IS NOT NULL)"
-/* The buckets of a name w at the node i, in the order of enum acme_budget. The last two count only a name's first certificate. */
+#define FULL_LABEL "w.label || '.' || c.acme_name"
+#define IS_NEW_NAME                                                                                \
+    "a.reserved IS NULL AND NOT EXISTS (SELECT 1 FROM acme_budgets WHERE directory ="              \
+    " c.acme_directory AND subject = 'issued ' || " FULL_LABEL ")"
+/* The buckets from which the node i needs a token for the name w, in the order of enum acme_budget. Only a name's first certificate
+ * needs the last two. A node that has reserved its tokens needs none of the last three. */
 #define BUDGET_SUBJECTS                                                                            \
-    "'pause ' || i.node_id, 'pause ' || i.node_id || ' ' || w.label, 'orders ' || i.node_id,"      \
-    " 'name ' || w.label || '.' || c.acme_name, iif(w.label <> '' AND " IS_NEW_NAME ", 'domain',"  \
-    " ''), iif(w.tenant IS NOT NULL AND " IS_NEW_NAME ", 'organization ' || w.tenant, '')"
+    "'pause ' || i.node_id, 'pause ' || i.node_id || ' ' || " FULL_LABEL ", 'orders ' ||"          \
+    " i.node_id, iif(a.reserved IS NULL, 'name ' || " FULL_LABEL ", ''), iif(w.label <> '' AND "   \
+    IS_NEW_NAME ", 'domain', ''), iif(w.tenant IS NOT NULL AND " IS_NEW_NAME ", 'organization '"   \
+    " || w.tenant, '')"
 #define OPEN_CLAIMS                                                                                \
     " FROM acme_certificates WHERE label = w.label AND attempt_id IS NOT NULL AND node_id IN"      \
     " (SELECT node_id FROM ingress)"
@@ -41,6 +47,7 @@ static_assert(ACME_APPLICATIONS_MAX == 1000, "the SQL has this number");
 #define WITH_NAMES                                                                                 \
     "WITH ingress AS (" INGRESS_NODES "), names AS (SELECT i.node_id, w.label, w.place, a.name,"   \
     " a.valid_from, a.expires_at, a.attempt_id, a.attempted_at, a.attempts, a.retry_at, a.error,"  \
+    " a.reserved, a.reserved_at," \
     " c.acme_name, json_array(" BUDGET_SUBJECTS ") AS budgets, coalesce((SELECT max(ready_at)"     \
     " FROM acme_budgets WHERE directory = c.acme_directory AND subject IN (" BUDGET_SUBJECTS       \
     ")), 0) AS budget_at, coalesce((SELECT max(attempted_at) + " CLAIM_MS OPEN_CLAIMS "), 0) AS"   \
@@ -74,16 +81,16 @@ static const struct {
 
 /* What the state has on the name of a step. */
 struct acme_name {
-    char node_id[UUID_TEXT_MAX], budgets[1024];
-    int64_t attempts, expires_at_ms;
+    char node_id[UUID_TEXT_MAX];
+    char budgets[1024], reserved[1024]; /* JSON arrays of BUDGET_SUBJECTS */
+    int64_t attempts, expires_at_ms, reserved_ms;
     bool ends_claim;
 };
 
-/* Takes a token. A pause is a bucket with one token, which applies to every CA. */
-static int take_token(struct fsm_ctx *x, const struct acme_name *n, enum acme_budget which,
-                      int64_t pause_ms)
+/* Makes a bucket full `debt_ms` later. It has a token while its debt is at most `slack_ms`. Pauses apply to every CA. */
+static int add_debt(struct fsm_ctx *x, const char *budgets, enum acme_budget which, int64_t debt_ms,
+                    int64_t slack_ms)
 {
-    const int64_t interval_ms = pause_ms > 0 ? pause_ms : lets_encrypt[which].interval_ms;
     struct db_stmt *st = fsm_select(
         x->db,
         "INSERT INTO acme_budgets (directory, subject, cluster_id, full_at, ready_at) SELECT"
@@ -91,13 +98,25 @@ static int take_token(struct fsm_ctx *x, const struct acme_name *n, enum acme_bu
         " FROM clusters WHERE subject <> '' AND (?6 OR acme_directory = '" ACME_LETS_ENCRYPT "')"
         " ON CONFLICT DO UPDATE SET full_at = max(full_at, ?3) + ?4,"
         " ready_at = max(full_at, ?3) + ?4 - ?5",
-        n->budgets);
+        budgets);
     db_bind_int(st, which);
     db_bind_int(st, x->now_ms);
-    db_bind_int(st, interval_ms);
-    db_bind_int(st, pause_ms > 0 ? 0 : (lets_encrypt[which].burst - 1) * interval_ms);
-    db_bind_int(st, pause_ms > 0);
+    db_bind_int(st, debt_ms);
+    db_bind_int(st, slack_ms);
+    db_bind_int(st, which < BUDGET_ORDERS);
     return db_run(st);
+}
+
+/* Takes a token from each bucket from `first` on, or returns one if `count` is -1. */
+static int take_tokens(struct fsm_ctx *x, const char *budgets, enum acme_budget first, int count)
+{
+    int rc = 0;
+    for (enum acme_budget which = first; rc == 0 && which < ARRAY_SIZE(lets_encrypt); which++) {
+        const int64_t interval_ms = lets_encrypt[which].interval_ms;
+        rc = add_debt(x, budgets, which, count * interval_ms,
+                      (lets_encrypt[which].burst - 1) * interval_ms);
+    }
+    return rc;
 }
 
 /* A limit of the CA may concern one name or the whole account, so the node's other names wait too, but for an hour at most. */
@@ -106,8 +125,8 @@ static int honour_retry_after(struct fsm_ctx *x, const struct acme_name *n, uint
     const int64_t ms = requested_ms < ACME_RETRY_AFTER_MAX_MS ? (int64_t)requested_ms
                                                               : ACME_RETRY_AFTER_MAX_MS;
     int rc = 0;
-    if (ms > 0 && (rc = take_token(x, n, BUDGET_NAME_PAUSE, ms)) == 0) {
-        rc = take_token(x, n, BUDGET_NODE_PAUSE, ms < ACME_HOUR_MS ? ms : ACME_HOUR_MS);
+    if (ms > 0 && (rc = add_debt(x, n->budgets, BUDGET_NAME_PAUSE, ms, 0)) == 0) {
+        rc = add_debt(x, n->budgets, BUDGET_NODE_PAUSE, ms < ACME_HOUR_MS ? ms : ACME_HOUR_MS, 0);
     }
     return rc;
 }
@@ -139,6 +158,8 @@ static int judge_step(struct db *db, const struct acme_step *b, int64_t now_ms,
     int rc = db_step(st);
     if (rc == 1) {
         text_copy(ret->budgets, sizeof ret->budgets, blob_str(db_col_text(st, "budgets")));
+        text_copy(ret->reserved, sizeof ret->reserved, blob_str(db_col_text(st, "reserved")));
+        ret->reserved_ms = db_col_int(st, "reserved_at");
         ret->attempts = db_col_int(st, "attempts");
         ret->expires_at_ms = db_col_int(st, "expires_at");
         ret->ends_claim = strcmp(db_col_text(st, "attempt_id"), fsm_id(&b->attempt, attempt)) == 0;
@@ -168,7 +189,7 @@ static struct db_stmt *select_step(struct fsm_ctx *x, const char *sql, const str
     return st;
 }
 
-/* The attempt counts as a failure until the node reports a certificate. */
+/* Until the node reports, the attempt counts both as a failure and as a certificate. */
 static int grant_claim(struct fsm_ctx *x, const struct acme_step *b, const struct acme_name *n)
 {
     char attempt[UUID_TEXT_MAX];
@@ -177,55 +198,77 @@ static int grant_claim(struct fsm_ctx *x, const struct acme_step *b, const struc
     struct db_stmt *st = select_step(
         x,
         "UPDATE acme_certificates SET attempted_at = ?3, retry_at = ?3 + ?4, attempt_id = ?5,"
-        " thumbprint = ?6, attempts = attempts + 1" OF_STEP,
+        " thumbprint = ?6, attempts = attempts + 1, reserved = coalesce(reserved, ?7),"
+        " reserved_at = coalesce(reserved_at, ?3)" OF_STEP,
         b, n);
     db_bind_int(st, ACME_BACKOFF_MS << 2 * steps);
     db_bind_text(st, fsm_id(&b->attempt, attempt));
     db_bind_opt(st, b->thumbprint);
+    db_bind_text(st, n->budgets);
     const int rc = db_run(st);
     if (rc != 0) {
         return rc;
     }
-    return take_token(x, n, BUDGET_ORDERS, 0);
+    return take_tokens(x, n->budgets, BUDGET_ORDERS, 1);
 }
 
-/* The short wait bounds the orders if the CA calls every new certificate due. */
+/* The short wait bounds the orders if the CA calls every new certificate due. The CA counts further certificates for the name as
+ * renewals, also those of a rebuilt node, so a bucket that never blocks remembers the name until the certificate expires. */
 static int count_certificate(struct fsm_ctx *x, const struct acme_step *b,
                              const struct acme_name *n)
 {
-    const int64_t wait_ms = (b->expires_at_ms - b->valid_from_ms) / 10;
     struct db_stmt *st = select_step(
-        x, "UPDATE acme_certificates SET attempts = 0, error = NULL, retry_at = ?3 + ?4" OF_STEP, b,
-        n);
-    db_bind_int(st, wait_ms < ACME_HOUR_MS ? wait_ms : ACME_HOUR_MS);
-    int rc;
-    if ((rc = db_run(st)) != 0 || (rc = take_token(x, n, BUDGET_NAME, 0)) != 0 ||
-        (rc = take_token(x, n, BUDGET_DOMAIN, 0)) != 0 ||
-        (rc = take_token(x, n, BUDGET_TENANT, 0)) != 0) {
+        x,
+        "UPDATE acme_certificates SET attempts = 0, error = NULL, retry_at = ?3 +"
+        " max(?4, min(?5, (expires_at - valid_from) / 10))" OF_STEP,
+        b, n);
+    db_bind_int(st, ACME_BACKOFF_MS);
+    db_bind_int(st, ACME_HOUR_MS);
+    int rc = db_run(st);
+    if (rc != 0) {
+        return rc;
+    }
+    st = db_prepare(x->db, "INSERT INTO acme_budgets (directory, subject, cluster_id, full_at,"
+                           " ready_at) SELECT acme_directory, 'issued ' || coalesce(?1, '') || '.'"
+                           " || acme_name, id, ?2, 0 FROM clusters WHERE true ON CONFLICT DO UPDATE"
+                           " SET full_at = ?2");
+    db_bind_opt(st, b->label);
+    db_bind_int(st, b->expires_at_ms);
+    if ((rc = db_run(st)) != 0) {
         return rc;
     }
     return fsm_audit_simple(x, "certificate_obtained", "node", n->node_id, "name", b->name);
 }
 
+/* A node that has lost its certificate gets the next one soon. */
 static int record_outcome(struct fsm_ctx *x, const struct acme_step *b, const struct acme_name *n)
 {
     struct db_stmt *st = select_step(
         x,
         "UPDATE acme_certificates SET valid_from = iif(?5, ?4, NULL), expires_at = nullif(?5, 0),"
         " attempt_id = iif(?6, NULL, attempt_id), thumbprint = iif(?6, NULL, thumbprint),"
-        " error = iif(?6, ?7, error)" OF_STEP,
+        " error = iif(?6, ?7, error), reserved = iif(?8, reserved, NULL),"
+        " reserved_at = iif(?8, reserved_at, NULL), retry_at = iif(?5 = 0 AND attempts = 0,"
+        " min(retry_at, coalesce(attempted_at, 0) + ?9), retry_at)" OF_STEP,
         b, n);
     db_bind_int(st, b->valid_from_ms);
     db_bind_int(st, b->expires_at_ms);
     db_bind_int(st, n->ends_claim);
     db_bind_opt(st, b->error);
-    const int rc = db_run(st);
+    db_bind_int(st, b->has_order);
+    db_bind_int(st, ACME_BACKOFF_MS);
+    int rc = db_run(st);
     if (rc != 0) {
         return rc;
     }
     /* Without an attempt, the node has only found a certificate that the state had forgotten. */
     if (n->attempts > 0 && b->expires_at_ms != 0 && b->expires_at_ms != n->expires_at_ms) {
         return count_certificate(x, b, n);
+    }
+    /* After a long time, the buckets may have refilled, and the tokens would count twice. */
+    if (!b->has_order && n->reserved_ms > x->now_ms - ACME_HOUR_MS &&
+        (rc = take_tokens(x, n->reserved, BUDGET_NAME, -1)) != 0) {
+        return rc;
     }
     return honour_retry_after(x, n, n->ends_claim ? b->retry_after_ms : 0);
 }
@@ -346,7 +389,8 @@ static const struct told_way acme_ways[] = {
     {"clusters", " acme_name acme_directory acme_ca acme_email ", notify_ingress_nodes},
     {"organization_resources", " id organization_id name protocol self_service ",
      notify_ingress_nodes},
-    {"acme_certificates", " label node_id expires_at attempt_id thumbprint attempted_at retry_at ",
+    {"acme_certificates",
+     " label node_id expires_at attempt_id thumbprint attempted_at retry_at reserved reserved_at ",
      notify_ingress_nodes},
     {"acme_budgets", " directory subject ready_at ", notify_ingress_nodes},
     {"node_role_assignments", " node_id role status ", notify_of_claimant},
@@ -371,10 +415,12 @@ const struct telling acme_telling = {.since = LEVEL_ACME, .cut = cut_acme, .ways
 struct db_stmt *acme_problems(struct db *db, int64_t now_ms)
 {
     struct db_stmt *st = db_prepare(
-        db, "SELECT node_id, node_name, full_name AS name, problem, expires_at, count(*) AS total,"
-            " min(iif(label = '', -1, coalesce(expires_at, ?3))) FROM (" STATUS ") WHERE problem IS"
-            " NOT NULL AND (error IS NULL OR attempts > 1 OR budget_at > ?3) GROUP BY node_id"
-            " ORDER BY node_name");
+        db,
+        "SELECT node_id, node_name, full_name AS name, problem, expires_at, count(*) AS total,"
+        " min(iif(label = '', -1, coalesce(expires_at, ?3))) FROM (" STATUS ") WHERE problem IS"
+        " NOT NULL AND (error IS NULL OR attempts - (attempt_id IS NOT NULL) > 1 OR budget_at > ?3)"
+        " GROUP BY node_id"
+        " ORDER BY node_name");
     db_bind_null(st);
     db_bind_null(st);
     db_bind_int(st, now_ms);

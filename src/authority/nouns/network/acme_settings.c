@@ -40,20 +40,22 @@ static int ensure_ingress(struct fsm_ctx *x, const struct uuid *role_id)
         (rc = fsm_node_get_host(x, &role.node_id, &node)) != 0) {
         return rc;
     }
-    fsm_warn(x, "%s now has the role web-ingress, and listens on TCP ports 80 and 443", node.name);
+    fsm_warn(x, "%s gets the role web-ingress, and listens on TCP ports 80 and 443", node.name);
     return fsm_role_give(x, &role, &node);
 }
 
 #define NEW_DIRECTORY \
     "coalesce(nullif(coalesce(?1, acme_directory), 'letsencrypt'), '" ACME_LETS_ENCRYPT "')"
 
-/* The certificates and the private root of one CA say nothing about another. */
+/* The certificates and failures of one name or CA say nothing about another, and neither does a private root. */
 static int store_acme_settings(struct fsm_ctx *x, const struct cluster_update *b)
 {
-    struct db_stmt *st = db_prepare(x->db, "DELETE FROM acme_certificates WHERE"
-                                           " (SELECT acme_directory IS NOT " NEW_DIRECTORY
-                                           " FROM clusters)");
+    struct db_stmt *st = db_prepare(
+        x->db, "DELETE FROM acme_certificates WHERE (SELECT acme_directory IS NOT " NEW_DIRECTORY
+               " FROM clusters) OR EXISTS (SELECT 1 FROM acme_certificates WHERE label = '' AND"
+               " name <> lower(rtrim(?2, '.')))");
     db_bind_opt(st, b->acme_directory);
+    db_bind_opt(st, b->acme);
     const int rc = db_run(st);
     if (rc != 0) {
         return rc;
