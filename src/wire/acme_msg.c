@@ -23,7 +23,7 @@ struct blob acme_error_text(const char *text, char ret[ACME_ERROR_MAX + 1])
 {
     text_copy(ret, ACME_ERROR_MAX + 1, blob_str(text[0] != '\0' ? text : "unknown error"));
     for (char *c = ret; *c != '\0'; c++) {
-        *c = (uint8_t)*c < ' ' ? ' ' : (uint8_t)*c < 0x7f ? *c : '?';
+        *c = *c == '"' ? '\'' : (uint8_t)*c < ' ' ? ' ' : (uint8_t)*c < 0x7f ? *c : '?';
     }
     return blob_str(ret);
 }

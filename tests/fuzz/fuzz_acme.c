@@ -332,7 +332,9 @@ static void seed_certificates(void)
     finish_job(ACME_COLLECT | NEW_KEY, "another-key", "not a certificate|void=1");
 
     add_login();
-    add(RESPOND, OK | RETRY_LATE, ORDER("processing"));
+    for (int i = 0; i < 4; i++) {
+        add(RESPOND, OK | RETRY_LATE, ORDER("processing"));
+    }
     finish_job(ACME_COLLECT, "slow-order", "not finished|void=0");
 
     add_login();

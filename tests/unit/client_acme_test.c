@@ -330,7 +330,7 @@ static void test_retry_after_of_a_refusal_ends_the_job(void **state)
     assert_int_equal(t.result.retry_after_ms, 86400000);
     assert_string_equal(
         RUN(ACME_ORDER, DIRECTORY, NONCE, LOOKUP(503, "<html>", .retry_after_ms = 7000)),
-        "the CA reports HTTP status 503");
+        "the CA reports HTTP status 503: " CA "/new-account");
     assert_int_equal(t.result.retry_after_ms, 7000);
     assert_contains(
         RUN(ACME_ORDER, LOG_IN, NEW_ORDER(400, PROBLEM("badNonce", "old"), .retry_after_ms = 1000)),
@@ -346,11 +346,26 @@ static void test_polling_waits_as_long_as_the_ca_requests(void **state)
             AUTHZ("pending", "'status':'processing'", .retry_after_ms = 30000, .times = 2),
             AUTHZ("valid", "'status':'valid'")));
     assert_int_equal(t.now_ms, 60000);
-    assert_contains(RUN(ACME_COLLECT, LOG_IN, READ_ORDER("processing", .retry_after_ms = 120000)),
-                    "not finished");
-    assert_int_equal(t.result.retry_after_ms, 120000);
-    assert_int_equal(t.now_ms, 0);
+    assert_contains(
+        RUN(ACME_COLLECT, LOG_IN, READ_ORDER("processing", .retry_after_ms = 86400000, .times = 4)),
+        "not finished");
+    assert_int_equal(t.result.retry_after_ms, 0);
+    assert_int_equal(t.now_ms, 90000);
     assert_false(t.result.order_is_void);
+}
+
+static void test_the_reason_of_a_challenge_that_stays_open_is_reported(void **state)
+{
+    (void)state;
+    assert_contains(
+        RUN(ACME_ORDER, VALIDATE,
+            AUTHZ("pending", "'status':'processing','error':" PROBLEM("dns", "no record"),
+                  .retry_after_ms = 30000, .times = 4)),
+        "dns: no record");
+    assert_contains(RUN(ACME_ORDER, LOG_IN, NEW_ORDER(CREATED("pending")), FRESH_AUTHZ,
+                        TURN("/challenge", "{}", 200,
+                             "{'status':'pending','error':" PROBLEM("connection", "refused") "}")),
+                    "connection: refused");
 }
 
 static void test_no_request_starts_after_the_deadline(void **state)
@@ -359,7 +374,7 @@ static void test_no_request_starts_after_the_deadline(void **state)
     assert_contains(RUN(ACME_COLLECT, LOG_IN, READ_ORDER("processing", .times = FOREVER)),
                     "not finished");
     assert_in_range(t.repeats, 10, 20);
-    assert_in_range(t.now_ms, ACME_DEADLINE_MS, ACME_DEADLINE_MS + 10000);
+    assert_in_range(t.now_ms, ACME_DEADLINE_MS - 10000, ACME_DEADLINE_MS);
     assert_false(t.result.order_is_void);
     t.latency_ms = ACME_DEADLINE_MS / 3 + 1;
     assert_contains(RUN(ACME_ORDER, LOG_IN), "not finished");
@@ -462,7 +477,7 @@ static void test_texts_that_need_escapes_never_reach_a_request(void **state)
         "no valid authorization");
     assert_contains(RUN(ACME_ORDER, LOG_IN, NEW_ORDER(CREATED("pending")),
                         AUTHZ("pending", "'status':'pending','token':'a\\'b'")),
-                    "no valid \"token\"");
+                    "no valid 'token'");
     assert_contains(
         RUN(ACME_ORDER, LOG_IN, NEW_ORDER(CREATED("pending")),
             TURN("/authz", "", 200, "{'status':'pending','challenges':[7,{'type':'dns-01'}]}")),
@@ -475,11 +490,11 @@ static void test_a_reason_is_printable_and_short(void **state)
     (void)state;
     assert_string_equal(
         RUN(ACME_ORDER, TURN("/dir", NULL, 400, PROBLEM("x", "a\\n\\u001b[2J\\'%s\\u00e9\\u007f"))),
-        "the CA reports x: a  [2J\"%s???");
+        "the CA reports x: a  [2J'%s???");
     char *problem = xasprintf(PROBLEM("x", "%0100000d"), 0);
     char *order = xasprintf("{'status':'ready','finalize':'" CA "/%02000d'}", 0);
     assert_int_equal(strlen(RUN(ACME_ORDER, TURN("/dir", NULL, 400, problem))), ACME_ERROR_MAX);
-    assert_contains(COLLECT(TURN("/order", "", 200, order)), "no valid \"finalize\"");
+    assert_contains(COLLECT(TURN("/order", "", 200, order)), "no valid 'finalize'");
     free(order);
     free(problem);
 }
@@ -556,6 +571,7 @@ static void test_a_binding_is_read_as_editors_save_it(void **state)
         "kid-1\n" HMAC_KEY_TEXT "\nmore\n",
         "\"kid-1\"\n\"" HMAC_KEY_TEXT "\"\n",
         "Key ID: kid-1\nHMAC key: " HMAC_KEY_TEXT "\n",
+        "EAB_KID=kid-1\nEAB_HMAC_KEY=" HMAC_KEY_TEXT "\n",
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
@@ -613,6 +629,7 @@ int main(void)
         CLIENT_TEST(test_a_bad_nonce_is_retried_a_limited_number_of_times),
         CLIENT_TEST(test_retry_after_of_a_refusal_ends_the_job),
         CLIENT_TEST(test_polling_waits_as_long_as_the_ca_requests),
+        CLIENT_TEST(test_the_reason_of_a_challenge_that_stays_open_is_reported),
         CLIENT_TEST(test_no_request_starts_after_the_deadline),
         CLIENT_TEST(test_a_renewal_names_its_predecessor_unless_the_ca_refuses_that),
         CLIENT_TEST(test_an_order_is_finalized_only_once),

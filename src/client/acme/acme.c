@@ -11,6 +11,7 @@
 #define ACME_NONCE_TRIES 20
 #define ACME_POLL_MIN_MS 100
 #define ACME_POLL_MAX_MS 10000
+#define ACME_POLL_ASKED_MAX_MS 30000
 #define ACME_PROBE_MS 5000
 #define ACME_ERROR_PREFIX "urn:ietf:params:acme:error:"
 
@@ -83,7 +84,7 @@ static bool was_refused(const struct acme_session *s)
 static int exchange(struct acme_session *s, const char *url, const char *body)
 {
     struct acme_response *r = &s->response;
-    char status[32];
+    char status[160];
     *r = (struct acme_response){.body = r->body};
     buf_clear(&r->body);
     buf_clear(&s->doc);
@@ -102,7 +103,7 @@ static int exchange(struct acme_session *s, const char *url, const char *body)
         return 0;
     }
     s->result.retry_after_ms = r->retry_after_ms;
-    (void)snprintf(status, sizeof status, "HTTP status %ld", r->status);
+    (void)snprintf(status, sizeof status, "HTTP status %ld: %.120s", r->status, url);
     return report_problem(s, buf_blob(&s->doc), status);
 }
 
@@ -172,18 +173,21 @@ static int read_location(struct acme_session *s, char ret[ACME_URL_MAX + 1])
     return 0;
 }
 
-/* Reads the resource until it has left the status of the last response. */
+/* Reads the resource until it has left the status of the last response. Some CAs ask for a day's delay and finish within minutes, so
+ * the delay of a successful response is limited. */
 static int poll_while(struct acme_session *s, const char *url, const char *status)
 {
     uint32_t pause_ms = ACME_POLL_MIN_MS;
     int rc = 0;
     while (rc == 0 && (has_status(s, status) || has_status(s, "processing"))) {
-        const uint32_t asked_ms = s->response.retry_after_ms;
-        if (s->transport->now_ms() + asked_ms >= s->deadline_ms) {
-            s->result.retry_after_ms = asked_ms;
+        const uint32_t asked_ms = s->response.retry_after_ms < ACME_POLL_ASKED_MAX_MS
+                                      ? s->response.retry_after_ms
+                                      : ACME_POLL_ASKED_MAX_MS;
+        const uint32_t ms = asked_ms > pause_ms ? asked_ms : pause_ms;
+        if (s->transport->now_ms() + ms >= s->deadline_ms) {
             return errmsg_set(s->em, -ERR_TIMEOUT, "the CA has not finished the order yet");
         }
-        s->transport->pause(asked_ms > pause_ms ? asked_ms : pause_ms);
+        s->transport->pause(ms);
         pause_ms = pause_ms < ACME_POLL_MAX_MS / 2 ? 2 * pause_ms : ACME_POLL_MAX_MS;
         rc = post(s, url, "");
     }
@@ -203,7 +207,9 @@ int acme_binding_parse(struct blob text, struct acme_binding *ret, struct errmsg
     for (char *c = key; valid && (c = strpbrk(c, "+/")) != NULL;) {
         *c = *c == '+' ? '-' : '_';
     }
-    valid = valid && b64url_decode(key, strcspn(key, "="), &bytes) == 0 && bytes.len > 0;
+    while (valid && text_cut_suffix(key, "=")) {
+    }
+    valid = valid && b64url_decode(key, strlen(key), &bytes) == 0 && bytes.len > 0;
     if (valid) {
         memcpy(ret->key, bytes.data, bytes.len);
         ret->key_len = bytes.len;
@@ -223,7 +229,7 @@ static int create_account(struct acme_session *s, const char *url)
         mp_find_bool(mp_find(buf_blob(&s->directory), "meta"), "externalAccountRequired")) {
         return errmsg_set(s->em, -ERR_DENIED,
                           "the CA requires an external account binding: set acme-eab in the "
-                          "node's rap.yaml");
+                          "node's rap.yaml to a file that exists");
     }
     buf_add_str(&payload, "{\"termsOfServiceAgreed\":true");
     if (s->job->email.len > 0) {
@@ -254,6 +260,13 @@ static int find_account(struct acme_session *s)
 }
 
 /* --- orders --- */
+
+static struct blob find_error(struct blob doc)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(doc, "error"));
+    return mp_peek(&r) == MP_MAP ? mp_skip(&r) : blob_of(NULL, 0);
+}
 
 static struct blob find_http_challenge(struct blob authorization)
 {
@@ -299,15 +312,23 @@ static int authorize(struct acme_session *s, const char *url)
             return rc;
         }
         await_answer(s, token);
-        if ((rc = post(s, challenge_url, "{}")) != 0 || (rc = post(s, url, "")) != 0) {
+        if ((rc = post(s, challenge_url, "{}")) != 0) {
+            return rc;
+        }
+        /* step-ca validates during the request, and leaves a failed challenge pending. */
+        if (has_status(s, "pending") && find_error(buf_blob(&s->doc)).len > 0) {
+            return report_problem(s, find_error(buf_blob(&s->doc)), "a failed validation");
+        }
+        if ((rc = post(s, url, "")) != 0) {
             return rc;
         }
     }
-    if ((rc = poll_while(s, url, "pending")) != 0 || has_status(s, "valid")) {
+    rc = poll_while(s, url, "pending");
+    const struct blob error = find_error(find_http_challenge(buf_blob(&s->doc)));
+    if (has_status(s, "valid") || (rc != 0 && error.len == 0)) {
         return rc;
     }
-    return report_problem(s, mp_find(find_http_challenge(buf_blob(&s->doc)), "error"),
-                          "a failed validation");
+    return report_problem(s, error, "a failed validation");
 }
 
 static int post_order(struct acme_session *s, const char *url, struct blob replaces)

@@ -43,6 +43,8 @@ static CURLcode transfer(CURL *curl, const char *url, bool direct, struct buf *o
     SETOPT(curl, CURLOPT_ERRORBUFFER, NULL);
     CHECK(curl_easy_getinfo(curl, CURLINFO_HTTP_CONNECTCODE, &connect_status) == CURLE_OK);
     if (code != CURLE_OK) {
+        char *files = strstr(detail, ". CAfile:"); /* The name of a file in memory helps nobody. */
+        *(files != NULL ? files : detail + strlen(detail)) = '\0';
         (void)errmsg_set(em, 0, "%s",
                          route.refused[0] != '\0' ? "its address is link-local or reserved"
                          : out_body->err != 0     ? "the response is too large"
@@ -76,7 +78,7 @@ static int exchange_online(void *curl, const char *url, const char *body, struct
     if (code != CURLE_OK) {
         return errmsg_wrap(em, -ERR_UNREACHABLE,
                            code == CURLE_PEER_FAILED_VERIFICATION
-                               ? "cannot verify the CA at %.100s (a private CA needs --acme-ca)"
+                               ? "cannot verify the CA at %.100s (check --acme-ca and the clock)"
                                : "cannot reach the CA at %.100s",
                            url);
     }
@@ -100,7 +102,12 @@ int acme_probe(const char *name, const char *ip, const char *token, const char *
     char *rule = xasprintf(ip != NULL && strchr(ip, ':') != NULL ? "::[%s]:" : "::%s:",
                            ip != NULL ? ip : "");
     struct curl_slist *connect_to = curl_slist_append(NULL, rule);
-    CURL *curl = open_handle("http", ACME_PROBE_TIMEOUT_MS);
+    CURL *curl = open_handle("http,https", ACME_PROBE_TIMEOUT_MS);
+    /* A CA follows redirects, and accepts any certificate there. */
+    SETOPT(curl, CURLOPT_FOLLOWLOCATION, 1L);
+    SETOPT(curl, CURLOPT_MAXREDIRS, 3L);
+    SETOPT(curl, CURLOPT_SSL_VERIFYPEER, 0L);
+    SETOPT(curl, CURLOPT_SSL_VERIFYHOST, 0L);
     SETOPT(curl, CURLOPT_CONNECT_TO, connect_to);
     const CURLcode code = transfer(curl, url, true, &body, em);
     CHECK(curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status) == CURLE_OK &&

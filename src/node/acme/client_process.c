@@ -117,6 +117,7 @@ struct acme_process *acme_process_start(uv_loop_t *loop, const struct acme_job *
 
 /* --- in the process --- */
 
+/* Only a new account needs the binding, so its file may have been deleted. */
 static int read_binding(struct blob file, struct acme_binding *ret, struct errmsg *em)
 {
     char path[PATH_MAX];
@@ -125,6 +126,10 @@ static int read_binding(struct blob file, struct acme_binding *ret, struct errms
     int rc = text_file_read(path, sizeof *ret, &text, em);
     if (rc == 0) {
         rc = acme_binding_parse(buf_blob(&text), ret, em);
+    } else if (rc == -ERR_NOT_FOUND) {
+        rc = 0;
+    } else {
+        (void)errmsg_wrap(em, rc, "acme-eab");
     }
     buf_wipe(&text);
     return rc;
