@@ -71,12 +71,13 @@ MSG_DECLARE(acme_result, ACME_RESULT_FIELDS)
     X(T, 9, STR, order_directory, ACME_URL_MAX, 0)                              \
     X(T, 10, STR, order_url, ACME_URL_MAX, 0)                                   \
     X(T, 11, BIN, order_key, 4096, 0)                                           \
-    X(T, 12, BIN, order_csr, 4096, 0)
+    X(T, 12, BIN, order_csr, 4096, 0) \
+    X(T, 13, U64, checksum, 0, 0) /* of the chain and the keys */
 MSG_DECLARE(acme_file, ACME_FILE_FIELDS)
 
 /* Whether the text needs no escapes in JSON, a URL's place in a request, or a header. */
 bool acme_text_is_plain(struct blob text);
-/* Shortens a text for a field `error`, and replaces what is not printable ASCII. Returns the content of `ret`. */
+/* Shortens a text for a field `error`, and replaces quotes and what is not printable ASCII. Returns the content of `ret`. */
 struct blob acme_error_text(const char *text, char ret[ACME_ERROR_MAX + 1]);
 /* Checks the ACME fields of an update. -ERR_INVALID. The log's replay depends on the result. */
 int acme_settings_check(const struct cluster_update *b, struct errmsg *em);

@@ -10,6 +10,13 @@
 
 #define SHORT_LIFE_MS (10LL * 24 * 3600 * 1000)
 
+/* The HTTPS process would find the damage, but then the certificate would already count as valid. */
+static uint32_t checksum_of(const struct acme_file *f)
+{
+    const uint32_t crc = crc32c(crc32c(0, f->chain.data, f->chain.len), f->key.data, f->key.len);
+    return crc32c(crc, f->order_key.data, f->order_key.len);
+}
+
 struct stored_certificate *certificate_store_get(struct certificate_store *s, const char *name)
 {
     struct stored_certificate *c;
@@ -25,7 +32,8 @@ struct stored_certificate *certificate_store_get(struct certificate_store *s, co
     char *path = path_join(s->folder, name);
     const int rc = file_read(path, &c->bytes, &em);
     if (rc != -ERR_NOT_FOUND &&
-        (rc != 0 || msg_decode(&acme_file_desc, MSG_LENIENT, buf_blob(&c->bytes), &c->file) != 0)) {
+        (rc != 0 || msg_decode(&acme_file_desc, MSG_LENIENT, buf_blob(&c->bytes), &c->file) != 0 ||
+         c->file.checksum != checksum_of(&c->file))) {
         log_warn(LOG_ADMIN, "cannot read an HTTPS certificate", "file=%s why=\"%s\"", path,
                  em.text);
         c->file = (struct acme_file){.expires_at_ms = 0};
@@ -39,7 +47,9 @@ int certificate_store_put(struct certificate_store *s, struct stored_certificate
 {
     struct buf bytes;
     buf_init(&bytes, ACME_MESSAGE_MAX);
-    msg_encode(&acme_file_desc, file, &bytes);
+    struct acme_file summed = *file;
+    summed.checksum = checksum_of(file);
+    msg_encode(&acme_file_desc, &summed, &bytes);
     CHECK(bytes.err == 0);
     char *path = path_join(s->folder, c->name);
     int rc = file_mkdirs(s->folder, em);
