@@ -258,7 +258,7 @@ def test_a_private_ca_with_account_binding_serves_a_sandboxed_client(env):
     a1.environment = probe.environment
     a1.start()
     a1.ok("cluster", "update", *(word for word in lab.options() if word not in ("--acme-ca", lab.ca)))
-    lab.wait_problem("a private CA needs --acme-ca")
+    lab.wait_problem("check --acme-ca and the clock")
     a1.ok("cluster", "update", *lab.options(), "--acme-email", "ops@example.test")
     lab.wait_problem("set acme-eab")
     probe.expect_only("__acme", ["tcp"])
@@ -307,10 +307,33 @@ def test_a_node_with_certificate_files_orders_nothing_and_answers_for_another(en
     expect(len(lab.orders()) == 1, "no second order", lab.orders())
 
 
-def occupy_port_80(lab, host):
+class Redirect(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):  # pylint: disable=invalid-name
+        self.send_response_only(302)
+        self.send_header("Location", f"https://{self.headers['Host'].partition(':')[0]}{self.path}")
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+
+def test_challenges_pass_a_redirect_to_https_and_a_damaged_certificate_is_replaced(env):
+    lab = Lab(env)
+    lab.found(*lab.options(), start=False)
+    occupy_port_80(lab, "a1", Redirect)
+    lab.a1.start()
+    lab.wait_valid(1)
+    first = lab.served("a1")
+    expect([check["code"] for check in doctor(lab.a1)[1] if check["check"] == "acme"] == ["ok"], "the doctor follows the redirect")
+    lab.a1.stop()
+    stored = Path(lab.a1.dir, "https", NAME)
+    stored.write_bytes(stored.read_bytes().replace(b"CERTIFICATE-----\nMI", b"CERTIFICATE-----\n\0\0", 1))
+    lab.a1.start()
+    wait_until(lambda: lab.served("a1") != first, "a new certificate", 60)
+
+
+def occupy_port_80(lab, host, handler=http.server.BaseHTTPRequestHandler):
     """Another web server on port 80."""
     with entered(lab.net.space_of(host)):
-        server = Server(("0.0.0.0", 80), http.server.BaseHTTPRequestHandler)
+        server = Server(("0.0.0.0", 80), handler)
     threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
     return server
 

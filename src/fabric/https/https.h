@@ -63,6 +63,8 @@ int https_identity_import_named(struct https_identity *id, const char *name, str
 #define HTTPS_CHALLENGE_MAX 1024
 /* Appends the answer to an ACME challenge (RFC 8555, section 8.3). The Host header and the token are unchecked. */
 typedef int https_challenge(void *data, struct blob host, struct blob token, struct buf *out);
+/* Appends the HTTP response with such an answer. */
+void https_put_challenge(struct blob answer, struct buf *out);
 
 struct https_config {
     uv_loop_t *loop;

@@ -28,6 +28,15 @@ static bool is_plain_text(struct blob b)
     return b.len > 0;
 }
 
+void https_put_challenge(struct blob answer, struct buf *out)
+{
+    buf_addf(out,
+             "HTTP/1.1 200 OK\r\nContent-Type: application/octet-stream\r\nContent-Length: "
+             "%zu\r\nX-Content-Type-Options: nosniff\r\nConnection: close\r\n\r\n",
+             answer.len);
+    buf_add(out, answer.data, answer.len);
+}
+
 static bool answer_challenge(int fd, const struct http1_head *h, https_challenge *challenge,
                              void *data)
 {
@@ -41,11 +50,7 @@ static bool answer_challenge(int fd, const struct http1_head *h, https_challenge
                   &text) != 0) {
         return false;
     }
-    buf_addf(&out,
-             "HTTP/1.1 200 OK\r\nContent-Type: application/octet-stream\r\nContent-Length: "
-             "%zu\r\nConnection: close\r\n\r\n",
-             text.len);
-    buf_add(&out, text.data, text.len);
+    https_put_challenge(buf_blob(&text), &out);
     (void)send(fd, out.data, out.len, MSG_NOSIGNAL);
     return true;
 }

@@ -51,10 +51,13 @@ static void check_address(struct name_check *t, const char *name, const struct a
         doctor_check_set(&c, "acme", t->severity, "acme_port_closed",
                          "%s resolves to this host (%s), but %s TCP port 80", name, ip,
                          rc == -ERR_UNREACHABLE ? "nothing answers on" : "another program has");
-        report_acme_check(t, &c, "free port 80 for this node, and allow it in the firewall");
+        report_acme_check(
+            t, &c,
+            "free port 80, allow it in the firewall, and give the node CAP_NET_BIND_SERVICE");
     } else if (rc == -ERR_UNREACHABLE) {
         doctor_check_set(&c, "acme", t->severity, "acme_address_unreachable",
-                         "%s resolves to %s, which is not this host and has TCP port 80 closed",
+                         "%s resolves to %s, which is not this host, and whose TCP port 80 is "
+                         "closed or unreachable",
                          name, ip);
         report_acme_check(t, &c,
                           "point the DNS record at an ingress node, or forward port 80 of that "

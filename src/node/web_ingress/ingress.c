@@ -264,7 +264,8 @@ static void open_plain(struct ingress *in)
                                : open_port(in, FRONT_WEB_PLAIN, PLAIN_PORT, &why);
     if (rc != 0 && !in->plain_told) {
         in->plain_told = true;
-        log_warn(LOG_ADMIN, "cannot open the HTTP redirect listener", "why=\"%s\"", why.text);
+        log_warn(LOG_ADMIN, "cannot open port 80 for redirects and ACME challenges", "why=\"%s\"",
+                 rc == -ERR_BUSY ? "another program has it" : why.text);
     }
 }
 

@@ -221,6 +221,23 @@ static void answer_readiness(struct caller *c, const struct web_request *rq)
     visit_say(c->visit);
 }
 
+/* A load balancer may redirect the CA from port 80 to this listener. */
+static bool answer_redirected_challenge(struct caller *c, const struct web_request *rq)
+{
+    const struct ingress_proxy_config *config = &c->proxy->config;
+    const size_t skip = strlen(HTTPS_CHALLENGE_PATH);
+    AUTO_BUF(text, HTTPS_CHALLENGE_MAX);
+    if (rq->path.len <= skip || memcmp(rq->path.data, HTTPS_CHALLENGE_PATH, skip) != 0 ||
+        !blob_equal(rq->head.method, blob_str("GET")) ||
+        config->challenge(c->proxy, blob_str(rq->host),
+                          blob_of(rq->path.data + skip, rq->path.len - skip), &text) != 0) {
+        return false;
+    }
+    https_put_challenge(buf_blob(&text), visit_out(c->visit));
+    visit_say(c->visit);
+    return true;
+}
+
 static void on_request(void *data, struct visit *v)
 {
     struct caller *c = data;
@@ -231,6 +248,9 @@ static void on_request(void *data, struct visit *v)
     c->scim_status = c->page ? 0 : ingress_scim_status(rq);
     if (rq->connect || !rq->own) {
         show(c, 400, "This server is not a forward proxy.");
+        return;
+    }
+    if (answer_redirected_challenge(c, rq)) {
         return;
     }
     if (!c->page && is_readiness_check(rq)) {
