@@ -29,10 +29,16 @@ int cli_read_ca_option(struct cli *c, const char *name, struct buf *out)
     struct errmsg em = ERRMSG_INIT;
     struct buf pem;
     int rc = text_file_read(file, PEM_FILE_MAX, &pem, &em);
-    if (rc == 0 && !provider_ca_read(buf_cstr(&pem), out)) {
-        rc = errmsg_set(&em, -ERR_INVALID,
-                        "%s must contain PEM certificates of at most %zu bytes in all", file,
-                        out->max);
+    if (rc == -ERR_MALFORMED || (rc == 0 && !provider_ca_read(buf_cstr(&pem), out))) {
+        rc = out->err != 0
+                 ? errmsg_set(&em, -ERR_INVALID,
+                              "%s must contain PEM certificates of at most %zu bytes in all: keep "
+                              "only the server's root",
+                              file, out->max)
+                 : errmsg_set(&em, -ERR_INVALID,
+                              "%s must contain PEM certificates: convert DER with `openssl x509 "
+                              "-inform DER`, and PKCS #7 with `openssl pkcs7 -print_certs`",
+                              file);
     }
     buf_fini(&pem);
     if (rc != 0) {

@@ -37,7 +37,7 @@ bool provider_ca_read(const char *pem, struct buf *out)
     const char *at = pem;
     while ((at = strstr(at, "-----BEGIN CERTIFICATE-----")) != NULL) {
         buf_add_str(out, out->len == 0 ? "" : " ");
-        for (at += strlen(PEM_BEGIN) - 1; *(at += strspn(at, "\r\n")) != '-';) {
+        for (at += strlen(PEM_BEGIN) - 1; *(at += strspn(at, "\r\n \t")) != '-';) {
             const size_t len = strspn(at, BASE64);
             if (len == 0) {
                 return false;
