@@ -31,6 +31,9 @@ static bool accepts_connections(struct addr to, uint16_t port)
     const struct timeval timeout = {.tv_sec = 3};
     addr_set_port(&to, port);
     const int fd = socket(to.ss.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) {
+        return false;
+    }
     const bool accepts = setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) == 0 &&
                          TEMP_FAILURE_RETRY(connect(fd, (struct sockaddr *)&to.ss, to.len)) == 0;
     (void)close(fd); /* Nothing was sent. */

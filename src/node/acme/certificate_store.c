@@ -81,7 +81,9 @@ void certificate_store_prune(struct certificate_store *s, int64_t now_ms)
         if (text_is_host(entry->d_name, strlen(entry->d_name))) {
             c = certificate_store_get(s, entry->d_name);
             if (!c->is_wanted && c->file.expires_at_ms < now_ms) {
-                (void)unlinkat(dirfd(dir), c->name, 0); /* The next call tries again. */
+                char *path = path_join(s->folder, c->name);
+                (void)unlink(path); /* The next call tries again. */
+                free(path);
             }
         }
     }
