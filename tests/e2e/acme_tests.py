@@ -361,10 +361,11 @@ def test_doctor_names_a_wrong_dns_record_and_a_closed_port(env):
     other_program.socket.close()
     wait_until(lambda: "acme_port_closed" not in doctor(a1)[0], "the node to take port 80")
     wait_until(lambda: try_again(lab) or lab.certificates()["a1", NAME]["state"] == "valid", "the certificate", every=1)
+    lab.wait_valid(1)
 
     def results():
         return [(check["code"], check["result"]) for check in doctor(a1)[1] if check["check"] in ("acme", "firewall")]
-    wait_until(lambda: results() == [("ok", "pass")], "the doctor to pass")
+    expect(results() == [("ok", "pass")], "the doctor passes", results())
     lab.net.inside(lab.net.space_of("a1"), "nft", "add table inet host; add chain inet host input { type filter hook input priority 0; };"
                    "add rule inet host input tcp dport 443 reject with tcp reset")
     expect(("acme_port_closed", "warn") in results(), "a closed HTTPS port", results())
