@@ -25,11 +25,10 @@ void alert_find_acme(struct fsm *fsm, int64_t now_ms, struct findings *f)
                                            db_col_text(st, "node_name"),
                                            expires_ms > now_ms ? "warn" : "bad");
         clock_format(expires_ms, end);
-        (void)snprintf(one->title, sizeof one->title,
-                       "%s cannot %s the HTTPS certificate for %s%s: %.*s", one->subject_name,
-                       expires_ms != 0 ? "renew" : "get", db_col_text(st, "name"),
-                       db_col_int(st, "total") > 1 ? " and others" : "", cause_summary_len(cause),
-                       cause);
+        (void)snprintf(
+            one->title, sizeof one->title, "%s cannot %s the HTTPS certificate for %s%s: %.*s",
+            one->subject_name, expires_ms != 0 ? "renew" : "get", db_col_text(st, "name"),
+            db_col_int(st, "total") > 1 ? " and others" : "", cause_summary_len(cause), cause);
         (void)snprintf(one->detail, sizeof one->detail, "Cause: %s.%s%s%s Run `rap doctor` there.",
                        cause, expires_ms != 0 ? " Valid until " : "", expires_ms != 0 ? end : "",
                        expires_ms != 0 ? "." : "");
