@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from api_tests import Laptop
-from browser import asked
+from chromium import asked
 from console_tests import MARKUP, NAME, Site
 from idp_tests import Provider, Terminal, way_in
 from lib import LIBC, OK, USAGE, clean_env, expect, free_port, items, need_root, run_rap, wait_until

@@ -9,7 +9,7 @@ import ssl
 import threading
 
 from api_tests import Laptop
-from browser import browse, tool, trust_root
+from chromium import browse, tool, trust_root
 from lib import OK, expect, free_port, items, need_root, wait_until
 from workload_tests import apply, end_all
 
