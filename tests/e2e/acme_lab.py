@@ -35,7 +35,7 @@ Request = collections.namedtuple("Request", "time source kind payload status")
 
 
 def problem(status, kind, detail, retry_after=None):
-    """A response for `Lab.fault`."""
+    """A response for `Ca.fault`."""
     headers = {"Content-Type": "application/problem+json"} | ({} if retry_after is None else {"Retry-After": str(retry_after)})
     return status, headers, json.dumps({"type": f"urn:ietf:params:acme:error:{kind}", "detail": detail}).encode()
 
@@ -94,12 +94,12 @@ class Server(http.server.ThreadingHTTPServer):
         """Tests kill clients in the middle of a request."""
 
 
-class Lab(NetCluster):
+class Ca:
     """`fault(kind, payload)` may replace a response, and `answered(kind, status)` runs before a response is sent. The kind is the first
     segment of Pebble's path, such as order-plz. `window(certificate ID)` returns the start and end of a renewal window."""
 
-    def __init__(self, env, lifetime_s=90 * DAY_S, binding=None, **pebble_environment):
-        super().__init__(env, "--agent-heartbeat", "1s")
+    def __init__(self, env, net, lifetime_s=90 * DAY_S, binding=None, **pebble_environment):
+        self.env, self.net = env, net
         self.requests, self.server, self.window = [], None, None
         self.fault, self.answered = lambda kind, payload: None, lambda kind, status: None
         self.space, self.ip = self.net.host("ca"), self.net.addresses["ca"]
@@ -160,6 +160,14 @@ class Lab(NetCluster):
         self.manage(8055, "/clear-a", {"host": name})
         if addresses:
             self.manage(8055, "/add-a", {"host": name, "addresses": addresses})
+
+
+class Lab(NetCluster, Ca):
+    """A cluster whose hosts use the CA's DNS server."""
+
+    def __init__(self, env, **ca_options):
+        NetCluster.__init__(self, env, "--agent-heartbeat", "1s")
+        Ca.__init__(self, env, self.net, **ca_options)
 
     def point_at(self, host, *applications):
         """Points the console's name and the applications' names at this host."""

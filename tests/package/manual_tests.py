@@ -16,8 +16,11 @@ import select
 import subprocess
 import time
 from dataclasses import dataclass, replace
+from pathlib import Path
+from types import SimpleNamespace
 
 from hosts import HERE, Failure, die_with_parent, expect, in_parallel, wait_until
+from acme_lab import LETS_ENCRYPT, Ca
 from lib import DENIED, NotRun
 from netns import ip
 
@@ -36,6 +39,7 @@ ANSWERS = [(re.compile(r"\[y/n\]\W*$", re.I), "y"),
            (re.compile(r"deploy@\w+:~\$ $"), 'echo "shell of $(id -un) on $(hostname)"; exit')]
 SHELL = "shell of deploy on web1"
 LATER_SECTIONS = ("Add two more authorities", "Make the local admin socket read-only", "Move the root key offline")  # not in the README
+CA_BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
 PAGE_TEXT = "the office wiki"
 
 
@@ -213,12 +217,24 @@ def build_office(reader):
     wait_until(lambda: server.run("curl", "-fs", "http://127.0.0.1:8080/", check=False).rc == 0, "the web server")
 
 
+def start_lets_encrypt(reader):
+    """Pebble takes its place for n1 and the laptop."""
+    t, n1, processes = reader.t, reader.hosts["n1"], []
+    t.fleet.at_end.append(lambda: [(p.kill(), p.wait()) for p in processes])
+    ca = Ca(SimpleNamespace(folder=t.folder, at_end=t.fleet.at_end, helpers=processes, child_setup=die_with_parent), t.fleet.net)
+    for name in ("rap.example.com", "wiki.rap.example.com"):
+        ca.resolve(name, n1.ip)
+    n1.run("sh", "-c", "cat >>/etc/hosts", stdin=f"{ca.ip} {LETS_ENCRYPT}\n{n1.ip} wiki.rap.example.com\n")
+    n1.write(CA_BUNDLE, Path(ca.ca).read_text(encoding="ascii"))
+    reader.hosts["laptop"].write(CA_BUNDLE, Path(ca.root).read_text(encoding="ascii"))
+
+
 def issue_certificate(reader):
     n1 = reader.hosts["n1"]
     n1.run("env", "-C", f"/home/{USER}", "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
            "-noenc", "-days", "90", "-subj", "/CN=rap.example.com", "-keyout", "privkey.pem", "-out", "fullchain.pem",
            "-addext", "subjectAltName=DNS:rap.example.com,DNS:*.apps.example.com", user=USER)
-    reader.hosts["laptop"].write("/etc/ssl/certs/ca-certificates.crt", n1.run("cat", f"/home/{USER}/fullchain.pem").out)
+    reader.hosts["laptop"].write(CA_BUNDLE, n1.run("cat", f"/home/{USER}/fullchain.pem").out)
 
 
 def commands_by_host(blocks):
@@ -273,17 +289,21 @@ def test_the_commands_of_the_manual_run_as_written(t):
     reader.follow("docs/access/ssh.md")
     expect(reader.hosts["n1"].run("cat", "/tmp/laptop-name").out == "laptop\n", "scp copied the file")
 
-    if reader.has("psql", "curl", "python3", "openssl", "nft") and glob.glob("/usr/lib/postgresql/*/bin/initdb"):
+    if reader.has("psql", "curl", "python3", "openssl", "nft", "pebble") and glob.glob("/usr/lib/postgresql/*/bin/initdb"):
         build_office(reader)
-        issue_certificate(reader)
+        start_lets_encrypt(reader)
         reader.run("laptop", "rap token create --auto-approve")
         reader.run("n2", "sudo apt install ./rap_*.deb; sudo rap join TOKEN")
         queries = reader.follow("docs/access/databases.md", "Publish a database", "Port forwarding")
         expect(queries.split().count("app") == 2, "both queries reach the database")
         expect(reader.follow("docs/access/web-apps.md").count(PAGE_TEXT) == 2, "both requests reach the application")
+        reader.follow("docs/operate/https.md", "Turn on automatic certificates")
+        issue_certificate(reader)
+        reader.follow("docs/operate/https.md", "Certificates from files")
+        wait_until(lambda: reader.run("laptop", "curl -fsS https://rap.example.com/livez"), "the certificate from the files")
         expect(PAGE_TEXT in reader.follow("docs/network/subnets.md"), "the request reaches the subnet")
     else:
-        t.skip_part("database, web application and subnet", "the hosts need PostgreSQL, curl, Python, OpenSSL and nftables")
+        t.skip_part("database, web application and subnet", "the hosts need PostgreSQL, curl, Python, OpenSSL, nftables and Pebble")
 
     reader.hosts["a1"].power_off()
     reader.run("laptop", "rap ls")
