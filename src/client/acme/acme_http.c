@@ -43,7 +43,8 @@ static CURLcode transfer(CURL *curl, const char *url, bool direct, struct buf *o
     SETOPT(curl, CURLOPT_ERRORBUFFER, NULL);
     CHECK(curl_easy_getinfo(curl, CURLINFO_HTTP_CONNECTCODE, &connect_status) == CURLE_OK);
     if (code != CURLE_OK) {
-        char *files = strstr(detail, ". CAfile:"); /* The name of a file in memory helps nobody. */
+        /* libcurl appends the path of the in-memory CA file, which is useless to an administrator. */
+        char *files = strstr(detail, ". CAfile:");
         *(files != NULL ? files : detail + strlen(detail)) = '\0';
         (void)errmsg_set(em, 0, "%s",
                          route.refused[0] != '\0' ? "its address is link-local or reserved"

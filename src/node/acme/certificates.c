@@ -425,8 +425,8 @@ bool acme_console_is_missing(const struct node *n, struct errmsg *ret_why)
 
 struct acme_tally {
     int64_t valid, missing, overdue;
-    char application[ACME_NAME_MAX +
-                     1]; /* the first one without a certificate, or else the last one */
+    /* The name that `rap doctor` checks. An application without a certificate is preferred. */
+    char application[ACME_NAME_MAX + 1];
 };
 
 static struct acme_tally tally_certificates(struct acme *a)

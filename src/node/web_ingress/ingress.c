@@ -18,9 +18,9 @@ struct ingress {
     struct node *n;
     uv_timer_t timer;
     bool has_role, plain_told;
-    bool
-        awaits_certificate; /* from ACME. The listener is open, because a challenge may arrive there. */
-    unsigned unwell;        /* looks, by now */
+    /* ACME has no valid certificate for the console yet. The listener stays open for challenges. */
+    bool awaits_certificate;
+    unsigned unwell; /* consecutive checks that found the ingress unhealthy */
     bool listens[FRONT_LISTENERS];
     char why[INGRESS_MAX_BYTES + 1]; /* it is closed; "": open */
     struct front_ingress state, sent;
@@ -243,8 +243,8 @@ static void close_listener(struct ingress *in, enum front_listener which)
     }
 }
 
-/* Leads to https://, and is open before there is a certificate: whoever gives one may ask there. With the option web, only ACME needs
- * it. */
+/* Opens port 80, which redirects to HTTPS and answers ACME challenges. It opens before the node has a certificate. If the option `web` is
+ * set, it opens only while ACME is on. */
 static void open_plain(struct ingress *in)
 {
     struct errmsg why = ERRMSG_INIT;

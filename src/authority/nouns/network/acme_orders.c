@@ -240,7 +240,7 @@ static int count_certificate(struct fsm_ctx *x, const struct acme_step *b,
     return fsm_audit_simple(x, "certificate_obtained", "node", n->node_id, "name", b->name);
 }
 
-/* A node that has lost its certificate gets the next one soon. */
+/* Stores the node's report. If the node has lost its certificate, the wait before its next order is shortened. */
 static int record_outcome(struct fsm_ctx *x, const struct acme_step *b, const struct acme_name *n)
 {
     struct db_stmt *st = select_step(
@@ -402,7 +402,7 @@ const struct telling acme_telling = {.since = LEVEL_ACME, .cut = cut_acme, .ways
 
 /* --- status --- */
 
-/* ?3 is the time. One failure is no problem yet, because the second attempt follows within seconds. */
+/* ?3 is the time. The first failure raises no alert, because the second attempt follows within seconds. */
 #define STATUS                                                                                     \
     WITH_NAMES "SELECT *, CASE WHEN place > " APPLICATIONS_MAX " THEN 'only the first "            \
     APPLICATIONS_MAX " web applications get a certificate' WHEN error IS NOT NULL THEN error"      \
