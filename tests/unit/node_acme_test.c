@@ -200,8 +200,10 @@ static void test_pruning_deletes_only_expired_certificates_of_unwanted_names(voi
     (void)state;
     assert_true(put(&s, "wanted", T0 - 1) == 0 && put(&s, "valid", T0 + 1) == 0 &&
                 put(&s, "expired", T0 - 1) == 0);
+    assert_int_equal(file_write_atomic(path_of("web.key"), blob_str("a key"), 0600, NULL), 0);
     certificate_store_get(&s, "wanted")->is_wanted = true;
     certificate_store_prune(&s, T0);
+    assert_int_equal(unlink(path_of("web.key")), 0); /* An administrator's own file has stayed. */
     assert_true(file_exists(path_of("wanted")));
     assert_true(file_exists(path_of("valid")));
     assert_false(file_exists(path_of("expired")));

@@ -37,6 +37,7 @@ struct stored_certificate *certificate_store_get(struct certificate_store *s, co
         log_warn(LOG_ADMIN, "cannot read an HTTPS certificate", "file=%s why=\"%s\"", path,
                  em.text);
         c->file = (struct acme_file){.expires_at_ms = 0};
+        c->is_unreadable = true;
     }
     free(path);
     return c;
@@ -56,6 +57,7 @@ int certificate_store_put(struct certificate_store *s, struct stored_certificate
     if (rc == 0 && (rc = file_write_atomic(path, buf_blob(&bytes), 0600, em)) == 0) {
         const struct buf previous = c->bytes;
         c->has_changed = c->has_changed || !blob_equal(c->file.chain, file->chain);
+        c->is_unreadable = false;
         c->bytes = bytes;
         bytes = previous;
         CHECK(msg_decode(&acme_file_desc, MSG_STRICT, buf_blob(&c->bytes), &c->file) == 0);
@@ -72,7 +74,8 @@ static void forget_certificate(struct certificate_store *s, struct stored_certif
     free(c);
 }
 
-/* A valid certificate stays, so that a name that is published again needs no new order. */
+/* A valid certificate stays, so that a name that is published again needs no new order. An unreadable file stays too, because it
+ * may belong to an administrator. */
 void certificate_store_prune(struct certificate_store *s, int64_t now_ms)
 {
     struct stored_certificate *c, *next;
@@ -80,9 +83,13 @@ void certificate_store_prune(struct certificate_store *s, int64_t now_ms)
     for (const struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
         if (text_is_host(entry->d_name, strlen(entry->d_name))) {
             c = certificate_store_get(s, entry->d_name);
-            if (!c->is_wanted && c->file.expires_at_ms < now_ms) {
+            if (!c->is_wanted && !c->is_unreadable && c->file.expires_at_ms < now_ms) {
                 char *path = path_join(s->folder, c->name);
-                (void)unlink(path); /* The next call tries again. */
+                if (unlink(path) == 0) { /* Otherwise the next call tries again. */
+                    log_info(LOG_ADMIN,
+                             "deleted an unused HTTPS certificate that is no longer valid",
+                             "file=%s", path);
+                }
                 free(path);
             }
         }

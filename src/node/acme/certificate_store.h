@@ -11,6 +11,7 @@ struct stored_certificate {
     char name[ACME_NAME_MAX + 1];
     struct acme_file file; /* views into `bytes`; all zero if there is no file */
     struct buf bytes;
+    bool is_unreadable; /* the file is damaged, inaccessible or of another format */
     bool is_wanted, is_served,
         has_changed; /* for the store's user, except that a new chain sets the last */
     UT_hash_handle hh;
