@@ -605,6 +605,18 @@ static void test_a_node_that_has_lost_its_certificates_renews_them_at_once(void 
     assert_in_range(w->now_ms - lost_ms, 0, ACME_MINUTE);
 }
 
+static void test_publishing_a_failing_name_again_does_not_reset_its_backoff(void **state)
+{
+    struct fsm_world *w = *state;
+    attempt_fails(w, 2, "app0", 0);
+    fsm_request_must(w, "resource.delete", "app0", "{}");
+    w->now_ms += ACME_MINUTE;
+    attempt_succeeds(w, 2, "");
+    acme_publish_many(w, "", "app", 1);
+    attempt_fails(w, 2, "app0", 0);
+    assert_int_equal(wait_ms(w, 2, "app0"), ACME_MINUTE);
+}
+
 static void test_waits_move_back_with_the_clock(void **state)
 {
     struct fsm_world *w = *state;
@@ -662,6 +674,7 @@ int main(void)
         INGRESS_TEST(test_a_certificate_counts_even_if_its_node_has_crashed),
         INGRESS_TEST(test_a_corrected_name_does_not_wait_for_the_previous_one),
         INGRESS_TEST(test_a_node_that_has_lost_its_certificates_renews_them_at_once),
+        INGRESS_TEST(test_publishing_a_failing_name_again_does_not_reset_its_backoff),
         INGRESS_TEST(test_waits_move_back_with_the_clock),
         SIGNED_TEST(test_one_organization_cannot_fill_the_list_of_names),
     };

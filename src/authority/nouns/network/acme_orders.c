@@ -273,13 +273,14 @@ static int record_outcome(struct fsm_ctx *x, const struct acme_step *b, const st
     return honour_retry_after(x, n, n->ends_claim ? b->retry_after_ms : 0);
 }
 
-/* A row outlives its resource until the backoff ends, so that publishing the name again does not reset it. */
+/* A row outlives its resource for an hour after its backoff, so that publishing the name again does not reset the backoff. The CA's
+ * limit on failed validations would otherwise pause the node's other names too. */
 static int drop_obsolete_rows(struct fsm_ctx *x)
 {
-    static const char *const statements[] = {
-        "DELETE FROM acme_budgets WHERE full_at < ?",
-        "DELETE FROM acme_certificates WHERE retry_at < ? AND label NOT IN (SELECT label FROM "
-        "(" WANTED "))"};
+    static const char *const statements[] = {"DELETE FROM acme_budgets WHERE full_at < ?",
+                                             "DELETE FROM acme_certificates WHERE retry_at < ? - "
+                                             "3600000 AND label NOT IN (SELECT label FROM "
+                                             "(" WANTED "))"};
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(statements); i++) {
         struct db_stmt *st = db_prepare(x->db, statements[i]);
