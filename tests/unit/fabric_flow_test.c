@@ -136,6 +136,12 @@ static void turn(void)
     assert_true(scene.server->f->window_growth <= scene.server->f->cfg.limits.window_budget);
 }
 
+static void run_for_ms(uint64_t ms)
+{
+    const uint64_t until_ns = scene.server->f->now_ns + ms * NS_PER_MS;
+    RUN_UNTIL(scene.server->f->now_ns > until_ns);
+}
+
 static void fill(struct fabric_stream *s, void *data)
 {
     static const uint8_t body[32 << 10];
@@ -363,15 +369,38 @@ static void test_session_is_replaced_when_retransmissions_block_it(void **state)
     assert_continues(u);
 }
 
-static void test_window_recovers_after_a_policer_ends(void **state)
+/* The policer counts packets, so the bytes that pass it in this time depend on the packet size. */
+static struct upload *start_policed_upload(void)
 {
-    (void)state;
     start_policer(8);
     struct upload *u = start_upload(add_client(600), false);
-    RUN_UNTIL(u->read > 100);
+    run_for_ms(45000);
+    return u;
+}
+
+static void assert_recovers_without_policer(struct upload *u)
+{
+    assert_true(in_flight(u) < MIB);
     fabric_node_net(scene.server)->cut = NULL;
     RUN_UNTIL(in_flight(u) > 2 * MIB);
     assert_continues(u);
+}
+
+static void test_window_recovers_after_a_policer_ends(void **state)
+{
+    (void)state;
+    assert_recovers_without_policer(start_policed_upload());
+}
+
+/* A policer that drops the same data several times looks like an MTU black hole. */
+static void test_window_recovers_after_a_policer_has_reduced_the_packet_size(void **state)
+{
+    struct upload *u = start_policed_upload();
+    (void)state;
+    RUN_UNTIL(u->sender->ss != NULL && u->sender->ss->state == SESSION_UP);
+    packet_size_doubt(u->sender->ss);
+    run_for_ms(20000);
+    assert_recovers_without_policer(u);
 }
 
 static void test_retransmissions_are_not_taken_for_an_mtu_black_hole(void **state)
@@ -405,8 +434,7 @@ static void test_session_survives_when_a_large_window_is_overtaken(void **state)
     RUN_UNTIL(u->sender->tx_offset - u->sender->tx_unsent - u->reader->rx_total > 15 * MIB);
     fabric_fault_end(scene.server->f, &detour);
     u->stopped = true;
-    const uint64_t arrival_ns = scene.server->f->now_ns + 3000 * NS_PER_MS;
-    RUN_UNTIL(scene.server->f->now_ns > arrival_ns);
+    run_for_ms(3000); /* the delayed packets arrive */
     assert_continues(u);
 }
 
@@ -476,6 +504,7 @@ int main(void)
         T(test_session_stays_if_its_streams_have_no_room_to_wait),
         T(test_session_is_replaced_when_retransmissions_block_it),
         T(test_window_recovers_after_a_policer_ends),
+        T(test_window_recovers_after_a_policer_has_reduced_the_packet_size),
         T(test_retransmissions_are_not_taken_for_an_mtu_black_hole),
         T(test_session_survives_when_a_large_window_is_overtaken),
         T(test_stream_resumes_when_loss_leaves_too_many_gaps),
