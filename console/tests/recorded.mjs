@@ -49,6 +49,17 @@ await run(async (given, browser) => {
     throw new Error(`what stood in column ${column} is seen in ${await edge(film)}`);
   }
   found.push(...(await inspect(film, given, "watched")), ...(await inspect(boss.page, given, "sessions-recorded")));
+
+  // The slider's last step can be in a later second than the last output.
+  const text = '{"width":80,"height":24}\n[1.95,"o","last output"]\n';
+  await film.route(/\/recording\?from=0$/, (route) => route.fulfill({ json: { text, next: text.length, more: false } }));
+  await film.reload();
+  await sees(film, "last output");
+  await film.getByLabel("Play or pause").filter({ hasText: /^Play$/ }).waitFor();
+  await place.fill("0");
+  await place.fill(await place.getAttribute("max"));
+  await film.getByRole("timer").filter({ hasText: "0:01 / 0:01" }).waitFor();
+
   await boss.page.locator(".side .account").click();
   await boss.page.getByRole("button", { name: "Sign out", exact: true }).click();
   await film.getByText("You are not signed in.").waitFor();

@@ -182,7 +182,7 @@ export function play(found: Film, bar: HTMLElement, begin: () => void, show: (li
     set(!plays);
   };
   place.oninput = () => {
-    const to = Number(place.value);
+    const to = place.value === place.max ? length : Number(place.value); // The last step is rounded up.
     to < at && again();
     at = to;
     go();
