@@ -397,9 +397,13 @@ static void test_window_recovers_after_a_policer_has_reduced_the_packet_size(voi
 {
     struct upload *u = start_policed_upload();
     (void)state;
-    RUN_UNTIL(u->sender->ss != NULL && u->sender->ss->state == SESSION_UP);
-    packet_size_doubt(u->sender->ss);
-    run_for_ms(20000);
+    for (int second = 0; second < 20; second++) { /* a successful probe raises the size again */
+        run_for_ms(1000);
+        RUN_UNTIL(u->sender->ss != NULL && u->sender->ss->state == SESSION_UP &&
+                  jumbo_path_bytes(u->sender->ss) > NGTCP2_MAX_UDP_PAYLOAD_SIZE);
+        packet_size_doubt(u->sender->ss);
+    }
+    assert_int_equal(u->sender->ss->size.limit, NGTCP2_MAX_UDP_PAYLOAD_SIZE);
     assert_recovers_without_policer(u);
 }
 
