@@ -352,7 +352,7 @@ def test_doctor_names_a_wrong_dns_record_and_a_closed_port(env):
     occupy_port_80(lab, "other")
     expect(elsewhere in fails(a1, "acme_dns_elsewhere")["acme_dns_elsewhere"]["text"], "the address is named")
     lab.point_at("a1")
-    expect("another program has TCP port 80" in fails(a1, "acme_port_closed")["acme_port_closed"]["text"], "the port is named")
+    expect("another program uses TCP port 80" in fails(a1, "acme_port_closed")["acme_port_closed"]["text"], "the port is named")
     lab.wait_problem("the CA reports")
     expect("the CA reports" in fails(a1, "acme_certificate_missing")["acme_certificate_missing"]["text"], "the CA's reason")
     expect(run_rap(a1.rap, "status", "--check", "--role", "web-ingress", "--data-dir", a1.dir).rc != 0, "the ingress is not ready")

@@ -53,7 +53,7 @@ static void check_address(struct name_check *t, const char *name, const struct a
     if (rc != 0 && is_here) {
         doctor_check_set(&c, "acme", t->severity, "acme_port_closed",
                          "%s resolves to this host (%s), but %s TCP port 80", name, ip,
-                         rc == -ERR_UNREACHABLE ? "nothing answers on" : "another program has");
+                         rc == -ERR_UNREACHABLE ? "nothing answers on" : "another program uses");
         report_acme_check(
             t, &c,
             "free port 80, allow it in the firewall, and give the node CAP_NET_BIND_SERVICE");

@@ -12,8 +12,9 @@ struct stored_certificate {
     struct acme_file file; /* views into `bytes`; all zero if there is no file */
     struct buf bytes;
     bool is_unreadable; /* the file is damaged, inaccessible or of another format */
-    bool is_wanted, is_served,
-        has_changed; /* for the store's user, except that a new chain sets the last */
+    bool is_wanted;     /* set by the caller: the node needs a certificate for this name */
+    bool is_served;     /* set by the caller: the HTTPS process has received it */
+    bool has_changed;   /* a new chain was stored; the caller clears this */
     UT_hash_handle hh;
 };
 struct certificate_store {

@@ -28,8 +28,8 @@ struct acme {
     char thumbprint[JWK_MEMBER_MAX];
     struct certificate_store store;
     uint64_t pruned_ms;
-    int64_t
-        ask_pause_ms; /* The CA has failed, so no name asks for renewal information before this time. */
+    /* After a failure, the node requests no renewal information before this time. */
+    int64_t ask_pause_ms;
     struct buf step; /* for the heartbeats; empty: none */
     char last_error[ACME_ERROR_MAX + 1];
     struct { /* the claim that is asked for, or held */

@@ -20,7 +20,7 @@ struct ingress {
     bool has_role, plain_told;
     /* ACME has no valid certificate for the console yet. The listener stays open for challenges. */
     bool awaits_certificate;
-    unsigned unwell; /* consecutive checks that found the ingress unhealthy */
+    unsigned failed_checks; /* consecutive health checks that have failed */
     bool listens[FRONT_LISTENERS];
     char why[INGRESS_MAX_BYTES + 1]; /* it is closed; "": open */
     struct front_ingress state, sent;
@@ -265,7 +265,7 @@ static void open_plain(struct ingress *in)
     if (rc != 0 && !in->plain_told) {
         in->plain_told = true;
         log_warn(LOG_ADMIN, "cannot open port 80 for redirects and ACME challenges", "why=\"%s\"",
-                 rc == -ERR_BUSY ? "another program has it" : why.text);
+                 rc == -ERR_BUSY ? "another program uses it" : why.text);
     }
 }
 
@@ -329,8 +329,8 @@ static void look(struct ingress *in)
     if (why.text[0] == '\0') {
         log_applications(in, has_domain);
     }
-    in->unwell = why.text[0] == '\0' ? 0 : in->unwell + 1;
-    if (passes && in->listens[FRONT_WEB] && in->unwell < WAIT_LOOKS) {
+    in->failed_checks = why.text[0] == '\0' ? 0 : in->failed_checks + 1;
+    if (passes && in->listens[FRONT_WEB] && in->failed_checks < WAIT_LOOKS) {
         return;
     }
     if (why.text[0] != '\0') {
