@@ -13,7 +13,7 @@ struct stored_certificate {
     struct buf bytes;
     bool is_unreadable; /* the file is damaged, inaccessible or of another format */
     bool is_wanted;     /* set by the caller: the node needs a certificate for this name */
-    bool is_served;     /* set by the caller: the HTTPS process has received it */
+    bool is_served;     /* set by the caller: it was sent to the HTTPS process */
     bool has_changed;   /* a new chain was stored; the caller clears this */
     UT_hash_handle hh;
 };
