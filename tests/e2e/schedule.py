@@ -13,12 +13,13 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 DURATIONS = os.path.join(HERE, "durations.txt")
 HEADER = """\
-# Wall and CPU seconds of each end-to-end test, for scheduling only. A test that is missing here still runs.
+# Wall and CPU seconds of each end-to-end test, for its start and its time limit. A test that is missing here still runs.
 # `tests/e2e/run --jobs 8 --record-durations [NAME...]` updates the lines of the tests that pass.
 """
 Duration = collections.namedtuple("Duration", "seconds cpu")
 UNKNOWN = Duration(10.0, 2.0)
 SAMPLE_SECONDS = 0.1
+LIMIT_SECONDS, LONG_LIMIT_SECONDS, SLOWDOWN_MAX = 480, 1800, 8
 
 
 def lines_of(path):
@@ -45,6 +46,12 @@ def write_durations(durations):
     with open(DURATIONS, "w", encoding="utf-8") as f:
         f.write(HEADER)
         f.writelines(f"{name} {d.seconds:.1f} {d.cpu:.1f}\n" for name, d in sorted(durations.items()))
+
+
+def time_limit(name, long):
+    """The seconds after which a test counts as hung. A busy or slow machine stretches a long test as much as a short one."""
+    recorded = read_durations().get(name, UNKNOWN).seconds
+    return max(LONG_LIMIT_SECONDS if long else LIMIT_SECONDS, round(SLOWDOWN_MAX * recorded))
 
 
 def runnable_threads():

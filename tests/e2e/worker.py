@@ -30,10 +30,10 @@ if __name__ == "__main__":  # The runner imports this module, and writes the byt
 import crashes  # noqa: E402 pylint: disable=wrong-import-position
 import lib  # noqa: E402 pylint: disable=wrong-import-position
 import openssh  # noqa: E402 pylint: disable=wrong-import-position
+import schedule  # noqa: E402 pylint: disable=wrong-import-position
 from template_pool import TemplatePool  # noqa: E402 pylint: disable=wrong-import-position
 
 MODULES = sorted(f.removesuffix(".py") for f in os.listdir(HERE) if f.endswith("_tests.py"))
-TEST_LIMIT, LONG_LIMIT = 480, 1800  # seconds; against a hang, not a measure of speed
 LOG_LINES = 400  # of each node, in the log of a failed test
 
 
@@ -48,8 +48,11 @@ class OutOfTime(Exception):
     """This is no lib.Failure, which wait_until would catch."""
 
 
-def on_alarm(_signum, _frame):
-    raise OutOfTime(f"not finished in time: {TEST_LIMIT // 60} minutes, or {LONG_LIMIT // 60} with --long")
+def limit_time(seconds):
+    def on_alarm(_signum, _frame):
+        raise OutOfTime(f"not finished within {seconds} s")
+    signal.signal(signal.SIGALRM, on_alarm)
+    signal.alarm(seconds)
 
 
 def on_term(_signum, _frame):
@@ -109,14 +112,14 @@ def describe(error):
     return f"{error}" + "".join(f"\n    at {os.path.basename(f.filename)}:{f.lineno}: {f.line}" for f in frames)
 
 
-def run_test(env, test, background, newest_openssh):
+def run_test(env, test, background, newest_openssh, limit_seconds):
     """Runs one test and returns its result for the runner."""
     outcome, why, crashed, printed = "ok", None, False, io.StringIO()
     start, cpu = time.monotonic(), cpu_seconds()
     background.take()  # threads of the previous test may have failed during its clean-up
     with tempfile.TemporaryFile() as output, descriptors_into(output):
         env.at_end.append(lambda: env.crashes.search("the test's output", contents(output)))
-        signal.alarm(LONG_LIMIT if env.long else TEST_LIMIT)
+        limit_time(limit_seconds)
         try:
             with contextlib.redirect_stdout(printed):
                 if newest_openssh:
@@ -176,7 +179,6 @@ def main():
     tests = dict(all_tests())
     inbox = queue.Queue()
     background = BackgroundErrors()
-    signal.signal(signal.SIGALRM, on_alarm)
     signal.signal(signal.SIGTERM, on_term)
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the runner handles it, and closes our input
     signal.signal(signal.SIGHUP, on_term)
@@ -193,7 +195,7 @@ def main():
             # The name is short because a socket's path has room for 107 bytes.
             env = lib.Env(o["rap"], os.path.join(folder, f"{label}-{name[:16]}"), long=o["long"], shared=o["shared"],
                           client=o["client"], pool=pool)
-            result = run_test(env, tests[name], background, o["newest_openssh"])
+            result = run_test(env, tests[name], background, o["newest_openssh"], schedule.time_limit(name, o["long"]))
             if o["keep_logs"] and result["outcome"] == "failed":
                 keep, result["kept"] = True, env.folder
             else:
