@@ -13,7 +13,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 DURATIONS = os.path.join(HERE, "durations.txt")
 HEADER = """\
-# Wall and CPU seconds of each end-to-end test, for its start and its time limit. A test that is missing here still runs.
+# Wall and CPU seconds of each end-to-end test, for scheduling and time limits. A test that is missing here still runs.
 # `tests/e2e/run --jobs 8 --record-durations [NAME...]` updates the lines of the tests that pass.
 """
 Duration = collections.namedtuple("Duration", "seconds cpu")
