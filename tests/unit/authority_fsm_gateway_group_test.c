@@ -531,11 +531,36 @@ static void a_full_network_reuses_only_the_addresses_of_services_without_a_grant
     assert_int_equal(host_at(s, E1, &s->box), 510);
 }
 
+/* Every node is healthy, and has reported these states of its services. */
+static void set_service_states(struct db *db, const char *states)
+{
+    assert_int_equal(db_exec(db, "UPDATE nodes SET health_status = 'healthy'", NULL), 0);
+    assert_int_equal(
+        db_run(fsm_select(db,
+                          "REPLACE INTO node_latest_state (cluster_id, node_id, received_at,"
+                          " health, services) SELECT cluster_id, node_id, 1, 'healthy', ?"
+                          " FROM wireguard_members",
+                          states)),
+        0);
+}
+
+static void a_member_serves_only_after_it_reports_a_running_service(void **state)
+{
+    struct scene *s = *state;
+    struct db *db = fsm_db(s->w->fsm);
+    set_service_states(db, "{\"overlay\":{\"state\":\"running\"}}");
+    assert_true(gateway_list_has(s, "e1: the node has not reported its gateway service yet"));
+    expect_rows(wireguard_member_counts(db), "serving_count", "[0]");
+    set_service_states(db, "{\"wireguard-gateway\":{\"state\":\"starting\"}}");
+    assert_true(gateway_list_has(s, "e1: the gateway service is starting"));
+    expect_rows(wireguard_member_counts(db), "serving_count", "[0]");
+}
+
 static void the_list_shows_what_the_members_report(void **state)
 {
     struct scene *s = *state;
     struct db *db = fsm_db(s->w->fsm);
-    assert_int_equal(db_exec(db, "UPDATE nodes SET health_status = 'healthy'", NULL), 0);
+    set_service_states(db, "{\"wireguard-gateway\":{\"state\":\"running\"}}");
     assert_true(gateway_list_has(s, "healthy"));
     expect_rows(wireguard_member_problems(db), "name", "[]");
     assert_int_equal(
@@ -592,6 +617,7 @@ int main(void)
         TEST(an_approval_follows_the_device_to_another_member, setup_pair),
         TEST(all_members_get_the_first_proposed_address, setup_pair),
         TEST(a_full_network_reuses_only_the_addresses_of_services_without_a_grant, setup_single),
+        TEST(a_member_serves_only_after_it_reports_a_running_service, setup_pair),
         TEST(the_list_shows_what_the_members_report, setup_pair),
         TEST(a_gateway_of_the_last_release_becomes_a_group_of_one, setup_last_release),
     };

@@ -111,14 +111,19 @@ int gateway_find_approved_lease(struct fsm_ctx *x, const struct lease_holder *ho
     " ORDER BY n.name"
 #define EXIT_NODES ", (SELECT json_group_array(label) FROM " EXITS " WHERE w.supports_exits) AS exit_nodes"
 #define GATEWAYS_31 GATEWAYS(EXIT_NODES)
+/* NULL if node n last reported a running gateway service. Because of count(), a missing report also gives a row. */
+#define SERVICE_PROBLEM                                                                           \
+    "(SELECT CASE WHEN count(*) = 0 THEN 'the node has not reported its gateway service yet' WHEN" \
+    " s.value ->> 'state' <> 'running' THEN 'the gateway service is ' || (s.value ->> 'state') ||" \
+    " coalesce(': ' || (s.value ->> 'detail'), '') END FROM node_latest_state l,"                 \
+    " json_each(iif(json_valid(l.services), l.services, '{}')) s WHERE l.node_id = n.id AND"      \
+    " s.key = '" WIREGUARD_ROLE "' AND s.type = 'object')"
 /* The reports of all nodes, with what the authorities have observed. `problem` is NULL while the node serves. */
 #define OBSERVED_MEMBERS                                                                          \
     "(SELECT p.node_id, p.gateway_id, p.public_key, p.endpoint, n.name, n.health_status, CASE WHEN NOT " \
     SQL_IS_GATEWAY("p.node_id") " THEN 'the node is disabled or lacks the role " WIREGUARD_ROLE "'" \
     " WHEN n.health_status = 'stale' THEN 'the node is offline' ELSE coalesce(" SQL_MEMBER_PROBLEM("p") \
-    ", (SELECT 'the gateway service is ' || (s.value ->> 'state') || coalesce(': ' || (s.value ->> 'detail'), '')" \
-    " FROM node_latest_state l, json_each(iif(json_valid(l.services), l.services, '{}')) s WHERE l.node_id" \
-    " = n.id AND s.key = '" WIREGUARD_ROLE "' AND s.type = 'object' AND s.value ->> 'state' <> 'running'))" \
+    ", " SERVICE_PROBLEM ")"                                                                      \
     " END AS problem FROM wireguard_members p JOIN nodes n ON n.id = p.node_id ORDER BY n.name)"
 #define OF_MEMBERS(value, condition) "(SELECT " value " FROM observed o WHERE o.gateway_id = w.node_id" condition ")"
 #define GROUP_HEALTH                                                                              \
