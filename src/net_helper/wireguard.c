@@ -59,28 +59,40 @@ static pid_t run(int in, int out, char *const *words)
     return pid;
 }
 
-/* 0; what the program said is the reason. */
-static int configure(char *device, const char *conf, char *ret_why, size_t size)
+/* Runs `wg` with that input. `ret` receives its output, or an error message. */
+static bool run_wg(char *const *words, const char *input, char *ret, size_t size)
 {
-    char *words[] = {"wg", "setconf", device, "/dev/stdin", NULL};
     int in[2], out[2], status = 1;
+    size_t used = 0;
+    ssize_t n;
     if (pipe2(in, O_CLOEXEC) != 0 || pipe2(out, O_CLOEXEC) != 0) {
-        return errno;
+        (void)snprintf(ret, size, "%s", strerror(errno));
+        return false;
     }
-    pid_t pid = run(in[0], out[1], words);
+    const pid_t pid = run(in[0], out[1], words);
     (void)close(in[0]);
     (void)close(out[1]);
-    (void)!write(in[1], conf, strlen(conf));
+    (void)!write(in[1], input, strlen(input)); /* fails only if wg has exited: see its status */
     (void)close(in[1]);
-    ssize_t n = read(out[0], ret_why, size - 1);
-    ret_why[n < 0 ? 0 : n] = '\0';
-    ret_why[strcspn(ret_why, "\n")] = '\0';
-    (void)close(out[0]);
-    (void)waitpid(pid, &status, 0);
-    if (WIFEXITED(status) && WEXITSTATUS(status) == 127) {
-        (void)snprintf(ret_why, size, "the wg program is missing: install wireguard-tools");
+    while ((n = read(out[0], ret + used, size - 1 - used)) > 0) {
+        used += (size_t)n;
     }
-    return status;
+    ret[used] = '\0';
+    (void)close(out[0]);
+    if (pid > 0) {
+        (void)waitpid(pid, &status, 0);
+    }
+    if (WIFEXITED(status) && WEXITSTATUS(status) == 127) {
+        (void)snprintf(ret, size, "the wg program is missing: install wireguard-tools");
+    } else if (status != 0) {
+        ret[strcspn(ret, "\t\n")] = '\0';
+    }
+    return status == 0;
+}
+
+static bool configure(char *device, const char *conf, char *ret_why, size_t size)
+{
+    return run_wg((char *[]){"wg", "setconf", device, "/dev/stdin", NULL}, conf, ret_why, size);
 }
 
 static void control_socket_path(const char *device, char ret[64])
@@ -134,40 +146,74 @@ static void stop_program(const char *device)
     }
 }
 
-/* As wireguard_gateway_command, in the process that sees the control socket. */
-static bool run_gateway_command(const char *conf, char *ret, size_t size)
+static bool show_gateway(char *field, char *ret, size_t size)
 {
-    char *sync[] = {"wg", "syncconf", GATEWAY_WIREGUARD, "/dev/stdin", NULL};
-    char *dump[] = {"wg", "show", GATEWAY_WIREGUARD, "dump", NULL};
-    int in[2], out[2], status = 1;
-    size_t used = 0;
-    ssize_t n;
-    if (pipe2(in, O_CLOEXEC) != 0 || pipe2(out, O_CLOEXEC) != 0) {
-        (void)snprintf(ret, size, "%s", strerror(errno));
+    return run_wg((char *[]){"wg", "show", GATEWAY_WIREGUARD, field, NULL}, "", ret, size);
+}
+
+/* Finds the line "NAME = VALUE". The first line of a configuration is a heading. */
+static char *find_setting(char *conf, const char *name, const char *value)
+{
+    char line[128];
+    (void)snprintf(line, sizeof line, "\n%s = %.64s\n", name, value);
+    char *at = strstr(conf, line);
+    return at == NULL ? NULL : at + 1;
+}
+
+static bool remove_unlisted_peers(char *conf, char *ret_why, size_t size)
+{
+    static char keys[GATEWAY_MESSAGE_MAX_BYTES];
+    char *words[3 + 3 * GATEWAY_PEERS_MAX + 1] = {"wg", "set", GATEWAY_WIREGUARD};
+    size_t used = 3;
+    if (!show_gateway("peers", keys, sizeof keys)) {
+        (void)snprintf(ret_why, size, "%s", keys);
         return false;
     }
-    const pid_t pid = run(in[0], out[1], conf[0] == '\0' ? dump : sync);
-    (void)close(in[0]);
-    (void)close(out[1]);
-    (void)!write(in[1], conf, strlen(conf)); /* fails only if wg has exited: see its status */
-    (void)close(in[1]);
-    while ((n = read(out[0], ret + used, size - 1 - used)) > 0) {
-        used += (size_t)n;
+    for (char *rest = keys, *key; (key = strsep(&rest, "\n")) != NULL;) {
+        if (key[0] == '\0' || find_setting(conf, "PublicKey", key) != NULL) {
+            continue;
+        }
+        if (used == 3 + 3 * GATEWAY_PEERS_MAX) {
+            (void)snprintf(ret_why, size, "another program has added peers to the interface");
+            return false;
+        }
+        words[used++] = "peer";
+        words[used++] = key;
+        words[used++] = "remove";
     }
-    ret[used] = '\0';
-    (void)close(out[0]);
-    if (pid > 0) {
-        (void)waitpid(pid, &status, 0);
+    return used == 3 || run_wg(words, "", ret_why, size);
+}
+
+/* `wg syncconf` always sets the port. wireguard-go then opens a new socket, and forgets the local address that each peer uses.
+ * Behind a floating address, no device would receive anything until it sent a packet. */
+static bool sync_gateway(char *conf, char *ret_why, size_t size)
+{
+    char *add[] = {"wg", "addconf", GATEWAY_WIREGUARD, "/dev/stdin", NULL};
+    char port[160];
+    if (!show_gateway("listen-port", port, sizeof port)) {
+        (void)snprintf(ret_why, size, "%s", port);
+        return false;
     }
-    const size_t first_line = strcspn(ret, "\n");
-    if (status == 0) { /* the first line of a dump has the private key */
-        memmove(ret, ret + first_line, used - first_line + 1);
-    } else if (WIFEXITED(status) && WEXITSTATUS(status) == 127) {
-        (void)snprintf(ret, size, "the wg program is missing: install wireguard-tools");
-    } else {
-        ret[strcspn(ret, "\t\n")] = '\0';
+    port[strcspn(port, "\n")] = '\0';
+    char *same_port = find_setting(conf, "ListenPort", port);
+    if (same_port != NULL) {
+        *same_port = '#';
     }
-    return status == 0;
+    return remove_unlisted_peers(conf, ret_why, size) && run_wg(add, conf, ret_why, size);
+}
+
+/* As wireguard_gateway_command, in the process that sees the control socket. */
+static bool run_gateway_command(char *conf, char *ret, size_t size)
+{
+    if (conf[0] != '\0') {
+        return sync_gateway(conf, ret, size);
+    }
+    if (!show_gateway("dump", ret, size)) {
+        return false;
+    }
+    const char *peers = ret + strcspn(ret, "\n"); /* the first line has the private key */
+    memmove(ret, peers, strlen(peers) + 1);
+    return true;
 }
 
 /* A request is "?" and a configuration. Its answer is "+" or "-", and the output. */
@@ -186,13 +232,13 @@ static void serve_gateway_commands(int fd)
     }
 }
 
-bool wireguard_gateway_command(const char *conf, char *ret, size_t size)
+bool wireguard_gateway_command(char *conf, char *ret, size_t size)
 {
     char mark = '?';
     if (services[GATEWAY] == 0) {
         return run_gateway_command(conf, ret, size);
     }
-    struct iovec request[] = {{&mark, 1}, {(void *)(uintptr_t)conf, strlen(conf)}};
+    struct iovec request[] = {{&mark, 1}, {conf, strlen(conf)}};
     struct iovec answer[] = {{&mark, 1}, {ret, size - 1}};
     const ssize_t n = writev(services[GATEWAY], request, 2) < 0
                           ? -1
@@ -226,7 +272,7 @@ int wireguard_serve(int fd)
         (void)snprintf(device, sizeof device, LINKS_PEER "%u", number);
     }
     const bool ok = start_program(device, why, sizeof why) &&
-                    configure(device, conf, why, sizeof why) == 0;
+                    configure(device, conf, why, sizeof why);
     explicit_bzero(text, sizeof text);
     const char *answer = ok ? "ok" : why;
     if (send(fd, answer, strlen(answer), MSG_NOSIGNAL) > 0 && ok) {
@@ -280,7 +326,7 @@ static bool start_device(int rc, char *device, const char *conf, char *ret_why, 
     const bool ok = rc != 0 && service != NULL
                         ? start_service(service, number_of(device), conf, ret_why, size)
                         : (rc == 0 || start_program(device, ret_why, size)) &&
-                              configure(device, conf, ret_why, size) == 0;
+                              configure(device, conf, ret_why, size);
     if (!ok) {
         wireguard_end(device);
     }

@@ -57,7 +57,7 @@ class GatewayGroup(NetCluster):
             ip("-n", space, "link", "set", "lan", "up")
         for address in (INTERNET_HOST, RESOLVER):
             ip("-n", router, "address", "add", address, "dev", "lo")
-        self.serve_greetings(office, OFFICE_HOST)
+        self.office_clients = self.serve_greetings(office, OFFICE_HOST)
         self.serve_greetings(router, INTERNET_HOST)
         resolver = spawn(self.env, ["ip", "netns", "exec", router, sys.executable, pathlib.Path(__file__).with_name("dns_server.py"),
                                     RESOLVER, PUBLIC_ANSWER, os.devnull], stdout=subprocess.PIPE)
@@ -68,13 +68,14 @@ class GatewayGroup(NetCluster):
         (etc / "resolv.conf").write_text(f"nameserver {RESOLVER}\n")
 
     def serve_greetings(self, space, address):
-        """Greets each client, and keeps its connection open."""
+        """Greets each client, and keeps its connection open. Returns the list of these connections."""
         server, clients = listen(space, address, GREETER_PORT), []
 
         def accept():
             clients.append(server.accept()[0])
             clients[-1].sendall(b"hello")
         on_readable(self.env, server, accept)
+        return clients
 
     def start_nodes(self):
         self.a1.ok("init", "--cluster", "demo", "--listen", self.a1.address, "--name", "a1")
@@ -117,6 +118,12 @@ class GatewayGroup(NetCluster):
         self.send_signal(node, "rap-net", signal.SIGKILL)
         wait_until(lambda: not self.pids(node, "rap-net") + self.pids(node, "wireguard-go"), f"rap-net to exit on {node.name}")
         pathlib.Path(self.env.folder, f"{node.name}.net").unlink(missing_ok=True)
+
+    def peer_count(self, node):
+        """The peers of the gateway's WireGuard interface. Only rap-net's mount namespace has the socket of wireguard-go."""
+        helper = str(self.pids(node, "rap-net")[0])
+        return len(subprocess.run(["nsenter", "--target", helper, "--mount", "--net", "wg", "show", "rapgw", "peers"],
+                                  check=True, capture_output=True).stdout.split())
 
     # --- the group ---
     @staticmethod

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import select
 import signal
 import struct
 import time
@@ -105,6 +106,26 @@ def test_wireguard_guard_against_roaming_returns_after_a_firewall_reload(env):
     expect(f"udp sport {PORT}" in (before := guard()), "the guard has the rule against roaming", before)
     c.net.inside(space, "nft", "flush ruleset")
     wait_until(lambda: guard() == before, "the guard to return", 10)
+
+
+def test_wireguard_device_keeps_receiving_from_the_floating_address_when_other_devices_change(env):
+    """The device only receives, so the gateway cannot learn from a new packet which of its addresses the device uses."""
+    c = GatewayGroup(env)
+    ana = c.add_device("ana")
+    c.floating.start(c.g1).wait_holder([c.g1])
+    service = ana.turn_on().wait_reach_all()
+    peers = c.peer_count(c.g1)
+    with ana.open(service) as connection:
+        def expect_delivery(others, what):
+            wait_until(lambda: c.peer_count(c.g1) == peers + others, f"WireGuard's peers to change after {what}")
+            c.office_clients[-1].sendall(b"!")
+            expect(select.select([connection], [], [], 5)[0] and connection.recv(1) == b"!", f"data arrives after {what}")
+        c.add_device("bob")
+        c.add_device("eve")
+        expect_delivery(2, "devices are added")
+        for user in ("bob", "eve"):
+            c.owners[user].ok("device", "wireguard", "remove", "phone", "--yes")
+        expect_delivery(0, "devices are removed")
 
 
 def health_status(c, node):

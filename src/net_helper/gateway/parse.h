@@ -13,7 +13,7 @@ struct gateway_settings {
 
 /* Parses the words after "gateway ". */
 bool gateway_parse_settings(char *text, struct gateway_settings *ret);
-/* Converts the lines after "peers\n" to the input of `wg syncconf`. Every address must be in the device network. */
+/* Converts the lines after "peers\n" to a configuration for `wg`. Every address must be in the device network. */
 bool gateway_parse_peers(char *text, const struct gateway_settings *settings, char *ret_conf,
                          size_t size);
 
