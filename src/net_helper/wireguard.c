@@ -72,7 +72,7 @@ static bool run_wg(char *const *words, const char *input, char *ret, size_t size
     const pid_t pid = run(in[0], out[1], words);
     (void)close(in[0]);
     (void)close(out[1]);
-    (void)!write(in[1], input, strlen(input)); /* fails only if wg has exited: see its status */
+    const bool is_written = write(in[1], input, strlen(input)) == (ssize_t)strlen(input);
     (void)close(in[1]);
     while ((n = read(out[0], ret + used, size - 1 - used)) > 0) {
         used += (size_t)n;
@@ -86,8 +86,10 @@ static bool run_wg(char *const *words, const char *input, char *ret, size_t size
         (void)snprintf(ret, size, "the wg program is missing: install wireguard-tools");
     } else if (status != 0) {
         ret[strcspn(ret, "\t\n")] = '\0';
+    } else if (!is_written) {
+        (void)snprintf(ret, size, "wg did not receive the whole configuration");
     }
-    return status == 0;
+    return status == 0 && is_written;
 }
 
 static bool configure(char *device, const char *conf, char *ret_why, size_t size)
@@ -151,7 +153,7 @@ static bool show_gateway(char *field, char *ret, size_t size)
     return run_wg((char *[]){"wg", "show", GATEWAY_WIREGUARD, field, NULL}, "", ret, size);
 }
 
-/* Finds the line "NAME = VALUE". The first line of a configuration is a heading. */
+/* Returns the start of the line "NAME = VALUE", or NULL. That line is never the first one, which is "[Interface]". */
 static char *find_setting(char *conf, const char *name, const char *value)
 {
     char line[128];
@@ -163,8 +165,9 @@ static char *find_setting(char *conf, const char *name, const char *value)
 static bool remove_unlisted_peers(char *conf, char *ret_why, size_t size)
 {
     static char keys[GATEWAY_MESSAGE_MAX_BYTES];
-    char *words[3 + 3 * GATEWAY_PEERS_MAX + 1] = {"wg", "set", GATEWAY_WIREGUARD};
-    size_t used = 3;
+    enum { COMMAND_WORDS = 3, WORDS_MAX = COMMAND_WORDS + 3 * GATEWAY_PEERS_MAX };
+    char *words[WORDS_MAX + 1] = {"wg", "set", GATEWAY_WIREGUARD};
+    size_t used = COMMAND_WORDS;
     if (!show_gateway("peers", keys, sizeof keys)) {
         (void)snprintf(ret_why, size, "%s", keys);
         return false;
@@ -173,7 +176,7 @@ static bool remove_unlisted_peers(char *conf, char *ret_why, size_t size)
         if (key[0] == '\0' || find_setting(conf, "PublicKey", key) != NULL) {
             continue;
         }
-        if (used == 3 + 3 * GATEWAY_PEERS_MAX) {
+        if (used == WORDS_MAX) {
             (void)snprintf(ret_why, size, "another program has added peers to the interface");
             return false;
         }
@@ -181,11 +184,11 @@ static bool remove_unlisted_peers(char *conf, char *ret_why, size_t size)
         words[used++] = key;
         words[used++] = "remove";
     }
-    return used == 3 || run_wg(words, "", ret_why, size);
+    return used == COMMAND_WORDS || run_wg(words, "", ret_why, size);
 }
 
-/* `wg syncconf` always sets the port. wireguard-go then opens a new socket, and forgets the local address that each peer uses.
- * Behind a floating address, no device would receive anything until it sent a packet. */
+/* Works like `wg syncconf`, but leaves an unchanged port alone. Setting the port makes wireguard-go open a new socket and forget
+ * the local address that each peer uses. Behind a floating address, a device then receives nothing until it sends a packet. */
 static bool sync_gateway(char *conf, char *ret_why, size_t size)
 {
     char *add[] = {"wg", "addconf", GATEWAY_WIREGUARD, "/dev/stdin", NULL};
@@ -197,7 +200,7 @@ static bool sync_gateway(char *conf, char *ret_why, size_t size)
     port[strcspn(port, "\n")] = '\0';
     char *same_port = find_setting(conf, "ListenPort", port);
     if (same_port != NULL) {
-        *same_port = '#';
+        *same_port = '#'; /* turns the line into a comment */
     }
     return remove_unlisted_peers(conf, ret_why, size) && run_wg(add, conf, ret_why, size);
 }

@@ -14,8 +14,8 @@ bool wireguard_mend(const char *device, struct cidr network);
 void wireguard_end(const char *device);
 /* Creates the device of a WireGuard gateway, without keys. False, with a text. */
 bool wireguard_begin_gateway(char *ret_why, size_t size);
-/* Gives that device the configuration, and may change the text. Unchanged peers keep their sessions. With an empty `conf`, it
- * returns the peers' lines of `wg show dump` instead. False, with an error message in `ret`. */
+/* Applies `conf` to the gateway's device, and may overwrite parts of `conf`. Unchanged peers keep their sessions. If `conf` is
+ * empty, `ret` receives the peers' lines of `wg show dump` instead. Returns false with an error message in `ret`. */
 bool wireguard_gateway_command(char *conf, char *ret, size_t size);
 /* Those that a killed rap-net left. */
 void wireguard_tidy(void);

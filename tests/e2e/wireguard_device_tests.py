@@ -1,9 +1,12 @@
 """WireGuard devices in the CLI and in the replicated state."""
 
+import base64
+import ipaddress
 import os
 import pty
 import re
 import shutil
+import socket
 import subprocess
 
 from api_tests import Laptop
@@ -16,6 +19,7 @@ from wireguard_user import start_helper
 
 ROWS_OF_GLYPH = {"\u2588": "00", "\u2580": "01", "\u2584": "10", " ": "11"}  # Glyphs are white, and 1 is a black pixel.
 SCALE = 4
+PEERS_MAX = 500
 
 
 def on_terminal(laptop, *args):
@@ -118,3 +122,30 @@ def test_a_wireguard_device_is_added_by_qr_code_and_is_in_the_mirror_and_the_bac
     expect((device["public_key"], device["node_name"], device["trust_state"], device["expires_at"]) ==
            (public, "a1", "known", before["expires_at"]), "the backup has the device", device)
     expect([g["members"] for g in items(new.cli("device", "wireguard", "gateways"))] == [["a1", "n1"]], "and the gateway's members")
+
+
+def test_rap_net_gives_wireguard_exactly_the_listed_peers_up_to_the_limit(env):
+    def new_key():
+        return base64.b64encode(os.urandom(32)).decode()
+
+    def addressed(keys):
+        return {key: str(ipaddress.ip_address("100.96.0.2") + i) for i, key in enumerate(keys)}
+
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as helper:
+        def ask(request):
+            helper.send(request.encode())
+            return helper.recv(1 << 17).decode()
+        helper.settimeout(30)
+        path = start_helper(env)
+        wait_until(lambda: helper.connect_ex(path) == 0, "rap-net to accept a connection")
+        expect((answer := ask("gateway 100.96.0.0/23 100.97.0.0/16 51820 5000")).startswith("ok"), "the gateway starts", answer)
+        private, keys = new_key(), [new_key() for _ in range(2 * PEERS_MAX)]
+        for step, peers in (("a full list", addressed(keys[:PEERS_MAX])),
+                            ("other keys at the same addresses", addressed(keys[PEERS_MAX:])),
+                            ("a move of ten keys to other addresses", addressed(keys[-10:])),
+                            ("an empty list", {})):
+            answer = ask(f"peers\n{private}\n" + "".join(f"{key} {address}\n" for key, address in peers.items()))
+            expect(answer == "ok", f"rap-net accepts {step}", answer)
+            rows = [line.split("\t") for line in ask("handshakes").splitlines() if "\t" in line]
+            seen = {row[0]: re.findall(r"([\d.]+)/32", row[3]) for row in rows}
+            expect(seen == {key: [address] for key, address in peers.items()}, f"the peers after {step}", len(seen), rows[:3])

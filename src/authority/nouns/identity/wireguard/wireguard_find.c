@@ -111,7 +111,8 @@ int gateway_find_approved_lease(struct fsm_ctx *x, const struct lease_holder *ho
     " ORDER BY n.name"
 #define EXIT_NODES ", (SELECT json_group_array(label) FROM " EXITS " WHERE w.supports_exits) AS exit_nodes"
 #define GATEWAYS_31 GATEWAYS(EXIT_NODES)
-/* NULL if node n last reported a running gateway service. Because of count(), a missing report also gives a row. */
+/* Why the gateway service of node n does not run, according to its last report, or NULL if it runs. count() makes the
+ * subquery return a row even if the node has not reported. */
 #define SERVICE_PROBLEM                                                                           \
     "(SELECT CASE WHEN count(*) = 0 THEN 'the node has not reported its gateway service yet' WHEN" \
     " s.value ->> 'state' <> 'running' THEN 'the gateway service is ' || (s.value ->> 'state') ||" \
