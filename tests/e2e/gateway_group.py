@@ -4,6 +4,7 @@ service db1, routes the subnet office, and is the exit node out."""
 import contextlib
 import os
 import pathlib
+import select
 import shutil
 import signal
 import socket
@@ -13,7 +14,7 @@ import sys
 
 from floating_address import FloatingAddress
 from lib import Failure, expect, items, wait_until
-from namespace_sockets import UDP, connect, listen, on_readable
+from namespace_sockets import UDP, connect, listen, repeat
 from netns import NetCluster, ip
 from services import spawn
 from wireguard_user import DeviceOwner
@@ -68,13 +69,18 @@ class GatewayGroup(NetCluster):
         (etc / "resolv.conf").write_text(f"nameserver {RESOLVER}\n")
 
     def serve_greetings(self, space, address):
-        """Greets each client, and keeps its connection open. Returns the list of these connections."""
+        """Greets each client, and keeps its connection open until the client closes it. Returns the list of open connections."""
         server, clients = listen(space, address, GREETER_PORT), []
 
-        def accept():
-            clients.append(server.accept()[0])
-            clients[-1].sendall(b"hello")
-        on_readable(self.env, server, accept)
+        def serve(_done):
+            for s in select.select([server, *clients], [], [], 0.2)[0]:
+                if s is server:
+                    clients.append(server.accept()[0])
+                    clients[-1].sendall(b"hello")
+                else:  # A client sends no data, so this is the end of its connection.
+                    clients.remove(s)
+                    s.close()
+        repeat(self.env, serve)
         return clients
 
     def start_nodes(self):
