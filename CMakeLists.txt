@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(rap VERSION 0.4.0 LANGUAGES C ASM)
+project(rap VERSION 0.5.0 LANGUAGES C ASM)
 
 # Debian's cross compilers for arm64 and Windows are older, so they are exempt.
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
