@@ -16,7 +16,8 @@ def in_nouns(*paths: str) -> tuple[str, ...]:
 
 
 FROZEN = in_nouns("access/level_30/")
-SEARCHERS = in_nouns("access/grants/coverage.h", "access/grants/candidates.c", "access/grants/listing.c")
+SEARCHERS = in_nouns("access/grants/coverage.h", "access/grants/candidates.c", "access/grants/listing.c",
+                     "access/grants/grant_excess.c")
 
 CODE_RULES = [  # pattern, the files that may contain it
     # The search for the grants that cover a resource.
@@ -26,7 +27,7 @@ CODE_RULES = [  # pattern, the files that may contain it
     # Coverage alone gives no access. These files make lists from it.
     (r"\bCOVERAGE_[A-Z_]+\b", SEARCHERS + in_nouns(
         "access/confirmation_find.c", "access/explain/explain_near_misses.c", "access/web_identity.c",
-        "access/grants/grant_bypass.c", "identity/wireguard/wireguard_find.c",
+        "access/grants/grant_bypass.c", "access/grants/grant_protocols.c", "identity/wireguard/wireguard_find.c",
         "network/vpn_join.c", "node_config/cut_vpn.c", "node_config/cut_wireguard.c", "policy/access_changes.c")),
     # A schedule at a time.
     (r"\bgrant_hours(_joined)?\s*\(", in_nouns("access/grants/evaluate.c", "access/grants/grant_schedule.c") + (
@@ -41,17 +42,20 @@ CODE_RULES = [  # pattern, the files that may contain it
 
 # They store, measure or display terms.
 TERM_COPIERS = ("src/authority/state/tenant_view.c",) + in_nouns(
-    "access/explain/explain.c", "access/grants/candidates", "access/grants/grant.c", "access/grants/grant_rules.c",
+    "access/explain/explain.c", "access/grants/candidates", "access/grants/grant.c", "access/grants/grant_find.c",
+    "access/grants/grant_rules.c",
     "access/grants/grant_schedule.c", "access/grants/grant_set.c", "access/grants/schema_view.c", "access/lease_room.c",
     "access/requests/access_request_review.c", "access/requests/request_coverage.c", "access/workspace.c",
-    "access/grants/grant_roles.c", "access/resource_probe.c", "identity/panel.c", "policy/access.c", "policy/export.c")
+    "access/grants/grant_protocols.c", "access/grants/grant_roles.c",
+    "access/resource_probe.c", "identity/panel.c", "policy/access.c", "policy/export.c")
 EXEMPT_SQL = {NOUNS + path: text for path, text in {  # file -> texts in the statements that are not checked
     "access/confirmation.c": "g.confirm_ms|g.role_terms",  # stores and ends confirmations
     "access/confirmation.h": "g.confirm_ms",  # the end of a window
     "access/confirmation_find.c": "g.confirm_ms",  # lists what a user can confirm
     "access/grants/candidates.c": "g.approval AND r.id",  # finds the grants that require approval
     "access/grants/coverage.h": "",  # lists that give no access
-    "access/grants/grant.c": "expires_at <= ?|AS ssh_only",  # deletes expired grants; labels options of an earlier level
+    "access/grants/grant.c": "expires_at <= ?",  # deletes expired grants
+    "access/grants/grant_find.c": "AS ssh_only",  # labels options of an earlier level
     "access/grants/grant.h": "g.max_session_ms",  # formats the session limit
     "access/grants/grant_bypass.c": "",  # finds the pairs of grants about which the evaluator is asked for a warning
     "access/grants/grant_roles.h": "g.role_terms",  # labels a grant of an earlier level

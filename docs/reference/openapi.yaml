@@ -1462,20 +1462,22 @@ components:
     codes: {type: object, properties: {count: {type: [integer, 'null']}}}
     grant: {type: object, properties: {name: {type: [string, 'null']}, subject_name: {type: [string, 'null']},
       subject_kind: {type: [string, 'null']}, resource_name: {type: [string, 'null'], description: "The name of the
-      resource, or the wildcard and labels that select resources"}, ssh_logins: {type: [string, 'null'], description:
-      "The Unix accounts for keyless SSH; null selects the default. Without db_roles and kube_groups, also the roles
-      and groups"}, db_roles: {type: [string, 'null'], description: "The database roles, or none; null if the option
-      is not set"}, kube_groups: {type: [string, 'null'], description: "The Kubernetes groups, or none; null if the
-      option is not set"}, record: {type: [string, 'null'], description: "try or must if sessions are recorded,
-      otherwise null"}, approval: {type: [boolean, 'null']}, expires_at: {type: [string, 'null'], format: date-time},
-      hours: {type: [string, 'null']}, max_session: {type: [string, 'null'], description: "max_session_ms as a
-      duration, such as 2h; null without a limit"}, confirm: {type: [string, 'null'], description: "confirm_ms as a
-      duration, such as 15m; null if the grant requires no confirmation"}, devices: {type: [string, 'null'],
-      description: "approved if only approved devices can use the grant, otherwise null"},
-      confirm_ms: {type: [integer, 'null'], description: "How long after a confirmation new connections can start;
-      null without --confirm"}, access_rules: {type: [string, 'null'], description: "The access rules for a subnet,
-      separated by spaces; null allows all of it"}, id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
-      subject_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']}, protocol: {type: [string, 'null']},
+      resource, or the wildcard and labels that select resources"}, protocols: {type: [string, 'null'], description: "The
+      protocols that the grant covers, or any, or unrestricted; null if its account options decide"},
+      ssh_logins: {type: [string, 'null'], description: "The Unix accounts for keyless SSH; null selects the default.
+      Without db_roles and kube_groups, also the roles and groups"}, db_roles: {type: [string, 'null'], description: "The
+      database roles, or none; null if the option is not set"}, kube_groups: {type: [string, 'null'], description: "The
+      Kubernetes groups, or none; null if the option is not set"}, record: {type: [string, 'null'], description: "try
+      or must if sessions are recorded, otherwise null"}, approval: {type: [boolean, 'null']},
+      expires_at: {type: [string, 'null'], format: date-time}, hours: {type: [string, 'null']},
+      max_session: {type: [string, 'null'], description: "max_session_ms as a duration, such as 2h; null without a
+      limit"}, confirm: {type: [string, 'null'], description: "confirm_ms as a duration, such as 15m; null if the
+      grant requires no confirmation"}, devices: {type: [string, 'null'], description: "approved if only approved
+      devices can use the grant, otherwise null"}, confirm_ms: {type: [integer, 'null'], description: "How long after
+      a confirmation new connections can start; null without --confirm"}, access_rules: {type: [string, 'null'],
+      description: "The access rules for a subnet, separated by spaces; null allows all of it"},
+      id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, subject_id: {type: [string, 'null']},
+      resource_id: {type: [string, 'null']}, protocol: {type: [string, 'null']},
       organization_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
       warnings: {type: [array, 'null'], items: {type: string}, description: "After a change, notices such as the SSO
       account of the user, or a grant that defeats --confirm or --devices"}, reviewers: {type: [string, 'null'],
@@ -1490,8 +1492,10 @@ components:
       ssh_only: {type: [string, 'null'], description: "The options that date from release 0.2.0 or earlier, and do not
       apply to databases and Kubernetes until they are set again: login, record or login,record; otherwise null"},
       superuser_role: {type: [boolean, 'null'], description: "Whether root or postgres in the ssh_logins of a wildcard
-      or label grant is also a role and a group, as in release 0.3.0"}, policy_name: {type: [string, 'null'],
-      description: "The policy that owns the grant (see `rap help apply`); null if there is none"}}}
+      or label grant is also a role and a group, as in release 0.3.0"}, unreviewed: {type: [boolean, 'null'],
+      description: "Whether the upgrade from release 0.4.0 or earlier has set protocols, and no administrator has set
+      them since"}, policy_name: {type: [string, 'null'], description: "The policy that owns the grant (see `rap help
+      apply`); null if there is none"}}}
     who: {type: object, properties: {login: {type: [string, 'null']}, team_name: {type: [string, 'null']},
       resource_name: {type: [string, 'null']}, applies: {type: [boolean, 'null'], description: "Whether the grant
       gives access now, without a request"}, state: {type: [string, 'null'], description: "Why the grant applies or
@@ -1532,7 +1536,7 @@ components:
       object that a policy owns also has policy_name and applied, the digest of its settings at the last apply. A user
       whom a policy has released has former_policy_name and former_teams. A user whom an SSO login or an organization
       created has origin, a description, and an SSO user has sso_accounts. The flags deleted, implicit, external,
-      name_reused and superuser_role appear when they are true"}}}
+      name_reused, superuser_role and unreviewed appear when they are true"}}}
     policy_upload: {type: object, properties: {received: {type: [integer, 'null'], description: "The number of bytes
       of the plan that the leader has"}}}
     policy_preview: {type: object, properties: {audit_events: {type: [integer, 'null']},
@@ -1596,7 +1600,7 @@ components:
       access.confirm"}, grant_count: {type: [integer, 'null'], description: "The number of all grants that cover the
       resource"}, near_misses: {type: [array, 'null'], items: {type: object}, description: "With a cluster-wide role,
       the grants that would cover the resource after a change: reason (not_in_team, not_in_provider_group,
-      label_mismatch or grant_expired), detail, team, labels and accounts"},
+      label_mismatch, not_covered or grant_expired), detail, team, labels and accounts"},
       obstacles: {type: [array, 'null'], items: {type: object}, description: "The known problems that can refuse an
       allowed connection: reason, detail, node and command"}, connection: {type: [string, 'null'], description: "Whether
       a connection works apart from the grants: works, fails, partial if some accounts or uses fail, or not_checked"},
@@ -3549,26 +3553,28 @@ paths:
       description: "Grant access to root on every node of this group"}, network: {type: string, description: "Grant
       access to the hosts of this subnet, through its subnet routers"}, resource: {type: string, description: "Resource
       name, or a wildcard such as 'web-*' that also matches resources created later"}, labels: {type: array,
-      items: {type: string}, description: "Grant access to the resources that have all of these labels"}, name: {type: string,
-      description: "Name of the grant, which also allows several grants for one subject, resource and account"},
-      login: {type: string, description: "Unix accounts for keyless SSH, such as dev,root, or none"}, db_role: {type: string,
-      description: "Database roles, such as readonly,app, or none to allow no database login"}, kube_group: {type: string,
-      description: "Kubernetes groups, such as viewers,team:dev, or none"}, to: {type: array, items: {type: string},
-      description: "Allow only these addresses and ports of a subnet, such as 10.20.3.0/24:22,443 (default: all)"},
-      for: {type: string, examples: [15m], description: "Lifetime of the grant, counted from its creation (default: no
-      expiry)"}, until: {type: string, description: "Expiry with a time zone, such as 2027-03-31T18:00:00Z, instead of
-      --for"}, max_session: {type: string, examples: [15m], description: "Maximum length of a session (default: no
-      limit)"}, clipboard: {type: string, description: "Restrict the clipboard of browser desktops to in, out or none
-      (default: both directions)"}, hours: {type: string, description: "Schedule, such as \"mon-fri 08:00-18:00
-      Europe/Berlin\" (default: always)"}, approval: {type: boolean, description: "Require an access request, which an
-      administrator approves with `rap access approve`"}, reviewers: {type: string, description: "Require an access
-      request, which this team's members can approve; with admins, only administrators can"}, confirm: {type: string,
-      examples: [15m], description: "Allow new connections only for this time after the user confirms with a factor
-      (1m to 24h)"}, devices: {type: string, description: "Allow only computers that an administrator has approved
-      (default: any device)"}, wireguard: {type: string, enum: ["allow", "deny"], description: "Whether WireGuard
-      devices can use the grant (default: allow)"}, record: {type: string, enum: ["off", "try", "must"], description:
-      "Session recording; with must, a session that cannot be recorded is refused (default: off)"}}}}}},
-      responses: {'201': {$ref: '#/components/responses/grant'}, default: {$ref: '#/components/responses/problem'}}}
+      items: {type: string}, description: "Grant access to the resources that have all of these labels"}, protocol: {type: array,
+      items: {type: string}, description: "Cover the resources with these protocols, such as ssh,http, or any
+      (default: see below)"}, name: {type: string, description: "Name of the grant, which also allows several grants
+      for one subject, resource and account"}, login: {type: string, description: "Unix accounts for keyless SSH, such
+      as dev,root, or none"}, db_role: {type: string, description: "Database roles, such as readonly,app, or none to
+      allow no database login"}, kube_group: {type: string, description: "Kubernetes groups, such as viewers,team:dev,
+      or none"}, to: {type: array, items: {type: string}, description: "Allow only these addresses and ports of a
+      subnet, such as 10.20.3.0/24:22,443 (default: all)"}, for: {type: string, examples: [15m], description: "Lifetime
+      of the grant, counted from its creation (default: no expiry)"}, until: {type: string, description: "Expiry with
+      a time zone, such as 2027-03-31T18:00:00Z, instead of --for"}, max_session: {type: string, examples: [15m],
+      description: "Maximum length of a session (default: no limit)"}, clipboard: {type: string, description: "Restrict
+      the clipboard of browser desktops to in, out or none (default: both directions)"}, hours: {type: string,
+      description: "Schedule, such as \"mon-fri 08:00-18:00 Europe/Berlin\" (default: always)"}, approval: {type: boolean,
+      description: "Require an access request, which an administrator approves with `rap access approve`"},
+      reviewers: {type: string, description: "Require an access request, which this team's members can approve; with
+      admins, only administrators can"}, confirm: {type: string, examples: [15m], description: "Allow new connections
+      only for this time after the user confirms with a factor (1m to 24h)"}, devices: {type: string, description: "Allow
+      only computers that an administrator has approved (default: any device)"}, wireguard: {type: string,
+      enum: ["allow", "deny"], description: "Whether WireGuard devices can use the grant (default: allow)"}, record: {type: string,
+      enum: ["off", "try", "must"], description: "Session recording; with must, a session that cannot be recorded is
+      refused (default: off)"}}}}}}, responses: {'201': {$ref: '#/components/responses/grant'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/grants/{id}:
     patch: {operationId: grant.set, tags: [grant], x-right: organization_admin, summary: "Change a grant and keep the
       sessions that it still allows", parameters: [{$ref: '#/components/parameters/id'},
@@ -3577,13 +3583,14 @@ paths:
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {name: {type: string,
       description: "New name of the grant"}, resource: {type: string, description: "Resource name or wildcard that the
       grant covers from now on"}, labels: {type: array, items: {type: string}, description: "Cover the resources that
-      have all of these labels; replaces the grant's labels"}, login: {type: string, description: "Unix accounts for
-      keyless SSH, such as dev,root, or none"}, db_role: {type: string, description: "Database roles, such as
-      readonly,app, or none to allow no database login"}, kube_group: {type: string, description: "Kubernetes groups,
-      such as viewers,team:dev, or none"}, to: {type: array, items: {type: string}, description: "Allow only these
-      addresses and ports of a subnet; replaces the grant's rules"}, for: {type: string, examples: [15m], description:
-      "Remaining lifetime of the grant, counted from now"}, until: {type: string, description: "Expiry with a time
-      zone, such as 2027-03-31T18:00:00Z, instead of --for"}, max_session: {type: string, examples: [15m],
+      have all of these labels; replaces the grant's labels"}, protocol: {type: array, items: {type: string},
+      description: "Cover the resources with these protocols, such as ssh,http, or any"}, login: {type: string,
+      description: "Unix accounts for keyless SSH, such as dev,root, or none"}, db_role: {type: string, description: "Database
+      roles, such as readonly,app, or none to allow no database login"}, kube_group: {type: string, description: "Kubernetes
+      groups, such as viewers,team:dev, or none"}, to: {type: array, items: {type: string}, description: "Allow only
+      these addresses and ports of a subnet; replaces the grant's rules"}, for: {type: string, examples: [15m],
+      description: "Remaining lifetime of the grant, counted from now"}, until: {type: string, description: "Expiry
+      with a time zone, such as 2027-03-31T18:00:00Z, instead of --for"}, max_session: {type: string, examples: [15m],
       description: "Maximum length of a session"}, clipboard: {type: string, description: "Restrict the clipboard of
       browser desktops to in, out or none"}, hours: {type: string, description: "Schedule, such as \"mon-fri
       08:00-18:00 Europe/Berlin\""}, approval: {type: boolean, description: "Require an approved access request; off

@@ -32,7 +32,16 @@ static inline bool policy_object_has_digest(const struct policy_object *o, struc
 
 static inline bool policy_object_is_as_applied(const struct policy_object *owned)
 {
-    return policy_object_has_digest(owned, blob_of(owned->applied, sizeof owned->applied));
+    const struct blob applied = blob_of(owned->applied, sizeof owned->applied);
+    struct policy_object before_upgrade = *owned; /* borrows the values */
+    if (policy_object_has_digest(owned, applied)) {
+        return true;
+    }
+    if (!owned->unreviewed) {
+        return false;
+    }
+    before_upgrade.values[policy_key_find(POLICY_GRANT, "protocol")] = NULL;
+    return policy_object_has_digest(&before_upgrade, applied);
 }
 
 #endif

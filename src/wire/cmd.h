@@ -155,6 +155,8 @@
 
 #define LEVEL_SNAPSHOT_MARKS_FORM LEVEL_32
 
+#define LEVEL_GRANT_PROTOCOLS LEVEL_33
+
 /*   X(NAME, number, lower-case name, high risk, level, who) : numbers are never reused.
  * The struct of the body is called name, its handler fsm_name. level: the state's schema level (migrations/state)
  * from which on the command exists. A cluster whose authorities run two versions stays at the lower one's level, so

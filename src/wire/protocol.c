@@ -57,6 +57,26 @@ enum protocol_family protocol_family(struct blob protocol)
     return blob_equal(protocol, blob_str("kubernetes")) ? FAMILY_KUBERNETES : FAMILY_OTHER;
 }
 
+bool protocol_is_database(struct blob protocol)
+{
+    static const char *const without_roles[] = {"redis", "mongodb", "mssql", "oracle",
+                                                "elasticsearch"};
+    const enum protocol_family family = protocol_family(protocol);
+    return family == FAMILY_POSTGRES || family == FAMILY_MYSQL ||
+           is_one_of(protocol, without_roles, ARRAY_SIZE(without_roles));
+}
+
+bool protocol_is_same(struct blob a, struct blob b)
+{
+    static const char *const subnet[] = {"network", "subnet"};
+    const enum protocol_family family = protocol_family(a);
+    if (family != FAMILY_OTHER) {
+        return family == protocol_family(b);
+    }
+    return blob_equal(a, b) ||
+           (is_one_of(a, subnet, ARRAY_SIZE(subnet)) && is_one_of(b, subnet, ARRAY_SIZE(subnet)));
+}
+
 int protocol_judge(struct blob protocol, struct errmsg *em)
 {
     static const char *const datagrams[] = {"udp",  "quic", "http3", "dtls", "ntp",       "snmp",

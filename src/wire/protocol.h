@@ -16,6 +16,10 @@ bool protocol_is_page(struct blob protocol);
 /* The protocols for which a serving node that injects a credential also applies roles and records requests. */
 enum protocol_family { FAMILY_OTHER, FAMILY_KUBERNETES, FAMILY_POSTGRES, FAMILY_MYSQL };
 enum protocol_family protocol_family(struct blob protocol);
+/* Whether it is the protocol of a database, including those that have no roles in RAP. */
+bool protocol_is_database(struct blob protocol);
+/* Whether the two names mean one protocol, as postgres and postgresql do. A subnet has the protocol "network", or "subnet". */
+bool protocol_is_same(struct blob a, struct blob b);
 /* -ERR_INVALID for a protocol that no connection carries; em lists those that there are. */
 int protocol_judge(struct blob protocol, struct errmsg *em);
 /* -ERR_INVALID for what is no HOST:PORT, such as the address of a page; em says what to write instead. */

@@ -36,7 +36,7 @@ static void change_one_term(struct prng *rng, int64_t now_ms, struct access_gran
     static const char *const logins[] = {
         "",        "none",          "dev",          "root",      "dev,root",
         "devs,de", "postgres,root", "root,ana,dev", MODEL_GROUP, ("dev," MODEL_GROUP),
-        "+me",     "+sudo",         "+me,dev,+adm"};
+        "+me",     "+sudo",         "+me,dev,+adm", "+adm,+sudo"};
     static const char *const roles[] = {"", "none", "root", "ana,dev"};
     static const char *const rules[] = {"", "10.20.3.0/24:22", "10.20.4.7 [fd00:1::7]:22"};
     static const int64_t sessions[] = {ACCESS_NEVER, MODEL_HOUR_MS, 2 * MODEL_HOUR_MS,
@@ -60,6 +60,8 @@ static void change_one_term(struct prng *rng, int64_t now_ms, struct access_gran
     switch ((enum term)prng_below(rng, WIREGUARD + 1)) {
         case LOGINS:
             g->ssh_logins = ONE_OF(rng, logins);
+            g->protocols = prng_below(rng, 4) == 0 ? "unrestricted" : "";
+            g->only_supplements = model_only_supplements(g);
             break;
         case RULES:
             g->access_rules = ONE_OF(rng, rules);
@@ -263,6 +265,9 @@ static const char *check_properties(const struct access_case *c, const struct ac
     if (ignores_presence(q, d)) {
         return "a grant is used without its confirmation or approved device";
     }
+    if (d->chosen != NULL && d->chosen->is_supplement) {
+        return "a grant with only sudo or groups gives a lease";
+    }
     if (lacks_room(d)) {
         return NULL;
     }
@@ -337,12 +342,13 @@ void access_case_describe(const struct access_case *c, const struct access_quest
         buf_addf(out,
                  "grant %s: login \"%s\", hours \"%s\", to \"%.40s\", expires in %lld, max session "
                  "%lld, record %d, "
-                 "clipboard %u, role terms %u, roles \"%s\", groups \"%s\"%s%s%s%s\n",
+                 "clipboard %u, role terms %u, roles \"%s\", groups \"%s\"%s%s%s%s%s\n",
                  g->id, g->ssh_logins, g->hours, g->access_rules, offset_ms(q, g->expires_at_ms),
                  (long long)g->max_session_ms, (int)g->record, g->clipboard_shut, g->role_terms,
                  g->db_roles, g->kube_groups, g->of_team ? ", of a team" : "",
                  g->temporary ? ", temporary" : "", g->approval ? ", approval" : "",
-                 g->excludes_wireguard ? ", no WireGuard" : "");
+                 g->excludes_wireguard ? ", no WireGuard" : "",
+                 g->only_supplements ? ", supplement" : "");
         buf_addf(out,
                  "  confirm %lld, can confirm %d, window ends in %lld, needs approved device %d, "
                  "approved %d, assumed %d\n",

@@ -74,6 +74,9 @@ void world_follow_leases(struct access_world *world)
             l->approved = old->approved;
         } else if (own != NULL) {
             note_approved_terms(own, &l->approved);
+            if (old != NULL && !old->pending) { /* Level 30 remembers only the approved accounts. */
+                memcpy(l->approved.accounts, old->approved.accounts, sizeof l->approved.accounts);
+            }
         }
         if (old != NULL && old->expires_at_ms == l->expires_at_ms) {
             l->has_full_lifetime = old->has_full_lifetime;
@@ -189,6 +192,7 @@ struct allowance {
     struct blob access_rules; /* empty: all */
     int64_t max_session_ms;
     uint64_t record;
+    bool is_supplement; /* it allows its accounts, but no session */
 };
 
 struct allowances {
@@ -208,7 +212,10 @@ static void add_allowance(struct allowances *all, struct blob accounts, struct b
 {
     struct allowance *a = &all->items[all->count++];
     text_copy(a->accounts, sizeof a->accounts, accounts);
-    a->access_rules = blob_equal(rules, blob_str(ACCESS_RULES_ALL_FAMILIES)) ? blob_str("") : rules;
+    a->is_supplement = blob_equal(rules, blob_str(LEASE_GRANT_SUPPLEMENT));
+    a->access_rules = a->is_supplement || blob_equal(rules, blob_str(ACCESS_RULES_ALL_FAMILIES))
+                          ? blob_str("")
+                          : rules;
     a->max_session_ms = max_session_ms == 0 ? ACCESS_NEVER : max_session_ms;
     a->record = record;
 }
@@ -224,10 +231,11 @@ static void read_model(const struct model_answer *m, const struct told_lease *t,
                                      (p->clipboard_shut & ~t->serving.clipboard_shut) == 0;
         if ((p->state <= GRANT_REDUNDANT || p->state == GRANT_SHADOWED) &&
             (t->kind != RESOURCE_DESKTOP || permits_desktop)) {
-            add_allowance(ret, blob_str(p->accounts), blob_str(p->grant->access_rules),
-                          p->grant->max_session_ms,
-                          t->kind == RESOURCE_SSH || resource_has_roles(t->kind) ? p->record
-                                                                                 : RECORD_OFF);
+            add_allowance(
+                ret, blob_str(p->accounts),
+                blob_str(p->is_supplement ? LEASE_GRANT_SUPPLEMENT : p->grant->access_rules),
+                p->grant->max_session_ms,
+                t->kind == RESOURCE_SSH || resource_has_roles(t->kind) ? p->record : RECORD_OFF);
         }
     }
 }
@@ -282,6 +290,7 @@ static bool allows_account(const struct allowances *all, const struct allowance 
     for (const struct allowance *a = all->items; a < all->items + all->count; a++) {
         if (a->max_session_ms >= terms->max_session_ms && a->record <= terms->record &&
             (a->access_rules.len == 0 || blob_equal(a->access_rules, terms->access_rules)) &&
+            (account[0] != '\0' || !a->is_supplement) &&
             model_covers_accounts(all->kind, a->accounts, account)) {
             return true;
         }
@@ -293,6 +302,12 @@ static bool allows_all(const struct allowances *all, const struct allowances *wa
 {
     for (const struct allowance *a = wanted->items; a < wanted->items + wanted->count; a++) {
         const char *rest = a->accounts;
+        if (all->kind == RESOURCE_SSH && !a->is_supplement && !allows_account(all, a, "")) {
+            return false;
+        }
+        if (a->is_supplement && rest[0] == '\0') {
+            continue;
+        }
         do {
             char account[sizeof a->accounts];
             const size_t len = strcspn(rest, ",");

@@ -5,6 +5,7 @@
 /* What a grant takes of the room in a lease, in addition to its accounts, schedule and access rules. */
 #define GRANT_BYTES 40
 #define WINDOW_BYTES 10 /* of a grant with --confirm */
+#define SUPPLEMENT_BYTES 4
 #define ZONE_BYTES 4 /* in addition to the rule of a time zone */
 
 const struct model_schedule model_schedules[MODEL_SCHEDULES] = {
@@ -66,6 +67,75 @@ bool model_covers_accounts(enum resource_kind kind, const char *list, const char
     const bool lacks_default_role = kind == RESOURCE_DATABASE && wanted[0] == '\0' &&
                                     list[0] != '\0';
     return !lacks_default_role && model_has_accounts(list, wanted);
+}
+
+bool model_only_supplements(const struct access_grant *g)
+{
+    size_t names = 1, pluses = 0;
+    for (const char *c = g->ssh_logins; *c != '\0'; c++) {
+        names += *c == ',';
+        pluses += *c == '+';
+    }
+    return pluses == names && !model_has_accounts(g->ssh_logins, "+me") &&
+           strcmp(g->protocols, "unrestricted") != 0;
+}
+
+enum option_value { OPTION_ABSENT, OPTION_NONE, OPTION_NAMES };
+
+static enum option_value classify_option(const char *text)
+{
+    return text[0] == '\0' ? OPTION_ABSENT : strcmp(text, "none") == 0 ? OPTION_NONE : OPTION_NAMES;
+}
+
+static bool is_listed_protocol(const char *list, const char *protocol)
+{
+    static const char *const synonyms[][2] = {
+        {"postgres", "postgresql"}, {"mysql", "mariadb"}, {"network", "subnet"}};
+    for (size_t i = 0; i < ARRAY_SIZE(synonyms); i++) {
+        if (strcmp(protocol, synonyms[i][0]) == 0 || strcmp(protocol, synonyms[i][1]) == 0) {
+            return model_has_accounts(list, synonyms[i][0]) ||
+                   model_has_accounts(list, synonyms[i][1]);
+        }
+    }
+    return model_has_accounts(list, protocol);
+}
+
+bool model_covers_resource(const struct access_grant *g, const struct access_resource *r)
+{
+    const enum option_value login = classify_option(g->ssh_logins),
+                            role = classify_option(g->db_roles),
+                            group = classify_option(g->kube_groups);
+    const bool any = strcmp(g->protocols, "any") == 0, listed = g->protocols[0] != '\0' && !any;
+    const bool keyless = r->kind == RESOURCE_SSH && !r->self_service && !r->is_remote;
+    const bool has_credential = r->kind == RESOURCE_DATABASE || r->kind == RESOURCE_KUBERNETES;
+    const bool sql = model_has_accounts("postgres,postgresql,mysql,mariadb", r->protocol);
+    const bool redis = strcmp(r->protocol, "redis") == 0;
+    const bool kubernetes = strcmp(r->protocol, "kubernetes") == 0;
+    const bool names_roles = role == OPTION_NAMES || group == OPTION_NAMES;
+    if (strcmp(g->protocols, "unrestricted") == 0) {
+        return true;
+    }
+    if (listed && !is_listed_protocol(g->protocols, r->protocol)) {
+        return false;
+    }
+    if (model_only_supplements(g) && (r->kind == RESOURCE_SSH || !names_roles)) {
+        return keyless;
+    }
+    if (!g->selects_many) {
+        return !(role == OPTION_NONE && (sql || redis) && !has_credential);
+    }
+    if (any || listed) {
+        return has_credential || !((role != OPTION_ABSENT && (sql || (redis && any))) ||
+                                   (group != OPTION_ABSENT && kubernetes));
+    }
+    if (login == OPTION_NAMES || names_roles) {
+        return (login == OPTION_NAMES && keyless) ||
+               (role == OPTION_NAMES && sql && has_credential) ||
+               (group == OPTION_NAMES && kubernetes && has_credential);
+    }
+    return (login == OPTION_ABSENT && role == OPTION_ABSENT && group == OPTION_ABSENT) ||
+           (login == OPTION_NONE && r->kind == RESOURCE_SSH) ||
+           (group == OPTION_NONE && kubernetes && has_credential);
 }
 
 int64_t model_lease_life_ms(const struct access_grant *g)
@@ -156,7 +226,8 @@ static void judge_grant(const struct access_case *c, const struct access_questio
                        c->resource.record == RECORD_TRY;
     const bool keyless = ssh && !c->resource.self_service && !wireguard &&
                          q->device.organization[0] == '\0';
-    *p = (struct grant_part){.grant = g, .expires_at_ms = g->expires_at_ms};
+    *p = (struct grant_part){
+        .grant = g, .expires_at_ms = g->expires_at_ms, .is_supplement = ssh && g->only_supplements};
     if (keyless && strcmp(g->ssh_logins, "none") != 0) {
         (void)snprintf(p->accounts, sizeof p->accounts, "%s",
                        g->ssh_logins[0] == '\0' ? c->subject.own_account : g->ssh_logins);
@@ -224,6 +295,7 @@ static bool comes_before(const struct grant_part *a, const struct grant_part *b)
 {
     static const int blocked_directions[] = {0, 1, 1, 2};
     const struct access_grant *x = a->grant, *y = b->grant;
+    PREFER_LOWER(a->is_supplement, b->is_supplement)
     PREFER_LOWER(x->approval, y->approval)
     PREFER_LOWER(x->temporary && a->accounts[0] != '\0', y->temporary && b->accounts[0] != '\0')
     PREFER_LOWER(x->confirm_ms > 0, y->confirm_ms > 0)
@@ -268,6 +340,7 @@ static enum grant_state join_lease(const struct access_case *c, const struct acc
             grants++;
             bytes += GRANT_BYTES + strlen(m->accounts) + strlen(m->grant->hours) +
                      strlen(m->grant->access_rules);
+            bytes += m->is_supplement ? SUPPLEMENT_BYTES : 0;
             bytes += m->grant->confirm_ms > 0 ? WINDOW_BYTES : 0;
             bytes += m->grant->zone_rule.len > 0 ? ZONE_BYTES + m->grant->zone_rule.len : 0;
         }
@@ -288,7 +361,7 @@ static int64_t find_lease_end(const struct access_decision *d, const struct acce
                                       p->record == RECORD_MUST && d->chosen->record != RECORD_MUST;
         const int64_t end_ms = least(find_end(p, q, until_ms),
                                      q->now_ms + model_lease_life_ms(p->grant));
-        if (p->in_lease && !starts_recording && end_ms > until_ms) {
+        if (p->in_lease && !p->is_supplement && !starts_recording && end_ms > until_ms) {
             until_ms = end_ms;
             i = 0;
         }
@@ -302,7 +375,7 @@ static struct grant_part *find_best(const struct access_decision *d,
 {
     struct grant_part *best = NULL;
     for (struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
-        if (model_has_accounts(p->accounts, account) &&
+        if (model_has_accounts(p->accounts, account) && (account[0] != '\0' || !p->is_supplement) &&
             (best == NULL || p->state < best->state ||
              (p->state == best->state && is_held_grant(q, p)))) {
             best = p;
@@ -322,7 +395,7 @@ static struct grant_part *find_lease_grant(const struct access_decision *d,
     best = NULL;
     for (size_t i = d->count; i > 0; i--) {
         struct grant_part *p = &d->parts[i - 1];
-        if (p->state == GRANT_UNCONFIRMED && p->connect_until_ms > 0 &&
+        if (p->state == GRANT_UNCONFIRMED && p->connect_until_ms > 0 && !p->is_supplement &&
             (best == NULL || !is_held_grant(q, best))) {
             best = p;
         }
@@ -363,14 +436,21 @@ void model_decide(const struct access_case *c, const struct access_question *q,
         d->until_ms = least(find_lease_end(d, q),
                             q->device.ends_ms != 0 ? q->device.ends_ms : ACCESS_NEVER);
     }
+    for (size_t i = 0; first == NULL && i < d->count; i++) {
+        if (d->parts[i].is_supplement && d->parts[i].state == GRANT_ADDS) {
+            d->parts[i].state = GRANT_SUPPLEMENT;
+        }
+    }
     d->decisive = find_best(d, q, q->account != NULL ? q->account : "");
+    const bool lacks_grant = c->count == 0 ||
+                             (d->decisive == NULL && (q->account == NULL || q->account[0] == '\0'));
     const char *only = q->device.organization;
     const bool foreign = only[0] != '\0' && strcmp(only, c->resource.organization) != 0;
     const bool logged_out = q->device.ends_ms != 0 && q->now_ms >= q->device.ends_ms;
     d->reason = c->subject.disabled   ? ACCESS_USER_DISABLED
                 : logged_out          ? ACCESS_LOGIN_EXPIRED
                 : foreign             ? ACCESS_OTHER_ORGANIZATION
-                : c->count == 0       ? ACCESS_NO_GRANT
+                : lacks_grant         ? ACCESS_NO_GRANT
                 : d->decisive == NULL ? ACCESS_NO_ACCOUNT
                                       : ACCESS_BY_GRANT;
     d->chosen = c->subject.disabled || logged_out || foreign ? NULL : d->chosen;

@@ -35,6 +35,11 @@ struct model_answer {
 void model_decide(const struct access_case *c, const struct access_question *q,
                   struct model_answer *ret);
 
+/* Whether a grant covers a resource that it selects. Both functions read g->protocols, which is "unrestricted" below level 33. */
+bool model_covers_resource(const struct access_grant *g, const struct access_resource *r);
+/* The value of g->only_supplements. */
+bool model_only_supplements(const struct access_grant *g);
+
 /* Whether the list "dev,root" has every account of the list `wanted`. */
 bool model_has_accounts(const char *list, const char *wanted);
 /* The same, except that no role of a database includes its default role. */

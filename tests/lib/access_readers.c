@@ -16,21 +16,14 @@
 #define ANSWER_MAX_BYTES (1u << 20)
 
 static const char *const verdict_words[] = {"deny", "request", "allow"};
-static const char *const state_words[] = {"chosen",
-                                          "adds",
-                                          "redundant",
-                                          "unconfirmed",
-                                          "requestable",
-                                          "shadowed",
-                                          "no_room",
-                                          "outside_hours",
-                                          "requires_browser",
-                                          "cannot_record",
-                                          "device_unapproved",
-                                          "cannot_confirm",
-                                          "excludes_device",
-                                          "no_role",
-                                          "expired"};
+static const char *const state_words[] = {"chosen",         "adds",
+                                          "redundant",      "unconfirmed",
+                                          "requestable",    "shadowed",
+                                          "no_room",        "supplement",
+                                          "outside_hours",  "requires_browser",
+                                          "cannot_record",  "device_unapproved",
+                                          "cannot_confirm", "excludes_device",
+                                          "no_role",        "expired"};
 static const char *const probed_accounts[] = {"", "dev", "root", "ana", "+me", "+sudo"};
 #define PROBED_ROLES 4 /* The others are no valid roles. */
 
@@ -407,7 +400,9 @@ static void check_wireguard_list(struct access_world *world, const struct world_
         load_case(x, device->subject, resource);
         x->c.question.device = device->terms;
         for (size_t i = 0; i < x->c.facts.count; i++) {
-            admitted = admitted || !x->c.grants[i].excludes_wireguard;
+            const struct access_grant *g = &x->c.grants[i];
+            const bool supplement = g->only_supplements && x->c.facts.resource.kind == RESOURCE_SSH;
+            admitted = admitted || (!g->excludes_wireguard && !supplement);
         }
         if (admitted && ask_model(x, "")->reason == ACCESS_BY_GRANT) {
             buf_addf(&x->expected, "\n%s\n", x->c.facts.resource.id);
@@ -494,6 +489,8 @@ static void sum_up_access(struct comparison *x, struct buf *out)
         for (const struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
             const struct access_grant *g = p->grant;
             const bool covers = model_has_accounts(p->accounts, account) &&
+                                (!p->is_supplement ||
+                                 (i >= WORLD_RULES && d->verdict != ACCESS_DENY)) &&
                                 (g->access_rules[0] == '\0' || strcmp(g->access_rules, rule) == 0);
             requestable = requestable || (covers && p->state == GRANT_REQUESTABLE);
             if (covers && p->state <= GRANT_REDUNDANT) {

@@ -85,6 +85,7 @@ enum grant_term {
     TERM_WIREGUARD,
     TERM_DB_ROLE,
     TERM_KUBE_GROUP,
+    TERM_PROTOCOL,
     TERM_COUNT
 };
 
@@ -95,6 +96,8 @@ static void put_term(const struct draw *d, enum grant_term term, bool in_policy)
                                          "ops", "none", ("dev," MODEL_GROUP)};
     static const char *const personal[] = {"+me", "+me", "+sudo", "+me,dev,+sudo", "+adm"};
     static const char *const roles[] = {"dev", "root", "dev,root", "none"};
+    static const char *const protocols[] = {
+        "any", "any", "unrestricted", "ssh", "ssh,http", "postgresql,kubernetes", "subnet,vnc"};
     static const char *const clipboards[] = {"in", "out", "none"};
     static const char *const sessions[] = {"1h", "2h", "12h"};
     const int64_t now_ms = d->step->at_ms;
@@ -142,6 +145,9 @@ static void put_term(const struct draw *d, enum grant_term term, bool in_policy)
             put_json(d, in_policy ? ", \"kube-group\": [%s]" : ", \"kube_group\": \"%s\"",
                      ONE_OF(d->rng, roles));
             break;
+        case TERM_PROTOCOL:
+            put_json(d, ", \"protocol\": [\"%s\"]", ONE_OF(d->rng, protocols));
+            break;
         case TERM_COUNT:
             break;
     }
@@ -161,6 +167,9 @@ static bool term_suits(const struct draw *d, enum grant_term term, const struct 
     if (term == TERM_DB_ROLE || term == TERM_KUBE_GROUP) {
         return fsm_level(d->world->w->fsm) >= LEVEL_ROLE_OPTIONS &&
                (r == NULL || strcmp(r->name, term == TERM_DB_ROLE ? "db" : "kube") == 0);
+    }
+    if (term == TERM_PROTOCOL) {
+        return fsm_level(d->world->w->fsm) >= LEVEL_GRANT_PROTOCOLS && (r == NULL || one_in(d, 8));
     }
     return term == TERM_LOGIN       ? ssh || roles
            : term == TERM_RULES     ? r != NULL && strcmp(r->name, "office") == 0
@@ -246,8 +255,8 @@ static void draw_grant_delete(const struct draw *d)
 static void draw_grant_set(const struct draw *d)
 {
     static const char *const options[TERM_COUNT] = {
-        "login",       "to",       "clipboard", "record",  "hours",     "for",
-        "max-session", "approval", "wireguard", "db-role", "kube-group"};
+        "login",       "to",       "clipboard", "record",  "hours",      "for",
+        "max-session", "approval", "wireguard", "db-role", "kube-group", "protocol"};
     const struct world_grant *g = draw_grant(d);
     const struct world_resource *r = NULL;
     enum grant_term term;

@@ -293,7 +293,7 @@ static void load_resources(struct db *db, unsigned level, struct world_facts *f)
         const char *name = resource_rows[i].name, *slash = strchr(name, '/');
         struct db_stmt *st = fsm_select(
             db,
-            "SELECT id, organization_id, labels, node_id, target_ref, "
+            "SELECT id, protocol, organization_id, labels, node_id, target_ref, "
             "record, credential_ref FROM organization_resources WHERE name = ?",
             slash == NULL ? name : slash + 1);
         assert_int_equal(db_step(st), 1);
@@ -311,6 +311,8 @@ static void load_resources(struct db *db, unsigned level, struct world_facts *f)
                                    strncmp(db_col_text(st, "target_ref"), "127.", 4) != 0,
                       .self_service = strcmp(name, "acme/shell") == 0}};
         text_copy(r->terms.id, sizeof r->terms.id, blob_str(db_col_text(st, "id")));
+        text_copy(r->terms.protocol, sizeof r->terms.protocol,
+                  blob_str(db_col_text(st, "protocol")));
         text_copy(r->terms.organization, sizeof r->terms.organization,
                   blob_str(db_col_text(st, "organization_id")));
         db_done(st);
@@ -324,13 +326,15 @@ static void load_grants(struct db *db, struct world_facts *f)
     struct db_stmt *st = db_prepare(
         db,
         "SELECT *, NULL AS zone_rule, NULL AS role_terms, NULL AS db_roles, NULL AS kube_groups, "
+        "'unrestricted' AS protocols, "
         "coalesce(expires_at, ?1) AS expiry, "
         "coalesce(nullif(max_session_ms, 0), ?1) AS session"
         " FROM access_grants ORDER BY id");
     db_bind_int(st, ACCESS_NEVER);
     while (db_step(st) == 1) {
         CHECK(f->grant_count < MODEL_GRANTS_MAX);
-        f->grants[f->grant_count++] = (struct world_grant){
+        struct world_grant *g = &f->grants[f->grant_count++];
+        *g = (struct world_grant){
             .name = keep_text(f, st, "name"),
             .resource_id = keep_text(f, st, "resource_id"),
             .organization = keep_text(f, st, "organization_id"),
@@ -345,6 +349,8 @@ static void load_grants(struct db *db, struct world_facts *f)
                       .ssh_logins = keep_text(f, st, "ssh_logins"),
                       .db_roles = keep_text(f, st, "db_roles"),
                       .kube_groups = keep_text(f, st, "kube_groups"),
+                      .protocols = keep_text(f, st, "protocols"),
+                      .selects_many = !db_col_is_null(st, "pattern"),
                       .access_rules = keep_text(f, st, "access_rules"),
                       .expires_at_ms = db_col_int(st, "expiry"),
                       .max_session_ms = db_col_int(st, "session"),
@@ -355,6 +361,7 @@ static void load_grants(struct db *db, struct world_facts *f)
                       .temporary = !db_col_is_null(st, "parent_grant_id"),
                       .approval = db_col_int(st, "approval") != 0,
                       .excludes_wireguard = strcmp(db_col_text(st, "wireguard"), "deny") == 0}};
+        g->terms.only_supplements = model_only_supplements(&g->terms);
     }
     db_done(st);
 }
@@ -408,7 +415,7 @@ static bool matches_wildcard(const char *pattern, const char *name)
     return pattern[0] == name[0] && (name[0] == '\0' || matches_wildcard(pattern + 1, name + 1));
 }
 
-static bool covers_resource(const struct world_grant *g, const struct world_resource *r)
+static bool selects_resource(const struct world_grant *g, const struct world_resource *r)
 {
     for (const char *const *label = world_labels; *label != NULL; label++) {
         if (strstr(g->selector, *label) != NULL && strstr(r->labels, *label) == NULL) {
@@ -430,7 +437,8 @@ void world_case(const struct world_facts *f, size_t subject, size_t resource, in
     for (const struct world_grant *g = f->grants; g < f->grants + f->grant_count; g++) {
         const char *holder = g->terms.subject_id;
         if ((strcmp(holder, s->id) == 0 || strstr(s->shares, holder) != NULL) &&
-            covers_resource(g, &f->resources[resource])) {
+            selects_resource(g, &f->resources[resource]) &&
+            model_covers_resource(&g->terms, &ret->facts.resource)) {
             ret->grants[ret->facts.count++] = g->terms;
         }
     }
@@ -566,7 +574,7 @@ static int apply_to(const struct access_world *world, struct fsm_world *w,
         fsm_must(w, fsm_do_cmd(w, c, &(struct lease_expire){.before_ms = w->now_ms}));
     }
     if (strcmp(step->method, "raise") == 0) {
-        fsm_world_raise(w);
+        fsm_world_raise_to(w, (unsigned)strtoul(step->id, NULL, 10));
     }
     return strchr(step->method, '.') == NULL
                ? 0

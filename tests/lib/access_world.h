@@ -90,7 +90,7 @@ struct world_step {
     unsigned number;
     int64_t at_ms;
     int device; /* that signs it, or -1 for the local socket */
-    /* An API method, or "lease" (for the resource `id`), "expire" (the leader's command), "raise" or "wait". */
+    /* An API method, or "lease" (for the resource `id`), "expire" (the leader's command), "raise" (to the level `id`) or "wait". */
     const char *method;
     char id[64], json[1024];
 };

@@ -34,7 +34,7 @@ const char *const policy_samples[3] = {
     "       wireguard: deny, until: '2030-01-01T01:00:00+01:00'}\n"
     "  g2: {user: ana, resource: desk, clipboard: none, reviewers: ops}\n"
     "  g3: {node: web1, resource: lan, to: ['10.30.3.7/32:22,443', 'udp:10.30.4.0/24', '[fd00:1::7/128]:22,443']}\n"
-    "  g4: {group: builders, labels: {env: test}, db-role: [read, app], kube-group: ['team:dev']}\n"
+    "  g4: {group: builders, labels: {env: test}, protocol: [SSH, postgres], db-role: [read, app], kube-group: ['team:dev']}\n"
     "  g5: {network: lan, resource: office}\n"
     "  g6: {team: dev, resource: 'acme/*', labels: {env: test}}\n",
 
@@ -64,7 +64,7 @@ const char *const policy_samples[3] = {
          "       record: must, confirm: 24h, wireguard: allow, until: '2031-01-01T00:00:00Z'}\n"
          "  g2: {user: ben, resource: desk, clipboard: in, reviewers: dev}\n"
          "  g3: {node: web2, resource: lan, to: ['10.30.5.0/24']}\n"
-         "  g4: {group: builders, resource: 'b*', labels: {env: prod}, db-role: none, kube-group: [view]}\n"
+         "  g4: {group: builders, resource: 'b*', labels: {env: prod}, protocol: any, db-role: none, kube-group: [view]}\n"
          "  g5: {network: office, resource: lan}\n"
          "  g6: {team: ops, resource: 'acme/*'}\n",
 

@@ -4,6 +4,7 @@
 #include "lib/access_world.h"
 
 #include "authority/nouns/access/grants/schema_view.h"
+#include "authority/nouns/access/grants/scope.h"
 #include "lib/test_size.h"
 
 #include <setjmp.h>
@@ -75,6 +76,69 @@ static void test_the_evaluator_agrees_with_the_model_on_random_cases(void **stat
             access_case_draw(&rng, &c);
             expect_agreement(&c, seed);
         }
+    }
+}
+
+/* Checks a grant with the terms of `g` against one resource of each sort. */
+static void expect_same_coverage(const struct access_grant *g)
+{
+    static const struct access_resource resources[] = {
+        {.protocol = "ssh", .kind = RESOURCE_SSH},
+        {.protocol = "ssh", .kind = RESOURCE_SSH, .is_remote = true},
+        {.protocol = "ssh", .kind = RESOURCE_SSH, .self_service = true},
+        {.protocol = "postgres", .kind = RESOURCE_DATABASE},
+        {.protocol = "mariadb", .kind = RESOURCE_DATABASE},
+        {.protocol = "kubernetes", .kind = RESOURCE_KUBERNETES},
+        {.protocol = "postgresql", .kind = RESOURCE_OTHER},
+        {.protocol = "mysql", .kind = RESOURCE_OTHER},
+        {.protocol = "kubernetes", .kind = RESOURCE_OTHER},
+        {.protocol = "redis", .kind = RESOURCE_OTHER},
+        {.protocol = "http", .kind = RESOURCE_OTHER},
+        {.protocol = "rdp", .kind = RESOURCE_DESKTOP},
+        {.protocol = "network", .kind = RESOURCE_SUBNET}};
+    const struct scope_terms terms = {g->protocols, g->ssh_logins, g->db_roles, g->kube_groups,
+                                      g->selects_many};
+    struct scope_terms upgraded = terms;
+    upgraded.protocols = "";
+    const char *former = scope_former_protocols(&upgraded);
+    upgraded.protocols = former == NULL ? "" : former;
+    bool covers_any = false;
+    for (const struct access_resource *r = resources; r < resources + ARRAY_SIZE(resources); r++) {
+        const bool supplement = r->kind == RESOURCE_SSH && model_only_supplements(g);
+        const enum grant_scope expected = !model_covers_resource(g, r) ? SCOPE_EXCLUDED
+                                          : supplement                 ? SCOPE_SUPPLEMENT
+                                                                       : SCOPE_OPENS;
+        covers_any |= expected != SCOPE_EXCLUDED;
+        if (scope_of(&terms, r) != expected || scope_of(&upgraded, r) != SCOPE_OPENS) {
+            fail_msg("protocol \"%s\", login \"%s\", roles \"%s\", groups \"%s\", many %d, on "
+                     "resource %td: scope %d, model %d, after an upgrade %d",
+                     g->protocols, g->ssh_logins, g->db_roles, g->kube_groups, g->selects_many,
+                     r - resources, scope_of(&terms, r), expected, scope_of(&upgraded, r));
+        }
+    }
+    assert_true(g->protocols[0] != '\0' || scope_is_empty(&terms) == !covers_any);
+}
+
+static void test_every_combination_of_options_covers_what_the_model_does(void **state)
+{
+    static const char *const protocols[] = {
+        "", "any", "unrestricted", "ssh", "http,redis,subnet", "kubernetes,mysql,postgres"};
+    static const char *const logins[] = {"",      "none",       "dev",       "+me",
+                                         "+sudo", "+adm,+sudo", "+sudo,dev", "+adm,+me"};
+    static const char *const roles[] = {"", "none", "app"};
+    const size_t count = 2 * ARRAY_SIZE(protocols) * ARRAY_SIZE(logins) * ARRAY_SIZE(roles) *
+                         ARRAY_SIZE(roles);
+    (void)state;
+    for (size_t i = 0; i < count; i++) {
+        size_t rest = i / 2;
+        struct access_grant g = {.selects_many = i % 2 == 0};
+        g.protocols = protocols[rest % ARRAY_SIZE(protocols)];
+        rest /= ARRAY_SIZE(protocols);
+        g.ssh_logins = logins[rest % ARRAY_SIZE(logins)];
+        rest /= ARRAY_SIZE(logins);
+        g.db_roles = roles[rest % ARRAY_SIZE(roles)];
+        g.kube_groups = roles[rest / ARRAY_SIZE(roles)];
+        expect_same_coverage(&g);
     }
 }
 
@@ -249,6 +313,19 @@ static void check_temporary_grants(struct access_world *world, size_t user, size
     }
 }
 
+/* The grants of earlier levels keep their meaning. */
+static void check_raise(struct access_world *world, size_t subject, size_t resource)
+{
+    struct drawn_case old, c;
+    struct model_answer before, after;
+    world_case(world->before, subject, resource, world->w->now_ms, &old);
+    world_case(world->facts, subject, resource, world->w->now_ms, &c);
+    model_decide(&old.facts, &old.question, &before);
+    model_decide(&c.facts, &c.question, &after);
+    const char *difference = access_decisions_differ(&before.decision, &after.decision);
+    WORLD_EXPECT(world, &c, difference == NULL, "the raise changes %s", difference);
+}
+
 struct run {
     unsigned level;
     struct world_step steps[STEPS];
@@ -279,6 +356,10 @@ static void check_step(struct access_world *world, const struct world_step *step
         for (size_t subject = 0; subject < WORLD_SUBJECTS; subject++) {
             if (prng_below(&rng, subject == 0 ? 1 + one_in / 8 : one_in) == 0) {
                 check_decisions(world, subject, resource);
+            }
+            if (strcmp(step->method, "raise") == 0 &&
+                fsm_level(world->w->fsm) >= LEVEL_GRANT_PROTOCOLS) {
+                check_raise(world, subject, resource);
             }
             if (current_rules && subject < WORLD_USERS) {
                 check_temporary_grants(world, subject, resource);
@@ -356,7 +437,7 @@ static void expect_no_failure(struct access_world *world, struct run *run, unsig
     fail_msg("seed %llu, from level %u: %s", seed, run->level, failed_check);
 }
 
-/* An even seed begins with the rules of level 30, and raises the level after a quarter of its steps. */
+/* An even seed begins with the rules of level 30, and reaches level 32 after a quarter of its steps, and the last level after half. */
 static void test_random_commands_keep_the_cluster_in_agreement_with_the_model(void **state)
 {
     static struct run run;
@@ -376,9 +457,11 @@ static void test_random_commands_keep_the_cluster_in_agreement_with_the_model(vo
                 focus = focus < 2 ? focus + 1 : prng_below(&rng, WORLD_RESOURCES);
             }
             world_draw_step(world, &rng, focus, step);
-            if (step->number == STEPS / 4) {
+            if (run.level == LEVEL_30 && (step->number == STEPS / 4 || step->number == STEPS / 2)) {
                 *step = (struct world_step){
                     .number = step->number, .at_ms = step->at_ms, .device = -1, .method = "raise"};
+                (void)snprintf(step->id, sizeof step->id, "%u",
+                               step->number == STEPS / 4 ? LEVEL_32 : fsm_levels());
             } else if (step->number == STEPS / 4 + 1 && run.level == LEVEL_30) {
                 *step = (struct world_step){.number = step->number,
                                             .at_ms = step->at_ms,
@@ -431,6 +514,7 @@ int main(void)
         cmocka_unit_test(test_confirmation_windows_take_room_in_a_lease),
         cmocka_unit_test(test_three_shifts_keep_a_lease_for_its_whole_lifetime),
         cmocka_unit_test(test_the_evaluator_agrees_with_the_model_on_random_cases),
+        cmocka_unit_test(test_every_combination_of_options_covers_what_the_model_does),
         cmocka_unit_test(test_a_cluster_agrees_with_the_model_about_a_full_lease),
         cmocka_unit_test(test_random_commands_keep_the_cluster_in_agreement_with_the_model),
     };

@@ -14,6 +14,7 @@ struct lease_use {
     struct blob account;       /* empty: any grant will do */
     bool
         without_accounts; /* only a grant that names no account will do, as for a database's default role */
+    bool is_sudo;         /* the use is no session, so a grant that allows none will do */
 };
 
 enum lease_cover {

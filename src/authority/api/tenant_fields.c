@@ -51,7 +51,8 @@ static const struct {
      " id cluster_id organization_id subject_kind subject_id subject_name resource_id"
      " resource_name protocol expires_at hours approval ssh_logins record clipboard wireguard"
      " access_rules max_session_ms max_session pattern labels parent_grant_id created_at "
-     "ssh_only db_roles kube_groups superuser_role confirm confirm_ms devices "},
+     "ssh_only db_roles kube_groups superuser_role confirm confirm_ms devices protocols "
+     "unreviewed "},
     {"who",
      " login user_id status subject_kind team_name resource_id resource_name grant_id applies state"
      " db_roles kube_groups confirm confirm_ms devices"

@@ -102,15 +102,17 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
                                         "scim_outside_users",
                                         "scim_unmatched_teams",
                                         NULL};
-    static const char *const flags[] = {
-        "authority",      "high_risk",    "verified",      "test_telemetry",
-        "has_quorum",     "committed",    "overlay",       "synthetic",
-        "droppable",      "approval",     "local_allowed", "auto_approve",
-        "one_way",        "has_totp",     "own_ca",        "blocked",
-        "back",           "pinned",       "works",         "administers",
-        "team",           "recorded",     "identity",      "legacy_rdp_allowed",
-        "superuser_role", "self_service", "published",     "publish_ssh",
-        "reviewer",       "enabled",      "unbound",       NULL};
+    static const char *const flags[] = {"authority",      "high_risk",     "verified",
+                                        "test_telemetry", "has_quorum",    "committed",
+                                        "overlay",        "synthetic",     "droppable",
+                                        "approval",       "local_allowed", "auto_approve",
+                                        "one_way",        "has_totp",      "own_ca",
+                                        "blocked",        "back",          "pinned",
+                                        "works",          "administers",   "team",
+                                        "recorded",       "identity",      "legacy_rdp_allowed",
+                                        "superuser_role", "self_service",  "published",
+                                        "publish_ssh",    "reviewer",      "enabled",
+                                        "unbound",        "unreviewed",    NULL};
     static const char *const times[] = {"certificate_not_before", "certificate_not_after", NULL};
     sqlite3_stmt *raw = db_stmt_handle(st);
     int n = sqlite3_column_count(raw);

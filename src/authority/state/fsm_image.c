@@ -9,6 +9,13 @@ static const char state_pragmas[] = "PRAGMA secure_delete=OFF;"
                                     "PRAGMA trusted_schema=OFF;"
                                     "PRAGMA cell_size_check=ON;";
 
+static void register_function(struct db *db, const struct fsm_sql_function *f)
+{
+    CHECK(sqlite3_create_function(db_handle(db), f->name, f->argument_count,
+                                  SQLITE_UTF8 | SQLITE_DIRECTONLY, NULL, f->call, NULL,
+                                  NULL) == SQLITE_OK);
+}
+
 int fsm_db_open(struct db **ret, struct errmsg *em)
 {
     struct db *db;
@@ -17,6 +24,7 @@ int fsm_db_open(struct db **ret, struct errmsg *em)
         return rc;
     }
     audit_select_register(db);
+    register_function(db, &fsm_grant_scope);
     rc = db_exec(db, state_pragmas, em);
     if (rc != 0) {
         db_close(db);

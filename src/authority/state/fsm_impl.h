@@ -324,6 +324,14 @@ void node_ids_add(struct node_ids *ids, const char *id);
 int node_ids_read(struct db_stmt *st, const char *column, struct node_ids *ret);
 void node_ids_fini(struct node_ids *ids);
 
+/* An SQL function that an entity type defines, and that every database of the state has. */
+struct fsm_sql_function {
+    const char *name;
+    int argument_count;
+    void (*call)(sqlite3_context *context, int count, sqlite3_value **arguments);
+};
+extern const struct fsm_sql_function fsm_grant_scope; /* nouns/access/grants/candidates.c */
+
 /* Runs sql, which takes one id, for each id of the statement, in its order. Takes over the statement. */
 int fsm_each(struct fsm_ctx *x, struct db_stmt *ids, const char *sql);
 /* Refused unless it is one of enum cmd_switch. */

@@ -35,7 +35,7 @@ static const char *const schema_sums[] = {
     [30] = "ae9d1ada62c7739f78e22a85365d3745b93d23d7fd96ed70a3a33c7214c5bf15",
     [31] = "51570df10dbb1d543206da8af0f4f51391327973f989e316eb1b74909a824e68",
     [32] = "c9ef79928c0b39928a2a621d113d9e169b30c1eee69e5dfa31ddefe9b3cdbeef",
-    [33] = "c9ef79928c0b39928a2a621d113d9e169b30c1eee69e5dfa31ddefe9b3cdbeef",
+    [33] = "1892507e08dbaa5c6a31186d6086ff969d5b705d7d6875ae3704ed6e3dac0059",
 };
 
 const char *fsm_schema_known_sum(unsigned level)

@@ -31,7 +31,7 @@
 #define GRANT_COLUMNS                                                                        \
     " id cluster_id subject_kind resource_id organization_id pattern expires_at max_session_ms" \
     " hours zone_rule approval ssh_logins record clipboard access_rules wireguard selector parent_grant_id created_at" \
-    " role_terms db_roles kube_groups confirm_ms devices "
+    " role_terms db_roles kube_groups confirm_ms devices protocols unreviewed "
 /* A team's id joins its grants to the organization's users. The team itself is not visible. */
 #define GRANT_SUBJECT \
     ONLY_IF("t.subject_kind = 'team' OR " MEMBER("t.subject_id") " OR " OWN_RESOURCE("t.subject_id"), subject_id)

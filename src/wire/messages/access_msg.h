@@ -244,6 +244,9 @@ bool config_lease_is_served(const struct config_lease *lease);
     X(T, 7, STR, zone_rule, ZONE_RULE_MAX_BYTES, 0)      /* of the zone in `hours`: base/time_zone.h */ \
     X(T, 8, I64, connect_until_ms, 0, 0)                 /* the grant covers only connections that began earlier; 0: all */
 MSG_DECLARE(lease_grant, LEASE_GRANT_FIELDS)
+/* As the access_rules of an SSH grant: it allows no session, and gives only sudo or groups. A new field would not do, because a node that
+ * does not know a field skips the grant. */
+#define LEASE_GRANT_SUPPLEMENT "none"
 
 /* The identity of a lease's user, which is sent to a web application that has --identity. */
 #define LEASE_IDENTITY_FIELDS(X, T)                                                              \

@@ -46,7 +46,7 @@ ANSWER(explanation, KEYS(TEXT, "verdict", "allow, request or deny")
        KEYS(NUMBER, "grant_count", "The number of all grants that cover the resource")
        KEYS(DOCS, "near_misses",
             "With a cluster-wide role, the grants that would cover the resource after a change: reason (not_in_team, "
-            "not_in_provider_group, label_mismatch or grant_expired), detail, team, labels and accounts")
+            "not_in_provider_group, label_mismatch, not_covered or grant_expired), detail, team, labels and accounts")
        KEYS(DOCS, "obstacles",
             "The known problems that can refuse an allowed connection: reason, detail, node and command")
        KEYS(TEXT, "connection",

@@ -4,6 +4,8 @@
 
 ANSWER(grant, COL("NAME", "name", TEXT) COL("SUBJECT", "subject_name", TEXT) COL("KIND", "subject_kind", TEXT)
        COL("RESOURCE", "resource_name", TEXT, "The name of the resource, or the wildcard and labels that select resources")
+       COL("PROTOCOLS", "protocols", TEXT,
+           "The protocols that the grant covers, or any, or unrestricted; null if its account options decide")
        COL("LOGINS", "ssh_logins", TEXT,
            "The Unix accounts for keyless SSH; null selects the default. Without db_roles and kube_groups, also the roles and groups")
        COL("DB ROLES", "db_roles", TEXT, "The database roles, or none; null if the option is not set")
@@ -31,6 +33,8 @@ ANSWER(grant, COL("NAME", "name", TEXT) COL("SUBJECT", "subject_name", TEXT) COL
             "are set again: login, record or login,record; otherwise null")
        WIDE("SUPERUSER ROLE", "superuser_role", FLAG,
             "Whether root or postgres in the ssh_logins of a wildcard or label grant is also a role and a group, as in release 0.3.0")
+       WIDE("UNREVIEWED", "unreviewed", FLAG,
+            "Whether the upgrade from release 0.4.0 or earlier has set protocols, and no administrator has set them since")
        WIDE("POLICY", "policy_name", TEXT, "The policy that owns the grant (see `rap help apply`); null if there is none"))
 
 QUERY(grant, list, grants, ORGANIZATION_ADMIN, "/v1/grants", "List grants",
@@ -50,6 +54,8 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
         OPTION("resource", "R", "Resource name, or a wildcard such as 'web-*' that also matches resources created later"),
         OPTION("labels", "K=V", "Grant access to the resources that have all of these labels", .type = METHOD_STRS,
                .option = "label"),
+        OPTION("protocol", "P", "Cover the resources with these protocols, such as ssh,http, or any (default: see below)",
+               .type = METHOD_STRS),
         OPTION("name", "NAME", "Name of the grant, which also allows several grants for one subject, resource and account"),
         OPTION("login", "L", "Unix accounts for keyless SSH, such as dev,root, or none"),
         OPTION("db_role", "ROLES", "Database roles, such as readonly,app, or none to allow no database login"),
@@ -74,13 +80,18 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
                "Session recording; with must, a session that cannot be recorded is refused (default: off)")},
     .details = "Specify exactly one of --user, --team, --node, --group and --network. Specify --resource, --label or both: "
         "`--resource 'ORG/*'` selects by label in an organization.\n\n"
+        "A wildcard or label grant without --login, --db-role and --kube-group covers every resource that it selects. With these "
+        "options, it covers only the resources that enforce them. The option --protocol chooses the resources by protocol instead, "
+        "but --db-role and --kube-group still exclude a database or Kubernetes cluster that has no credential. With "
+        "`--protocol unrestricted`, the grant opens all that it selects, even where its account options have no effect.\n\n"
         "The option --login applies to hosts on which `rap ssh-server on` has enabled keyless SSH. The options --db-role and "
         "--kube-group apply to resources that have a credential. By default, a user gets the Unix account with the user's "
         "own name, the first database role of the secret, and no Kubernetes group.\n\n"
         "In --login, +me is the user's personal account, which a host creates at the first login. The name +sudo gives that "
-        "account sudo, and +GROUP adds it to a Unix group.\n\n"
-        "In a grant that has neither --db-role nor --kube-group, --login also names roles and groups. With a wildcard or "
-        "labels, root and postgres name only Unix accounts.\n\n"
+        "account sudo, and +GROUP adds it to a Unix group. A grant with only such names adds to another grant, and opens nothing by "
+        "itself.\n\n"
+        "If a grant covers a database or Kubernetes cluster, and has neither --db-role nor --kube-group, --login names its roles and "
+        "groups. With a wildcard or labels, root and postgres name only Unix accounts.\n\n"
         "A schedule ends with a time zone, which follows daylight saving time, or with a fixed offset such as +01:00. "
         "Without either, its times are UTC.\n\n"
         "An access rule has the form [tcp:|udp:|icmp:]ADDRESS[:PORTS]. ADDRESS is an IP address or a CIDR. PORTS is "
@@ -101,6 +112,7 @@ CHANGE(grant, set, GRANT_SET, ORGANIZATION_ADMIN, "PATCH", "/v1/grants/{id}", 20
         OPTION("resource", "R", "Resource name or wildcard that the grant covers from now on"),
         OPTION("labels", "K=V", "Cover the resources that have all of these labels; replaces the grant's labels",
                .type = METHOD_STRS, .option = "label"),
+        OPTION("protocol", "P", "Cover the resources with these protocols, such as ssh,http, or any", .type = METHOD_STRS),
         OPTION("login", "L", "Unix accounts for keyless SSH, such as dev,root, or none"),
         OPTION("db_role", "ROLES", "Database roles, such as readonly,app, or none to allow no database login"),
         OPTION("kube_group", "GROUPS", "Kubernetes groups, such as viewers,team:dev, or none"),
@@ -186,6 +198,11 @@ EVENTS("grant_changed", "grant_created", "grant_deleted")
 /* As the reviewers of a grant, this word stands for the administrators. */
 #define REVIEWERS_ADMINS "admins"
 
+/* The two values of --protocol that name no protocol. */
+#define GRANT_PROTOCOLS_ANY "any"
+#define GRANT_PROTOCOLS_UNRESTRICTED "unrestricted"
+#define GRANT_PROTOCOLS_MAX 32
+
 #define GRANT_CONFIRM_MIN_MS 60000
 #define GRANT_CONFIRM_MAX_MS 86400000
 #define GRANT_CONFIRM_RANGE "--confirm must be between 1m and 24h"
@@ -215,6 +232,7 @@ EVENTS("grant_changed", "grant_created", "grant_deleted")
     X(T, 27, STR, kube_groups, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_ROLE_OPTIONS)) \
     X(T, 28, I64, confirm_ms, 0, MSG_SINCE(LEVEL_PRESENCE)) \
     X(T, 29, STR, devices, 16, MSG_SINCE(LEVEL_PRESENCE))   \
+    X(T, 30, LIST, protocols, GRANT_PROTOCOLS_MAX, MSG_SINCE(LEVEL_GRANT_PROTOCOLS)) /* of str: "ssh" or "ssh,http" */ \
     X(T, 90, STR, wireguard, 8, MSG_SINCE(LEVEL_30)) /* deny; "": WireGuard devices can use the grant */
 MSG_DECLARE(grant_create, GRANT_CREATE_FIELDS)
 
@@ -240,6 +258,7 @@ MSG_DECLARE(grant_create, GRANT_CREATE_FIELDS)
     X(T, 27, STR, kube_groups, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_ROLE_OPTIONS)) \
     X(T, 28, I64, confirm_ms, 0, MSG_SINCE(LEVEL_PRESENCE)) \
     X(T, 29, STR, devices, 16, MSG_SINCE(LEVEL_PRESENCE))   \
+    X(T, 30, LIST, protocols, GRANT_PROTOCOLS_MAX, MSG_SINCE(LEVEL_GRANT_PROTOCOLS)) \
     X(T, 90, STR, wireguard, 8, 0) /* also allow */
 MSG_DECLARE(grant_set, GRANT_SET_FIELDS)
 

@@ -10,8 +10,8 @@ ANSWER(policy, KEYS(NUMBER, "revision", "The number of commands that have change
             "Each has kind, name, id and settings. An object that a policy owns also has policy_name and applied, the "
             "digest of its settings at the last apply. A user whom a policy has released has former_policy_name and "
             "former_teams. A user whom an SSO login or an organization created has origin, a description, and an SSO "
-            "user has sso_accounts. The flags deleted, implicit, external, name_reused and superuser_role appear "
-            "when they are true"))
+            "user has sso_accounts. The flags deleted, implicit, external, name_reused, superuser_role and unreviewed "
+            "appear when they are true"))
 ANSWER(policy_upload, KEYS(NUMBER, "received", "The number of bytes of the plan that the leader has"))
 ANSWER(policy_preview, KEYS(NUMBER, "audit_events closed_sessions")
        KEYS(DOC, "refusal", "The first change that would be refused: change (its index), kind, name, code, reason and detail")

@@ -315,6 +315,7 @@ void policy_objects_encode(const struct policy_objects *all, struct mp_writer *w
         encode_flag(w, &d, "implicit", o->implicit);
         encode_flag(w, &d, "external", o->external);
         encode_flag(w, &d, "superuser_role", o->superuser_role);
+        encode_flag(w, &d, "unreviewed", o->unreviewed);
         mp_doc_key(w, &d, "settings");
         encode_settings(o, w);
         mp_doc_end(w, &d);
@@ -398,6 +399,7 @@ static int decode_object(struct blob doc, struct policy_objects *all, struct err
     o->implicit = mp_find_bool(doc, "implicit");
     o->external = mp_find_bool(doc, "external");
     o->superuser_role = mp_find_bool(doc, "superuser_role");
+    o->unreviewed = mp_find_bool(doc, "unreviewed");
     if (kind == POLICY_USER) {
         decode_user(doc, o);
     }

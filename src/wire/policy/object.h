@@ -34,6 +34,8 @@ struct policy_object {
     bool external;    /* a host, a tenant, a peer, a subnet or an access request manages it */
     /* Of a grant: its `login` opens the role root or postgres, which a new grant with the same values does not. */
     bool superuser_role;
+    bool
+        unreviewed; /* of a grant: its `protocol` comes from the upgrade, and so is no manual change */
 };
 
 struct policy_objects {

@@ -78,6 +78,7 @@ static const struct special_key special_keys[] = {
     {POLICY_GRANT, POLICY_NAME, "resource", .reset = ""},
     {POLICY_GRANT, POLICY_LABEL_SET, "label", .name = "labels", .reset = "label"},
     {POLICY_GRANT, POLICY_NAME, "reviewers", .reset = "reviewers"},
+    {POLICY_GRANT, POLICY_NAME_SET, "protocol", .reset = "protocol"},
     {POLICY_GRANT, POLICY_TEXT_SET, "login", .reset = "login"},
     {POLICY_GRANT, POLICY_TEXT_SET, "db-role", .reset = "db-role"},
     {POLICY_GRANT, POLICY_TEXT_SET, "kube-group", .reset = "kube-group"},

@@ -129,6 +129,7 @@ const struct help_example help_examples[] = {
      "rap grant create --team dev --resource db1 --db-role app --reviewers sre --max-session 1h\n"
      "# Grant a team access to every resource with a label.\n"
      "rap grant create --name dev-staging --team dev --label env=staging --login deploy --db-role readonly\n"
+     "rap grant create --team dev --label env=staging --protocol http,https,redis\n"
      "# Require a confirmation with a factor, and an approved computer.\n"
      "rap grant create --team sre --label env=prod --login root --confirm 15m --devices approved\n"
      "# Grant a team access to all web servers for 30 days.\n"

@@ -102,7 +102,8 @@ const struct help_topic help_topics[] = {
      .text =
          "A grant allows a user, a team or a host to use a resource. Without a grant, all access is denied. A grant "
          "can expire, follow a schedule, require approval, or require session recording. `rap grant set` changes a "
-         "grant. With --label, a grant covers every resource that has those labels.\n\n"
+         "grant. With --label, a grant covers the resources that have those labels. Its account options, such as "
+         "--login, limit it to the resources that enforce them, unless it has --protocol.\n\n"
          "Grants add up: a user may do whatever one of their grants allows. For example, an unrestricted team grant "
          "overrides the approval that the user's own grant requires. Run `rap grant who` after you add a "
          "restriction, and `rap access explain` to see why access is allowed or denied.\n\n"

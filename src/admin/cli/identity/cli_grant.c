@@ -4,7 +4,6 @@
 
 #include "admin/cli/cli_util.h"
 #include "wire/messages/ssh_login.h"
-#include "wire/personal_account.h"
 
 #define MATCHES_SHOWN 6
 
@@ -45,32 +44,6 @@ static void note_keyless_ssh(struct cli *c, const char *resource)
     }
 }
 
-/* +me, +sudo and +GROUP are never roles. */
-static bool may_name_role(const char *login)
-{
-    for (struct blob rest = blob_str(login), name; account_list_next(&rest, &name);) {
-        if (personal_term_of(name) == PERSONAL_TERM_NONE) {
-            return strcmp(login, "none") != 0;
-        }
-    }
-    return false;
-}
-
-/* A grant for several resources can reach databases that its author did not think of. */
-static void note_database_roles(struct cli *c)
-{
-    const char *login = cli_get(c, "login"), *record = cli_get(c, "record");
-    const bool has_logins = login != NULL && may_name_role(login);
-    const bool has_groups = cli_get(c, "kube-group") != NULL;
-    if (has_logins && !has_groups) {
-        cli_note(c, "Without --db-role or --kube-group, --login also names database roles and "
-                    "Kubernetes groups. From level 32, root and postgres name only Unix accounts.");
-    } else if (has_groups || (record != NULL && strcmp(record, "must") == 0)) {
-        cli_note(c, "The grant also opens the first role of each database that it covers, unless "
-                    "you add --db-role.");
-    }
-}
-
 int cli_run_grant_create(struct cli *c)
 {
     const char *login = cli_get(c, "login"), *resource = cli_get(c, "resource");
@@ -80,9 +53,6 @@ int cli_run_grant_create(struct cli *c)
     }
     if (login != NULL && strcmp(login, "none") != 0 && !covers_many(resource)) {
         note_keyless_ssh(c, resource);
-    }
-    if (covers_many(resource) && cli_get(c, "db-role") == NULL) {
-        note_database_roles(c);
     }
     return CLI_OK;
 }

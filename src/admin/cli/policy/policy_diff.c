@@ -445,8 +445,9 @@ static void plan_wanted(struct planner *p, const struct policy_object *current,
         return;
     }
     if (is_unchanged(p, current, wanted)) {
-        if (current->owner != NULL && (policy_was_changed_manually(current) ||
-                                       policy_digest_is_unfinished(current->applied))) {
+        if (current->owner != NULL &&
+            (policy_was_changed_manually(current) || current->unreviewed ||
+             policy_digest_is_unfinished(current->applied))) {
             add_change(p, ACTION_ACCEPT, current, wanted);
         }
         return; /* plan_adoptions adopts it */

@@ -19,7 +19,7 @@ enum policy_action {
     ACTION_DELETE,
     ACTION_ADOPT,
     ACTION_DISOWN,
-    ACTION_ACCEPT, /* The files agree with a manual change or an expiry, so only the record changes. */
+    ACTION_ACCEPT, /* The files agree with a manual change, an upgrade or an expiry, so only the record changes. */
 };
 
 struct policy_difference {

@@ -111,8 +111,10 @@ static void print_change(struct printer *p, const struct policy_difference *chan
              change->adopted && change->action != ACTION_ADOPT ? "adopt and " : "",
              stays ? "clear" : actions[change->action].name, s->noun, o->name);
     if (change->action == ACTION_ACCEPT) {
-        buf_add_str(&p->line,
-                    o->deleted || o->name_reused ? " as deleted" : " as changed manually");
+        const bool is_upgraded = change->current != NULL && change->current->unreviewed;
+        buf_add_str(&p->line, o->deleted || o->name_reused ? " as deleted"
+                              : is_upgraded                ? " with its protocol"
+                                                           : " as changed manually");
     }
     if (o->file != NULL) {
         buf_addf(&p->line, " (%s:%zu)", o->file, o->line);

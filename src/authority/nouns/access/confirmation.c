@@ -11,7 +11,10 @@
 /* SQL: what grant g opens. grant_set clears and rewrites these columns, so only their final values show a change. */
 #define GRANT_SCOPE                                                                                \
     "printf('%Q %Q %Q %Q %Q %Q %Q %Q %Q', g.resource_id, g.organization_id, g.pattern, g.selector," \
-    " g.ssh_logins, g.db_roles, g.kube_groups, g.role_terms, g.access_rules)"
+    " g.ssh_logins, g.db_roles, g.kube_groups, g.role_terms, g.access_rules) || " SCOPE_PROTOCOLS
+/* Below LEVEL_GRANT_PROTOCOLS the table lacks the column, so SQLite reads the outer NULL. */
+#define SCOPE_PROTOCOLS \
+    "coalesce(' ' || (SELECT (SELECT protocols FROM access_grants WHERE id = g.id) FROM (SELECT NULL AS protocols)), '')"
 
 struct confirmation {
     char device_id[UUID_TEXT_MAX], entry_id[UUID_TEXT_MAX];
@@ -261,7 +264,7 @@ static const struct outdating_change {
     const char *write;  /* ?1 is a selected id, and ?2 the time */
 } outdating_changes[] = {
     {"access_grants", " confirm_ms ", "id", OF_GRANT " AND g.confirm_ms IS NULL" IN_ORDER, DELETE_ROW},
-    {"access_grants", " resource_id organization_id pattern selector ssh_logins db_roles kube_groups role_terms access_rules ",
+    {"access_grants", " resource_id organization_id pattern selector ssh_logins db_roles kube_groups role_terms access_rules protocols ",
      "id", OF_GRANT " AND c.scope <> " GRANT_SCOPE IN_ORDER, CLOSE_WINDOW},
     {"team_members", " team_id user_id ", "user_id", OF_USER " AND NOT " HOLDS_GRANT("?1") IN_ORDER, DELETE_ROW},
     {"admin_users", " status ", "id", OF_USER IN_ORDER, DELETE_ROW},
@@ -361,4 +364,11 @@ int fsm_confirmations_expire(struct fsm_ctx *x, int64_t before_ms)
 bool confirmations_overdue(struct fsm *f, int64_t now_ms)
 {
     return fsm_level(f) >= LEVEL_PRESENCE && fsm_exists(select_expired(f->db, now_ms, 1)) == 1;
+}
+
+int fsm_confirmations_add_protocols(struct fsm_ctx *x, const char *grant_id)
+{
+    return fsm_each(x, fsm_select(x->db, OF_GRANT IN_ORDER, grant_id),
+                    "UPDATE access_confirmations AS c SET scope = scope || (SELECT " SCOPE_PROTOCOLS
+                    " FROM access_grants g WHERE g.id = c.grant_id) WHERE id = ?");
 }

@@ -17,6 +17,9 @@
 int confirmations_query(struct db *db, const char *user_id, const char *device_organization,
                         int64_t now_ms, struct mp_writer *w);
 
+/* Keeps the windows of a grant open when the upgrade spells out its protocols. */
+int fsm_confirmations_add_protocols(struct fsm_ctx *x, const char *grant_id);
+
 /* The functions below accept every level. */
 
 /* Closes or deletes the confirmations that the row changes since the mark have outdated. */

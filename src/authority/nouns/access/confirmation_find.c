@@ -5,7 +5,7 @@
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/membership/api_address.h"
 
-#define COVERED_RESOURCES "FROM " COVERAGE_PAIRS " WHERE g.id = held.id"
+#define COVERED_RESOURCES "FROM " COVERAGE_PAIRS " WHERE g.id = held.id AND NOT " COVERAGE_EXCLUDES
 
 /* ?1 is the user, ?2 the organization to which the calling device is limited, and ?3 the time. */
 /* clang-format off */

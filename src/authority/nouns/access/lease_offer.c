@@ -79,6 +79,7 @@ static enum lease_refusal refusal_of_grant(const struct grant_part *p,
                                                     : LEASE_ROLES_ON_LIMITED_DEVICE;
         case GRANT_SHADOWED:
         case GRANT_NO_ROOM:
+        case GRANT_SUPPLEMENT:
         case GRANT_NO_ROLE:
         case GRANT_EXPIRED:
             break;
@@ -240,7 +241,7 @@ int lease_offer_approved(struct fsm_ctx *x, const struct lease_row *lease, int64
 static bool may_wait(const struct access_decision *d, const struct lease_row *lease)
 {
     const struct grant_part *own = part_of_lease(d, lease);
-    return own != NULL && own->grant->approval &&
+    return own != NULL && own->grant->approval && !own->is_supplement &&
            (own->state == GRANT_REQUESTABLE || own->state == GRANT_OUTSIDE_HOURS);
 }
 

@@ -31,7 +31,7 @@ struct input {
 #define GRANT_INPUTS                                                                            \
     " subject_id resource_id organization_id pattern selector expires_at max_session_ms hours" \
     " zone_rule approval ssh_logins record clipboard access_rules wireguard role_terms"        \
-    " db_roles kube_groups confirm_ms devices "
+    " db_roles kube_groups confirm_ms devices protocols "
 
 #define REQUESTS_OF_USER "SELECT id FROM access_requests WHERE +ended_at IS NULL AND user_id = ?1"
 #define REQUESTS_OF_RESOURCE "SELECT id FROM access_requests q WHERE ended_at IS NULL AND resource_id = ?1"

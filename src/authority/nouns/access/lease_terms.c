@@ -109,7 +109,9 @@ static void list_grants(const struct members *m, enum resource_kind kind, struct
         const char *hours = certain_until(m, i) < m->until_ms ? p->grant->hours : "";
         char hours_text[GRANT_HOURS_MAX_BYTES + 2];
         const struct lease_grant entry = {
-            .access_rules = blob_str(t->restricted ? rules : ""),
+            .access_rules = blob_str(p->is_supplement ? LEASE_GRANT_SUPPLEMENT
+                                     : t->restricted  ? rules
+                                                      : ""),
             .expires_at_ms = p->expires_at_ms < m->until_ms ? p->expires_at_ms : 0,
             .connect_until_ms = zero_if_never(p->connect_until_ms),
             .max_session_ms = zero_if_never(p->grant->max_session_ms),

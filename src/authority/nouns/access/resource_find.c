@@ -36,7 +36,7 @@ struct name_search {
 static enum match match_of(const struct access_result *r)
 {
     const bool usable = r->decision.verdict != ACCESS_DENY;
-    if (r->facts.count == 0 || r->decision.reason == ACCESS_OTHER_ORGANIZATION ||
+    if (r->decision.decisive == NULL || r->decision.reason == ACCESS_OTHER_ORGANIZATION ||
         r->decision.decisive->state == GRANT_NO_ROLE) {
         return MATCH_NO_GRANT;
     }
@@ -153,4 +153,10 @@ int resource_by_name(struct prepare *p, const char *name, const struct uuid *ent
     }
     *ret = s.found;
     return 1;
+}
+
+int resources_count(struct db *db, int64_t *ret)
+{
+    const int rc = fsm_one_int(db_prepare(db, "SELECT count(*) FROM organization_resources"), ret);
+    return rc < 0 ? rc : 0;
 }

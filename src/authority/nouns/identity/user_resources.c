@@ -75,8 +75,8 @@ static void put_address(const struct access_entry *e, struct blob target, struct
                         struct mp_doc *d)
 {
     char alias[ALIAS_MAX_BYTES + 1];
-    const uint16_t port = protocol_service_port(blob_str(e->protocol), target);
-    const uint16_t alias_port = protocol_alias(blob_str(e->protocol), target, alias);
+    const uint16_t port = protocol_service_port(blob_str(e->facts.resource.protocol), target);
+    const uint16_t alias_port = protocol_alias(blob_str(e->facts.resource.protocol), target, alias);
     if (port != 0) {
         mp_doc_int(w, d, "port", port);
     }
@@ -123,7 +123,7 @@ static int put_observations(const struct page *page, const struct access_entry *
         "?",
         id);
     int rc = db_step(st);
-    if (rc == 1 && strcmp(e->protocol, "ssh") == 0) {
+    if (rc == 1 && strcmp(e->facts.resource.protocol, "ssh") == 0) {
         access_put_text(page->w, d, "keyless_ssh",
                         e->facts.resource.is_remote ? "unavailable" : db_col_text(st, "keyless"));
     }
@@ -160,7 +160,7 @@ static int put_resource(void *data, const struct access_entry *e)
         mp_doc_str(w, &d, "id", r->id);
         mp_doc_str(w, &d, "name", e->name);
         access_put_text(w, &d, "organization_id", r->organization);
-        mp_doc_str(w, &d, "protocol", e->protocol);
+        mp_doc_str(w, &d, "protocol", e->facts.resource.protocol);
         put_decision(e, page->personal_name, w, &d);
         page->has_confirmations |= access_put_confirmations(&e->decision, "", page->personal_name,
                                                             w, &d);

@@ -190,7 +190,13 @@ static int of_the_joined(struct fsm_ctx *x, const struct told_row *v)
                : 0;
 }
 
+static int tell_site_of_scope(struct fsm_ctx *x, const struct told_row *v)
+{
+    return x->v->level < LEVEL_GRANT_PROTOCOLS ? 0 : of_the_joined(x, v);
+}
+
 static const struct told_way ways[] = {
+    {"access_grants", GRANT_SCOPE_COLUMNS, tell_site_of_scope},
     {"access_grants", " subject_kind subject_id resource_id organization_id pattern ",
      of_the_joined},
     {"egress_pool_members", " pool_id node_id ", of_the_vpns_pool},

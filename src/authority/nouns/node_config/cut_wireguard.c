@@ -27,7 +27,7 @@ struct builder {
 #define GRANTS_OF_DEVICES SQL_GRANTS_OF_DEVICES(COVERAGE_FOR_WIREGUARD) " ORDER BY wildcard, grant_id, organization"
 #define RESOURCES_OF_GRANT(or_exit)                                                                 \
     "SELECT r.id, r.name, r.organization_id, r.protocol, coalesce(r.target_ref, '') AS target,"   \
-    " r.self_service FROM " COVERAGE_PAIRS                                                        \
+    " r.self_service FROM " COVERAGE_OPEN_PAIRS                                                   \
     " WHERE g.id = ?1 AND ?2 IN ('', r.organization_id) AND (NOT (r.protocol = 'network' AND"     \
     " coalesce(r.target_ref, '') IN ('internet', 'ipv6-only'))" or_exit ") ORDER BY r.id"
 #define OR_SELECTED_EXIT                                                                          \
@@ -398,6 +398,11 @@ static int tell_gateway(struct fsm_ctx *x, const struct told_row *row)
     return tell_selected(x, "SELECT node_id FROM wireguard_members");
 }
 
+static int tell_gateways_of_scope(struct fsm_ctx *x, const struct told_row *row)
+{
+    return x->v->level < LEVEL_GRANT_PROTOCOLS ? 0 : tell_gateways_with_devices(x, row);
+}
+
 static const struct told_way ways[] = {
     {"wireguard_gateways",
      " node_id endpoint public_key device_network device_base service_network supports_exits"
@@ -423,6 +428,8 @@ static const struct told_way ways[] = {
      tell_gateways_with_devices},
     {"organization_resources", " id organization_id name protocol target_ref self_service labels ",
      tell_gateways_with_devices},
+    {"access_grants", GRANT_SCOPE_COLUMNS, tell_gateways_of_scope},
+    {"organization_resources", " has_roles ", tell_gateways_of_scope},
     {"vpn_connections", " id dns_servers dns_domains dns_search ", tell_gateways_with_devices},
     {0},
 };

@@ -13,6 +13,7 @@
 #include "authority/state/fsm_cut.h"
 #include "authority/nouns/node_config/told_row.h"
 #include "authority/nouns/network/intent.h"
+#include "authority/nouns/access/grants/coverage.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/identity/accreditation.h"
 #include "authority/nouns/access/rule_set.h"
@@ -317,6 +318,11 @@ static int tell_device_leases(struct fsm_ctx *x, const struct told_row *v)
     return tell_each(x, ENDS_OF_LEASES_("device_id"), told_text(v, "id", id));
 }
 
+static int tell_web_apps_of_scope(struct fsm_ctx *x, const struct told_row *row)
+{
+    return x->v->level < LEVEL_GRANT_PROTOCOLS ? 0 : web_app_tell_all(x, row);
+}
+
 /* --- which row leads which way --- */
 
 static const struct told_way ways[] = {
@@ -336,6 +342,7 @@ static const struct told_way ways[] = {
     {"access_grants",
      " subject_kind subject_id resource_id organization_id pattern selector confirm_ms devices ",
      web_app_tell_all},
+    {"access_grants", GRANT_SCOPE_COLUMNS, tell_web_apps_of_scope},
     {"idps", " id name ", web_app_tell_all},
     {"teams", " id name ", web_app_tell_all},
     {"organization_resources", " identity ", of_the_resource},

@@ -1,5 +1,6 @@
 /* Schema levels: the state changes its shape at an index of the log, on every replica alike. */
 #include "authority/nouns/access/accounts/unix_account.h"
+#include "authority/nouns/access/grants/grant_protocols.h"
 #include "authority/nouns/access/lease_terms.h"
 #include "authority/nouns/access/resource_credential.h"
 #include "authority/nouns/membership/role.h"
@@ -91,6 +92,10 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     fsm_track_tables(x->f);
     fsm_told_all(x->f);
     x->v->level = (unsigned)b->level;
+    if (from < LEVEL_GRANT_PROTOCOLS && b->level >= LEVEL_GRANT_PROTOCOLS &&
+        (rc = grant_protocols_upgrade(x)) != 0) {
+        return rc;
+    }
     /* What every node is told grows. */
     x->config_changed = x->config_changed || (from < LEVEL_RELAYS && b->level >= LEVEL_RELAYS) ||
                         (from < LEVEL_29 && b->level >= LEVEL_29) ||

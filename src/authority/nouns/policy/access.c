@@ -96,7 +96,7 @@ static void describe_grant(unsigned level, const struct policy_object *grant,
 {
     static const char *const not_terms[] = {"user",    "team",       "node",     "group",
                                             "network", "labels",     "resource", "login",
-                                            "db-role", "kube-group", "approval"};
+                                            "db-role", "kube-group", "approval", "protocol"};
     const size_t login_key = (size_t)policy_key_find(
         POLICY_GRANT, grant_account_option(level, facts->resource.kind));
     struct policy_object terms = *grant; /* borrows the values */
@@ -134,7 +134,8 @@ int access_describe(const struct access_state *s, enum policy_kind subject_kind,
         const struct grant_part *part = &r.decision.parts[i];
         const struct policy_object *grant = access_state_find(s, POLICY_GRANT, part->grant->id);
         if (grant != NULL && grant_can_matter(&r.decision, part)) {
-            const bool adds = grant_applies(part) || part->state == GRANT_REQUESTABLE;
+            const bool adds = grant_applies(part) || part->state == GRANT_REQUESTABLE ||
+                              part->state == GRANT_SUPPLEMENT;
             buf_add_str(out, out->len == start ? "" : adds ? " and " : ", else ");
             describe_grant(s->x->v->level, grant, &r.facts, part, out);
         }
@@ -176,8 +177,8 @@ static bool every_grant_has(const struct access_state *s, const struct access_de
 {
     for (const struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
         const struct policy_object *grant = access_state_find(s, POLICY_GRANT, p->grant->id);
-        if (grant != NULL && p->state < GRANT_OUTSIDE_HOURS &&
-            accounts_include(p->accounts, account) && policy_value(grant, term)[0] == '\0') {
+        if (grant != NULL && p->state < GRANT_OUTSIDE_HOURS && grant_is_for_account(p, account) &&
+            policy_value(grant, term)[0] == '\0') {
             (void)errmsg_set(&ret->detail, 0, "without the key %s in grant %s", term,
                              grant->name[0] != '\0' ? grant->name : grant->id);
             return false;

@@ -142,16 +142,19 @@ static int read_objects(struct db_stmt *st, enum policy_kind kind, struct policy
     const struct policy_schema *s = policy_schema_of(kind);
     struct source sources[POLICY_KEYS_MAX];
     sqlite3_stmt *raw = db_stmt_handle(st);
-    int rc;
+    /* After a raise of the level, a kept statement has its new columns only from its first step on. */
+    int rc = db_step(st);
     for (size_t key = 0; key < s->key_count; key++) {
         sources[key] = find_source(raw, s, &s->keys[key]);
     }
+    const int unreviewed = find_column(raw, "unreviewed");
     AUTO_BUF(value, VALUE_MAX_BYTES);
-    while ((rc = db_step(st)) == 1 && value.err == 0) {
+    for (; rc == 1 && value.err == 0; rc = db_step(st)) {
         struct policy_object *o = policy_objects_add(all, kind, db_col_text(st, "object_name"));
         text_copy(o->id, sizeof o->id, blob_str(db_col_text(st, "id")));
         o->external = db_col_int(st, "is_external") != 0;
         o->implicit = db_col_int(st, "is_automatic") != 0;
+        o->unreviewed = unreviewed >= 0 && sqlite3_column_int(raw, unreviewed) != 0;
         for (size_t key = 0; key < s->key_count; key++) {
             value.len = 0;
             if (sources[key].column >= 0) {

@@ -5,6 +5,8 @@
  * so that its earlier files can take the user back with the user's teams. */
 #include "authority/nouns/policy/policy.h"
 
+#include "authority/nouns/access/grants/grant_protocols.h"
+
 int policy_revision(struct db *db, uint64_t *ret)
 {
     int64_t revision = 0;
@@ -167,6 +169,11 @@ int policy_ownership_set(struct fsm_ctx *x, struct blob policy, const struct pol
     }
     if ((tracks_user && (rc = forget_user(x, id)) != 0) ||
         (rc = choose_digest(x, kind, id, change->digest, digest)) != 0) {
+        return rc;
+    }
+    /* The files have the grant as it now is, including its protocols. */
+    if (kind == POLICY_GRANT && !policy_digest_is_unfinished(change->digest.data) &&
+        (rc = grant_protocols_mark_reviewed(x, id)) != 0) {
         return rc;
     }
     struct db_stmt *st = select_row(

@@ -15,7 +15,9 @@
 static int find_end(struct db *db, const struct access_pair *pair, const struct grant_part *p,
                     int64_t *ret_ms)
 {
-    *ret_ms = grant_applies(p) || p->state == GRANT_NO_ROOM ? p->expires_at_ms : 0;
+    const bool counts = grant_applies(p) || p->state == GRANT_NO_ROOM ||
+                        p->state == GRANT_SUPPLEMENT;
+    *ret_ms = counts ? p->expires_at_ms : 0;
     if (p->state != GRANT_REQUESTABLE) {
         return 0;
     }

@@ -192,6 +192,8 @@ static const char *describe_state(const struct grant_part *p, const struct acces
             return "is not used, because another grant has looser recording or clipboard settings";
         case GRANT_NO_ROOM:
             return "is not used, because too many grants overlap";
+        case GRANT_SUPPLEMENT:
+            return "has only +sudo or groups, which need another grant that allows a login";
         case GRANT_OUTSIDE_HOURS:
             return "is outside its schedule";
         case GRANT_REQUIRES_BROWSER:
@@ -274,6 +276,10 @@ static char *describe(const struct explanation *e, const struct access_device *d
         case ACCESS_BY_GRANT:
             break;
         case ACCESS_NO_GRANT:
+            if (d->count > 0) {
+                return xstrdup("No grant allows a login. A grant with only +sudo or groups opens "
+                               "nothing by itself.");
+            }
             return xstrdup(e->resource_id[0] == '\0'
                                ? "You have no grant for this resource, or it does not exist."
                                : "No grant covers this resource.");
@@ -316,11 +322,13 @@ static int64_t find_end(const struct explanation *e)
         access_decide(&e->result.facts, &q, &d);
         const bool allowed = d.verdict == ACCESS_ALLOW;
         for (const struct grant_part *p = d.parts; p < d.parts + d.count; p++) {
-            if (!accounts_include(p->accounts, e->account)) {
+            if (!grant_is_for_account(p, e->account)) {
                 continue;
             }
-            const int64_t ends_ms = p->connect_until_ms < p->ends_ms ? p->connect_until_ms
-                                                                     : p->ends_ms;
+            int64_t ends_ms = p->connect_until_ms < p->ends_ms ? p->connect_until_ms : p->ends_ms;
+            if (p->is_supplement && d.chosen != NULL && d.chosen->ends_ms < ends_ms) {
+                ends_ms = d.chosen->ends_ms;
+            }
             if (grant_applies(p) && ends_ms > span_ends_ms) {
                 span_ends_ms = ends_ms;
             }

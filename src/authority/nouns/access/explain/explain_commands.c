@@ -3,6 +3,7 @@
 
 #include "authority/nouns/access/grants/grant_roles.h"
 #include "authority/nouns/access/grants/grant_unique.h"
+#include "authority/nouns/access/grants/scope.h"
 #include "authority/nouns/identity/scim/scim.h"
 
 struct command_list {
@@ -58,7 +59,7 @@ static void put_command(struct command_list *l, const char *run_by, const char *
     l->count++;
 }
 
-/* The decision if the subject were enabled and had only this grant. */
+/* The decision if the subject were enabled and had only this grant, or for a supplement, had it beside the present lease. */
 static enum access_verdict try_grant(const struct explanation *e, const struct access_grant *g,
                                      enum grant_state *ret_state)
 {
@@ -70,7 +71,8 @@ static enum access_verdict try_grant(const struct explanation *e, const struct a
     access_decide(&c, &e->question, &d);
     *ret_state = d.parts[0].state;
     access_decision_fini(&d);
-    return d.verdict;
+    const bool joins_lease = *ret_state == GRANT_SUPPLEMENT && e->result.decision.chosen != NULL;
+    return joins_lease ? ACCESS_ALLOW : d.verdict;
 }
 
 static int suggest_request(struct command_list *l, const struct access_grant *g)
@@ -189,7 +191,10 @@ static void add_grant_name(struct command_list *l)
 static void suggest_grant_create(struct command_list *l)
 {
     const struct explanation *e = l->e;
+    const struct scope_terms scope = {
+        .protocols = "", .ssh_logins = e->account, .db_roles = "", .kube_groups = ""};
     const struct access_grant g = {.id = "",
+                                   .only_supplements = scope_only_supplements(&scope),
                                    .hours = "",
                                    .access_rules = "",
                                    .ssh_logins = e->account,

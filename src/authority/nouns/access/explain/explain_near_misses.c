@@ -3,6 +3,7 @@
 #include "authority/nouns/access/explain/explain_impl.h"
 
 #include "authority/nouns/access/grants/coverage.h"
+#include "authority/nouns/access/grants/scope.h"
 #include "authority/nouns/access/grants/summary.h"
 
 #define TEAMS_TRIED_MAX 50
@@ -105,6 +106,51 @@ static int put_label_mismatches(struct miss_list *l)
     return rc;
 }
 
+static const char *describe_exclusion(struct db_stmt *grant)
+{
+    if (!db_col_is_null(grant, "protocols")) {
+        return "its --protocol or its account options exclude it";
+    }
+    return db_col_is_null(grant, "pattern") ? "its account options open nothing there"
+                                            : "covers only the resources that enforce its account "
+                                              "options, unless it has --protocol";
+}
+
+static int put_exclusions(struct miss_list *l)
+{
+    if (fsm_level(l->e->fsm) < LEVEL_GRANT_PROTOCOLS) {
+        return 0;
+    }
+    int rc;
+    struct db_stmt *st = fsm_select(
+        l->e->db,
+        "SELECT coalesce(g.name, g.id) AS name, g.pattern, g.protocols, (SELECT name FROM teams "
+        "WHERE"
+        " id = g.subject_id) AS team FROM " COVERAGE_EXCLUSIONS("?1", "?2") " ORDER BY 1 LIMIT ?3",
+        l->e->subject_id);
+    db_bind_text(st, l->e->resource_id);
+    db_bind_int(st, MISSES_OF_KIND_MAX);
+    while ((rc = db_step(st)) == 1) {
+        put_miss(l, "not_covered", (struct miss){.team = db_col_text(st, "team")},
+                 xasprintf("The grant %s selects this resource, but %s.", db_col_text(st, "name"),
+                           describe_exclusion(st)));
+    }
+    db_done(st);
+    return rc;
+}
+
+/* Whether an expired grant would cover the resource if it were created again. */
+static bool expired_grant_covers(const struct explanation *e, struct db_stmt *event)
+{
+    const struct scope_terms terms = {.protocols = db_col_text(event, "protocols"),
+                                      .ssh_logins = db_col_text(event, "accounts"),
+                                      .db_roles = db_col_text(event, "roles"),
+                                      .kube_groups = db_col_text(event, "group_names"),
+                                      .selects_many = db_col_int(event, "selects_many") != 0};
+    return fsm_level(e->fsm) < LEVEL_GRANT_PROTOCOLS ||
+           scope_of(&terms, &e->result.facts.resource) != SCOPE_EXCLUDED;
+}
+
 /* The names that an expired grant had for this resource. An event of release 0.3.0 lacks superuser_role, and yields too few. */
 static void find_expired_accounts(enum resource_kind kind, struct db_stmt *event,
                                   char ret[SSH_LOGINS_MAX_BYTES + 1])
@@ -133,7 +179,9 @@ static int put_expired(struct miss_list *l)
         "SELECT iif(a.details ->> 'subject_kind' = 'team', a.details ->> 'subject_name', NULL) AS"
         " team, a.details ->> 'ssh_logins' AS accounts, a.details ->> 'db_roles' AS roles,"
         " a.details ->> 'kube_groups' AS group_names, a.details ->> 'resource_name' <> r.name AND"
-        " a.details ->> 'superuser_role' IS NULL AS no_superuser"
+        " a.details ->> 'superuser_role' IS NULL AS no_superuser, a.details ->> 'protocols' AS "
+        "protocols,"
+        " a.details ->> 'resource_name' <> r.name AS selects_many"
         " FROM organization_resources r CROSS JOIN"
         " cluster_audit_events a WHERE r.id = ?1 AND a.seq > ?2 AND a.event_type = 'grant_deleted'"
         " AND a.created_at >= r.created_at AND a.details ->> 'reason' = 'grant_expired' AND"
@@ -142,13 +190,16 @@ static int put_expired(struct miss_list *l)
         " 'subject_kind', a.details ->> 'subject_name') IN (SELECT 'user', ?3 UNION ALL SELECT"
         " 'team', t.name FROM team_members m JOIN teams t ON t.id = m.team_id WHERE m.user_id = ?4)"
         " AND NOT (?5 AND a.details ->> 'db_roles' IS 'none')"
-        " ORDER BY a.seq DESC LIMIT 1",
+        " ORDER BY a.seq DESC",
         e->resource_id);
     db_bind_int(st, explain_first_event(e));
     db_bind_text(st, e->subject);
     db_bind_text(st, e->subject_id);
     db_bind_int(st, e->result.facts.resource.kind == RESOURCE_DATABASE);
-    const int rc = db_step(st);
+    int rc;
+    do {
+        rc = db_step(st);
+    } while (rc == 1 && !expired_grant_covers(e, st));
     if (rc == 1) {
         char accounts[SSH_LOGINS_MAX_BYTES + 1];
         find_expired_accounts(e->result.facts.resource.kind, st, accounts);
@@ -168,9 +219,10 @@ int explain_put_near_misses(const struct explanation *e, struct mp_writer *w)
     int rc = 0;
     if (e->sees_cluster && e->kind == SUBJECT_USER && e->result.decision.verdict == ACCESS_DENY &&
         !e->result.facts.subject.disabled) {
-        rc = put_expired(&l);
-        rc = rc != 0 ? rc : put_teams(&l);
-        rc = rc != 0 ? rc : put_label_mismatches(&l);
+        if ((rc = put_expired(&l)) == 0 && (rc = put_exclusions(&l)) == 0 &&
+            (rc = put_teams(&l)) == 0) {
+            rc = put_label_mismatches(&l);
+        }
     }
     mp_list_end(w, at, l.count);
     return rc;

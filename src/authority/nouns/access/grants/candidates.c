@@ -35,10 +35,28 @@ static int64_t read_limit(struct db_stmt *row, const char *column)
     return ms == 0 ? ACCESS_NEVER : ms;
 }
 
+struct scope_terms candidates_scope_terms(const struct access_grant *g)
+{
+    return (struct scope_terms){.protocols = g->protocols,
+                                .ssh_logins = g->ssh_logins,
+                                .db_roles = g->db_roles,
+                                .kube_groups = g->kube_groups,
+                                .selects_many = g->selects_many};
+}
+
+bool candidates_cover(const struct access_grant *g, const struct access_resource *r)
+{
+    const struct scope_terms terms = candidates_scope_terms(g);
+    return scope_of(&terms, r) != SCOPE_EXCLUDED;
+}
+
 int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_grant *ret)
 {
     char loaded[ZONE_RULE_MAX_BYTES + 1];
     const char *zone_rule = "";
+    /* Below LEVEL_GRANT_PROTOCOLS, every grant opens all that it selects. */
+    const char *protocols = db_has_col(row, "protocols") ? db_col_text(row, "protocols")
+                                                         : GRANT_PROTOCOLS_UNRESTRICTED;
     struct grant_roles roles = {.db_roles = ""};
     int rc = grant_load_zone_rule(db, db_col_text(row, "id"), db_col_text(row, "hours"), loaded);
     *ret = (struct access_grant){.expires_at_ms = read_limit(row, "expires_at"),
@@ -48,6 +66,7 @@ int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_gran
                                  .role_terms = (unsigned)db_col_int(row, "role_terms"),
                                  .of_team = strcmp(db_col_text(row, "subject_kind"), "team") == 0,
                                  .temporary = !db_col_is_null(row, "parent_grant_id"),
+                                 .selects_many = !db_col_is_null(row, "pattern"),
                                  .approval = db_col_int(row, "approval") != 0,
                                  .excludes_wireguard = !db_col_is_null(row, "wireguard")};
     if (db_has_col(row, "confirm_ms")) {
@@ -67,6 +86,7 @@ int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_gran
                  {&ret->ssh_logins, db_col_text(row, "ssh_logins")},
                  {&ret->db_roles, roles.db_roles},
                  {&ret->kube_groups, roles.kube_groups},
+                 {&ret->protocols, protocols},
                  {&ret->access_rules, db_col_text(row, "access_rules")}};
     size_t size = 0;
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
@@ -78,6 +98,8 @@ int candidates_read_grant(struct db *db, struct db_stmt *row, struct access_gran
         *texts[i].field = memcpy(at, texts[i].value, len);
         at += len;
     }
+    const struct scope_terms scope = candidates_scope_terms(ret);
+    ret->only_supplements = scope_only_supplements(&scope);
     ret->zone_rule = blob_str(zone_rule);
     return rc;
 }
@@ -118,10 +140,9 @@ int candidates_load_presence(struct db *db, const char *user_id, const struct ac
     return rc;
 }
 
-static enum resource_kind read_resource_kind(struct db_stmt *row)
+static enum resource_kind find_resource_kind(const char *protocol, bool has_roles)
 {
-    const char *protocol = db_col_text(row, "protocol");
-    if (db_col_int(row, "has_roles") != 0) {
+    if (has_roles) {
         return protocol_family(blob_str(protocol)) == FAMILY_KUBERNETES ? RESOURCE_KUBERNETES
                                                                         : RESOURCE_DATABASE;
     }
@@ -145,7 +166,8 @@ void candidates_read_resource(struct db_stmt *row, struct access_resource *ret)
     text_copy(ret->id, sizeof ret->id, blob_str(db_col_text(row, "id")));
     text_copy(ret->organization, sizeof ret->organization,
               blob_str(db_col_text(row, "organization_id")));
-    ret->kind = read_resource_kind(row);
+    text_copy(ret->protocol, sizeof ret->protocol, blob_str(db_col_text(row, "protocol")));
+    ret->kind = find_resource_kind(ret->protocol, db_col_int(row, "has_roles") != 0);
     ret->record = read_record(row, "record");
     ret->is_postgres = protocol_family(blob_str(db_col_text(row, "protocol"))) == FAMILY_POSTGRES;
     ret->self_service = db_col_int(row, "self_service") != 0;
@@ -158,6 +180,48 @@ void candidates_read_user(struct db_stmt *row, struct access_subject *ret)
     ret->disabled = strcmp(db_col_text(row, "status"), "disabled") == 0;
     ret->is_local_user = db_col_int(row, "is_local") != 0;
 }
+
+/* --- scope_of for SQL --- */
+
+/* The arguments in COVERAGE_SCOPE. */
+enum scope_argument {
+    SCOPE_ARG_PROTOCOLS,
+    SCOPE_ARG_LOGINS,
+    SCOPE_ARG_DB_ROLES,
+    SCOPE_ARG_KUBE_GROUPS,
+    SCOPE_ARG_SELECTS_MANY,
+    SCOPE_ARG_PROTOCOL,
+    SCOPE_ARG_HAS_ROLES,
+    SCOPE_ARG_SELF_SERVICE,
+    SCOPE_ARG_TARGET,
+    SCOPE_ARG_COUNT
+};
+
+static const char *text_or_empty(sqlite3_value *value)
+{
+    const char *text = (const char *)sqlite3_value_text(value);
+    return text == NULL ? "" : text;
+}
+
+static void sql_grant_scope(sqlite3_context *context, int count, sqlite3_value **args)
+{
+    (void)count;
+    const char *protocol = text_or_empty(args[SCOPE_ARG_PROTOCOL]);
+    const struct scope_terms terms = {
+        .protocols = text_or_empty(args[SCOPE_ARG_PROTOCOLS]),
+        .ssh_logins = text_or_empty(args[SCOPE_ARG_LOGINS]),
+        .db_roles = text_or_empty(args[SCOPE_ARG_DB_ROLES]),
+        .kube_groups = text_or_empty(args[SCOPE_ARG_KUBE_GROUPS]),
+        .selects_many = sqlite3_value_int(args[SCOPE_ARG_SELECTS_MANY]) != 0};
+    struct access_resource r = {
+        .kind = find_resource_kind(protocol, sqlite3_value_int(args[SCOPE_ARG_HAS_ROLES]) != 0),
+        .self_service = sqlite3_value_int(args[SCOPE_ARG_SELF_SERVICE]) != 0,
+        .is_remote = !is_on_serving_node(blob_str(text_or_empty(args[SCOPE_ARG_TARGET])))};
+    text_copy(r.protocol, sizeof r.protocol, blob_str(protocol));
+    sqlite3_result_int(context, (int)scope_of(&terms, &r));
+}
+
+const struct fsm_sql_function fsm_grant_scope = {"grant_scope", SCOPE_ARG_COUNT, sql_grant_scope};
 
 /* --- one subject and one resource --- */
 
@@ -207,7 +271,13 @@ static int load_grants(struct db *db, const char *sql, const struct access_pair 
             r->capacity = r->capacity == 0 ? 4 : 2 * r->capacity;
             r->facts.grants = r->grants = xrealloc(r->grants, r->capacity * sizeof *r->grants);
         }
-        rc = candidates_read_grant(db, st, &r->grants[r->facts.count++]);
+        struct access_grant *g = &r->grants[r->facts.count];
+        rc = candidates_read_grant(db, st, g);
+        if (rc == 0 && candidates_cover(g, &r->facts.resource)) {
+            r->facts.count++;
+            continue;
+        }
+        free(g->memory);
         if (rc != 0) {
             break;
         }

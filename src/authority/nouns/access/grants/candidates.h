@@ -1,4 +1,4 @@
-/* Loads the input of access_decide from the state, from level 30. SQL only finds the grants that cover a resource. It never reads
+/* Loads the input of access_decide from the state, from level 30. SQL only finds the grants that select a resource. It never reads
  * their terms to decide anything. */
 #ifndef RAP_AUTHORITY_NOUN_CANDIDATES_H
 #define RAP_AUTHORITY_NOUN_CANDIDATES_H

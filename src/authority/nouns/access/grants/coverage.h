@@ -1,5 +1,5 @@
-/* SQL that finds the grants of a subject that cover a resource. tools/access_rule.py lists the files that may use the FSM_ macros.
- * Replicas run these statements, so a change needs a new schema level. */
+/* SQL that finds the grants of a subject that select a resource. scope.h decides whether such a grant also covers it. 
+ * tools/access_rule.py lists the files that may use the FSM_ macros. Replicas run these statements, so a change needs a new schema level. */
 #ifndef RAP_AUTHORITY_NOUN_COVERAGE_H
 #define RAP_AUTHORITY_NOUN_COVERAGE_H
 
@@ -51,8 +51,21 @@
 /* --- Lists that follow from coverage alone. They give no access, because each connection needs a lease. So they ignore schedules,
  * approval and recording, and a grant that would be refused is listed too. --- */
 
-/* For a FROM: each grant g with each resource r that it covers. */
+/* The enum grant_scope of grant g for a resource r that it selects. At a level whose tables lack a column, SQLite reads the outer value. */
+#define COVERAGE_SCOPE                                                                                  \
+    "(SELECT (SELECT grant_scope(protocols, g.ssh_logins, db_roles, kube_groups, g.pattern IS NOT NULL," \
+    " r.protocol, has_roles, self_service, r.target_ref) FROM access_grants a, organization_resources b" \
+    " WHERE a.id = g.id AND b.id = r.id) FROM (SELECT '" GRANT_PROTOCOLS_UNRESTRICTED "' AS protocols,"   \
+    " NULL AS db_roles, NULL AS kube_groups, NULL AS has_roles, NULL AS self_service))"
+#define COVERAGE_EXCLUDES COVERAGE_SCOPE " = 0"
+#define COVERAGE_OPENS COVERAGE_SCOPE " = 2"
+
+/* For a told_way, from LEVEL_GRANT_PROTOCOLS: the columns of a grant that COVERAGE_SCOPE reads. */
+#define GRANT_SCOPE_COLUMNS " protocols ssh_logins db_roles kube_groups "
+
+/* For a FROM: each grant g with each resource r that it selects, or that it opens. */
 #define COVERAGE_PAIRS "access_grants g JOIN organization_resources r ON " FSM_GRANT_COVERS
+#define COVERAGE_OPEN_PAIRS COVERAGE_PAIRS " AND " COVERAGE_OPENS
 
 /* For a FROM: the grants g of the user and of the user's teams. */
 #define COVERAGE_GRANTS_OF_USER(user) \
@@ -65,22 +78,27 @@
 
 /* Grant g joins this site to the subnet r. */
 #define COVERAGE_JOINS_SITE(site) \
-    "g.subject_kind = 'network' AND g.subject_id = " site " AND " FSM_GRANT_COVERS_29
+    "g.subject_kind = 'network' AND g.subject_id = " site " AND " FSM_GRANT_COVERS_29 " AND " COVERAGE_OPENS
 
 /* For a FROM and its WHERE: the teams t of the user that have a grant for the resource r. */
 #define COVERAGE_TEAMS(user, resource)                                                     \
     FSM_GRANTS_OF_USER_FOR(user, "SELECT " resource) " JOIN teams t ON t.id = w.id WHERE" \
-    " w.kind = 'team' AND r.id = " resource
+    " w.kind = 'team' AND r.id = " resource " AND " COVERAGE_OPENS
+
+/* For a FROM and its WHERE: the grants g of the user that select the resource r, but do not cover it. */
+#define COVERAGE_EXCLUSIONS(user, resource) \
+    FSM_GRANTS_OF_USER_FOR(user, "SELECT " resource) " WHERE r.id = " resource " AND " COVERAGE_EXCLUDES
 
 /* For a FROM and its WHERE: the grants g of the user that would cover the resource r if it had other labels. */
 #define COVERAGE_LABEL_MISMATCHES(user, resource)                                                 \
     FSM_GRANTS_OF_USER_FOR_(user, "SELECT " resource, FSM_GRANT_COVERS_29) " WHERE r.id = " resource \
-    " AND g.selector IS NOT NULL AND (" SQL_LABELS_MATCH("r.labels", "g.selector") ") IS NOT 1"
+    " AND g.selector IS NOT NULL AND (" SQL_LABELS_MATCH("r.labels", "g.selector") ") IS NOT 1 AND " COVERAGE_OPENS
 
 /* A WireGuard device lists the services of grant g. */
 #define COVERAGE_FOR_WIREGUARD "g.wireguard IS NULL AND " COVERAGE_WITHOUT_PRESENCE
 /* For a FROM and its WHERE: the resources r that the WireGuard devices of the user list, without those whose grants have expired. */
 #define COVERAGE_WIREGUARD_RESOURCES(user, now_ms)                          \
-    FSM_GRANTS_OF_USER(user) " WHERE " COVERAGE_FOR_WIREGUARD " AND coalesce(g.expires_at > " now_ms ", 1)"
+    FSM_GRANTS_OF_USER(user) " WHERE " COVERAGE_FOR_WIREGUARD " AND coalesce(g.expires_at > " now_ms ", 1) AND " \
+    COVERAGE_OPENS
 
 #endif

@@ -249,7 +249,8 @@ static struct grant_part part_of(const struct access_case *c, const struct acces
         .record = record_of(&c->resource, g),
         .clipboard_shut = c->resource.kind == RESOURCE_DESKTOP ? g->clipboard_shut : 0,
         .expires_at_ms = g->expires_at_ms,
-        .connect_until_ms = ACCESS_NEVER};
+        .connect_until_ms = ACCESS_NEVER,
+        .is_supplement = g->only_supplements && c->resource.kind == RESOURCE_SSH};
     find_accounts(c, &q->device, &p);
     if (approved) {
         const int64_t longest_ms = q->now_ms + grant_lease_life_ms(g);
@@ -268,12 +269,13 @@ static struct grant_part part_of(const struct access_case *c, const struct acces
 static int compare_parts(const void *a, const void *b)
 {
     const struct grant_part *const parts[] = {a, b};
-    enum { KEYS = 12 };
+    enum { KEYS = 13 };
     int64_t keys[2][KEYS];
     for (size_t i = 0; i < 2; i++) {
         const struct grant_part *p = parts[i];
         const struct access_grant *g = p->grant;
         const int64_t lower_first[KEYS] = {
+            p->is_supplement,
             g->approval,
             g->temporary &&
                 p->accounts[0] != '\0', /* an account has its own terms under any lease */
@@ -299,6 +301,11 @@ static int compare_parts(const void *a, const void *b)
     return strcmp(parts[0]->grant->id, parts[1]->grant->id);
 }
 
+bool grant_is_for_account(const struct grant_part *p, const char *account)
+{
+    return account[0] == '\0' ? !p->is_supplement : accounts_include(p->accounts, account);
+}
+
 /* The held grant if it has this state, and otherwise the first that has it. */
 static struct grant_part *prefer_held(const struct access_decision *d,
                                       const struct access_question *q, enum grant_state state,
@@ -306,7 +313,7 @@ static struct grant_part *prefer_held(const struct access_decision *d,
 {
     struct grant_part *first = NULL;
     for (struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
-        if (p->state == state && accounts_include(p->accounts, account) &&
+        if (p->state == state && grant_is_for_account(p, account) &&
             (first == NULL || is_held(q, p->grant))) {
             first = p;
         }
@@ -342,7 +349,9 @@ static size_t bytes_in_lease(const struct grant_part *p)
 {
     const size_t zone_bytes = p->grant->zone_rule.len;
     return LEASE_GRANT_FIXED_BYTES + strlen(p->accounts) + strlen(p->grant->hours) +
-           strlen(p->grant->access_rules) + (p->grant->confirm_ms == 0 ? 0 : WINDOW_BYTES) +
+           strlen(p->grant->access_rules) +
+           (p->is_supplement ? strlen(LEASE_GRANT_SUPPLEMENT) : 0) +
+           (p->grant->confirm_ms == 0 ? 0 : WINDOW_BYTES) +
            (zone_bytes == 0 ? 0 : ZONE_RULE_FIXED_BYTES + zone_bytes);
 }
 
@@ -417,7 +426,8 @@ static int64_t lease_end(const struct lease_members *lease, const struct access_
             const struct grant_part *p = lease->parts[i];
             const int64_t ends_ms = earlier(end_from(p, q, gap_ms),
                                             q->now_ms + grant_lease_life_ms(p->grant));
-            if (!access_requires_new_lease(&q->device, chosen->record, p->record)) {
+            if (!p->is_supplement &&
+                !access_requires_new_lease(&q->device, chosen->record, p->record)) {
                 until_ms = ends_ms > until_ms ? ends_ms : until_ms;
             }
         }
@@ -431,12 +441,20 @@ static struct grant_part *find_closed_window(const struct access_decision *d,
 {
     struct grant_part *first = NULL;
     for (struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
-        if (p->state == GRANT_UNCONFIRMED && p->connect_until_ms != 0 &&
+        if (p->state == GRANT_UNCONFIRMED && p->connect_until_ms != 0 && !p->is_supplement &&
             (first == NULL || is_held(q, p->grant))) {
             first = p;
         }
     }
     return first;
+}
+
+/* Without a lease, the only grants that can still have the state GRANT_ADDS are supplements. */
+static void suspend_supplements(struct access_decision *d)
+{
+    for (struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
+        p->state = p->state == GRANT_ADDS ? GRANT_SUPPLEMENT : p->state;
+    }
 }
 
 static void build_lease(struct access_decision *d, const struct access_case *c,
@@ -447,6 +465,7 @@ static void build_lease(struct access_decision *d, const struct access_case *c,
     if (chosen != NULL) {
         chosen->state = GRANT_CHOSEN;
     } else if ((chosen = find_closed_window(d, q)) == NULL) {
+        suspend_supplements(d);
         return;
     }
     add_member(&lease, chosen);
@@ -488,6 +507,7 @@ static enum access_verdict verdict_of(enum grant_state state)
         case GRANT_CANNOT_CONFIRM:
         case GRANT_SHADOWED:
         case GRANT_NO_ROOM:
+        case GRANT_SUPPLEMENT:
         case GRANT_OUTSIDE_HOURS:
         case GRANT_REQUIRES_BROWSER:
         case GRANT_CANNOT_RECORD:
@@ -507,6 +527,7 @@ bool grant_applies(const struct grant_part *p)
 void access_decide(const struct access_case *c, const struct access_question *q,
                    struct access_decision *ret)
 {
+    const char *account = q->account == NULL ? "" : q->account;
     *ret = (struct access_decision){.verdict = ACCESS_DENY,
                                     .reason = check_subject(c, q),
                                     .parts = xcalloc(c->count + 1, sizeof *ret->parts),
@@ -517,13 +538,12 @@ void access_decide(const struct access_case *c, const struct access_question *q,
     qsort(ret->parts, ret->count, sizeof *ret->parts, compare_parts);
     build_lease(ret, c, q);
     for (unsigned state = GRANT_CHOSEN; state <= GRANT_EXPIRED && ret->decisive == NULL; state++) {
-        ret->decisive = prefer_held(ret, q, (enum grant_state)state,
-                                    q->account == NULL ? "" : q->account);
+        ret->decisive = prefer_held(ret, q, (enum grant_state)state, account);
     }
     if (ret->reason != ACCESS_BY_GRANT) {
         ret->chosen = NULL;
     } else if (ret->decisive == NULL) {
-        ret->reason = c->count == 0 ? ACCESS_NO_GRANT : ACCESS_NO_ACCOUNT;
+        ret->reason = c->count == 0 || account[0] == '\0' ? ACCESS_NO_GRANT : ACCESS_NO_ACCOUNT;
     } else {
         ret->verdict = verdict_of(ret->decisive->state);
     }

@@ -39,6 +39,7 @@ bool resource_has_roles(enum resource_kind kind);
 struct access_resource {
     char id[UUID_TEXT_MAX];
     char organization[ORGANIZATION_MAX_BYTES + 1];
+    char protocol[PROTOCOL_MAX_BYTES + 1];
     enum resource_kind kind;
     enum access_record record;
     bool self_service;
@@ -74,7 +75,7 @@ struct grant_presence {
 /* A row of access_grants. No string is NULL, and "" stands for an option that is not set. */
 struct access_grant {
     const char *id, *subject_id, *reviewers_team_id;
-    const char *hours, *ssh_logins, *db_roles, *kube_groups, *access_rules;
+    const char *hours, *ssh_logins, *db_roles, *kube_groups, *protocols, *access_rules;
     struct blob zone_rule;  /* of the time zone in `hours`, or empty */
     char *memory;           /* of those strings, if the grant owns them */
     int64_t expires_at_ms;  /* or ACCESS_NEVER */
@@ -85,7 +86,8 @@ struct access_grant {
     unsigned clipboard_shut; /* enum batch_way */
     unsigned role_terms;     /* enum role_term */
     bool of_team;
-    bool temporary; /* an approved access request created it */
+    bool temporary;                      /* an approved access request created it */
+    bool selects_many, only_supplements; /* scope.h */
     bool approval, excludes_wireguard, needs_approved_device;
 };
 
@@ -131,8 +133,8 @@ struct access_question {
 enum access_verdict { ACCESS_DENY, ACCESS_REQUEST, ACCESS_ALLOW };
 
 enum access_reason {
-    ACCESS_BY_GRANT, /* the state of the decisive grant explains the verdict, also a denial */
-    ACCESS_NO_GRANT,
+    ACCESS_BY_GRANT,   /* the state of the decisive grant explains the verdict, also a denial */
+    ACCESS_NO_GRANT,   /* no grant covers the resource, or only supplements do */
     ACCESS_NO_ACCOUNT, /* grants cover the resource, but none has the account */
     ACCESS_USER_DISABLED,
     ACCESS_LOGIN_EXPIRED,
@@ -147,7 +149,8 @@ enum grant_state {
     GRANT_UNCONFIRMED, /* it opens no new connection, but the lease keeps it for those that are open */
     GRANT_REQUESTABLE,
     GRANT_SHADOWED, /* a desktop has one recording mode and one clipboard setting, and the chosen grant's differ */
-    GRANT_NO_ROOM, /* the lease has reached its limit of grants */
+    GRANT_NO_ROOM,    /* the lease has reached its limit of grants */
+    GRANT_SUPPLEMENT, /* it would add sudo or groups to a lease, but no other grant gives one */
     GRANT_OUTSIDE_HOURS,
     GRANT_REQUIRES_BROWSER,
     GRANT_CANNOT_RECORD,
@@ -172,6 +175,7 @@ struct grant_part {
     int64_t connect_until_ms;
     /* The serving node gets the grant with its conditions. That includes a grant whose schedule begins later. */
     bool in_lease;
+    bool is_supplement; /* it has only +sudo and groups, and so allows no session */
 };
 
 struct access_decision {
@@ -197,6 +201,8 @@ void access_decision_fini(struct access_decision *d);
 
 /* Whether `a` includes all accounts of `b`. The default role of a database counts as an account of its own. */
 bool access_accounts_include(enum resource_kind kind, const char *a, const char *b);
+/* Whether the grant concerns the account, or with "", a connection to the resource. Its state says whether it allows that now. */
+bool grant_is_for_account(const struct grant_part *p, const char *account);
 /* Whether the grant gives access now, without a request. */
 bool grant_applies(const struct grant_part *p);
 /* Whether a lease must end, because its open sessions may be unrecorded and its next grant requires a recording. */

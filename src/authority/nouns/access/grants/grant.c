@@ -16,66 +16,8 @@
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/access/workspace.h"
 #include "authority/nouns/references.h"
-#include "authority/state/query_list.h"
 
 #include <strings.h>
-
-#define FSM_SQL_GRANT                                                                         \
-    "SELECT g.id, g.cluster_id, g.subject_kind, g.subject_id,"                                 \
-    " coalesce(u.login, n.name, f.name) AS subject_name, g.resource_id,"                       \
-    " r.name AS resource_name, r.protocol, nullif(r.organization_id, '') AS organization_id,"  \
-    " g.expires_at, g.max_session_ms, g.hours, g.approval, g.created_by_user_id, g.created_at" \
-    " FROM access_grants g LEFT JOIN admin_users u ON g.subject_kind = 'user' AND"             \
-    " u.id = g.subject_id LEFT JOIN nodes n ON g.subject_kind = 'node' AND n.id = g.subject_id" \
-    " LEFT JOIN node_groups f ON g.subject_kind = 'group' AND f.id = g.subject_id"             \
-    " LEFT JOIN organization_resources r ON r.id = g.resource_id"
-
-/* From LEVEL_29 on: adds grants to teams and networks, name patterns, and the recording and clipboard settings. */
-#define FSM_SQL_GRANT_WITH(target, more)                                                        \
-    "SELECT g.id, g.cluster_id, g.subject_kind, g.subject_id,"                                 \
-    " coalesce(u.login, t.name, n.name, f.name, w.name) AS subject_name, CASE WHEN g.pattern IS NULL"  \
-    " THEN g.resource_id END AS resource_id, " target " AS resource_name,"    \
-    " r.protocol, nullif(coalesce(g.organization_id, r.organization_id), '') AS"               \
-    " organization_id, g.expires_at, g.max_session_ms, g.hours, g.approval, g.ssh_logins,"     \
-    " g.record, g.clipboard" more ", g.created_by_user_id, g.created_at FROM access_grants g LEFT JOIN" \
-    " admin_users u ON g.subject_kind = 'user' AND u.id = g.subject_id LEFT JOIN teams t ON g.subject_kind ="   \
-    " 'team' AND t.id = g.subject_id LEFT JOIN nodes n ON g.subject_kind = 'node' AND"         \
-    " n.id = g.subject_id LEFT JOIN node_groups f ON g.subject_kind = 'group' AND"             \
-    " f.id = g.subject_id LEFT JOIN organization_resources w ON g.subject_kind = 'network' AND" \
-    " w.id = g.subject_id LEFT JOIN organization_resources r ON r.id = g.resource_id"
-#define FSM_SQL_GRANT_29 FSM_SQL_GRANT_WITH("coalesce(g.pattern, r.name)", "")
-#define FSM_SQL_GRANT_30_WITH(more) \
-    FSM_SQL_GRANT_WITH(FSM_GRANT_TARGET, ", g.access_rules, g.wireguard, g.name, g.pattern, g.parent_grant_id, " \
-                       "(SELECT name FROM teams WHERE id = g.reviewers_team_id) AS reviewers, " \
-                       SQL_LABELS_LIST("g.selector") " AS labels, " FSM_GRANT_MAX_SESSION more)
-#define FSM_SQL_GRANT_30 FSM_SQL_GRANT_30_WITH("")
-/* The options that the grant has without their bits of enum role_term, where that can matter. */
-#define FSM_SQL_GRANT_31_WITH(more)                                                                  \
-    FSM_SQL_GRANT_30_WITH(                                                                           \
-        ", CASE WHEN coalesce(r.protocol, '') NOT IN ('ssh', 'vnc', 'rdp') THEN nullif(trim("        \
-        "iif(g.ssh_logins <> 'none' AND coalesce(g.role_terms, 0) & 1 = 0, 'login', '') ||"          \
-        " iif(g.record IS NOT NULL AND coalesce(g.role_terms, 0) & 2 = 0, ',record', ''), ','), '')" \
-        " END AS ssh_only" more)
-#define FSM_SQL_GRANT_31 FSM_SQL_GRANT_31_WITH("")
-#define FSM_SQL_GRANT_32 \
-    FSM_SQL_GRANT_31_WITH(", g.db_roles, g.kube_groups, " SQL_GRANT_SUPERUSER_ROLE " AS superuser_role, " \
-                          SQL_GRANT_PRESENCE)
-
-static const char *sql_grant(const struct fsm_ctx *x)
-{
-    if (x->v->level >= LEVEL_ROLE_OPTIONS) {
-        return FSM_SQL_GRANT_32 " WHERE g.id = ?";
-    }
-    return x->v->level >= LEVEL_31   ? FSM_SQL_GRANT_31 " WHERE g.id = ?"
-           : x->v->level >= LEVEL_30 ? FSM_SQL_GRANT_30 " WHERE g.id = ?"
-           : x->v->level >= LEVEL_29 ? FSM_SQL_GRANT_29 " WHERE g.id = ?"
-                                     : FSM_SQL_GRANT " WHERE g.id = ?";
-}
-
-int grant_put(struct fsm_ctx *x, const char *id)
-{
-    return fsm_doc_put(x, sql_grant(x), id);
-}
 
 /* A grant in the backlog has outlived its subject or its resource. */
 static int describe_name(struct fsm_ctx *x, struct db_stmt *grant, const char *key,
@@ -111,7 +53,7 @@ int grant_describe(struct fsm_ctx *x, const char *id, struct fsm_json *j,
                                                "parent_grant_id", "wireguard"};
     struct backlog_object subject, resource = {.name = ""};
     ret_organization[0] = '\0';
-    struct db_stmt *st = db_prepare(x->db, sql_grant(x));
+    struct db_stmt *st = db_prepare(x->db, grant_select_sql(x));
     db_bind_text(st, id);
     int rc = db_step(st);
     if (rc == 1) {
@@ -141,6 +83,9 @@ int grant_describe(struct fsm_ctx *x, const char *id, struct fsm_json *j,
     }
     if (rc == 1 && x->v->level >= LEVEL_PRESENCE) {
         grant_presence_describe(st, j);
+    }
+    if (rc == 1 && x->v->level >= LEVEL_GRANT_PROTOCOLS && !db_col_is_null(st, "protocols")) {
+        fsm_json_text(j, "protocols", db_col_text(st, "protocols"));
     }
     if (rc == 1 && x->v->level >= LEVEL_30 && db_col_int(st, "expires_at") != 0) {
         fsm_json_int(j, "expires_at", db_col_int(st, "expires_at"));
@@ -398,7 +343,7 @@ static int make_new_zone_rule(struct prepare *p, void *body)
     return grant_make_zone_rule(p, b->hours, &b->zone_rule);
 }
 
-/* An empty variable in a script must not turn --db-role into the default role, or drop --confirm or --devices. */
+/* An empty variable in a script must not turn --db-role into the default role, or drop --protocol, --confirm or --devices. */
 static int judge_create(struct prepare *p, const void *body)
 {
     const struct grant_create *b = body;
@@ -406,6 +351,10 @@ static int judge_create(struct prepare *p, const void *body)
         (b->kube_groups.len == 0 && mp_find(p->args, "kube_group").len > 0)) {
         return errmsg_set(p->em, -ERR_INVALID,
                           "--db-role and --kube-group need a list of names, or none");
+    }
+    if (b->protocols.count == 0 && mp_find(p->args, "protocol").len > 0) {
+        return errmsg_set(p->em, -ERR_INVALID,
+                          "--protocol needs a list of protocols, or " GRANT_PROTOCOLS_ANY);
     }
     if (b->confirm_ms == 0 && mp_find(p->args, "confirm_ms").len > 0) {
         return errmsg_set(p->em, -ERR_INVALID, GRANT_CONFIRM_RANGE);
@@ -436,6 +385,7 @@ COMMAND(grant_create,
                         TEXT(kube_groups, "kube_group", .since = LEVEL_ROLE_OPTIONS),
                         TIME(confirm_ms, "confirm", .since = LEVEL_PRESENCE),
                         TEXT(devices, "devices", .since = LEVEL_PRESENCE),
+                        LIST(protocols, "protocol", .since = LEVEL_GRANT_PROTOCOLS),
                         TEXT(wireguard, "wireguard", .since = LEVEL_30, .none = "allow"))});
 
 static int create_grant(struct fsm_ctx *x, const struct grant_create *b)
@@ -479,10 +429,10 @@ static int create_grant(struct fsm_ctx *x, const struct grant_create *b)
         rc = fsm_user_warn_of_origin(x, subject);
     }
     if (rc != 0 || !blob_equal(b->subject_kind, blob_str("network"))) {
-        return rc != 0 ? rc : fsm_doc_put(x, sql_grant(x), id);
+        return rc != 0 ? rc : fsm_doc_put(x, grant_select_sql(x), id);
     }
     rc = b->pattern.len > 0 ? 0 : fsm_vpn_can_join(x, id);
-    return rc != 0 ? rc : fsm_vpn_put_warned(x, sql_grant(x), id);
+    return rc != 0 ? rc : fsm_vpn_put_warned(x, grant_select_sql(x), id);
 }
 
 int fsm_grant_create(struct fsm_ctx *x, const struct grant_create *b)
@@ -581,7 +531,7 @@ int fsm_grant_delete(struct fsm_ctx *x, const struct grant_delete *b)
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY(grant_not_found, id),
                                    "there is no grant %s: see `rap grant list`", id);
     }
-    rc = fsm_doc_put(x, sql_grant(x), id);
+    rc = fsm_doc_put(x, grant_select_sql(x), id);
     return rc != 0 ? rc : end_grant(x, id, "grant_deleted");
 }
 
@@ -625,68 +575,3 @@ int fsm_grants_expire(struct fsm_ctx *x, int64_t before_ms)
     db_bind_int(st, FSM_EXPIRE_STEP);
     return end_grants(x, st, "grant_expired");
 }
-
-/* --- what is told of them --- */
-
-/* The grant's name, or USER/RESOURCE. A temporary grant has neither. */
-#define GRANT_BY_NAME GRANTS_BY_NAME " LIMIT 2"
-#define GRANTS_BY_NAME                                                                           \
-    "SELECT id FROM access_grants WHERE name = ?1 UNION ALL SELECT g.id FROM admin_users u JOIN"  \
-    " access_grants g ON g.subject_kind = 'user' AND g.subject_id = u.id JOIN"                    \
-    " organization_resources r ON r.id = g.resource_id WHERE u.login = " BEFORE_SLASH " AND"      \
-    " r.name = " AFTER_SLASH " AND g.parent_grant_id IS NULL"
-/* The grants that SUBJECT/TARGET stands for, if there are several. The CLI resolves the other subjects and targets itself, and that
- * of version 0.2.0 takes the first match unless the cluster reports the ambiguity. */
-#define SUBJECTS_NAMED(kind, table, column) \
-    "SELECT '" kind "' AS kind, id FROM " table " WHERE " column " = " BEFORE_SLASH
-/* clang-format off */
-#define GRANTS_IF_SEVERAL                                                                             \
-    "SELECT id FROM (SELECT g.id, count(*) OVER () AS matches FROM ("                                  \
-    SUBJECTS_NAMED("user", "admin_users", "login") " UNION ALL "                                       \
-    SUBJECTS_NAMED("team", "teams", "name") " UNION ALL "                                              \
-    SUBJECTS_NAMED("node", "nodes", "name") " UNION ALL "                                              \
-    SUBJECTS_NAMED("group", "node_groups", "name") ") w CROSS JOIN access_grants g ON g.subject_kind =" \
-    " w.kind AND g.subject_id = w.id LEFT JOIN organization_resources r ON r.id = g.resource_id WHERE"  \
-    " g.parent_grant_id IS NULL AND " FSM_GRANT_TARGET " = " AFTER_SLASH ") WHERE matches > 1"
-/* clang-format on */
-
-static int filter_grants(struct query_filter *f, const struct query_args *args, struct errmsg *em)
-{
-    f->columns = f->level < LEVEL_30 ? "NULL AS name" : NULL;
-    int rc = query_filter_object(f, "subject_id = $", &rows_users, args->user, em);
-    rc = rc != 0 ? rc : query_filter_object(f, "subject_id = $", &rows_teams, args->team, em);
-    return rc != 0 ? rc
-                   : query_filter_object(f, "resource_id = $", &rows_resources, args->resource, em);
-}
-
-static const struct query_list grant_list = {
-    .since = LEVEL_29,
-    .sorts = {{"name", "name, subject_name, resource_name"},
-              {"subject", "subject_name, resource_name"},
-              {"resource", "resource_name, subject_name"},
-              {"expires", "expires_at"},
-              {"created", "created_at"}},
-    .filter = filter_grants};
-
-ROWS(
-    grants,
-    .find = {.noun = "grant",
-             .reason = "grant_not_found",
-             .list = "rap grant list",
-             QUERY_IDS("access_grants", "id"),
-             .by_name_30 = GRANTS_BY_NAME " UNION ALL " GRANTS_IF_SEVERAL " LIMIT 2",
-             .by_name = "SELECT g.id FROM access_grants g JOIN admin_users u ON u.id = g.subject_id"
-                        " JOIN organization_resources r ON r.id = g.resource_id"
-                        " WHERE u.login = " BEFORE_SLASH " AND r.name = " AFTER_SLASH " LIMIT 2"},
-    .said = {.by_name =
-                 "SELECT g.id FROM access_grants g JOIN admin_users u ON u.id = g.subject_id JOIN"
-                 " organization_resources r ON r.id = g.resource_id WHERE"
-                 " u.login || '/' || r.name = ?1 LIMIT 2",
-             .by_name_30 = GRANT_BY_NAME,
-             .by_part = PART_OF("access_grants", "id")},
-    .list = &grant_list,
-    .query = {{.level = LEVEL_ROLE_OPTIONS, .all = FSM_SQL_GRANT_32},
-              {.level = LEVEL_31, .all = FSM_SQL_GRANT_31},
-              {.level = LEVEL_30, .all = FSM_SQL_GRANT_30},
-              {.level = LEVEL_29, .all = FSM_SQL_GRANT_29},
-              {.level = LEVEL_ACCESS, .all = FSM_SQL_GRANT}});

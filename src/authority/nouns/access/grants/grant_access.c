@@ -82,7 +82,7 @@ static void put_review_row(const struct review *r, const struct access_entry *e,
     if (r->of_user) {
         mp_doc_str(w, &d, "resource_name", e->name);
         access_put_text(w, &d, "organization_id", e->facts.resource.organization);
-        mp_doc_str(w, &d, "protocol", e->protocol);
+        mp_doc_str(w, &d, "protocol", e->facts.resource.protocol);
         mp_doc_str(w, &d, "source", g->part->grant->temporary ? "request" : g->subject_kind);
         access_put_text(w, &d, "selected_by", g->selected_by);
         access_put_text(w, &d, "grant_name", g->name);

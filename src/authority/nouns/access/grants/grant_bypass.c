@@ -41,11 +41,12 @@
 
 #define WARNINGS_OF_GRANT_MAX 5
 
-static const char *open_accounts(const struct access_decision *d, const char *grant_id)
+static const struct grant_part *find_open_part(const struct access_decision *d,
+                                               const char *grant_id)
 {
     for (const struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
         if (strcmp(p->grant->id, grant_id) == 0 && p->state < GRANT_OUTSIDE_HOURS) {
-            return p->accounts;
+            return p;
         }
     }
     return NULL;
@@ -55,13 +56,16 @@ static const char *open_accounts(const struct access_decision *d, const char *gr
 static bool opens_same_account(const struct access_result *r, const char *strict_id,
                                const char *other_id, struct blob *ret)
 {
-    const char *strict = open_accounts(&r->decision, strict_id);
-    const char *other = open_accounts(&r->decision, other_id);
+    const struct grant_part *strict = find_open_part(&r->decision, strict_id);
+    const struct grant_part *other = find_open_part(&r->decision, other_id);
     if (strict == NULL || other == NULL) {
         return false;
     }
-    return strict[0] == '\0' ? access_accounts_include(r->facts.resource.kind, other, "")
-                             : grant_find_shared_account(blob_str(strict), blob_str(other), ret);
+    if (strict->accounts[0] == '\0') {
+        return grant_is_for_account(other, "") &&
+               access_accounts_include(r->facts.resource.kind, other->accounts, "");
+    }
+    return grant_find_shared_account(blob_str(strict->accounts), blob_str(other->accounts), ret);
 }
 
 /* Returns 1 after a warning. */

@@ -43,11 +43,17 @@ bool grant_has_role_options(const struct grant_create *b)
     return b->db_roles.len > 0 || b->kube_groups.len > 0;
 }
 
+bool grant_login_is_only_for_ssh(unsigned level, const struct grant_create *b)
+{
+    return level >= LEVEL_GRANT_PROTOCOLS && b->pattern.len > 0 && b->protocols.count == 0;
+}
+
 unsigned grant_role_terms(unsigned level, const struct grant_create *b, unsigned role_terms,
                           bool had_pattern)
 {
     const bool separate = grant_has_role_options(b);
     const bool keeps_superuser = had_pattern && !separate &&
+                                 !grant_login_is_only_for_ssh(level, b) &&
                                  (role_terms & ROLE_TERM_NO_SUPERUSER) == 0;
     unsigned bits = separate ? ROLE_TERMS_ALL | ROLE_TERM_SEPARATE : role_terms & ROLE_TERMS_ALL;
     if (level >= LEVEL_ROLE_OPTIONS && b->pattern.len > 0 && !keeps_superuser) {
@@ -64,7 +70,8 @@ void grant_roles_warn(struct fsm_ctx *x, const struct grant_create *b, bool sets
         fsm_warn(x, "--login names only Unix accounts in this grant; use --db-role or --kube-group "
                     "to change its roles or groups");
     }
-    if (x->v->level < LEVEL_ROLE_OPTIONS || b->pattern.len == 0) {
+    if (x->v->level < LEVEL_ROLE_OPTIONS || b->pattern.len == 0 ||
+        grant_login_is_only_for_ssh(x->v->level, b)) {
         return;
     }
     access_find_roles(terms_before, b->ssh_logins, blob_str(""), before);

@@ -23,8 +23,10 @@ int grant_roles_store(struct fsm_ctx *x, const struct grant_create *b, unsigned 
                       const char *id);
 
 bool grant_has_role_options(const struct grant_create *b);
+/* Whether the grant's --login cannot name a role or group, because the grant covers only the resources that enforce its options. */
+bool grant_login_is_only_for_ssh(unsigned level, const struct grant_create *b);
 /* The bits of the grant `b`, given those that it keeps or that its command sets. A stored wildcard or label grant (`had_pattern`)
- * keeps the meaning of root and postgres until it gets one of the options. */
+ * keeps the meaning of root and postgres until it gets one of the options, or loses its --protocol. */
 unsigned grant_role_terms(unsigned level, const struct grant_create *b, unsigned role_terms,
                           bool had_pattern);
 /* Warns if an edit gives --login a meaning that its author may not expect. */

@@ -17,6 +17,7 @@
 #define UNSET_TERMS(X)                                \
     X(NAME, "name", "name")                           \
     X(LABEL, "label", "labels")                       \
+    X(PROTOCOL, "protocol", "protocol")               \
     X(LOGIN, "login", "login")                        \
     X(DB_ROLE, "db-role", "db_role")                  \
     X(KUBE_GROUP, "kube-group", "kube_group")         \
@@ -134,24 +135,27 @@ static int make_changed_zone_rule(struct prepare *p, void *body)
     return grant_make_zone_rule(p, b->hours, &b->zone_rule);
 }
 
-COMMAND(
-    grant_set,
-    IN_EACH(grant_id, "SELECT r.organization_id FROM access_grants g JOIN organization_resources r"
-                      " ON r.id = g.resource_id WHERE g.id = ?1"),
-    WIDENS_WHEN(grant_edit_widens), .judge = judge_set,
-    .asked = {
-        ASKED(grant_set, grant, set, AT(grant_id, grants), TEXT(name, "name"),
-              BY(resource_id, target, .make = make_target), WITH(pattern), LIST(labels, "labels"),
-              EXPIRY(expires_at_ms), TIME(max_session_ms, "max_session"), TEXT(hours, "hours"),
-              SWITCH(approval, "approval"), TEXT(ssh_logins, "login"), TEXT(record, "record"),
-              TEXT(clipboard, "clipboard"), LIST(access_rules, "to"), LIST(unset, "unset"),
-              BY(reviewers_team_id, changed_reviewers, .key = "reviewers",
-                 .make = make_changed_reviewers),
-              MADE_BY(zone_rule, .make = make_changed_zone_rule),
-              TEXT(db_roles, "db_role", .since = LEVEL_ROLE_OPTIONS),
-              TEXT(kube_groups, "kube_group", .since = LEVEL_ROLE_OPTIONS),
-              TIME(confirm_ms, "confirm", .since = LEVEL_PRESENCE),
-              TEXT(devices, "devices", .since = LEVEL_PRESENCE), TEXT(wireguard, "wireguard"))});
+COMMAND(grant_set,
+        IN_EACH(grant_id,
+                "SELECT r.organization_id FROM access_grants g JOIN organization_resources r"
+                " ON r.id = g.resource_id WHERE g.id = ?1"),
+        WIDENS_WHEN(grant_edit_widens), .judge = judge_set,
+        .asked = {ASKED(grant_set, grant, set, AT(grant_id, grants), TEXT(name, "name"),
+                        BY(resource_id, target, .make = make_target), WITH(pattern),
+                        LIST(labels, "labels"), EXPIRY(expires_at_ms),
+                        TIME(max_session_ms, "max_session"), TEXT(hours, "hours"),
+                        SWITCH(approval, "approval"), TEXT(ssh_logins, "login"),
+                        TEXT(record, "record"), TEXT(clipboard, "clipboard"),
+                        LIST(access_rules, "to"), LIST(unset, "unset"),
+                        BY(reviewers_team_id, changed_reviewers, .key = "reviewers",
+                           .make = make_changed_reviewers),
+                        MADE_BY(zone_rule, .make = make_changed_zone_rule),
+                        TEXT(db_roles, "db_role", .since = LEVEL_ROLE_OPTIONS),
+                        TEXT(kube_groups, "kube_group", .since = LEVEL_ROLE_OPTIONS),
+                        TIME(confirm_ms, "confirm", .since = LEVEL_PRESENCE),
+                        TEXT(devices, "devices", .since = LEVEL_PRESENCE),
+                        LIST(protocols, "protocol", .since = LEVEL_GRANT_PROTOCOLS),
+                        TEXT(wireguard, "wireguard"))});
 
 /* --- the edited grant --- */
 
@@ -159,7 +163,7 @@ struct edit {
     const struct grant_set *changes;
     struct db_stmt *row; /* the grant as it was */
     struct grant_create grant;
-    struct buf labels, rules; /* the bytes of the grant's lists */
+    struct buf labels, rules, protocols; /* the bytes of the grant's lists */
     char pattern[RESOURCE_TEXT_MAX + 1];
     unsigned role_terms; /* of the row */
     bool unset[TERM_COUNT];
@@ -276,6 +280,40 @@ static int merge_target(struct fsm_ctx *x, struct edit *e)
     return 0;
 }
 
+static bool sets_protocols(const struct edit *e)
+{
+    return e->changes->protocols.count > 0 || e->unset[TERM_PROTOCOL];
+}
+
+/* An edit that does not mention --protocol must not open other kinds of resources as a side effect. A plan describes the whole grant,
+ * and shows its effect. */
+static int merge_protocols(struct fsm_ctx *x, struct edit *e)
+{
+    struct grant_create *g = &e->grant;
+    g->protocols = e->changes->protocols;
+    if (x->v->level < LEVEL_GRANT_PROTOCOLS || sets_protocols(e)) {
+        return 0;
+    }
+    const bool in_plan = x->last_count != NULL, had_pattern = !db_col_is_null(e->row, "pattern");
+    const char *stored = db_col_text(e->row, "protocols");
+    if (!in_plan && !had_pattern && g->pattern.len > 0 &&
+        strcmp(stored, GRANT_PROTOCOLS_UNRESTRICTED) == 0) {
+        e->unset[TERM_PROTOCOL] = true; /* It was meant for the one resource. */
+        return 0;
+    }
+    g->protocols = list_of(stored, &e->protocols);
+    const bool loses_options = (!db_col_is_null(e->row, "ssh_logins") ||
+                                (e->role_terms & ROLE_TERM_SEPARATE) != 0) &&
+                               g->ssh_logins.len == 0 && !grant_has_role_options(g);
+    if (!in_plan && g->pattern.len > 0 && stored[0] == '\0' && loses_options) {
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY_NEW(grant_protocol_required),
+            "without its account options the grant would cover every resource that "
+            "it selects; add --protocol with a list such as ssh, or with " GRANT_PROTOCOLS_ANY);
+    }
+    return 0;
+}
+
 /* An organization administrator may edit only a grant that they could have created. Their SSH grants always store --login none, also
  * for a self-service resource. */
 static int check_editable(struct fsm_ctx *x, const struct edit *e)
@@ -344,6 +382,9 @@ static int store(struct fsm_ctx *x, const char *id, const struct edit *e)
     if (rc != 0) {
         return rc;
     }
+    if (sets_protocols(e) && (rc = grant_protocols_mark_reviewed(x, id)) != 0) {
+        return rc;
+    }
     grant_roles_warn(x, g, e->changes->ssh_logins.len > 0, e->role_terms, checked.role_terms);
     struct db_stmt *st = db_prepare(
         x->db, "UPDATE access_grants SET resource_id = ?, expires_at = nullif(?, 0), max_session_ms"
@@ -391,6 +432,7 @@ static int edit_grant(struct fsm_ctx *x, const char *id, struct edit *e)
         ((e->unset[TERM_DB_ROLE] || e->unset[TERM_KUBE_GROUP]) &&
          x->v->level < LEVEL_ROLE_OPTIONS) ||
         ((e->unset[TERM_CONFIRM] || e->unset[TERM_DEVICES]) && x->v->level < LEVEL_PRESENCE) ||
+        (e->unset[TERM_PROTOCOL] && x->v->level < LEVEL_GRANT_PROTOCOLS) ||
         (e->unset[TERM_APPROVAL] && x->v->level < LEVEL_31)) {
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(grant_unset_invalid),
                           "--unset must be one of:" TERM_WORDS);
@@ -405,10 +447,11 @@ static int edit_grant(struct fsm_ctx *x, const char *id, struct edit *e)
         e->grant.confirm_ms = merge_number(e, TERM_CONFIRM, e->changes->confirm_ms, "confirm_ms");
         e->grant.devices = merge_text(e, TERM_DEVICES, e->changes->devices, "devices");
     }
-    rc = grant_resolve_reviewers(x, &e->grant);
-    rc = rc != 0 ? rc : merge_target(x, e);
-    rc = rc != 0 ? rc : check_editable(x, e);
-    return rc != 0 ? rc : store_and_audit(x, id, e);
+    if ((rc = grant_resolve_reviewers(x, &e->grant)) != 0 || (rc = merge_target(x, e)) != 0 ||
+        (rc = check_editable(x, e)) != 0 || (rc = merge_protocols(x, e)) != 0) {
+        return rc;
+    }
+    return store_and_audit(x, id, e);
 }
 
 /* A name decides no access. `rap apply --adopt` names many grants at once, and has no room for an audit event per lease. */
@@ -432,6 +475,7 @@ int fsm_grant_set(struct fsm_ctx *x, const struct grant_set *b)
         fsm_id(&b->grant_id, id));
     buf_init(&e.labels, CMD_BODY_MAX);
     buf_init(&e.rules, CMD_BODY_MAX);
+    buf_init(&e.protocols, CMD_BODY_MAX);
     int rc = db_step(e.row);
     if (rc == 1) {
         edited.had_approval = db_col_int(e.row, "approval") != 0;
@@ -444,6 +488,7 @@ int fsm_grant_set(struct fsm_ctx *x, const struct grant_set *b)
     db_done(e.row);
     buf_fini(&e.labels);
     buf_fini(&e.rules);
+    buf_fini(&e.protocols);
     if (rc == 0 && !only_renames(b)) {
         rc = access_revoke(x, &edited);
     }

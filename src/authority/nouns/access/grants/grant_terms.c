@@ -498,7 +498,8 @@ int grant_terms_check(struct fsm_ctx *x, const struct grant_create *b, enum gran
     rc = rc != 0 ? rc : check_name(x, b);
     rc = rc != 0 ? rc : check_reviewers(x, b, change);
     rc = rc != 0 ? rc : check_object(x, b, ret->resource, &ret->pattern);
-    if (rc != 0 || (rc = check_role_options(x, b, ret->resource, change)) != 0 ||
+    if (rc != 0 || (rc = grant_protocols_read(x, &b->protocols, ret->protocols)) != 0 ||
+        (rc = check_role_options(x, b, ret->resource, change)) != 0 ||
         (rc = load_protocol(x, ret->resource, protocol)) != 0 ||
         (rc = grant_presence_check(x, b, protocol)) != 0 ||
         (rc = warn_of_personal_names(x, b, ret->resource)) != 0 ||
@@ -514,7 +515,8 @@ int grant_terms_store(struct fsm_ctx *x, const struct grant_create *b, const str
     int rc = put_more(x, b, t->logins, &t->pattern, id);
     rc = rc != 0 ? rc : put_name_and_selector(x, b, &t->pattern, id);
     if (rc != 0 || (rc = grant_roles_store(x, b, t->role_terms, id)) != 0 ||
-        (rc = grant_presence_store(x, b, id)) != 0) {
+        (rc = grant_presence_store(x, b, id)) != 0 ||
+        (rc = grant_protocols_store(x, t->protocols, id)) != 0) {
         return rc;
     }
     rc = resource_credential_check(x, t->resource, id);

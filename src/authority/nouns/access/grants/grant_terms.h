@@ -2,6 +2,7 @@
 #ifndef RAP_AUTHORITY_NOUN_GRANT_TERMS_H
 #define RAP_AUTHORITY_NOUN_GRANT_TERMS_H
 
+#include "authority/nouns/access/grants/grant_protocols.h"
 #include "authority/state/command.h"
 #include "base/labels.h"
 
@@ -18,6 +19,7 @@ struct grant_terms {
     struct blob logins;
     char resource[UUID_TEXT_MAX];
     struct grant_pattern pattern;
+    char protocols[GRANT_PROTOCOLS_TEXT_MAX];
     unsigned role_terms; /* enum role_term */
 };
 
@@ -31,13 +33,18 @@ int grant_refuse_delegated_reviewers(struct fsm_ctx *x);
 int grant_terms_store(struct fsm_ctx *x, const struct grant_create *b, const struct grant_terms *t,
                       const char *id);
 
+/* --- grant_find.c --- */
+
+/* The statement for the answer about the grant ?1. */
+const char *grant_select_sql(const struct fsm_ctx *x);
+/* Makes the grant the command's result. */
+int grant_put(struct fsm_ctx *x, const char *id);
+
 /* --- grant.c --- */
 
 /* Adds the grant's terms to the details of an audit event. */
 int grant_describe(struct fsm_ctx *x, const char *id, struct fsm_json *j,
                    char ret_organization[ORGANIZATION_MAX_BYTES + 1]);
-/* Makes the grant the command's result. */
-int grant_put(struct fsm_ctx *x, const char *id);
 
 /* The argument `resource` names one resource or is a pattern. With a pattern, ret_id is the id of the cluster. */
 int grant_make_target(struct prepare *p, struct blob resource, struct uuid *ret_id,

@@ -1,6 +1,7 @@
 #include "authority/nouns/access/grants/grant_unique.h"
 
 #include "authority/nouns/access/grants/grant_roles.h"
+#include "authority/nouns/access/grants/scope.h"
 #include "authority/state/fsm_person.h"
 #include "wire/messages/ssh_login.h"
 #include "wire/protocol.h"
@@ -158,14 +159,22 @@ static int check_names_by_kind(struct fsm_ctx *x, const struct grant_create *b,
     }
     struct db_stmt *st = fsm_select(
         x->db,
-        "SELECT g.role_terms, g.ssh_logins, g.db_roles, g.kube_groups, r.protocol FROM "
-        "access_grants g"
+        "SELECT g.*, r.protocol FROM access_grants g"
         " LEFT JOIN organization_resources r ON r.id = g.resource_id WHERE g.id = ?",
         other_id);
     int rc = db_step(st);
-    const unsigned other_terms = rc == 1 ? (unsigned)db_col_int(st, "role_terms") : 0;
-    if (rc == 1 && ((t->role_terms | other_terms) & ROLE_TERM_SEPARATE) != 0) {
-        const struct names_by_kind own = sort_names(t->role_terms, t->logins, b->db_roles,
+    unsigned own_terms = t->role_terms;
+    unsigned other_terms = rc == 1 ? (unsigned)db_col_int(st, "role_terms") : 0;
+    const bool has_options = ((own_terms | other_terms) & ROLE_TERM_SEPARATE) != 0;
+    if (rc == 1 && x->v->level >= LEVEL_GRANT_PROTOCOLS && b->pattern.len > 0) {
+        /* Without --protocol, the names in --login are only Unix accounts. */
+        const char *protocols = db_col_text(st, "protocols");
+        own_terms |= t->protocols[0] == '\0' ? ROLE_TERM_SEPARATE : 0;
+        other_terms |= protocols[0] == '\0' ? ROLE_TERM_SEPARATE : 0;
+        rc = !scope_protocols_are_disjoint(t->protocols, protocols);
+    }
+    if (rc == 1 && has_options) {
+        const struct names_by_kind own = sort_names(own_terms, t->logins, b->db_roles,
                                                     b->kube_groups);
         const struct names_by_kind other = sort_names(
             other_terms, blob_str(db_col_text(st, "ssh_logins")),

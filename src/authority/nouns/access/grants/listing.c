@@ -58,7 +58,7 @@ static int add_to_entry(struct walk *w, const char *grant_id)
     struct known_grant *k;
     HASH_FIND_STR(w->known, grant_id, k);
     const int rc = k != NULL ? 0 : load_known_grant(w, grant_id, &k);
-    if (rc != 0) {
+    if (rc != 0 || !candidates_cover(&k->grant, &e->facts.resource)) {
         return rc;
     }
     if (e->facts.count == w->capacity) {
@@ -78,6 +78,9 @@ static int add_to_entry(struct walk *w, const char *grant_id)
 static int visit_entry(struct walk *w)
 {
     struct access_entry *e = &w->entry;
+    if (e->facts.count == 0) {
+        return 0; /* The grants select the resource, but do not cover it. */
+    }
     access_decide(&e->facts, &w->listing->question, &e->decision);
     for (const struct grant_part *p = e->decision.parts; p < e->decision.parts + e->facts.count;
          p++) {
@@ -234,7 +237,6 @@ static int count_grants(struct db *db, struct range *range)
 static void read_resource_entry(struct db_stmt *row, struct access_entry *ret)
 {
     candidates_read_resource(row, &ret->facts.resource);
-    text_copy(ret->protocol, sizeof ret->protocol, blob_str(db_col_text(row, "protocol")));
 }
 
 int access_each_resource(struct db *db, const char *user_id, const struct access_listing *listing)

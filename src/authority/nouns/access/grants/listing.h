@@ -15,7 +15,6 @@ struct listed_grant {
 /* One subject and one resource with at least one grant, which may have expired. It is valid during the visit. */
 struct access_entry {
     char name[sizeof "network:" + NAME_MAX_BYTES]; /* of the resource, or of the subject */
-    char protocol[PROTOCOL_MAX_BYTES + 1];         /* only in a list of resources */
     char user_id[UUID_TEXT_MAX];                   /* "" unless the subject is a user */
     struct access_case facts;
     struct access_decision decision;

@@ -29,6 +29,8 @@ const char *grant_state_name(enum grant_state state)
             return "shadowed";
         case GRANT_NO_ROOM:
             return "no_room";
+        case GRANT_SUPPLEMENT:
+            return "supplement";
         case GRANT_OUTSIDE_HOURS:
             return "outside_hours";
         case GRANT_REQUIRES_BROWSER:
@@ -68,6 +70,9 @@ bool access_is_offered(const struct access_decision *d)
 bool grant_can_matter(const struct access_decision *d, const struct grant_part *p)
 {
     if (d->reason != ACCESS_BY_GRANT) {
+        return false;
+    }
+    if (p->is_supplement && d->decisive->state > GRANT_OUTSIDE_HOURS) {
         return false;
     }
     if (p->state == GRANT_REDUNDANT) { /* but perhaps not on every device */

@@ -1,6 +1,7 @@
 /* The commands that approve, deny, revoke and cancel an access request. */
 #include "authority/nouns/access/requests/access_request_impl.h"
 
+#include "authority/nouns/access/grants/grant_protocols.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/session_context.h"
 #include "authority/nouns/identity/quota.h"
@@ -164,6 +165,9 @@ static int insert_temporary_grant(struct fsm_ctx *x, const char *id, int64_t unt
                                " confirm_ms, devices FROM access_grants WHERE id ="
                                " t.parent_grant_id) WHERE id = ?",
                                id));
+    }
+    if (rc == 0) {
+        rc = grant_protocols_inherit(x, id);
     }
     if (rc == 0) {
         rc = db_run(fsm_select(

@@ -11,6 +11,7 @@ bool grant_allows_request(enum resource_kind kind, const struct grant_part *p, c
 {
     return p->grant->approval &&
            (p->state == GRANT_REQUESTABLE || p->state == GRANT_OUTSIDE_HOURS) &&
+           grant_is_for_account(p, accounts) &&
            access_accounts_include(kind, p->accounts, accounts) &&
            duration_ms <= grant_lease_life_ms(p->grant);
 }
@@ -45,7 +46,7 @@ static int try_part(struct fsm_ctx *x, const struct access_request_create *b,
     const struct blob wanted = b->account.len > 0 ? b->account : blob_str(p->accounts);
     text_copy(t->account, sizeof t->account,
               has_me && blob_equal(wanted, blob_str(own)) ? blob_str(PERSONAL_ME) : wanted);
-    if (!accounts_include(p->accounts, t->account)) {
+    if (!grant_is_for_account(p, t->account)) {
         const bool has_accounts = resource->kind == RESOURCE_SSH && !resource->self_service;
         return note_mismatch(s, has_accounts && x->person.reach[0] != '\0' ? MISMATCH_DEVICE
                                                                            : MISMATCH_ACCOUNT);
@@ -72,15 +73,21 @@ static bool is_candidate(const struct access_decision *d, const struct grant_par
            p->state != GRANT_NO_ROLE;
 }
 
-/* Grants with reviewers come first, because the first grant supplies the accounts and the duration that the user has omitted. */
+/* The first grant supplies the accounts and the duration that the user has omitted. Supplements therefore come last, and grants with
+ * reviewers precede the others. */
+static size_t request_rank(const struct grant_part *p)
+{
+    return (p->is_supplement ? 2U : 0U) + (p->grant->reviewers_team_id[0] == '\0');
+}
+
 static int try_parts(struct fsm_ctx *x, const struct access_request_create *b,
                      const struct access_result *r, struct grant_search *s)
 {
     const struct access_decision *d = &r->decision;
     int rc = 0;
-    for (size_t i = 0; rc == 0 && i < 2 * d->count; i++) {
+    for (size_t i = 0; rc == 0 && i < 4 * d->count; i++) {
         const struct grant_part *p = &d->parts[i % d->count];
-        if (is_candidate(d, p) && (p->grant->reviewers_team_id[0] != '\0') == (i < d->count)) {
+        if (is_candidate(d, p) && request_rank(p) == i / d->count) {
             rc = try_part(x, b, &r->facts.resource, p, s);
         }
     }

@@ -160,7 +160,7 @@ int gateway_find_approved_lease(struct fsm_ctx *x, const struct lease_holder *ho
 #define UNUSED_ADDRESSES                                                                          \
     "SELECT resource_id AS id FROM wireguard_addresses WHERE gateway_id = ?1 EXCEPT SELECT r.id FROM" \
     " (SELECT DISTINCT grant_id, organization FROM (" SQL_GRANTS_OF_DEVICES(COVERAGE_FOR_WIREGUARD) ")) e, " \
-    COVERAGE_PAIRS " WHERE g.id = e.grant_id AND e.organization IN ('', r.organization_id) ORDER BY 1"
+    COVERAGE_OPEN_PAIRS " WHERE g.id = e.grant_id AND e.organization IN ('', r.organization_id) ORDER BY 1"
 #define FULL_GATEWAYS(name)                                                                       \
     "SELECT w.node_id AS id, " name " AS name FROM wireguard_gateways w WHERE (SELECT count(*) FROM" \
     " admin_devices WHERE gateway_node_id = w.node_id AND trust_state <> 'revoked') >= ? ORDER BY 1 LIMIT ?"
