@@ -562,6 +562,7 @@ void alert_find(struct authority *a, struct findings *ret)
     find_rollouts(a, ret);
     alert_find_workload_data(a->fsm, ret);
     alert_find_time_zones(a->fsm, authority_now_ms(a), ret);
+    alert_find_grants(a, ret);
     release_alerts_find(a, ret);
     find_waiting(a, ret);
     alert_find_shares(a, ret);
@@ -614,5 +615,5 @@ bool alert_lasts(struct authority *a, const char *kind, const char *subject_id)
         }
     }
     return alert_recording_share_lasts(a, kind) || alert_share_lasts(a, kind, subject_id) ||
-           alert_observed_lasts(a, kind, subject_id);
+           alert_grant_lasts(a, kind) || alert_observed_lasts(a, kind, subject_id);
 }

@@ -37,6 +37,7 @@ struct alerting {
 void alerts_free(struct authority *a)
 {
     alert_destinations_forget(a);
+    alert_grants_forget(a);
     free(a->upkeep->alerting);
     a->upkeep->alerting = NULL;
 }

@@ -35,6 +35,7 @@ struct upkeeping {
     struct before_level before_level;
     struct alerting *alerting;             /* alerts.c; NULL: it has not looked yet */
     struct team_destination *destinations; /* alert_destinations.c; a hash table */
+    struct grant_watch *grant_watch;       /* alert_grants.c; NULL: it has not looked yet */
     struct uuid alone_id;                  /* alone.c: people were told by it; else all zeros */
     uint64_t alone_ms;                     /* since when no majority is in contact */
 };

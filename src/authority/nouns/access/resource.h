@@ -16,6 +16,7 @@ int fsm_resource_put(struct fsm_ctx *x, const char *id);
 int fsm_resource_forget_node(struct fsm_ctx *x, const char *node_id);
 /* The same for the resources in the column id. Takes over the statement. */
 int fsm_resources_detach(struct fsm_ctx *x, struct db_stmt *st);
+int resources_count(struct db *db, int64_t *ret);
 /* Finds a web resource by the host name of its target. Among several, it prefers one that the device can use. */
 bool resource_by_alias(struct prepare *p, const char *host, const struct uuid *entry,
                        struct blob device_key, struct uuid *ret);

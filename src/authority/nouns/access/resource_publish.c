@@ -21,10 +21,7 @@ static int find_obstacle(struct fsm_ctx *x, const char *name, const char **ret)
     const int taken = fsm_exists(fsm_select(
         x->db, "SELECT 1 FROM organization_resources WHERE organization_id = '' AND name = ?",
         name));
-    const int rc = taken < 0 ? taken
-                             : fsm_one_int(
-                                   db_prepare(x->db, "SELECT count(*) FROM organization_resources"),
-                                   &count);
+    const int rc = taken < 0 ? taken : resources_count(x->db, &count);
     *ret = taken == 1               ? "a resource with that name already exists"
            : count >= RESOURCES_MAX ? "the cluster has reached its limit of resources"
                                     : NULL;
