@@ -31,11 +31,12 @@ static int find_excess_resource(struct db *db, const struct access_grant *g,
         if (scope_of(&narrowed, &r) != SCOPE_OPENS && candidates_cover(g, &r) && can_allow(g, &r)) {
             text_copy(ret->resource, sizeof ret->resource, blob_str(db_col_text(st, "name")));
             memcpy(ret->resource_protocol, r.protocol, sizeof r.protocol);
+            rc = 0;
             break;
         }
     }
     db_done(st);
-    return rc < 0 ? rc : 0;
+    return rc;
 }
 
 static int examine_grant(struct db *db, struct db_stmt *row, struct grant_excess *ret)
@@ -65,9 +66,9 @@ int grant_excess_next(struct db *db, const char *after_id, struct grant_excess *
         " IS NOT NULL AND g.id > ? ORDER BY g.id LIMIT 1",
         after_id);
     const int found = db_step(st);
-    const int rc = found == 1 ? examine_grant(db, st, ret) : 0;
+    const int failure = found == 1 ? examine_grant(db, st, ret) : 0;
     db_done(st);
-    return rc != 0 ? rc : found;
+    return failure != 0 ? failure : found;
 }
 
 int grant_is_unreviewed(struct db *db, const char *id)

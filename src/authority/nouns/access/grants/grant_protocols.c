@@ -146,32 +146,35 @@ static int warn_of_unknown_protocol(struct fsm_ctx *x, struct blob protocol)
     return found < 0 ? found : 0;
 }
 
-/* This is no refusal, because a resource can change, and an exported policy must still apply then. */
 static int warn_of_empty_scope(struct fsm_ctx *x, const char *id)
 {
     struct db_stmt *st = fsm_select(x->db, SCOPE_ROWS, id);
-    int rc = db_step(st);
-    if (rc == 1) {
+    const int found = db_step(st);
+    if (found == 1) {
         const struct scope_terms terms = read_scope_terms(st);
-        rc = scope_is_empty(&terms);
+        if (scope_is_empty(&terms)) {
+            fsm_warn(x, "the grant opens nothing, because --db-role none is its only account "
+                        "option; add --protocol " GRANT_PROTOCOLS_ANY
+                        " to open everything except databases");
+        }
     }
     db_done(st);
-    if (rc == 1) {
-        fsm_warn(x, "the grant opens nothing, because --db-role none is its only account option; "
-                    "add --protocol " GRANT_PROTOCOLS_ANY " to open everything except databases");
-    }
-    if (rc != 0) {
-        return rc < 0 ? rc : 0;
-    }
-    rc = fsm_exists(fsm_select(x->db,
-                               "SELECT 1 FROM access_grants g JOIN organization_resources r ON r.id"
-                               " = g.resource_id WHERE g.id = ? AND " COVERAGE_EXCLUDES,
-                               id));
-    if (rc == 1) {
+    return found < 0 ? found : 0;
+}
+
+/* This is no refusal, because a resource can change, and an exported policy must still apply then. */
+static int warn_of_excluded_resource(struct fsm_ctx *x, const char *id)
+{
+    const int excluded = fsm_exists(
+        fsm_select(x->db,
+                   "SELECT 1 FROM access_grants g JOIN organization_resources r ON r.id"
+                   " = g.resource_id WHERE g.id = ? AND " COVERAGE_EXCLUDES,
+                   id));
+    if (excluded == 1) {
         fsm_warn(x, "the grant opens nothing, because its --protocol or its account options "
                     "exclude this resource");
     }
-    return rc < 0 ? rc : 0;
+    return excluded < 0 ? excluded : 0;
 }
 
 int grant_protocols_store(struct fsm_ctx *x, const char *protocols, const char *id)
@@ -186,10 +189,10 @@ int grant_protocols_store(struct fsm_ctx *x, const char *protocols, const char *
          rc == 0 && checks_names && account_list_next(&rest, &one);) {
         rc = warn_of_unknown_protocol(x, one);
     }
-    if (rc != 0) {
+    if (rc != 0 || (rc = warn_of_empty_scope(x, id)) != 0) {
         return rc;
     }
-    return warn_of_empty_scope(x, id);
+    return warn_of_excluded_resource(x, id);
 }
 
 int grant_protocols_mark_reviewed(struct fsm_ctx *x, const char *id)
