@@ -1,4 +1,4 @@
-"""The options --login and --db-role of a wildcard grant, with a real PostgreSQL server."""
+"""The options --login, --db-role and --protocol of a wildcard grant, with a real PostgreSQL server."""
 
 from database_lab import SECRET, DatabaseLab
 from lib import OK, expect, items, wait_until
@@ -17,8 +17,12 @@ def test_database_roles_are_separate_from_unix_accounts(env):
         return r.out.strip() if r.rc == OK else None
 
     admin.ok("grant", "create", "--user", "ana", "--resource", "*", "--login", "root")
+    expect((role := role_for("root")) is None, "a grant for SSH accounts opens no database", role)
+    advice = admin.cli("access", "explain", "ana", "db1").out
+    expect("unless it has --protocol" in advice, "explain says why the wildcard does not cover it", advice)
+    admin.ok("grant", "set", "ana/*", "--protocol", "ssh,postgres", "--protocol", "http")
     expect((role := role_for("root")) == "reader", "--login root gives the first role, not the superuser", role)
-    admin.ok("grant", "set", "ana/*", "--login", "reader,root", "--db-role", "app")
+    admin.ok("grant", "set", "ana/*", "--login", "reader,root", "--db-role", "app", "--unset", "protocol")
     wait_until(lambda: role_for("app") == "app", "the role of --db-role")
     expect(role_for("reader") is None and role_for("root") is None, "--login names no role beside --db-role")
     advice = admin.cli("access", "explain", "ana", "root@db1").out
