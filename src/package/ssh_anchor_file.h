@@ -10,6 +10,7 @@
 #define SSH_ANCHOR_FILE "ssh-anchor"
 /* The anchor of the packaged service. The key command of any other node names its anchor with an option. */
 #define SSH_ANCHOR_OF_SERVICE HANDOVER_DIR "/" SSH_ANCHOR_FILE
+#define SSH_ANCHOR_SUFFIX ".rap-anchor" /* after the path of sshd_config, for any other node */
 /* After the anchor's path: the file with the host's account_limits. It exists once root has turned personal accounts on. */
 #define ACCOUNT_LIMITS_SUFFIX ".accounts"
 #define SSH_ANCHOR_OPTION " ssh-server keys --anchor "

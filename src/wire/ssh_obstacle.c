@@ -7,6 +7,7 @@ static const char *const obstacle_names[] = {
     [SSH_OBSTACLE_SHELL_MISSING] = "shell_missing",
     [SSH_OBSTACLE_SHELL_DISABLED] = "shell_disabled",
     [SSH_OBSTACLE_NOT_GRANTED] = "not_granted",
+    [SSH_OBSTACLE_OTHER_SERVER] = "other_ssh_server",
     [SSH_OBSTACLE_ACCOUNTS_OFF] = "accounts_off",
     [SSH_OBSTACLE_HELPER_DOWN] = "helper_down",
     [SSH_OBSTACLE_UID_UNASSIGNED] = "uid_unassigned",

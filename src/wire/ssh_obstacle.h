@@ -12,6 +12,7 @@ enum ssh_obstacle {
     SSH_OBSTACLE_SHELL_MISSING,
     SSH_OBSTACLE_SHELL_DISABLED, /* sshd accepts the login, but the shell exits at once */
     SSH_OBSTACLE_NOT_GRANTED, /* only for the client, because the audit log has its own event for this */
+    SSH_OBSTACLE_OTHER_SERVER, /* +me for a target that is not the host's own sshd; only for the client */
     /* The rest concern a personal account. */
     SSH_OBSTACLE_ACCOUNTS_OFF,
     SSH_OBSTACLE_HELPER_DOWN,

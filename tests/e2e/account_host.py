@@ -13,6 +13,7 @@ from services import make_key, spawn
 
 DAEMON_UID = 990
 ANCHOR = "/etc/ssh/sshd_config.rap-anchor"
+LISTENERS = "/var/lib/rap.accounts/sshd-listeners"
 PATH = "/mnt:/usr/sbin:/usr/bin"
 PROGRAMS = """set -e
 mount -t tmpfs -o mode=755 tmpfs /mnt

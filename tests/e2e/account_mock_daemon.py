@@ -7,7 +7,7 @@ import subprocess
 import time
 import types
 
-from account_host import ANCHOR, DAEMON_UID, PATH, AccountHost
+from account_host import ANCHOR, DAEMON_UID, LISTENERS, PATH, AccountHost
 from lib import LIMIT, clean_env, expect
 from services import spawn
 from ssh_mock_node import pack, unpack
@@ -44,8 +44,10 @@ def in_ms(seconds):
 
 
 def account(name, uid, groups="", group_ends="", ends_in=86400, user=None):
-    """A config_account."""
-    return {1: (user or uid).to_bytes(16, "big"), 2: name, 3: uid, 4: in_ms(ends_in), 5: groups, 6: group_ends}
+    """A config_account, for a resource without a target."""
+    ends = in_ms(ends_in)
+    return {1: (user or uid).to_bytes(16, "big"), 2: name, 3: uid, 4: ends, 5: groups, 6: group_ends,
+            7: [pack({2: ends, 3: groups, 4: group_ends})]}
 
 
 def sudo_lease(uid):
@@ -135,6 +137,7 @@ class HelperHost(AccountHost):
         self.write("/run/tools", "")
         self.set_anchor(self.quorum.sign())
         self.set_limits(**limits)
+        self.write(LISTENERS, "current 127.0.0.1:22\nformer \nuntil 0\n")
         self.start_helper()
 
     def move_node(self):

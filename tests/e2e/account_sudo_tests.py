@@ -5,9 +5,10 @@ import pathlib
 import signal
 import time
 
-from account_host import AccountHost, Shell
-from lib import OK, NotRun, expect, wait_until
-from services import Person
+from account_host import LISTENERS, AccountHost, Shell
+from lib import OK, NotRun, expect, free_port, wait_until
+from services import Person, Sshd
+from ssh_host import ssh
 
 UID = 70000
 RULES = "/run/rap-accounts/sudoers.d/rules"
@@ -79,8 +80,49 @@ def check_approval_and_revocation(s):
     expect(s.shell.run("sudo -n true 2>/dev/null || echo refused") == "refused", "her shell stays open, without sudo")
 
 
+def check_other_ssh_servers(env, s):
+    """Ana has +me,+sudo,+adm for a container's sshd, and for another address with the port of the host's."""
+    s.host.turn("on", "--groups", "adm")
+    targets = {"box1": f"localhost:{Sshd(env, name='box').port}", "box2": f"127.0.0.2:{s.host.port}"}
+    s.admin.ok("grant", "create", "--user", "ana", "--label", "env=dev", "--login", "+me,+sudo,+adm")
+    for name, target in targets.items():
+        s.admin.ok("resource", "create", name, "--node", "n1", "--protocol", "ssh", "--allow-local", "on", "--target", target, "--label", "env=dev")
+    expect("not its host's own sshd" in (done := ssh(s.ana, "box1")).err, "the error says why +me does not work", done)
+    ssh(s.ana, "box2")
+    s.admin.ok("grant", "create", "--user", "ana", "--resource", "web1", "--name", "marker", "--login", "+sudo")
+    wait_until(s.has_sudo, "the helper to have a later configuration")
+    s.admin.ok("grant", "delete", "marker")
+    wait_until(lambda: not s.has_sudo(), "sudo to end with the host's own grant")
+    s.host.path(LISTENERS).unlink()  # as on a host that 0.4.0 has set up
+    s.reconcile()
+    expect(s.host.ok("id", "-Gn", "ana_rap") == "ana_rap\n" and not s.has_sudo() and "user-job" in s.jobs(), "they change nothing on the host")
+
+
+def check_moving_sshd(s):
+    def move(old):
+        s.host.ok("sed", "-i", f"s/^Port {old}$/Port {(new := free_port())}/", "/etc/ssh/sshd_config")
+        return new
+
+    def expect_account_at(port):
+        s.admin.ok("resource", "update", "web1", "--target", f"localhost:{port}")
+        expect((done := ssh(s.ana, "web1", "id -un")).out == "ana_rap\n" and "user-job" in s.jobs(), "her account and her job follow sshd", done)
+
+    port = move(s.host.port)
+    expect("sshd has moved" in s.host.turn("on").err, "the command names the next step")
+    expect_account_at(port)
+    port = move(port)
+    s.host.ok("sh", "-c", "kill -HUP $(cat /run/sshd.pid)")  # without `rap ssh-server on`
+    wait_until(lambda: f"port {port}." in s.host.log(), "sshd to listen again")
+    expect_account_at(port)
+
+
 def test_an_approval_gives_an_open_shell_sudo_until_it_is_revoked(env):
-    check_approval_and_revocation(Scene(env))
+    s = Scene(env)
+    check_approval_and_revocation(s)
+    check_other_ssh_servers(env, s)
+    check_moving_sshd(s)
+    s.admin.ok("grant", "delete", "me")
+    wait_until(lambda: s.host.is_locked("ana_rap") and "user-job" not in s.jobs(), "the other grants not to keep the account open")
 
 
 def check_deadline_without_the_cluster(s):

@@ -5,6 +5,7 @@
 
 #include "agent/access/ssh_verify.h"
 #include "wire/messages/recording_msg.h"
+#include "wire/protocol.h"
 
 #include <arpa/inet.h>
 
@@ -137,7 +138,7 @@ static void check_signed_parts_allow(const struct attempt *a, const struct sshd_
     }
     CHECK(q->now_ms < lease.expires_at_ms);
     CHECK(blob_equal(lease.protocol, blob_str("ssh")));
-    CHECK(login->target_port != 0); /* 0 would skip the check of the connection's destination. */
+    CHECK(protocol_service_port(lease.protocol, lease.target) == SSH_SCENE_SSHD_PORT);
     CHECK(login->record != RECORD_MUST ||
           (ntohl(login->from) & ~SSHD_RECORDED_HOSTS) == SSHD_RECORDED_ADDRESS);
 }
@@ -146,7 +147,6 @@ static void check_signed_parts_allow(const struct attempt *a, const struct sshd_
 static void check_fields_are_plain(const struct sshd_login *login)
 {
     CHECK(memchr(login->user, '\0', sizeof login->user) != NULL);
-    CHECK(memchr(login->target_host, '\0', sizeof login->target_host) != NULL);
     CHECK(login->record <= RECORD_MUST);
     for (const char *at = login->user; *at != '\0'; at++) {
         CHECK(*at > ' ' && *at <= '~');
@@ -161,8 +161,7 @@ static int check_login(const void *data, const struct sshd_login *login, struct 
     if (!a->question.believes_daemon) {
         check_signed_parts_allow(a, login);
     }
-    fuzz_observe("admitted %s to %s:%u, record %d", login->user, login->target_host,
-                 login->target_port, (int)login->record);
+    fuzz_observe("admitted %s, record %d", login->user, (int)login->record);
     return 0;
 }
 
@@ -177,6 +176,8 @@ static void verify_attempt(struct attempt *a)
         .account = blob_str((a->flags & OTHER_ACCOUNT) != 0 ? "root" : SSH_SCENE_ACCOUNT),
         .key = blob_str((a->flags & RESTRICTED_KEY) != 0 ? "" : key),
         .now_ms = (a->flags & AFTER_LEASE) != 0 ? SSH_SCENE_LEASE_ENDS_MS : FAKE_NOW_MS,
+        .find_listener = ssh_scene_find_listener,
+        .resolves_to = ssh_scene_resolves_to,
         .admit = check_login,
         .data = a,
     };

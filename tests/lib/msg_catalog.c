@@ -105,6 +105,7 @@ const struct msg_catalog_entry msg_catalog[] = {
     {&check_sample_desc, false},
     {&saved_fault_desc, false},
     {&config_probe_desc, false},
+    {&config_account_use_desc, false},
     {&config_account_desc, false},
     {&account_limits_desc, false},
     {&host_account_desc, false},

@@ -4,6 +4,8 @@
 #include "lib/pki_fixture.h"
 #include "pki/statement.h"
 
+#include <arpa/inet.h>
+
 enum { CLUSTER_ID = 1, NODE_ID, ENTRY_NODE_ID, LEASE_ID, RESOURCE_ID, SESSION_ID, AUTHORITY_IDS };
 
 static void log_change(struct ssh_scene *s, const struct buf *entry)
@@ -328,4 +330,19 @@ void ssh_scene_put_doc(const struct ssh_scene *s, struct blob ask, struct buf *o
     mp_writer_init(&w, out);
     mp_put_array(&w, 1);
     ssh_scene_put_connection(s, ask, &w);
+}
+
+int ssh_scene_find_listener(const void *data, const struct sshd_login *login,
+                            struct sshd_listener *ret, struct errmsg *em)
+{
+    (void)data;
+    (void)login;
+    (void)em;
+    *ret = (struct sshd_listener){.address = htonl(INADDR_LOOPBACK), .port = SSH_SCENE_SSHD_PORT};
+    return 0;
+}
+
+bool ssh_scene_resolves_to(const char *host, uint32_t address)
+{
+    return strcmp(host, SSH_SCENE_HOST_NAME) == 0 && address == htonl(INADDR_LOOPBACK);
 }

@@ -7,6 +7,7 @@
 
 #include "agent/update/ssh_anchor.h"
 #include "lib/fake_witness.h"
+#include "wire/messages/sshd_question.h"
 
 #define SSH_SCENE_ACCOUNT "deploy"
 #define SSH_SCENE_KEY "the 32 bytes of alice's SSH key."
@@ -70,5 +71,12 @@ void ssh_scene_prove(struct ssh_scene *s, struct buf *out);
 void ssh_scene_put_connection(const struct ssh_scene *s, struct blob ask, struct mp_writer *w);
 /* A `doc` with that one item. */
 void ssh_scene_put_doc(const struct ssh_scene *s, struct blob ask, struct buf *out);
+
+/* For an sshd_question: every connection arrives at 127.0.0.1, which has this name. */
+#define SSH_SCENE_SSHD_PORT 22
+#define SSH_SCENE_HOST_NAME "web1.example"
+int ssh_scene_find_listener(const void *data, const struct sshd_login *login,
+                            struct sshd_listener *ret, struct errmsg *em);
+bool ssh_scene_resolves_to(const char *host, uint32_t address);
 
 #endif

@@ -84,7 +84,7 @@ static int64_t until_at(int64_t now_ms)
         .accounts = {.raw = buf_blob(&listed), .count = 2}};
     struct host_account accounts[] = {{.uid = BOB, .open = true},
                                       {.uid = ANA, .open = scene.is_open}};
-    scene.next_ms = sudo_decide(&body, now_ms, accounts);
+    scene.next_ms = sudo_decide(&body, blob_str("127.0.0.1:22"), now_ms, accounts);
     scene.bob = accounts[0];
     return accounts[1].sudo_until_ms;
 }
@@ -177,6 +177,8 @@ static void test_nothing_else_gives_sudo(void **state)
         CONTROL,
         ENTRY_NODE,
         NOT_SSH,
+        OTHER_PORT,
+        OTHER_ADDRESS,
         NO_UID,
         OTHER_UID,
         LOCKED,
@@ -193,6 +195,10 @@ static void test_nothing_else_gives_sudo(void **state)
         scene.lease.protocol = blob_str(c == NOT_SSH ? "tcp" : "ssh");
         scene.lease.unix_uid = c == NO_UID ? 0 : c == OTHER_UID ? ANA + (1ULL << 32) : ANA;
         scene.lease.serves_if = c == EMPTY_LIST ? LEASE_FEATURE_CONFIRM : 0;
+        scene.lease.local_allowed = true;
+        scene.lease.target = blob_str(c == OTHER_PORT      ? "localhost:2222"
+                                      : c == OTHER_ADDRESS ? "127.0.0.2:22"
+                                                           : "");
         scene.is_open = c != LOCKED;
         if (c == LIST_DECIDES) {
             add_grant((struct lease_grant){.ssh_logins = blob_str("+me")});

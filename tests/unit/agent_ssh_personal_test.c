@@ -79,6 +79,8 @@ static int setup(void **state)
                                       .is_reserved = true,
                                       .entry = &entry,
                                       .now_ms = FAKE_NOW_MS,
+                                      .find_listener = ssh_scene_find_listener,
+                                      .resolves_to = ssh_scene_resolves_to,
                                       .admit = admit};
     buf_init(&listed_accounts, CONFIG_MAX_BYTES);
     buf_init(&host_limits, ACCOUNT_LIMITS_MAX);

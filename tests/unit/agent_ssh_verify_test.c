@@ -96,6 +96,8 @@ static int setup(void **state)
     question = (struct sshd_question){.account = blob_str(SSH_SCENE_ACCOUNT),
                                       .key = blob_str(SSH_SCENE_KEY),
                                       .now_ms = FAKE_NOW_MS,
+                                      .find_listener = ssh_scene_find_listener,
+                                      .resolves_to = ssh_scene_resolves_to,
                                       .admit = note_login};
     buf_init(&anchor, SSH_ANCHOR_MAX);
     set_anchor(ssh_scene_anchor(s));
@@ -122,8 +124,6 @@ static void test_a_proved_login_is_admitted_under_the_name_in_its_lease(void **s
     assert_int_equal(admitted.port, SSH_SCENE_PORT);
     assert_string_equal(admitted.user, "alice");
     assert_int_equal(admitted.record, RECORD_OFF);
-    assert_string_equal(admitted.target_host, "localhost");
-    assert_int_equal(admitted.target_port, 22);
 }
 
 static void test_another_account_is_refused(void **state)
@@ -261,11 +261,9 @@ static void test_a_lease_for_another_protocol_is_refused(void **state)
 static void test_a_target_must_be_valid_and_allowed_to_be_local(void **state)
 {
     (void)state;
-    s->lease.target = blob_str("127.0.0.1:2222");
+    s->lease.target = blob_str("127.0.0.1:22");
     s->lease.local_allowed = true;
     assert_admitted(verify(s));
-    assert_string_equal(admitted.target_host, "127.0.0.1");
-    assert_int_equal(admitted.target_port, 2222);
     struct config_lease leases[] = {s->lease, s->lease, s->lease};
     leases[0].local_allowed = false;
     leases[1].serves_restricted = true;
@@ -274,6 +272,22 @@ static void test_a_target_must_be_valid_and_allowed_to_be_local(void **state)
         s->lease = leases[i];
         assert_refused(verify(s), ERR_TARGET_REFUSED, "not for SSH on this host");
     }
+}
+
+static void test_the_target_must_be_where_the_connection_arrives(void **state)
+{
+    (void)state;
+    static const char *const others[] = {"localhost:2222", "127.0.0.2:22", "[::1]:22",
+                                         "other.example", SSH_SCENE_HOST_NAME ":2222"};
+    s->lease.local_allowed = true;
+    for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+        s->lease.target = blob_str(others[i]);
+        assert_refused(verify(s), ERR_TARGET_REFUSED, "not for SSH on this host");
+    }
+    s->lease.target = blob_str(SSH_SCENE_HOST_NAME);
+    assert_admitted(verify(s));
+    s->lease.local_allowed = false;
+    assert_refused(verify(s), ERR_TARGET_REFUSED, "not for SSH on this host");
 }
 
 /* --- what the daemon says --- */
@@ -594,6 +608,7 @@ int main(void)
         IN_SCENE(test_an_account_is_refused_outside_its_schedule),
         IN_SCENE(test_a_lease_of_which_this_node_is_only_the_entry_node_is_refused),
         IN_SCENE(test_a_lease_for_another_protocol_is_refused),
+        IN_SCENE(test_the_target_must_be_where_the_connection_arrives),
         IN_SCENE(test_a_target_must_be_valid_and_allowed_to_be_local),
         IN_SCENE(test_the_daemon_cannot_omit_or_lower_mandatory_recording),
         IN_SCENE(test_each_account_has_the_recording_of_its_own_grant),

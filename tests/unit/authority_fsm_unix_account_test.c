@@ -13,8 +13,9 @@
 #define ME "'login':'+me'"
 
 static char listing[512];
+static char first_uses[256];        /* as "[TARGET GROUPS][TARGET GROUPS]" */
 static struct config_account first; /* its strings are not valid */
-static uint32_t listed_count;
+static uint32_t listed_count, count_with_uses;
 static size_t listed_bytes;
 
 static void assert_nodes_were_told(struct fsm_world *w)
@@ -23,6 +24,23 @@ static void assert_nodes_were_told(struct fsm_world *w)
     merkle_root(fsm_tree(w->fsm), sent);
     fsm_witness_rebuilt(w->fsm, rebuilt);
     assert_memory_equal(sent, rebuilt, sizeof sent);
+}
+
+static void describe_uses(struct mp_list uses)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, uses.raw);
+    first_uses[0] = '\0';
+    for (uint32_t i = 0; i < uses.count; i++) {
+        struct config_account_use u;
+        char target[RESOURCE_REF_MAX_BYTES + 1], groups[SSH_LOGINS_MAX_BYTES + 1];
+        const size_t at = strlen(first_uses);
+        assert_int_equal(
+            msg_decode(&config_account_use_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &u), 0);
+        text_copy(target, sizeof target, u.target);
+        text_copy(groups, sizeof groups, u.groups);
+        (void)snprintf(first_uses + at, sizeof first_uses - at, "[%.40s %.40s]", target, groups);
+    }
 }
 
 /* The start of a node's list, as "ana_rap:70000:adm bob_rap:70001:". */
@@ -36,6 +54,7 @@ static const char *read_list(struct fsm_world *w, uint32_t node)
     assert_int_equal(cut_node(fsm_db(w->fsm), fsm_level(w->fsm), &fake.id, &c), 0);
     mp_reader_init(&r, c.body.accounts.raw);
     listing[0] = '\0';
+    count_with_uses = 0;
     listed_count = c.body.accounts.count;
     listed_bytes = c.body.accounts.raw.len;
     for (uint32_t i = 0; i < listed_count; i++) {
@@ -45,6 +64,10 @@ static const char *read_list(struct fsm_world *w, uint32_t node)
                          0);
         assert_true(personal_name_is_valid(a.name));
         first = i == 0 ? a : first;
+        count_with_uses += a.uses.count > 0;
+        if (i == 0) {
+            describe_uses(a.uses);
+        }
         (void)snprintf(listing + at, sizeof listing - at, "%s%.*s:%u:%.*s%s%.*s", i == 0 ? "" : " ",
                        (int)a.name.len, (const char *)a.name.data, (unsigned)a.uid,
                        (int)a.groups.len, (const char *)a.groups.data,
@@ -456,6 +479,38 @@ static void test_a_group_ends_at_the_idle_limit_of_its_own_resource(void **state
     assert_list(s, HOST, expected);
 }
 
+static int setup_without_targets(void **state)
+{
+    return setup_at(state, LEVEL_ACCOUNT_TARGETS - 1);
+}
+
+static void test_the_host_gets_the_groups_of_each_target_after_the_upgrade(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "own", "'login':'+me,+video'");
+    open_session(s);
+    run(s, "resource.create", "",
+        "{'name':'box','protocol':'ssh','node':'host','target_ref':'localhost:2222','local_allowed'"
+        ":true}");
+    run(s, "grant.create", "", "{'user':'ana','resource':'box','login':'+me,+adm'}");
+    fsm_must(s->w, fsm_request_lease(s->w, &s->ana, "box"));
+    fsm_world_run(s->w, 2 * DAY_MS); /* No lease remains, which would also notify the node. */
+    (void)list_of(s, HOST);
+    assert_string_equal(first_uses, "");
+    char *merged = xstrdup(listing);
+
+    fsm_world_raise_to(s->w, LEVEL_ACCOUNT_TARGETS);
+    assert_list(s, HOST, merged); /* for a helper that does not know the uses */
+    free(merged);
+    assert_string_equal(first_uses, "[ video][localhost:2222 adm]");
+    run(s, "resource.set", "box", "{'target_ref':'127.0.0.2:22'}");
+    (void)list_of(s, HOST);
+    assert_string_equal(first_uses, "[ video][127.0.0.2:22 adm]");
+    run(s, "grant.delete", "own", "");
+    (void)list_of(s, HOST);
+    assert_string_equal(first_uses, "[127.0.0.2:22 adm]");
+}
+
 /* --- many accounts --- */
 
 /* Adds members of the team dev who have used "db". Those with higher UIDs did so earlier. */
@@ -503,7 +558,9 @@ static void test_a_full_list_keeps_the_most_recent_accounts(void **state)
                      0);
     (void)read_list(s->w, HOST);
     assert_int_equal(first.uid, 70000);
-    assert_in_range(listed_bytes, 56 << 10, 57 << 10);
+    assert_in_range(listed_bytes, 56 << 10, 62 << 10);
+    assert_in_range(count_with_uses, 1, listed_count - 1);
+    assert_string_equal(first_uses, "[ ]");
 }
 
 static void test_a_change_for_many_accounts_continues_in_the_backlog(void **state)
@@ -609,6 +666,9 @@ int main(void)
         T(test_an_approved_lease_lists_the_account_until_it_ends),
         T(test_groups_add_up_over_the_grants_and_resources_of_a_node),
         T(test_a_group_ends_at_the_idle_limit_of_its_own_resource),
+        cmocka_unit_test_setup_teardown(
+            test_the_host_gets_the_groups_of_each_target_after_the_upgrade, setup_without_targets,
+            teardown),
         T(test_a_full_list_keeps_the_most_recent_accounts),
         T(test_a_change_for_many_accounts_continues_in_the_backlog),
         T(test_a_policy_can_lock_more_accounts_than_one_entry_reviews),

@@ -24,7 +24,6 @@ enum cli_exit {
 };
 
 #define CLI_DATA_DIR "/var/lib/rap"
-#define SSHD_CONFIG "/etc/ssh/sshd_config"
 
 struct join_token;
 struct method;

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/net/place.h"
+#include "base/text.h"
 #include "vpn/nat64.h"
 #include "wire/messages/recording_msg.h"
 
@@ -18,6 +19,7 @@ struct dial {
     struct stream *stream; /* NULL: nobody waits any more */
     struct access *a;
     struct target target;
+    char target_text[RESOURCE_REF_MAX_BYTES + 1]; /* as in the lease */
     struct addr own[OWN_ADDRESSES_MAX];
     size_t own_count;
     struct target_lookup_user lookup;
@@ -306,7 +308,8 @@ static void look_up_target(struct dial *d)
     struct stream *st = d->stream;
     if (d->ssh && !st->is_target_check && ssh_login_may_be_personal(st)) {
         account_link_update(d->a); /* Root may have opted in since the last tick. */
-        const enum ssh_obstacle obstacle = personal_account_obstacle(st->session);
+        const enum ssh_obstacle obstacle = personal_account_obstacle(st->session,
+                                                                     blob_str(d->target_text));
         st->ssh_obstacle = st->ssh_login[0] == '\0' ? SSH_OBSTACLE_NONE : obstacle;
         d->awaits_helper = obstacle == SSH_OBSTACLE_HELPER_DOWN && d->a->helper != NULL &&
                            clock_mono_ms() - d->began_ms < ACCOUNT_CREATION_MS;
@@ -345,6 +348,7 @@ void egress_dial(struct stream *st, const struct config_lease *l)
     access_hold(a);
     d->lookup.cb = on_looked_up;
     d->own_count = place_own_addresses(d->own);
+    text_copy(d->target_text, sizeof d->target_text, l->target);
     int rc = target_parse(l, &d->target, &d->em);
     if (rc == 0 && lease_family(l) == FAMILY_OTHER && !st->is_target_check) {
         rc = ssh_recording_prepare(st, l, &d->target, &d->em);

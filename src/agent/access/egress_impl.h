@@ -293,7 +293,7 @@ void egress_abandon_tentative(struct stream *st);
 /* ssh_account.c: reads the limits, connects to the helper, and sends the configuration unless the helper has it or is busy. */
 void account_link_update(struct access *a);
 /* What keeps the session's personal account closed. With a->helper, a later status may end SSH_OBSTACLE_HELPER_DOWN. */
-enum ssh_obstacle personal_account_obstacle(const struct session *s);
+enum ssh_obstacle personal_account_obstacle(const struct session *s, struct blob target);
 
 /* egress_keep.c */
 void egress_leave(struct access *a);

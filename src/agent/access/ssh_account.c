@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/thread.h"
 #include "base/wake.h"
+#include "wire/own_sshd.h"
 
 #include <errno.h>
 #include <pwd.h>
@@ -243,12 +244,15 @@ static struct host_account find_reported_account(const struct account_status *st
     return (struct host_account){.uid = 0};
 }
 
-enum ssh_obstacle personal_account_obstacle(const struct session *s)
+enum ssh_obstacle personal_account_obstacle(const struct session *s, struct blob target)
 {
     const struct access *a = s->a;
     const struct account_link *l = &a->accounts;
     if (!l->limits.accounts) {
         return SSH_OBSTACLE_ACCOUNTS_OFF;
+    }
+    if (l->status.sshd.len > 0 && !own_sshd_is_target(l->status.sshd, target)) {
+        return SSH_OBSTACLE_OTHER_SERVER;
     }
     if (!uid_range_has(l->limits.uids, s->unix_uid)) {
         return s->unix_uid == 0 ? SSH_OBSTACLE_UID_UNASSIGNED : SSH_OBSTACLE_UID_OUTSIDE_LIMITS;

@@ -281,7 +281,8 @@ static void report_denial(const struct ssh_attempt *t)
 {
     struct session *s = t->session;
     const bool has_cause = t->obstacle != SSH_OBSTACLE_NONE &&
-                           t->obstacle != SSH_OBSTACLE_SHELL_DISABLED;
+                           t->obstacle != SSH_OBSTACLE_SHELL_DISABLED &&
+                           t->obstacle != SSH_OBSTACLE_OTHER_SERVER;
     const char *reason = has_cause                      ? ssh_obstacle_name(t->obstacle)
                          : t->kind == SSH_LOGIN_GRANTED ? "sshd_refused"
                                                         : "";

@@ -2,10 +2,10 @@
 
 #include "agent/access/lease.h"
 #include "agent/access/lease_grants.h"
-#include "agent/access/target.h"
 #include "agent/update/ssh_anchor.h"
 #include "base/text.h"
 #include "wire/messages/recording_msg.h"
+#include "wire/own_sshd.h"
 
 #include <arpa/inet.h>
 #include <pwd.h>
@@ -86,20 +86,41 @@ static int apply_lease_recording(const struct sshd_question *q, const struct con
     return 0;
 }
 
+/* A node can also serve the sshd of another host or of a container. A lease for that must open no account here. A host name counts
+ * only for a shared account, because rap-accounts resolves none. */
+static bool is_lease_for_listener(const struct sshd_question *q, struct config_lease lease,
+                                  const struct sshd_listener *at)
+{
+    char address[INET_ADDRSTRLEN], host[RESOURCE_REF_MAX_BYTES + 1];
+    char listener[sizeof address + sizeof ":65535"], resolved[sizeof listener];
+    (void)inet_ntop(AF_INET, &at->address, address, sizeof address); /* It always fits. */
+    (void)snprintf(listener, sizeof listener, "%s:%u", address, at->port);
+    if (own_sshd_serves_lease(blob_str(listener), &lease)) {
+        return true;
+    }
+    protocol_target_host(lease.target, host);
+    (void)snprintf(resolved, sizeof resolved, "%s:%u", address,
+                   protocol_service_port(lease.protocol, lease.target));
+    const bool has_host = lease.target.len > 0;
+    lease.target = blob_str(resolved);
+    return has_host && !q->is_reserved && own_sshd_serves_lease(blob_str(listener), &lease) &&
+           q->resolves_to(host, at->address);
+}
+
 static int verify_listed_connection(const struct sshd_question *q, const struct config *c,
-                                    struct blob connection, struct sshd_login *ret,
-                                    struct errmsg *em)
+                                    struct blob connection, const struct sshd_listener *listener,
+                                    struct sshd_login *ret, struct errmsg *em)
 {
     struct config_lease l = {.serves = false};
     char accounts[SSH_LOGINS_MAX_BYTES + 1];
-    struct target target;
     const int rc = find_signed_lease(q, c, connection, &l, em);
     if (rc != 0) {
         return rc;
     }
-    if (!config_lease_is_served(&l) || !blob_equal(l.protocol, blob_str("ssh")) ||
-        target_parse(&l, &target, NULL) != 0 || !target.allowed) {
-        return errmsg_set(em, -ERR_TARGET_REFUSED, "the lease is not for SSH on this host");
+    if (!is_lease_for_listener(q, l, listener)) {
+        return errmsg_set(em, -ERR_TARGET_REFUSED,
+                          "the lease is not for SSH on this host, or the connection does not go to "
+                          "the lease's target");
     }
     const uint64_t uid = q->is_reserved ? l.unix_uid : 0;
     const struct blob name = lease_name_for(c, uid, q->account, q->is_reserved);
@@ -115,8 +136,6 @@ static int verify_listed_connection(const struct sshd_question *q, const struct 
                           "RAP has not created this account for the lease's user");
     }
     set_login_user(ret, l.login);
-    text_copy(ret->target_host, sizeof ret->target_host, blob_str(target.host));
-    ret->target_port = (uint16_t)strtoul(target.port, NULL, 10);
     return apply_lease_recording(q, c, &l, name, ret, em);
 }
 
@@ -124,10 +143,12 @@ static int admit_listed_connection(const struct sshd_question *q, const struct c
                                    struct blob connection, struct errmsg *em)
 {
     struct sshd_login login;
+    struct sshd_listener listener;
     int rc;
     if ((rc = read_listed_connection(connection, &login, em)) != 0 ||
+        (rc = q->find_listener(q->data, &login, &listener, em)) != 0 ||
         (!q->believes_daemon &&
-         (rc = verify_listed_connection(q, c, connection, &login, em)) != 0)) {
+         (rc = verify_listed_connection(q, c, connection, &listener, &login, em)) != 0)) {
         return rc;
     }
     return q->admit(q->data, &login, em);

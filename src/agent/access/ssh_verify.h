@@ -5,8 +5,8 @@
 #include "wire/messages/sshd_question.h"
 
 /* Calls q->admit for each connection in the answer to ACCESS_SSH_KEYS for which the answer proves three things: a quorum has signed
- * this node's configuration, a current lease in it lists the account, and that lease's device has signed the key. Returns the number
- * of admitted connections, or the last error if all were refused. Pure. */
+ * this node's configuration, a current lease in it for this sshd lists the account, and that lease's device has signed the key.
+ * Returns the number of admitted connections, or the last error if all were refused. Pure. */
 int ssh_verify_answer(const struct sshd_question *q, const struct access_answer *answer,
                       struct errmsg *em);
 

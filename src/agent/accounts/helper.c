@@ -11,6 +11,9 @@
 #include "base/net/frame_pipe.h"
 #include "base/notify.h"
 #include "base/text.h"
+#include "wire/messages/ssh_login.h"
+#include "wire/messages/ssh_server_mark.h"
+#include "wire/own_sshd.h"
 
 #include <sys/param.h>
 #include <sys/stat.h>
@@ -29,6 +32,8 @@ static struct {
     struct buf unstored;   /* the proof of `config`, until it is on disk */
     struct config *config; /* NULL: there is no valid one */
     struct errmsg rejection;
+    struct buf other_targets; /* of the last pass: account_rights_other_targets */
+    bool has_unstored_listeners;
     struct reconciliation pass;
     uv_pipe_t listener;
     struct frame_pipe *clients[2 * CLIENTS_PER_USER]; /* root's, then the daemon's */
@@ -36,6 +41,7 @@ static struct {
     uint64_t due_ms; /* of the next pass, by the monotonic clock */
 } helper = {.limits.max = ACCOUNT_LIMITS_MAX,
             .status.max = ACCOUNT_STATUS_MAX,
+            .other_targets.max = CONFIG_MAX_BYTES,
             .unstored.max = SSH_PROOF_MAX + SSH_ANCHOR_MAX};
 
 /* The stored proof's claim is the anchor as of its configuration, because the host's anchor may have moved past it since. */
@@ -176,7 +182,8 @@ static void send_status(const struct config_body *body)
     struct account_status status = {.limits = buf_blob(&helper.limits),
                                     .epoch = body->epoch,
                                     .config_version = body->config_version,
-                                    .error = blob_str(error)};
+                                    .error = blob_str(error),
+                                    .sshd = blob_str(helper.pass.sshd.current)};
     for (size_t i = 0; i < body->accounts.count; i++) {
         msg_list_add(&host_account_desc, &helper.pass.accounts[i], &list, &status.accounts.count);
     }
@@ -227,6 +234,78 @@ static int read_limits(struct account_limits *limits, struct errmsg *em)
     return rc;
 }
 
+static void find_sshd_config(char ret[PATH_MAX])
+{
+    text_copy(ret, PATH_MAX, blob_str(helper.anchor_path));
+    if (!text_cut_suffix(ret, SSH_ANCHOR_SUFFIX) &&
+        sshd_marked_config(FILE_SERVICE_DIR, ret, NULL) != 0) {
+        text_copy(ret, PATH_MAX, blob_str(SSHD_CONFIG));
+    }
+}
+
+static_assert(SSHD_LISTENERS_SIZE == SSHD_LISTENERS_MAX_BYTES + 1, "the status has the list");
+
+static int query_listeners(char ret[SSHD_LISTENERS_SIZE], struct errmsg *em)
+{
+    char config[PATH_MAX];
+    find_sshd_config(config);
+    notify_send("WATCHDOG=1");
+    return sshd_listeners_query(config, ret, em);
+}
+
+static void adopt_listeners(struct sshd_listeners *sshd, const char *current)
+{
+    struct errmsg em = ERRMSG_INIT;
+    (void)sshd_listeners_replace(sshd, current, clock_wall_ms()); /* The log has the new list. */
+    log_info(LOG_AGENT, "listeners of sshd found", "addresses=%s", current);
+    helper.has_unstored_listeners = sshd_listeners_write(sshd, &em) != 0;
+    if (helper.has_unstored_listeners) {
+        log_warn(LOG_AGENT, "listeners of sshd not stored", "cause=\"%s\"", em.text);
+    }
+}
+
+/* Root may have moved sshd and its resource without `rap ssh-server on`, which must not lock the accounts. So sshd is asked when a new
+ * target appears. Its answer replaces the record only if it includes such a target, because root may not have applied it yet. */
+static void follow_moved_sshd(const struct config_body *body, struct sshd_listeners *sshd)
+{
+    char current[SSHD_LISTENERS_SIZE];
+    AUTO_BUF(targets, CONFIG_MAX_BYTES);
+    account_rights_other_targets(body, blob_str(sshd->current), &targets);
+    const bool is_known = accounts_include(buf_cstr(&helper.other_targets), buf_cstr(&targets));
+    buf_clear(&helper.other_targets);
+    buf_add(&helper.other_targets, targets.data, targets.len);
+    if (is_known || query_listeners(current, NULL) != 0) {
+        return;
+    }
+    for (struct blob rest = buf_blob(&targets), target; account_list_next(&rest, &target);) {
+        if (own_sshd_is_target(blob_str(current), target)) {
+            adopt_listeners(sshd, current);
+            return;
+        }
+    }
+}
+
+/* A host that an earlier release has set up has no record, so the helper makes the first one. While the record cannot be read or
+ * written, the listeners in memory stay in force. */
+static void update_listeners(const struct config_body *body, struct sshd_listeners *sshd,
+                             struct errmsg *em)
+{
+    char current[SSHD_LISTENERS_SIZE];
+    struct errmsg cause = ERRMSG_INIT;
+    if (helper.has_unstored_listeners) {
+        helper.has_unstored_listeners = sshd_listeners_write(sshd, NULL) != 0;
+    } else {
+        (void)sshd_listeners_read(sshd, NULL); /* A failure changes nothing. */
+    }
+    if (sshd->current[0] != '\0') {
+        follow_moved_sshd(body, sshd);
+    } else if (query_listeners(current, &cause) == 0) {
+        adopt_listeners(sshd, current);
+    } else {
+        (void)errmsg_set(em, -ERR_IO, "cannot find where sshd listens: %s", cause.text);
+    }
+}
+
 static int run_pass(struct errmsg *em)
 {
     static const struct config_body none;
@@ -241,11 +320,14 @@ static int run_pass(struct errmsg *em)
     const struct config_body *body = helper.config != NULL && r->limits.accounts
                                          ? &helper.config->body
                                          : &none;
-    struct errmsg storing = ERRMSG_INIT;
-    store_proof(&storing);
+    struct errmsg problem = ERRMSG_INIT;
+    store_proof(&problem);
+    if (r->limits.accounts) {
+        update_listeners(body, &r->sshd, &problem);
+    }
     accounts_reconcile(body, r);
     if (r->error[0] == '\0' && r->limits.accounts) {
-        text_copy(r->error, sizeof r->error, blob_str(storing.text));
+        text_copy(r->error, sizeof r->error, blob_str(problem.text));
     }
     const uint64_t pause_ms = r->unfinished || r->error[0] != '\0' ? RETRY_MS : RECHECK_MS;
     helper.due_ms = r->unfinished && r->changed ? 0 : clock_mono_ms() + pause_ms;

@@ -47,28 +47,28 @@ static void note_failure(struct reconciliation *r, const char *name, const struc
     note_refusal(r, blob_str(name), ACCOUNT_REFUSAL_FAILED, em);
 }
 
-/* Returns whether the time is still ahead, and then schedules a pass for it. */
-static bool lasts(struct reconciliation *r, int64_t ends_at_ms)
+static void schedule_pass(struct reconciliation *r, int64_t at_ms)
 {
-    const bool ahead = ends_at_ms > r->now_ms;
-    if (ahead && ends_at_ms < r->deadline_ms) {
-        r->deadline_ms = ends_at_ms;
+    if (at_ms > r->now_ms && at_ms < r->deadline_ms) {
+        r->deadline_ms = at_ms;
     }
-    return ahead;
 }
 
 /* Lists the groups that the account is to have now, and returns the first reason why it lacks another. */
-static enum account_refusal choose_groups(struct reconciliation *r,
-                                          const struct config_account *wanted, char *groups)
+static enum account_refusal choose_groups(const struct reconciliation *r,
+                                          const struct account_rights *rights, const char *held,
+                                          char *groups)
 {
-    char memory[SSH_LOGINS_MAX_BYTES + 1];
-    text_copy(memory, sizeof memory, wanted->group_ends);
-    for (const char *end = strchr(memory, '='); end != NULL; end = strchr(end + 1, '=')) {
-        (void)lasts(r, strtoll(end + 1, NULL, 10));
+    char granted[SSH_LOGINS_MAX_BYTES + 1];
+    memcpy(granted, rights->groups, sizeof granted);
+    struct blob rest = blob_str(rights->groups_to_keep);
+    for (struct blob group; account_list_next(&rest, &group);) {
+        if (account_list_has(blob_str(held), group)) {
+            (void)account_list_add(granted, SSH_LOGINS_MAX_BYTES, group);
+        }
     }
     enum account_refusal refusal = ACCOUNT_REFUSAL_NONE;
-    struct blob rest = lease_remaining_logins(wanted->groups, wanted->group_ends, r->now_ms,
-                                              memory);
+    rest = blob_str(granted);
     for (struct blob group; account_list_next(&rest, &group);) {
         if (account_list_has(blob_str(r->host.groups), group)) {
             (void)account_list_add(groups, SSH_LOGINS_MAX_BYTES, group);
@@ -82,13 +82,14 @@ static enum account_refusal choose_groups(struct reconciliation *r,
 
 /* Changes nothing. An account that loses a group is not kept: it is locked and opened again, so that no process keeps the group
  * even if the helper is killed in between. */
-static void plan_account(struct reconciliation *r, struct account_plan *p,
-                         struct host_account *status)
+static void plan_account(struct reconciliation *r, const struct account_rights *rights,
+                         struct account_plan *p, struct host_account *status)
 {
     struct errmsg em = ERRMSG_INIT;
     struct unix_account *a = unix_accounts_find(&r->host, p->config.name);
     *status = (struct host_account){.uid = p->config.uid};
-    if (!lasts(r, p->config.ends_at_ms)) {
+    const bool is_open = a != NULL && a->open;
+    if (!(is_open ? rights->may_stay_open : rights->may_open)) {
         return;
     }
     if (!personal_name_is_valid(p->config.name)) {
@@ -101,8 +102,8 @@ static void plan_account(struct reconciliation *r, struct account_plan *p,
                (a->uid != p->config.uid || !personal_gecos_is_of(a->gecos, &p->config.user_id))) {
         status->refusal = ACCOUNT_REFUSAL_NAME_TAKEN;
     } else {
-        status->refusal = choose_groups(r, &p->config, p->groups);
-        p->wanted = r->may_unlock || (a != NULL && a->open);
+        status->refusal = choose_groups(r, rights, is_open ? a->groups : "", p->groups);
+        p->wanted = r->may_unlock || is_open;
         p->found = a;
     }
     if (p->found != NULL) {
@@ -117,7 +118,7 @@ static void plan_account(struct reconciliation *r, struct account_plan *p,
 static void apply_sudo(const struct config_body *body, struct reconciliation *r)
 {
     struct errmsg em = ERRMSG_INIT;
-    (void)lasts(r, sudo_decide(body, r->now_ms, r->accounts));
+    schedule_pass(r, sudo_decide(body, blob_str(r->sshd.current), r->now_ms, r->accounts));
     const bool allowed = r->limits.accounts && r->limits.sudo;
     if (sudo_apply(allowed, r->accounts, body->accounts.count, &em) != 0) {
         note_failure(r, PERSONAL_SUDO, &em);
@@ -249,6 +250,7 @@ void accounts_reconcile(const struct config_body *body, struct reconciliation *r
     struct config_iter it;
     buf_fini(&r->earlier_problems);
     *r = (struct reconciliation){.limits = r->limits,
+                                 .sshd = r->sshd,
                                  .may_unlock = r->may_unlock,
                                  .host = r->host,
                                  .first_to_lock = r->first_to_lock,
@@ -258,10 +260,11 @@ void accounts_reconcile(const struct config_body *body, struct reconciliation *r
                                  .earlier_problems = r->problems,
                                  .problems.max = CONFIG_MAX_BYTES};
     const bool has_read = read_host(r, body->accounts.count);
+    schedule_pass(r, account_rights_decide(body, &r->sshd, r->now_ms, r->rights));
     config_iter_init(&it, body->accounts);
     for (size_t i = 0; i < body->accounts.count; i++) {
         CHECK(config_next(&it, &config_account_desc, &r->plans[i].config) == 1);
-        plan_account(r, &r->plans[i], &r->accounts[i]);
+        plan_account(r, &r->rights[i], &r->plans[i], &r->accounts[i]);
         if (!has_read && r->plans[i].wanted && !r->accounts[i].open) {
             r->accounts[i].refusal = ACCOUNT_REFUSAL_FAILED; /* Otherwise a login waits in vain. */
         }

@@ -2,6 +2,7 @@
 #ifndef RAP_AGENT_ACCOUNTS_RECONCILE_H
 #define RAP_AGENT_ACCOUNTS_RECONCILE_H
 
+#include "agent/accounts/rights.h"
 #include "agent/accounts/unix_account.h"
 #include "agent/config.h"
 
@@ -13,9 +14,11 @@ struct account_plan {
 };
 
 struct reconciliation {
-    struct account_limits limits; /* The caller sets only this and the next. */
+    struct account_limits limits; /* The caller sets only this and the next two. */
+    struct sshd_listeners sshd;
     bool may_unlock; /* false for a stored configuration, which may predate a revocation */
     struct host_account accounts[CONFIG_ACCOUNTS_MAX]; /* one for each config_account */
+    struct account_rights rights[CONFIG_ACCOUNTS_MAX];
     struct account_plan plans[CONFIG_ACCOUNTS_MAX];
     struct unix_accounts host;
     int64_t now_ms;      /* the start of the pass, by the wall clock */

@@ -4,6 +4,7 @@
 #include "agent/accounts/processes.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "wire/own_sshd.h"
 
 #include <errno.h>
 #include <pwd.h>
@@ -60,14 +61,14 @@ static int64_t lease_sudo_end(const struct config_lease *lease, int64_t now_ms, 
     return MIN(end_ms, lease->expires_at_ms);
 }
 
-int64_t sudo_decide(const struct config_body *body, int64_t now_ms, struct host_account *accounts)
+int64_t sudo_decide(const struct config_body *body, struct blob listeners, int64_t now_ms,
+                    struct host_account *accounts)
 {
     int64_t next_ms = INT64_MAX;
     struct config_iter leases, listed;
     config_iter_init(&leases, body->leases);
     for (struct config_lease l; config_next(&leases, &config_lease_desc, &l) == 1;) {
-        const bool applies = l.unix_uid != 0 && config_lease_is_served(&l) &&
-                             blob_equal(l.protocol, blob_str("ssh"));
+        const bool applies = l.unix_uid != 0 && own_sshd_serves_lease(listeners, &l);
         const int64_t end_ms = applies ? lease_sudo_end(&l, now_ms, &next_ms) : 0;
         struct config_account a;
         config_iter_init(&listed, body->accounts);

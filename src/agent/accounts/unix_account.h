@@ -3,9 +3,8 @@
 #define RAP_AGENT_ACCOUNTS_UNIX_ACCOUNT_H
 
 #include "base/err.h"
+#include "package/sshd_listeners.h"
 #include "wire/messages/account_msg.h"
-
-#define HELPER_STATE_DIR "/var/lib/rap.accounts" /* not a name that an instance can have */
 
 struct unix_account {
     char name[PERSONAL_NAME_MAX_BYTES + 1], gecos[64], home[256], groups[SSH_LOGINS_MAX_BYTES + 1];

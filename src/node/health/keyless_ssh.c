@@ -36,6 +36,10 @@ static void report_personal_accounts(struct node *n, struct heartbeat *hb)
                       l->groups.len == 0 ? "" : (const char *)l->groups.data);
         node_add_fact(n, hb, "personal_uids", "%.*s", (int)l->uids.len, (const char *)l->uids.data);
     }
+    if (l->accounts && link->status.sshd.len > 0) {
+        node_add_fact(n, hb, "personal_sshd", "%.*s", (int)link->status.sshd.len,
+                      (const char *)link->status.sshd.data);
+    }
 }
 
 static void report_keyless_ssh(struct node *n, struct heartbeat *hb, struct buf *links,

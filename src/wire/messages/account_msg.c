@@ -1,5 +1,6 @@
 #include "wire/messages/account_msg.h"
 
+MSG_DEFINE(config_account_use, CONFIG_ACCOUNT_USE_FIELDS)
 MSG_DEFINE(config_account, CONFIG_ACCOUNT_FIELDS)
 MSG_DEFINE(account_limits, ACCOUNT_LIMITS_FIELDS)
 MSG_DEFINE(host_account, HOST_ACCOUNT_FIELDS)

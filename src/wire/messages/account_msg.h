@@ -11,15 +11,28 @@
 #include "wire/personal_account.h"
 
 #define CONFIG_ACCOUNTS_MAX 1024
+#define ACCOUNT_USES_MAX 1024
+#define SSHD_LISTENERS_MAX_BYTES 511 /* wire/own_sshd.h */
 
-/* An account that the host keeps unlocked. It opens no login, because that needs a lease with the same unix_uid. */
+/* What the grants for one resource give to an account. The other fields are as in config_account. */
+#define CONFIG_ACCOUNT_USE_FIELDS(X, T)             \
+    X(T, 1, STR, target, RESOURCE_REF_MAX_BYTES, 0) \
+    X(T, 2, I64, ends_at_ms, 0, MSG_REQUIRED)       \
+    X(T, 3, STR, groups, SSH_LOGINS_MAX_BYTES, 0)   \
+    X(T, 4, STR, group_ends, SSH_LOGINS_MAX_BYTES, 0)
+MSG_DECLARE(config_account_use, CONFIG_ACCOUNT_USE_FIELDS)
+
+/* An account that the host may keep unlocked. It opens no login, because that needs a lease with the same unix_uid.
+ * Fields 4 to 6 add up all resources of the node, also those that lead to another SSH server. `uses` lists them one by one. It is
+ * absent before LEVEL_ACCOUNT_TARGETS, and if it does not fit into the configuration. */
 #define CONFIG_ACCOUNT_FIELDS(X, T)                                                    \
     X(T, 1, ID, user_id, 0, MSG_REQUIRED)                                              \
     X(T, 2, STR, name, PERSONAL_NAME_MAX_BYTES, MSG_REQUIRED)                          \
     X(T, 3, U64, uid, 0, MSG_REQUIRED)              /* also the GID of its own group */ \
     X(T, 4, I64, ends_at_ms, 0, MSG_REQUIRED)                                          \
     X(T, 5, STR, groups, SSH_LOGINS_MAX_BYTES, 0)   /* until ends_at_ms: "adm,docker" */ \
-    X(T, 6, STR, group_ends, SSH_LOGINS_MAX_BYTES, 0) /* those that end earlier: "audit=1780003600000" */
+    X(T, 6, STR, group_ends, SSH_LOGINS_MAX_BYTES, 0) /* those that end earlier: "audit=1780003600000" */ \
+    X(T, 7, LIST, uses, ACCOUNT_USES_MAX, 0)        /* of bin: config_account_use */
 MSG_DECLARE(config_account, CONFIG_ACCOUNT_FIELDS)
 
 /* What the host's root allows. */
@@ -68,7 +81,8 @@ MSG_DECLARE(host_account, HOST_ACCOUNT_FIELDS)
     X(T, 2, U64, epoch, 0, 0)          /* of the configuration that it has applied */  \
     X(T, 3, U64, config_version, 0, 0)                                                 \
     X(T, 4, LIST, accounts, CONFIG_ACCOUNTS_MAX, 0) /* of bin: host_account, for each config_account */ \
-    X(T, 5, STR, error, 256, 0)        /* why it has rejected the last proof, or could not lock an account */
+    X(T, 5, STR, error, 256, 0)        /* why it has rejected the last proof, or could not lock an account */ \
+    X(T, 6, STR, sshd, SSHD_LISTENERS_MAX_BYTES, 0) /* the listeners of the host's own sshd; absent: unknown */
 MSG_DECLARE(account_status, ACCOUNT_STATUS_FIELDS)
 
 #endif

@@ -4,16 +4,19 @@
 
 #include "wire/messages/access_msg.h"
 
-/* A connection on which the key may log in. Everything but the target is safe to print in a line of authorized_keys. */
+/* A connection on which the key may log in. Everything is safe to print in a line of authorized_keys. */
 struct sshd_login {
     uint32_t from; /* an IPv4 address in network byte order */
     uint16_t port;
     char user[NAME_MAX_BYTES + 9];
     enum access_record record;
     struct uuid session; /* for the recorder; nil: the daemon expects none */
-    /* The lease's target, to which the connection must go. The port is 0 on a host without an anchor. */
-    char target_host[RESOURCE_REF_MAX_BYTES + 1];
-    uint16_t target_port;
+};
+
+/* The address at which a connection arrives. */
+struct sshd_listener {
+    uint32_t address; /* IPv4, in network byte order */
+    uint16_t port;
 };
 
 struct sshd_question {
@@ -24,6 +27,10 @@ struct sshd_question {
     struct blob limits; /* from that file */
     const struct passwd *entry; /* of a reserved account; NULL: it has none */
     int64_t now_ms;
+    /* Asks the kernel where the connection goes. sshd accepts the key only on that connection, so it listens there. */
+    int (*find_listener)(const void *data, const struct sshd_login *login,
+                         struct sshd_listener *ret, struct errmsg *em);
+    bool (*resolves_to)(const char *host, uint32_t address);
     int (*admit)(const void *data, const struct sshd_login *login, struct errmsg *em);
     const void *data;
 };

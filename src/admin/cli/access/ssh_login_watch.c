@@ -46,6 +46,13 @@ static void explain_obstacle(const struct ssh_login_watch *w)
                                                                : "nologin or false",
                      w->account);
             break;
+        case SSH_OBSTACLE_OTHER_SERVER:
+            cli_note(w->c,
+                     "+me, +sudo and groups do not work on %s, because its target is not its "
+                     "host's own sshd: log in with your own key or password. If sshd has moved, "
+                     "ask an administrator to run `sudo rap ssh-server on` on that host",
+                     w->resource);
+            break;
         case SSH_OBSTACLE_ACCOUNTS_OFF:
             cli_note(w->c,
                      "personal accounts are off on %s: ask an administrator to run `sudo rap "

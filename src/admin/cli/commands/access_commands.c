@@ -6,6 +6,7 @@
 #include "admin/cli/access/cli_ping.h"
 #include "admin/cli/policy/cli_policy.h"
 #include "admin/cli/ssh/cli_scp.h"
+#include "package/sshd_listeners.h"
 
 #define SSHD_CONFIG_OPTION \
     {"config", "F", "Configuration file of sshd (default: " SSHD_CONFIG ")", false, false}

@@ -9,6 +9,7 @@
 #include "package/install_hint.h"
 #include "package/selinux.h"
 #include "package/service.h"
+#include "package/sshd_listeners.h"
 #include "wire/messages/access_msg.h"
 
 #include <errno.h>
@@ -20,7 +21,6 @@
 #include <unistd.h>
 
 #define CONFIG_MAX (1u << 20)
-#define ANCHOR_SUFFIX ".rap-anchor" /* after the path of sshd_config */
 #define NO_ED25519 \
     "PubkeyAcceptedAlgorithms lacks ssh-ed25519, which keyless SSH needs and a FIPS crypto policy forbids"
 #define SELINUX_BLOCKS "SELinux is enforcing, and the node's socket lacks the label that lets sshd use it"
@@ -153,7 +153,7 @@ static int find_server(struct cli *c, bool on, struct server *ret)
     if (ret->is_service) {
         (void)snprintf(ret->anchor, sizeof ret->anchor, SSH_ANCHOR_OF_SERVICE);
     } else {
-        (void)snprintf(ret->anchor, sizeof ret->anchor, "%s" ANCHOR_SUFFIX, ret->config);
+        (void)snprintf(ret->anchor, sizeof ret->anchor, "%s" SSH_ANCHOR_SUFFIX, ret->config);
     }
     return CLI_OK;
 }
@@ -439,7 +439,8 @@ int cli_run_ssh_server_on(struct cli *c)
     rc = write_file(&s, &now, &no_recording, &em);
     rc = rc != 0 ? rc : sshd_set_mark(s.config, s.mark, &em);
     /* The limits come last, so the helper never sees those of a command that fails. */
-    if (rc == 0 && s.accounts.opted_in && (rc = host_accounts_verify(c, s.config, &em)) == 0) {
+    if (rc == 0 && s.accounts.opted_in && (rc = host_accounts_verify(c, s.config, &em)) == 0 &&
+        (rc = host_accounts_record_sshd(c, &s.accounts, s.config, &em)) == 0) {
         rc = host_accounts_save(c, &s.accounts, &em);
     }
     if (rc != 0 && was_on) { /* people may have no other way in */

@@ -3,18 +3,21 @@
 #include "admin/cli/ssh/ssh_server.h"
 
 #include "admin/cli/ssh/account_options.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/os/local.h"
 #include "base/process/subprocess.h"
 #include "base/text.h"
 #include "client/daemon/ask.h"
 #include "package/service.h"
+#include "package/sshd_listeners.h"
 #include "wire/messages/recording_msg.h"
 #include "wire/messages/ssh_login.h"
 
 #include <grp.h>
 #include <libgen.h>
 #include <shadow.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -144,6 +147,32 @@ int host_accounts_verify(struct cli *c, const char *config, struct errmsg *em)
 
 /* --- the helper --- */
 
+int host_accounts_record_sshd(struct cli *c, const struct host_accounts *h, const char *config,
+                              struct errmsg *em)
+{
+    char current[SSHD_LISTENERS_SIZE];
+    struct sshd_listeners record = {.current = ""};
+    if (!h->limits.accounts) {
+        return 0;
+    }
+    int rc = sshd_listeners_query(config, current, em);
+    if (rc != 0) {
+        return rc;
+    }
+    (void)sshd_listeners_read(&record, NULL); /* A missing or damaged record is replaced. */
+    const bool has_moved = sshd_listeners_replace(&record, current, clock_wall_ms());
+    if ((rc = sshd_listeners_write(&record, em)) != 0) {
+        return rc;
+    }
+    if (has_moved) {
+        cli_note(c,
+                 "sshd has moved from %s to %s: within an hour, correct the --target of this "
+                 "host's resources, or their personal accounts are locked",
+                 record.former, current);
+    }
+    return 0;
+}
+
 int host_accounts_save(const struct cli *c, struct host_accounts *h, struct errmsg *em)
 {
     char path[PATH_MAX + 32];
@@ -243,6 +272,20 @@ static void find_refusal(const struct account_status *status, struct cli_check *
     }
 }
 
+/* The helper's record is as old as the last `rap ssh-server on`. */
+static void compare_listeners(const struct cli *c, struct blob recorded, struct cli_check *ret)
+{
+    char config[PATH_MAX], current[SSHD_LISTENERS_SIZE];
+    if (recorded.len > 0 && sshd_marked_config(c->data_dir, config, NULL) == 0 &&
+        sshd_listeners_query(config, current, NULL) == 0 &&
+        !blob_equal(recorded, blob_str(current))) {
+        ret->code = "accounts_helper_error";
+        (void)snprintf(ret->text, sizeof ret->text,
+                       "sshd has moved to %.100s, but personal accounts still belong to %.*s",
+                       current, (int)MIN(recorded.len, 100), (const char *)recorded.data);
+    }
+}
+
 int host_accounts_check(const struct cli *c, struct cli_check *ret)
 {
     char anchor[PATH_MAX];
@@ -274,6 +317,7 @@ int host_accounts_check(const struct cli *c, struct cli_check *ret)
                        (int)status.error.len, (const char *)status.error.data);
     } else {
         find_refusal(&status, ret);
+        compare_listeners(c, status.sshd, ret);
     }
     if (strcmp(ret->code, "ok") != 0) {
         ret->result = CLI_CHECK_WARN;

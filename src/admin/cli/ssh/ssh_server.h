@@ -6,11 +6,11 @@
 #include "admin/cli/ssh/sshd_settings.h"
 #include "package/ssh_anchor_file.h"
 #include "wire/messages/account_msg.h"
+#include "wire/messages/ssh_server_mark.h"
 
 #include <limits.h>
 #include <pwd.h>
 
-#define SSHD_DROP_IN ".d/rap.conf" /* after the path of sshd_config */
 /* Every connection that nodes make to an sshd of their own host comes from there (agent/access/dial.c). */
 #define SSHD_NET "127.64.0.0/10"
 #define SSHD_KEYS_COMMAND " ssh-server keys" /* after the program, in AuthorizedKeysCommand */
@@ -50,9 +50,6 @@ int sshd_anchor_check(const struct cli *c, struct blob status, struct cli_check 
 /* Points the mark (SSH_SERVER_MARK) at a path by which the node can read rap.conf. Call it after each change of that file. */
 int sshd_set_mark(const char *config, const char *mark, struct errmsg *em);
 void sshd_remove_hard_link(const char *config);
-/* Finds the sshd_config that the mark belongs to. That file chooses programs that root runs, and the daemon owns the mark's directory,
- * so only a link that root has made counts. -ERR_NOT_FOUND: keyless SSH was not enabled. -ERR_DENIED: it is another user's link. */
-int sshd_marked_config(const char *data_dir, char ret[PATH_MAX], struct errmsg *em);
 bool sshd_node_reads_mark(const char *config, const char *data_dir);
 bool sshd_includes_drop_ins(const char *config);
 /* The account that runs the key command. Only the packages create one for that purpose. */
@@ -95,6 +92,9 @@ int host_accounts_choose(struct cli *c, struct host_accounts *h);
 void host_accounts_put_match(struct buf *out);
 /* -ERR_CONFLICT: sshd does not apply those Match blocks. */
 int host_accounts_verify(struct cli *c, const char *config, struct errmsg *em);
+/* Records where sshd listens, if accounts are on. */
+int host_accounts_record_sshd(struct cli *c, const struct host_accounts *h, const char *config,
+                              struct errmsg *em);
 int host_accounts_save(const struct cli *c, struct host_accounts *h, struct errmsg *em);
 /* Makes the helper apply the saved limits, and waits for it. */
 int host_accounts_apply(struct cli *c, const struct host_accounts *h);

@@ -8,39 +8,10 @@
 #include "wire/messages/access_msg.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define SSHD_CONFIG_BYTES (1U << 20)
-
-/* One descriptor gives both the owner and the target, because the daemon can replace the link at any time. */
-static int read_roots_link(const char *path, char *ret, size_t size)
-{
-    struct stat st;
-    const int fd = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-    const ssize_t n = fd < 0 ? -1 : readlinkat(fd, "", ret, size - 1);
-    const bool is_roots = n > 0 && ret[0] == '/' && fstat(fd, &st) == 0 && st.st_uid == 0;
-    ret[is_roots ? n : 0] = '\0';
-    if (fd >= 0) {
-        close(fd);
-    }
-    return is_roots ? 0 : n > 0 ? -ERR_DENIED : -ERR_NOT_FOUND;
-}
-
-int sshd_marked_config(const char *data_dir, char ret[PATH_MAX], struct errmsg *em)
-{
-    char *mark = path_join(data_dir, SSH_SERVER_MARK);
-    int rc = read_roots_link(mark, ret, PATH_MAX);
-    if (rc == -ERR_DENIED) {
-        rc = errmsg_set(em, rc, "the link %s does not belong to root", mark);
-    } else if (!text_cut_suffix(ret, SSHD_DROP_IN) &&
-               !text_cut_suffix(ret, SSH_SERVER_LINK_SUFFIX)) {
-        rc = errmsg_set(em, -ERR_NOT_FOUND, "keyless SSH is not enabled");
-    }
-    free(mark);
-    return rc;
-}
 
 static bool drop_ins_are_private(const char *config)
 {

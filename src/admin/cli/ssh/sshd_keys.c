@@ -102,23 +102,34 @@ static const struct loopback_socket *find_connection(const struct sshd_login *lo
     return found;
 }
 
-/* A node can also serve the sshd of another host or of a container. A lease for that must open no account here. */
-static bool is_target(const struct sshd_login *login, const struct loopback_socket *s)
+static int find_listener(const void *data, const struct sshd_login *login,
+                         struct sshd_listener *ret, struct errmsg *em)
+{
+    const struct key_question *q = data;
+    const struct loopback_socket *connection = find_connection(login, q->sockets);
+    if (q->sockets->len == 0 && access("/proc/net/tcp", R_OK) != 0) {
+        return file_errno("read", "/proc/net/tcp", em);
+    }
+    if (connection == NULL) {
+        return errmsg_set(em, -ERR_DENIED, "the node's connection is closed or shares its address");
+    }
+    *ret = (struct sshd_listener){.address = connection->remote, .port = connection->remote_port};
+    return 0;
+}
+
+static bool resolves_to(const char *host, uint32_t address)
 {
     const struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
     struct addrinfo *list = NULL;
-    if (login->target_port != s->remote_port) {
+    if (getaddrinfo(host, NULL, &hints, &list) != 0) {
         return false;
     }
-    bool found = strcmp(login->target_host, "localhost") == 0 &&
-                 ntohl(s->remote) == INADDR_LOOPBACK;
-    if (!found && getaddrinfo(login->target_host, NULL, &hints, &list) == 0) {
-        for (const struct addrinfo *ai = list; ai != NULL; ai = ai->ai_next) {
-            const struct sockaddr_in *address = (const void *)ai->ai_addr;
-            found = found || address->sin_addr.s_addr == s->remote;
-        }
-        freeaddrinfo(list);
+    bool found = false;
+    for (const struct addrinfo *ai = list; ai != NULL; ai = ai->ai_next) {
+        const struct sockaddr_in *candidate = (const void *)ai->ai_addr;
+        found = found || candidate->sin_addr.s_addr == address;
     }
+    freeaddrinfo(list);
     return found;
 }
 
@@ -170,17 +181,7 @@ static int put_key(const void *data, const struct sshd_login *login, struct errm
 {
     const struct key_question *q = data;
     char from[INET_ADDRSTRLEN];
-    const struct loopback_socket *connection = find_connection(login, q->sockets);
     AUTO_BUF(options, OPTIONS_MAX);
-    if (q->sockets->len == 0 && access("/proc/net/tcp", R_OK) != 0) {
-        return file_errno("read", "/proc/net/tcp", em);
-    }
-    if (connection == NULL) {
-        return errmsg_set(em, -ERR_DENIED, "the node's connection is closed or shares its address");
-    }
-    if (login->target_port != 0 && !is_target(login, connection)) {
-        return errmsg_set(em, -ERR_DENIED, "the connection does not go to the lease's target");
-    }
     if (!put_recorder(q, login, &options)) {
         return errmsg_set(em, -ERR_RECORDED, "the lease requires a recorder, which cannot start");
     }
@@ -250,6 +251,8 @@ static bool ask_for_keys(const struct key_question *q, int node, struct blob dev
                                         .limits = q->limits,
                                         .entry = q->is_reserved ? getpwnam(q->account) : NULL,
                                         .now_ms = clock_wall_ms(),
+                                        .find_listener = find_listener,
+                                        .resolves_to = resolves_to,
                                         .admit = put_key,
                                         .data = q};
     const int admitted = q->c->ops->ssh_verify_answer(&asked, &a, &em);

@@ -4,14 +4,12 @@
 #include "base/process/subprocess.h"
 #include "base/text.h"
 #include "client/ssh/ssh_recorder.h"
+#include "package/sshd_listeners.h"
 #include "wire/messages/ssh_login.h"
 
 #include <fnmatch.h>
 #include <sys/stat.h>
 
-#define SSHD "/usr/sbin/sshd"
-/* sshd prints nothing without this directory. Its service creates it, but may start only with the first connection. */
-#define SSHD_RUN_DIR "/run/sshd"
 #define SSHD_OUTPUT_MAX (1U << 20)
 #define UNREADABLE(...) errmsg_set(em, -ERR_IO, "cannot read the output of `sshd -T`: " __VA_ARGS__)
 
@@ -240,13 +238,14 @@ int sshd_query(const char *config, struct sshd_connection connection, struct ssh
     char *spec = xasprintf("addr=%s,host=localhost,user=%s,laddr=127.0.0.1,lport=%u",
                            connection.address, connection.account,
                            connection.port == 0 ? 22 : connection.port);
-    const char *const argv[] = {SSHD, "-T", "-f", config, "-C", spec, NULL};
+    const char *const argv[] = {SSHD_PROGRAM, "-T", "-f", config, "-C", spec, NULL};
     AUTO_BUF(output, SSHD_OUTPUT_MAX);
     (void)mkdir(SSHD_RUN_DIR, 0755); /* sshd reports a directory that is still missing. */
     int rc = subprocess_run(
         &(struct subprocess){.argv = argv, .out = SUBPROCESS_CAPTURE, .output = &output}, em);
     if (rc == -ERR_NOT_FOUND) {
-        rc = errmsg_set(em, rc, "cannot run " SSHD ": check that the OpenSSH server is installed");
+        rc = errmsg_set(em, rc,
+                        "cannot run " SSHD_PROGRAM ": check that the OpenSSH server is installed");
     } else if (rc == -ERR_TOO_LARGE) {
         rc = UNREADABLE("it is longer than %u bytes", SSHD_OUTPUT_MAX);
     } else if (rc > 0) {

@@ -155,6 +155,9 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     if (rc == 0 && from < LEVEL_GATEWAY_GROUPS && b->level >= LEVEL_GATEWAY_GROUPS) {
         rc = fsm_gateway_groups_upgrade(x);
     }
+    if (rc == 0 && from < LEVEL_ACCOUNT_TARGETS && b->level >= LEVEL_ACCOUNT_TARGETS) {
+        rc = fsm_unix_uses_upgrade(x);
+    }
     /* The state may come from a backup of an earlier level, whose restore could not skip UIDs. */
     if (rc == 0 && from < LEVEL_PERSONAL_ACCOUNTS && x->v->epoch > 1) {
         rc = fsm_unix_uids_skip(x);

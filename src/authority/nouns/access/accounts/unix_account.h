@@ -24,6 +24,8 @@ int fsm_unix_account_assign(struct fsm_ctx *x, const char *user_id);
 /* Call when a lease with +me is written. The account then arrives in the same configuration as the lease. */
 int fsm_unix_use_record(struct fsm_ctx *x, const char *lease_id);
 int fsm_unix_use_review(struct fsm_ctx *x, const char *id);
+/* Call when the level reaches LEVEL_ACCOUNT_TARGETS, which adds to the list of each node that has accounts. */
+int fsm_unix_uses_upgrade(struct fsm_ctx *x);
 
 /* The functions below accept every level. An empty range changes nothing. */
 int fsm_unix_uids_set(struct fsm_ctx *x, struct blob range);

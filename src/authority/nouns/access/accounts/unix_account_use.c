@@ -9,6 +9,7 @@
 
 #define IDLE_MS (30LL * 86400 * 1000)
 #define LIST_MAX_BYTES (56U << 10) /* The shares in wire/limits.h leave 63 KiB of a configuration. */
+#define LIST_WITH_USES_MAX_BYTES (62U << 10)
 #define GROUP_ENDS_MAX_BYTES 1024
 
 /* When the grant stops covering the account, or 0. The approval of a lease is stored in that lease. */
@@ -164,10 +165,16 @@ int fsm_unix_uses_expire(struct fsm_ctx *x, int64_t before_ms)
     " FROM json_each(uses) v, json_each(v.value ->> 1) g GROUP BY 1 ORDER BY 1"
 #define GROUP_LIST(element, condition) \
     "iif(has_groups, (SELECT group_concat(" element ") FROM (" GROUPS_OF_USER ") WHERE " condition "), '')"
+#define GROUP_LISTS \
+    GROUP_LIST("unix_group", "until = ends") " AS lasting, " GROUP_LIST("unix_group || '=' || until", "until < ends") " AS ending"
 /* The most recently used accounts come first. */
-#define LISTED_ACCOUNTS \
-    "SELECT *, " GROUP_LIST("unix_group", "until = ends") " AS lasting, " \
-    GROUP_LIST("unix_group || '=' || until", "until < ends") " AS ending FROM (" USES_BY_USER ") ORDER BY idle DESC, uid"
+#define LISTED_ACCOUNTS "SELECT *, " GROUP_LISTS " FROM (" USES_BY_USER ") ORDER BY idle DESC, uid"
+/* The same for the user ?2, with one row for each target. */
+#define USES_BY_TARGET \
+    "SELECT coalesce((SELECT target_ref FROM organization_resources WHERE id = u.resource_id), '') AS target," \
+    " max(u.ends_at) AS ends, count(u.group_ends) AS has_groups, json_group_array(json_array(u.ends_at, u.group_ends)) AS uses" \
+    " FROM " SQL_UNIX_ACCOUNTS_OF_NODE " AND u.user_id = ?2 GROUP BY 1"
+#define LISTED_USES "SELECT *, " GROUP_LISTS " FROM (" USES_BY_TARGET ") ORDER BY target"
 /* clang-format on */
 
 /* Accounts and groups that do not fit are left out, which only narrows access. */
@@ -189,11 +196,76 @@ static int put_account(struct db *db, struct db_stmt *row, struct buf *raw, uint
     return rc;
 }
 
+static int list_account_uses(struct db *db, const char *node_id, const struct uuid *user_id,
+                             struct buf *raw, struct mp_list *ret)
+{
+    char user[UUID_TEXT_MAX];
+    uint32_t count = 0;
+    int rc;
+    struct db_stmt *row = fsm_select(db, LISTED_USES, node_id);
+    db_bind_text(row, fsm_id(user_id, user));
+    while ((rc = db_step(row)) == 1) {
+        char lasting[SSH_LOGINS_MAX_BYTES + 1] = "", ending[SSH_LOGINS_MAX_BYTES + 1] = "";
+        accounts_add(lasting, SSH_LOGINS_MAX_BYTES, db_col_text(row, "lasting"));
+        accounts_add(ending, SSH_LOGINS_MAX_BYTES, db_col_text(row, "ending"));
+        const struct config_account_use use = {.target = blob_str(db_col_text(row, "target")),
+                                               .ends_at_ms = db_col_int(row, "ends"),
+                                               .groups = blob_str(lasting),
+                                               .group_ends = blob_str(ending)};
+        msg_list_add(&config_account_use_desc, &use, raw, &count);
+    }
+    db_done(row);
+    const bool is_complete = raw->err == 0 && count <= ACCOUNT_USES_MAX;
+    *ret = is_complete ? (struct mp_list){.raw = buf_blob(raw), .count = count}
+                       : (struct mp_list){.count = 0};
+    return rc;
+}
+
+/* Copies the list to `raw`, and adds the uses of each account for which there is room. No account is dropped to make room, because
+ * the host would lock it. */
+static int add_account_uses(struct db *db, const char *node_id, struct mp_list accounts,
+                            struct buf *raw)
+{
+    enum { HEADERS_BYTES = 8 }; /* of the field, and the growth of the account's own header */
+    size_t size = accounts.raw.len;
+    uint32_t count = 0;
+    struct mp_reader r;
+    mp_reader_init(&r, accounts.raw);
+    for (uint32_t i = 0; i < accounts.count; i++) {
+        AUTO_BUF(uses, LIST_WITH_USES_MAX_BYTES);
+        struct config_account a;
+        int rc;
+        if ((rc = msg_decode(&config_account_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &a)) !=
+                0 ||
+            (rc = list_account_uses(db, node_id, &a.user_id, &uses, &a.uses)) != 0) {
+            return rc;
+        }
+        if (size + a.uses.raw.len + HEADERS_BYTES <= LIST_WITH_USES_MAX_BYTES) {
+            size += a.uses.raw.len + HEADERS_BYTES;
+        } else {
+            a.uses = (struct mp_list){.count = 0};
+        }
+        msg_list_add(&config_account_desc, &a, raw, &count);
+    }
+    return 0;
+}
+
+/* Only the host knows which targets are its own sshd, so it gets the rights of each target separately. */
 static int cut_accounts(struct db *db, unsigned level, const char *node_id, struct config_body *ret,
                         struct buf *raw)
 {
-    (void)level;
-    return told_rows(db, LISTED_ACCOUNTS, node_id, put_account, raw, &ret->accounts);
+    if (level < LEVEL_ACCOUNT_TARGETS) {
+        return told_rows(db, LISTED_ACCOUNTS, node_id, put_account, raw, &ret->accounts);
+    }
+    AUTO_BUF(merged, CONFIG_MAX_BYTES);
+    struct mp_list accounts;
+    int rc;
+    if ((rc = told_rows(db, LISTED_ACCOUNTS, node_id, put_account, &merged, &accounts)) != 0 ||
+        (rc = add_account_uses(db, node_id, accounts, raw)) != 0) {
+        return rc;
+    }
+    ret->accounts = (struct mp_list){.raw = buf_blob(raw), .count = accounts.count};
+    return 0;
 }
 
 /* ?1 is a node, a pool or a user. A lease with only +sudo has its user's UID too, but no use. */
@@ -210,7 +282,30 @@ static int tell_servers(struct fsm_ctx *x, const struct told_row *row)
     return fsm_nodes_config(x, fsm_select(x->db, NODES_TO_TELL, told_text(row, column, id)));
 }
 
+#define NODES_WITH_USES(condition)                                                                     \
+    "WITH servers (id) AS (SELECT server_id FROM unix_account_uses" condition ") SELECT id AS node_id" \
+    " FROM nodes WHERE id IN servers UNION SELECT node_id FROM egress_pool_members WHERE pool_id IN servers"
+
+static int tell_servers_of_target(struct fsm_ctx *x, const struct told_row *row)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    if (x->v->level < LEVEL_ACCOUNT_TARGETS) {
+        return 0;
+    }
+    return fsm_nodes_config(
+        x, fsm_select(x->db, NODES_WITH_USES(" WHERE resource_id = ?1"), told_text(row, "id", id)));
+}
+
+int fsm_unix_uses_upgrade(struct fsm_ctx *x)
+{
+    x->telling = true;
+    const int rc = fsm_nodes_config(x, db_prepare(x->db, NODES_WITH_USES("")));
+    x->telling = false;
+    return rc;
+}
+
 static const struct told_way unix_account_ways[] = {
+    {"organization_resources", " target_ref ", tell_servers_of_target},
     {"unix_account_uses", " user_id idle_at server_id ends_at group_ends ", tell_servers},
     {"unix_accounts", " uid name user_id replaced_at ", tell_servers},
     {0},
