@@ -257,6 +257,10 @@ static void the_limits_of_the_host_appear_before_any_login(void **state)
     expect_obstacles(s, NULL, "sudo_off|group_not_allowed", "not_checked", "");
     set_facts(s, "'personal_accounts':'on','personal_uids':'80000-89999'");
     EXPECT_FAILS("+me", "uid_outside_limits", "--uids");
+    set_facts(s, "'personal_accounts':'on','personal_sshd':'0.0.0.0:22'," LIMITS);
+    EXPECT_CLEAR("+sudo");
+    set_facts(s, "'personal_accounts':'on','personal_sshd':'0.0.0.0:2200'," LIMITS);
+    EXPECT_FAILS("+sudo", "not_own_sshd", "not its host's own sshd");
     set_facts(s, "'personal_accounts':'helper_down'," LIMITS);
     EXPECT_FAILS("+sudo", "helper_down", "systemctl start rap-accounts");
     set_facts(s, "'personal_accounts':'off'");

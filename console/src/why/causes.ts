@@ -78,7 +78,7 @@ export const CAUSES: Record<string, Cause | null> = {
   personal_not_allowed: { check: "Account", isHint: true },
   account_reserved: { check: "Account", fixes: ["changeGrants"] },
   accounts_off: ACCOUNT, helper_down: ACCOUNT, uid_unassigned: ACCOUNT, uid_outside_limits: ACCOUNT, name_taken: ACCOUNT, uid_taken: ACCOUNT, home_taken: ACCOUNT,
-  account_failed: ACCOUNT, sudo_off: PRIVILEGE, sudo_failed: PRIVILEGE, group_not_allowed: PRIVILEGE, group_missing: PRIVILEGE,
+  not_own_sshd: ACCOUNT, account_failed: ACCOUNT, sudo_off: PRIVILEGE, sudo_failed: PRIVILEGE, group_not_allowed: PRIVILEGE, group_missing: PRIVILEGE,
   // The serving node's checks, which bring their own advice. Others are among the refused connections.
   wrong_protocol: { check: "Target", fixes: ["editTarget"] },
   target_error: { check: "Target" },

@@ -4,6 +4,7 @@
 #include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/access/grants/summary.h"
 #include "package/package_name.h"
+#include "wire/own_sshd.h"
 
 /* Tenants receive no `command`, so the sentence has it. $1 is the resource, $2 the user, $3 the account and $4 its group. */
 #define BY_ROOT(options) " Root on that host can run `sudo rap ssh-server on " options "`."
@@ -17,6 +18,7 @@ static const struct { const char *reason, *text; } account_obstacles[] = {
     {"account_reserved", "$1 opens $3 only as its user's personal account. An administrator can grant +me instead."},
     {"node_outdated", "$1 is too old for personal accounts. A cluster administrator can upgrade it with `rap rollout start VERSION`."},
     {"accounts_off", "$1 does not allow personal accounts." BY_ROOT("--accounts on")},
+    {"not_own_sshd", "Names such as +me do not work on $1, because its target is not its host's own sshd. If that sshd has moved, root on the host can run `sudo rap ssh-server on`."},
     {"helper_down", "rap-accounts is not running on $1. Root on that host can run `sudo systemctl start rap-accounts`."},
     {"uid_unassigned", "The cluster has no free UID. A cluster administrator can run `rap cluster update --unix-uids A-B`."},
     {"uid_outside_limits", "$1 does not allow the UID of the personal account." BY_ROOT("--uids A-B")},
@@ -31,8 +33,9 @@ static const struct { const char *reason, *text; } account_obstacles[] = {
 };
 #define HOST_LIMIT(name) "iif(json_valid(n.facts), n.facts ->> 'personal_" name "', NULL) AS " name
 #define HOST_OF_ACCOUNT \
-    "SELECT n.agent_version, " HOST_LIMIT("accounts") ", " HOST_LIMIT("sudo") ", " HOST_LIMIT("groups") ", " HOST_LIMIT("uids") "," \
-    " h.is_open, h.refusal, h.unix_groups FROM nodes n LEFT JOIN host_accounts h ON h.node_id = n.id AND h.uid = ?2 WHERE n.id = ?1"
+    "SELECT n.agent_version, " HOST_LIMIT("accounts") ", " HOST_LIMIT("sudo") ", " HOST_LIMIT("groups") ", " HOST_LIMIT("uids") ", " HOST_LIMIT("sshd") "," \
+    " (SELECT target_ref FROM organization_resources WHERE id = ?3) AS target, h.is_open, h.refusal, h.unix_groups" \
+    " FROM nodes n LEFT JOIN host_accounts h ON h.node_id = n.id AND h.uid = ?2 WHERE n.id = ?1"
 /* clang-format on */
 
 static void put_account_obstacle(struct obstacle_list *l, const char *reason, const char *name)
@@ -66,6 +69,11 @@ static const char *find_account_problem(const struct explanation *e, struct db_s
     }
     if (!column_is(host, "accounts", "on")) {
         return column_is(host, "accounts", "helper_down") ? "helper_down" : "accounts_off";
+    }
+    const struct blob listeners = blob_str(db_col_text(host, "sshd"));
+    if (listeners.len > 0 &&
+        !own_sshd_is_target(listeners, blob_str(db_col_text(host, "target")))) {
+        return "not_own_sshd";
     }
     if (e->unix_uid == 0 && unix_uids_find_free(e->db, &uids) == 0) {
         return "uid_unassigned";
@@ -169,6 +177,7 @@ int explain_check_accounts(struct obstacle_list *l)
     }
     struct db_stmt *host = fsm_select(e->db, HOST_OF_ACCOUNT, l->checks.node_id);
     db_bind_int(host, e->unix_uid);
+    db_bind_text(host, c->resource.id);
     const int rc = db_step(host);
     if (rc == 1) {
         check_account_names(l, host);
