@@ -2,7 +2,7 @@
 #include "fuzz/fuzz.h"
 #include "fuzz/ssh_answer/input.h"
 
-#define ADMITTED "admitted alice to localhost:22, record 0"
+#define ADMITTED "admitted alice, record 0"
 
 static void seed_part(const char *name, enum answer_part part, uint8_t flags, struct blob bytes,
                       const char *expected)
@@ -64,7 +64,7 @@ static void seed_connections(const struct valid_answer *v)
         const char *expected;
     } seeds[] = {
         {"recorded", SSH_SCENE_RECORDED_FROM, "must", 0, "admitted alice|record 2"},
-        {"no-anchor", "127.64.0.9", "try", NO_ANCHOR, "admitted a_\"b\"_c to :0, record 1"},
+        {"no-anchor", "127.64.0.9", "try", NO_ANCHOR, "admitted a_\"b\"_c, record 1"},
         {"wildcard", "*", NULL, NO_ANCHOR, "answer is malformed"},
     };
     struct ssh_scene s = *v->scene;
@@ -105,7 +105,9 @@ static void seed_leases(const struct valid_answer *v)
     s.lease.target = blob_str("[::1]:2222");
     seed_signed("remote-target", &s, "not for SSH on this host");
     s.lease.local_allowed = true;
-    seed_signed("local-target", &s, "admitted alice to ::1:2222");
+    seed_signed("other-server", &s, "not for SSH on this host");
+    s.lease.target = blob_str(SSH_SCENE_HOST_NAME ":22");
+    seed_signed("local-target", &s, ADMITTED);
     config_lease_require(&s.lease, false, LEASE_FEATURE_SSH_RECORDING);
     ssh_scene_add_grant(
         &s, &(struct lease_grant){.ssh_logins = blob_str("root"), .ssh_record = RECORD_MUST});
