@@ -28,7 +28,7 @@ class Scene:
         self.host.publish(self.admin, "web1")
         self.host.ok("sh", "-c", "for name in root-job user-job admin-job; do ln -s /usr/bin/sleep /mnt/$name; done")
         prepare(self.host)
-        self.host.opt_in("--sudo", sudo)
+        self.host.opt_in("--sudo", sudo, "--groups", "adm")
         self.ana = Person(env, "ana", self.admin).log_in(self.admin)
         self.admin.ok("team", "create", "sre")
         for name, *terms in (("me", "+me"), ("sudo", "+sudo", "--reviewers", "sre")):
@@ -82,7 +82,6 @@ def check_approval_and_revocation(s):
 
 def check_other_ssh_servers(env, s):
     """Ana has +me,+sudo,+adm for a container's sshd, and for another address with the port of the host's."""
-    s.host.turn("on", "--groups", "adm")
     targets = {"box1": f"localhost:{Sshd(env, name='box').port}", "box2": f"127.0.0.2:{s.host.port}"}
     s.admin.ok("grant", "create", "--user", "ana", "--label", "env=dev", "--login", "+me,+sudo,+adm")
     for name, target in targets.items():
