@@ -232,13 +232,13 @@ static void test_an_approval_of_sudo_opens_nothing_without_a_login(void **state)
 static bool lease_covers(struct scene *s, struct lease_use use, int64_t after_ms)
 {
     const int64_t now_ms = s->opened_ms + after_ms;
-    use.opened_at_ms = use.is_sudo ? now_ms : s->opened_ms;
+    use.opened_at_ms = use.is_privilege ? now_ms : s->opened_ms;
     return lease_grants_cover(served(s).grants, &use, now_ms, now_ms) == COVER_APPLIES;
 }
 
 static void test_the_serving_node_allows_no_session_under_a_grant_for_sudo(void **state)
 {
-    const struct lease_use sudo = {.account = blob_str("+sudo"), .is_sudo = true};
+    const struct lease_use sudo = {.account = blob_str("+sudo"), .is_privilege = true};
     struct scene *s = *state;
     grant(s, "me", "'login':'+me','record':'must','max_session':'1h'");
     grant(s, "sudo", "'login':'+sudo'");
@@ -338,7 +338,7 @@ static void test_a_grant_has_an_alert_until_it_is_narrowed_or_kept(void **state)
 
 static void test_approved_sudo_outlasts_the_upgrade_and_the_narrowing(void **state)
 {
-    const struct lease_use sudo = {.account = blob_str("+sudo"), .is_sudo = true};
+    const struct lease_use sudo = {.account = blob_str("+sudo"), .is_privilege = true};
     struct scene *s = *state;
     grant(s, "sudo", "'login':'+sudo','approval':true");
     request_and_approve(s, "{'resource':'db','reason':'repair'}");

@@ -20,7 +20,7 @@ enum lease_cover lease_grant_cover(const struct lease_grant *grant, const struct
                              : use->without_accounts && grant->ssh_logins.len > 0) {
         return COVER_NO_GRANT;
     }
-    if (!use->is_sudo && blob_equal(grant->access_rules, blob_str(LEASE_GRANT_SUPPLEMENT))) {
+    if (!use->is_privilege && blob_equal(grant->access_rules, blob_str(LEASE_GRANT_SUPPLEMENT))) {
         return COVER_NO_GRANT;
     }
     if (!is_in_window(grant, use)) {

@@ -14,7 +14,8 @@ struct lease_use {
     struct blob account;       /* empty: any grant will do */
     bool
         without_accounts; /* only a grant that names no account will do, as for a database's default role */
-    bool is_sudo;         /* the use is no session, so a grant that allows none will do */
+    /* The account is +sudo or a group, so a grant that allows no session will do. */
+    bool is_privilege;
 };
 
 enum lease_cover {

@@ -69,6 +69,14 @@ struct lease_evidence {
 static bool lease_has_term(const struct config_lease *l, const char *term, int64_t now_ms)
 {
     char memory[SSH_LOGINS_MAX_BYTES + 1];
+    const struct lease_use use = {.opened_at_ms = now_ms,
+                                  .connected_at_ms = now_ms,
+                                  .record = RECORD_MUST,
+                                  .account = blob_str(term),
+                                  .is_privilege = true};
+    if (lease_lists_grants(l)) {
+        return lease_grants_cover(l->grants, &use, now_ms, now_ms) == COVER_APPLIES;
+    }
     return account_list_has(lease_ssh_logins(l, blob_str(term), now_ms, memory), blob_str(term));
 }
 

@@ -47,7 +47,7 @@ static int64_t lease_sudo_end(const struct config_lease *lease, int64_t now_ms, 
                                   .connected_at_ms = now_ms,
                                   .record = RECORD_MUST,
                                   .account = sudo,
-                                  .is_sudo = true};
+                                  .is_privilege = true};
     int64_t end_ms = lease_lists_grants(lease) ? 0 : end_of_logins(lease);
     struct mp_list rest = lease->grants;
     for (struct lease_grant g; lease_grants_next(&rest, &g);) {
