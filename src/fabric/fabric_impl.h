@@ -8,11 +8,12 @@
  *     demux.c     connection ids, reset tokens; packets of strangers: accept, Retry, resets
  *     session.c   one QUIC connection: dial, accept, timers, closing (session_glue.c: what the
  *                 library calls; session_write.c: packets out; session_timer.c, pace.c: when)
+ *     session_guard.c   limits that the library lacks: memory, packet numbers, round trips
  *     mtu/        how large packets may be, and sessions whose path is too narrow
  *     flow/       receive windows, and congestion control that no longer fits the path
  *     dormancy.c  fewer keep-alives on the idle sessions of a node that has many
  *     told.c      when to come again
- *     tls.c       credentials, verification, ALPN
+ *     tls.c       credentials, verification, ALPN (tls_order.c: which messages a peer may send, pure)
  *     handshake.c TLS of accepted sessions, on a thread of its own
  *     stream.c    how a stream begins and ends, frames in, credit (stream_send.c: what it has to
  *                 send, until that is acknowledged)
@@ -69,12 +70,14 @@
 #include "fabric/relay/relay_queue.h"
 #include "fabric/resume.h"
 #include "fabric/seam.h"
+#include "fabric/session_guard.h"
 #include "fabric/source_limit.h"
 #include "fabric/mtu/stall.h"
 #include "fabric/stream_offer.h"
 #include "fabric/throttle/driver.h"
 #include "fabric/timers.h"
 #include "fabric/tls.h"
+#include "fabric/tls_order.h"
 #include "wire/msg.h"
 
 #include <ngtcp2/ngtcp2.h>
@@ -330,6 +333,8 @@ struct session {
     gnutls_session_t tls; /* dialled */
     struct tls_gen *gen;
     struct handshake *handshake; /* accepted */
+    struct tls_order tls_order;
+    struct session_guard guard;
     enum session_kind kind;
     enum session_state state;
     bool dialled;
@@ -417,6 +422,8 @@ void session_free(struct session *ss);
 /* What the library said about a packet, a write or a timer: ends the session accordingly. */
 void session_failed(struct session *ss, int rv);
 extern const ngtcp2_callbacks session_callbacks;
+/* The number of the 1-RTT packet that this thread has decrypted since the last call. Its length is 0 if there is none. */
+struct packet_number session_take_decrypted_number(void);
 void session_max_datagram(const struct session *ss, size_t *ret);
 bool session_peer_reassembles(const struct session *ss);
 int session_datagram(struct session *ss, struct blob payload);

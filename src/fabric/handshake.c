@@ -258,8 +258,9 @@ static int look_again(struct session *ss)
 {
     static const uint8_t none[] = {0x80};
     const ngtcp2_pkt_info pi = {0};
-    return ngtcp2_conn_read_pkt(ss->conn, ngtcp2_conn_get_path(ss->conn), &pi, none, sizeof none,
-                                ss->f->now_ns);
+    const int rv = ngtcp2_conn_read_pkt(ss->conn, ngtcp2_conn_get_path(ss->conn), &pi, none,
+                                        sizeof none, ss->f->now_ns);
+    return rv != 0 ? rv : session_guard_check_round_trip(ss);
 }
 
 static int settle(struct handshake *h)
@@ -445,9 +446,6 @@ void handshake_free(struct handshake *h)
 int handshake_put(struct handshake *h, ngtcp2_encryption_level level, const uint8_t *data,
                   size_t len)
 {
-    if (ngtcp2_conn_get_handshake_completed(h->ss->conn) != 0) {
-        return 0; /* a client has said all it may */
-    }
     add_note(&h->arrived, NOTE_DATA, level, data, len);
     return h->arrived.err == 0 ? 0 : NGTCP2_ERR_CRYPTO;
 }

@@ -84,6 +84,7 @@ static struct session *session_new(struct fabric *f, const struct addr *remote)
     list_init(&ss->blocked);
     list_init(&ss->datagrams);
     fair_queue_init(&ss->channels.queue);
+    session_guard_init(&ss->guard);
     ss->begun_ns = ss->last_rx_ns = f->now_ns;
     path_init(ss, remote);
     return ss;
@@ -131,7 +132,7 @@ struct session *session_dial(struct fabric *f, enum session_kind kind, const str
     ngtcp2_path_storage ps;
     path_fill(ss, &remote, &ps);
     if (ngtcp2_conn_client_new(&ss->conn, &dcid, &scid, &ps.path, NGTCP2_PROTO_VER_V1,
-                               &session_callbacks, &st, &tp, NULL, ss) != 0 ||
+                               &session_callbacks, &st, &tp, &ss->guard.allocator, ss) != 0 ||
         tls_session_open(ss) != 0) {
         session_free(ss);
         return NULL;
@@ -182,7 +183,7 @@ struct session *session_accept(struct fabric *f, const ngtcp2_pkt_hd *hd, const 
     ngtcp2_path_storage ps;
     path_fill(ss, from, &ps);
     if (ngtcp2_conn_server_new(&ss->conn, &hd->scid, &scid, &ps.path, hd->version,
-                               &session_callbacks, &st, &tp, NULL, ss) != 0) {
+                               &session_callbacks, &st, &tp, &ss->guard.allocator, ss) != 0) {
         session_free(ss);
         return NULL;
     }
@@ -480,7 +481,8 @@ void session_failed(struct session *ss, int rv)
             session_end(ss, SESSION_DEAD, -ERR_UNSUPPORTED);
             return;
         case NGTCP2_ERR_INTERNAL:
-            /* A limit of the library, such as 4,000 gaps in a stream. Heavy loss reaches it, so the streams resume. */
+            /* A limit of the library or of session_guard.h. Heavy loss reaches that of 4,000 gaps in a stream, so the streams
+             * resume. */
             if (ss->state == SESSION_UP) {
                 session_replace(ss);
                 return;
@@ -617,8 +619,9 @@ void session_read(struct session *ss, const struct addr *from, const struct sour
     ss->path.genuine = false;
     bool stood = relayed && goes_to(ss, from);
     int rv = ngtcp2_conn_read_pkt(ss->conn, &ps.path, &pi, packet.data, packet.len, f->now_ns);
-    throttle_note_read(ss, relayed, packet.len);
-    if (rv != 0) {
+    const struct packet_number number = session_take_decrypted_number();
+    throttle_note_read(ss, number, relayed, packet.len);
+    if (rv != 0 || (rv = session_guard_check_packet(ss, number.len)) != 0) {
         session_failed(ss, rv);
         return;
     }

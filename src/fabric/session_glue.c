@@ -48,19 +48,58 @@ static int dcid_status_cb(ngtcp2_conn *conn, ngtcp2_connection_id_status_type ty
     return 0;
 }
 
+/* The decryption callback has no user data. */
+static _Thread_local struct packet_number decrypted_number;
+
+/* Also notes the packet's number, which the library does not report. */
+static int decrypt_cb(uint8_t *dest, const ngtcp2_crypto_aead *aead,
+                      const ngtcp2_crypto_aead_ctx *ctx, const uint8_t *text, size_t text_len,
+                      const uint8_t *nonce, size_t nonce_len, const uint8_t *header,
+                      size_t header_len)
+{
+    const int rv = ngtcp2_crypto_decrypt_cb(dest, aead, ctx, text, text_len, nonce, nonce_len,
+                                            header, header_len);
+    if (rv == 0) {
+        decrypted_number = packet_number_of(blob_of(header, header_len));
+    }
+    return rv;
+}
+
+struct packet_number session_take_decrypted_number(void)
+{
+    const struct packet_number number = decrypted_number;
+    decrypted_number.len = 0;
+    return number;
+}
+
 static int crypto_data_cb(ngtcp2_conn *conn, ngtcp2_encryption_level level, uint64_t offset,
                           const uint8_t *data, size_t len, void *user)
 {
     struct session *ss = user;
     /* RFC 9000 section 8.1: only a host that got our Initial can write at this level. */
     ss->proven = ss->proven || level == NGTCP2_ENCRYPTION_LEVEL_HANDSHAKE;
-    if (ss->handshake != NULL) {
-        return handshake_put(ss->handshake, level, data, len);
+    if (!tls_order_accepts(&ss->tls_order, ss->dialled, level, blob_of(data, len))) {
+        ngtcp2_conn_set_tls_alert(conn, GNUTLS_A_UNEXPECTED_MESSAGE);
+        return NGTCP2_ERR_CRYPTO;
     }
-    if (ss->tls == NULL) {
+    if (level == NGTCP2_ENCRYPTION_LEVEL_1RTT) {
+        return 0; /* a session ticket; sessions are never resumed */
+    }
+    return ss->dialled ? ngtcp2_crypto_recv_crypto_data_cb(conn, level, offset, data, len, user)
+                       : handshake_put(ss->handshake, level, data, len);
+}
+
+/* GnuTLS completes a handshake in which the server sends no transport parameters. The library notices that only at its next
+ * write, and aborts if it reads a 1-RTT packet before. */
+static int rx_key_cb(ngtcp2_conn *conn, ngtcp2_encryption_level level, void *user)
+{
+    (void)user;
+    if (level != NGTCP2_ENCRYPTION_LEVEL_1RTT ||
+        ngtcp2_conn_get_remote_transport_params(conn) != NULL) {
         return 0;
     }
-    return ngtcp2_crypto_recv_crypto_data_cb(conn, level, offset, data, len, user);
+    ngtcp2_conn_set_tls_error(conn, NGTCP2_ERR_REQUIRED_TRANSPORT_PARAM);
+    return NGTCP2_ERR_CALLBACK_FAILURE;
 }
 
 /* The server has judged the client's certificate by the time its handshake completes. */
@@ -284,8 +323,9 @@ const ngtcp2_callbacks session_callbacks = {
     .client_initial = ngtcp2_crypto_client_initial_cb,
     .recv_client_initial = ngtcp2_crypto_recv_client_initial_cb,
     .recv_crypto_data = crypto_data_cb,
+    .recv_rx_key = rx_key_cb,
     .encrypt = ngtcp2_crypto_encrypt_cb,
-    .decrypt = throttle_decrypt,
+    .decrypt = decrypt_cb,
     .hp_mask = ngtcp2_crypto_hp_mask_cb,
     .recv_retry = ngtcp2_crypto_recv_retry_cb,
     .rand = rand_cb,

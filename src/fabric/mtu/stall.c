@@ -86,11 +86,22 @@ bool stall_has_backlog(const struct session *ss)
            unacked_stream_bytes(ss) >= BACKLOG_BYTES;
 }
 
+/* The library sets no timer for some packets, such as responses to path challenges. If lost ones fill the congestion window, it
+ * never sends anything again but acknowledgements, not even the probes. */
+static bool window_stays_full(const struct session *ss)
+{
+    const struct path_state *p = &ss->path;
+    ngtcp2_conn_info info;
+    ngtcp2_conn_get_conn_info(ss->conn, &info);
+    return info.bytes_in_flight >= info.cwnd && has_waited_too_long(ss, p->progress_ns) &&
+           has_waited_too_long(ss, p->sampled_ns);
+}
+
 /* A transfer can delay the probes or crowd them out at a policer, so its own progress counts instead. */
 static bool is_stuck(const struct session *ss)
 {
     const struct stall *s = &ss->stall;
-    return has_waited_too_long(ss, session_oldest_unacked_ns(ss)) ||
+    return has_waited_too_long(ss, session_oldest_unacked_ns(ss)) || window_stays_full(ss) ||
            (s->probes >= STALL_PROBES && has_waited_too_long(ss, s->doubt_ns) &&
             has_waited_too_long(ss, s->transfer_ns));
 }

@@ -17,22 +17,6 @@
 
 /* --- ordinary traffic --- */
 
-/* The decryption callback has no user data. */
-static _Thread_local struct packet_number decrypted_number;
-
-int throttle_decrypt(uint8_t *dest, const ngtcp2_crypto_aead *aead,
-                     const ngtcp2_crypto_aead_ctx *ctx, const uint8_t *text, size_t text_len,
-                     const uint8_t *nonce, size_t nonce_len, const uint8_t *header,
-                     size_t header_len)
-{
-    const int rv = ngtcp2_crypto_decrypt_cb(dest, aead, ctx, text, text_len, nonce, nonce_len,
-                                            header, header_len);
-    if (rv == 0) {
-        decrypted_number = packet_number_of(blob_of(header, header_len));
-    }
-    return rv;
-}
-
 /* Returns NULL unless test packets are being sent. */
 static struct train_slice *current_slice(struct fabric *f)
 {
@@ -64,13 +48,12 @@ static void meter_packet(struct session *ss, enum loss_direction direction, size
     }
 }
 
-void throttle_note_read(struct session *ss, bool relayed, size_t len)
+void throttle_note_read(struct session *ss, struct packet_number number, bool relayed, size_t len)
 {
-    if (decrypted_number.len == 0) {
+    if (number.len == 0) {
         return;
     }
-    const int gap = packet_number_gap(&ss->loss.highest, decrypted_number);
-    decrypted_number.len = 0;
+    const int gap = packet_number_gap(&ss->loss.highest, number);
     if (!relayed) {
         meter_packet(ss, LOSS_IN, len, gap);
     }

@@ -5,8 +5,7 @@
 
 #include "fabric/carried.h"
 #include "fabric/throttle/judge.h"
-
-#include <ngtcp2/ngtcp2.h>
+#include "fabric/throttle/loss.h"
 
 #define TRAIN_SLICES 4
 
@@ -47,13 +46,8 @@ void throttle_line_ended(struct fabric *f);
 /* Whether the packet is the echo of a test packet. */
 bool throttle_take_echo(struct fabric *f, struct blob packet);
 
-/* The library's decryption callback. It also notes the packet's number, which the library does not report. */
-int throttle_decrypt(uint8_t *dest, const ngtcp2_crypto_aead *aead,
-                     const ngtcp2_crypto_aead_ctx *ctx, const uint8_t *text, size_t text_len,
-                     const uint8_t *nonce, size_t nonce_len, const uint8_t *header,
-                     size_t header_len);
 /* Call right after the library has read a packet. */
-void throttle_note_read(struct session *ss, bool relayed, size_t len);
+void throttle_note_read(struct session *ss, struct packet_number number, bool relayed, size_t len);
 void throttle_note_lost_datagram(struct session *ss);
 /* Counts a packet for a real address. Returns false if it must be dropped, so that the session leaves throttled UDP. */
 bool throttle_admits(struct session *ss, const struct addr *to, size_t len);
