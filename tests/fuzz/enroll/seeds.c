@@ -222,7 +222,6 @@ static void packet_seeds(void)
     GUEST_STEP(DO_DATAGRAM, 0, "\x01 relayed");
     GUEST_STEP(DO_DATAGRAM, 0, "\x21 fragment");
     GUEST_STEP(DO_DATAGRAM, 0, "\x02 probe");
-    GUEST_STEP(DO_QUIC_FRAMES, 0, "\x06\0\4late"); /* CRYPTO */
     GUEST_STEP(DO_QUIC_FRAMES, 0,
                "\x1a"
                "12345678");                       /* PATH_CHALLENGE */
@@ -230,6 +229,10 @@ static void packet_seeds(void)
     GUEST_STEP(DO_OPEN, 0, "enroll");
     GUEST_STEP(DO_QUIC_FRAMES, 0, "\x1d\4\13malformed 0"); /* CONNECTION_CLOSE */
     seed_finish("frames", "closed: closed|authority dropped_limit");
+
+    GUEST_STEP(DO_OPEN, 0, "enroll");
+    GUEST_STEP(DO_QUIC_FRAMES, 0, "\x06\0\5\x18\0\0\1\0"); /* CRYPTO, with a KeyUpdate */
+    seed_finish("late_tls_message", "closed: crypto");
 
     GUEST_STEP(DO_TAMPER, HURRY,
                "\0\x06\0\x08\1\0\0\4\3\3\0\0"); /* a CRYPTO frame with half a ClientHello */
