@@ -724,7 +724,7 @@ components:
       mirror_unavailable: 503, membership_disabled: 403, split_not_ready: 409, address_taken: 409,
       mirror_not_ready: 409, code_unknown: 404, not_logged_in: 403, no_grant: 403, approval_needed: 409,
       lease_ended: 403, target_refused: 403, target_unreachable: 503, faults_forbidden: 403, no_way_back: 409,
-      secret_unusable: 403, touch_needed: 403, factor_needed: 403, recorded: 403, touch_wrong: 403}}
+      secret_unusable: 403, internal: 500, touch_needed: 403, factor_needed: 403, recorded: 403, touch_wrong: 403}}
     live: {type: object, properties: {live: {type: [boolean, 'null']}}}
     ready: {type: object, properties: {ready: {type: [boolean, 'null']}}}
     client_download: {type: object, properties: {name: {type: [string, 'null'], description: "The file name; GET

@@ -19,7 +19,8 @@ struct db_stmt {
     sqlite3_stmt *raw;
     const char *sql; /* sqlite's own copy */
     int bound;
-    int broken; /* the error that every step returns; such a statement is not kept */
+    int broken;   /* the error that every step returns; such a statement is not kept */
+    bool is_kept; /* in db->stmts */
     int columns_count;
     int columns_version; /* how often SQLite had prepared the statement again when the names were copied */
     char **columns; /* the names of the result columns; NULL until a column is read */
@@ -45,13 +46,40 @@ struct db {
     } by_address[BY_ADDRESS];
 };
 
+static _Thread_local struct db_faults faults;
+
+struct db_faults db_faults(void)
+{
+    return faults;
+}
+
+static int misuse(const struct db *db, const char *what, const char *sql)
+{
+    static _Thread_local struct log_limit limit;
+    if (db->durable) {
+        fatal("invalid SQL statement: %s: %s", what, sql);
+    }
+    faults.misuses++;
+    if (log_allow(&limit, 5)) {
+        log_error(LOG_BASE, "invalid SQL statement", "why=\"%s\" sql=\"%.200s\"", what, sql);
+    }
+    return -ERR_INTERNAL;
+}
+
+/* Whether the statement and the rows alone cause this result. SQLITE_ERROR is, for example, malformed JSON or a sum that
+ * overflows. */
+static bool follows_from_rows(int rv)
+{
+    const int kind = rv & 0xff;
+    return kind == SQLITE_ERROR || kind == SQLITE_MISMATCH || kind == SQLITE_CONSTRAINT ||
+           kind == SQLITE_TOOBIG;
+}
+
+/* rv is an error. */
 static int translate(int rv)
 {
+    faults.local += !follows_from_rows(rv);
     switch (rv & 0xff) {
-        case SQLITE_OK:
-        case SQLITE_DONE:
-        case SQLITE_ROW:
-            return 0;
         case SQLITE_CORRUPT:
         case SQLITE_NOTADB:
             return -ERR_CORRUPT;
@@ -240,26 +268,32 @@ static struct db_stmt *find_stmt(struct db *db, const char *sql)
     return st;
 }
 
+static struct db_stmt *compile(struct db *db, const char *sql)
+{
+    struct db_stmt *st = xcalloc(1, sizeof *st);
+    st->db = db;
+    const int rv = sqlite3_prepare_v3(db->raw, sql, -1, SQLITE_PREPARE_PERSISTENT, &st->raw, NULL);
+    if (rv == SQLITE_OK) {
+        st->sql = sqlite3_sql(st->raw);
+    } else {
+        /* Preparing also reads the schema from the disk, whose failure is not our bug. */
+        st->broken = rv == SQLITE_ERROR ? misuse(db, sqlite3_errmsg(db->raw), sql) : translate(rv);
+    }
+    return st;
+}
+
 static struct db_stmt *prepare_cached(struct db *db, const char *sql)
 {
     struct db_stmt *st = find_stmt(db, sql);
     if (st == NULL) {
-        st = xcalloc(1, sizeof *st);
-        st->db = db;
-        int rv = sqlite3_prepare_v3(db->raw, sql, -1, SQLITE_PREPARE_PERSISTENT, &st->raw, NULL);
-        if (rv == SQLITE_ERROR) {
-            fatal("cannot prepare SQL statement: %s: %s", sqlite3_errmsg(db->raw), sql);
+        st = compile(db, sql);
+        st->is_kept = st->broken == 0;
+        if (st->is_kept) {
+            HASH_ADD_KEYPTR(hh, db->stmts, st->sql, strlen(st->sql), st);
         }
-        if (rv != SQLITE_OK) {
-            /* Preparing reads the schema from the disk: that is not our bug. */
-            st->broken = translate(rv);
-            st->in_use = true;
-            return st;
-        }
-        st->sql = sqlite3_sql(st->raw);
-        HASH_ADD_KEYPTR(hh, db->stmts, st->sql, strlen(st->sql), st);
+    } else if (st->in_use) {
+        st = compile(db, sql);
     }
-    CHECK(!st->in_use);
     st->in_use = true;
     st->bound = 0;
     return st;
@@ -285,14 +319,11 @@ const struct db_view *db_set_view(struct db *db, const struct db_view *view)
     return before;
 }
 
+/* Returns 0 if there is no such parameter, which db_step then reports. */
 static int next_param(struct db_stmt *st)
 {
     st->bound++;
-    if (st->broken != 0) {
-        return 0;
-    }
-    CHECK(st->bound <= sqlite3_bind_parameter_count(st->raw));
-    return st->bound;
+    return st->broken != 0 || st->bound > sqlite3_bind_parameter_count(st->raw) ? 0 : st->bound;
 }
 
 void db_bind_int(struct db_stmt *st, int64_t v)
@@ -355,7 +386,9 @@ int db_step(struct db_stmt *st)
     if (st->broken != 0) {
         return st->broken;
     }
-    CHECK(st->bound == sqlite3_bind_parameter_count(st->raw));
+    if (st->bound != sqlite3_bind_parameter_count(st->raw)) {
+        return misuse(st->db, "wrong number of parameters", st->sql);
+    }
     int fault = disk_fault_is_on() ? meet_fault(st) : 0;
     if (fault != 0) {
         return fault;
@@ -369,8 +402,8 @@ int db_step(struct db_stmt *st)
 
 void db_done(struct db_stmt *st)
 {
-    if (st->broken != 0) {
-        free(st);
+    if (!st->is_kept) {
+        db_discard(st);
         return;
     }
     /* What was bound stays and is never looked at: a step needs every parameter bound again. */
@@ -380,16 +413,16 @@ void db_done(struct db_stmt *st)
 
 void db_discard(struct db_stmt *st)
 {
-    if (st->broken == 0) {
+    if (st->is_kept) {
         HASH_DEL(st->db->stmts, st);
         for (size_t i = 0; i < BY_ADDRESS; i++) {
             if (st->db->by_address[i].st == st) {
                 st->db->by_address[i].st = NULL;
             }
         }
-        (void)sqlite3_finalize(st->raw);
-        forget_columns(st);
     }
+    (void)sqlite3_finalize(st->raw);
+    forget_columns(st);
     free(st);
 }
 
@@ -426,7 +459,9 @@ static void load_columns(struct db_stmt *st)
 
 static int find_column(struct db_stmt *st, const char *name)
 {
-    CHECK(st->broken == 0);
+    if (st->broken != 0) {
+        return -1;
+    }
     load_columns(st);
     for (int i = 0; i < st->columns_count; i++) {
         if (st->columns[i][0] == name[0] && strcmp(st->columns[i], name) == 0) {
@@ -436,11 +471,14 @@ static int find_column(struct db_stmt *st, const char *name)
     return -1;
 }
 
+/* SQLite reads the column -1 as NULL. */
 static int column(struct db_stmt *st, const char *name)
 {
     const int i = find_column(st, name);
-    if (i < 0) {
-        fatal("no column %s in: %s", name, st->sql);
+    if (i < 0 && st->broken == 0) {
+        char what[96];
+        (void)snprintf(what, sizeof what, "no column %s", name);
+        (void)misuse(st->db, what, st->sql);
     }
     return i;
 }

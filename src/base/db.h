@@ -10,9 +10,10 @@
  *
  * The SQL function text_has(value, word) is true if the value is a text that contains the word, whatever the case.
  *
- * SQL that is wrong, a bind past the last parameter or a column that is not there is our own bug and
- * fails a CHECK. Errors of the engine come back from db_step as -ERR_IO (disk), -ERR_CORRUPT,
- * -ERR_CONFLICT (a constraint) or -ERR_BUSY. */
+ * SQL that does not prepare, a wrong number of parameters or a column that is not there is a *misuse*. It ends the
+ * process for a DB_DURABLE. The schema of a DB_MEMORY depends on the cluster's level, so there a misuse is logged and
+ * counted: db_step returns -ERR_INTERNAL, and the column reads as NULL. Other errors come back from db_step as -ERR_IO
+ * (the disk, or a value on which an SQL function fails), -ERR_CORRUPT, -ERR_CONFLICT (a constraint) or -ERR_BUSY. */
 #ifndef RAP_BASE_DB_H
 #define RAP_BASE_DB_H
 
@@ -34,6 +35,14 @@ int db_open(const char *path, enum db_kind kind, struct db **ret, struct errmsg 
 void db_close(struct db *db);
 sqlite3 *db_handle(struct db *db);
 const char *db_errmsg(struct db *db);
+
+/* What has gone wrong on the calling thread so far, in any database. Compare two readings. */
+struct db_faults {
+    uint64_t misuses;
+    uint64_t
+        local; /* of this machine's disk, memory or locks; the same rows do not cause these elsewhere */
+};
+struct db_faults db_faults(void);
 
 /* Several statements without parameters or results. */
 int db_exec(struct db *db, const char *sql, struct errmsg *em);
@@ -60,8 +69,8 @@ struct db_view {
 /* Activates the view, or none if it is NULL. Returns the view that was active before. */
 const struct db_view *db_set_view(struct db *db, const struct db_view *view);
 
-/* The statement for this text, kept by the db (looked up by content). It must not be in use: one
- * db_prepare, then db_done before the next db_prepare of the same text. */
+/* The statement for this text, kept by the db (looked up by content). While that one is in use, each further
+ * db_prepare of the same text compiles a statement of its own, which is slow. */
 struct db_stmt *db_prepare(struct db *db, const char *sql);
 void db_bind_int(struct db_stmt *st, int64_t v);
 void db_bind_text(struct db_stmt *st,

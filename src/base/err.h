@@ -80,6 +80,7 @@
     X(FAULTS_FORBIDDEN, 107, "faults_forbidden", "fault injection is disabled in this cluster", 0, 403, 4)        \
     X(NO_WAY_BACK, 108, "no_way_back", "the fault could not be cleared once injected", 0, 409, 5)                                   \
     X(SECRET, 110, "secret_unusable", "the resource's secret cannot be used", 0, 403, 4)               \
+    X(INTERNAL, 140, "internal", "internal error", 0, 500, 1)                                              \
     X(TOUCH_NEEDED, 115, "touch_needed", "step-up authentication with a passkey or password is required", 0, 403, 4)            \
     X(FACTOR_NEEDED, 126, "factor_needed", "this cluster requires MFA, and you have no factor", 0, 403, 4) \
     X(RECORDED, 117, "recorded", "session recording is required", 0, 403, 4)                                \

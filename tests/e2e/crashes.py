@@ -30,7 +30,8 @@ PROGRAM = re.compile(r"rap(-[\w-]+|\.exe)?|(vnc|rdp)-worker|bind-low|names-enabl
 PROCESS_NAME = re.compile(PROGRAM.pattern + r"|exe|\d+|memfd:.*|ld-linux.*|qemu-(aarch64|x86_64)|getent")
 # Each pattern starts with a literal text, which makes the search fast.
 REPORTS = [re.compile(pattern) for pattern in (
-    r"process crashed\W.*?\bpid\W+(?P<pid>\d+)", r"check failed\W+expr", r"Sanitizer: ", r": runtime error: (?<=\d.{17})",
+    r"process crashed\W.*?\bpid\W+(?P<pid>\d+)", r"check failed\W+expr", r"invalid SQL statement\W+why",
+    r"Sanitizer: ", r": runtime error: (?<=\d.{17})",
     r"wine: Unhandled ", r"rap[\w@-]*\.service: \w+ process exited, code=(?:killed|dumped), status=\d+/(?:ABRT|BUS|FPE|ILL|SEGV|SYS|TRAP)",
     r"rap[\w@-]*\.service: Main process exited, code=exited, status=70/")]
 REPORT_CHARACTERS = 4000

@@ -154,6 +154,7 @@ void fsm_world_init_empty(struct fsm_world *w)
     struct errmsg em = ERRMSG_INIT;
     *w = (struct fsm_world){
         .index = 1, .term = 1, .now_ms = FSM_T0, .actor_kind = ACTOR_ADMIN, .actor_id = "uid:0"};
+    w->misuses = db_faults().misuses;
     buf_init(&w->doc, 1u << 20);
     if (fsm_new(&w->fsm, &em) != 0) {
         fail_msg("fsm_new: %s", em.text);
@@ -244,6 +245,7 @@ void fsm_world_fini(struct fsm_world *w)
 {
     if (w->fsm != NULL) {
         check_events_are_known(w);
+        assert_int_equal(db_faults().misuses, w->misuses); /* the log names the statement */
     }
     fsm_free(w->fsm);
     buf_fini(&w->doc);

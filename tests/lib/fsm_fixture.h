@@ -70,6 +70,7 @@ struct fsm_world {
     struct buf doc;                    /* the last command's document */
     int rc;                            /* and its result */
     bool replayed;
+    uint64_t misuses; /* of db_faults, as expected: fsm_world_fini fails after any further one */
 };
 
 /* Authority 1 ("seed", key 1, issuer 1) of cluster "lab". */

@@ -4,7 +4,6 @@
 #include "base/file.h"
 
 #include <setjmp.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <sys/stat.h>
@@ -143,56 +142,78 @@ static void test_column_names_follow_a_schema_change(void **state)
     db_close(db);
 }
 
-static void bind_too_many(struct db *db)
+static int bind_too_many(struct db *db)
 {
     struct db_stmt *st = db_prepare(db, "SELECT ?");
     db_bind_int(st, 1);
     db_bind_int(st, 2);
+    return db_run(st);
 }
 
-static void bind_too_few(struct db *db)
+static int bind_too_few(struct db *db)
 {
-    (void)db_step(db_prepare(db, "SELECT ?"));
+    return db_run(db_prepare(db, "SELECT ?"));
 }
 
-static void use_twice(struct db *db)
+static int wrong_sql(struct db *db)
 {
-    (void)db_prepare(db, "SELECT 1");
-    (void)db_prepare(db, "SELECT 1");
+    return db_run(db_prepare(db, "SELEKT 1"));
 }
 
-static void wrong_sql(struct db *db)
-{
-    (void)db_prepare(db, "SELEKT 1");
-}
-
-static void no_column(struct db *db)
+static int no_column(struct db *db)
 {
     struct db_stmt *st = db_prepare(db, "SELECT 1 AS v");
     (void)db_step(st);
-    (void)db_col_int(st, "w");
+    const int64_t value = db_col_int(st, "w");
+    db_done(st);
+    return (int)value;
 }
 
-/* Our own bugs end the process. */
-static void test_misuse_ends_the_process(void **state)
+static int (*const misuses[])(struct db *) = {bind_too_many, bind_too_few, wrong_sql, no_column};
+
+static void test_misuse_of_a_file_ends_the_process(void **state)
 {
     (void)state;
-    void (*const misuses[])(struct db *) = {bind_too_many, bind_too_few, use_twice, wrong_sql,
-                                            no_column};
     for (size_t i = 0; i < ARRAY_SIZE(misuses); i++) {
         pid_t pid = fork();
         if (pid == 0) {
-            (void)signal(SIGABRT, SIG_DFL);
             if (freopen("/dev/null", "w", stderr) == NULL) {
                 _exit(0); /* fails the test */
             }
-            misuses[i](must_open(DB_MEMORY));
+            (void)misuses[i](must_open(DB_DURABLE));
             _exit(0);
         }
         int status = 0;
         assert_int_equal(waitpid(pid, &status, 0), pid);
         assert_int_not_equal(status, 0);
     }
+}
+
+static void test_misuse_of_a_database_in_memory_is_counted(void **state)
+{
+    (void)state;
+    struct db *db = must_open(DB_MEMORY);
+    for (size_t i = 0; i < ARRAY_SIZE(misuses); i++) {
+        const struct db_faults before = db_faults();
+        assert_int_equal(misuses[i](db), misuses[i] == no_column ? 0 : -ERR_INTERNAL);
+        assert_int_equal(db_faults().misuses, before.misuses + 1);
+        assert_int_equal(db_faults().local, before.local);
+    }
+    db_close(db);
+}
+
+static void test_a_statement_can_run_inside_itself(void **state)
+{
+    static const char sql[] = "SELECT 1 AS v UNION ALL SELECT 2";
+    (void)state;
+    struct db *db = must_open(DB_MEMORY);
+    struct db_stmt *outer = db_prepare(db, sql);
+    assert_int_equal(db_step(outer), 1);
+    assert_int_equal(number(db, sql), 1);
+    assert_int_equal(db_step(outer), 1);
+    assert_int_equal(db_col_int(outer, "v"), 2);
+    db_done(outer);
+    db_close(db);
 }
 
 static void test_errors_of_the_engine_are_returned(void **state)
@@ -465,7 +486,9 @@ int main(void)
         DB_TEST(test_values_of_every_type_round_trip),
         DB_TEST(test_statement_is_kept_by_its_text),
         DB_TEST(test_column_names_follow_a_schema_change),
-        DB_TEST(test_misuse_ends_the_process),
+        DB_TEST(test_misuse_of_a_file_ends_the_process),
+        cmocka_unit_test(test_misuse_of_a_database_in_memory_is_counted),
+        cmocka_unit_test(test_a_statement_can_run_inside_itself),
         DB_TEST(test_errors_of_the_engine_are_returned),
         DB_TEST(test_transactions),
         DB_TEST(test_durable_file_is_private_and_has_one_user),
