@@ -544,6 +544,7 @@ void authority_call(struct authority *a, const struct authority_call *call)
     uint32_t timeout_ms = call->timeout_ms == 0 ? CALL_TIMEOUT_MS : call->timeout_ms;
     pc->began_ms = authority_mono_ms();
     pc->deadline_ms = pc->began_ms + timeout_ms;
+    pc->misuses = db_faults().misuses;
     pc->cb = call->cb;
     pc->data = call->data;
     pc->outstanding = true;

@@ -51,6 +51,11 @@ static void answer_tenant(struct pending_call *pc, struct blob all)
 void call_answer(struct pending_call *pc, int rc, struct blob doc)
 {
     CHECK(!pc->answered);
+    /* The query may have taken the error of such a statement for an empty result. */
+    if (rc == 0 && pc->reads && pc->misuses != db_faults().misuses) {
+        rc = -ERR_INTERNAL;
+        doc = blob_of(NULL, 0);
+    }
     split_try_note(pc, rc, doc);
     LIST_REMOVE(pc, link); /* what is still outstanding may come back when the authority is gone */
     pc->answered = true;

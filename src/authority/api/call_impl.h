@@ -75,6 +75,7 @@ struct pending_call {
     int64_t faults_until_ms;        /* fault.clear: as in op_request; 0: not determined yet */
     uint64_t totp_step;             /* as in person_proof */
     uint64_t asked_ms;              /* when it was first sent to that one */
+    uint64_t misuses;               /* a read: db_faults when it began */
     authority_call_cb cb;
     void *data;
     struct core_proposal proposal;

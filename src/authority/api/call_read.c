@@ -537,6 +537,7 @@ void call_answer_read(struct pending_call *pc)
     const char *kind = call_query(pc->method);
     struct errmsg em = ERRMSG_INIT;
     struct buf body;
+    pc->misuses = db_faults().misuses;
     if (kind == NULL) {
         call_run(pc);
         return;

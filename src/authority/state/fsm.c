@@ -8,14 +8,16 @@
  *                                            refusal  -> changes undone, result and audit stay
  *                                            failure  -> the whole entry undone, replica stops
  *
- * A failure is one of this replica alone: its database, its memory. What somebody may have sent is refused, by all
- * alike, for an entry that was committed comes back at each start.
+ * A failure is one of this replica alone: its memory, or a program that is too old. Whatever follows from the command and
+ * the rows is refused by all replicas alike, because a committed entry comes back at each start (decision 0045).
  *
  * Undoing one command needs a savepoint, which copies every page the command touches. Handlers
  * check before they write, so almost no refusal has anything to undo: an entry runs without
- * savepoints first, and once more with them when it turns out that one was needed. */
+ * savepoints first, and once more with them when it turns out that one was needed. If the work that ends an entry
+ * fails, a last attempt does that work after each command, so that only the command that causes the error is refused. */
 #include "authority/state/fsm_entry.h"
 #include "authority/state/fsm_cut.h"
+#include "authority/state/fsm_error.h"
 #include "authority/state/query_list.h"
 #include "authority/state/refusal_target.h"
 #include "authority/state/rehearsal.h"
@@ -267,11 +269,13 @@ static int savepoint(struct fsm_ctx *x, const char *sql)
 struct mark {
     struct fsm_vars vars;
     size_t changes_len, before_len, doc_at;
+    size_t told_changes, told_before;
+    struct db_faults faults;
 };
 
 static int undo(struct fsm_ctx *x, const struct mark *m)
 {
-    if (!x->savepoints && x->f->changes.len != m->changes_len) {
+    if (!x->savepoints && (x->f->changes.len != m->changes_len || fsm_overflow(x) != 0)) {
         return NEED_SAVEPOINTS;
     }
     int rc = savepoint(x, "ROLLBACK TO command");
@@ -279,14 +283,30 @@ static int undo(struct fsm_ctx *x, const struct mark *m)
     x->f->changes.len = m->changes_len;
     x->f->before.len = m->before_len;
     x->doc.out->len = m->doc_at;
+    x->f->changes.err = x->f->before.err = x->doc.out->err = 0;
+    x->f->told_changes = m->told_changes;
+    x->f->told_before = m->told_before;
     x->config_changed = false;
     return rc;
 }
 
-/* Of this replica's database, or its program is too old: not of what was asked. */
-static bool is_failure_here(int rc)
+static int run_handler(struct fsm_ctx *x, const struct fsm_command *c, const struct mark *at)
 {
-    return rc == -ERR_IO || rc == -ERR_CORRUPT || rc == -ERR_BUSY || rc == -ERR_SCHEMA;
+    bool config_changed = false;
+    int result = fsm_dispatch(x, c, NULL);
+    if (result == 0) {
+        result = fsm_telling.applied(x, at->changes_len, at->before_len);
+    }
+    if (result == 0 && x->ends_entry) {
+        result = fsm_telling.changed(x->f, &config_changed);
+        x->config_changed = x->config_changed || config_changed;
+    }
+    /* The handler may have taken the error of such a statement for an empty result. */
+    if (db_faults().misuses != at->faults.misuses) {
+        x->refusal.reason = NULL;
+        return -ERR_INTERNAL;
+    }
+    return result != 0 ? result : fsm_overflow(x);
 }
 
 /* No trace of it stays. */
@@ -308,30 +328,24 @@ static int run_new(struct fsm_ctx *x, const struct fsm_command *c, struct fsm_re
     const struct mark at = {.vars = *x->v,
                             .changes_len = x->f->changes.len,
                             .before_len = x->f->before.len,
-                            .doc_at = x->doc.out->len};
+                            .doc_at = x->doc.out->len,
+                            .told_changes = x->f->told_changes,
+                            .told_before = x->f->told_before,
+                            .faults = db_faults()};
     int rc = savepoint(x, "SAVEPOINT command");
     if (rc != 0) {
         return rc;
     }
     x->v->time_ms = x->now_ms;
-    int result = fsm_dispatch(x, c, NULL);
-    result = result != 0 ? result : fsm_telling.applied(x, at.changes_len, at.before_len);
+    int result = run_handler(x, c, &at);
     if (result == FSM_UNREAD) {
         return undo_unread(x, &at, c, ret);
     }
-    if (result == -ERR_CONFLICT && x->refusal.reason == NULL) {
-        /* A constraint stands behind every check: an id used twice, for one. All replicas see the
-         * same rows, so all refuse. */
-        (void)fsm_refuse(x, result, WHY(id_in_use, cmd_kind_name(c->cmd.kind)),
-                         "an ID in the %s command is already in use", cmd_kind_name(c->cmd.kind));
-    }
     if (result != 0 && x->refusal.reason == NULL) {
-        if (is_failure_here(result)) {
+        if (fsm_error_is_local(x, at.faults, result)) {
             return result;
         }
-        (void)fsm_refuse(x, result,
-                         WHY(command_failed, cmd_kind_name(c->cmd.kind), old_err_text(result)),
-                         "command %s failed: %s", cmd_kind_name(c->cmd.kind), err_text(result));
+        result = fsm_refuse_error(x, result);
     }
     if (result != 0) {
         rc = undo(x, &at);
@@ -365,6 +379,7 @@ struct run {
     struct buf docs;
     struct fsm_rehearsal *rehearsal;
     bool savepoints, dry;
+    bool ends_each_command; /* see fsm_ctx.ends_entry */
     bool config_changed;
 };
 
@@ -417,6 +432,7 @@ static int run_command(struct fsm *f, struct run *run, size_t i)
         .actor_kind = cmd->actor_kind,
         .actor_id = cmd->actor_id,
         .savepoints = run->savepoints,
+        .ends_entry = run->ends_each_command,
         .dry = run->dry,
         .rehearsal = run->rehearsal,
     };
@@ -481,6 +497,24 @@ static void explain_failure(struct fsm *f, const struct fsm_command *c, size_t i
                      cmd_kind_name(c->cmd.kind), i, err_text(rc), db_errmsg(f->db));
 }
 
+/* As NEED_SAVEPOINTS: run the entry again, and end it after each command. */
+#define NEED_CULPRIT 2
+
+static int end_entry(struct fsm *f, struct run *run)
+{
+    const struct db_faults before = db_faults();
+    int rc = fsm_telling.changed(f, &run->config_changed);
+    if (rc == 0 && db_faults().misuses != before.misuses) {
+        rc = -ERR_INTERNAL;
+    }
+    if (rc == 0) {
+        rc = f->changes.err != 0 ? f->changes.err : f->before.err;
+    }
+    /* A rehearsal makes its commands only once. */
+    const bool may_repeat = !run->ends_each_command && run->rehearsal == NULL;
+    return rc != 0 && may_repeat && db_faults().local == before.local ? NEED_CULPRIT : rc;
+}
+
 static int apply_commands(struct fsm *f, struct run *run, struct errmsg *em)
 {
     int rc = 0;
@@ -494,7 +528,7 @@ static int apply_commands(struct fsm *f, struct run *run, struct errmsg *em)
         rc = prune_results(f, f->vars.time_ms, run->n * PRUNE_PER_COMMAND);
     }
     if (rc == 0) {
-        rc = fsm_telling.changed(f, &run->config_changed);
+        rc = end_entry(f, run);
     }
     if (rc == 0) {
         rc = write_position(f, run->config_changed);
@@ -548,8 +582,12 @@ static int attempt_fully(struct fsm *f, struct run *run, uint64_t index, uint64_
     if (rc == NEED_SAVEPOINTS) {
         run->savepoints = true;
         rc = attempt(f, run, index, term, em);
-        CHECK(rc != NEED_SAVEPOINTS);
     }
+    if (rc == NEED_CULPRIT) {
+        run->savepoints = run->ends_each_command = true;
+        rc = attempt(f, run, index, term, em);
+    }
+    CHECK(rc <= 0);
     return rc;
 }
 

@@ -35,7 +35,7 @@ typedef void (*fsm_result_cb)(void *data, size_t n, const struct fsm_result *res
 /* The schema level of the state, and the highest this binary knows. A state starts at level 1 and
  * moves when the log says so (CMD_LEVEL_RAISE), for two versions with different tables would compute
  * different digests. SQL on a table of a later migration needs fsm_level to be there: a statement
- * that does not prepare is a failed CHECK. */
+ * that does not prepare fails its command or its query with -ERR_INTERNAL. */
 unsigned fsm_level(const struct fsm *f);
 unsigned fsm_level_known(const struct fsm *f);
 unsigned fsm_levels(void); /* that this program knows */

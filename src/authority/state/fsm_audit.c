@@ -134,6 +134,12 @@ int fsm_audit_add(struct fsm_ctx *x, const struct fsm_audit *a, struct blob deta
     char organization[ORGANIZATION_MAX_BYTES + 1] = "";
     struct fsm_audit event = *a;
     struct buf more;
+    if (details.len == 0) {
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY_NEW(audit_event_too_large),
+                          "the audit event %s of this change would exceed %d KiB; use fewer or "
+                          "shorter values",
+                          a->event, DETAILS_MAX >> 10);
+    }
     int rc = find_actors_organization(x, a, organization);
     if (rc != 0) {
         return rc;
@@ -207,8 +213,7 @@ void fsm_json_raw(struct fsm_json *j, const char *key, const char *v)
 struct blob fsm_json_end(struct fsm_json *j)
 {
     buf_add_str(&j->out, "}");
-    CHECK(j->out.err == 0);
-    return buf_blob(&j->out);
+    return j->out.err == 0 ? buf_blob(&j->out) : blob_of(NULL, 0);
 }
 
 void fsm_json_fini(struct fsm_json *j)

@@ -167,9 +167,11 @@ int fsm_doc_put(struct fsm_ctx *x, const char *sql, const char *id)
     }
     db_done(st);
     tenant_view_end(&view);
+    if (rc == 0 && !x->person.tenant_view) {
+        return -ERR_INTERNAL;
+    }
     if (rc == 0) {
-        CHECK(x->person.tenant_view); /* the row exists, but it is outside the view */
-        mp_put_map(&x->doc, 0);
+        mp_put_map(&x->doc, 0); /* The row is outside the view. */
     }
     return rc < 0 ? rc : 0;
 }

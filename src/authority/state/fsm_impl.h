@@ -141,6 +141,8 @@ struct fsm_ctx {
     struct fsm_rehearsal *rehearsal; /* only on the leader, while it prepares a batch */
     struct mp_writer doc;            /* the result document */
     bool savepoints;
+    bool
+        ends_entry; /* the work that ends an entry is part of this command, and its error refuses it */
     struct fsm_refusal refusal;
     struct fsm_count *last_count; /* while a plan runs; otherwise NULL */
     struct blob target;           /* of the signed request, once its signature is verified */
@@ -163,7 +165,7 @@ static inline bool fsm_rows_tell(const struct fsm_ctx *x)
 
 /* --- fsm_result.c --- */
 /* Refuses the command: its result is rc, and its changes are undone. Returns rc. Any other negative rc of a handler
- * means that the entry cannot be applied at all.
+ * also refuses the command, with a general text, unless this replica's database has failed.
  *
  *     return fsm_refuse(x, -ERR_NOT_FOUND, WHY_NEW(widget_not_found), "Widget %s does not exist", id);
  *
@@ -273,6 +275,7 @@ void fsm_json_text(struct fsm_json *j, const char *key, const char *v);
 void fsm_json_int(struct fsm_json *j, const char *key, int64_t v);
 /* v is JSON already. */
 void fsm_json_raw(struct fsm_json *j, const char *key, const char *v);
+/* Returns an empty blob if the object is too long. fsm_audit_add then refuses the command. */
 struct blob fsm_json_end(struct fsm_json *j);
 void fsm_json_fini(struct fsm_json *j);
 /* Adds clean text as a JSON string. */
@@ -296,7 +299,7 @@ int64_t fsm_clock_set_at(struct db *db, unsigned level);
 void fsm_doc_row(struct db_stmt *st, struct mp_writer *w);
 /* A time as documents hold it. */
 void fsm_doc_time(struct mp_writer *w, int64_t ms);
-/* The document of one thing as a command's result. */
+/* The document of one thing as a command's result. -ERR_INTERNAL: there is no such row. */
 int fsm_doc_put(struct fsm_ctx *x, const char *sql, const char *id);
 
 /* --- fsm_util.c --- */

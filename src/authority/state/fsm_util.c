@@ -103,7 +103,9 @@ int fsm_words(struct fsm_ctx *x, const struct mp_list *list, enum fsm_words kind
         if (fsm_words_have(out, w)) {
             continue;
         }
-        CHECK(len + w.len + 5 < JSON_LIST_MAX);
+        if (len + w.len + 5 >= JSON_LIST_MAX) {
+            return -ERR_TOO_LARGE;
+        }
         len += (size_t)snprintf(out + len, JSON_LIST_MAX - len, "%s\"%.*s\"", len > 1 ? "," : "",
                                 (int)w.len, (const char *)w.data);
     }

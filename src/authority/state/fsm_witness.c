@@ -53,14 +53,24 @@ static size_t part_hash(int rc, const struct config_body *body, enum witness_par
     return size;
 }
 
+/* Returns the result of building a part, which is the same on every replica. The entry is already committed, so a replica
+ * whose own database has failed can only stop. */
+static int shared_result(int rc, struct db_faults before)
+{
+    if (rc != 0 && db_faults().local != before.local) {
+        fatal("cannot read the state to build a node configuration: %s", err_text(rc));
+    }
+    return db_faults().misuses != before.misuses ? -ERR_INTERNAL : rc;
+}
+
 static struct merkle *put_cluster(struct fsm *f, struct merkle *t)
 {
     struct cut c;
     uint8_t key[PKI_HASH_BYTES];
     uint8_t value[PKI_HASH_BYTES];
     cut_init(&c);
-    int rc = fsm_telling.cut_cluster(f->db, f->vars.level, &c);
-    CHECK(rc != -ERR_IO);
+    const struct db_faults before = db_faults();
+    const int rc = shared_result(fsm_telling.cut_cluster(f->db, f->vars.level, &c), before);
     f->sizes.shared_bytes = part_hash(rc, &c.body, WITNESS_CLUSTER_PART, value);
     witness_cluster_key(key);
     cut_fini(&c);
@@ -77,8 +87,8 @@ static struct merkle *put_node(struct fsm *f, struct merkle *t, const struct uui
     uint8_t config[PKI_HASH_BYTES];
     cut_init(&c);
     witness_node_key(id, key);
-    int rc = fsm_telling.cut_node(f->db, f->vars.level, id, &c);
-    CHECK(rc != -ERR_IO);
+    const struct db_faults before = db_faults();
+    const int rc = shared_result(fsm_telling.cut_node(f->db, f->vars.level, id, &c), before);
     *ret_index = c.config_index;
     struct config_size size = {.node_id = *id, .rules_omitted = c.rules_omitted};
     if (rc == -ERR_NOT_FOUND || strcmp(c.membership, "revoked") == 0) {

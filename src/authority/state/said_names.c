@@ -61,7 +61,9 @@ bool said_is_called(struct said *s, const char *text, const struct naming *n,
     struct uuid whole;
     size_t len = strlen(text);
     (void)fsm_id(row, id);
-    CHECK(len < sizeof low);
+    if (len >= sizeof low) {
+        return false;
+    }
     for (size_t i = 0; i <= len; i++) {
         low[i] = text_lower(text[i]);
     }

@@ -192,7 +192,7 @@ static bool put_command(struct blob encoded, bool has_results, struct buf *out)
     const struct blob json = fsm_json_end(&j);
     buf_add(out, json.data, json.len);
     fsm_json_fini(&j);
-    return true;
+    return json.len > 0;
 }
 
 static bool put_commands(struct blob encoded, bool has_results, struct buf *out)

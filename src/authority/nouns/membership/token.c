@@ -279,6 +279,10 @@ int fsm_token_create(struct fsm_ctx *x, const struct token_create *b)
         return rc;
     }
     struct blob scope_json = fsm_json_end(&scope);
+    if (scope_json.len == 0) {
+        fsm_json_fini(&scope);
+        return -ERR_TOO_LARGE;
+    }
     char id[UUID_TEXT_MAX];
     char hash[HEX32];
     struct db_stmt *st = db_prepare(
