@@ -198,13 +198,15 @@ static struct mp_list list_of(const char *words, struct buf *raw)
     return (struct mp_list){.raw = buf_blob(raw), .count = count};
 }
 
-static void merge_terms(struct edit *e)
+static int merge_terms(struct edit *e)
 {
     const struct grant_set *b = e->changes;
     struct grant_create *g = &e->grant;
     g->grant_id = b->grant_id;
     g->subject_kind = blob_str(db_col_text(e->row, "subject_kind"));
-    CHECK(uuid_parse(db_col_text(e->row, "subject_id"), &g->subject_id) == 0);
+    if (uuid_parse(db_col_text(e->row, "subject_id"), &g->subject_id) != 0) {
+        return -ERR_CORRUPT;
+    }
     g->name = merge_text(e, TERM_NAME, b->name, "name");
     g->hours = merge_text(e, TERM_HOURS, b->hours, "hours");
     /* Only a new schedule brings a new rule. */
@@ -226,12 +228,14 @@ static void merge_terms(struct edit *e)
                       : b->approval == SWITCH_ON;
     g->reviewers_team_id = b->reviewers_team_id;
     if (uuid_is_nil(&b->reviewers_team_id) && g->approval && !e->unset[TERM_REVIEWERS] &&
-        !db_col_is_null(e->row, "reviewers_team_id")) {
-        CHECK(uuid_parse(db_col_text(e->row, "reviewers_team_id"), &g->reviewers_team_id) == 0);
+        !db_col_is_null(e->row, "reviewers_team_id") &&
+        uuid_parse(db_col_text(e->row, "reviewers_team_id"), &g->reviewers_team_id) != 0) {
+        return -ERR_CORRUPT;
     }
     g->access_rules = b->access_rules.count > 0 || e->unset[TERM_TO]
                           ? b->access_rules
                           : list_of(db_col_text(e->row, "access_rules"), &e->rules);
+    return 0;
 }
 
 static void merge_roles(unsigned level, struct edit *e)
@@ -274,8 +278,8 @@ static int merge_target(struct fsm_ctx *x, struct edit *e)
         (void)snprintf(e->pattern, sizeof e->pattern, "%s%s%s", organization,
                        organization[0] == '\0' ? "" : "/", pattern[0] == '\0' ? "*" : pattern);
         g->pattern = blob_str(e->pattern);
-    } else {
-        CHECK(uuid_parse(db_col_text(e->row, "resource_id"), &g->resource_id) == 0);
+    } else if (uuid_parse(db_col_text(e->row, "resource_id"), &g->resource_id) != 0) {
+        return -ERR_CORRUPT;
     }
     return 0;
 }
@@ -409,7 +413,9 @@ static int store_and_audit(struct fsm_ctx *x, const char *id, const struct edit 
     fsm_json_begin(&before);
     fsm_json_begin(&j);
     int rc = grant_describe(x, id, &before, organization_before);
-    (void)fsm_json_end(&before);
+    if (fsm_json_end(&before).len == 0) {
+        rc = -ERR_TOO_LARGE;
+    }
     rc = rc != 0 ? rc : store(x, id, e);
     rc = rc != 0 ? rc : grant_describe(x, id, &j, organization);
     if (rc == 0) {
@@ -438,10 +444,9 @@ static int edit_grant(struct fsm_ctx *x, const char *id, struct edit *e)
                           "--unset must be one of:" TERM_WORDS);
     }
     int rc = fsm_switch(x, e->changes->approval);
-    if (rc != 0) {
+    if (rc != 0 || (rc = merge_terms(e)) != 0) {
         return rc;
     }
-    merge_terms(e);
     merge_roles(x->v->level, e);
     if (x->v->level >= LEVEL_PRESENCE) {
         e->grant.confirm_ms = merge_number(e, TERM_CONFIRM, e->changes->confirm_ms, "confirm_ms");
