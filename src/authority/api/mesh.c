@@ -187,9 +187,11 @@ static void put_stored(struct mesh_page *p)
             p->more = true;
             break;
         }
+        if (uuid_parse(db_col_text(st, "from_node_id"), &p->last.from) != 0 ||
+            uuid_parse(db_col_text(st, "to_node_id"), &p->last.to) != 0) {
+            continue;
+        }
         fsm_doc_row(st, p->w);
-        CHECK(uuid_parse(db_col_text(st, "from_node_id"), &p->last.from) == 0 &&
-              uuid_parse(db_col_text(st, "to_node_id"), &p->last.to) == 0);
         p->count++;
     }
     db_done(st);

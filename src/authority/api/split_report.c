@@ -44,8 +44,8 @@ struct report {
 static void put_node(struct report *r, struct db_stmt *st)
 {
     struct mp_doc d;
-    struct uuid id;
-    CHECK(uuid_parse(db_col_text(st, "id"), &id) == 0);
+    struct uuid id = UUID_NIL;
+    (void)uuid_parse(db_col_text(st, "id"), &id); /* No member has the nil id. */
     const struct core_member *m = member_of(&r->status, &id);
     uint64_t node_index = (uint64_t)db_col_int(st, "config_index");
     uint64_t needed = node_index > r->position.config_index ? node_index : r->position.config_index;

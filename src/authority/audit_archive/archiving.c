@@ -51,7 +51,9 @@ static void write_file(uv_work_t *req)
     struct writing *w = container_of(req, struct writing, req);
     struct buf packed;
     buf_init(&packed, ARCHIVE_PACKED_MAX);
-    w->rc = archive_pack(buf_blob(&w->rows), &packed);
+    if (w->rc == 0) {
+        w->rc = archive_pack(buf_blob(&w->rows), &packed);
+    }
     w->rc = w->rc != 0 ? errmsg_set(&w->em, w->rc, "%s", err_text(w->rc))
                        : archive_keep(w->a->archive->dir, &w->s, buf_blob(&packed), &w->em);
     buf_fini(&packed);
@@ -141,7 +143,7 @@ static void seal_old(struct authority *a, uint64_t now)
     }
     struct writing *w = new_writing(a);
     w->first = true;
-    CHECK(fsm_segment_next(a->fsm, &w->s, &w->rows) == 0);
+    w->rc = fsm_segment_next(a->fsm, &w->s, &w->rows);
     a->archive->sealing = true;
     start(w);
 }

@@ -303,7 +303,9 @@ int mirror_value(struct mp_reader *r, struct buf *out, struct mirror_value *ret)
             struct blob bytes = mp_get_bin(r, SIZE_MAX);
             buf_add_str(out, "\\x");
             char *hex = (char *)buf_grow(out, 2 * bytes.len + 1);
-            CHECK(hex != NULL);
+            if (hex == NULL) {
+                return -ERR_TOO_LARGE;
+            }
             hex_encode(bytes.data, bytes.len, hex);
             out->len--;
             break;
@@ -314,7 +316,10 @@ int mirror_value(struct mp_reader *r, struct buf *out, struct mirror_value *ret)
         case MP_BAD:
             CHECK(false); /* rows are made by fsm_track.c, of STRICT tables */
     }
-    CHECK(r->err == 0 && out->err == 0);
+    CHECK(r->err == 0);
+    if (out->err != 0) {
+        return out->err;
+    }
     *ret = (struct mirror_value){.text = buf_cstr(out), .len = out->len};
     return 0;
 }
@@ -481,18 +486,21 @@ static void add_row(struct mirror_group *g, struct arrays *a, const struct mirro
     buf_fini(&text);
 }
 
-static void send_arrays(struct arrays *a, const struct mirror_table *t, char op, struct pg_link *l,
-                        unsigned tag, const char *cluster_id)
+static int send_arrays(struct arrays *a, const struct mirror_table *t, char op, struct pg_link *l,
+                       unsigned tag, const char *cluster_id)
 {
     const char *params[MIRROR_COLUMNS_MAX + 1] = {cluster_id};
     char name[MIRROR_STMT_MAX];
     int n = 1;
     for (size_t i = 0; i < MIRROR_COLUMNS_MAX && a->columns[i].len > 0; i++) {
         buf_add(&a->columns[i], "}", 1);
-        CHECK(a->columns[i].err == 0);
+        if (a->columns[i].err != 0) {
+            return a->columns[i].err;
+        }
         params[n++] = buf_cstr(&a->columns[i]);
     }
     pg_run(l, tag, statement(t, op, name), n, params);
+    return 0;
 }
 
 void mirror_group_send(struct mirror_group *g, struct pg_link *l, unsigned tag,
@@ -511,8 +519,10 @@ void mirror_group_send(struct mirror_group *g, struct pg_link *l, unsigned tag,
             }
         }
         for (int k = 0; k < 2 && g->err == 0; k++) {
-            if (sets[k].rows > 0) {
-                send_arrays(&sets[k], t, k == 0 ? 'U' : 'D', l, tag, cluster_id);
+            if (sets[k].rows > 0 &&
+                send_arrays(&sets[k], t, k == 0 ? 'U' : 'D', l, tag, cluster_id) != 0) {
+                g->err = errmsg_set(&g->em, -ERR_TOO_LARGE,
+                                    "the changes to %s are too large for one statement", t->name);
             }
         }
         for (size_t k = 0; k < MIRROR_COLUMNS_MAX; k++) {

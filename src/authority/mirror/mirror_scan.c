@@ -17,7 +17,7 @@ struct mirror_scan *mirror_scan_new(struct db *state, const struct mirror_tables
         mirror_sums_clear(sums);
     }
     (void)snprintf(s->cluster_id, sizeof s->cluster_id, "%s", cluster_id);
-    buf_init(&s->row, ROW_MAX);
+    buf_init(&s->row, SIZE_MAX); /* a copy of one row that is in memory */
     for (size_t i = 0; i < MIRROR_COLUMNS_MAX; i++) {
         buf_init(&s->last_key[i], ROW_MAX);
     }

@@ -105,7 +105,8 @@ static int start_relayed(struct asking *q, const struct access_request *rq, stru
     buf_init(&args, RPC_FRAME_MAX);
     buf_init(&person, PERSON_CALL_MAX);
     msg_encode(&person_call_desc, &signed_call, &person);
-    rc = a->read_person(a, &signed_call, method, &args, &call.dry_run, em);
+    rc = person.err != 0 ? person.err
+                         : a->read_person(a, &signed_call, method, &args, &call.dry_run, em);
     call.args = buf_blob(&args);
     call.person = buf_blob(&person);
     if (rc == 0 && q->is_call && !is_about_access_requests(method)) {

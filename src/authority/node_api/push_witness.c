@@ -89,6 +89,12 @@ int push_put_witness(struct authority *a, const struct uuid *node_id,
     const struct history *part = NULL;
     bool proves = held->audit_seq > 0 && held->audit_seq <= d->what.audit_seq;
     uint64_t at;
+    /* The state has moved on while no quorum signed it, and no longer holds the hashes for this statement. */
+    if (rc == 0 && proves &&
+        (d->what.audit_seq < fsm_history(a->fsm)->sealed ||
+         d->what.audit_seq > fsm_history(a->fsm)->size)) {
+        rc = errmsg_set(em, -ERR_BUSY, "the authorities have not yet signed the current state");
+    }
     if (rc == 0 && proves && history_needs_part(fsm_history(a->fsm), held->audit_seq, &at)) {
         rc = archiving_part(a, at, &part, em);
         if (rc != 0 && held->set_epoch < d->what.epoch) {

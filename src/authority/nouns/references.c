@@ -223,7 +223,9 @@ static int apply_rules(struct fsm_ctx *x, enum object_kind kind, struct referenc
 int fsm_references_end(struct fsm_ctx *x, enum object_kind kind, enum object_event event,
                        const char *id, const char *reason)
 {
-    CHECK(x->v->level >= LEVEL_30);
+    if (x->v->level < LEVEL_REFERENCE_RULES) {
+        return -ERR_INTERNAL;
+    }
     const struct reference_end e = {.event = event, .id = id, .reason = reason};
     const int rc = apply_rules(x, kind, e, false);
     return rc == 1 ? fsm_backlog_add_object(x, kind, &e) : rc;

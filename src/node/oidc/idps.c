@@ -336,7 +336,9 @@ static void ask(struct idps *s, const struct uuid *idp, struct admin_call *call,
     buf_init(&q->for_device, ANSWER_MAX);
     LIST_INSERT_HEAD(&s->questions, q, link);
     s->asked += call != NULL;
-    CHECK(json_from_doc(text, 0, &q->text) == 0);
+    if (json_from_doc(text, 0, &q->text) != 0) {
+        buf_clear(&q->text); /* The child refuses an empty question, which answers the call. */
+    }
     CHECK(uv_pipe_init(&n->loop, &q->in, 0) == 0 && uv_pipe_init(&n->loop, &q->out, 0) == 0);
     uv_stdio_container_t stdio[] = {child_pipe(&q->in, UV_READABLE_PIPE),
                                     child_pipe(&q->out, UV_WRITABLE_PIPE),

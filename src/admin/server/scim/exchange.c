@@ -101,7 +101,10 @@ static void start_scim_call(struct scim_exchange *x, const struct scim_request *
     }
     AUTO_BUF(body, SCIM_CHANGE_MAX);
     const char *method = scim_encode(parsed, &body);
-    CHECK(body.err == 0);
+    if (body.err != 0) {
+        scim_exchange_answer(x, body.err, blob_of(NULL, 0));
+        return;
+    }
     struct call *c = scim_call_new(x, method, buf_blob(&body), "");
     c->pub.stale = x->stage == EXCHANGE_CHECK;
     if (parsed->change.action != 0 && x->request->conn->door->ingress) {

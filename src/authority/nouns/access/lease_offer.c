@@ -179,8 +179,9 @@ int lease_offer(struct fsm_ctx *x, const struct lease_row *lease, struct lease_o
     rc = evaluate(x, &lease->holder, &q, &r);
     if (rc == 0 && has_active_lease(x, lease, &stored, &q, &r.decision)) {
         make_offer(&r.decision, &q, &stored, ret);
-        lease_terms_encode(&r.facts, q.device.kind, &r.decision, ret);
-        rc = replace_for_older_node(x, lease, &stored, ret);
+        if ((rc = lease_terms_encode(&r.facts, q.device.kind, &r.decision, ret)) == 0) {
+            rc = replace_for_older_node(x, lease, &stored, ret);
+        }
     } else if (rc == 0) {
         rc = offer_no_access(x, &r, &q.device, ret);
     }
@@ -224,11 +225,11 @@ int lease_offer_approved(struct fsm_ctx *x, const struct lease_row *lease, int64
 {
     struct access_question q = {.held_grant_id = lease->grant_id, .approved_until_ms = until_ms};
     struct access_result r;
-    const int rc = evaluate(x, &lease->holder, &q, &r);
+    int rc = evaluate(x, &lease->holder, &q, &r);
     const struct grant_part *own = rc == 0 ? part_of_lease(&r.decision, lease) : NULL;
     if (own != NULL && own == r.decision.chosen) {
         make_offer(&r.decision, &q, &(struct stored_terms){.record = RECORD_MUST}, ret);
-        lease_terms_encode(&r.facts, q.device.kind, &r.decision, ret);
+        rc = lease_terms_encode(&r.facts, q.device.kind, &r.decision, ret);
     } else {
         *ret = (struct lease_offer){.refusal = own != NULL && own->state == GRANT_OUTSIDE_HOURS
                                                    ? LEASE_OUTSIDE_HOURS
@@ -263,9 +264,9 @@ static int update_lease(struct fsm_ctx *x, const struct lease_row *lease, enum d
     if (!renews && offer->until_ms > lease->expires_at_ms) {
         offer->until_ms = lease->expires_at_ms;
     }
-    lease_terms_encode(&r->facts, device, &r->decision, offer);
-    const int rc = replace_for_older_node(x, lease, stored, offer);
-    if (rc != 0 || offer->replaces) {
+    int rc;
+    if ((rc = lease_terms_encode(&r->facts, device, &r->decision, offer)) != 0 ||
+        (rc = replace_for_older_node(x, lease, stored, offer)) != 0 || offer->replaces) {
         return rc;
     }
     return renews ? fsm_lease_extend(x, lease->id, offer)

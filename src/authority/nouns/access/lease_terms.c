@@ -225,8 +225,8 @@ bool lease_terms_list_account(const struct access_decision *d, const char *accou
 
 /* --- the column --- */
 
-void lease_terms_encode(const struct access_case *c, enum device_kind device,
-                        const struct access_decision *d, struct lease_offer *offer)
+int lease_terms_encode(const struct access_case *c, enum device_kind device,
+                       const struct access_decision *d, struct lease_offer *offer)
 {
     struct members m;
     struct ssh_logins logins = {.until_ms = 0};
@@ -269,10 +269,13 @@ void lease_terms_encode(const struct access_case *c, enum device_kind device,
         list_unconfirmed(c, d, &grants, &t);
     }
     msg_encode(&lease_terms_desc, &t, &out);
-    CHECK(grants.err == 0 && out.err == 0); /* the evaluator has counted the bytes */
+    if (grants.err != 0 || out.err != 0) {
+        return -ERR_TOO_LARGE;
+    }
     memcpy(offer->terms, out.data, out.len);
     offer->terms_len = out.len;
     offer->has_window = t.has_window;
+    return 0;
 }
 
 enum access_record lease_terms_record(struct blob terms)

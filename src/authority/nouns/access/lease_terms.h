@@ -24,9 +24,9 @@ void ssh_logins_add(struct ssh_logins *all, size_t room, const char *accounts, i
 /* After all grants are added, notes the end of one that lasts beyond all->until_ms. */
 void ssh_logins_add_end(struct ssh_logins *all, const char *accounts, int64_t ends_ms);
 
-/* Encodes the decision for a lease that ends at offer->until_ms. */
-void lease_terms_encode(const struct access_case *c, enum device_kind device,
-                        const struct access_decision *d, struct lease_offer *offer);
+/* Encodes the decision for a lease that ends at offer->until_ms. -ERR_TOO_LARGE: its grants do not fit. */
+int lease_terms_encode(const struct access_case *c, enum device_kind device,
+                       const struct access_decision *d, struct lease_offer *offer);
 /* Whether a node that cannot read the list of grants gets this account. The decision must have a chosen grant. */
 bool lease_terms_list_account(const struct access_decision *d, const char *account);
 /* Whether the serving node must be able to apply groups or roles and to record requests. */

@@ -374,12 +374,14 @@ static int end_session(struct fsm_ctx *x, const char *id, const char *reason, bo
                " ON r.id = s.resource_id WHERE s.id = ?");
     db_bind_text(st, id);
     int rc = db_step(st);
+    if (rc == 1 && (uuid_parse(db_col_text(st, "entry_node_id"), &r.entry_node_id) != 0 ||
+                    uuid_parse(db_col_text(st, "lease_id"), &r.lease_id) != 0)) {
+        rc = -ERR_CORRUPT;
+    }
     if (rc == 1) {
         for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
             (void)snprintf(text[i], sizeof text[i], "%s", db_col_text(st, texts[i]));
         }
-        CHECK(uuid_parse(db_col_text(st, "entry_node_id"), &r.entry_node_id) == 0 &&
-              uuid_parse(db_col_text(st, "lease_id"), &r.lease_id) == 0);
         r.resource_name = blob_str(text[0]);
         r.login = blob_str(text[1]);
         r.organization_id = blob_str(text[3]);

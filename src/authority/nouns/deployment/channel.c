@@ -122,7 +122,9 @@ int fsm_channel_assign(struct fsm_ctx *x, const char *release_id, struct blob ch
 {
     char node_release[UUID_TEXT_MAX];
     const size_t index = channel_index(channel);
-    CHECK(index < CHANNELS);
+    if (index == CHANNELS) {
+        return -ERR_INVALID;
+    }
     int rc = fsm_release_usable(x, release_id);
     if (rc == 0) {
         rc = set_label(x, release_id, index);
@@ -142,7 +144,9 @@ int fsm_channel_match_rollout(struct fsm_ctx *x, struct blob channel, const char
                               bool rollback)
 {
     const size_t index = channel_index(channel);
-    CHECK(index < CHANNELS);
+    if (index == CHANNELS) {
+        return -ERR_INVALID;
+    }
     int rc = db_run(
         fsm_select(x->db, "UPDATE releases SET channel = NULL WHERE channel = ?", channels[index]));
     if (rc != 0) {

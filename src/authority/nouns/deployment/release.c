@@ -462,7 +462,7 @@ static int query_description(struct db *db, const struct query_args *args, struc
 {
     return query_one(db, &rows_releases.find,
                      "SELECT id, version, lower(hex(signed)) AS signed FROM releases WHERE id = ?",
-                     args->id, w, em);
+                     args->id == NULL ? "" : args->id, w, em);
 }
 
 ROWS(release_descriptions, .find = {.noun = "release"},

@@ -335,7 +335,9 @@ static int change(struct fsm_ctx *x, const struct node_ids *teams, const char *u
     for (size_t i = 0; rc == 0 && i < teams->count; i++) {
         struct team t;
         struct uuid id;
-        CHECK(uuid_parse(teams->id[i], &id) == 0);
+        if (uuid_parse(teams->id[i], &id) != 0) {
+            return -ERR_CORRUPT;
+        }
         rc = get_team(x, &id, &t);
         rc = rc != 0 ? rc : in ? join(x, &t, user, true) : leave(x, &t, user);
     }

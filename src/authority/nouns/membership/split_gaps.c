@@ -189,8 +189,8 @@ int split_next_to_leave(struct db *db, const struct split *s, struct uuid *ret)
     db_bind_text(st, s->id);
     db_bind_text(st, s->seed_id);
     int rc = db_step(st);
-    if (rc == 1) {
-        CHECK(uuid_parse(db_col_text(st, "id"), ret) == 0);
+    if (rc == 1 && uuid_parse(db_col_text(st, "id"), ret) != 0) {
+        rc = -ERR_CORRUPT;
     }
     db_done(st);
     return rc;

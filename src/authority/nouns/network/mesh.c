@@ -14,7 +14,9 @@ static int mesh_doc(struct fsm_ctx *x)
         fsm_doc_row(st, &x->doc);
     }
     db_done(st);
-    CHECK(rc != 0);
+    if (rc == 0) {
+        return -ERR_CORRUPT;
+    }
     return rc < 0 ? rc : 0;
 }
 

@@ -279,7 +279,8 @@ static void put_point(const struct single_point *point, size_t kind, struct mp_w
     struct mp_doc d;
     uint32_t named = 0;
     AUTO_BUF(text, DETAIL_MAX_BYTES);
-    CHECK(point->command != NULL);
+    const char *command = point->command != NULL ? point->command : "sudo rap doctor";
+    const char *advice = point->advice != NULL ? point->advice : "";
     mp_doc_begin(w, &d);
     mp_doc_str(w, &d, "kind", kind_texts[kind].name);
     mp_doc_str(w, &d, "node_id", point->node->id);
@@ -294,9 +295,9 @@ static void put_point(const struct single_point *point, size_t kind, struct mp_w
     describe_loss(point, kind, &text);
     mp_doc_str(w, &d, "detail", buf_cstr(&text));
     buf_clear(&text);
-    buf_addf(&text, "%s `%s`", point->advice, point->command);
-    mp_doc_str(w, &d, "next", point->advice[0] == '\0' ? point->command : buf_cstr(&text));
-    mp_doc_str(w, &d, "command", point->command);
+    buf_addf(&text, "%s `%s`", advice, command);
+    mp_doc_str(w, &d, "next", advice[0] == '\0' ? command : buf_cstr(&text));
+    mp_doc_str(w, &d, "command", command);
     mp_doc_end(w, &d);
 }
 

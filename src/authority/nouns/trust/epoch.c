@@ -302,7 +302,9 @@ int fsm_epoch_start(struct fsm_ctx *x, const struct epoch_start *b)
     if (rc != 0) {
         return rc;
     }
-    CHECK(recovery_voter(&s, 0, &voter));
+    if (!recovery_voter(&s, 0, &voter)) {
+        return -ERR_MALFORMED;
+    }
     (void)fsm_id(&voter, node_id);
     if (s.kind == RECOVERY_RESTORE) {
         struct fsm_node n;

@@ -95,8 +95,8 @@ bool idp_seen_is_known(struct fsm *f, const struct idp_seen *b)
     mp_reader_init(&r, b->keys.raw);
     for (uint32_t i = 0; i <= b->keys.count; i++) {
         struct idp_key k = {.kid = blob_of("", 0)};
-        if (i > 0) {
-            CHECK(msg_decode(&idp_key_desc, MSG_STRICT, mp_get_bin(&r, CMD_BODY_MAX), &k) == 0);
+        if (i > 0 && msg_decode(&idp_key_desc, MSG_STRICT, mp_get_bin(&r, CMD_BODY_MAX), &k) != 0) {
+            return false;
         }
         struct db_stmt *st = db_prepare(db, "SELECT 1 FROM idp_sightings WHERE idp_id = ? AND"
                                             " node_id = ? AND kid = ? AND value = ?");
