@@ -235,6 +235,10 @@ int64_t agent_leaf_life_ms(const struct agent *a);
 int trust_adopt(struct agent *a, struct blob signed_config, struct errmsg *em);
 /* Stores the record that the disk did not take before, if there is one. */
 int trust_store(struct agent *a, struct errmsg *em);
+/* The roots under which the stored configuration was accepted, if a login has since replaced this node's root; otherwise
+ * NULL. They verify only that configuration, and never a peer. The caller frees the result. */
+struct pki_trust *trust_of_former_root(const struct member *m, struct blob stored_config);
+void trust_forget_former_root(const struct member *m);
 
 /* gate_keys.c: call it before the node dials. */
 void gate_keys_follow(struct agent *a, bool is_new_config);

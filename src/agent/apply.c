@@ -136,6 +136,7 @@ static int store(struct agent *a, struct errmsg *em)
         a->stored_version = cfg->body.config_version;
         buf_clear(&a->unstored);
         buf_clear(&a->unstored_set);
+        trust_forget_former_root(a->member);
         behind_mark(a->member->dir, a->behind);
         if (a->seen_apart && !apart) {
             (void)member_drop(a->member, AUDIT_SEEN_KEY, NULL);
@@ -246,6 +247,23 @@ int agent_load_set(struct member *m, struct witness_set *ret, struct errmsg *em)
     return rc;
 }
 
+static int verify_stored(struct agent *a, struct blob bytes, const struct config_expect *expect,
+                         struct config **ret, struct errmsg *em)
+{
+    struct pki_trust *former = trust_of_former_root(a->member, bytes);
+    if (former != NULL) {
+        struct config_expect before_login = *expect;
+        before_login.trust = former;
+        const int rc = config_verify(bytes, &before_login, ret, em);
+        pki_trust_free(former);
+        if (rc == 0) {
+            return 0;
+        }
+    }
+    const int rc = trust_adopt(a, bytes, em);
+    return rc != 0 ? rc : config_verify(bytes, expect, ret, em);
+}
+
 int apply_stored(struct agent *a, struct errmsg *em)
 {
     struct buf bytes;
@@ -273,10 +291,7 @@ int apply_stored(struct agent *a, struct errmsg *em)
     agent_expect(a, &expect);
     expect.again = true;
     expect.allow_expired = true;
-    rc = trust_adopt(a, buf_blob(&bytes), &why);
-    if (rc == 0) {
-        rc = config_verify(buf_blob(&bytes), &expect, &cfg, &why);
-    }
+    rc = verify_stored(a, buf_blob(&bytes), &expect, &cfg, &why);
     if (rc == 0) {
         config_free(put_in_force(a, cfg, &expect, false));
         load_seen(a);

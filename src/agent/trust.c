@@ -3,15 +3,67 @@
 #include "agent/agent_impl.h"
 
 #include "agent/trust_log.h"
+#include "base/file.h"
 #include "base/rng.h"
+
+#include <unistd.h>
 
 /* Within this, nodes tell that they have a new record: the owner waits for it. */
 #define REPORT_WITHIN_MS 2000
+
+/* A client that has missed a root rotation gets its new root from a login (client/login/computer.c). This file then holds
+ * the chain that it had, until it has stored a configuration under the new root. */
+#define FORMER_CHAIN "former.crt"
+
+static bool has_former_chain(const struct member *m)
+{
+    char *path = member_path(m, FORMER_CHAIN);
+    const bool found = file_exists(path);
+    free(path);
+    return found;
+}
+
+struct pki_trust *trust_of_former_root(const struct member *m, struct blob stored_config)
+{
+    if (!has_former_chain(m)) {
+        return NULL;
+    }
+    struct buf chain[3];
+    struct pki_trust *trust = pki_trust_new(&m->cluster_id);
+    char *path = member_path(m, FORMER_CHAIN);
+    for (size_t i = 0; i < ARRAY_SIZE(chain); i++) {
+        buf_init(&chain[i], CERT_DER_MAX);
+    }
+    const struct blob record = config_trust(stored_config);
+    if (pki_pem_load(path, chain, ARRAY_SIZE(chain), NULL) != 0 ||
+        pki_trust_set_root(trust, buf_blob(&chain[2]), NULL) != 0 ||
+        (record.len > 0 && pki_trust_adopt(trust, record, NULL) != 0)) {
+        pki_trust_free(trust);
+        trust = NULL;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(chain); i++) {
+        buf_fini(&chain[i]);
+    }
+    free(path);
+    return trust;
+}
+
+void trust_forget_former_root(const struct member *m)
+{
+    char *path = member_path(m, FORMER_CHAIN);
+    (void)unlink(path); /* If it stays, the next stored configuration removes it. */
+    free(path);
+}
 
 void agent_restore_trust(struct member *m, struct pki_trust *trust)
 {
     struct errmsg em = ERRMSG_INIT;
     struct buf record;
+    if (has_former_chain(m)) {
+        /* The record predates the login's root. If it cannot be dropped, the next one replaces it. */
+        (void)member_drop(m, MEMBER_TRUST_RECORD, NULL);
+        return;
+    }
     buf_init(&record, TRUST_SIGNED_MAX);
     int rc = member_get(m, MEMBER_TRUST_RECORD, &record);
     if (rc == 0) {

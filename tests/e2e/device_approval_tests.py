@@ -1,5 +1,6 @@
 """Approved devices, with a client that runs as an unprivileged Unix user."""
 
+import glob
 import os
 import re
 import shutil
@@ -7,7 +8,7 @@ import signal
 
 from clocks import Clock
 from computers import Computer
-from lib import CONFLICT, DENIED, USAGE, expect, free_port, items, need_root, wait_until
+from lib import CONFLICT, DENIED, OK, USAGE, expect, free_port, items, need_root, wait_until
 from services import Echo, Sshd, offer, talk
 from web_apps import Site
 
@@ -106,6 +107,32 @@ def test_an_approval_outlasts_the_login_and_the_certificate_of_its_node(env):
         expect(talk(laptop.start("connect", "echo", "--stdio")) == b"hello\n", "the laptop is still approved", days)
     expect(fingerprint_of(laptop) == fingerprint, "the laptop has kept its key")
     expect(fingerprint_of(other) != replaced, "the other computer has joined again")
+
+
+def test_computers_that_missed_root_rotations_connect_after_a_login(env):
+    """The laptop is approved and keeps its key. The other computer joins again."""
+    a1, url = start_cluster(env)
+    offer(a1, "echo", a1, Echo(env).target)
+    a1.ok("grant", "create", "--user", "ana", "--resource", "echo", "--devices", "approved")
+    laptop, other = unprivileged_computer(env, "laptop"), unprivileged_computer(env, "other")
+    log_in(a1, laptop, url)
+    fingerprint = fingerprint_of(laptop)
+    a1.ok("device", "approve", *client_nodes(a1), "--fingerprint", fingerprint)
+    other.ok("login", url, "--code", a1.ok("user", "create", "bob", "--grant", "echo")["code"])
+    owner, = glob.glob(os.path.join(a1.dir, "owner", "*"))
+    for phases in (("prepare", "activate"), ("rollback", "rollback"), ("prepare", "activate", "retire") * 2):
+        laptop.end()
+        other.end()
+        for phase in phases:
+            a1.ok("trust", "rotate", phase, "--owner-dir", owner, "--yes", "--force")
+            wait_until(lambda: "a1" not in a1.ok("trust", "show")["nodes_not_under_active_root"] and a1.is_ready(), "a1 to renew")
+        for login, computer in (("ana", laptop), ("bob", other)):
+            wait_until(lambda: computer.rap("login", url, "--code", a1.ok("user", "code", login)["code"]).rc == OK, f"{login} to log in")
+            expect(talk(computer.start("connect", "echo", "--stdio")) == b"hello\n", f"{login} connects", phases)
+    laptop.end()
+    expect(talk(laptop.start("connect", "echo", "--stdio")) == b"hello\n", "the laptop connects after a restart")
+    expect(fingerprint_of(laptop) == fingerprint, "the laptop has kept its key")
+    expect(sorted(client_nodes(a1).values()) == [False, True], "each computer has one node", client_nodes(a1))
 
 
 def test_the_console_approves_a_device_and_withdraws_the_approval(env):

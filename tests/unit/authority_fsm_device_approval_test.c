@@ -7,6 +7,7 @@
 #include "lib/gateway_fixture.h"
 
 #include "base/text.h"
+#include "wire/messages/trust_msg.h"
 
 #include <setjmp.h>
 
@@ -25,6 +26,8 @@ struct scene {
     struct fsm_world *w;
     struct admin ana, bob;
     uint8_t logins;
+    struct test_ca next_root;
+    uint64_t trust_seq;
 };
 
 static struct fsm_fake fake(uint32_t node)
@@ -114,12 +117,15 @@ static void expect_refusal(struct scene *s, const struct admin *who, uint32_t no
     assert_string_equal(fsm_doc_text(s->w, "reason"), "device_unapproved");
 }
 
-static int setup(void **state)
+static int setup_at(void **state, unsigned level)
 {
     struct scene *s = *state = xcalloc(1, sizeof *s);
     assert_int_equal(fsm_signed_setup(&s->signed_state), 0);
-    fsm_signed_begin(s->signed_state);
-    s->w = &((struct fsm_signed *)s->signed_state)->w;
+    struct fsm_signed *x = s->signed_state;
+    s->w = &x->w;
+    fsm_world_raise_to(s->w, level);
+    fsm_must(s->w, fsm_signed_propose(x, &(struct witness_set){.known = false}, 1, &x->self, 1,
+                                      x->ca.root_key, &UUID_NIL));
     (void)fsm_make_node(s->w, JUMP, "jump");
     (void)fsm_make_node(s->w, SERVER, "server");
     admin_make(s->w, 1, "ana", "", "", &s->ana);
@@ -136,9 +142,22 @@ static int setup(void **state)
     return 0;
 }
 
+static int setup(void **state)
+{
+    return setup_at(state, fsm_levels());
+}
+
+static int setup_32(void **state)
+{
+    return setup_at(state, LEVEL_32);
+}
+
 static int teardown(void **state)
 {
     struct scene *s = *state;
+    if (s->trust_seq > 0) {
+        test_ca_fini(&s->next_root);
+    }
     pki_key_free(s->ana.key);
     pki_key_free(s->bob.key);
     const int rc = fsm_signed_teardown(&s->signed_state);
@@ -357,6 +376,162 @@ static void test_a_new_login_does_not_take_an_unapproved_node_after_the_expiry(v
     assert_false(owns_laptop(s, &s->ana));
 }
 
+/* --- root rotations --- */
+
+static void add_root(const struct test_ca *ca, enum trust_root_status status, struct buf *list,
+                     uint32_t *count, uint8_t ret_id[PKI_HASH_BYTES])
+{
+    uint8_t key[PKI_KEY_BYTES];
+    pki_key_public(ca->root_key, key);
+    pki_fingerprint(key, ret_id);
+    msg_list_add(&trust_root_desc,
+                 &(struct trust_root){.der = buf_blob(&ca->root_der), .status = status}, list,
+                 count);
+}
+
+/* One step of a rotation, with --force. `other` is NULL if only the active root remains. */
+static void set_roots(struct scene *s, const struct test_ca *active, const struct test_ca *other,
+                      enum trust_root_status other_status)
+{
+    const struct pki_key *const keys[] = {active->root_key, other == NULL ? NULL : other->root_key};
+    uint8_t active_id[PKI_HASH_BYTES], other_id[PKI_HASH_BYTES];
+    struct trust_record record = {.seq = ++s->trust_seq,
+                                  .cluster_id = active->cluster_id,
+                                  .epoch = 1,
+                                  .issued_at_ms = s->w->now_ms};
+    struct trust_rotate body = {
+        .seq = record.seq, .active_id = blob_of(active_id, sizeof active_id), .force = true};
+    AUTO_BUF(roots, TRUST_RECORD_MAX);
+    AUTO_BUF(signed_record, TRUST_SIGNED_MAX);
+    AUTO_BUF(issuers, CMD_BODY_MAX);
+    add_root(active, TRUST_ROOT_ACTIVE, &roots, &record.roots.count, active_id);
+    if (other != NULL) {
+        add_root(other, other_status, &roots, &record.roots.count, other_id);
+        body.other_id = blob_of(other_id, sizeof other_id);
+        body.other_status = other_status;
+    }
+    if (other != NULL && record.seq == 1) {
+        body.new_root_der = buf_blob(&other->root_der);
+    } else if (other != NULL) {
+        msg_list_add(&trust_issuer_desc,
+                     &(struct trust_issuer){.node_id = active->authority_id,
+                                            .der = buf_blob(&active->issuer_der)},
+                     &issuers, &body.issuers.count);
+        body.issuers.raw = buf_blob(&issuers);
+    }
+    record.roots.raw = buf_blob(&roots);
+    assert_int_equal(pki_trust_record_sign(&record, keys, record.roots.count, &signed_record, NULL),
+                     0);
+    body.record = buf_blob(&signed_record);
+    struct cmd c = fsm_envelope(s->w, CMD_TRUST_ROTATE);
+    c.actor_kind = blob_str(ACTOR_OWNER);
+    fsm_must(s->w, fsm_do_cmd(s->w, c, &body));
+}
+
+static const struct test_ca *first_root(const struct scene *s)
+{
+    return &((const struct fsm_signed *)s->signed_state)->ca;
+}
+
+/* The fixture's CAs are valid at TEST_NOW_MS, so the laptop joins again at that time. */
+static void activate_next_root(struct scene *s)
+{
+    s->w->now_ms = TEST_NOW_MS;
+    fsm_request_must(s->w, "node.revoke", "ana-laptop", "{\"reason\":\"replaced\"}");
+    log_in(s);
+    join(s, &s->ana, OTHER, "ana-other");
+    test_ca_init(&s->next_root, 1, 2);
+    set_roots(s, first_root(s), &s->next_root, TRUST_ROOT_PREPARED);
+    set_roots(s, &s->next_root, first_root(s), TRUST_ROOT_RETIRING);
+}
+
+/* Ana logs in on the node OTHER, and the leader prepares the command with this CA. */
+static int log_in_under(struct scene *s, const struct test_ca *ca)
+{
+    const struct fsm_fake node = fake(OTHER);
+    uint8_t key[PKI_KEY_BYTES];
+    struct cmd_cert cert;
+    AUTO_BUF(record, CMD_CERT_MAX);
+    log_in(s);
+    if (computer_needs_certificate(s->w->fsm, &node.id, s->w->now_ms, key)) {
+        assert_memory_equal(key, node.public_key, sizeof key);
+        assert_int_equal(msg_decode(&cmd_cert_desc, MSG_STRICT, certificate(s, OTHER), &cert), 0);
+        cert.issuer_der = buf_blob(&ca->issuer_der);
+        msg_encode(&cmd_cert_desc, &cert, &record);
+    }
+    return admit(s, &s->ana, 100u + s->logins, OTHER, buf_blob(&record));
+}
+
+static void expect_certificate_under(struct scene *s, const struct test_ca *ca)
+{
+    struct mp_reader r;
+    fsm_must(s->w, log_in_under(s, ca));
+    mp_reader_init(&r, mp_find(buf_blob(&s->w->doc), "issuer_certificate"));
+    assert_true(blob_equal(mp_get_bin(&r, CERT_DER_MAX), buf_blob(&ca->issuer_der)));
+    expect_access(s, &s->ana, OTHER);
+}
+
+static void test_an_approved_node_that_missed_a_rotation_gets_a_certificate(void **state)
+{
+    struct scene *s = *state;
+    activate_next_root(s);
+    approve(s, OTHER);
+    set_roots(s, &s->next_root, NULL, 0);
+
+    /* The leader had prepared this command before the root was retired. */
+    assert_int_equal(admit(s, &s->ana, 50, OTHER, blob_of(NULL, 0)), -ERR_CONFLICT);
+    assert_string_equal(fsm_doc_text(s->w, "reason"), "client_certificate_retired");
+    fsm_must(s->w, admit(s, &s->bob, 51, OTHER, blob_of(NULL, 0)));
+    assert_int_equal(mp_find(buf_blob(&s->w->doc), "certificate").len, 0);
+
+    expect_certificate_under(s, &s->next_root);
+    expect_certificate_under(s, &s->next_root);
+    assert_int_equal(fsm_count(s->w, EVENTS("certificate_rotated")), 1);
+    expect_refusal(s, &s->bob, OTHER);
+}
+
+static void test_an_approved_node_follows_an_activation_and_its_rollback(void **state)
+{
+    struct scene *s = *state;
+    activate_next_root(s);
+    approve(s, OTHER);
+    expect_certificate_under(s, &s->next_root);
+    set_roots(s, first_root(s), &s->next_root, TRUST_ROOT_PREPARED);
+    set_roots(s, first_root(s), NULL, 0);
+    expect_certificate_under(s, first_root(s));
+}
+
+static void test_a_login_after_a_rotation_revives_no_disabled_or_revoked_node(void **state)
+{
+    struct scene *s = *state;
+    activate_next_root(s);
+    approve(s, OTHER);
+    set_roots(s, &s->next_root, NULL, 0);
+    fsm_request_must(s->w, "node.disable", "ana-other", "{\"reason\":\"lost\"}");
+    fsm_must(s->w, log_in_under(s, &s->next_root));
+    assert_int_equal(fsm_request_lease_at(s->w, OTHER, &s->ana, "db"), -ERR_SUSPENDED);
+    fsm_request_must(s->w, "node.enable", "ana-other", "{}");
+    expect_access(s, &s->ana, OTHER);
+
+    fsm_request_must(s->w, "node.revoke", "ana-other", "{\"reason\":\"lost\"}");
+    fsm_must(s->w, log_in_under(s, &s->next_root));
+    assert_string_not_equal(fsm_doc_text(s->w, "id"), fake(OTHER).id_text);
+    assert_int_equal(fsm_count(s->w, EVENTS("certificate_rotated")), 1);
+    assert_int_equal(fsm_count(s->w, APPROVED), 0);
+}
+
+/* At level 32 the node passes to the new login without a certificate, and the client itself decides to join again. */
+static void test_an_unapproved_node_that_missed_a_rotation_joins_again(void **state)
+{
+    struct scene *s = *state;
+    activate_next_root(s);
+    set_roots(s, &s->next_root, NULL, 0);
+    fsm_must(s->w, log_in_under(s, &s->next_root));
+    assert_int_equal(strcmp(fsm_doc_text(s->w, "id"), fake(OTHER).id_text) == 0,
+                     fsm_level(s->w->fsm) == LEVEL_32);
+    assert_int_equal(fsm_count(s->w, EVENTS("certificate_rotated")), 0);
+}
+
 static void test_an_approved_client_node_does_not_qualify_another_user(void **state)
 {
     struct scene *s = *state;
@@ -456,6 +631,7 @@ static void test_a_browser_does_not_qualify_at_an_authority(void **state)
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST_AT_32(name) {#name "_at_level_32", name, setup_32, teardown, NULL}
 
 int main(void)
 {
@@ -470,6 +646,12 @@ int main(void)
         TEST(test_a_copied_device_key_gets_no_approval),
         TEST(test_another_login_cannot_take_an_approved_node),
         TEST(test_a_new_login_does_not_take_an_unapproved_node_after_the_expiry),
+        TEST(test_an_approved_node_that_missed_a_rotation_gets_a_certificate),
+        TEST_AT_32(test_an_approved_node_that_missed_a_rotation_gets_a_certificate),
+        TEST(test_an_approved_node_follows_an_activation_and_its_rollback),
+        TEST(test_a_login_after_a_rotation_revives_no_disabled_or_revoked_node),
+        TEST(test_an_unapproved_node_that_missed_a_rotation_joins_again),
+        TEST_AT_32(test_an_unapproved_node_that_missed_a_rotation_joins_again),
         TEST(test_an_approved_client_node_does_not_qualify_another_user),
         TEST(test_a_logout_ends_the_approval_and_the_name_does_not_carry_it),
         cmocka_unit_test(test_each_revocation_ends_the_approval_also_after_the_login_expired),

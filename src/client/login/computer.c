@@ -14,10 +14,13 @@
 #include "base/os/process.h"
 #include "base/text.h"
 
+#include <errno.h>
 #include <unistd.h>
 
 #define LOG_NAME "node.log"
 #define CERTIFICATE_NAME "member/node.crt"
+#define FORMER_CERTIFICATE_NAME "member/former.crt" /* agent/trust.c reads and removes it */
+#define ROOT_CHANGED_NAME "root_changed"
 #define STATUS_MS 2000
 #define STOP_MS 5000
 
@@ -156,40 +159,105 @@ static bool decode_certificate(struct blob answer, const char *key, uint8_t der[
     return ret->len > 0 && hex_decode(hex, der, ret->len) == 0;
 }
 
-static bool renews(const struct blob chain[3], struct blob old_leaf)
+struct held_chain {
+    struct pki_cert leaf, root;
+};
+
+static bool read_held_chain(const char *data_dir, struct held_chain *ret)
 {
-    struct pki_cert old;
-    struct pki_identity id;
-    if (pki_cert_parse(old_leaf, &old, NULL) != 0) {
-        return false;
+    struct buf der[3];
+    char *path = path_join(data_dir, CERTIFICATE_NAME);
+    for (size_t i = 0; i < ARRAY_SIZE(der); i++) {
+        buf_init(&der[i], CERT_DER_MAX);
     }
-    struct pki_trust *trust = pki_trust_new(&old.cluster_id);
+    const bool found = pki_pem_load(path, der, ARRAY_SIZE(der), NULL) == 0 &&
+                       pki_cert_parse(buf_blob(&der[0]), &ret->leaf, NULL) == 0 &&
+                       pki_cert_parse(buf_blob(&der[2]), &ret->root, NULL) == 0;
+    for (size_t i = 0; i < ARRAY_SIZE(der); i++) {
+        buf_fini(&der[i]);
+    }
+    free(path);
+    return found;
+}
+
+static bool has_other_root(const struct held_chain *held, struct blob root_der)
+{
+    struct pki_cert root;
+    return pki_cert_parse(root_der, &root, NULL) == 0 &&
+           memcmp(root.fingerprint, held->root.fingerprint, sizeof root.fingerprint) != 0;
+}
+
+static int write_own(const char *data_dir, const char *name, struct blob content, struct errmsg *em)
+{
+    char *path = path_join(data_dir, name);
+    const int rc = file_write_atomic(path, content, 0644, em);
+    free(path);
+    return rc;
+}
+
+int computer_note_root(const char *data_dir, struct blob root_der, struct errmsg *em)
+{
+    struct held_chain held;
+    if (!read_held_chain(data_dir, &held) || !has_other_root(&held, root_der)) {
+        return 0;
+    }
+    return write_own(data_dir, ROOT_CHANGED_NAME, blob_str(""), em);
+}
+
+bool computer_lacks_certificate(const char *data_dir)
+{
+    struct held_chain held;
+    return read_held_chain(data_dir, &held) &&
+           (held.leaf.not_after_ms <= clock_wall_ms() || has(data_dir, ROOT_CHANGED_NAME));
+}
+
+static bool renews(const struct blob chain[3], const struct pki_cert *old)
+{
+    struct pki_identity id;
+    struct pki_trust *trust = pki_trust_new(&old->cluster_id);
     const bool is_valid = pki_trust_set_root(trust, chain[2], NULL) == 0 &&
                           pki_chain_verify(trust, chain, 3, clock_wall_ms(), &id, NULL) == 0;
     pki_trust_free(trust);
-    return is_valid && uuid_equal(&id.node_id, &old.node_id) &&
-           memcmp(id.public_key, old.public_key, PKI_KEY_BYTES) == 0;
+    return is_valid && uuid_equal(&id.node_id, &old->node_id) &&
+           memcmp(id.public_key, old->public_key, PKI_KEY_BYTES) == 0;
 }
 
-int computer_store_certificate(const char *data_dir, struct blob answer, struct errmsg *em)
+/* The stored configuration is signed under the former root, and the node needs it to find the authorities. A copy that
+ * is still there belongs to that configuration. */
+static int keep_former_chain(const char *data_dir, struct errmsg *em)
 {
-    char socket[ACCESS_SOCKET_MAX], path[DEVICE_PATH_MAX + sizeof CERTIFICATE_NAME];
-    uint8_t der[2][CERT_DER_MAX];
-    struct blob chain[3];
-    struct buf old[3];
-    AUTO_BUF(pem, (size_t)6 * CERT_DER_MAX);
-    (void)snprintf(path, sizeof path, "%s/" CERTIFICATE_NAME, data_dir);
-    for (size_t i = 0; i < ARRAY_SIZE(old); i++) {
-        buf_init(&old[i], CERT_DER_MAX);
+    if (has(data_dir, FORMER_CERTIFICATE_NAME)) {
+        return 0;
     }
-    bool found = pki_pem_load(path, old, ARRAY_SIZE(old), NULL) == 0 &&
+    AUTO_BUF(pem, (size_t)6 * CERT_DER_MAX);
+    char *path = path_join(data_dir, CERTIFICATE_NAME);
+    const int rc = file_read(path, &pem, em);
+    free(path);
+    return rc != 0 ? rc : write_own(data_dir, FORMER_CERTIFICATE_NAME, buf_blob(&pem), em);
+}
+
+static int forget_root_change(const char *data_dir, struct errmsg *em)
+{
+    char *path = path_join(data_dir, ROOT_CHANGED_NAME);
+    const int rc = unlink(path) == 0 || errno == ENOENT ? 0 : file_errno("remove", path, em);
+    free(path);
+    return rc;
+}
+
+int computer_store_certificate(const char *data_dir, struct blob root_der, struct blob answer,
+                               struct errmsg *em)
+{
+    char socket[ACCESS_SOCKET_MAX];
+    uint8_t der[2][CERT_DER_MAX];
+    struct blob chain[3] = {[2] = root_der};
+    struct held_chain held;
+    AUTO_BUF(pem, (size_t)6 * CERT_DER_MAX);
+    bool found = read_held_chain(data_dir, &held) &&
                  decode_certificate(answer, "certificate", der[0], &chain[0]) &&
-                 decode_certificate(answer, "issuer_certificate", der[1], &chain[1]);
-    chain[2] = buf_blob(&old[2]);
-    found = found && renews(chain, buf_blob(&old[0]));
-    for (size_t i = 0; i < ARRAY_SIZE(old); i++) {
+                 decode_certificate(answer, "issuer_certificate", der[1], &chain[1]) &&
+                 renews(chain, &held.leaf);
+    for (size_t i = 0; i < ARRAY_SIZE(chain); i++) {
         found = found && pki_pem_add(chain[i], &pem) == 0;
-        buf_fini(&old[i]);
     }
     if (!found) {
         return -ERR_NOT_FOUND;
@@ -197,7 +265,12 @@ int computer_store_certificate(const char *data_dir, struct blob answer, struct 
     const struct background node = node_of(data_dir, socket);
     background_stop(&node);
     wait_stopped(data_dir);
-    return file_write_atomic(path, buf_blob(&pem), 0644, em);
+    int rc;
+    if ((has_other_root(&held, root_der) && (rc = keep_former_chain(data_dir, em)) != 0) ||
+        (rc = write_own(data_dir, CERTIFICATE_NAME, buf_blob(&pem), em)) != 0) {
+        return rc;
+    }
+    return forget_root_change(data_dir, em);
 }
 
 int computer_remove(const char *data_dir, bool (*only_if)(const char *data_dir, void *data),

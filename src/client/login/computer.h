@@ -29,7 +29,13 @@ void computer_renew(const char *data_dir);
 int computer_remove(const char *data_dir, bool (*only_if)(const char *data_dir, void *data),
                     void *data, struct errmsg *em);
 /* Stops the node and stores the certificate in an answer of POST /v1/computers. Call it under the lock. -ERR_NOT_FOUND: the answer
- * has no valid certificate for the node's key and root. */
-int computer_store_certificate(const char *data_dir, struct blob answer, struct errmsg *em);
+ * has no valid certificate for the node's key under this root. */
+int computer_store_certificate(const char *data_dir, struct blob root_der, struct blob answer,
+                               struct errmsg *em);
+/* Call with the root that a login has just verified. If the node's certificate is under another root, the node has
+ * missed a rotation, and lacks a certificate from now on. At any other time the context's root may be the outdated one. */
+int computer_note_root(const char *data_dir, struct blob root_der, struct errmsg *em);
+/* Whether the node has joined, but its certificate has expired or computer_note_root has found it outdated. */
+bool computer_lacks_certificate(const char *data_dir);
 
 #endif

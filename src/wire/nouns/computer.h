@@ -27,7 +27,7 @@ CHANGE(computer, admit, COMPUTER_ADMIT, SELF, "POST", "/v1/computers", 201,
     X(T, 2, FIX, token_hash, 32, MSG_REQUIRED)     \
     X(T, 3, I64, expires_at_ms, 0, MSG_REQUIRED)   \
     X(T, 4, ID, node_id, 0, 0) /* a node of the same person, which belongs to this device from now on */ \
-    X(T, 5, BIN, cert, CMD_CERT_MAX, MSG_SINCE(LEVEL_PRESENCE)) /* replaces the expired one of an approved node */
+    X(T, 5, BIN, cert, CMD_CERT_MAX, MSG_SINCE(LEVEL_PRESENCE)) /* replaces the unusable one of an approved node */
 MSG_DECLARE(computer_admit, COMPUTER_ADMIT_FIELDS)
 
 #endif

@@ -43,14 +43,13 @@ static void name_of(const char *login, unsigned nth, char out[TEXT_NAME_MAX + 1]
     }
 }
 
-static bool has_expired(const char *dir)
+static struct blob root_of(const struct cli *c)
 {
-    struct pki_cert cert;
-    return cli_read_identity(dir, &cert) && cert.not_after_ms <= clock_wall_ms();
+    return blob_of(c->remote->at.root, c->remote->at.root_len);
 }
 
 /* A token that lets this computer in, once: the device that logged in asks for it. Empty: the node that it is already (member,
- * "": none) belongs to this device from now on, and its directory gets the current gate key. For an expired
+ * "": none) belongs to this device from now on, and its directory gets the current gate key. If the node lacks a
  * certificate, the caller holds the lock. */
 static int get_token(struct cli *c, const char *dir, const char *member, struct buf *out)
 {
@@ -78,8 +77,8 @@ static int get_token(struct cli *c, const char *dir, const char *member, struct 
         if (key.is_set && gate_key_save(dir, &key, &em) != 0) {
             cli_note(c, "warning: cannot save the gate key: %s", em.text);
         }
-        const int stored = has_expired(dir)
-                               ? computer_store_certificate(dir, buf_blob(&answer), &em)
+        const int stored = computer_lacks_certificate(dir)
+                               ? computer_store_certificate(dir, root_of(c), buf_blob(&answer), &em)
                                : 0;
         if (stored != 0 && stored != -ERR_NOT_FOUND) {
             rc = cli_fail(c, stored, NULL, "cannot store the node's certificate: %s", em.text);
@@ -171,37 +170,37 @@ int computer_join(struct cli *c)
                     "this device cannot access resources yet: %s", em.text);
 }
 
-/* A node renews its certificate only while it runs. After the expiry, an approved node gets a new one, and any other joins again.
- * The result of the request is an exit code. */
+/* A node renews its certificate and follows a root rotation only while it runs. If it has missed either, an approved node gets a new
+ * certificate, and any other joins again. The result of the request is an exit code. */
 struct certificate_request {
     struct cli *c;
     int exit_code;
 };
 
-static bool stays_expired(const char *dir, void *data)
+static bool stays_without_certificate(const char *dir, void *data)
 {
     struct certificate_request *request = data;
     char member[UUID_TEXT_MAX];
     struct pki_cert cert;
     struct buf token;
-    if (!has_expired(dir) || !cli_read_identity(dir, &cert)) {
+    if (!computer_lacks_certificate(dir) || !cli_read_identity(dir, &cert)) {
         return false; /* another command was faster */
     }
     uuid_format(&cert.node_id, member);
     buf_init(&token, TOKEN_TEXT_MAX);
     request->exit_code = get_token(request->c, dir, member, &token);
     buf_wipe(&token);
-    return request->exit_code == CLI_OK && has_expired(dir);
+    return request->exit_code == CLI_OK && computer_lacks_certificate(dir);
 }
 
 static int renew_or_remove(struct cli *c, const char *dir)
 {
     struct certificate_request request = {.c = c, .exit_code = CLI_OK};
     struct errmsg em = ERRMSG_INIT;
-    if (!has_expired(dir)) {
+    if (!computer_lacks_certificate(dir)) {
         return CLI_OK;
     }
-    const int rc = computer_remove(dir, stays_expired, &request, &em);
+    const int rc = computer_remove(dir, stays_without_certificate, &request, &em);
     if (rc != 0) {
         return cli_fail(c, rc, NULL, "%s", em.text);
     }
@@ -214,8 +213,9 @@ int computer_logged_in(struct cli *c)
     struct errmsg em = ERRMSG_INIT;
     struct pki_cert cert;
     struct buf token;
-    int rc = computer_dir(c->remote->at.name, dir, &em);
-    if (rc != 0) {
+    int rc;
+    if ((rc = computer_dir(c->remote->at.name, dir, &em)) != 0 ||
+        (rc = computer_note_root(dir, root_of(c), &em)) != 0) {
         return cli_fail(c, rc, NULL, "%s", em.text);
     }
     const int renewed = renew_or_remove(c, dir);
@@ -320,8 +320,8 @@ int computer_begin(struct cli *c)
     }
     if (is_wanted(c, &at)) {
         rc = computer_dir(at.name, dir, &em);
-        if (rc == 0 && (!computer_has_joined(dir) || has_expired(dir) || is_due(at.name) ||
-                        needs_login(c, at.name))) {
+        if (rc == 0 && (!computer_has_joined(dir) || computer_lacks_certificate(dir) ||
+                        is_due(at.name) || needs_login(c, at.name))) {
             int opened;
             if ((c->remote == NULL && (opened = remote_open(c)) != CLI_OK) ||
                 (opened = renew_or_remove(c, dir)) != CLI_OK ||

@@ -13,8 +13,12 @@
 
 #define TOKEN_LIFE_MAX_MS (3600LL * 1000)
 
+#define UNDER_ACTIVE_ROOT                                                                       \
+    " identity_status = 'active' AND root_id = (SELECT root_id FROM cluster_trust_roots WHERE" \
+    " status = 'active')"
+
 /* The request does not prove the node's key. An approved node therefore passes only to a later login that has no node of its own. An
- * unapproved node with an expired certificate does not pass at all, because its client joins again. */
+ * unapproved node whose certificate has expired or is under another root does not pass at all, because its client joins again. */
 static int may_transfer(struct fsm_ctx *x, const char *node_id)
 {
     if (x->v->level < LEVEL_PRESENCE) {
@@ -24,12 +28,14 @@ static int may_transfer(struct fsm_ctx *x, const char *node_id)
         x->db,
         "SELECT 1 FROM nodes n JOIN admin_devices old ON old.id = n.device_id JOIN admin_devices d"
         " ON d.id = ?2 WHERE n.id = ?1 AND (d.id = old.id OR iif(n.approved_at IS NULL, EXISTS"
-        " (SELECT 1 FROM node_identities WHERE node_id = n.id AND certificate_not_after > ?3),"
+        " (SELECT 1 FROM node_identities WHERE node_id = n.id AND certificate_not_after > ?3"
+        " AND (NOT ?4 OR" UNDER_ACTIVE_ROOT ")),"
         " d.created_at >= old.created_at AND NOT EXISTS (SELECT 1 FROM nodes"
         " WHERE device_id = d.id)))",
         node_id);
     db_bind_text(st, x->person.device_id);
     db_bind_int(st, x->now_ms);
+    db_bind_int(st, x->v->level >= LEVEL_MISSED_ROTATIONS);
     return fsm_exists(st);
 }
 
@@ -66,24 +72,40 @@ static void put_id(struct fsm_ctx *x, const struct uuid *id)
     mp_doc_end(&x->doc, &d);
 }
 
+#define ACTIVE_CHAIN                                                             \
+    "SELECT node_id AS id, certificate, issuer_certificate FROM node_identities" \
+    " WHERE node_id = ? AND identity_status = 'active'"
+
+/* A node that an administrator has disabled stays disabled with its new certificate. After a refusal, it would be revoked
+ * with the previous login, and its client would join again. */
+static int replace_certificate(struct fsm_ctx *x, const struct computer_admit *b)
+{
+    struct fsm_node n;
+    const int rc = x->v->level >= LEVEL_MISSED_ROTATIONS ? fsm_node_get(x, &b->node_id, &n)
+                                                         : fsm_node_get_active(x, &b->node_id, &n);
+    return rc != 0 ? rc : fsm_cert_replace(x, &n, b->cert);
+}
+
 /* A client that joins again gets a new key and loses its approval, so an approved node gets a new certificate for its old key. */
 static int put_kept(struct fsm_ctx *x, const struct computer_admit *b)
 {
     char id[UUID_TEXT_MAX];
-    struct fsm_node n;
     int rc = device_is_approved(x->db, x->v->level, fsm_id(&b->node_id, id));
     if (rc != 1) {
         put_id(x, &b->node_id);
         return rc;
     }
-    if (b->cert.len > 0 && ((rc = fsm_node_get_active(x, &b->node_id, &n)) != 0 ||
-                            (rc = fsm_cert_replace(x, &n, b->cert)) != 0)) {
+    if (b->cert.len > 0 && (rc = replace_certificate(x, b)) != 0) {
         return rc;
     }
-    return fsm_doc_put(x,
-                       "SELECT node_id AS id, certificate, issuer_certificate FROM node_identities"
-                       " WHERE node_id = ? AND identity_status = 'active'",
-                       id);
+    /* The root was retired after the leader had prepared the command. */
+    rc = fsm_exists(fsm_select(x->db, ACTIVE_CHAIN, id));
+    if (rc == 0) {
+        return fsm_refuse(x, -ERR_CONFLICT, WHY_NEW(client_certificate_retired),
+                          "the root CA of this device's certificate has been retired; run the "
+                          "command again to get a new certificate");
+    }
+    return rc < 0 ? rc : fsm_doc_put(x, ACTIVE_CHAIN, id);
 }
 
 bool computer_needs_certificate(struct fsm *f, const struct uuid *node_id, int64_t now_ms,
@@ -93,12 +115,20 @@ bool computer_needs_certificate(struct fsm *f, const struct uuid *node_id, int64
     if (device_is_approved(f->db, fsm_level(f), fsm_id(node_id, id)) != 1) {
         return false;
     }
-    struct db_stmt *st = fsm_select(f->db,
-                                    "SELECT 1 FROM node_identities WHERE node_id = ?"
-                                    " AND identity_status = 'active' AND certificate_not_after < ?",
-                                    id);
+    struct db_stmt *st = fsm_select(
+        f->db,
+        "SELECT i.public_key FROM nodes n JOIN node_identities i ON i.node_id = n.id AND"
+        " i.fingerprint = n.fingerprint WHERE n.id = ?1 AND i.identity_status <> 'revoked' AND NOT"
+        " EXISTS (SELECT 1 FROM node_identities WHERE node_id = ?1 AND certificate_not_after >= ?2"
+        " AND" UNDER_ACTIVE_ROOT ")",
+        id);
     db_bind_int(st, now_ms + CLIENT_CLOCK_MARGIN_MS);
-    return fsm_exists(st) == 1 && node_public_key(f->db, node_id, ret_key);
+    const bool needs = db_step(st) == 1 && db_col_blob(st, "public_key").len == PKI_KEY_BYTES;
+    if (needs) {
+        memcpy(ret_key, db_col_blob(st, "public_key").data, PKI_KEY_BYTES);
+    }
+    db_done(st);
+    return needs;
 }
 
 /* It may be gone: then the handler has a new one made. */
@@ -196,8 +226,7 @@ static int computers_of(struct fsm_ctx *x, const char *device_id, struct node_id
 static int get(struct fsm_ctx *x, const char *node_id, struct fsm_node *ret)
 {
     struct uuid id;
-    CHECK(uuid_parse(node_id, &id) == 0);
-    return fsm_node_get(x, &id, ret);
+    return uuid_parse(node_id, &id) != 0 ? -ERR_CORRUPT : fsm_node_get(x, &id, ret);
 }
 
 static int shut_out(struct fsm_ctx *x, const struct fsm_node *n, const char *reason)

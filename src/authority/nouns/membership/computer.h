@@ -9,7 +9,8 @@
 /* A client treats its certificate as expired by its own clock, which may be ahead. */
 #define CLIENT_CLOCK_MARGIN_MS (3600LL * 1000)
 
-/* Whether computer_admit should carry a new certificate, because the node is approved and its certificate has expired. */
+/* Whether computer_admit should carry a new certificate, because the node is approved and its certificate has expired or is
+ * not under the active root. */
 bool computer_needs_certificate(struct fsm *f, const struct uuid *node_id, int64_t now_ms,
                                 uint8_t ret_key[PKI_KEY_BYTES]);
 /* Call when a node came in by this join request. If a device asked for the request's token, the node becomes that
