@@ -153,12 +153,12 @@
 #define LEVEL_PRESENCE LEVEL_32
 #define LEVEL_PERSONAL_ACCOUNTS LEVEL_32
 #define LEVEL_ACME LEVEL_32
-#define LEVEL_ACCOUNT_TARGETS LEVEL_33
-#define LEVEL_MISSED_ROTATIONS LEVEL_33
 
 #define LEVEL_SNAPSHOT_MARKS_FORM LEVEL_32
 
 #define LEVEL_GRANT_PROTOCOLS LEVEL_33
+#define LEVEL_ACCOUNT_TARGETS LEVEL_33
+#define LEVEL_MISSED_ROTATIONS LEVEL_33
 
 /*   X(NAME, number, lower-case name, high risk, level, who) : numbers are never reused.
  * The struct of the body is called name, its handler fsm_name. level: the state's schema level (migrations/state)
