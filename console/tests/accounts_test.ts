@@ -31,8 +31,8 @@ test("a grant's names are called what they are on the resources that it covers",
 test("each kind of name goes into its own option", async () => {
   const layout = createGrant().layout(ANSWERS, ADMIN);
   const cases: [string, object, string][] = [
-    ["web1", {}, "--login a"], ["db1", {}, "--db-role a"], ["k1", {}, "--kube-group a"], ["web*", { db_role: "hidden" }, "--login a --db-role none"],
-    ["*", {}, "--login a --kube-group none"], ["*", { db_role: "b, c", kube_group: "d" }, "--login a --db-role b,c --kube-group d"],
+    ["web1", {}, "--login a"], ["db1", {}, "--db-role a"], ["k1", {}, "--kube-group a"], ["web*", { db_role: "hidden" }, "--login a"],
+    ["*", {}, "--login a"], ["*", { db_role: "b, c", kube_group: "d" }, "--login a --db-role b,c --kube-group d"],
   ];
   for (const [resource, more, options] of cases) {
     const values = { kind: "user", user: "ana", resource, login: JSON.stringify([{ accounts: "a", access: "", ...more }]) };

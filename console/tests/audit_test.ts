@@ -18,6 +18,7 @@ test("access rules and split DNS changes are described", () => {
   const said = (event_type: string, details: Record<string, string>) => says({ event_type, subject_name: "office", details } as unknown as AuditEvent);
   const grant = { subject_name: "dev", resource_name: "office" };
   assert.equal(said("grant_created", grant), "granted dev access to office");
+  assert.equal(said("grant_created", { ...grant, protocols: "ssh,subnet" }), "granted dev access to office, only ssh or subnet");
   assert.equal(said("grant_created", { ...grant, access_rules: "10.20.3.0/24:22" }), "granted dev access to office, only to 10.20.3.0/24:22");
   assert.equal(said("vpn_ipv6_set", { network6: "fd00:1::/64" }), "set the IPv6 prefix of the subnet office to fd00:1::/64");
   assert.equal(said("vpn_ipv6_set", {}), "removed the IPv6 prefix of the subnet office");

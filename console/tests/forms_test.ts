@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Problem } from "../src/api/problem";
 import type { IdentityProvider, Person } from "../src/api/types";
-import { covers, selectorOf } from "../src/forms/coverage";
+import { selects, selectorOf } from "../src/forms/coverage";
 import { apiDuration, command, Input, type Field, type Step } from "../src/forms/form";
 import { loginsError, parseLogins } from "../src/forms/logins";
 import { certificatesOf } from "../src/forms/pem";
@@ -51,10 +51,10 @@ test("the refusal of a rule stands beside its field, without an option", () => {
 
 test("a wildcard and labels select within one organization", () => {
   const web = { name: "web.1", labels: ["env=prod", "tier=web"] };
-  assert.ok(covers(selectorOf("web.*", ["env=prod"]), web) && covers(selectorOf("", ["tier=web"]), web));
-  assert.ok(covers(selectorOf("acme/*", []), { ...web, organization_id: "acme" }));
-  assert.ok(!covers(selectorOf("*", []), { ...web, organization_id: "acme" }) && !covers(selectorOf("w.b*", []), web));
-  assert.ok(!covers(selectorOf("", ["env=prod", "tier=db"]), web) && !covers({ pattern: null }, web));
+  assert.ok(selects(selectorOf("web.*", ["env=prod"]), web) && selects(selectorOf("", ["tier=web"]), web));
+  assert.ok(selects(selectorOf("acme/*", []), { ...web, organization_id: "acme" }));
+  assert.ok(!selects(selectorOf("*", []), { ...web, organization_id: "acme" }) && !selects(selectorOf("w.b*", []), web));
+  assert.ok(!selects(selectorOf("", ["env=prod", "tier=db"]), web) && !selects({ pattern: null }, web));
 });
 
 test("only the certificates of pasted PEM text are sent", () => {

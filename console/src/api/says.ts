@@ -1,5 +1,5 @@
 /** The events of the audit log as sentences: the actor, and what the actor did. */
-import { withRoles } from "../parts/conditions";
+import { protocolsInWords, withRoles } from "../parts/conditions";
 import { roleName } from "./desktop_role";
 import type { AuditEvent, Panel } from "./types";
 
@@ -71,7 +71,7 @@ const request = (d: Detail): string => `${d("other") === "" ? "a request" : `the
 const grantee = (d: Detail): string => d("subject_name") || named(d("subject_kind") || "user", "");
 const granted = (d: Detail): string => access(d) + (d("ssh_logins") === "none" ? " without an SSH account" : accounts(d("ssh_logins"))) +
   withRoles({ db_roles: d("db_roles"), kube_groups: d("kube_groups") }) +
-  part(", only to ", d("access_rules")) + (d("approval") === "1" ? ", on request" : "") +
+  (d("protocols") && `, ${protocolsInWords(d("protocols"))}`) + part(", only to ", d("access_rules")) + (d("approval") === "1" ? ", on request" : "") +
   (d("confirm_ms") === "" ? "" : ", with a confirmation") + (d("devices") === "approved" ? ", on approved devices" : "");
 
 /** The phrase, followed by the event's subject if it has a name. */

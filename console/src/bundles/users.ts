@@ -2,7 +2,7 @@
 import "./shared";
 
 export { Devices } from "../pages/devices";
-export { Grants } from "../pages/grants";
+export { GrantPage, Grants } from "../pages/grants";
 export { Users } from "../pages/people";
 export { PersonPage } from "../pages/person";
 export { TeamPage, Teams } from "../pages/teams";

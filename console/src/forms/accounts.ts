@@ -3,6 +3,7 @@ import type { Resource } from "../api/types";
 import { accountKindOf, type AccountKind } from "../api/ways";
 import { list } from "../base/format";
 import type { GrantNames } from "../parts/conditions";
+import { scopeOf, type ScopeTerms } from "./scope";
 
 export interface AccountTerms {
   key: "login" | "db_role" | "kube_group"; // The field of the API.
@@ -43,6 +44,10 @@ export function termsOfEach(targets: { protocol?: string | null }[]): AccountTer
   const found = targets.flatMap((target) => accountKindOf(target) ?? []).map((kind) => TERMS[kind]);
   return found.length === 0 ? [TERMS.account] : ALL_TERMS.filter((terms) => found.includes(terms));
 }
+
+/** The kinds of names that take effect on some resource that a grant with these terms can cover. */
+export const termsInScope = (terms: ScopeTerms): AccountTerms[] => ALL_TERMS.filter((kind) => ["ssh", "postgres", "mysql", "kubernetes"]
+  .some((protocol) => accountTerms({ protocol }) === kind && scopeOf(terms, { protocol, credential_ref: "file:any" }) !== "excluded"));
 
 export const accountTerms = (target: { protocol?: string | null }): AccountTerms => TERMS[accountKindOf(target) ?? "account"];
 

@@ -8,10 +8,11 @@ import { count, list, named, word } from "../base/format";
 import { homeOf } from "../parts/peers";
 import { withRoles } from "../parts/conditions";
 import { hasAccounts } from "./accounts";
-import { accessChanges, covers, selectingGrants } from "./coverage";
+import { accessChanges, selectingGrants, selects } from "./coverage";
 import { command, Input, isClusterAdmin, sentences, splitItems, type Field, type Layout, type Plan, type Step, type Values } from "./form";
 import { createGrant } from "./grant";
 import { rowsOf } from "./grant_rows";
+import { scopeOf } from "./scope";
 import { suggest } from "./suggestions";
 import { deleteTeam } from "./team";
 import { membershipStep, teamAccess } from "./user";
@@ -124,7 +125,7 @@ export const resourceActions: Bulk<Resource> = {
       skips: (r, person) => !isClusterAdmin(person) && r.self_service !== true && "Only a cluster administrator can delete this resource.",
       reads: { grants: withPages(reads.grants(""), GRANT_PAGES), open: reads.open },
       layout: ({ grants, open }, _, rows) => repeat(rows, (r) => deleteResource(r.organization_id, r.name), (r) => {
-        const subjects = [...new Set(grants.items.filter((g) => g.resource_id === r.id || covers(g, r))
+        const subjects = [...new Set(grants.items.filter((g) => (g.resource_id === r.id || selects(g, r)) && scopeOf(g, r) !== "excluded")
           .map((g) => (g.subject_kind === "user" ? g.subject_name : `${g.subject_kind} ${g.subject_name}`)))];
         return {
           effects: sentences(subjects.length > 0 && `Access ends for ${subjects.length > NAMES_MAX ? `${subjects.slice(0, NAMES_MAX).join(", ")} and ${subjects.length - NAMES_MAX} more` : list(subjects)}.`, openSessions(open.items.filter((s) => s.resource_id === r.id))),

@@ -7,10 +7,11 @@ import { fullName } from "../api/ways";
 import { count, durationOption, exact, list, named } from "../base/format";
 import { nameHosts } from "../parts/labels";
 import { asGranted, hasRoleOptions } from "../parts/conditions";
-import { ALL_TERMS, hasAccounts, termsOfEach, type AccountTerms } from "./accounts";
-import { covers, selectorOf } from "./coverage";
+import { ALL_TERMS, hasAccounts, termsInScope, termsOfEach, type AccountTerms } from "./accounts";
+import { selectorOf, selects } from "./coverage";
 import { command, form, isClusterAdmin, sentences, splitItems, type Choice, type Field, type Input, type Values } from "./form";
 import { ALWAYS, BY_ADMINS, checkRows, GrantRows, namesIn, rowsOf, type Row } from "./grant_rows";
+import { onlySupplements, scopeOf, type ScopeTerms } from "./scope";
 import { suggest, type Suggestions } from "./suggestions";
 
 const SUBJECTS: Record<string, { label: string; names: Suggestions; describe: (name: string) => string }> = {
@@ -22,6 +23,9 @@ const SUBJECTS: Record<string, { label: string; names: Suggestions; describe: (n
 };
 
 const isSingle = (resource: string): boolean => resource !== "" && !resource.includes("*");
+
+/** The protocols of a target that can cover several resources, separated by commas. */
+const protocolsOf = (value: (key: string) => string): string => (isSingle(value("resource")) ? "" : splitItems(value("protocol").toLowerCase()).join());
 
 const CLIPBOARD: Record<string, string> = { in: "limited to copying into the desktop", out: "limited to copying out of the desktop", none: "turned off" };
 
@@ -57,10 +61,11 @@ const hasUsers = (subjectKind: string): boolean => subjectKind === "user" || sub
 
 /** The keys of the fields that have no effect for this subject and target. A target that covers nothing yet may get any protocol. */
 function irrelevantKeys(subjectKind: string, value: (key: string) => string, resources: Resource[], person: Person): string[] {
-  const covered = coveredBy(value, resources);
+  const covered = selectedBy(value, resources);
   const isUnknown = covered.length === 0 && (value("resource") !== "" || value("labels") !== "");
   const hasProtocol = (...protocols: string[]) => isUnknown || covered.some((r) => protocols.includes(r.protocol));
-  const hasNames = isClusterAdmin(person) && subjectKind !== "network" && (covered.length === 0 || covered.some(hasAccounts));
+  const hasNames = isClusterAdmin(person) && subjectKind !== "network" &&
+    (protocolsOf(value) === "" ? covered.length === 0 || covered.some(hasAccounts) : termsFor(value, resources).length > 0);
   const applies = {
     login: hasNames, db_role: hasNames, kube_group: hasNames,
     record: hasUsers(subjectKind) && (covered.length === 0 || hasProtocol("ssh", "vnc", "rdp") || covered.some(hasAccounts)),
@@ -89,30 +94,38 @@ function accessOptions(access: string, teams: string[]): { body: Record<string, 
 
 const NAME: Field = { key: "name", option: "name", label: "Name of the grant", advanced: true };
 
+const PROTOCOLS: Field = { key: "protocol", option: "protocol", kind: "list", label: "Protocols",
+  hint: "Such as `ssh, http`, or `any`. Without protocols, a grant with accounts, roles or groups covers only the resources that enforce them." };
+
 /** An organization administrator can grant only single resources. */
-const targetFields = (value: (key: string) => string, person: Person): (Field | false)[] => [
+const targetFields = (value: (key: string) => string, person: Person, hasProtocols = false): (Field | false)[] => [
   { key: "resource", option: "resource", label: "Resource", suggest: suggest.resources, cleared: "*",
     ...(isClusterAdmin(person) ? { missing: value("labels") === "" && "Enter a resource, labels, or both.",
       hint: "A name, or a wildcard such as `web-*`. Leave this empty to select resources only by label." } : { required: true }) },
   isClusterAdmin(person) && !isSingle(value("resource")) && { key: "labels", option: "label", kind: "list", label: "Labels",
-    hint: "Covers the resources that have all of these labels, such as `env=staging, tier=web`." },
+    hint: "Selects the resources that have all of these labels, such as `env=staging, tier=web`." },
+  isClusterAdmin(person) && (hasProtocols || !isSingle(value("resource"))) && PROTOCOLS,
 ];
 
-function rowEffects(row: Row, kinds: AccountTerms[]): string[] {
+/** The row promises nothing about a kind of resource that its grant cannot cover. */
+function rowEffects(row: Row, kinds: AccountTerms[], terms: ScopeTerms): string[] {
   const when = row.access === ALWAYS ? "always" : `on request, after ${reviewedBy(row.access)} approves`;
-  const subjects = kinds.length === 0 && row.access !== ALWAYS ? ["Access"] : kinds.map((terms) => terms.access(namesIn(row, terms, kinds)));
-  return subjects.map((subject) => `${subject} is available ${when}.`);
+  const subjects = kinds.filter((kind) => termsInScope(terms).includes(kind)).map((kind) => kind.access(namesIn(row, kind, kinds)));
+  return (subjects.length === 0 && row.access !== ALWAYS ? ["Access"] : subjects).map((subject) => `${subject} is available ${when}.`);
 }
 
-/** The row's names by API field. A wildcard's --login alone would also name roles and groups, so it gets a second option. */
-function rowNames(row: Row, kinds: AccountTerms[], resource: string): Record<string, string> {
+/** The row's names by API field. If the protocols include databases or Kubernetes, --login alone would also name roles and groups, so it gets a second option. */
+function rowNames(row: Row, kinds: AccountTerms[], protocols: string): Values {
   const given = kinds.map((terms) => [terms.key, namesIn(row, terms, kinds).join(",")] as const).filter(([, text]) => text !== "");
   const names = Object.fromEntries(given);
-  if (!isSingle(resource) && given.length === 1 && (names.login ?? "none") !== "none") {
+  if (protocols !== "" && kinds.length > 1 && given.length === 1 && (names.login ?? "none") !== "none") {
     names[kinds.some(({ key }) => key === "db_role") ? "kube_group" : "db_role"] = "none";
   }
   return names;
 }
+
+const scopeTermsOf = (value: (key: string) => string, protocols: string): ScopeTerms =>
+  ({ pattern: isSingle(value("resource")) ? null : "*", protocols, ssh_logins: value("login"), db_roles: value("db_role"), kube_groups: value("kube_group") });
 
 export const recordingEffect = (input: Input): string | false =>
   input.text("record") === "must" ? "Sessions are recorded. A connection that cannot be recorded is refused."
@@ -132,25 +145,40 @@ function conditionEffects(input: Input): string[] {
     "Grants add up, so this grant does not restrict a user’s other grants.");
 }
 
-/** The resources that the form's target covers now. */
-function coveredBy(value: (key: string) => string, resources: Resource[]): Resource[] {
+/** The resources that the form's target and protocols select now. The accounts of a grant can exclude some of them. */
+function selectedBy(value: (key: string) => string, resources: Resource[]): Resource[] {
   const text = value("resource").toLowerCase();
   const labels = splitItems(value("labels"));
   if (!isSingle(text)) {
-    return text === "" && labels.length === 0 ? [] : resources.filter((r) => covers(selectorOf(text, labels), r));
+    const [selector, protocols] = [selectorOf(text, labels), protocolsOf(value)];
+    return text === "" && labels.length === 0 ? [] : resources.filter((r) => selects(selector, r) && scopeOf({ protocols }, r) === "opens");
   }
   const qualified = resources.filter((r) => fullName(r) === text);
   return qualified.length > 0 ? qualified : resources.filter((r) => r.name === text);
 }
 
-const termsFor = (value: (key: string) => string, resources: Resource[]): AccountTerms[] => {
-  const covered = coveredBy(value, resources);
-  const isForLater = covered.length === 0 && (value("resource").includes("*") || value("labels") !== "");
-  return isForLater ? ALL_TERMS : termsOfEach(covered.filter(hasAccounts));
-};
+function termsFor(value: (key: string) => string, resources: Resource[]): AccountTerms[] {
+  const [selected, protocols] = [selectedBy(value, resources), protocolsOf(value)];
+  const isForLater = selected.length === 0 && (value("resource").includes("*") || value("labels") !== "");
+  return isForLater || protocols !== "" ? termsInScope({ protocols }) : termsOfEach(selected.filter(hasAccounts));
+}
 
-const coverageEffect = (input: Input, covered: Resource[]): string | false => !isSingle(input.text("resource")) &&
-  `The grant now covers ${named(covered.map(fullName), "resource") || "no resource"}. It also covers matching resources that are created later.`;
+export const namesOf = (resources: Resource[]): string => named(resources.map(fullName), "resource");
+
+/** What the grants of one target cover, with a sentence for each if they differ. */
+export function coverageEffects(grants: ScopeTerms[], selected: Resource[]): string[] {
+  const each = grants.map((terms) => selected.filter((r) => scopeOf(terms, r) !== "excluded"));
+  const covered = new Set(each.flat());
+  const isUniform = each.every((resources) => resources.length === covered.size);
+  const excluded = selected.filter((r) => !covered.has(r));
+  const isMany = grants[0]!.pattern != null;
+  return sentences(
+    ...(isUniform ? each.slice(0, 1) : each).map((resources, i) =>
+      isMany && `The grant${isUniform ? "" : ` of row ${i + 1}`} now covers ${namesOf(resources) || "no resource"}.`),
+    excluded.length > 0 && `The grant's accounts, roles and groups exclude ${namesOf(excluded)}.`,
+    isMany && "The same rule applies to matching resources that are created later.",
+    grants.every(onlySupplements) && "A grant with only sudo or groups allows no SSH login. The user needs another grant for that.");
+}
 
 function accessEffect(kind: string, subject: string, teams: Team[], target: string): string {
   const members = kind === "team" ? teams.find((team) => team.name === subject)?.members_count : undefined;
@@ -189,23 +217,25 @@ export const createGrant = (initial: Values = {}) => form({
       plan: (input) => {
         const { body, words } = input.options();
         const { kind, kinds, rows } = shownRows(input.text);
-        const namesOf = (row: Row) => rowNames(row, kinds, input.text("resource"));
+        const protocols = protocolsOf(input.text);
+        const names = rows.map((row) => rowNames(row, kinds, protocols));
+        const terms = names.map((given) => scopeTermsOf((key) => (key === "resource" ? input.text(key) : given[key] ?? ""), protocols));
         const subject = input.text(kind);
         const labels = list(input.items("labels"));
         const resource = labels === "" ? input.text("resource") : `${input.text("resource") || "resources"} labelled ${labels}`;
         return {
           effects: sentences(
             accessEffect(kind, subject, teams?.items ?? [], resource),
-            coverageEffect(input, coveredBy(input.text, resources.items)),
-            ...rows.flatMap((row) => rowEffects(row, kinds)),
-            rows.every((row) => namesOf(row).db_role === "none") && "The grant gives no database role.",
+            ...coverageEffects(terms, selectedBy(input.text, resources.items)),
+            ...rows.flatMap((row, i) => rowEffects(row, kinds, terms[i]!)),
+            names.every((given) => given.db_role === "none") && "The grant gives no database role.",
             ...conditionEffects(input)),
-          steps: rows.map((row) => {
-            const names = namesOf(row);
+          steps: rows.map((row, i) => {
+            const given = names[i]!;
             const access = accessOptions(row.access, teamNames);
             return {
-              command: command("grant create", [], [...words, ...ALL_TERMS.flatMap(({ key, option }) => (key in names ? [`--${option}`, names[key]!] : [])), ...access.words]),
-              request: ["POST", "/v1/grants", { ...body, ...names, ...access.body }],
+              command: command("grant create", [], [...words, ...ALL_TERMS.flatMap(({ key, option }) => (key in given ? [`--${option}`, given[key]!] : [])), ...access.words]),
+              request: ["POST", "/v1/grants", { ...body, ...given, ...access.body }],
               field: kinds.length > 0 ? "login" : "resource",
             };
           }),
@@ -231,7 +261,8 @@ function nameFields(g: Grant, value: (key: string) => string, resources: Resourc
   const fieldOf = ({ key, option, label, unset, hint }: AccountTerms): Field => ({ key, option, label, placeholder: unset, hint });
   if (!isSingle(value("resource"))) {
     const [login, ...others] = ALL_TERMS.map(fieldOf);
-    return [{ ...login!, hint: `${login!.hint} While the next two fields are empty, these names can also be roles and groups.` }, ...others];
+    const more = value("protocol") === "" ? "" : " While the next two fields are empty, these names can also be roles and groups.";
+    return [{ ...login!, hint: login!.hint + more }, ...others];
   }
   const own = termsFor(value, resources)[0]!;
   if (g.ssh_logins != null && !hasRoleOptions(g)) {
@@ -242,7 +273,7 @@ function nameFields(g: Grant, value: (key: string) => string, resources: Resourc
 
 function currentValues(g: Grant): Values {
   return {
-    name: g.name ?? "", resource: targetOf(g), labels: (g.labels ?? []).join(", "), login: g.ssh_logins ?? "", record: g.record ?? "",
+    name: g.name ?? "", resource: targetOf(g), labels: (g.labels ?? []).join(", "), protocol: g.protocols ?? "", login: g.ssh_logins ?? "", record: g.record ?? "",
     confirm: durationOption(g.confirm_ms), devices: g.devices ?? "",
     max_session: durationOption(g.max_session_ms), hours: g.hours ?? "", clipboard: g.clipboard ?? "", to: g.access_rules ?? "",
     access: g.approval === true ? g.reviewers ?? BY_ADMINS : ALWAYS, wireguard: g.wireguard ?? "", db_role: g.db_roles ?? "", kube_group: g.kube_groups ?? "",
@@ -259,9 +290,9 @@ export const editGrant = (g: Grant) => form({
       const teamNames = [...new Set([...(teams?.items ?? []).map((team) => team.name), ...(g.reviewers == null ? [] : [g.reviewers])])];
       const access: Field = { key: "access", label: "Access", choices: accessChoices(g.subject_kind, teamNames, person) };
       // A term that the grant has stays visible, so that it can be removed.
-      const isShown = ({ key }: Field) => !hidden.includes(key) || ((currentValues(g)[key] ?? "") !== "" && !(key === "login" && g.ssh_logins === "none"));
+      const isShown = ({ key }: Field) => !hidden.includes(key) || ((currentValues(g)[key] ?? "") !== "" && !(key === "login" && g.ssh_logins === "none" && isSingle(value("resource"))));
       return [
-        ...(isClusterAdmin(person) && g.subject_kind !== "network" ? targetFields(value, person) : []),
+        ...(isClusterAdmin(person) && g.subject_kind !== "network" ? targetFields(value, person, g.protocols != null) : []),
         ...[...nameFields(g, value, resources.items), access, ...conditions(g.hours ?? "")].filter(isShown).flatMap((field): (Field | false)[] => field.key !== "for" || g.expires_at == null ? [field] : [
           value("permanent") === "" && { ...field, placeholder: "unchanged", hint: `The grant expires on ${exact(g.expires_at)}. A new duration counts from now.` },
           { key: "permanent", kind: "flag", label: "Remove the expiry" },
@@ -287,11 +318,16 @@ export const editGrant = (g: Grant) => form({
         Object.assign(body, options.body);
         words.push(...options.words, ...(options.words[0] === "--approval" ? ["on"] : []));
       }
+      const edited = (key: string) => (input.has(key) ? input.text(key) : currentValues(g)[key] ?? "");
+      // The cluster drops a value that was meant for a single resource.
+      const dropsProtocols = g.pattern == null && g.protocols === "unrestricted" && !isSingle(edited("resource")) && !input.changed("protocol");
+      const terms = scopeTermsOf(edited, dropsProtocols ? "" : splitItems(edited("protocol").toLowerCase()).join());
       return {
         effects: sentences(...input.differences(["for", "permanent"]),
+          dropsProtocols && "Protocols: unrestricted → not set",
           input.changed("for") && `The grant expires ${input.text("for")} from now.`,
           input.isOn("permanent") && "The grant no longer expires.",
-          (input.changed("resource") || input.changed("labels")) && coverageEffect(input, coveredBy(input.text, resources.items)),
+          ...(["resource", "labels", "protocol", "login", "db_role", "kube_group"].some((key) => input.changed(key)) ? coverageEffects([terms], selectedBy(edited, resources.items)) : []),
           `A session stays open if the new terms or another grant allow it, and otherwise closes ${REVOCATION_TIME}.`),
         steps: words.length === 0 ? [] : [{ command: command("grant set", [g.name ?? g.id], words), request: ["PATCH", at("grants", g.id), body] }],
         did: `changed the grant of ${g.subject_name}`, about: g.subject_name,

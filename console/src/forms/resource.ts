@@ -109,6 +109,10 @@ function labelStep(input: Input, name: string, id: string): Step[] {
     : [{ command: command("resource label", [name, ...labels]), request: ["POST", at("resources", id, "/labels"), { labels }], field: "labels" }];
 }
 
+/** The values of a resource's form that decide which grants cover it. */
+export const coveredAs = (input: Input) =>
+  ({ protocol: input.text("protocol").toLowerCase(), target_ref: input.text("target_ref"), credential_ref: input.text("credential_ref"), labels: input.items("labels") });
+
 /** `organization` restricts the form to the pools of that organization, and `initial` prefills it. */
 export const createResource = (organization?: string, initial: Values = {}) => form({
   method: "resource.create", button: "Create a resource", title: "Create a resource", verb: "Create",
@@ -129,7 +133,7 @@ export const createResource = (organization?: string, initial: Values = {}) => f
         const owner = isClusterAdmin(person) ? input.text("organization_id") : pool?.organization_id ?? "";
         const server = pool === undefined ? `The node ${input.text("node")}` : `The pool ${pool.title ?? pool.name}`;
         const qualified = owner === "" ? name : `${owner}/${name}`;
-        const gains = accessChanges(answers.grants, null, { name, organization_id: owner, labels: input.items("labels") });
+        const gains = accessChanges(answers.grants, null, { ...coveredAs(input), name, organization_id: owner, self_service: !isClusterAdmin(person) });
         return {
           effects: sentences(
             `${server} connects users of ${qualified} to ${input.text("target_ref") || `its own ${input.text("protocol")} port`}.`,
@@ -169,7 +173,7 @@ export const editResource = (r: Resource) => form({
         (input.changed("local_allowed") && !input.isOn("local_allowed"));
       return {
         effects: sentences(...input.differences(),
-          ...(input.changed("labels") ? accessChanges(grants, r, { ...r, labels: input.items("labels") }) : []),
+          ...accessChanges(grants, r, { ...r, ...coveredAs(input), ...(!input.has("labels") && { labels: r.labels ?? [] }), ...(input.changed("credential_ref") && { credential_ignored: false }) }),
           closes && `The open sessions of the resource close. There ${sessions === 1 ? "is" : "are"} ${count(sessions, "open session")}.`),
         steps: [...editStep(input, "resource set", [name], "PATCH", at("resources", r.id)), ...labelStep(input, name, r.id), ...followUps(input, name, r.id)],
         did: `changed ${name}`, about: r.name, danger: closes && sessions > 0,

@@ -11,7 +11,7 @@ import { word } from "../base/format";
 import { accountTerms } from "../forms/accounts";
 import { accessChanges, selectingGrants } from "../forms/coverage";
 import { command, form, sentences, type Field } from "../forms/form";
-import { loginEffects, loginFields } from "../forms/resource";
+import { coveredAs, loginEffects, loginFields } from "../forms/resource";
 import { suggest } from "../forms/suggestions";
 import { isLoopback, parseTarget, servingNodes, targetFields } from "../forms/target";
 import { Command } from "../parts/command";
@@ -83,7 +83,7 @@ const addService = (kind: Kind) => form({
           ...loginEffects(input),
           accessEffect(input, name),
           login !== "" && `${terms.access(input.items("login"))} is available always.`,
-          ...accessChanges(grants, null, { name, labels: input.items("labels") }),
+          ...accessChanges(grants, null, { ...coveredAs(input), name, protocol }),
           protocol === "https" && "The reverse proxy does not verify the application's certificate. You can change that on the resource's page."),
         steps: [ // The slash excludes an organization's resource of the same name.
           { command: command("resource create", [name], ["--protocol", protocol, ...words]), request: ["POST", "/v1/resources", { name, protocol, ...body }], field: "name" },

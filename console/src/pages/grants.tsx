@@ -3,12 +3,15 @@ import { deleteGrant } from "../api/acts";
 import { reads, withFilters } from "../api/reads";
 import type { Grant, Page, Session, Team } from "../api/types";
 import { fullName } from "../api/ways";
-import { count, duration, exact, listCommand, until } from "../base/format";
+import { here, href } from "../base/address";
+import { count, duration, exact, listCommand, until, word } from "../base/format";
 import { accountsHeading } from "../forms/accounts";
 import { grantActions, sessionsOf } from "../forms/bulk";
 import { useBulk } from "../forms/bulk_dialog";
 import { FormButton, PermittedAct } from "../forms/dialog";
 import { createGrant, editGrant, isEditable } from "../forms/grant";
+import { reviewGrant } from "../forms/grant_review";
+import { scopeOf } from "../forms/scope";
 import { asGranted, conditions, rolesOf } from "../parts/conditions";
 import { Filters, filtersOf, isFiltered, NoMatch, Search } from "../parts/filters";
 import { useHostNames } from "../parts/host_names";
@@ -25,8 +28,8 @@ const KINDS: Record<string, string> = { team: "team", node: "root on this node",
 const endsSoon = (g: Grant): boolean => g.expires_at != null && until(g.expires_at) < WEEK_MS;
 
 const terms = (g: Grant): string => conditions({ ...g, expires_at: null }); // The expiry has its own column.
-const logins = (g: Grant): string => g.ssh_logins ?? (g.protocol === "ssh" ? "own name" : g.pattern != null ? "own name for SSH" : "");
-const accounts = (g: Grant): string => [logins(g), ...rolesOf(g)].filter(Boolean).join("; ");
+const logins = (g: Grant): string => g.ssh_logins ?? (g.protocol === "ssh" ? "own name" : g.pattern != null && scopeOf(g, { protocol: "ssh" }) === "opens" ? "own name for SSH" : "");
+const accounts = (g: Grant): string => [logins(g), ...rolesOf(g)].filter(Boolean).join("; ") || (g.kube_groups === "none" ? "no Kubernetes group" : "");
 
 const targetOf = (g: Grant): string => fullName({ ...g, name: g.resource_name });
 
@@ -60,8 +63,32 @@ export function Grants() {
   );
 }
 
+/** The grant that an alert names. */
+export const GrantPage = () => (
+  <With reads={{ grant: reads.grant(here().id), open: reads.open }}
+    missing={<Empty alone title="Grant not found" command="rap grant list">The grant may have been revoked. <a href={href("grants")}>List all grants</a></Empty>}>
+    {({ grant, open }) => (
+      <>
+        <p class="path"><a href={href("grants")}>Grants</a></p>
+        <Head title={`Grant for ${grant.subject_name}`} command={`rap grant show ${word(grant.name ?? grant.id)}`} />
+        <GrantTable grants={[grant]} open={open.items} isSearch={false} />
+      </>
+    )}
+  </With>
+);
+
+function Actions({ of: g, named, sessions }: { of: Grant; named: Grant; sessions: Session[] }) {
+  const mayEdit = isEditable(g, usePerson());
+  return (
+    <span class="pair short">
+      {mayEdit && g.unreviewed === true && <FormButton form={reviewGrant(g)} />}
+      {mayEdit && <FormButton form={editGrant(g)} />}
+      <PermittedAct act={deleteGrant(named, sessions)} />
+    </span>
+  );
+}
+
 function GrantTable({ grants, open, isSearch }: { grants: Grant[]; open: Session[]; isSearch: boolean }) {
-  const person = usePerson();
   const select = useBulk(grantActions);
   const named = useNamed(grants);
   const target = (g: Grant) => targetOf(named(g));
@@ -76,8 +103,7 @@ function GrantTable({ grants, open, isSearch }: { grants: Grant[]; open: Session
         { name: accountsHeading(grants), cell: accounts, wide: true },
         { name: "Conditions", cell: terms, wide: true },
         { name: "Expires in", cell: (g) => <End of={g} />, wide: true, end: true },
-        { name: "Actions", end: true,
-          cell: (g) => <span class="pair short">{isEditable(g, person) && <FormButton form={editGrant(g)} />}<PermittedAct act={deleteGrant(named(g), sessionsOf(g, open))} /></span> },
+        { name: "Actions", end: true, cell: (g) => <Actions of={g} named={named(g)} sessions={sessionsOf(g, open)} /> },
       ]} />
   );
 }
@@ -98,15 +124,13 @@ export function TeamGrants({ team }: { team: Team }) {
 }
 
 function TeamGrantTable({ team, grants }: { team: Team; grants: Page<Grant> }) {
-  const person = usePerson();
   const named = useNamed(grants.items);
   return (
     <Table label={`Grants of ${team.name}`} rows={grants.items.filter((g) => g.subject_id === team.id)} partial={grants.next_cursor !== null} id={(g) => g.id} columns={[
       { name: "Resource", cell: (g) => targetOf(named(g)), under: (g) => `${g.ssh_logins == null && rolesOf(g).length === 0 ? "" : `${accounts(g)}: `}${conditions(g)}` },
       { name: accountsHeading(grants.items), cell: accounts, wide: true },
       { name: "Conditions", cell: conditions, wide: true },
-      { name: "Actions", end: true,
-        cell: (g) => <span class="pair short">{isEditable(g, person) && <FormButton form={editGrant(g)} />}<PermittedAct act={deleteGrant(named(g), [])} /></span> },
+      { name: "Actions", end: true, cell: (g) => <Actions of={g} named={named(g)} sessions={[]} /> },
     ]} />
   );
 }

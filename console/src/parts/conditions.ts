@@ -2,6 +2,8 @@
 import { duration, durationOption, until } from "../base/format";
 
 interface Terms {
+  protocols?: string | null;
+  unreviewed?: boolean | null;
   access_rules?: string | null;
   approval?: boolean | null;
   reviewers?: string | null;
@@ -19,7 +21,12 @@ interface Terms {
   expires_at?: string | null;
 }
 
+export const protocolsInWords = (protocols: string): string =>
+  protocols === "any" ? "any protocol" : protocols === "unrestricted" ? "any protocol, even where its accounts have no effect" : `only ${protocols.replaceAll(",", " or ")}`;
+
 export const conditions = (t: Terms): string => [
+  t.protocols != null && protocolsInWords(t.protocols),
+  t.unreviewed === true && "not reviewed since the upgrade",
   t.approval === true && `on request${t.reviewers == null ? "" : `, reviewed by ${t.reviewers}`}`,
   t.record === "must" ? "recording required" : t.record === "try" && "recorded if possible",
   t.ssh_only != null && `${t.ssh_only.replace("record", "recording").replace(",", " and ")} not applied to databases and Kubernetes`,
@@ -60,7 +67,7 @@ const STATES: Record<string, string> = {
   chosen: "applies", adds: "applies", redundant: "applies, redundant", requestable: "on request", shadowed: "overridden",
   no_room: "too many grants", outside_hours: "outside its schedule", requires_browser: "browser only", cannot_record: "cannot be recorded",
   user_disabled: "user disabled", expired: "expired", excludes_device: "not on this device", no_role: "no database role",
-  unconfirmed: "after a confirmation", cannot_confirm: "cannot confirm", device_unapproved: "device not approved",
+  unconfirmed: "after a confirmation", cannot_confirm: "cannot confirm", device_unapproved: "device not approved", supplement: "needs a grant with a login",
 };
 
 /** The part that a grant has in a user's access now. */

@@ -38,6 +38,7 @@ export const CAUSES: Record<string, Cause | null> = {
   excludes_device: { check: "Device", advice: "The user can connect with the client or the web console." },
   requires_browser: { check: "Device", advice: IN_CONSOLE },
   no_grant: BY_GRANT, no_account: BY_GRANT, no_role: BY_GRANT, outside_hours: BY_GRANT, expired: BY_GRANT, shadowed: BY_GRANT,
+  supplement: { check: "Grant", advice: "Sudo and groups add to a login. Also grant an account, such as the personal account `+me`." },
   no_room: { check: "Grant", advice: "Merge or revoke some of the grants that are listed below." },
   cannot_record: { check: "Recording", fixes: ["changeGrants"], advice: NEEDS_CREDENTIAL },
   requestable: { check: "Approval", fixes: ["approve"] },
@@ -49,6 +50,7 @@ export const CAUSES: Record<string, Cause | null> = {
   not_in_team: { check: "Grant", isHint: true, fixes: ["joinTeam"] },
   not_in_provider_group: { check: "Grant", isHint: true, advice: "Add the user to the group there. The user then signs in again." },
   label_mismatch: { check: "Grant", isHint: true, fixes: ["relabel"] },
+  not_covered: { check: "Grant", isHint: true, advice: "Grant access to this resource by name, or edit the protocols and accounts of that grant." },
   // Obstacles
   no_device: { check: "Device", fixes: ["invite"], advice: "A user with an MFA factor or single sign-on can sign in. Other users need an invite link." },
   browser_only: { check: "Device", isHint: true },
