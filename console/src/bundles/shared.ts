@@ -13,6 +13,7 @@ import "../guides/checklist";
 import "../guides/host";
 import "../pages/access";
 import "../parts/facts";
+import "../parts/host_names";
 import "../parts/labels";
 import "../parts/load";
 import "../parts/long_list";

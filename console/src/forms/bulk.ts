@@ -2,7 +2,7 @@
 import { at, deleteGrant, deleteResource, disableUser, enableUser, removeUser, revokeDevice, revokeJoinToken, type Act } from "../api/acts";
 import { optional, reads, withPages } from "../api/reads";
 import type { Answers, Reads } from "../api/read";
-import type { Device, Grant, MethodName, Person, Resource, Session, Team, Token, User } from "../api/types";
+import type { Device, Grant, MethodName, Person, Resource, Session, Token, User } from "../api/types";
 import { accountKindOf, fullName, type AccountKind } from "../api/ways";
 import { count, list, named, word } from "../base/format";
 import { homeOf } from "../parts/peers";
@@ -14,7 +14,6 @@ import { createGrant } from "./grant";
 import { rowsOf } from "./grant_rows";
 import { scopeOf } from "./scope";
 import { suggest } from "./suggestions";
-import { deleteTeam } from "./team";
 import { membershipStep, teamAccess } from "./user";
 
 /** The change of one row. A row without steps stays as it is, and its effects give the reason. */
@@ -46,7 +45,7 @@ export interface Bulk<T> {
 const action = <T>() => <R extends Reads>(definition: BulkAction<T, R>): BulkAction<T> => definition;
 
 /** Repeats the action of one row. `details` returns the effects that are particular to a row. */
-function repeat<T>(rows: T[], act: (row: T) => Act, details: (row: T) => Partial<RowPlan> = () => ({})): BulkLayout<T> {
+export function repeat<T>(rows: T[], act: (row: T) => Act, details: (row: T) => Partial<RowPlan> = () => ({})): BulkLayout<T> {
   const { why } = act(rows[0]!);
   return {
     fields: () => [why !== undefined && { key: "reason", label: "Reason", required: why === "needed", hint: "The audit log records the reason." }],
@@ -136,7 +135,7 @@ export const resourceActions: Bulk<Resource> = {
   ],
 };
 
-const isGuest = (name: string): string | false => homeOf(name) !== null && `The peer ${homeOf(name)} manages this guest.`;
+export const isGuest = (name: string): string | false => homeOf(name) !== null && `The peer ${homeOf(name)} manages this guest.`;
 
 /** The cluster would refuse every later change of a batch that disables or removes its own signer. */
 const isSelf = (u: User, person: Person): string | false => u.login === person.login && "A selection cannot change your own account.";
@@ -199,12 +198,4 @@ export const deviceActions = (ownId: string): Bulk<Device> => ({
 export const tokenActions: Bulk<Token> = {
   noun: "token", name: (t) => t.id.slice(-8),
   actions: [{ ...REVOKE, method: "token.revoke", reads: {}, layout: (_, __, rows) => repeat(rows, revokeJoinToken) }],
-};
-
-export const teamActions: Bulk<Team> = {
-  noun: "team", name: (t) => t.name,
-  actions: [{
-    method: "team.delete", button: "Delete", title: "Delete %", did: "deleted %", result: "deleted", danger: "permanent", reads: {},
-    skips: (t) => isGuest(t.name), layout: (_, __, rows) => repeat(rows, deleteTeam),
-  }],
 };

@@ -3,6 +3,7 @@ import { act, at, REVOCATION_TIME, type Act } from "../api/acts";
 import { optional, reads } from "../api/reads";
 import type { Team } from "../api/types";
 import { count, list, named } from "../base/format";
+import { isGuest, repeat, type Bulk } from "./bulk";
 import { command, editStep, form, sentences, type Field, type Input } from "./form";
 import { isPlatform, providerChoices } from "./rule";
 import { suggest } from "./suggestions";
@@ -88,3 +89,11 @@ export const deleteTeam = (team: Team): Act => act("team.delete", "cluster_admin
   ask: ["DELETE", at("teams", team.id)],
   about: team.name, did: `deleted the team ${team.name}`, danger: true,
 });
+
+export const teamActions: Bulk<Team> = {
+  noun: "team", name: (t) => t.name,
+  actions: [{
+    method: "team.delete", button: "Delete", title: "Delete %", did: "deleted %", result: "deleted", danger: "permanent", reads: {},
+    skips: (t) => isGuest(t.name), layout: (_, __, rows) => repeat(rows, deleteTeam),
+  }],
+};

@@ -1,0 +1,4 @@
+/** The page of an organization. */
+import "./shared";
+
+export { OrganizationPage } from "../pages/organization";
