@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Problem } from "../src/api/problem";
 import type { IdentityProvider, Person } from "../src/api/types";
-import { selects, selectorOf } from "../src/forms/coverage";
+import { selectorOf, selects } from "../src/forms/coverage";
 import { apiDuration, command, Input, type Field, type Step } from "../src/forms/form";
 import { loginsError, parseLogins } from "../src/forms/logins";
 import { certificatesOf } from "../src/forms/pem";

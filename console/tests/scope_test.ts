@@ -44,7 +44,7 @@ test("account options and protocols decide what a grant covers", () => {
     [{ ssh_logins: "+sudo,+adm" }, "+host"],
     [{ ssh_logins: "+sudo", protocols: "any" }, "+host"],
     [{ ssh_logins: "+sudo", db_roles: "app" }, "+host db"],
-    [{ ssh_logins: "+sudo", protocols: "unrestricted" }, ALL],
+    [{ ssh_logins: "+sudo", protocols: "unrestricted" }, ALL.replace(" db", "")],
     [{ ssh_logins: "deploy", protocols: "any" }, ALL],
     [{ ssh_logins: "deploy", protocols: "mysql,postgresql,ssh,subnet" }, "host agentless tenant db plain office"],
     [{ db_roles: "app", protocols: "any" }, "host agentless tenant db kube bare wiki office"],
@@ -86,6 +86,8 @@ test("protocols never turn an SSH account into a role or a group", async () => {
 
 test("an edit of accounts or protocols shows the new coverage", async () => {
   assert.match((await planOf(editGrant(grant({ ssh_logins: "deploy" })), { db_role: "app" })).effects, /now covers host and db\./);
+  assert.match((await planOf(editGrant(grant({ ssh_logins: "deploy" })), { protocol: "any" })).effects, /also count as database roles/);
+  assert.doesNotMatch((await planOf(editGrant(grant({ ssh_logins: "deploy" })), { protocol: "ssh" })).effects, /database roles/);
   const narrowed = await planOf(editGrant(grant({ ssh_logins: "deploy", protocols: "any" })), { protocol: "" });
   assert.match(narrowed.effects, /now covers host\./);
   assert.deepEqual(narrowed.bodies, [{ unset: ["protocol"] }]);

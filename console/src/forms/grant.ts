@@ -280,6 +280,9 @@ function currentValues(g: Grant): Values {
   };
 }
 
+const loginNamesRoles = (t: ScopeTerms): boolean =>
+  t.pattern != null && !!t.ssh_logins && t.ssh_logins !== "none" && !t.db_roles && !t.kube_groups && termsInScope(t).some(({ key }) => key !== "login");
+
 export const editGrant = (g: Grant) => form({
   method: "grant.set", button: "Edit", title: `Edit access to ${nameHosts(g.resource_name)}${asGranted(g)} for ${g.subject_name}`, verb: "Save",
   reads: { resources: reads.resources, teams: optional(reads.teams) },
@@ -325,6 +328,7 @@ export const editGrant = (g: Grant) => form({
       return {
         effects: sentences(...input.differences(["for", "permanent"]),
           dropsProtocols && "Protocols: unrestricted → not set",
+          input.changed("protocol") && loginNamesRoles(terms) && "The SSH accounts can also count as database roles and Kubernetes groups, because the grant has neither.",
           input.changed("for") && `The grant expires ${input.text("for")} from now.`,
           input.isOn("permanent") && "The grant no longer expires.",
           ...(["resource", "labels", "protocol", "login", "db_role", "kube_group"].some((key) => input.changed(key)) ? coverageEffects([terms], selectedBy(edited, resources.items)) : []),

@@ -34,7 +34,8 @@ export function scopeOf(t: ScopeTerms, r: Scoped): Scope {
   const namesRoles = hasNames(t.db_roles) || hasNames(t.kube_groups);
   const option = kind && { account: t.ssh_logins, role: t.db_roles, group: t.kube_groups }[kind];
   const opensIf = (condition: boolean): Scope => (condition ? "opens" : "excluded");
-  if (isDatabase && t.db_roles === "none" && hasRoles) {
+  const isForHosts = !t.db_roles && !t.kube_groups && !!t.ssh_logins && splitItems(t.ssh_logins).every((name) => name.startsWith("+"));
+  if (isDatabase && hasRoles && (t.db_roles === "none" || isForHosts)) {
     return "excluded"; // Even where the authority counts the database as covered, it finds no role and refuses.
   }
   if (t.protocols === "unrestricted") {

@@ -70,7 +70,7 @@ export const GrantPage = () => (
     {({ grant, open }) => (
       <>
         <p class="path"><a href={href("grants")}>Grants</a></p>
-        <Head title={`Grant for ${grant.subject_name}`} command={`rap grant show ${word(grant.name ?? grant.id)}`} />
+        <Head title={`Grant for ${grant.subject_name}`} command={`rap grant list ${word(grant.name ?? grant.id)}`} />
         <GrantTable grants={[grant]} open={open.items} isSearch={false} />
       </>
     )}
