@@ -41,6 +41,7 @@ await run(async (given, browser) => {
 
     await addResource();
     await fill(dialog, { "Name": "db1", "Protocol": "postgres", "Serving node": "nowhere", "Target": "127.0.0.1:5432", "Description": given.markup,
+      "Credential": "file:db1",
       "Allow a target on the serving node itself": true });
     await button(dialog, "Continue").click();
     const refusal = await dialog.getByRole("alert").innerText();
@@ -49,7 +50,7 @@ await run(async (given, browser) => {
     await use("resource", null, { "Serving node": "a1", "Labels": "env=staging, old=yes", ...more, "Health check interval": "10m" }, "Create");
     await visit("resources/db1", "db1");
     const description = await page.locator("main .sentence").innerText();
-    await use("resource-edit", "Edit db1", { "Protocol": "ssh", "Target": "127.0.0.1:5433", "Labels": "env=prod", "Description": "-1 is $HOME's `id`", ...more, "Health check interval": "",
+    await use("resource-edit", "Edit db1", { "Credential": "", "Protocol": "ssh", "Target": "127.0.0.1:5433", "Labels": "env=prod", "Description": "-1 is $HOME's `id`", ...more, "Health check interval": "",
       "Session recording for all users": ["must"] }, "Save");
 
     await addResource();
@@ -69,13 +70,13 @@ await run(async (given, browser) => {
     await visit("teams/ops", "ops");
     await use("team-add", "Add members to ops", { Members: "ci, ana@corp.example" }, "Add");
     shown["team-remove"] = await confirm(page, "Remove ci from ops", "Remove");
-    await use("grant", "Grant access", { "Resource": "db*", "SSH accounts": "deploy,root", "Access": ["*"], "Session recording": ["must"],
+    await use("grant", "Grant access", { "Resource": "db*", "Protocols": "ssh, vnc", "SSH accounts": "deploy,root", "Access": ["*"], "Session recording": ["must"],
       "Expires after": "30d", ...more, "Maximum session length": "1h30m", "Schedule": "mon-fri 08:00-18:00",
       "Confirmation window": "15m", "Client devices": ["approved"] }, "Grant");
     given.pictures && await look("team");
     await visit("grants", "Grants");
     await use("grant-edit", "Edit access to env=staging with database role app and Kubernetes group team:dev for dev",
-      { "Labels": "env=prod", "Database roles": "reader", "Access": ["*"], "Session recording": ["try"], "Remove the expiry": true, ...more, "Schedule": "" }, "Save");
+      { "Labels": "env=prod", "Protocols": "any", "Database roles": "reader", "Access": ["*"], "Session recording": ["try"], "Remove the expiry": true, ...more, "Schedule": "" }, "Save");
     await page.getByText("recorded if possible").first().waitFor({ state: "attached" });
     const texts = { grants: await page.innerText("main") };
     given.pictures && await look("grants");

@@ -26,8 +26,10 @@ const FORMS = [
     [{ Resource: "nowhere" }], [{ "SSH accounts": "a b!" }], [{ "Expires after": "soon" }], [{ "Maximum session length": "1s" }],
     [{ Schedule: "weekdays" }], [{ Schedule: "09:00-17:00 CET" }], [{ "Name of the grant": "No Good" }],
   ]],
+  ["grants", "Edit access to web* as deploy for dev", {}, [[{ "SSH accounts": "" }, "Protocols"], [{ Protocols: "any, ssh" }]]],
   ["grants", "Grant access", { User: "ben", Resource: "web1" }, [[{ "SSH accounts": "" }], [{ "SSH accounts": "root, ben" }], [{ "SSH accounts": "no!" }], [{ "SSH accounts": "root", "User": "nobody" }]]],
-  ["grants", "Grant access", { User: "boss", Resource: "web1" }, [[{ User: "web1" }], [{ Resource: "boss" }], [{ "SSH accounts": "no!good" }], [{ Resource: "", Labels: "no!" }]]],
+  ["grants", "Grant access", { User: "boss", Resource: "web1" }, [[{ User: "web1" }], [{ Resource: "boss" }], [{ "SSH accounts": "no!good" }], [{ Resource: "", Labels: "no!" }],
+    [{ Resource: "web*", Protocols: "all" }]]],
   ["tokens", "Create a token", {}, [
     [{ "Number of hosts": "many" }], [{ "Number of hosts": "99999999" }], [{ "Expires after": "90d" }], [{ "Allowed host names": "No Good" }],
     [{ "Allowed address ranges": "10.0.0.0/40" }], [{ "Publish the SSH server of each host": true, "Labels": "no label!" }],

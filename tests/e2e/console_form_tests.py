@@ -18,6 +18,7 @@ from namespace_sockets import CLONE_NEWNET
 from platform_issuer import PlatformIssuer
 from scim_providers import DEACTIVATE, Scim, user as scim_user
 from ssh_server_tests import Host
+from upgrading import old_cluster, upgrade, wait_for_the_level
 
 SECRET = "client-secret-Zq7"
 ELEMENTS_MAX = 2500  # A row of the user list has about a dozen elements.
@@ -133,7 +134,7 @@ COMPARED = {
     "resources": ("name", "protocol", "node_name", "target_ref", "local_allowed", "purpose", "check_interval_ms", "labels", "record",
                   "identity", "tls_verify", "sso_callbacks"),
     "grants": ("name", "subject_name", "resource_name", "ssh_logins", "approval", "record", "hours", "max_session_ms", "clipboard", "access_rules",
-               "db_roles", "kube_groups", "reviewers"),
+               "db_roles", "kube_groups", "reviewers", "protocols"),
     "vpn-connections": ("name", "network", "real_network", "node_names", "dns_servers", "dns_domains", "dns_search", "route_count", "desired_state",
                         "network6"),
     "idps": ("name", "issuer", "client_id", "local_allowed", "type", "scopes", "groups_claim", "auth_params"),
@@ -183,11 +184,12 @@ def test_the_forms_for_access_do_the_same_as_the_commands_that_they_show(env):
     a1, state, seen = use_forms_and_commands(env, "access")
     expect(["db1", "ssh", "a1", "127.0.0.1:5433", True, "-1 is $HOME's `id`", None, ["env=prod"], "must"] in [r[:9] for r in state["resources"]], "the edited resource", state)
     expect(["ben", ["cluster_admin", "organization_user@acme"], ["ops"], ["db*"]] in state["users"], "the edited user", state["users"])
-    expect([None, "ops", "db*", "deploy,root", True, "must", "mon-fri 08:00-18:00 Europe/Berlin", 5400000, None, None, "none", None, None] in state["grants"], "the grant", state["grants"])
+    expect([None, "ops", "db*", "deploy,root", True, "must", "mon-fri 08:00-18:00 Europe/Berlin", 5400000, None, None, None, None, None, "ssh,vnc"] in state["grants"],
+           "the grant", state["grants"])
     expect((900000, "approved") in [(g["confirm_ms"], g["devices"]) for g in items(a1.cli("grant", "list"))] and
            "confirmation every 15m, approved devices only" in seen["texts"]["grants"], "its terms for the user's presence", seen["texts"]["grants"])
     expect(a1.get("/v1/grants/staging")["expires_at"] is None and
-           ["staging", "dev", "env=prod", None, True, "try", None, 0, "in", None, "reader", "team:dev", None] in state["grants"],
+           ["staging", "dev", "env=prod", None, True, "try", None, 0, "in", None, "reader", "team:dev", None, "any"] in state["grants"],
            "the edited grant", state["grants"])
 
     expect([True, None, "/saml/acs"] in [r[9:] for r in state["resources"]], "the web application", state["resources"])
@@ -198,6 +200,7 @@ def test_the_forms_for_access_do_the_same_as_the_commands_that_they_show(env):
         expect(effect in seen["shown"][name]["effects"], f"the form {name} shows its effect", seen["shown"][name])
     for page, text in seen["texts"].items():
         expect("deploy,root" in text and "on request, recording required" in text, f"the terms on the page {page}", text)
+    expect("only ssh or vnc" in seen["texts"]["grants"] and "any protocol" in seen["texts"]["grants"], "the protocols", seen["texts"]["grants"])
     expect("recorded if possible" in seen["texts"]["grants"], "the two kinds of recording differ", seen["texts"])
     expect("team dev" in seen["texts"]["user"] and "team ops" in seen["texts"]["user"], "a user's page names the source of each access", seen["texts"])
 
@@ -291,12 +294,30 @@ def test_a_refusal_stands_beside_its_field_in_the_words_of_the_form(env):
     a1.environment = {"RAP_NET_SOCKET": f"{env.folder}/none"}
     a1.start()
     for command in ("user create ben", "team create dev", "team add dev ben", "resource create web1 --node a1 --protocol ssh",
-                    "grant create --user ben --resource web1", "role assign a1 vpn-connector --yes"):
+                    "grant create --user ben --resource web1", "grant create --team dev --resource web* --login deploy", "role assign a1 vpn-connector --yes"):
         a1.ok(*command.split())
     code = a1.ok("user", "create", "boss", "--role", "owner")["code"]
     refusals = site.browse("form_errors", link=f"{site.url}/#code={code}")["refusals"]
     wrong = [r for r in refusals if r["field"] != r["expected"] or re.search(r"--[a-z]|\brap [a-z]|[a-z]_(?!keys)[a-z]", r["text"])]
     expect(refusals and not wrong, "the focused field shows the error, without an option, a command or an API name", *wrong)
+
+
+def test_an_alert_leads_to_the_review_of_an_upgraded_grant(env):
+    c = old_cluster(env, "81deef378", authorities=1, nodes=0)
+    a1 = c.a1
+    for command in ("user create ana", "resource create web1 --node a1 --protocol ssh --label env=prod",
+                    "resource create cache --node a1 --protocol redis --label env=prod",
+                    "grant create --user ana --name deploy --label env=prod --login deploy", "grant create --user ana --name app --resource * --db-role app"):
+        a1.ok(*command.split())
+    upgrade(a1)
+    wait_for_the_level(a1)
+    site = Site(env, cluster=c)
+    wait_until(lambda: [a["kind"] for a in items(a1.cli("alert", "list"))].count("grant_opens_more") == 2, "an alert for each grant", limit=120)
+    code = a1.ok("user", "create", "boss", "--role", "owner")["code"]
+    seen = site.browse("grant_review", link=f"{site.url}/#code={code}")
+    expect("no longer opens cache" in seen["narrowed"] and "now covers web1" in seen["narrowed"], "the preview", seen["narrowed"])
+    grants = {g["name"]: (g["protocols"], g["unreviewed"]) for g in items(a1.cli("grant", "list"))}
+    expect(grants == {"deploy": (None, False), "app": ("unrestricted", False)}, "one grant is narrowed, and the other is kept", grants)
 
 
 def test_forms_offer_only_what_the_user_may_do(env):
