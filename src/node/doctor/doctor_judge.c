@@ -215,7 +215,8 @@ static size_t judge_identity(const struct doctor_target *t, const struct doctor_
             err_text(rc));
         next(c,
              "check that the address still belongs to this cluster; if the root was replaced while "
-             "this host was offline, join again with a new token",
+             "this host was offline, join again with a new token, or on a user's computer, run "
+             "`rap login`",
              "");
     } else if (rc == -ERR_RATE_LIMITED || rc == -ERR_BUSY) {
         doctor_check_set(c, "identity", CLI_CHECK_WARN, "rate_limited",
