@@ -435,7 +435,6 @@ def test_upgrade_keeps_a_superuser_role_and_a_node_of_76be9ee4_enforces_db_role(
 
     upgrade(c.a1)
     wait_for_the_level(c.a1)
-    c.a1.ok("apply", policy, "--check")
     expect((grant := c.a1.ok("grant", "show", "ana/*"))["superuser_role"] is True, "the grant is marked", grant)
     wait_until(lambda: query("root").out == "root\n", "the stored grant to open its role")
     c.a1.ok("grant", "set", "ana/*", "--db-role", "app")

@@ -146,8 +146,10 @@ void scene_create_access_requests(struct fsm_world *w, const struct admin *attac
     for (size_t i = 0; i < ARRAY_SIZE(requesters); i++) {
         fsm_request_must(w, "grant.create", "",
                          "{\"user\":\"%s\",\"resource\":\"" SCENE_TENANT
-                         "/*\",\"login\":\"root,ops\",\"reviewers\":\"sre\"}",
-                         fsm_id(&requesters[i]->user, id));
+                         "/*\",\"login\":\"root,ops\",\"reviewers\":\"sre\"%s}",
+                         fsm_id(&requesters[i]->user, id),
+                         fsm_level(w->fsm) >= LEVEL_GRANT_PROTOCOLS ? ",\"protocol\":[\"any\"]"
+                                                                    : "");
         /* Without an account, the attacker requests all that the device can open. */
         request_access(w, requesters[i], SCENE_TENANT "/host", i == 0 ? "root" : "", id);
         request_access(w, requesters[i], SCENE_TENANT "/app", "", id);

@@ -558,7 +558,8 @@ static void test_an_organization_administrator_sees_and_approves_only_what_they_
                      "\"organization_id\":\"acme\"}");
     fsm_request_must(
         &s->w, "grant.create", "",
-        "{\"team\":\"dev\",\"resource\":\"acme/*\",\"login\":\"root\",\"reviewers\":\"sre\"}");
+        "{\"team\":\"dev\",\"resource\":\"acme/*\",\"login\":\"root\",\"reviewers\":\"sre\","
+        "\"protocol\":[\"any\"]}");
     fsm_must(&s->w, try_request(s, &ana, ROOT_ON_DB1));
     expect_refusal(s, decide(s, &boss, "access.deny", "{}"), "access_request_not_found");
     fsm_must(&s->w, try_request(s, &s->bob, "{\"resource\":\"acme/orders\",\"reason\":\"r\"}"));
@@ -596,7 +597,8 @@ static void test_a_self_service_resource_has_no_account_to_request(void **state)
                      "{\"organization_id\":\"acme\",\"targets\":[\"10.1.0.0/16\"]}");
     fsm_request_must(
         &s->w, "grant.create", "",
-        "{\"user\":\"boss\",\"resource\":\"acme/*\",\"login\":\"root\",\"reviewers\":\"sre\"}");
+        "{\"user\":\"boss\",\"resource\":\"acme/*\",\"login\":\"root\",\"reviewers\":\"sre\","
+        "\"protocol\":[\"ssh\"]}");
     fsm_must(&s->w, fsm_request(&s->w, &boss, "resource.create", "",
                                 "{\"name\":\"shell\",\"pool\":\"office\",\"protocol\":\"ssh\","
                                 "\"target_ref\":\"10.1.0.1\"}"));

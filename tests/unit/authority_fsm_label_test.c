@@ -259,7 +259,7 @@ static void test_an_edit_changes_only_what_it_names(void **state)
                    " FROM cluster_audit_events WHERE event_type = 'grant_changed'"),
         "dev>root");
     run(s, "grant.set", "g", "{'labels':['env=prod'],'record':'off','approval':false}");
-    run(s, "grant.set", "g", "{'unset':['login','hours','for','max-session']}");
+    run(s, "grant.set", "g", "{'unset':['login','hours','for','max-session'],'protocol':['any']}");
     assert_string_equal(text_of(s, terms), "[null,null,0,null,0,1,\"*\",\"env=prod\"]");
     run(s, "grant.set", "g", "{'resource':'db'}");
     assert_string_equal(text_of(s, terms), "[null,null,0,null,0,1,null,null]");

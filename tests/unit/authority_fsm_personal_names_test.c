@@ -176,7 +176,8 @@ static void test_a_remote_target_opens_neither_the_names_nor_the_default_account
 static void test_the_names_are_never_roles_or_groups(void **state)
 {
     struct scene *s = *state;
-    run(s, "grant.create", "", "{'name':'me','user':'ana','resource':'d*','login':'+me,+sudo'}");
+    run(s, "grant.create", "",
+        "{'name':'me','user':'ana','resource':'d*','login':'+me,+sudo','protocol':['any']}");
     run(s, "resource.set", "db", "{'protocol':'kubernetes','credential_ref':'file:db'}");
     refuse_grant(s, "'login':'+me'", "grant_role_invalid");
     refuse_grant(s, "'kube_group':'+me'", "grant_role_invalid");
@@ -229,6 +230,7 @@ static void test_an_organization_administrator_cannot_approve_sudo(void **state)
     admin_make(s->w, 3, "tom", "organization_admin", "acme", &tom);
     run(s, "resource.create", "",
         "{'name':'crm','protocol':'ssh','node':'host','organization_id':'acme'}");
+    run(s, "grant.create", "", "{'user':'mia','resource':'crm','login':'none'}");
     run(s, "grant.create", "", "{'user':'mia','resource':'crm','login':'+sudo','approval':true}");
     run_as(s, &mia, "access.request", "", "{'resource':'crm','reason':'x'}");
     text_copy(id, sizeof id, blob_str(fsm_doc_text(s->w, "id")));

@@ -193,6 +193,7 @@ static void test_sudo_alone_assigns_nothing_and_follows_the_uid(void **state)
 {
     struct scene *s = *state;
     grant(s, "sudo", "'login':'+sudo'");
+    grant(s, "connect", "'login':'none'");
     open_session(s);
     assert_int_equal(served(s).unix_uid, 0);
     run(s, "resource.create", "", "{'name':'web','protocol':'ssh','node':'other'}");
@@ -454,6 +455,7 @@ static void test_groups_add_up_over_the_grants_and_resources_of_a_node(void **st
     /* Groups count only on a resource with +me. */
     run(s, "resource.create", "", "{'name':'db2','protocol':'ssh','node':'host'}");
     run(s, "grant.create", "", "{'user':'ana','resource':'db2','login':'+docker,+video'}");
+    run(s, "grant.create", "", "{'user':'ana','resource':'db2','login':'none'}");
     fsm_must(s->w, fsm_request_lease(s->w, &s->ana, "db2"));
     assert_list(s, HOST, expected);
     run(s, "grant.create", "", "{'user':'ana','resource':'db2'," ME "}");
