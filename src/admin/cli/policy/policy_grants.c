@@ -78,9 +78,32 @@ static bool overlap_by_kind(const struct policy_object *a, const struct policy_o
     return !differ;
 }
 
+static bool lists_protocols(const struct policy_object *grant)
+{
+    const char *protocols = policy_value(grant, "protocol");
+    return protocols[0] != '\0' && strcmp(protocols, GRANT_PROTOCOLS_ANY) != 0 &&
+           strcmp(protocols, GRANT_PROTOCOLS_UNRESTRICTED) != 0;
+}
+
+static bool share_protocol(const struct policy_object *a, const struct policy_object *b)
+{
+    struct blob protocol, other;
+    for (const char *rest = policy_value(a, "protocol"); policy_set_next(&rest, &protocol);) {
+        for (const char *others = policy_value(b, "protocol"); policy_set_next(&others, &other);) {
+            if (protocol_is_same(protocol, other)) {
+                return true;
+            }
+        }
+    }
+    return !lists_protocols(a) || !lists_protocols(b);
+}
+
 bool policy_grants_overlap(const struct policy_objects *cluster, const struct policy_object *a,
                            const struct policy_object *b)
 {
+    if (!share_protocol(a, b)) {
+        return false;
+    }
     const struct policy_object *resource = policy_objects_find(cluster, POLICY_RESOURCE,
                                                                policy_value(a, "resource"));
     if (resource == NULL) {
@@ -134,6 +157,12 @@ void policy_grant_name_listed(struct policy_object *grant)
                       ? xasprintf("%s|%s|%s|%s", identity, policy_value(grant, "login"),
                                   policy_value(grant, "db-role"), policy_value(grant, "kube-group"))
                       : xasprintf("%s|%s", identity, policy_value(grant, "login"));
+    /* An upgrade gives a grant one of the two words, and must not change its name. */
+    if (lists_protocols(grant)) {
+        char *with_protocols = xasprintf("%s|%s", whole, policy_value(grant, "protocol"));
+        free(whole);
+        whole = with_protocols;
+    }
     pki_sha256(blob_str(whole), hash);
     free(grant->name);
     grant->name = xasprintf("%s-%02x%02x%02x%02x", stem, hash[0], hash[1], hash[2], hash[3]);

@@ -102,6 +102,14 @@ static void print_changed_key(struct printer *p, const struct policy_difference 
     flush_line(p);
 }
 
+/* Applying such a change ends the grant's alert. */
+static bool keeps_upgraded_protocol(const struct policy_difference *change)
+{
+    return change->current != NULL && change->current->unreviewed && change->wanted != NULL &&
+           strcmp(policy_value(change->current, "protocol"),
+                  policy_value(change->wanted, "protocol")) == 0;
+}
+
 static void print_change(struct printer *p, const struct policy_difference *change)
 {
     const struct policy_object *o = subject_of(change);
@@ -110,11 +118,12 @@ static void print_change(struct printer *p, const struct policy_difference *chan
     buf_addf(&p->line, "  %c %s%s %s %s", actions[change->action].sign,
              change->adopted && change->action != ACTION_ADOPT ? "adopt and " : "",
              stays ? "clear" : actions[change->action].name, s->noun, o->name);
-    if (change->action == ACTION_ACCEPT) {
-        const bool is_upgraded = change->current != NULL && change->current->unreviewed;
-        buf_add_str(&p->line, o->deleted || o->name_reused ? " as deleted"
-                              : is_upgraded                ? " with its protocol"
-                                                           : " as changed manually");
+    if (keeps_upgraded_protocol(change)) {
+        buf_addf(&p->line, ", and keep all that it opened before the upgrade (protocol: %s)",
+                 policy_value(change->wanted, "protocol"));
+    } else if (change->action == ACTION_ACCEPT) {
+        buf_add_str(&p->line,
+                    o->deleted || o->name_reused ? " as deleted" : " as changed manually");
     }
     if (o->file != NULL) {
         buf_addf(&p->line, " (%s:%zu)", o->file, o->line);
