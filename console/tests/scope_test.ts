@@ -49,6 +49,8 @@ test("account options and protocols decide what a grant covers", () => {
     [{ ssh_logins: "deploy", protocols: "mysql,postgresql,ssh,subnet" }, "host agentless tenant db plain office"],
     [{ db_roles: "app", protocols: "any" }, "host agentless tenant db kube bare wiki office"],
     [{ db_roles: "app", protocols: "postgres,redis" }, "redis"],
+    [{ db_roles: "none", protocols: "postgres,redis" }, ""],
+    [{ db_roles: "app", protocols: "redis" }, ""],
     [{ db_roles: "none", kube_groups: "dev", protocols: "any" }, "host agentless tenant kube wiki office"],
     [{ db_roles: "none", protocols: "unrestricted" }, ALL.replace(" db", "")],
     [{ pattern: null, ssh_logins: "deploy" }, ALL],

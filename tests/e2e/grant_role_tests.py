@@ -19,7 +19,7 @@ def test_database_roles_are_separate_from_unix_accounts(env):
     admin.ok("grant", "create", "--user", "ana", "--resource", "*", "--login", "root")
     expect((role := role_for("root")) is None, "a grant for SSH accounts opens no database", role)
     advice = admin.cli("access", "explain", "ana", "db1").out
-    expect("unless it has --protocol" in advice, "explain says why the wildcard does not cover it", advice)
+    expect("that enforce its account options" in advice, "explain says why the wildcard does not cover it", advice)
     admin.ok("grant", "set", "ana/*", "--protocol", "ssh,postgres", "--protocol", "http")
     expect((role := role_for("root")) == "reader", "--login root gives the first role, not the superuser", role)
     admin.ok("grant", "set", "ana/*", "--login", "reader,root", "--db-role", "app", "--unset", "protocol")

@@ -125,8 +125,12 @@ bool model_covers_resource(const struct access_grant *g, const struct access_res
         return !(role == OPTION_NONE && (sql || redis) && !has_credential);
     }
     if (any || listed) {
-        return has_credential || !((role != OPTION_ABSENT && (sql || (redis && any))) ||
-                                   (group != OPTION_ABSENT && kubernetes));
+        const bool roles_are_for_sql = role == OPTION_NAMES &&
+                                       (is_listed_protocol(g->protocols, "postgres") ||
+                                        is_listed_protocol(g->protocols, "mysql"));
+        return has_credential ||
+               !((role != OPTION_ABSENT && (sql || (redis && !roles_are_for_sql))) ||
+                 (group != OPTION_ABSENT && kubernetes));
     }
     if (login == OPTION_NAMES || names_roles) {
         return (login == OPTION_NAMES && keyless) ||

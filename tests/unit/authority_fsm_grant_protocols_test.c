@@ -101,7 +101,9 @@ static void test_a_label_grant_opens_what_its_options_read_as(void **state)
         {"'login':'deploy','protocol':['SSH, http']", "agentless db wiki"},
         {"'protocol':['postgres','redis']", "cache pg pg-own"},
         {"'db_role':'readonly','protocol':['postgres']", "pg"},
-        {"'db_role':'none','protocol':['postgres','ssh']", "agentless db"},
+        {"'db_role':'readonly','protocol':['postgres','redis']", "cache pg"},
+        {"'db_role':'readonly','protocol':['redis']", ""},
+        {"'db_role':'none','protocol':['postgres','redis','ssh']", "agentless db"},
         {"'db_role':'none','protocol':['any']", "agentless db wiki"},
         {"'login':'deploy','protocol':['any']", EVERYTHING},
         {"'db_role':'readonly','protocol':['unrestricted']", EVERYTHING},
@@ -162,6 +164,10 @@ static void test_unnamed_grants_differ_by_their_protocols(void **state)
     struct scene *s = *state;
     label_grant(s, "'protocol':['http','postgres']");
     label_grant(s, "'protocol':['redis'],'approval':true");
+    char id[UUID_TEXT_MAX];
+    text_copy(id, sizeof id, blob_str(fsm_doc_text(s->w, "id")));
+    assert_int_equal(try_as(s, NULL, "grant.set", id, "{'protocol':['http','redis']}"),
+                     -ERR_EXISTS);
     assert_int_equal(try_label_grant(s, "'protocol':['postgresql']"), -ERR_EXISTS);
     assert_int_equal(try_label_grant(s, "'protocol':['any']"), -ERR_EXISTS);
     label_grant(s, "'login':'app'");
@@ -178,8 +184,43 @@ static void test_no_edit_opens_other_protocols_as_a_side_effect(void **state)
     run(s, "grant.set", "g", "{'unset':['login'],'protocol':['ssh']}");
     run(s, "grant.set", "g", "{'max_session':'1h','resource':'*'}");
     assert_string_equal(opened(s), "agentless db");
-    run(s, "grant.set", "g", "{'unset':['protocol']}");
-    assert_string_equal(opened(s), EVERYTHING);
+    expect_refusal(s, try_as(s, NULL, "grant.set", "g", "{'unset':['protocol']}"),
+                   "grant_protocol_required");
+    run(s, "grant.set", "g", "{'unset':['protocol'],'login':'none','db_role':'readonly'}");
+    assert_string_equal(opened(s), "pg");
+    expect_refusal(s, try_as(s, NULL, "grant.set", "g", "{'db_role':'none'}"),
+                   "grant_protocol_required");
+}
+
+static void test_an_empty_restriction_is_refused(void **state)
+{
+    static const char *const empty[] = {"'login':''", "'hours':''", "'reviewers':''",
+                                        "'record':''"};
+    for (size_t i = 0; i < ARRAY_SIZE(empty); i++) {
+        assert_int_equal(try_label_grant(*state, empty[i]), -ERR_INVALID);
+    }
+}
+
+static void test_a_grant_that_opens_nothing_or_less_than_before_says_so(void **state)
+{
+    struct scene *s = *state;
+    publish_labelled(s);
+    run(s, "grant.create", "", "{'user':'ana','resource':'pg*','login':'app'}");
+    assert_true(answer_has(s, "the grant opens nothing"));
+    label_grant(s, "'name':'g'");
+    run(s, "grant.set", "g", "{'login':'deploy'}");
+    assert_true(answer_has(s, "covers only 1 of the 6 resources"));
+    run(s, "grant.set", "g", "{'login':'root'}");
+    assert_false(answer_has(s, "covers only"));
+}
+
+static void test_an_excluded_resource_hides_no_bypass(void **state)
+{
+    struct scene *s = *state;
+    publish_labelled(s);
+    label_grant(s, "'name':'open','login':'root'");
+    label_grant(s, "'name':'strict','login':'root','confirm':'15m'");
+    assert_true(answer_has(s, "opens root@db to ana without"));
 }
 
 static void test_narrowing_the_protocols_ends_leases_and_requests(void **state)
@@ -358,8 +399,20 @@ static void test_the_former_meaning_of_one_resource_does_not_pass_to_a_wildcard(
     publish_labelled(s);
     grant(s, "sudo", "'login':'+sudo'");
     fsm_world_raise(s->w);
+    expect_refusal(s, try_as(s, NULL, "grant.set", "sudo", "{'resource':'*','unset':['login']}"),
+                   "grant_protocol_required");
     run(s, "grant.set", "sudo", "{'labels':['env=prod']}");
     assert_string_equal(opened(s), "");
+}
+
+static void test_a_new_db_role_none_closes_the_databases_of_an_upgraded_grant(void **state)
+{
+    struct scene *s = *state;
+    publish_labelled(s);
+    label_grant(s, "'name':'g','login':'none','db_role':'readonly'");
+    fsm_world_raise(s->w);
+    run(s, "grant.set", "g", "{'db_role':'none'}");
+    assert_string_equal(opened(s), "agentless db wiki");
 }
 
 #define LABEL_POLICY(more) POLICY_HEAD "grants: {g: {user: ana, labels: {env: prod}, login: [deploy]" more "}}\n"
@@ -371,6 +424,24 @@ static void apply_and_upgrade(struct scene *s)
     fsm_must(s->w, policy_apply_text(s->w, NULL, LABEL_POLICY(""), NO_OPTIONS));
     fsm_world_raise(s->w);
     assert_string_not_equal(alerted(s), "");
+}
+
+static void test_listed_grants_of_a_policy_differ_by_their_protocols(void **state)
+{
+    static const char policy[] = POLICY_HEAD
+        "grants: [{user: ana, labels: {env: prod}, protocol: [redis]},"
+        " {user: ana, labels: {env: prod}, protocol: [postgres, shh]}]\n";
+    struct scene *s = *state;
+    struct policy_attempt a;
+    publish_labelled(s);
+    label_grant(s, "'protocol':['http']");
+    assert_int_equal(policy_attempt_plan(s->w, policy, NO_OPTIONS, &a), 0);
+    assert_int_equal(policy_attempt_preview(s->w, &a), 0);
+    const char *warning = "no resource has the protocol shh";
+    assert_non_null(memmem(a.preview.data, a.preview.len, warning, strlen(warning)));
+    policy_attempt_fini(&a);
+    fsm_must(s->w, policy_apply_text(s->w, NULL, policy, NO_OPTIONS));
+    assert_string_equal(opened(s), "cache pg pg-own wiki");
 }
 
 static void test_the_plan_of_an_unchanged_policy_shows_what_it_takes_away(void **state)
@@ -438,6 +509,10 @@ int main(void)
         TEST(test_wrong_protocols_are_refused_and_unknown_ones_reported),
         TEST(test_unnamed_grants_differ_by_their_protocols),
         TEST(test_no_edit_opens_other_protocols_as_a_side_effect),
+        TEST(test_an_empty_restriction_is_refused),
+        TEST(test_a_grant_that_opens_nothing_or_less_than_before_says_so),
+        TEST(test_an_excluded_resource_hides_no_bypass),
+        TEST(test_listed_grants_of_a_policy_differ_by_their_protocols),
         TEST(test_narrowing_the_protocols_ends_leases_and_requests),
         TEST(test_a_grant_for_a_group_leaves_the_approval_of_its_login_grant),
         TEST(test_an_approval_of_sudo_opens_nothing_without_a_login),
@@ -446,6 +521,7 @@ int main(void)
         TEST_32(test_a_grant_has_an_alert_until_it_is_narrowed_or_kept),
         TEST_32(test_approved_sudo_outlasts_the_upgrade_and_the_narrowing),
         TEST_32(test_the_former_meaning_of_one_resource_does_not_pass_to_a_wildcard),
+        TEST_32(test_a_new_db_role_none_closes_the_databases_of_an_upgraded_grant),
         TEST_32(test_the_plan_of_an_unchanged_policy_shows_what_it_takes_away),
         TEST_32(test_a_policy_keeps_a_grant_with_the_exported_protocol),
         TEST_32(test_a_policy_does_not_undo_a_manual_decision_to_keep_a_grant),

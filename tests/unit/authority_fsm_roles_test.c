@@ -332,16 +332,18 @@ static int try_grant(struct scene *s, const char *resource, const char *terms)
 
 static void test_each_option_of_a_wildcard_grant_names_one_kind(void **state)
 {
-    static const char *const cases[][2] = {
-        {"'login':'dev'", "dev|dev|dev"},
-        {"'login':'root'", "root||"},
-        {"'login':'postgres,rooted,root'", "postgres,rooted,root|rooted|rooted"},
-        {"'login':'root','record':'must'", "root|-|"},
-        {"'record':'must'", "ana||"},
-        {"'login':'dev','db_role':'root,app'", "dev|root,app|"},
-        {"'login':'dev','kube_group':'team:dev'", "dev||team:dev"},
-        {"'login':'dev','db_role':'none','kube_group':'none'", "dev|-|"},
-        {"'login':'none','db_role':'app'", "none|app|"}};
+    /* The options, what they open, and what they open with --protocol any. */
+    static const char *const cases[][3] = {
+        {"'login':'dev'", "dev|-|-", "dev|dev|dev"},
+        {"'login':'root'", "root|-|-", "root||"},
+        {"'login':'postgres,rooted,root'", "postgres,rooted,root|-|-",
+         "postgres,rooted,root|rooted|rooted"},
+        {"'login':'root','record':'must'", "root|-|-", "root|-|"},
+        {"'record':'must'", "ana||", "ana||"},
+        {"'login':'dev','db_role':'root,app'", "dev|root,app|-", "dev|root,app|"},
+        {"'login':'dev','kube_group':'team:dev'", "dev|-|team:dev", "dev||team:dev"},
+        {"'login':'dev','db_role':'none','kube_group':'none'", "dev|-|-", "dev|-|"},
+        {"'login':'none','db_role':'app'", "-|app|-", "none|app|"}};
     struct scene *s = *state;
     publish_each_kind(s);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -351,6 +353,11 @@ static void test_each_option_of_a_wildcard_grant_names_one_kind(void **state)
         assert_string_equal(opened(s), cases[i][1]);
         run(s, "grant.set", id, "{'max_session':'1h'}");
         assert_string_equal(opened(s), cases[i][1]);
+        run(s, "grant.set", id, "{'protocol':['any']}");
+        if (i == 0) {
+            expect_detail(s, 0, 0, "now also names the database roles and Kubernetes groups dev");
+        }
+        assert_string_equal(opened(s), cases[i][2]);
         run(s, "grant.delete", id, "{}");
     }
 }
@@ -361,7 +368,7 @@ static void test_no_edit_opens_a_superuser_role_through_a_new_wildcard(void **st
     publish_each_kind(s);
     grant(s, "g", "'login':'root'");
     assert_string_equal(opened(s), "-|root|-");
-    run(s, "grant.set", "g", "{'resource':'*'}");
+    run(s, "grant.set", "g", "{'resource':'*','protocol':['any']}");
     expect_detail(s, 0, 0, "no longer names the database roles root");
     assert_string_equal(opened(s), "root||");
     run(s, "grant.set", "g", "{'login':'postgres,dev','db_role':'read'}");
@@ -462,7 +469,6 @@ static void test_a_superuser_role_of_level_31_survives_edits_policies_and_an_exp
     fsm_must(s->w, policy_apply_text(s->w, NULL, policy, POLICY_FORCE));
     fsm_world_raise(s->w);
     char *exported = policy_export_text(s->w, "prod");
-    fsm_must(s->w, policy_apply_text(s->w, NULL, policy, (struct policy_options){0}));
     fsm_must(s->w, policy_apply_text(s->w, NULL, exported, POLICY_FORCE));
     assert_int_equal(fsm_count(s->w, edits), 0);
     run(s, "grant.set", "all", "{'resource':'**','login':'root,dev','record':'must'}");
@@ -472,6 +478,8 @@ static void test_a_superuser_role_of_level_31_survives_edits_policies_and_an_exp
     fsm_must(s->w, policy_apply_text(s->w, NULL, exported, POLICY_FORCE));
     free(exported);
     assert_string_equal(opened(s), "root|root|root");
+    fsm_must(s->w, policy_apply_text(s->w, NULL, policy, (struct policy_options){0}));
+    assert_string_equal(opened(s), "root|-|-");
 }
 
 static void test_listed_grants_of_a_policy_differ_by_their_roles(void **state)

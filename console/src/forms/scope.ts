@@ -51,7 +51,7 @@ export function scopeOf(t: ScopeTerms, r: Scoped): Scope {
     return opensIf(!isDatabase || t.db_roles !== "none");
   }
   if (t.protocols) { // Without a credential, users would log in with their own, and so evade the roles or groups of the grant.
-    return opensIf(kind === undefined ? !isDatabase || !t.db_roles || isList : kind === "account" || hasRoles || !option);
+    return opensIf(kind === undefined ? !isDatabase || !t.db_roles || (hasNames(t.db_roles) && splitItems(t.protocols).some((name) => ["postgres", "mysql"].includes(canonical(name)))) : kind === "account" || hasRoles || !option);
   }
   if (!t.ssh_logins && !t.db_roles && !t.kube_groups) {
     return "opens";

@@ -1,5 +1,6 @@
 #include "authority/nouns/access/resource_credential.h"
 
+#include "authority/nouns/access/grants/coverage.h"
 #include "authority/nouns/access/grants/evaluate.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/requests/request_rules.h"
@@ -93,7 +94,7 @@ _Static_assert(ROLE_TERM_LOGIN == 1 && ROLE_TERM_RECORD == 2 && ROLE_TERM_SEPARA
     "SELECT iif(organization_id = '', name, organization_id || '/' || name) AS name, protocol, record," \
     SQL_CREDENTIAL_IGNORED " AS ignored,"                                                               \
     GRANT_WITH(which, "g.record IS NOT NULL AND g.role_terms & 2") " AS recorded_grant,"                \
-    GRANT_WITH(which, "g.role_terms & 8") " AS grant_with_option,"                                      \
+    GRANT_WITH(which, "g.role_terms & 8 AND " COVERAGE_OPENS) " AS grant_with_option,"                  \
     GRANT_WITH(which, "g.ssh_logins <> 'none' AND g.role_terms & 1") " AS grant_with_roles"             \
     " FROM organization_resources r WHERE r.id = ?1 AND r.has_roles IS NULL"
 /* clang-format on */

@@ -2,6 +2,7 @@
 
 #include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/access/grants/grant_bypass.h"
+#include "authority/nouns/access/grants/grant_protocols.h"
 #include "authority/nouns/policy/access.h"
 #include "authority/nouns/references.h"
 #include "authority/state/command.h"
@@ -266,7 +267,8 @@ static int put_outcome(struct simulation *s, struct fsm *unchanged, struct mp_wr
         mp_doc_key(w, d, "failed_tests");
         rc = access_run_tests(&s->after, &s->plan, w, &s->failed_tests);
     }
-    if (rc == 0 && (rc = grants_warn_of_bypass(&s->x)) == 0 && s->x.warnings.len > 0) {
+    if (rc == 0 && (rc = grants_warn_of_bypass(&s->x)) == 0 &&
+        (rc = grants_warn_of_unknown_protocols(&s->x)) == 0 && s->x.warnings.len > 0) {
         mp_doc_key(w, d, "warnings");
         mp_put_raw(w, buf_blob(&s->x.warnings));
     }

@@ -111,9 +111,9 @@ static const char *describe_exclusion(struct db_stmt *grant)
     if (!db_col_is_null(grant, "protocols")) {
         return "its --protocol or its account options exclude it";
     }
-    return db_col_is_null(grant, "pattern") ? "its account options open nothing there"
-                                            : "covers only the resources that enforce its account "
-                                              "options, unless it has --protocol";
+    return db_col_is_null(grant, "pattern")
+               ? "its account options open nothing there"
+               : "covers only the resources that enforce its account options";
 }
 
 static int put_exclusions(struct miss_list *l)

@@ -343,10 +343,19 @@ static int make_new_zone_rule(struct prepare *p, void *body)
     return grant_make_zone_rule(p, b->hours, &b->zone_rule);
 }
 
-/* An empty variable in a script must not turn --db-role into the default role, or drop --protocol, --confirm or --devices. */
+/* An empty variable in a script must not drop a restriction. */
 static int judge_create(struct prepare *p, const void *body)
 {
+    static const char *const restrictions[] = {"login",  "hours",     "reviewers",
+                                               "record", "clipboard", "wireguard"};
     const struct grant_create *b = body;
+    for (size_t i = 0; i < ARRAY_SIZE(restrictions); i++) {
+        const struct blob value = prepare_text(p, restrictions[i]);
+        if (value.data != NULL && value.len == 0) {
+            return errmsg_set(p->em, -ERR_INVALID,
+                              "--%s is empty; give a value, or omit the option", restrictions[i]);
+        }
+    }
     if ((b->db_roles.len == 0 && mp_find(p->args, "db_role").len > 0) ||
         (b->kube_groups.len == 0 && mp_find(p->args, "kube_group").len > 0)) {
         return errmsg_set(p->em, -ERR_INVALID,
@@ -422,7 +431,7 @@ static int create_grant(struct fsm_ctx *x, const struct grant_create *b)
     rc = db_run(st);
     rc = rc != 0 ? rc : grant_terms_store(x, b, &terms, id);
     rc = rc != 0 ? rc : audit_grant(x, "grant_created", id, NULL);
-    if (rc == 0) {
+    if (rc == 0 && (rc = grant_reach_warn(x, id, NULL)) == 0) {
         rc = grant_warn_of_bypass(x, id);
     }
     if (rc == 0 && blob_equal(b->subject_kind, blob_str("user"))) {

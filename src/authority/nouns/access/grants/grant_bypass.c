@@ -20,7 +20,8 @@
     " subjects (kind, id, user_id) AS (SELECT 'user', id, id FROM users UNION ALL SELECT 'team', team_id, min(user_id)"      \
     " FROM team_members WHERE user_id IN users GROUP BY team_id UNION ALL SELECT 'team', subject_id, NULL FROM own"          \
     " WHERE subject_kind = 'team' AND NOT EXISTS (SELECT 1 FROM users)),"                                                    \
-    " covered AS MATERIALIZED (SELECT r.id, r.labels, r.protocol FROM " COVERAGE_PAIRS " WHERE g.id = ?1),"                  \
+    " covered AS MATERIALIZED (SELECT r.id, r.labels, r.protocol FROM " COVERAGE_PAIRS " WHERE g.id = ?1"                    \
+    " AND NOT " COVERAGE_EXCLUDES "),"                                                                                       \
     " others AS MATERIALIZED (SELECT g.*, w.user_id, " MISSING("own", "g") " AS lacks, " MISSING("g", "own") " AS has"       \
     " FROM own CROSS JOIN subjects w CROSS JOIN access_grants g ON g.subject_kind = w.kind AND g.subject_id = w.id"          \
     " WHERE g.parent_grant_id IS NULL AND (lacks NOT NULL OR (?2 AND has NOT NULL)) AND (g.pattern NOT NULL OR"              \
@@ -31,12 +32,12 @@
     " SELECT o.id, coalesce(o.name, o.id) AS name, coalesce(own.name, own.id) AS own_name, o.lacks, o.has, o.user_id,"       \
     " o.subject_id, coalesce((SELECT login FROM admin_users WHERE id = o.user_id), 'the team') AS login,"                    \
     " r.id AS resource_id, min(r.name) AS resource FROM own CROSS JOIN tried o CROSS JOIN " COVERAGE_PAIRS                   \
-    " WHERE g.id = o.id AND r.id = o.target GROUP BY o.id, r.protocol ORDER BY o.id"
+    " WHERE g.id = o.id AND r.id = o.target AND NOT " COVERAGE_EXCLUDES " GROUP BY o.id, r.protocol ORDER BY o.id"
 #define OLDER_NODES                                                                                                   \
     "SELECT (SELECT coalesce(name, id) FROM access_grants WHERE id = ?1) AS grant_name, group_concat(name, ', ') AS"   \
     " names FROM (SELECT DISTINCT n.name FROM " COVERAGE_PAIRS " LEFT JOIN egress_pool_members m ON m.pool_id ="       \
     " r.egress_pool_id CROSS JOIN nodes n ON n.id IN (r.node_id, m.node_id) WHERE g.id = ?1 AND g.confirm_ms NOT NULL" \
-    " AND n.agent_version GLOB '0.[123].*' ORDER BY n.name) HAVING count(*) > 0"
+    " AND NOT " COVERAGE_EXCLUDES " AND n.agent_version GLOB '0.[123].*' ORDER BY n.name) HAVING count(*) > 0"
 /* clang-format on */
 
 #define WARNINGS_OF_GRANT_MAX 5

@@ -146,35 +146,32 @@ static int warn_of_unknown_protocol(struct fsm_ctx *x, struct blob protocol)
     return found < 0 ? found : 0;
 }
 
-static int warn_of_empty_scope(struct fsm_ctx *x, const char *id)
+static int warn_of_unknown_protocols(struct fsm_ctx *x, const char *protocols)
 {
-    struct db_stmt *st = fsm_select(x->db, SCOPE_ROWS, id);
-    const int found = db_step(st);
-    if (found == 1) {
-        const struct scope_terms terms = read_scope_terms(st);
-        if (scope_is_empty(&terms)) {
-            fsm_warn(x, "the grant opens nothing, because --db-role none is its only account "
-                        "option; add --protocol " GRANT_PROTOCOLS_ANY
-                        " to open everything except databases");
+    int rc = 0;
+    /* A tenant must not learn the protocols of other organizations. */
+    for (struct blob rest = blob_str(x->person.delegated ? "" : protocols), one;
+         rc == 0 && account_list_next(&rest, &one);) {
+        rc = warn_of_unknown_protocol(x, one);
+    }
+    return rc;
+}
+
+int grants_warn_of_unknown_protocols(struct fsm_ctx *x)
+{
+    if (x->v->level < LEVEL_GRANT_PROTOCOLS) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db, "SELECT DISTINCT protocols FROM access_grants WHERE "
+                                           "protocols IS NOT NULL ORDER BY 1 LIMIT 100");
+    int rc;
+    while ((rc = db_step(st)) == 1) {
+        if ((rc = warn_of_unknown_protocols(x, db_col_text(st, "protocols"))) != 0) {
+            break;
         }
     }
     db_done(st);
-    return found < 0 ? found : 0;
-}
-
-/* This is no refusal, because a resource can change, and an exported policy must still apply then. */
-static int warn_of_excluded_resource(struct fsm_ctx *x, const char *id)
-{
-    const int excluded = fsm_exists(
-        fsm_select(x->db,
-                   "SELECT 1 FROM access_grants g JOIN organization_resources r ON r.id"
-                   " = g.resource_id WHERE g.id = ? AND " COVERAGE_EXCLUDES,
-                   id));
-    if (excluded == 1) {
-        fsm_warn(x, "the grant opens nothing, because its --protocol or its account options "
-                    "exclude this resource");
-    }
-    return excluded < 0 ? excluded : 0;
+    return rc;
 }
 
 int grant_protocols_store(struct fsm_ctx *x, const char *protocols, const char *id)
@@ -182,17 +179,31 @@ int grant_protocols_store(struct fsm_ctx *x, const char *protocols, const char *
     if (x->v->level < LEVEL_GRANT_PROTOCOLS) {
         return 0;
     }
-    int rc = write_protocols(x, protocols, id);
-    /* A plan shows its effect instead, and a tenant must not learn the protocols of other organizations. */
-    const bool checks_names = x->last_count == NULL && !x->person.delegated;
-    for (struct blob rest = blob_str(protocols), one;
-         rc == 0 && checks_names && account_list_next(&rest, &one);) {
-        rc = warn_of_unknown_protocol(x, one);
+    const int rc = write_protocols(x, protocols, id);
+    /* A plan checks all names at its end. */
+    return rc != 0 || x->last_count != NULL ? rc : warn_of_unknown_protocols(x, protocols);
+}
+
+int grant_protocols_check_edit(struct fsm_ctx *x, struct db_stmt *stored,
+                               const struct grant_create *edited)
+{
+    char logins[SSH_LOGINS_MAX_BYTES + 1], roles[sizeof logins], groups[sizeof logins];
+    text_copy(logins, sizeof logins, edited->ssh_logins);
+    text_copy(roles, sizeof roles, edited->db_roles);
+    text_copy(groups, sizeof groups, edited->kube_groups);
+    const struct scope_terms before = read_scope_terms(stored);
+    const struct scope_terms after = {.protocols = "",
+                                      .ssh_logins = logins,
+                                      .db_roles = roles,
+                                      .kube_groups = groups,
+                                      .selects_many = edited->pattern.len > 0};
+    if (edited->protocols.count > 0 || !scope_loses_its_limit(&before, &after)) {
+        return 0;
     }
-    if (rc != 0 || (rc = warn_of_empty_scope(x, id)) != 0) {
-        return rc;
-    }
-    return warn_of_excluded_resource(x, id);
+    return fsm_refuse(
+        x, -ERR_INVALID, WHY_NEW(grant_protocol_required),
+        "without named accounts or protocols the grant would cover other kinds of "
+        "resources; add --protocol with a list such as ssh, or with " GRANT_PROTOCOLS_ANY);
 }
 
 int grant_protocols_mark_reviewed(struct fsm_ctx *x, const char *id)
@@ -216,6 +227,75 @@ int grant_protocols_inherit(struct fsm_ctx *x, const char *id)
         " AND (SELECT protocols FROM access_grants WHERE id = t.parent_grant_id) ="
         " '" GRANT_PROTOCOLS_UNRESTRICTED "'",
         id));
+}
+
+/* --- what the grant reaches --- */
+
+int grant_reach_count(struct fsm_ctx *x, const char *id, struct grant_reach *ret)
+{
+    *ret = (struct grant_reach){.selected = 0};
+    if (x->v->level < LEVEL_GRANT_PROTOCOLS || x->last_count != NULL) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT count(*) AS selected, count(excluded) AS excluded, min(excluded) AS example FROM"
+        " (SELECT iif(" COVERAGE_EXCLUDES ", r.name, NULL) AS excluded FROM " COVERAGE_PAIRS
+        " WHERE g.id = ?)",
+        id);
+    const int rc = db_step(st);
+    if (rc == 1) {
+        ret->selected = db_col_int(st, "selected");
+        ret->excluded = db_col_int(st, "excluded");
+        text_copy(ret->example, sizeof ret->example, blob_str(db_col_text(st, "example")));
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+/* Returns 1 after a warning. */
+static int warn_of_empty_scope(struct fsm_ctx *x, const char *id)
+{
+    struct db_stmt *st = fsm_select(x->db, SCOPE_ROWS, id);
+    int rc = db_step(st);
+    if (rc == 1) {
+        const struct scope_terms terms = read_scope_terms(st);
+        rc = scope_is_empty(&terms);
+    }
+    db_done(st);
+    if (rc == 1) {
+        fsm_warn(x, "the grant opens nothing, because --db-role none is its only account "
+                    "option; add --protocol " GRANT_PROTOCOLS_ANY
+                    " to open everything except databases");
+    }
+    return rc;
+}
+
+/* These are no refusals, because resources change, and a grant may be meant for later ones. */
+int grant_reach_warn(struct fsm_ctx *x, const char *id, const struct grant_reach *before)
+{
+    struct grant_reach now;
+    if (x->v->level < LEVEL_GRANT_PROTOCOLS) {
+        return 0;
+    }
+    int rc;
+    if ((rc = warn_of_empty_scope(x, id)) != 0 || (rc = grant_reach_count(x, id, &now)) != 0) {
+        return rc < 0 ? rc : 0;
+    }
+    if (now.excluded > 0 && now.excluded == now.selected) {
+        fsm_warn(x,
+                 "the grant opens nothing, because its --protocol or its account options exclude "
+                 "%s%s; --login is "
+                 "for SSH hosts, --db-role for databases and --kube-group for Kubernetes",
+                 now.example, now.selected == 1 ? "" : " and the other resources that it selects");
+    } else if (before != NULL && now.excluded > before->excluded) {
+        fsm_warn(x,
+                 "the grant now covers only %lld of the %lld resources that it selects, and not "
+                 "%s, for example; "
+                 "use --protocol to choose the kinds",
+                 (long long)(now.selected - now.excluded), (long long)now.selected, now.example);
+    }
+    return 0;
 }
 
 /* --- the upgrade --- */

@@ -63,7 +63,7 @@ unsigned grant_role_terms(unsigned level, const struct grant_create *b, unsigned
 }
 
 void grant_roles_warn(struct fsm_ctx *x, const struct grant_create *b, bool sets_login,
-                      unsigned terms_before, unsigned terms_after)
+                      bool was_only_for_ssh, unsigned terms_before, unsigned terms_after)
 {
     char before[SSH_LOGINS_MAX_BYTES + 1], after[sizeof before], if_new[sizeof before];
     if (sets_login && b->pattern.len == 0 && grant_has_role_options(b)) {
@@ -74,7 +74,8 @@ void grant_roles_warn(struct fsm_ctx *x, const struct grant_create *b, bool sets
         grant_login_is_only_for_ssh(x->v->level, b)) {
         return;
     }
-    access_find_roles(terms_before, b->ssh_logins, blob_str(""), before);
+    access_find_roles(terms_before, was_only_for_ssh ? blob_str("") : b->ssh_logins, blob_str(""),
+                      before);
     access_find_roles(terms_after, b->ssh_logins, blob_str(""), after);
     access_find_roles(terms_after | ROLE_TERM_NO_SUPERUSER, b->ssh_logins, blob_str(""), if_new);
     if (sets_login && strcmp(after, if_new) != 0) {

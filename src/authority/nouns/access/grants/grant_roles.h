@@ -31,7 +31,7 @@ unsigned grant_role_terms(unsigned level, const struct grant_create *b, unsigned
                           bool had_pattern);
 /* Warns if an edit gives --login a meaning that its author may not expect. */
 void grant_roles_warn(struct fsm_ctx *x, const struct grant_create *b, bool sets_login,
-                      unsigned terms_before, unsigned terms_after);
+                      bool was_only_for_ssh, unsigned terms_before, unsigned terms_after);
 
 /* The option and policy key for the accounts of such a resource: "login", "db-role" or "kube-group". */
 const char *grant_account_option(unsigned level, enum resource_kind kind);

@@ -5,6 +5,7 @@
 #include "authority/nouns/access/grants/grant_bypass.h"
 #include "authority/nouns/access/grants/grant_presence.h"
 #include "authority/nouns/access/grants/grant_roles.h"
+#include "authority/nouns/access/grants/scope.h"
 #include "authority/nouns/access/grants/grant_schedule.h"
 #include "authority/nouns/access/grants/grant_terms.h"
 #include "authority/nouns/access/rule_set.h"
@@ -167,7 +168,7 @@ struct edit {
     char pattern[RESOURCE_TEXT_MAX + 1];
     unsigned role_terms; /* of the row */
     bool unset[TERM_COUNT];
-    bool retargeted, changes_roles;
+    bool retargeted, changes_roles, changes_protocols;
 };
 
 static struct blob merge_text(const struct edit *e, enum term term, struct blob changed,
@@ -289,33 +290,42 @@ static bool sets_protocols(const struct edit *e)
     return e->changes->protocols.count > 0 || e->unset[TERM_PROTOCOL];
 }
 
-/* An edit that does not mention --protocol must not open other kinds of resources as a side effect. A plan describes the whole grant,
- * and shows its effect. */
+/* The value that an edit without --protocol leaves. `unrestricted` does not extend to other resources, or to a new --db-role none. */
+static const char *kept_protocols(const struct edit *e)
+{
+    const char *stored = db_col_text(e->row, "protocols");
+    if (strcmp(stored, GRANT_PROTOCOLS_UNRESTRICTED) != 0) {
+        return stored;
+    }
+    const bool had_pattern = !db_col_is_null(e->row, "pattern"),
+               has_pattern = e->grant.pattern.len > 0;
+    if (blob_equal(e->changes->db_roles, blob_str("none"))) {
+        return had_pattern && has_pattern ? GRANT_PROTOCOLS_ANY : "";
+    }
+    return has_pattern && !had_pattern ? "" : stored;
+}
+
+/* An edit must not open other kinds of resources as a side effect. A plan describes the whole grant, and shows its effect. */
 static int merge_protocols(struct fsm_ctx *x, struct edit *e)
 {
-    struct grant_create *g = &e->grant;
-    g->protocols = e->changes->protocols;
-    if (x->v->level < LEVEL_GRANT_PROTOCOLS || sets_protocols(e)) {
+    char given[GRANT_PROTOCOLS_TEXT_MAX];
+    e->grant.protocols = e->changes->protocols;
+    if (x->v->level < LEVEL_GRANT_PROTOCOLS) {
         return 0;
     }
-    const bool in_plan = x->last_count != NULL, had_pattern = !db_col_is_null(e->row, "pattern");
-    const char *stored = db_col_text(e->row, "protocols");
-    if (!in_plan && !had_pattern && g->pattern.len > 0 &&
-        strcmp(stored, GRANT_PROTOCOLS_UNRESTRICTED) == 0) {
-        e->unset[TERM_PROTOCOL] = true; /* It was meant for the one resource. */
-        return 0;
+    if (e->changes->protocols.count > 0) {
+        const int rc = grant_protocols_read(x, &e->changes->protocols, given);
+        /* A narrower grant cannot begin to overlap another. */
+        e->changes_protocols = rc == 0 &&
+                               !scope_protocols_include(db_col_text(e->row, "protocols"), given);
+        return rc;
     }
-    g->protocols = list_of(stored, &e->protocols);
-    const bool loses_options = (!db_col_is_null(e->row, "ssh_logins") ||
-                                (e->role_terms & ROLE_TERM_SEPARATE) != 0) &&
-                               g->ssh_logins.len == 0 && !grant_has_role_options(g);
-    if (!in_plan && g->pattern.len > 0 && stored[0] == '\0' && loses_options) {
-        return fsm_refuse(
-            x, -ERR_INVALID, WHY_NEW(grant_protocol_required),
-            "without its account options the grant would cover every resource that "
-            "it selects; add --protocol with a list such as ssh, or with " GRANT_PROTOCOLS_ANY);
+    const bool in_plan = x->last_count != NULL;
+    if (!e->unset[TERM_PROTOCOL]) {
+        e->grant.protocols = list_of(in_plan ? db_col_text(e->row, "protocols") : kept_protocols(e),
+                                     &e->protocols);
     }
-    return 0;
+    return in_plan ? 0 : grant_protocols_check_edit(x, e->row, &e->grant);
 }
 
 /* An organization administrator may edit only a grant that they could have created. Their SSH grants always store --login none, also
@@ -362,7 +372,8 @@ static enum grant_change change_of(const struct edit *e)
     }
     const bool same_logins = blob_equal(e->grant.ssh_logins,
                                         blob_str(db_col_text(e->row, "ssh_logins")));
-    return same_logins && !e->changes_roles ? GRANT_SAME_TARGET : GRANT_NEW_ACCOUNTS;
+    return same_logins && !e->changes_roles && !e->changes_protocols ? GRANT_SAME_TARGET
+                                                                     : GRANT_NEW_ACCOUNTS;
 }
 
 static unsigned edited_role_terms(const struct fsm_ctx *x, const struct edit *e)
@@ -386,10 +397,15 @@ static int store(struct fsm_ctx *x, const char *id, const struct edit *e)
     if (rc != 0) {
         return rc;
     }
-    if (sets_protocols(e) && (rc = grant_protocols_mark_reviewed(x, id)) != 0) {
+    if ((sets_protocols(e) || g->protocols.count == 0) &&
+        (rc = grant_protocols_mark_reviewed(x, id)) != 0) {
         return rc;
     }
-    grant_roles_warn(x, g, e->changes->ssh_logins.len > 0, e->role_terms, checked.role_terms);
+    const bool was_only_for_ssh = x->v->level >= LEVEL_GRANT_PROTOCOLS &&
+                                  !db_col_is_null(e->row, "pattern") &&
+                                  db_col_is_null(e->row, "protocols");
+    grant_roles_warn(x, g, e->changes->ssh_logins.len > 0, was_only_for_ssh, e->role_terms,
+                     checked.role_terms);
     struct db_stmt *st = db_prepare(
         x->db, "UPDATE access_grants SET resource_id = ?, expires_at = nullif(?, 0), max_session_ms"
                " = ?, hours = ?, approval = ?, ssh_logins = NULL, pattern = NULL, organization_id ="
@@ -456,7 +472,11 @@ static int edit_grant(struct fsm_ctx *x, const char *id, struct edit *e)
         (rc = check_editable(x, e)) != 0 || (rc = merge_protocols(x, e)) != 0) {
         return rc;
     }
-    return store_and_audit(x, id, e);
+    struct grant_reach before;
+    if ((rc = grant_reach_count(x, id, &before)) != 0 || (rc = store_and_audit(x, id, e)) != 0) {
+        return rc;
+    }
+    return grant_reach_warn(x, id, &before);
 }
 
 /* A name decides no access. `rap apply --adopt` names many grants at once, and has no room for an audit event per lease. */

@@ -24,6 +24,11 @@ bool scope_has_account_options(const struct scope_terms *t)
     return t->ssh_logins[0] != '\0' || t->db_roles[0] != '\0' || t->kube_groups[0] != '\0';
 }
 
+static bool names_accounts(const struct scope_terms *t)
+{
+    return has_names(t->ssh_logins) || names_roles(t);
+}
+
 static bool is_unrestricted(const char *protocols)
 {
     return strcmp(protocols, GRANT_PROTOCOLS_UNRESTRICTED) == 0;
@@ -55,6 +60,19 @@ bool scope_protocols_are_disjoint(const char *a, const char *b)
     return is_protocol_list(a) && is_protocol_list(b);
 }
 
+bool scope_protocols_include(const char *outer, const char *inner)
+{
+    if (!is_protocol_list(outer)) {
+        return true;
+    }
+    for (struct blob rest = blob_str(inner), one; account_list_next(&rest, &one);) {
+        if (!lists_protocol(outer, one)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool scope_only_supplements(const struct scope_terms *t)
 {
     for (struct blob rest = blob_str(t->ssh_logins), name; account_list_next(&rest, &name);) {
@@ -70,15 +88,14 @@ bool scope_only_supplements(const struct scope_terms *t)
  * kind of resource". Without one, it asks for access with no account, which a database does not have. */
 static bool enforces_an_option(const struct scope_terms *t, const struct access_resource *r)
 {
-    const bool names_accounts = has_names(t->ssh_logins) || names_roles(t);
     switch (r->kind) {
         case RESOURCE_SSH:
-            return names_accounts ? has_names(t->ssh_logins) && !r->self_service && !r->is_remote
-                                  : is_none(t->ssh_logins);
+            return names_accounts(t) ? has_names(t->ssh_logins) && !r->self_service && !r->is_remote
+                                     : is_none(t->ssh_logins);
         case RESOURCE_DATABASE:
             return has_names(t->db_roles);
         case RESOURCE_KUBERNETES:
-            return names_accounts ? has_names(t->kube_groups) : is_none(t->kube_groups);
+            return names_accounts(t) ? has_names(t->kube_groups) : is_none(t->kube_groups);
         case RESOURCE_DESKTOP:
         case RESOURCE_SUBNET:
         case RESOURCE_OTHER:
@@ -87,8 +104,8 @@ static bool enforces_an_option(const struct scope_terms *t, const struct access_
     return false;
 }
 
-/* Whether the grant restricts the roles of such a resource, but users log in to this one with their own credentials. A grant that
- * lists a database without roles in RAP, such as redis, cannot mean --db-role for it. */
+/* Whether the grant restricts the roles of such a resource, but users log in to this one with their own credentials. The exception is
+ * a grant that lists a database without roles in RAP, such as redis, beside one that its roles are meant for. */
 static bool evades_role_option(const struct scope_terms *t, const struct access_resource *r)
 {
     const struct blob protocol = blob_str(r->protocol);
@@ -105,7 +122,8 @@ static bool evades_role_option(const struct scope_terms *t, const struct access_
             break;
     }
     return t->db_roles[0] != '\0' && protocol_is_database(protocol) &&
-           !is_protocol_list(t->protocols);
+           (is_none(t->db_roles) || !(lists_protocol(t->protocols, blob_str("postgres")) ||
+                                      lists_protocol(t->protocols, blob_str("mysql"))));
 }
 
 static bool opens(const struct scope_terms *t, const struct access_resource *r)
@@ -138,6 +156,21 @@ bool scope_is_empty(const struct scope_terms *t)
 {
     return t->selects_many && t->protocols[0] == '\0' && is_none(t->db_roles) &&
            t->ssh_logins[0] == '\0' && t->kube_groups[0] == '\0';
+}
+
+bool scope_loses_its_limit(const struct scope_terms *before, const struct scope_terms *after)
+{
+    if (!after->selects_many || after->protocols[0] != '\0' || names_accounts(after) ||
+        scope_is_empty(after)) {
+        return false;
+    }
+    const bool was_open = before->selects_many && before->protocols[0] != '\0' &&
+                          !is_protocol_list(before->protocols);
+    if (scope_has_account_options(
+            after)) { /* They are all none, which now covers a kind of resource. */
+        return !was_open && before->selects_many && names_accounts(before);
+    }
+    return !was_open && (scope_has_account_options(before) || is_protocol_list(before->protocols));
 }
 
 const char *scope_former_protocols(const struct scope_terms *t)

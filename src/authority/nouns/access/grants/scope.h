@@ -24,10 +24,14 @@ enum grant_scope scope_of(const struct scope_terms *t, const struct access_resou
 /* Whether the grant is at most a supplement for every SSH resource. */
 bool scope_only_supplements(const struct scope_terms *t);
 bool scope_has_account_options(const struct scope_terms *t);
+/* Whether an edit lifts the limit that a list of protocols or of names had set, without setting another. */
+bool scope_loses_its_limit(const struct scope_terms *before, const struct scope_terms *after);
 /* Whether no resource can be covered, whatever is created later. */
 bool scope_is_empty(const struct scope_terms *t);
 /* Whether both values of --protocol are lists, and share no protocol. */
 bool scope_protocols_are_disjoint(const char *a, const char *b);
+/* Whether the value `outer` is no list, or lists every word of `inner`. */
+bool scope_protocols_include(const char *outer, const char *inner);
 /* The --protocol that keeps the meaning that a grant had before the option existed, or NULL if the grant needs none. */
 const char *scope_former_protocols(const struct scope_terms *t);
 
