@@ -48,10 +48,10 @@ class NotRun(Exception):
     """This machine lacks what the text says: the test has neither passed nor failed."""
 
 
-def releases():
-    """The commits of the releases that upgrades are tested from, oldest first."""
+def releases(of_soak=True):
+    """The commits of the releases that upgrades are tested from, oldest first. `of_soak` includes those that CI does not build."""
     with open(os.path.join(CHECKOUT, "tests/e2e/OLD_VERSION"), encoding="utf-8") as f:
-        return [commit for line in f if (commit := line.partition("#")[0].strip())]
+        return [commit for line in f if (commit := line.partition("#")[0].strip()) and (of_soak or "# soak" not in line)]
 
 
 def release_program(commit):
@@ -60,7 +60,7 @@ def release_program(commit):
     folder = os.environ.get("RAP_RELEASES") or os.path.join(CHECKOUT, "build-old")
     rap = os.path.abspath(os.path.join(folder, commit, "rap"))
     if not os.access(rap, os.X_OK):
-        raise NotRun(f"the release {commit} is not built ({rap} is missing): run tools/build_releases")
+        raise NotRun(f"the release {commit} is not built ({rap} is missing): run tools/build_releases {commit}")
     return rap
 
 
