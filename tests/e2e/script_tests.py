@@ -27,7 +27,8 @@ NOT_PLAYED = {
     "runs until it is stopped, and prints no JSON": "agent run, proxy, ui",
     "runs another program, whose output and status it passes on": "ssh, scp, desktop",
     "is run by another program": "ssh-server keys, peer poll",
-    "needs an sshd that it may reconfigure": "ssh-server on, ssh-server off, session watch",
+    "needs an sshd that it may reconfigure": "ssh-server on, ssh-server off, session watch, session delete-recording",
+    "needs an ingress node on the ports 80 and 443": "cluster certificates",
     "needs rap-net and a network namespace": "names, kept, disconnect, device add, device config, device gateways, device mine, "
                                              "device remove, device renew, device wireguard add, device wireguard config, "
                                              "device wireguard gateways, device wireguard list, device wireguard remove, "
