@@ -161,6 +161,37 @@ class Ca:
         if addresses:
             self.manage(8055, "/add-a", {"host": name, "addresses": addresses})
 
+    def on_host(self, host):
+        """A prefix for commands that run on this host, with the lab's DNS server."""
+        return ["ip", "netns", "exec", self.net.space_of(host), "sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"',
+                str(self.files / "resolv.conf")]
+
+    # --- the CA's clients ---
+    def options(self, server=PRIVATE):
+        """The options of `rap init` and `rap cluster update`. Let's Encrypt is the default directory."""
+        return ["--acme", NAME, "--acme-ca", self.ca, *([] if server == LETS_ENCRYPT else ["--acme-directory", f"https://{server}/directory"])]
+
+    def count(self, kind, status=None):
+        return sum(r.kind == kind and status in (None, r.status) for r in self.requests)
+
+    # --- a browser's view ---
+    def connect(self, host, name, verified=True):
+        """An HTTPS connection that does not reopen by itself. It trusts only Pebble's root."""
+        context = ssl.create_default_context(cafile=self.root) if verified else ANY_SERVER
+        connection = http.client.HTTPConnection(name, timeout=20)
+        try:
+            with entered(self.space):
+                connection.sock = context.wrap_socket(socket.create_connection((self.net.addresses[host], 443), 20), server_hostname=name)
+        except OSError as e:
+            raise Failure(f"https://{name} on {host}: {e}") from e
+        connection.auto_open = 0
+        return connection
+
+    def served(self, host, name=NAME, verified=True):
+        """The fingerprint of the certificate that the host serves for the name."""
+        with contextlib.closing(self.connect(host, name, verified)) as connection:
+            return hashlib.sha256(connection.sock.getpeercert(True)).hexdigest()
+
 
 class Lab(NetCluster, Ca):
     """A cluster whose hosts use the CA's DNS server."""
@@ -174,20 +205,11 @@ class Lab(NetCluster, Ca):
         for name in (NAME, *(f"{label}.{NAME}" for label in applications)):
             self.resolve(name, self.net.addresses[host])
 
-    def on_host(self, host):
-        """A prefix for commands that run on this host, with the lab's DNS server."""
-        return ["ip", "netns", "exec", self.net.space_of(host), "sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"',
-                str(self.files / "resolv.conf")]
-
     # --- the cluster ---
     def add(self, name, port=None):
         node = super().add(name, port)
         node.prefix, node.run_args = self.on_host(name), list(node.run_args)
         return node
-
-    def options(self, server=PRIVATE):
-        """The options of `rap init` and `rap cluster update`. Let's Encrypt is the default directory."""
-        return ["--acme", NAME, "--acme-ca", self.ca, *([] if server == LETS_ENCRYPT else ["--acme-directory", f"https://{server}/directory"])]
 
     def found(self, *args, start=True):
         """Creates the cluster on a1, at which the console's name points. Returns the answer of `rap init`."""
@@ -221,27 +243,6 @@ class Lab(NetCluster, Ca):
     def alerts(self):
         return [alert for alert in items(self.a1.cli("alert", "list")) if alert["kind"] == "acme" and alert["ended_at"] is None]
 
-    def count(self, kind, status=None):
-        return sum(r.kind == kind and status in (None, r.status) for r in self.requests)
-
     def orders(self):
         """The payloads of the orders that the CA has created."""
         return [r.payload for r in self.requests if r.kind == "order-plz" and r.status == 201]
-
-    # --- a browser's view ---
-    def connect(self, host, name, verified=True):
-        """An HTTPS connection that does not reopen by itself. It trusts only Pebble's root."""
-        context = ssl.create_default_context(cafile=self.root) if verified else ANY_SERVER
-        connection = http.client.HTTPConnection(name, timeout=20)
-        try:
-            with entered(self.space):
-                connection.sock = context.wrap_socket(socket.create_connection((self.net.addresses[host], 443), 20), server_hostname=name)
-        except OSError as e:
-            raise Failure(f"https://{name} on {host}: {e}") from e
-        connection.auto_open = 0
-        return connection
-
-    def served(self, host, name=NAME, verified=True):
-        """The fingerprint of the certificate that the host serves for the name."""
-        with contextlib.closing(self.connect(host, name, verified)) as connection:
-            return hashlib.sha256(connection.sock.getpeercert(True)).hexdigest()

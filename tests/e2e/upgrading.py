@@ -19,6 +19,7 @@ FIRST_RELEASE = {"node": "9e0db4a", "token": "9e0db4a", "role": "9e0db4a", "grou
                  "sso": "76be9ee4"}
 # Fields that change when a process restarts or a subnet's standby gateway takes over.
 VOLATILE = {"node": {"last_seen_at", "last_heartbeat_at", "health_status", "agent_version", "load"},
+            "resource": {"status", "health", "health_detail", "health_note", "failing_nodes", "offline_nodes", "problem"},
             "workload": {"state", "running_count"},
             "vpn": {"owner_node_id", "owner_name", "token", "owned_at", "cause", "state", "detail"},
             "device": {"last_handshake_at", "last_endpoint"},
@@ -27,9 +28,13 @@ VOLATILE = {"node": {"last_seen_at", "last_heartbeat_at", "health_status", "agen
             "sso": {"scim_request_at"}}
 
 
+def is_older(commit, other):
+    return releases().index(commit) < releases().index(other)
+
+
 def has(commit, noun):
     """Whether a release has this kind of object."""
-    return releases().index(commit) >= releases().index(FIRST_RELEASE[noun])
+    return not is_older(commit, FIRST_RELEASE[noun])
 
 
 @contextlib.contextmanager
@@ -122,6 +127,10 @@ def reaches(user, resource):
     return r.rc == OK and r.out == "hello\n"
 
 
+def has_alert(via, kind):
+    return any(alert["kind"] == kind for alert in via.get("/v1/alerts?status=open")["items"])
+
+
 class Feature:
     """Creates objects of one kind with the release, in the deployment `d`."""
 
@@ -130,6 +139,9 @@ class Feature:
 
     def expect_access(self):
         """Uses the objects and changes nothing, so it can run after each step of an upgrade."""
+
+    def expect_unchanged(self, via):
+        """Compares what the authority `via` has with what the release had, beyond the lists of objects."""
 
     def expect_changes(self, via):
         """Changes the objects once, and checks the effect."""
@@ -157,7 +169,7 @@ class Deployment:
 
     def __init__(self, env, commit, c, server):
         self.env, self.commit, self.c, self.server = env, commit, c, server
-        self.echo, self.granted, self.pid = echo_on(server), [], None
+        self.echo, self.granted, self.pid, self.added_nodes = echo_on(server), [], None, []
         with using_release(env, commit):
             self.create_basics()
             if has(commit, "user"):

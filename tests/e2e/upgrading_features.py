@@ -1,6 +1,6 @@
 """The deployments with every kind of object that the releases since 87c776b1 have, for the upgrade tests.
 
-upgrading_identity.py and upgrading_proxies.py have further kinds."""
+The other modules upgrading_*.py have further kinds."""
 
 import hashlib
 import json
@@ -13,6 +13,7 @@ import zipfile
 
 from access_tests import offer
 from audit_feed_tests import KEY, Webhook
+from browser import Browser
 from computer_tests import Computer
 from lib import LIBC, OK, NotRun, expect, free_port, items, wait_until
 from netns import Net, ip
@@ -25,7 +26,11 @@ from services import Echo, Person
 from ssh_recording_tests import ACCOUNT, SECRET, finished, played, recording_host
 from syslog_servers import Collector, Rsyslog
 from upgrading import CLONE_NEWNET, Deployment, Feature, audit_hashes, has, reaches
-from upgrading_identity import AwaitedApproval, CiJobs, PrunedUser, PublicJoinToken, TimeZones, TrustedDevice
+from upgrading_access import ApprovedLogin, ConfirmedDevice, InviteOfDevice, PersonalAccounts
+from upgrading_grants import AccessMatrix, BroadGrants
+from upgrading_identity import (AwaitedApproval, CiJobs, PrunedUser, PublicJoinToken, RefusedScimRequest, RevokedHost, TimeZones,
+                                TrustedDevice)
+from upgrading_network import Certificates, RotatedGate, StandbyGateway
 from upgrading_proxies import KubernetesGroups, PostgresDatabase
 from wireguard_gateway_tests import Device, command_of, serve_echo
 from wireguard_user import DeviceOwner
@@ -237,15 +242,15 @@ class Recordings(Feature):
         self.first = self.record(a1)
 
     @staticmethod
-    def recorded(via):
-        return [s for s in via.get("/v1/sessions?order=newest&status=recorded")["items"] if s["resource_name"] == "db1"]
+    def recorded(via, resource="db1"):
+        return [s for s in via.get("/v1/sessions?order=newest&status=recorded")["items"] if s["resource_name"] == resource]
 
-    def record(self, via):
+    def record(self, via, resource="db1"):
         """Returns the finished session of a new command."""
-        known = {s["id"] for s in self.recorded(via)}
-        r = self.sam.rap("ssh", f"{ACCOUNT}@db1", "-o", "BatchMode=yes", SECRET)
+        known = {s["id"] for s in self.recorded(via, resource)}
+        r = self.sam.rap("ssh", f"{ACCOUNT}@{resource}", "-o", "BatchMode=yes", SECRET)
         expect(r.out == "42secret\n", "the command runs", r)
-        session, = wait_until(lambda: [s for s in self.recorded(via) if s["id"] not in known], "the session to be reported")
+        session, = wait_until(lambda: [s for s in self.recorded(via, resource) if s["id"] not in known], "the session to be reported")
         return finished(via, session)
 
     def open_sessions(self):
@@ -279,6 +284,36 @@ class Recordings(Feature):
             expect(finished(via, session)["recording_status"] == "complete", "its recording is complete")
             self.expect_plays(via, session, "hello", *(f"after the upgrade of {name}" for name in ("a1", "a2", "a3", "n1", "n2")))
         self.expect_plays(via, self.record(via), "42secret")
+
+
+class DeletedRecording(Feature):
+    """Two sessions to a resource of the organization acme were recorded. An administrator has deleted the first recording."""
+
+    def __init__(self, d):
+        super().__init__(d)
+        a1, self.recordings = self.c.a1, d.feature(Recordings)
+        d.offer("files", f"localhost:{self.recordings.host.port}", "ssh", "--org", "acme")
+        a1.ok("user", "role", "add", "sam", "organization_user", "--organization", "acme", "--yes")
+        a1.ok("grant", "create", "--user", "sam", "--resource", "files", "--login", ACCOUNT, "--record", "must")
+        self.deleted, self.kept = (self.recordings.record(a1, "files") for _ in range(2))
+        self.delete(a1, self.deleted)
+
+    def delete(self, via, session):
+        via.ok("session", "delete-recording", session["id"], "--reason", "contains a password", "--yes")
+        wait_until(lambda: items(via.cli("audit", "list", "--event-type", "recording_erased", "--subject", session["id"])),
+                   "the recording to be erased")
+
+    def expect_deleted(self, via, session):
+        shown, result = played(via, session)
+        expect(result.rc != OK and "deleted" in result.err and "42secret" not in shown, "a deleted recording does not play", result)
+
+    def expect_access(self):
+        self.expect_deleted(self.c.a1, self.deleted)
+
+    def expect_changes(self, via):
+        self.recordings.expect_plays(via, self.kept, "42secret")
+        self.delete(via, self.kept)
+        self.expect_deleted(via, self.kept)
 
 
 class WorkloadReleases(Feature):
@@ -405,7 +440,7 @@ class Scim(Feature):
 
     def __init__(self, d):
         super().__init__(d)
-        self.port, self.entra = int(d.apis[0].rpartition(":")[2]), Directory(self.env, self.c.a1, "entra", SigningKey(self.env))
+        self.port, self.entra = d.api_port, Directory(self.env, self.c.a1, "entra", SigningKey(self.env))
         scim = self.entra.scim(self.port)
         self.paths = {login: self.entra.provision(scim, login) for login in ("nora", "olga")}
         self.consoles = {login: self.entra.log_in_at_console(login, self.port) for login in self.paths}
@@ -430,6 +465,38 @@ class Scim(Feature):
         wait_until(lambda: not self.is_logged_in("nora"), "the deactivation to end the login")
         scim.ok(200, "PATCH", self.paths["olga"], ACTIVATE)
         self.entra.log_in_at_console("olga", self.port)
+
+
+class FormerAccounts(Feature):
+    """Uma's account at Entra ID was unlinked, and Vera's has a new externalId. An administrator has enabled Wanda, whom the
+    provider had deactivated."""
+
+    def __init__(self, d):
+        super().__init__(d)
+        a1, self.entra = self.c.a1, d.feature(Scim).entra
+        scim = self.entra.scim(d.api_port)
+        self.paths = {login: self.entra.provision(scim, login) for login in ("uma", "vera", "wanda")}
+        for login in ("vera", "wanda"):
+            self.entra.log_in_at_console(login, d.api_port)
+        browser, code = Browser(self.env.folder, d.api_port), a1.ok("user", "create", "uma")["code"]
+        wait_until(lambda: browser.log_in(code)[0] == 200, "the browser to sign in")
+        self.entra.log_in_at_console("uma", d.api_port, browser)
+        a1.ok("user", "unlink", "uma", "--yes")
+        scim.ok(200, "PATCH", self.paths["vera"], patch({"op": "replace", "path": "externalId", "value": "mapped-wrongly"}))
+        scim.ok(200, "PATCH", self.paths["wanda"], DEACTIVATE)
+        a1.ok("user", "enable", "wanda", "--yes")
+
+    def disabled_users(self, via):
+        return [login for login in self.paths if via.get(f"/v1/users/{login}")["status"] == "disabled"]
+
+    def expect_access(self):
+        expect(not (disabled := self.disabled_users(self.c.a1)), "the three users stay enabled", disabled)
+
+    def expect_changes(self, via):
+        scim = self.entra.scim(self.d.api_port)
+        for login in ("uma", "vera"):
+            scim.ok(200, "PATCH", self.paths[login], DEACTIVATE)
+        wait_until(lambda: self.disabled_users(via) == ["uma", "vera"], "the former accounts to disable their users")
 
 
 class ExitNodeAndIpv6(Feature):
@@ -482,6 +549,7 @@ class FeatureDeployment(Deployment):
         for node in c.authorities():
             self.apis.append(f"127.0.0.1:{free_port()}")
             node.run_args = [*node.run_args, "--api", self.apis[-1]]
+        self.api_port = int(self.apis[0].rpartition(":")[2])
         for node in (*c.authorities(), server):
             node.run_args = [*node.run_args, "--secrets-dir", self.secrets]
 
@@ -496,7 +564,16 @@ class FeatureDeployment(Deployment):
     def create_more(self):
         self.orders, self.signers = Echo(self.env), Signers(self.env, self.c)
         self.offer("orders", self.orders.target)
-        self.features = [kind(self) for kind in self.kinds]
+        for kind in self.kinds:
+            self.features.append(kind(self))
+
+    def feature(self, kind):
+        """A feature that was created earlier."""
+        return next(feature for feature in self.features if isinstance(feature, kind))
+
+    def add_node(self, name):
+        self.added_nodes.append(self.c.enroll(name))
+        return self.added_nodes[-1]
 
     @staticmethod
     def listed(via, noun):
@@ -524,6 +601,11 @@ class FeatureDeployment(Deployment):
         for feature in self.features:
             feature.restored(lost_dir)
 
+    def expect_unchanged(self, via, but=()):
+        super().expect_unchanged(via, but)
+        for feature in self.features:
+            feature.expect_unchanged(via)
+
     def expect_access(self):
         super().expect_access()
         for feature in self.features:
@@ -545,6 +627,9 @@ class FullDeployment(FeatureDeployment):
     KINDS = {"87c776b1": (*COMMON, WorkloadReleases),
              "76be9ee4": (*COMMON, WorkloadData, ClientDownloads, FeedFormats, Scim, ExitNodeAndIpv6, CiJobs, PublicJoinToken,
                           TrustedDevice, PrunedUser, AwaitedApproval, TimeZones, PostgresDatabase, KubernetesGroups)}
+    KINDS["81deef378"] = (*KINDS["76be9ee4"], DeletedRecording, FormerAccounts, RefusedScimRequest, RevokedHost, PersonalAccounts,
+                          ConfirmedDevice, ApprovedLogin, InviteOfDevice, Certificates, StandbyGateway, BroadGrants, RotatedGate,
+                          AccessMatrix)
 
     def __init__(self, env, commit, c, server):
         self.net = Net(env)
@@ -553,7 +638,8 @@ class FullDeployment(FeatureDeployment):
     def configure_hosts(self, env, c, server):
         enter_namespace(env, self.net.host("site"))
         super().configure_hosts(env, c, server)
-        server.run_args = [*server.run_args, "--wireguard", f"{self.net.addresses['site']}:51820"]
+        self.wireguard_endpoint = f"{self.net.addresses['site']}:51820"
+        server.run_args = [*server.run_args, "--wireguard", self.wireguard_endpoint]
         server.environment = {"RAP_NET_SOCKET": os.path.join(env.folder, "gateway.net")}
 
 

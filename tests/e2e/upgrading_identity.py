@@ -1,12 +1,14 @@
-"""The kinds of identities and rights that release 76be9ee4 introduced, for the upgrade tests."""
+"""The kinds of identities and rights that the releases 76be9ee4 and 81deef378 introduced, for the upgrade tests."""
 
 import pathlib
 import re
 
 from lib import DENIED, OK, expect, items, run_rap, wait_until
+from oidc_profiles import SigningKey
 from platform_issuer import GITLAB_CLAIMS, PlatformIssuer
+from scim_providers import DEACTIVATE, Directory, patch
 from services import Person
-from upgrading import Feature, reaches
+from upgrading import Feature, has_alert, reaches
 from wireguard_user import DeviceOwner
 
 
@@ -61,9 +63,9 @@ class PublicJoinToken(Feature):
         self.file, _ = self.c.token("--provider", "cloud", "--claim", f"sub={self.SUBJECT}", "--unbound")
         expect((r := self.join("vm1")).rc == OK, "a host joins with the public token", r)
 
-    def join(self, name, **claims):
+    def join(self, name, file=None, **claims):
         host, token = self.hosts.add(name), self.issuer.token(f"rap:{self.c.a1.status()['cluster_id']}", **claims)
-        return run_rap("env", f"RAP_ID_TOKEN={token}", host.rap, *host.join_args(self.file, "--no-wait"), "--data-dir", host.dir)
+        return run_rap("env", f"RAP_ID_TOKEN={token}", host.rap, *host.join_args(file or self.file, "--no-wait"), "--data-dir", host.dir)
 
     def expect_access(self):
         expect((request := self.c.pending("vm1"))["oidc_identity"] == self.SUBJECT, "the request names its subject", request)
@@ -75,6 +77,52 @@ class PublicJoinToken(Feature):
         vm1.ok(*vm1.join_args(self.file))
         expect((r := self.join("vm2")).rc == OK, "another host joins with the public token", r)
         expect((r := self.join("vm3", sub="another")).rc == DENIED, "the rule refuses another subject", r)
+
+
+class RevokedHost(Feature):
+    """The host vm5 was revoked. vm6 has the same OIDC subject, so it waits although its token approves hosts automatically."""
+
+    SUBJECT = "revoked-subject"
+
+    def __init__(self, d):
+        super().__init__(d)
+        self.platform = d.feature(PublicJoinToken)
+        self.file, _ = self.c.token("--provider", "cloud", "--claim", f"sub={self.SUBJECT}", "--unbound", "--auto-approve")
+        self.join("vm5")
+        wait_until(lambda: self.c.a1.ok("node", "revoke", "vm5", "--reason", "compromised", "--yes"), "vm5 to be a member")
+        self.join("vm6")
+
+    def join(self, name):
+        expect((r := self.platform.join(name, self.file, sub=self.SUBJECT)).rc == OK, f"{name} asks to join", r)
+
+    def expect_waiting(self, name):
+        expect((request := self.c.pending(name))["revoked_node_name"] == "vm5", "the request names the revoked host", request)
+
+    def expect_access(self):
+        self.expect_waiting("vm6")
+
+    def expect_changes(self, via):
+        self.join("vm7")
+        self.expect_waiting("vm7")
+
+
+class RefusedScimRequest(Feature):
+    """The cluster has refused Okta's change of a user."""
+
+    def __init__(self, d):
+        super().__init__(d)
+        self.okta = Directory(self.env, self.c.a1, "okta", SigningKey(self.env))
+        scim = self.okta.scim(d.api_port)
+        self.path = self.okta.provision(scim, "ruth")
+        scim.ok(400, "PATCH", self.path, patch({"op": "replace", "path": "active.value", "value": False}))
+        self.expect_access()
+
+    def expect_access(self):
+        wait_until(lambda: has_alert(self.c.a1, "scim_requests_refused"), "the alert about the refused request")
+
+    def expect_changes(self, via):
+        self.okta.scim(self.d.api_port).ok(200, "PATCH", self.path, DEACTIVATE)
+        wait_until(lambda: not has_alert(via, "scim_requests_refused"), "an accepted request to end the alert")
 
 
 class TrustedDevice(Feature):

@@ -264,8 +264,8 @@ class KubernetesGroups(Feature):
         self.kim = Person(self.env, "kim", self.c.n1).log_in(self.c.a1)
         self.grant = self.c.a1.ok("grant", "create", "--user", "kim", "--resource", "kube", "--login", "viewers")
 
-    def has_group(self, group):
-        port, process = self.kim.connect("kube")
+    def has_group(self, group, user):
+        port, process = user.connect("kube")
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=LIMIT)
         try:
             connection.request("GET", "/api")
@@ -276,12 +276,12 @@ class KubernetesGroups(Feature):
             connection.close()
             process.terminate()
             process.wait()
-        expect(seen == [["Bearer the-token"], ["rap:kim"], [f"rap:{group}"]], "the serving node impersonates the user", seen)
+        expect(seen == [["Bearer the-token"], [f"rap:{user.name}"], [f"rap:{group}"]], "the serving node impersonates the user", seen)
         return True
 
     def expect_access(self):
-        self.has_group("viewers")
+        self.has_group("viewers", self.kim)
 
     def expect_changes(self, via):
         via.ok("grant", "set", self.grant["id"], "--login", "editors")
-        wait_until(lambda: self.has_group("editors"), "the user to get the grant's new group")
+        wait_until(lambda: self.has_group("editors", self.kim), "the user to get the grant's new group")
