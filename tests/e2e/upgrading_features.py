@@ -468,8 +468,8 @@ class Scim(Feature):
 
 
 class FormerAccounts(Feature):
-    """Uma's account at Entra ID was unlinked, and Vera's has a new externalId. An administrator has enabled Wanda, whom the
-    provider had deactivated."""
+    """Uma's account at Entra ID was unlinked while she was disabled, and Vera's has a new externalId. An administrator has
+    enabled Wanda, whom the provider had deactivated."""
 
     def __init__(self, d):
         super().__init__(d)
@@ -481,7 +481,8 @@ class FormerAccounts(Feature):
         browser, code = Browser(self.env.folder, d.api_port), a1.ok("user", "create", "uma")["code"]
         wait_until(lambda: browser.log_in(code)[0] == 200, "the browser to sign in")
         self.entra.log_in_at_console("uma", d.api_port, browser)
-        a1.ok("user", "unlink", "uma", "--yes")
+        for command in ("disable", "unlink", "enable"):
+            a1.ok("user", command, "uma", "--yes")
         scim.ok(200, "PATCH", self.paths["vera"], patch({"op": "replace", "path": "externalId", "value": "mapped-wrongly"}))
         scim.ok(200, "PATCH", self.paths["wanda"], DEACTIVATE)
         a1.ok("user", "enable", "wanda", "--yes")
