@@ -309,6 +309,15 @@ static void test_a_cluster_of_76be9ee4_gets_the_same_answers(void **state)
     assert_true(r.new_refusals > 100);
 }
 
+/* This file has only clusters that reach level 32. Some stories end where their tests wrote rows that the release cannot replay. */
+static void test_a_cluster_of_81deef378_gets_the_same_answers(void **state)
+{
+    struct reader r = {.file = GOLDEN("81deef378")};
+    (void)state;
+    replay(&r);
+    assert_true(r.new_refusals > 100);
+}
+
 /* Records with the real texts, so that the garbled replay fails if one of them reaches the state. */
 static void record_again(const char *file)
 {
@@ -342,6 +351,7 @@ int main(void)
         cmocka_unit_test(test_a_cluster_of_c5a8116a_gets_the_same_answers),
         cmocka_unit_test(test_a_cluster_of_87c776b1_gets_the_same_answers),
         cmocka_unit_test(test_a_cluster_of_76be9ee4_gets_the_same_answers),
+        cmocka_unit_test(test_a_cluster_of_81deef378_gets_the_same_answers),
         cmocka_unit_test(test_the_unreleased_level_gets_the_recorded_answers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
