@@ -578,11 +578,14 @@ class FeatureDeployment(Deployment):
 
     @staticmethod
     def listed(via, noun):
-        """Omits what a node reports about its installed programs. The build of the release has no desktop workers."""
+        """Omits what a node reports about its installed programs. The build of the release has no desktop workers, and
+        no updater renews the SSH trust anchor after a restore."""
         rows = Deployment.listed(via, noun)
         for node in rows if noun == "node" else ():
             for field in ("capabilities", "unverified_capabilities"):
                 node[field] = [name for name in node[field] if name not in DESKTOP_WORKERS]
+            for report in (node, node["facts"] or {}):
+                report.pop("keyless_ssh", None)
             (node["facts"] or {}).pop("build", None)
         return rows
 

@@ -111,7 +111,7 @@ class RefusedScimRequest(Feature):
 
     def __init__(self, d):
         super().__init__(d)
-        self.okta = Directory(self.env, self.c.a1, "okta", SigningKey(self.env))
+        self.okta = Directory(self.env, self.c.a1, "okta", SigningKey(self.env, "okta"))
         scim = self.okta.scim(d.api_port)
         self.path = self.okta.provision(scim, "ruth")
         scim.ok(400, "PATCH", self.path, patch({"op": "replace", "path": "active.value", "value": False}))
