@@ -5,7 +5,7 @@ import signal
 import time
 
 from account_host import ANCHOR, AccountHost, Shell
-from lib import DENIED, OK, expect, free_port, items, releases, wait_until
+from lib import DENIED, OK, expect, free_port, items, wait_until
 from presence import Laptop, refusal_of
 from services import Person, make_key
 from ssh_host import ssh
@@ -141,9 +141,9 @@ def test_a_personal_shell_closes_with_me_and_not_with_sudo(env):
     expect((shared.run("id -un") or "").endswith("deploy"), "the other shell stays open")
 
 
-def test_a_client_of_the_last_release_logs_in_to_its_personal_account(env):
+def test_a_client_of_76be9ee4_logs_in_to_its_personal_account(env):
     s = Scene(env)
-    ana, old = s.user("ana", "+sudo,+me"), env.release(releases()[-1])
+    ana, old = s.user("ana", "+sudo,+me"), env.release("76be9ee4")
     s.host.turn("on")
     refused = ana.run(old, "ssh", "web1", "-o", "BatchMode=yes", "true")
     expect(refused.rc == 255 and "ana_rap@web1: Permission denied" in refused.err, "a new cause is an ordinary refusal", refused)

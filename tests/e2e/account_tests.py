@@ -6,7 +6,7 @@ import subprocess
 import urllib.parse
 
 from account_host import AccountHost, Shell
-from lib import OK, expect, free_port, items, releases, wait_until
+from lib import OK, expect, free_port, items, wait_until
 from oidc_profiles import PROFILES, ProfileProvider, SigningKey
 from services import Person, make_key
 from ssh_host import ssh
@@ -117,10 +117,10 @@ def test_sso_names_of_any_form_get_distinct_personal_accounts(env):
     expect(after.startswith(before) and after.count("\n") == before.count("\n") + len(names), "one new line each", after)
 
 
-def test_a_node_of_the_last_release_opens_no_personal_account(env):
+def test_a_node_of_76be9ee4_opens_no_personal_account(env):
     c = turn_gate_off(env.cluster(authorities=1, nodes=1))
     old = c.add("old")
-    old.rap = env.release(releases()[-1])
+    old.rap = env.release("76be9ee4")
     old.ok(*old.join_args(c.token("--auto-approve")[0]))
     host = AccountHost(env, old.start(), daemon=old.rap)
     host.ok("useradd", "-m", "-p", "*", "deploy")

@@ -211,7 +211,7 @@ def test_nodes_enforce_a_window_of_one_minute_without_an_authority(env):
     shell.communicate(timeout=30)
 
 
-def test_a_node_of_the_last_release_serves_no_window_and_passes_on_its_refusal(env):
+def test_a_node_of_76be9ee4_serves_no_window_and_passes_on_its_refusal(env):
     lab = WindowLab(env, nodes=0)
     turn_gate_off(lab.c)
     with using_release(env, LAST_RELEASE_WITHOUT_WINDOWS):

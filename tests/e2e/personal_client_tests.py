@@ -3,7 +3,7 @@
 import pathlib
 
 from account_host import AccountHost
-from lib import expect, release_program, releases, wait_until
+from lib import expect, release_program, wait_until
 from services import Person
 
 
@@ -20,5 +20,5 @@ def test_plain_ssh_and_a_released_client_open_the_personal_account_at_the_first_
     config = pathlib.Path(ana.home, "ssh_config")
     config.write_text(ana.ok(env.rap, "ssh-config"), encoding="utf-8")
     seen = [ana.ok("ssh", "-F", config, "-o", "BatchMode=yes", "web1", "id -Gn"),
-            ben.ok(release_program(releases()[-1]), "ssh", "web1", "-o", "BatchMode=yes", "id -Gn")]
+            ben.ok(release_program("76be9ee4"), "ssh", "web1", "-o", "BatchMode=yes", "id -Gn")]
     expect(seen == ["ana_rap adm\n", "ben_rap adm\n"], "the personal accounts with their group", seen)

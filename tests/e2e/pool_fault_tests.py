@@ -148,7 +148,7 @@ def test_each_fault_of_a_pool_member_is_survived_by_mysql(env):
             check_fault(lab, service, fault)
 
 
-def test_a_pool_serves_with_nodes_and_clients_of_the_last_release(env):
+def test_a_pool_serves_with_nodes_and_clients_of_76be9ee4(env):
     old = env.release("76be9ee4")
     lab = PoolLab(env, programs={"n2": old})
     lab.near.stop()

@@ -202,7 +202,7 @@ def doctor_output(node):
     return run_rap(*node.prefix, node.rap, "doctor", "-o", "json", "--data-dir", node.dir).out
 
 
-def test_wireguard_file_of_the_last_release_stays_valid_after_the_upgrade_and_on_a_standby(env):
+def test_wireguard_file_of_76be9ee4_stays_valid_after_the_upgrade_and_on_a_standby(env):
     with using_release(env, LAST_RELEASE_WITHOUT_GROUPS):
         c = GatewayGroup(env)
         wait_for_the_level(c.a1)

@@ -51,7 +51,7 @@ def install_again(lab):
 
 def downgrade(lab):
     try:
-        old = release_package(lab.t.deb)
+        old = release_package(lab.t.deb, "76be9ee4")  # the last release without personal accounts
     except NotRun as e:
         lab.t.skip_part("a downgrade", str(e))
         return

@@ -222,12 +222,12 @@ def newest_deb(folder, package="rap"):
     return found[-1]
 
 
-def release_package(deb):
-    """The package of the latest release, for the same Debian version as the package `deb`."""
-    commit, system = releases()[-1], os.path.basename(deb).rpartition("+")[2]
+def release_package(deb, commit=None):
+    """The package of a release, by default the latest, for the same Debian version as the package `deb`."""
+    commit, system = commit or releases()[-1], os.path.basename(deb).rpartition("+")[2]
     found = glob.glob(os.path.join(os.path.dirname(release_program(commit)), f"rap_*+{system}"))
     if not found:
-        raise NotRun(f"the release {commit} has no package for {system}: tools/build_releases packs it for this "
+        raise NotRun(f"the release {commit} has no package for {system}: `tools/build_releases --soak` packs it for this "
                      "machine's Debian version if debhelper is installed")
     return found[0]
 

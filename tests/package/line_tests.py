@@ -148,7 +148,6 @@ def test_the_line_uses_a_mirror_and_never_downgrades(t):
     released = glob.glob(os.path.join(os.path.dirname(release_program(releases()[-1])), f"rap_*+{t.deb.rpartition('+')[2]}"))
     if not released:
         t.skip_part("a host with the last release", "tools/build_releases has no package for this Debian version")
-    a1.rap("cluster", "update", "--gate", "off")  # Releases before 0.4.0 do not tag their packets.
     web2.install([*released, t.deb][0])
     native = installed(web2)
     for _ in range(2):
