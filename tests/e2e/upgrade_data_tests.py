@@ -15,6 +15,9 @@ from upgrading_features import deploy
 # The authorities and nodes derive these, and they have a value only for a moment, or while a host name resolves.
 TRANSIENT_AT_LEVEL_31 = {"backlog.cluster_id", "cluster_alerts.unsent_channels", "cluster_peers.addresses_changed_at",
                          "wireguard_gateways.endpoint_addresses"}
+# These have a value only during an ACME order, while the members of a gateway disagree, or while a host name resolves.
+TRANSIENT_AT_LEVEL_32 = {"acme_certificates.attempt_id", "acme_certificates.thumbprint", "acme_certificates.reserved",
+                         "acme_certificates.reserved_at", "wireguard_members.difference", "wireguard_members.endpoint_addresses"}
 
 
 def open_directories(env, commit, authorities):
@@ -51,6 +54,10 @@ def test_upgrade_opens_data_directories_of_76be9ee4(env):
     open_directories(env, "76be9ee4", authorities=1)
 
 
+def test_upgrade_opens_data_directories_of_81deef378(env):
+    open_directories(env, "81deef378", authorities=1)
+
+
 def replace_authority(d, program, file):
     """The only authority is lost, and `program` restores it on a new host."""
     c = d.c
@@ -62,7 +69,7 @@ def replace_authority(d, program, file):
     lost.ok("authority", "restore", file, "--listen", lost.address, "--owner-dir", owner, "--as", "a1", "--yes")
     lost.start()
     epoch = lost.status()["epoch"]
-    for node in (c.n1, c.n2):
+    for node in (c.n1, c.n2, *d.added_nodes):
         wait_until(lambda node=node: node.get("/v1/config")["epoch"] == epoch, f"{node.name} to follow the new epoch")
     d.restored(f"{lost.dir}.lost")
 
@@ -98,10 +105,16 @@ def test_upgrade_restores_a_backup_of_76be9ee4(env):
     restore_backup(env, "76be9ee4")
 
 
-def expect_values_in_new_columns(pg, migration, exempt):
-    """The deployment has a row in each table and a value in each column that the release's migration adds."""
+def test_upgrade_restores_a_backup_of_81deef378(env):
+    restore_backup(env, "81deef378")
+
+
+def expect_values_in_new_columns(pg, migration, exempt, whole_rows=True):
+    """The deployment has a value in each column that the release's migration adds. Without `whole_rows`, any row satisfies a
+    new table."""
     text = pathlib.Path(CHECKOUT, "migrations/postgres", migration).read_text(encoding="utf-8")
-    tables = [(table, "cluster_id") for table in re.findall(r"CREATE TABLE rap\.(\w+)", text)]
+    tables = [(table, column) for table, body in re.findall(r"CREATE TABLE rap\.(\w+)(.*?);", text, re.S)
+              for column in (re.findall(r'^ +"(\w+)"', body, re.M) if whole_rows else ["cluster_id"])]
     unused = pg.value(" UNION ALL ".join(
         f"SELECT '{table}.{column}' WHERE NOT EXISTS (SELECT FROM rap.{table} WHERE \"{column}\" IS NOT NULL)"
         for table, column in tables + re.findall(r'ALTER TABLE rap\.(\w+) ADD COLUMN "(\w+)"', text)))
@@ -162,7 +175,12 @@ def test_upgrade_migrates_a_postgresql_mirror_of_87c776b1(env):
 
 
 def test_upgrade_migrates_a_postgresql_mirror_of_76be9ee4(env):
-    migrate_mirror(env, "76be9ee4", lambda pg: expect_values_in_new_columns(pg, "0025_release.sql", TRANSIENT_AT_LEVEL_31))
+    migrate_mirror(env, "76be9ee4",
+                   lambda pg: expect_values_in_new_columns(pg, "0025_release.sql", TRANSIENT_AT_LEVEL_31, whole_rows=False))
+
+
+def test_upgrade_migrates_a_postgresql_mirror_of_81deef378(env):
+    migrate_mirror(env, "81deef378", lambda pg: expect_values_in_new_columns(pg, "0026_release.sql", TRANSIENT_AT_LEVEL_32))
 
 
 def test_upgrade_archives_a_long_audit_log_of_abb2254(env):

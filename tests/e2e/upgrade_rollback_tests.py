@@ -10,9 +10,13 @@ from upgrade_data_tests import replace_authority
 from upgrading import old_cluster, upgrade, using_release, wait_for_the_level
 from upgrading_features import deploy
 
-# The releases that a host can go back to. The oldest release had no package.
-TARGETS = releases()[1:]
-LEVELS = {"9e0db4a": 19, "abb2254": 25, "c5a8116a": 29, "87c776b1": 30, "76be9ee4": 31}  # The schema level of each release.
+# The schema level of each release.
+LEVELS = {"9e0db4a": 19, "abb2254": 25, "c5a8116a": 29, "87c776b1": 30, "76be9ee4": 31, "81deef378": 32}
+
+
+def targets(long):
+    """The releases that a host can go back to. The oldest release had no package."""
+    return [commit for commit in releases(of_soak=long) if commit != releases()[0]]
 
 
 def test_rollback_without_the_old_data_is_refused_with_the_reason(env):
@@ -20,7 +24,7 @@ def test_rollback_without_the_old_data_is_refused_with_the_reason(env):
     c = env.new_cluster()
     c.init()
     level = wait_for_the_level(c.a1)
-    programs = [env.release(commit) for commit in releases() if LEVELS[commit] < level]
+    programs = [env.release(commit) for commit in releases(of_soak=env.long) if LEVELS[commit] < level]
     expect(programs, "a release has a lower level", level)
     for program in programs:
         c.a1.stop()
@@ -49,7 +53,7 @@ def put_back(node, commit):
 
 
 def test_rollback_of_a_node(env):
-    for commit in TARGETS:
+    for commit in targets(env.long):
         c = old_cluster(env, commit, authorities=1, nodes=1)
         for node in (c.a1, c.n1):
             upgrade(node)
@@ -63,7 +67,7 @@ def test_rollback_of_a_node(env):
 
 
 def test_rollback_of_the_only_authority_before_the_new_version_served(env):
-    for commit in TARGETS:
+    for commit in targets(env.long):
         c = old_cluster(env, commit, authorities=1, nodes=0)
         _, token = c.token()
         FailingDisk(env, c.a1, restart=False).fail("write ENOSPC state.before")
@@ -77,14 +81,14 @@ def test_rollback_of_the_only_authority_before_the_new_version_served(env):
 
 def test_rollback_of_a_cluster(env):
     """The release restores the backup that the leader made before it raised the schema level."""
-    for commit in TARGETS:
+    for commit in targets(env.long):
         c = old_cluster(env, commit, authorities=1, nodes=1)
         expect(wait_for_the_level(c.a1) == LEVELS[commit], f"the schema level of {commit}")
         c.a1.ok("role", "assign", "n1", "relay-node", "--yes")
         for node in (c.a1, c.n1):
             upgrade(node)
         if wait_for_the_level(c.a1) == LEVELS[commit]:
-            expect(commit == TARGETS[-1], "only the latest release can have the current level", commit)
+            expect(commit == releases()[-1], "only the latest release can have the current level", commit)
             return  # No level was added since that release, so the leader made no backup.
         c.a1.ok("role", "assign", "n1", "update-cache", "--yes")
         wait_until(lambda c=c: len(c.n1.roles()) == 2, "n1 to receive the role that the rollback loses")
@@ -110,7 +114,7 @@ def roll_back_and_upgrade_again(env, commit):
         d.upgrade(node)
     expect(wait_for_the_level(c.a1) > LEVELS[commit], "the level rises")
     c.a1.ok("group", "create", "lost")
-    for node in (c.n1, c.n2):
+    for node in (c.n1, c.n2, *d.added_nodes):
         put_back(node, commit)
         d.install(node, node.rap)
         node.start()
@@ -132,3 +136,7 @@ def test_rollback_to_87c776b1_and_a_second_upgrade_keep_every_object_working(env
 
 def test_rollback_to_76be9ee4_and_a_second_upgrade_keep_every_object_working(env):
     roll_back_and_upgrade_again(env, "76be9ee4")
+
+
+def test_rollback_to_81deef378_and_a_second_upgrade_keep_every_object_working(env):
+    roll_back_and_upgrade_again(env, "81deef378")

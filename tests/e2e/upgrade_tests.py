@@ -18,7 +18,7 @@ from services import Echo, Person, talk
 from split_tests import NewCluster, begin
 from stolen_tests import let_idle
 from udp_gate import turn_gate_off
-from upgrading import (Deployment, expect_replicas_agree, has, make_leader, old_cluster, upgrade, using_release,
+from upgrading import (Deployment, expect_replicas_agree, has, is_older, make_leader, old_cluster, upgrade, using_release,
                        wait_for_the_level)
 from upgrading_features import FeatureDeployment, Recordings, deploy
 from upgrading_proxies import KubernetesExec, MariaDatabase, PostgresDatabase
@@ -120,6 +120,14 @@ def test_rolling_upgrade_from_76be9ee4_keeps_open_sessions_and_loses_nothing(env
     rolling_upgrade(deploy(env, "76be9ee4", c), (c.n2, c.n1))
 
 
+def test_rolling_upgrade_from_81deef378_keeps_open_sessions_and_every_users_access(env):
+    """As above, with a shell that has sudo, a confirmed session, and sessions under label and wildcard grants. AccessMatrix
+    compares every user's access to every resource on each authority after its upgrade, and again at the new level."""
+    c = old_cluster(env, "81deef378", authorities=3, nodes=2)
+    d = deploy(env, "81deef378", c)
+    rolling_upgrade(d, (c.n2, *d.added_nodes, c.n1))
+
+
 class KubernetesDeployment(FeatureDeployment):
     def __init__(self, env, commit, kinds):
         self.lab = KubernetesLab(env)
@@ -128,16 +136,25 @@ class KubernetesDeployment(FeatureDeployment):
         self.objects = {noun: rows for noun, rows in self.objects.items() if rows}
 
 
-def test_rolling_upgrade_from_76be9ee4_loses_no_data_of_ssh_database_and_kubernetes_sessions(env):
+def upgrade_during_recorded_sessions(env, commit):
     """Users work in recorded sessions with a real sshd, PostgreSQL, MariaDB and Kubernetes pod."""
-    d = KubernetesDeployment(env, "76be9ee4", (Recordings, PostgresDatabase, MariaDatabase, KubernetesExec))
+    d = KubernetesDeployment(env, commit, (Recordings, PostgresDatabase, MariaDatabase, KubernetesExec))
     rolling_upgrade(d, (d.c.n2, d.c.n1))
+
+
+def test_rolling_upgrade_from_76be9ee4_loses_no_data_of_ssh_database_and_kubernetes_sessions(env):
+    upgrade_during_recorded_sessions(env, "76be9ee4")
+
+
+def test_rolling_upgrade_from_81deef378_loses_no_data_of_ssh_database_and_kubernetes_sessions(env):
+    upgrade_during_recorded_sessions(env, "81deef378")
 
 
 def use_old_client(env, commit):
     """The release's program administers a new cluster, joins it as a node and reaches a resource."""
     c, echo, api, old = env.cluster(authorities=1, nodes=1), Echo(env), f"127.0.0.1:{free_port()}", env.release(commit)
-    turn_gate_off(c)
+    if is_older(commit, "81deef378"):
+        turn_gate_off(c)
     c.a1.stop()
     c.a1.start(args=("--api", api))
     wait_for_the_level(c.a1)
@@ -191,6 +208,10 @@ def test_upgraded_cluster_serves_a_client_of_87c776b1(env):
 
 def test_upgraded_cluster_serves_a_client_of_76be9ee4(env):
     use_old_client(env, "76be9ee4")
+
+
+def test_upgraded_cluster_serves_a_client_of_81deef378(env):
+    use_old_client(env, "81deef378")
 
 
 # What would end the cluster, or the test, when it is not refused.
@@ -254,10 +275,14 @@ def test_upgrade_from_76be9ee4_goes_on_after_refusals(env):
     upgrade_after_refusals(env, "76be9ee4")
 
 
+def test_upgrade_from_81deef378_goes_on_after_refusals(env):
+    upgrade_after_refusals(env, "81deef378")
+
+
 def test_upgrade_replaces_a_leader_that_does_not_raise_the_level(env):
     """With --long, the other authorities depose it after five minutes. Otherwise it dies, which must not hold the level
     back either."""
-    c = old_cluster(env, "abb2254", authorities=3, nodes=0)
+    c = old_cluster(env, "81deef378", authorities=3, nodes=0)
     file = let_idle(env, c, c.a3)
     with open(file, "w", encoding="ascii"):
         pass

@@ -50,7 +50,7 @@ def build_release(session, part):
 
 def long_forms(session):
     if build_release(session, "long tests"):
-        session.prepare("Builds of earlier releases", ["tools/build_releases"])
+        session.prepare("Builds of earlier releases", ["tools/build_releases", "--soak"])
         session.suite("Long end-to-end tests", ["tests/e2e/run", "--tier", "long", "--long", "--retry"])
         session.suite("SSH tests with the newest OpenSSH", ["tests/e2e/run", "--newest-openssh", "--retry", "--jobs", 3 * CORES])
         session.root_suite("Jepsen", ["jepsen/run"])
