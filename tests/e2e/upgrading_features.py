@@ -578,7 +578,7 @@ class FeatureDeployment(Deployment):
 
     @staticmethod
     def listed(via, noun):
-        """Omits what a node reports about its installed programs. The build of the release has no desktop workers, and
+        """Omits what a node reports about its programs and duties. The build of the release has no desktop workers, and
         no updater renews the SSH trust anchor after a restore."""
         rows = Deployment.listed(via, noun)
         for node in rows if noun == "node" else ():
@@ -586,7 +586,8 @@ class FeatureDeployment(Deployment):
                 node[field] = [name for name in node[field] if name not in DESKTOP_WORKERS]
             for report in (node, node["facts"] or {}):
                 report.pop("keyless_ssh", None)
-            (node["facts"] or {}).pop("build", None)
+            for fact in ("build", "duties"):
+                (node["facts"] or {}).pop(fact, None)
         return rows
 
     def open_sessions(self):
