@@ -81,6 +81,24 @@ class BroadGrants(Feature):
             expect(reaches(self.users["deploy-label"], resource), f"a new session limit leaves {resource} open")
         via.ok("grant", "delete", "deploy-label-1", "--yes")
         wait_until(lambda: not reaches(self.users["deploy-label"], "cache"), "the deleted grant to end the access")
+        self.expect_review(via)
+
+    def expect_review(self, via):
+        stored = {grant["name"]: grant["protocols"] for grant in all_items(via, "grant")}
+        for name, protocols in (("plain-all-1", None), ("deploy-all-1", "any"), ("root-all-1", "unrestricted")):
+            expect(stored[name] == protocols, f"the upgrade gives {name} the protocols {protocols}", stored)
+
+        def alerted():
+            return {alert["title"].split()[1] for alert in via.get("/v1/alerts?status=open")["items"] if alert["kind"] == "grant_opens_more"}
+
+        wait_until(lambda: alerted() >= {"deploy-all-1", "root-all-1", "adm-label-1"}, "an alert for each grant that opens more")
+        expect("plain-all-1" not in alerted(), "a grant without account options has no alert")
+        via.ok("grant", "set", "adm-label-1", "--unset", "protocol")
+        via.ok("grant", "set", "root-all-1", "--protocol", "unrestricted")
+        wait_until(lambda: not alerted() & {"root-all-1", "adm-label-1"}, "the decisions to end their alerts")
+        expect("deploy-all-1" in alerted(), "the other alerts stay")
+        wait_until(lambda: not reaches(self.users["adm-label"], "site"), "the narrowed grant to open nothing")
+        expect(reaches(self.users["root-all"], "legacy"), "the kept grant opens what it did")
 
 
 class AccessMatrix(Feature):
