@@ -27,8 +27,9 @@ CODE_RULES = [  # pattern, the files that may contain it
     # Coverage alone gives no access. These files make lists from it.
     (r"\bCOVERAGE_[A-Z_]+\b", SEARCHERS + in_nouns(
         "access/confirmation_find.c", "access/explain/explain_near_misses.c", "access/web_identity.c",
-        "access/grants/grant_bypass.c", "access/grants/grant_protocols.c", "identity/wireguard/wireguard_find.c",
-        "network/vpn_join.c", "node_config/cut_vpn.c", "node_config/cut_wireguard.c", "policy/access_changes.c")),
+        "access/grants/grant_bypass.c", "access/grants/grant_protocols.c", "access/resource_credential.c",
+        "identity/wireguard/wireguard_find.c", "network/vpn_join.c",
+        "node_config/cut_vpn.c", "node_config/cut_wireguard.c", "policy/access_changes.c")),
     # A schedule at a time.
     (r"\bgrant_hours(_joined)?\s*\(", in_nouns("access/grants/evaluate.c", "access/grants/grant_schedule.c") + (
         "src/wire/grant_hours.", "src/agent/access/lease_grants.c")),

@@ -180,8 +180,10 @@ int grant_protocols_store(struct fsm_ctx *x, const char *protocols, const char *
         return 0;
     }
     const int rc = write_protocols(x, protocols, id);
-    /* A plan checks all names at its end. */
-    return rc != 0 || x->last_count != NULL ? rc : warn_of_unknown_protocols(x, protocols);
+    if (rc != 0 || x->last_count != NULL) { /* A plan checks all names at its end. */
+        return rc;
+    }
+    return warn_of_unknown_protocols(x, protocols);
 }
 
 int grant_protocols_check_edit(struct fsm_ctx *x, struct db_stmt *stored,
