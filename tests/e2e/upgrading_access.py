@@ -60,6 +60,7 @@ class PersonalAccounts(Feature):
 
     def expect_access(self):
         self.expect_output(self.paula, "id -u; id -Gn; sudo -n id -un", f"{self.FIRST_UID} paula_rap adm root")
+        wait_until(lambda: "sudo on" in (self.c.a1.get("/v1/nodes/n3")["personal_accounts"] or ""), "the host to report its settings")
 
     def expect_changes(self, via):
         self.expect_output(self.pete, "id -u", str(self.FIRST_UID + 2))

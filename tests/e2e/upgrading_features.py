@@ -585,9 +585,8 @@ class FeatureDeployment(Deployment):
             for field in ("capabilities", "unverified_capabilities"):
                 node[field] = [name for name in node[field] if name not in DESKTOP_WORKERS]
             for report in (node, node["facts"] or {}):
-                report.pop("keyless_ssh", None)
-            for fact in ("build", "duties"):
-                (node["facts"] or {}).pop(fact, None)
+                for field in [name for name in report if name.startswith(("keyless_ssh", "personal_", "build", "duties"))]:
+                    del report[field]
         return rows
 
     def open_sessions(self):
