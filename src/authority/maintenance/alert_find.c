@@ -562,7 +562,6 @@ void alert_find(struct authority *a, struct findings *ret)
     find_rollouts(a, ret);
     alert_find_workload_data(a->fsm, ret);
     alert_find_time_zones(a->fsm, authority_now_ms(a), ret);
-    alert_find_grants(a, ret);
     release_alerts_find(a, ret);
     find_waiting(a, ret);
     alert_find_shares(a, ret);

@@ -115,6 +115,9 @@ void alert_find_grants(struct authority *a, struct findings *f)
 
 bool alert_grant_lasts(struct authority *a, const char *kind)
 {
+    if (strcmp(kind, GRANT_ALERT) != 0) {
+        return false;
+    }
     const struct grant_watch *w = a->upkeep->grant_watch;
-    return strcmp(kind, GRANT_ALERT) == 0 && (w == NULL || !w->has_result);
+    return w == NULL || !w->has_result;
 }

@@ -140,6 +140,7 @@ static void look(struct authority *a, struct alerting *s)
     read_open(a, s);
     alert_find(a, &s->findings);
     alert_find_destinations(a, &s->findings);
+    alert_find_grants(a, &s->findings);
     alert_defer_requests(state_db(a), &s->findings);
     for (size_t i = 0; i < s->findings.count; i++) {
         const struct finding *f = &s->findings.all[i];
