@@ -327,8 +327,8 @@ static void fill(struct fsm_any *a, const struct msg_desc *d, void *body)
                 } else if (strcmp(d->name, "grant_set") == 0 && strcmp(f->name, "labels") == 0 &&
                            below(a, 2) == 0) {
                     *(struct mp_list *)p = FSM_LIST("env=prod");
-                } else if (strcmp(f->name, "protocols") == 0 && a->next % 3 != 0) {
-                    *(struct mp_list *)p = FSM_LIST(a->next % 3 == 1 ? "any" : "ssh,https");
+                } else if (strcmp(f->name, "protocols") == 0 && a->next % 4 != 0) {
+                    *(struct mp_list *)p = FSM_LIST(a->next % 4 == 1 ? "ssh,https" : "any");
                 }
                 break;
         }

@@ -502,7 +502,8 @@ static void test_only_usable_grants_are_eligible(void **state)
     grant(s, "strict", "db*", "\"reviewers\":\"dba\",\"record\":\"must\"");
     s->w.now_ms += 10;
     grant(s, "night", "db*",
-          "\"reviewers\":\"sre\",\"login\":\"root\",\"hours\":\"mon 23:58-23:59\"");
+          "\"reviewers\":\"sre\",\"login\":\"root\",\"hours\":\"mon 23:58-23:59\","
+          "\"protocol\":[\"any\"]");
     grant(s, "standing", "db*", "\"login\":\"dev\"");
     grant(s, "brief", "db*", "\"reviewers\":\"sec\",\"for\":\"1h\"");
     s->w.now_ms += FSM_HOUR;

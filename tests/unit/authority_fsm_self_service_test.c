@@ -98,7 +98,8 @@ static void test_a_pattern_grant_opens_no_account_on_a_self_service_resource(voi
     struct config_lease lease;
     scene_init(&s, *state);
     fsm_request_must(s.w, "grant.create", "",
-                     "{\"user\":\"boss\",\"resource\":\"acme/*\",\"login\":\"root\"}");
+                     "{\"user\":\"boss\",\"resource\":\"acme/*\",\"login\":\"root\","
+                     "\"protocol\":[\"ssh\"]}");
     fsm_must(s.w, fsm_request(s.w, &s.boss, "resource.create", "",
                               "{\"name\":\"shell\",\"pool\":\"office\",\"protocol\":\"ssh\","
                               "\"target_ref\":\"10.1.0.1\"}"));

@@ -327,6 +327,9 @@ static void sudo_and_groups_do_not_work_while_the_login_awaits_an_approval(void 
     MUST("grant.set", "own", "{\"login\":\"+me,+sudo\",\"approval\":true}");
     EXPECT_CLEAR("+sudo");
     grant(s, "user", "ana", "web1", "\"name\":\"rights\",\"login\":\"+sudo,+adm\"");
+    EXPECT_CLEAR("+sudo");
+    assert_string_equal(field(s, "verdict"), "request");
+    grant(s, "user", "ana", "web1", "\"name\":\"shared\",\"login\":\"deploy\"");
     EXPECT_FAILS("+sudo", "personal_not_allowed", "`rap access explain ana +me@web1`");
     EXPECT_FAILS("+adm", "personal_not_allowed", "+adm applies only");
     EXPECT_CLEAR("+me");
