@@ -276,8 +276,8 @@ static const char *never_decided(const unsigned decided[256])
 /* The short form begins with the seeds that commit the rarest kinds, so that it needs few plays to cover every kind. */
 static uint64_t seed_of_play(size_t n)
 {
-    static const uint64_t short_order[PLAYS_MAX] = {17, 7,  14, 1,  2,  3,  4,  5,  6,  8,
-                                                    9,  10, 11, 12, 13, 15, 16, 18, 19, 20};
+    static const uint64_t short_order[PLAYS_MAX] = {4,  18, 1,  2,  3,  5,  6,  7,  8,  9,
+                                                    10, 11, 12, 13, 14, 15, 16, 17, 19, 20};
     return test_full_size() ? n + 1 : short_order[n];
 }
 
