@@ -108,7 +108,9 @@ static void test_options_that_a_host_cannot_enforce_are_refused_in_either_order(
     run(s, "team.create", "", "{'name':'sre'}");
     grant(s, "group", "'login':'+adm'");
     for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
-        (void)snprintf(json, sizeof json, "'login':'+me,+docker',%s", options[i].json);
+        const bool is_approval = strstr("--reviewers --approval", options[i].option) != NULL;
+        (void)snprintf(json, sizeof json, "'login':'%s,+docker',%s", is_approval ? "deploy" : "+me",
+                       options[i].json);
         refuse_grant(s, json, CONFLICT);
         expect_answer(s, options[i].option);
         (void)snprintf(json, sizeof json, "{%s}", options[i].json);
@@ -145,12 +147,12 @@ static void test_only_users_and_teams_of_the_cluster_get_the_names(void **state)
     pki_key_free(tom.key);
 }
 
-static void test_a_group_cannot_be_requested(void **state)
+static void test_a_group_cannot_be_requested_with_a_grant_for_sudo(void **state)
 {
     struct scene *s = *state;
     grant(s, "sudo", "'login':'+sudo','approval':true");
     refuse(s, &s->ana, "access.request", "", "{'resource':'db','login':'+adm','reason':'x'}",
-           "access_unix_group_not_requestable");
+           "access_not_requestable");
 }
 
 /* --- where the names mean nothing --- */
@@ -314,7 +316,7 @@ static void test_a_client_requests_under_the_personal_name(void **state)
     listed_resource_read(listed_row(s), &resource);
     assert_string_equal(resource.requestable, "+sudo,ana_rap");
     refuse(s, &s->ana, "access.request", "", "{'resource':'db','login':'ben_rap','reason':'x'}",
-           "access_account_not_requestable");
+           "access_not_requestable");
     request_and_approve(s, "{'resource':'db','login':'ana_rap','reason':'x'}");
     open_session(s);
     assert_string_equal(served_names(s), "+me");
@@ -335,7 +337,7 @@ int main(void)
         TEST(test_a_group_must_have_a_valid_name),
         TEST(test_options_that_a_host_cannot_enforce_are_refused_in_either_order),
         TEST(test_only_users_and_teams_of_the_cluster_get_the_names),
-        TEST(test_a_group_cannot_be_requested),
+        TEST(test_a_group_cannot_be_requested_with_a_grant_for_sudo),
         TEST(test_a_remote_target_opens_neither_the_names_nor_the_default_account),
         TEST(test_the_names_are_never_roles_or_groups),
         TEST(test_an_approval_adds_sudo_to_the_open_lease_until_it_is_revoked),

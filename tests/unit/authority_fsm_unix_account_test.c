@@ -419,6 +419,25 @@ static void test_an_approved_request_lists_the_account_until_it_ends(void **stat
     assert_list(s, HOST, "");
 }
 
+static void test_a_group_is_approved_together_with_its_account(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "own", ME);
+    grant(s, "logs", "'approval':true,'login':'+me,+adm'");
+    log_in_and_out(s);
+    assert_list(s, HOST, ANA);
+    request_and_approve(s, "{'resource':'db','login':'+adm','reason':'work'}");
+    assert_non_null(strstr(list_of(s, HOST), "adm="));
+    run(s, "access.revoke", open_request(s), "{}");
+    assert_list(s, HOST, ANA);
+    run(s, "grant.delete", "own", "{}");
+    request_and_approve(s, "{'resource':'db','reason':'work'}");
+    open_session(s);
+    assert_list(s, HOST, ANA "adm");
+    fsm_world_run(s->w, DAY_MS);
+    assert_list(s, HOST, "");
+}
+
 static void test_an_approved_lease_lists_the_account_until_it_ends(void **state)
 {
     struct scene *s = *state;
@@ -665,6 +684,7 @@ int main(void)
         T(test_an_idle_account_needs_a_new_login),
         T(test_a_corrected_clock_limits_the_idle_time),
         T(test_an_approved_request_lists_the_account_until_it_ends),
+        T(test_a_group_is_approved_together_with_its_account),
         T(test_an_approved_lease_lists_the_account_until_it_ends),
         T(test_groups_add_up_over_the_grants_and_resources_of_a_node),
         T(test_a_group_ends_at_the_idle_limit_of_its_own_resource),

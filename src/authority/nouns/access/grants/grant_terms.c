@@ -62,19 +62,24 @@ static int check_role(struct fsm_ctx *x, const char *option, enum protocol_famil
         (int)name.len, (const char *)name.data, is_database ? "" : " :");
 }
 
-/* The first option that a host could not enforce for sudo or a group, or NULL. */
-static const char *find_conflicting_option(const struct grant_create *b, bool is_group)
+/* The first option that a host could not enforce for sudo or a group, or NULL. A group can be approved together with its account,
+ * because the end of that approval kills the account's processes in any case. */
+static const char *find_conflicting_option(unsigned level, const struct grant_create *b,
+                                           bool is_group)
 {
+    const bool with_account = level >= LEVEL_GRANT_PROTOCOLS &&
+                              account_list_has(b->ssh_logins, blob_str(PERSONAL_ME));
     const struct {
         bool conflicts;
         const char *option;
-    } options[] = {{b->record.len > 0, "--record"},
-                   {b->devices.len > 0, "--devices"},
-                   {is_group && (b->approval || !uuid_is_nil(&b->reviewers_team_id)),
-                    "--reviewers or --approval"},
-                   {is_group && b->hours.len > 0, "--hours"},
-                   {is_group && b->confirm_ms != 0, "--confirm"},
-                   {is_group && b->max_session_ms != 0, "--max-session"}};
+    } options[] = {
+        {b->record.len > 0, "--record"},
+        {b->devices.len > 0, "--devices"},
+        {is_group && !with_account && (b->approval || !uuid_is_nil(&b->reviewers_team_id)),
+         "--reviewers or --approval"},
+        {is_group && b->hours.len > 0, "--hours"},
+        {is_group && b->confirm_ms != 0, "--confirm"},
+        {is_group && b->max_session_ms != 0, "--max-session"}};
     for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
         if (options[i].conflicts) {
             return options[i].option;
@@ -95,7 +100,7 @@ static int check_personal_name(struct fsm_ctx *x, const struct grant_create *b, 
                           "up to 32 letters, digits and . _ -, and starts with a letter or _",
                           text);
     }
-    const char *option = find_conflicting_option(b, term == PERSONAL_TERM_GROUP);
+    const char *option = find_conflicting_option(x->v->level, b, term == PERSONAL_TERM_GROUP);
     if (term != PERSONAL_TERM_ME && option != NULL) {
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(grant_personal_option_conflict),
                           "cannot combine --login %s with %s, because %s; give %s a grant of its "

@@ -166,7 +166,8 @@ static int check_arguments(struct fsm_ctx *x, const struct access_request_create
                           "a request takes one account, role or group; omit the option to request "
                           "all of the grant");
     }
-    if (x->v->level >= LEVEL_PERSONAL_ACCOUNTS &&
+    /* Later, a group can be requested like any other name of a grant with reviewers. */
+    if (x->v->level >= LEVEL_PERSONAL_ACCOUNTS && x->v->level < LEVEL_GRANT_PROTOCOLS &&
         personal_term_of(b->account) == PERSONAL_TERM_GROUP) {
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(access_unix_group_not_requestable),
                           "a Unix group cannot be requested, because a running process would keep "
