@@ -37,8 +37,9 @@ await run(async (given, browser) => {
     given.part === "pages" && await look(page, path || "overview");
     given.furnished && path === "mesh" && await page.getByText("n2 has no link.").waitFor(); // it is silent
     const first = page.locator(`main a[href^="#/${path}/"]`).first();
-    if (path !== "" && await first.count() > 0) {
-      await first.click();
+    const isGrant = path === "grants" && given.furnished; // Only an alert links to the page of a grant.
+    if (isGrant || (path !== "" && await first.count() > 0)) {
+      await (isGrant ? page.goto(`${given.url}/#/grants/${given.grant}`) : first.click());
       await arrived(page);
       (given.part === "details" || !given.furnished) && await look(page, `${path}-one`);
     } else if (one && given.furnished) {

@@ -61,7 +61,8 @@ def inspect_furnished_console(env, part):
     furnish(env, site.cluster)
     boss = a1.ok("user", "create", "boss", "--role", "platform_admin", "--grant", "web1")["code"]
     guest = a1.ok("user", "create", "guest", "--grant", "web1", "--grant", "desk1")["code"]
-    site.browse("every_page", link=f"{site.url}/#code={boss}", guest=f"{site.url}/#code={guest}", furnished=True, part=part)
+    site.browse("every_page", link=f"{site.url}/#code={boss}", guest=f"{site.url}/#code={guest}", furnished=True, part=part,
+                grant=a1.get("/v1/grants")["items"][0]["id"])
 
 
 def test_everybody_can_use_every_page(env):
