@@ -316,7 +316,7 @@ static void test_a_client_requests_under_the_personal_name(void **state)
     listed_resource_read(listed_row(s), &resource);
     assert_string_equal(resource.requestable, "+sudo,ana_rap");
     refuse(s, &s->ana, "access.request", "", "{'resource':'db','login':'ben_rap','reason':'x'}",
-           "access_not_requestable");
+           "access_account_not_requestable");
     request_and_approve(s, "{'resource':'db','login':'ana_rap','reason':'x'}");
     open_session(s);
     assert_string_equal(served_names(s), "+me");
