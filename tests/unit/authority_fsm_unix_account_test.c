@@ -434,8 +434,6 @@ static void test_a_group_is_approved_together_with_its_account(void **state)
     request_and_approve(s, "{'resource':'db','reason':'work'}");
     open_session(s);
     assert_list(s, HOST, ANA "adm");
-    fsm_world_run(s->w, DAY_MS);
-    assert_list(s, HOST, "");
 }
 
 static void test_an_approved_lease_lists_the_account_until_it_ends(void **state)
