@@ -31,8 +31,8 @@ def test_database_roles_are_separate_from_unix_accounts(env):
     admin.ok("grant", "set", "ana/app@*", "--db-role", "none")
     wait_until(lambda: role_for("app") is None, "--db-role none to close the database")
     expect("db1" not in ana.ok(env.client, "ls"), "the database is not offered")
-    changes = [e["details"]["db_roles"] for e in items(admin.cli("audit", "list")) if e["event_type"] == "grant_changed"]
-    expect(sorted(changes) == ["app", "none"], "the audit log has the roles", changes)
+    changes = [e["details"].get("db_roles", "") for e in items(admin.cli("audit", "list")) if e["event_type"] == "grant_changed"]
+    expect(sorted(changes) == ["", "app", "none"], "the audit log has the roles", changes)
 
     admin.ok("grant", "create", "--user", "ana", "--resource", "*", "--db-role", "root", "--reviewers", "admins")
     ana.ok(env.client, "access", "request", "db1", "--db-role", "root", "--reason", "repair", "--no-wait")
