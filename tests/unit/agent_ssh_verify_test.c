@@ -278,7 +278,7 @@ static void test_the_target_must_be_where_the_connection_arrives(void **state)
 {
     (void)state;
     static const char *const others[] = {"localhost:2222", "127.0.0.2:22", "[::1]:22",
-                                         "other.example", SSH_SCENE_HOST_NAME ":2222"};
+                                         "other.example", (SSH_SCENE_HOST_NAME ":2222")};
     s->lease.local_allowed = true;
     for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
         s->lease.target = blob_str(others[i]);

@@ -106,7 +106,7 @@ static void plan_account(struct reconciliation *r, const struct account_rights *
         p->wanted = r->may_unlock || is_open;
         p->found = a;
     }
-    if (p->found != NULL) {
+    if (a != NULL && p->found == a) {
         a->listed = true;
         a->kept = a->open && accounts_include(p->groups, a->groups);
         status->open = a->kept;
