@@ -261,7 +261,10 @@ static int verify_stored(struct agent *a, struct blob bytes, const struct config
         }
     }
     const int rc = trust_adopt(a, bytes, em);
-    return rc != 0 ? rc : config_verify(bytes, expect, ret, em);
+    if (rc != 0) {
+        return rc;
+    }
+    return config_verify(bytes, expect, ret, em);
 }
 
 int apply_stored(struct agent *a, struct errmsg *em)

@@ -1,5 +1,5 @@
 /* Where the host's own sshd listens. Root records this for rap-accounts, which gives accounts, groups and sudo only for resources
- * that lead there (wire/own_sshd.h). A record is needed because sshd may be stopped, or its configuration half edited. */
+ * with such a target (wire/own_sshd.h). A record is needed because sshd may be stopped, or its configuration half edited. */
 #ifndef RAP_PACKAGE_SSHD_LISTENERS_H
 #define RAP_PACKAGE_SSHD_LISTENERS_H
 
@@ -18,7 +18,7 @@
 /* Both lists have the wildcard and loopback addresses of IPv4, as in "0.0.0.0:22,127.0.0.1:2222", or are SSHD_NO_LISTENER. */
 struct sshd_listeners {
     char current[SSHD_LISTENERS_SIZE]; /* "": unknown */
-    /* The previous list. Resources cannot change at the same moment as sshd, so until the deadline those that still lead there let an
+    /* The previous list. Resources cannot change at the same moment as sshd, so until the deadline those with a former target let an
      * account keep what it has. Otherwise a change of port would kill every user's processes. */
     char former[SSHD_LISTENERS_SIZE];
     int64_t former_until_ms;
