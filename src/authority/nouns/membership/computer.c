@@ -83,7 +83,10 @@ static int replace_certificate(struct fsm_ctx *x, const struct computer_admit *b
     struct fsm_node n;
     const int rc = x->v->level >= LEVEL_MISSED_ROTATIONS ? fsm_node_get(x, &b->node_id, &n)
                                                          : fsm_node_get_active(x, &b->node_id, &n);
-    return rc != 0 ? rc : fsm_cert_replace(x, &n, b->cert);
+    if (rc != 0) {
+        return rc;
+    }
+    return fsm_cert_replace(x, &n, b->cert);
 }
 
 /* A client that joins again gets a new key and loses its approval, so an approved node gets a new certificate for its old key. */

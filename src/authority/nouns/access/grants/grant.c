@@ -437,11 +437,16 @@ static int create_grant(struct fsm_ctx *x, const struct grant_create *b)
     if (rc == 0 && blob_equal(b->subject_kind, blob_str("user"))) {
         rc = fsm_user_warn_of_origin(x, subject);
     }
-    if (rc != 0 || !blob_equal(b->subject_kind, blob_str("network"))) {
-        return rc != 0 ? rc : fsm_doc_put(x, grant_select_sql(x), id);
+    if (rc != 0) {
+        return rc;
     }
-    rc = b->pattern.len > 0 ? 0 : fsm_vpn_can_join(x, id);
-    return rc != 0 ? rc : fsm_vpn_put_warned(x, grant_select_sql(x), id);
+    if (!blob_equal(b->subject_kind, blob_str("network"))) {
+        return fsm_doc_put(x, grant_select_sql(x), id);
+    }
+    if (b->pattern.len == 0 && (rc = fsm_vpn_can_join(x, id)) != 0) {
+        return rc;
+    }
+    return fsm_vpn_put_warned(x, grant_select_sql(x), id);
 }
 
 int fsm_grant_create(struct fsm_ctx *x, const struct grant_create *b)
