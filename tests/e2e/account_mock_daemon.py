@@ -205,7 +205,7 @@ class HelperHost(AccountHost):
     def start_process(self, name):
         """Returns a process of the account, once it has the account's groups."""
         process = spawn(self.env, [*self.inside, "setpriv", f"--reuid={name}", f"--regid={name}", "--init-groups", "sh", "-c",
-                                   "echo; exec sleep 1000"], stdout=subprocess.PIPE, env=clean_env() | {"PATH": PATH})
+                                   "echo; exec sleep infinity"], stdout=subprocess.PIPE, env=clean_env() | {"PATH": PATH})
         with process.stdout:
             expect(process.stdout.readline() == b"\n", f"a process of {name} starts")
         return process

@@ -126,7 +126,7 @@ def test_a_browser_approves_a_container_and_reads_a_log(env):
     site = Site(env)
     a1 = site.cluster.a1
     env.at_end.append(lambda: end_all(env))
-    apply(env, a1, "name: tick\nrun: [/bin/sh, -c, 'echo once upon a time; exec sleep 1000']\nnodes: a1\n---\n"
+    apply(env, a1, "name: tick\nrun: [/bin/sh, -c, 'echo once upon a time; exec sleep infinity']\nnodes: a1\n---\n"
                    "name: vpn\nimage: vpn\nprivileges: [NET_ADMIN]\nnodes: a1\n")
     code = a1.ok("user", "create", "ben", "--role", "platform_admin")["code"]
     site.browse("workload", link=f"{site.url}/#code={code}", line="once upon a time")

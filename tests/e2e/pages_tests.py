@@ -47,7 +47,7 @@ def furnish(env, c):
     wait_until(lambda: a1.get("/v1/leases?status=pending")["items"], "somebody to wait")
     for service in ("notes", "acme/wiki"):
         expect(talk(dev.start("connect", service, "--stdio")) == b"hello\n", f"dev uses {service}")
-    apply(env, a1, "name: tick\nrun: [/bin/sh, -c, 'echo once upon a time; exec sleep 1000']\nnodes: a1\n")
+    apply(env, a1, "name: tick\nrun: [/bin/sh, -c, 'echo once upon a time; exec sleep infinity']\nnodes: a1\n")
     c.add("web2").join_start(c.token("--uses", "1", "--role", "relay-node")[0])
     c.pending("web2")
     n2.kill9()

@@ -175,7 +175,7 @@ class Deployment:
             if has(commit, "user"):
                 self.create_users()
             if has(commit, "workload"):
-                apply(env, c.a1, f"name: worker\nrun: [/bin/sh, -c, 'echo started; exec sleep 1000']\n"
+                apply(env, c.a1, f"name: worker\nrun: [/bin/sh, -c, 'echo started; exec sleep infinity']\n"
                                  f"nodes: [{server.name}]\n")
                 self.pid = wait_state(c.a1, "worker", "running", server.name)["pid"]
             self.create_more()

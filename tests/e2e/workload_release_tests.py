@@ -18,7 +18,7 @@ MIGRATE = '#!/bin/sh\nprintf "[%s]" >> "$RAP_DATA_DIR/schema"\n%s\n'
 SHOP = "name: shop\nrelease: shop@%s\nrun: [./bin/shop]\nmigrate: [./bin/migrate]\nnodes: %s\n"
 
 
-def archive(env, version, run="exec sleep 600", migrate="", check="", link=None):
+def archive(env, version, run="exec sleep infinity", migrate="", check="", link=None):
     path = os.path.join(env.folder, f"shop-{version}.tar.gz")
     with tarfile.open(path, "w:gz") as tar:
         for name, text in (("bin/shop", RUN % run), ("bin/migrate", MIGRATE % (version, migrate)),
@@ -217,7 +217,7 @@ def test_workload_release_of_another_user_rolls_back_with_its_secrets(env):
     signers = Signers(env, c, count=1, need=1)
     release(signers, "1", run='echo "$(id -un) with $KEY"; touch file; stat -c "owner %U" .; exit 1')
     apply(env, c.a1, "name: shop\nnodes: n1\nuser: nobody\nsecret_env: {KEY: old}\n"
-                     "run: [/bin/sh, -c, 'printf [0] >> schema; echo \"$KEY $(cat schema)\"; exec sleep 600']\n")
+                     "run: [/bin/sh, -c, 'printf [0] >> schema; echo \"$KEY $(cat schema)\"; exec sleep infinity']\n")
     wait_log(c.a1, "old secret [0]")
     apply(env, c.a1, SHOP % ("1", "n1") + "user: nobody\nsecret_env: {KEY: new}\n")
     wait_log(c.a1, "old secret [0][0]")

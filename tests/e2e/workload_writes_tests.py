@@ -78,7 +78,7 @@ def check_changes(env, via, folder, name, user, node):
     control, outside, listed, single = (make_directory(own, part, user) for part in ("control", "outside", "listed", "single"))
     os.symlink(listed, f"{own}/link")
     as_user = [] if user == "root" else AS_NOBODY
-    neighbour = subprocess.Popen([*as_user, "sh", "-c", "echo; exec sleep 600"], stdout=subprocess.PIPE, preexec_fn=env.child_setup)
+    neighbour = subprocess.Popen([*as_user, "sh", "-c", "echo; exec sleep infinity"], stdout=subprocess.PIPE, preexec_fn=env.child_setup)
     env.helpers.append(neighbour)
     with neighbour.stdout:
         neighbour.stdout.readline()
