@@ -156,6 +156,8 @@ class Database(RecordedService):
     SECRET = b"reader:one\napp:two\n"
 
     def __init__(self, d, target):
+        # A recording sums up a long series of INSERTs that differ only in their values, so two spellings alternate.
+        self.tables = itertools.cycle(("notes", "notes (note)"))
         super().__init__(d, target, self.SECRET)
         self.listed = self.first_statements()
 
@@ -165,7 +167,7 @@ class Database(RecordedService):
         return [json.loads(line) for line in r.out.splitlines()]
 
     def command(self, note):
-        return f"INSERT INTO notes VALUES ('{note}') RETURNING note;"
+        return f"INSERT INTO {next(self.tables)} VALUES ('{note}') RETURNING note;"
 
     def expect_access(self):
         super().expect_access()
