@@ -10,7 +10,8 @@ from mirror_tests import caught_up, enable, verified
 from pg import ADMIN, postgres
 from recovery_tests import backup, owner_copy
 from upgrading import Deployment, audit_hashes, expect_replicas_agree, old_cluster, upgrade, wait_for_the_level
-from upgrading_features import deploy
+from upgrading_access import ConfirmedDevice
+from upgrading_features import PartialDeployment, Policy, deploy
 
 # The authorities and nodes derive these, and they have a value only for a moment, or while a host name resolves.
 TRANSIENT_AT_LEVEL_31 = {"backlog.cluster_id", "cluster_alerts.unsent_channels", "cluster_peers.addresses_changed_at",
@@ -121,14 +122,14 @@ def expect_values_in_new_columns(pg, migration, exempt, whole_rows=True):
     expect(not (missing := set(unused.split()) - exempt), "the deployment has every kind of object", sorted(missing))
 
 
-def migrate_mirror(env, commit, check_schema=lambda pg: None):
+def migrate_mirror(env, commit, check_schema=lambda pg: None, create=deploy):
     """The schema is migrated first, as the manual says, and both versions write to it. Before that, the new version
     restores a cluster from the schema as the release left it."""
     c = old_cluster(env, commit, authorities=1, nodes=2)
     pg = postgres(env)
     schema = pg.prepare(c.a1)["schema_to"]
     enable(c, pg, "--mode", "required")
-    d = deploy(env, commit, c)
+    d = create(env, commit, c)
     caught_up(c.a1)
     check_schema(pg)
 
@@ -180,7 +181,11 @@ def test_upgrade_migrates_a_postgresql_mirror_of_76be9ee4(env):
 
 
 def test_upgrade_migrates_a_postgresql_mirror_of_81deef378(env):
-    migrate_mirror(env, "81deef378", lambda pg: expect_values_in_new_columns(pg, "0026_release.sql", TRANSIENT_AT_LEVEL_32))
+    """With --long, the cluster has every kind of object. Otherwise it has the basic ones, a policy and a confirmed device."""
+    if env.long:
+        migrate_mirror(env, "81deef378", lambda pg: expect_values_in_new_columns(pg, "0026_release.sql", TRANSIENT_AT_LEVEL_32))
+    else:
+        migrate_mirror(env, "81deef378", create=lambda env, commit, c: PartialDeployment(env, commit, c, (Policy, ConfirmedDevice)))
 
 
 def test_upgrade_archives_a_long_audit_log_of_abb2254(env):

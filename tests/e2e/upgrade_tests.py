@@ -20,7 +20,7 @@ from stolen_tests import let_idle
 from udp_gate import turn_gate_off
 from upgrading import (Deployment, expect_replicas_agree, has, is_older, make_leader, old_cluster, upgrade, using_release,
                        wait_for_the_level)
-from upgrading_features import FeatureDeployment, Recordings, deploy
+from upgrading_features import PartialDeployment, Recordings, deploy
 from upgrading_proxies import KubernetesExec, MariaDatabase, PostgresDatabase
 from witness_tests import believes
 
@@ -128,12 +128,10 @@ def test_rolling_upgrade_from_81deef378_keeps_open_sessions_and_every_users_acce
     rolling_upgrade(d, (c.n2, *d.added_nodes, c.n1))
 
 
-class KubernetesDeployment(FeatureDeployment):
+class KubernetesDeployment(PartialDeployment):
     def __init__(self, env, commit, kinds):
         self.lab = KubernetesLab(env)
-        c = old_cluster(env, commit, authorities=3, nodes=2)
-        super().__init__(env, commit, c, c.n2, kinds)
-        self.objects = {noun: rows for noun, rows in self.objects.items() if rows}
+        super().__init__(env, commit, old_cluster(env, commit, authorities=3, nodes=2), kinds)
 
 
 def upgrade_during_recorded_sessions(env, commit):

@@ -621,6 +621,14 @@ class FeatureDeployment(Deployment):
             feature.expect_changes(via)
 
 
+class PartialDeployment(FeatureDeployment):
+    """May lack some kinds of object that the release has. n2 is the serving node."""
+
+    def __init__(self, env, commit, c, kinds):
+        super().__init__(env, commit, c, c.n2, kinds)
+        self.objects = {noun: rows for noun, rows in self.objects.items() if rows}
+
+
 class FullDeployment(FeatureDeployment):
     """Has every feature of the release.
 
