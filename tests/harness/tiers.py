@@ -14,7 +14,12 @@ PLANTED_BUG_SEARCHES = ["sim_bugs", "sim_mesh_bugs", "sim_stolen_bugs"]
 AT_FULL_SIZE = ["authority_answers_test", "authority_fsm_escalation_test"]
 # Together, these take minutes under the sanitizers, so only the soak runs them there. CI runs them in the release build.
 SLOW_UNDER_SANITIZERS = ["authority_fsm_backlog_test", "authority_policy_steps_test", "authority_fsm_references_test",
-                         "authority_policy_revert_test"]
+                         "authority_policy_revert_test", "authority_acme_test", "authority_acme_limits_test",
+                         "authority_core_level_test", "authority_scim_property_test", "authority_fsm_channel_test",
+                         "authority_peer_limits_test", "authority_list_test", "authority_policy_test", "agent_artifact_test",
+                         "fabric_jumbo_test", "fabric_outage_test", "authority_fsm_batch_test", "authority_fsm_peering_test",
+                         "authority_fsm_label_test", "authority_fsm_told_test", "authority_fsm_roles_test", "authority_alert_test",
+                         "authority_fsm_device_approval_test", "authority_fsm_access_request_test"]
 MACOS_TARGETS = ["macos-arm64", "macos-amd64"]
 
 
