@@ -104,7 +104,7 @@ def test_clients_for_providers_feeds_and_alerts_work_in_their_sandbox_and_cannot
         headers, form = receiver.wait_for("/token")
         credentials = base64.b64decode(headers.get("Authorization", "").removeprefix("Basic ")).decode() + form
         expect(CLIENT_SECRET in credentials.replace("%20", " ").replace("+", " "), "the provider gets the client secret", credentials)
-        probe.expect_only("idp", ["tcp"])
+        probe.expect_only("sso", ["tcp"])
 
         ana = Person(env, "ana", a1).log_in(a1)
         for team, destination in (("chat", "file:reviewers"), ("mail", "mailto:ops@example.org")):

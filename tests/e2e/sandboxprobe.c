@@ -110,7 +110,7 @@ __attribute__((constructor)) static void begin(int argc, char **argv, char **var
 /* A client reports over UDP before it makes its first connection. Parameters are named as in libc's headers. */
 int connect(int fd, __CONST_SOCKADDR_ARG addr, socklen_t len)
 {
-    if (!has_reported && (role_is("idp") || role_is("peer") || role_is("__audit-feed") ||
+    if (!has_reported && (role_is("sso") || role_is("peer") || role_is("__audit-feed") ||
                           role_is("alert") || role_is("__acme"))) {
         const struct sockaddr_in to = {.sin_family = AF_INET,
                                        .sin_port = htons((uint16_t)report_port),

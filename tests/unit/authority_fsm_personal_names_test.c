@@ -101,14 +101,14 @@ static void test_options_that_a_host_cannot_enforce_are_refused_in_either_order(
     } options[] = {
         {"'record':'try'", "--record", false},      {"'devices':'approved'", "--devices", false},
         {"'reviewers':'sre'", "--reviewers", true}, {"'reviewers':'admins'", "--reviewers", true},
-        {"'approval':true", "--approval", true},    {"'hours':'08:00-18:00'", "--hours", true},
+        {"'approval':true", "--reviewers", true},   {"'hours':'08:00-18:00'", "--hours", true},
         {"'confirm':'1h'", "--confirm", true},      {"'max_session':'1h'", "--max-session", true}};
     struct scene *s = *state;
     char json[128];
     run(s, "team.create", "", "{'name':'sre'}");
     grant(s, "group", "'login':'+adm'");
     for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
-        const bool is_approval = strstr("--reviewers --approval", options[i].option) != NULL;
+        const bool is_approval = strcmp(options[i].option, "--reviewers") == 0;
         (void)snprintf(json, sizeof json, "'login':'%s,+docker',%s", is_approval ? "deploy" : "+me",
                        options[i].json);
         refuse_grant(s, json, CONFLICT);

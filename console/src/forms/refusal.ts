@@ -110,7 +110,7 @@ export function inFormWords(message: string, fields: Field[], values: Values = {
     const instead = i > 0 ? IN_CONSOLE.find(([pattern]) => pattern.test(clause))?.[1] : undefined;
     const isUseless = i > 0 && (ONLY_LOOKS.test(clause) || (optionsIn(clause).length > 0 && !optionsIn(clause).some(fieldOf)));
     const text = clause.replace(/^use --[a-z-]+ (?=\S*[\d:]\S*$)/, "enter ").replace(/^(--[a-z-]+) of an? [a-z ]+? must/, "$1 must")
-      .replace("--reviewers or --approval", "access on request");
+      .replace("with --reviewers, because", "with access on request, because");
     return instead ?? (isUseless ? [] : text.split("`").map((part, k) => (k % 2 === 0 ? reword(part) : part)).join("`"));
   });
   return clauses.map((text) => `${text.replace(/^[a-z]+\b(?![\w.@/:-])/, (word) => (word.length > 2 && typed.includes(word) ? word : word[0]!.toUpperCase() + word.slice(1))).replace(/\.$/, "")}.`).join(" ");

@@ -84,7 +84,7 @@ export const editSubnet = (n: Network, name: string) => form({
         input.changed("dns_servers") && input.text("dns_servers") === "" && "Split DNS is turned off.",
         input.changed("router") && "If the previous router cannot reach an authority, power it off first. It may otherwise continue to forward traffic."),
       steps: [
-        ...editStep(input, "vpn set", [operand(n)], "POST", at("vpn-connections", n.id)),
+        ...editStep(input, "subnet set", [operand(n)], "POST", at("vpn-connections", n.id)),
         ...(input.changed("router") ? [{ command: command("subnet move", [operand(n), input.text("router")]),
           request: ["POST", at("vpn-connections", n.id, "/move"), { node: input.text("router") }] as ["POST", string, object], field: "router" }] : []),
       ],

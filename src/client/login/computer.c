@@ -126,7 +126,7 @@ void computer_renew(const char *data_dir)
 {
     const char *slash = strrchr(data_dir, '/'); /* computer_dir() */
     const char *context = slash == NULL ? data_dir : slash + 1;
-    char *args[] = {"rap", "whoami", "--context", (char *)(uintptr_t)context, NULL};
+    char *args[] = {"rap", "ls", "--context", (char *)(uintptr_t)context, NULL};
     struct renewal r;
     if (computer_is(data_dir) && renewal_read(context, &r) && r.due_ms <= clock_wall_ms()) {
         os_spawn_detached(args);

@@ -324,7 +324,7 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *bytes)
 /* text: the document with the question. */
 static void ask(struct idps *s, const struct uuid *idp, struct admin_call *call, struct blob text)
 {
-    char *args[] = {"rap", "idp", "ask", "-o", "json", NULL};
+    char *args[] = {"rap", "sso", "ask", "-o", "json", NULL};
     struct question *q = xcalloc(1, sizeof *q);
     struct node *n = s->n;
     q->s = s;

@@ -324,10 +324,10 @@ static const char *next_command(const struct surveyed_cluster *k)
         return "alert list --status open";
     }
     if (mp_find_int(k->cluster, "pending_requests_count") > 0) {
-        return "request list";
+        return "node pending";
     }
     if (mp_find_int(k->summary, "pending_access_requests") > 0) {
-        return "lease list --status pending";
+        return "access list --status pending";
     }
     return find_fullest_limit(k, limit) >= CAPACITY_WARN_PERCENT ? "cluster list --capacity" : NULL;
 }

@@ -76,7 +76,7 @@ static const char *find_conflicting_option(unsigned level, const struct grant_cr
         {b->record.len > 0, "--record"},
         {b->devices.len > 0, "--devices"},
         {is_group && !with_account && (b->approval || !uuid_is_nil(&b->reviewers_team_id)),
-         "--reviewers or --approval"},
+         "--reviewers"},
         {is_group && b->hours.len > 0, "--hours"},
         {is_group && b->confirm_ms != 0, "--confirm"},
         {is_group && b->max_session_ms != 0, "--max-session"}};
