@@ -101,7 +101,7 @@ await run(async (given, browser) => {
   const [second] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: /^Download/ }).click()]);
   const exitFile = readFileSync(await second.path(), "utf8");
   await button(page, "Done").click();
-  rap("vpn", "disable", "out");
+  rap("subnet", "set", "out", "--enabled", "off");
   await page.getByRole("region", { name: "Device travel" }).getByText("The exit node is disabled").waitFor();
   return { exitFile, found, errors: [...errors, ...admin.errors], file, fileName: download.suggestedFilename(), requests, remains };
 });

@@ -1,6 +1,6 @@
 /* The CPU time of access decisions for 2,000 users and 1,024 resources. They are granted one by one (20,000 grants, which is the limit),
  * by 200 teams with a pattern each, and by 20,000 grants of which one team has 2,000 patterns. The figures are for a lease, and for all
- * pages of `rap grant who`, `rap whoami` and `rap user show`. */
+ * pages of `rap grant who`, `rap ls` and `rap user show`. */
 #include "bench/size.h"
 #include "lib/fsm_people.h"
 #include "wire/messages/access_msg.h"
@@ -153,7 +153,7 @@ static double lease(struct fsm_world *w, struct uuid node, uint32_t i)
     return took;
 }
 
-/* Reads all pages of a query. Without a kind, it reads those of `rap whoami` for the first user. */
+/* Reads all pages of a query. Without a kind, it reads those of `rap ls` for the first user. */
 static double list_once(struct fsm_world *w, const char *kind, const char *id, size_t *ret_count)
 {
     char cursor[256] = "";

@@ -39,7 +39,7 @@ static void test_the_client_prints_its_version(void **state)
 static void test_a_new_user_is_told_to_log_in(void **state)
 {
     (void)state;
-    check_command("whoami", false, "rap login");
+    check_command("ls", false, "rap login");
 }
 
 int main(void)

@@ -36,7 +36,7 @@ def test_explain_agrees_with_ssh_and_its_commands_give_access(env):
     with_key = bob.rap("ssh", "ops@db1", "-i", own_key, "-o", "BatchMode=yes", "id -un")
     expect((with_key.out, with_key.err) == ("ops\n", ""), "a login with a personal key prints no notice", with_key)
 
-    a1.ok("grant", "create", "--user", "bob", "--resource", "db1", "--login", "ops", "--approval", "--name", "on-call")
+    a1.ok("grant", "create", "--user", "bob", "--resource", "db1", "--login", "ops", "--reviewers", "admins", "--name", "on-call")
     bob.ok(env.client, *explain("ops", "request")[0], "--no-wait")
     a1.ok(*explain("ops", "request")[0])
     explain("ops", "allow")
@@ -89,7 +89,7 @@ def test_a_client_offers_an_access_request_with_an_authority_of_87c776b1(env):
     a1 = start_cluster(env, "old", rap=release_program("87c776b1")).a1
     offer(a1, "db1", a1, "localhost:22", "ssh")
     bob = Person(env, "bob", a1).log_in(a1)
-    a1.ok("grant", "create", "--user", "bob", "--resource", "db1", "--login", "dev,ops", "--approval")
+    a1.ok("grant", "create", "--user", "bob", "--resource", "db1", "--login", "dev,ops", "--reviewers", "admins")
     bob.rap("ssh", "--reason", "disk full", "--timeout", "3s", "ops@db1", "true")
     pending = a1.ok("access", "list", "--status", "pending")["items"]
     expect([r["account"] for r in pending] == ["ops"], "the request names the account", pending)

@@ -53,7 +53,7 @@ def test_a_waiting_ssh_gets_the_denial_or_a_shell_that_ends_on_time(env):
         f.write("a long enough password")
     laptop = Laptop(env)
     laptop.ok("login", f"https://127.0.0.1:{port}", "--code", a1.ok("user", "code", "alice")["code"])
-    laptop.ok("factor", "add", "password", "--no-authenticator", "--password-file", password)
+    laptop.ok("mfa", "add", "password", "--no-authenticator", "--password-file", password)
     create_teams(a1, developers="bob", sre="alice")
     a1.ok("grant", "create", "--team", "developers", "--resource", "db1", "--login", "dev", "--for", "30d")
     a1.ok("grant", "create", "--team", "developers", "--resource", "db1", "--login", "ops", "--reviewers", "sre", "--max-session", "4h")
@@ -221,8 +221,8 @@ def test_no_command_chooses_silently_among_several_grants(env):
     create_teams(a1, dev="bob")
     for kind, subject, target in (("--team", "dev", "db*"), ("--user", "bob", "db1"), ("--node", "a1", "db1")):
         grant = ("grant", "create", kind, subject, "--resource", target, "--login")
-        ids = [a1.ok(*grant, *more)["id"] for more in (["deploy"], ["root", "--reviewers", "admins"], ["dba", "--approval"])]
-        expect(a1.cli(*grant, "deploy,www", "--approval").rc == CONFLICT, "a grant that shares an account")
+        ids = [a1.ok(*grant, *more)["id"] for more in (["deploy"], ["root", "--reviewers", "admins"], ["dba", "--reviewers", "admins"])]
+        expect(a1.cli(*grant, "deploy,www", "--reviewers", "admins").rc == CONFLICT, "a grant that shares an account")
         for command in (["show"], ["set", "--max-session", "1h"], ["delete"]):
             refused = a1.cli("grant", command[0], f"{subject}/{target}", *command[1:])
             expect(refused.rc == CONFLICT and all(one in refused.out + refused.err for one in ids), f"grant {command[0]} lists the matches", refused)

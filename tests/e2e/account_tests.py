@@ -24,7 +24,7 @@ class Company:
         self.admin.stop()
         self.admin.start(args=("--api", self.url.removeprefix("https://")))
         self.provider = ProfileProvider(env, PROFILES["keycloak"], SigningKey(env))
-        self.admin.ok("idp", "create", "corp", "--type", "keycloak", "--issuer", self.provider.issuer, "--client-id", "rap")
+        self.admin.ok("sso", "create", "corp", "--type", "keycloak", "--issuer", self.provider.issuer, "--client-id", "rap")
         self.admin.ok("team", "create", "dev", "--from", "corp", "--group", "/dev")
         self.hosts = [AccountHost(env, node).opt_in("--sudo", "on", "--groups", "adm") for node in (cluster.n1, cluster.n2)[:hosts]]
         for number, host in enumerate(self.hosts, 1):

@@ -79,7 +79,7 @@ def test_two_ingress_nodes_get_and_renew_certificates_while_one_receives_all_cha
     names = [NAME, *(f"{label}.{APPS}" for label in ("wiki", "grafana", "ci"))]
     for host in ("n1", "n2"):
         lab.enroll(host)
-        lab.a1.ok("role", "assign", host, "web-ingress")
+        lab.a1.ok("node", "role", "add", host, "web-ingress")
     lab.n2.stop()
     run_as_the_service_does(env, lab.n2)
     lab.n2.start()
@@ -293,7 +293,7 @@ def test_a_node_with_certificate_files_orders_nothing_and_answers_for_another(en
     lab.n1.start(args=["--api-cert", certificate, "--api-key", key])
     lab.point_at("n1")
     for host in ("a1", "n1"):
-        lab.a1.ok("role", "assign", host, "web-ingress")
+        lab.a1.ok("node", "role", "add", host, "web-ingress")
     own = wait_until(lambda: lab.served("n1", verified=False), "the certificate from the files")
     lab.a1.ok("cluster", "update", *lab.options())
     expect(list(lab.wait_valid(1)) == [("a1", NAME)], "only the other node orders")

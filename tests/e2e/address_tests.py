@@ -76,7 +76,7 @@ def test_a_host_name_is_good_for_a_node_name(env):
     host = c.add("n1")
     host.ok("join", "--token-file", token, "--listen", host.address, "--name", "DB_1.example.org",
             "--no-wait")
-    expect(c.request("db-1") is not None, "likewise", items(seed.cli("request", "list")))
+    expect(c.request("db-1") is not None, "likewise", items(seed.cli("node", "pending", "--status", "all")))
 
 
 def test_nodes_are_called_by_an_authority_that_moved(env):

@@ -23,7 +23,7 @@ def serve_api(node, port):
 
 
 def learned(laptop):
-    return set(laptop.ok("whoami")["api_addresses"])
+    return set(laptop.ok("ls")["api_addresses"])
 
 
 def forget_preferred_address(laptop, saved):

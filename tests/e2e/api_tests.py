@@ -11,6 +11,7 @@ import uuid
 
 from lib import DENIED, NOT_FOUND, OK, clean_env, expect, free_port, items, parse_json, wait_until, Result
 from netns import NetCluster
+from old_commands import words_for
 
 PORT = 7443
 
@@ -23,7 +24,7 @@ class Laptop:
         os.makedirs(self.home)
 
     def rap(self, *args):
-        done = subprocess.run([*self.prefix, self.env.client, *map(str, args)], capture_output=True, text=True,
+        done = subprocess.run([*self.prefix, self.env.client, *words_for(self.env.client, args)], capture_output=True, text=True,
                               check=False, timeout=90, stdin=subprocess.DEVNULL, cwd=self.home,
                               env=clean_env() | {"HOME": self.home})
         return Result(done.returncode, parse_json(done.stdout), done.stdout, done.stderr)
@@ -54,9 +55,9 @@ def test_a_team_administers_from_a_laptop(env):
     token_file, _ = c.token("--uses", "1")
     joining = n1.join_start(token_file)
     request = c.pending("n1")
-    tried = laptop.ok("request", "approve", request["id"], "--fingerprint", request["node_fingerprint"], "--dry-run")
+    tried = laptop.ok("node", "approve", request["id"], "--fingerprint", request["node_fingerprint"], "--dry-run")
     expect(tried["dry_run"] and c.request("n1") is not None, "a dry run decides nothing", tried)
-    laptop.ok("request", "approve", request["id"], "--fingerprint", request["node_fingerprint"])
+    laptop.ok("node", "approve", request["id"], "--fingerprint", request["node_fingerprint"])
     expect(joining.wait(60) == OK, "the host is in")
     laptop.ok("node", "revoke", "n1", "--reason", "disk \"stolen\"", "--yes")
     c.settle()
@@ -188,7 +189,7 @@ def test_a_code_is_worth_nothing_to_another_cluster(env):
     refused = laptop.rap("login", f"https://127.0.0.1:{ports[1]}", "--code", code)
     expect(refused.rc != OK and not os.path.exists(f"{laptop.home}/.config/rap/contexts.json"), "not there", refused)
     laptop.ok("login", f"https://127.0.0.1:{ports[0]}", "--code", code)
-    told = laptop.ok("whoami", "--can")
+    told = laptop.ok("ls", "--can")
     expect(told["login"] == "ops" and told["roles"] == ["auditor"], "who they are", told)
     # From now on that address is another cluster's: its key is not the one that was believed.
     path = f"{laptop.home}/.config/rap/contexts.json"
@@ -202,7 +203,7 @@ def test_a_code_is_worth_nothing_to_another_cluster(env):
     os.remove(f"{laptop.home}/.config/rap/demo.addresses")
     refused = laptop.rap("node", "list")
     expect(refused.rc != OK and "cannot verify https://" in refused.err, "another server is not believed", refused)
-    laptop.ok("context", "remove", "demo")
+    laptop.ok("logout", "--context", "demo")
     expect(laptop.ok("context", "list").get("contexts") == [], "it is forgotten")
 
 

@@ -87,12 +87,12 @@ def make_changes(env, c, via, tag, subnet):
     offer(via, service, host, Echo(env).target, "tcp", "--label", f"tier={tag}")
     ana, ben = (Person(env, name, host).log_in(via) for name in (user, f"ben-{tag}"))
     for command in (("cluster", "update", "--metadata", json.dumps({"ort": TEXT, "ü": [tag, 0.1, -1e300]}, ensure_ascii=False)),
-                    ("group", "create", group), ("node", "group", host.name, group),
-                    ("role", "assign", host.name, "vpn-connector", "--yes"),
-                    ("role", "assign", host.name, "update-cache", "--org", f"org-{tag}", "--yes"),
+                    ("group", "create", group), ("node", "set", host.name, "--group", group),
+                    ("node", "role", "add", host.name, "vpn-connector", "--yes"),
+                    ("node", "role", "add", host.name, "update-cache", "--org", f"org-{tag}", "--yes"),
                     ("team", "create", team), ("team", "add", team, ben.name),
                     ("pool", "create", pool), ("pool", "set", pool, "--title", TEXT),
-                    ("vpn", "create", f"lab-{tag}", "--network", subnet, "--node", host.name),
+                    ("subnet", "create", f"lab-{tag}", "--network", subnet, "--node", host.name),
                     ("grant", "create", "--team", team, "--resource", f"lab-{tag}", "--for", "90m"),
                     ("grant", "create", "--team", team, "--label", f"tier={tag}", "--hours", "mon-fri 08:00-18:00 -03:30"),
                     ("grant", "create", "--user", user, "--resource", service, "--reviewers", team),
@@ -102,7 +102,7 @@ def make_changes(env, c, via, tag, subnet):
     apply(env, via, f"name: job-{tag}\nrun: [/bin/echo, '{TEXT}']\nenv: {{GREETING: '{TEXT}'}}\nrestart: never\nnodes: [{host.name}]\n")
     policy = Path(env.folder, f"{tag}.yaml")
     policy.write_text(f"version: 1\npolicy: {tag}\nteams: {{sales-{tag}: {{members: [{user}]}}}}\n", encoding="utf-8")
-    via.ok("apply", "-f", policy, *reason)
+    via.ok("apply", policy, *reason)
     ana.ok(env.rap, "access", "request", service, "--reason", TEXT, "--no-wait")
     request, = ana.rap("access", "list", "-o", "json").json["items"]
     ben.ok(env.rap, "access", "approve", request["id"])

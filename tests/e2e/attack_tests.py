@@ -426,7 +426,7 @@ def test_decisions_cannot_be_bent(env):
     approve(two, 409, "already_decided")
     approve({"id": "0190b7a2-0000-7000-8000-000000000077", "node_name": "nobody",
              "node_fingerprint": "0" * 64}, 404, "not_found")
-    r = c.a1.cli("request", "approve", three["id"], "--fingerprint", two["node_fingerprint"])
+    r = c.a1.cli("node", "approve", three["id"], "--fingerprint", two["node_fingerprint"])
     expect(r.rc == CONFLICT and says(r, "fingerprint_mismatch"), "the CLI compares too", r)
     # Two administrators at the same instant: one decision.
     done = in_parallel(8, range(8), lambda n: (c.a1, c.a2, c.a3)[n % 3].api(

@@ -52,14 +52,14 @@ def test_every_event_of_the_list_is_in_the_audit(env):
     waiting = refused.join_start(token)
     request = c.pending("refused", leader)
     did["request received"] = did["request rejected"] = request["id"]
-    leader.ok("request", "reject", request["id"], "--reason", "not ours")
+    leader.ok("node", "reject", request["id"], "--reason", "not ours")
     expect(waiting.wait(30) != OK, "the host is told")
     new = c.enroll("x1", via=leader, token_file=token)
     joined = next(r for r in all_items(leader, "request") if r["node_name"] == "x1")
     did["request approved"], did["certificate issued"] = joined["id"], new.id
     # Roles, and a certificate that is made anew because the node became an authority.
-    leader.ok("role", "assign", "n1", "relay-node")
-    leader.ok("role", "unassign", "n1", "relay-node")
+    leader.ok("node", "role", "add", "n1", "relay-node")
+    leader.ok("node", "role", "remove", "n1", "relay-node")
     did["role assigned"] = did["role removed"] = c.n1.id
     c.promote(new, via=leader)
     did["certificate rotated"] = new.id
@@ -67,9 +67,9 @@ def test_every_event_of_the_list_is_in_the_audit(env):
     # Revocation, disabling, policy, capability: high-risk.
     leader.ok("node", "disable", "n1", "--reason", "test", "--yes")
     leader.ok("node", "enable", "n1")
-    leader.ok("trust", "policy", "--leaf-lifetime", "20d", "--yes")
-    leader.ok("node", "rename", "n1", "n1b")
-    leader.ok("cluster", "auto-verify", "can_route_mesh")
+    leader.ok("cluster", "update", "--leaf-lifetime", "20d", "--yes")
+    leader.ok("node", "set", "n1", "--name", "n1b")
+    leader.ok("cluster", "update", "--auto-verify", "can_route_mesh")
     leader.ok("group", "create", "rack1")
     leader.ok("node", "revoke", "n2", "--reason", "stolen", "--yes")
     did["certificate revoked"] = c.n2.id

@@ -44,7 +44,7 @@ def publish_cases(lab):
     c, closed = lab.cluster, f"127.0.0.1:{free_port()}"
     lab.publish("web1", "ssh", lab.sshd, login="dev,absent,noshell")
     lab.publish("ungranted", "ssh", lab.sshd, granted=False)
-    lab.publish("guarded", "ssh", lab.sshd, login="dev", grant=["--approval"])
+    lab.publish("guarded", "ssh", lab.sshd, login="dev", grant=["--reviewers", "admins"])
     lab.publish("away", "ssh", lab.sshd, login="dev", node=c.n2)
     lab.publish("nosshd", "ssh", closed, login="dev")
     lab.publish("keyed", "ssh", lab.sshd, login="dev", node=c.a1)

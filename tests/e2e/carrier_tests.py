@@ -113,8 +113,8 @@ def test_a_network_that_the_authority_is_in_does_not_swallow_the_way_by_https(en
     """The tunnel's packets go by HTTPS to an address that the tunnel covers."""
     c = OfficeNetwork(env)
     c.enroll("n5")
-    c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
-    c.a1.ok("vpn", "create", "office", "--network", "10.77.0.0/16", "--node", "n5")
+    c.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
+    c.a1.ok("subnet", "create", "office", "--network", "10.77.0.0/16", "--node", "n5")
     wait_until(lambda: c.vpn()["state"] == "running", "n5 to lead there")
     c.laptop.environ["RAP_NET_SOCKET"] = c.tunnels(c.laptop.prefix, "laptop")
     c.laptop.log_in(c.a1, HTTPS, "ana", "office", host=c.at)

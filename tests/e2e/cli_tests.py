@@ -10,7 +10,7 @@ import subprocess
 import termios
 import uuid
 
-from lib import CONFLICT, DENIED, NOT_FOUND, OK, TIMED_OUT, UNAVAILABLE, USAGE, clean_env, expect, run_rap, says, \
+from lib import CONFLICT, DENIED, NOT_FOUND, OK, TIMED_OUT, UNAVAILABLE, USAGE, clean_env, expect, list_command, run_rap, says, \
     wait_until
 from cluster_tests import all_items, decided, picture
 
@@ -37,7 +37,7 @@ def check_row(where, row):
 
 def test_json_output_has_the_promised_shape(env):
     c = env.cluster(authorities=3, nodes=1)
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
     _, token = c.token("--ttl", "1h", "--uses", "1")
     expect({"id", "token", "expires_at"} <= set(token), "token create", sorted(token))
     check_row("token create", token)
@@ -47,7 +47,7 @@ def test_json_output_has_the_promised_shape(env):
     expect(wanted <= set(status), "status", sorted(status))
     check_row("status", status)
     for noun in ("token", "request", "node", "authority", "role", "audit"):
-        answer = c.a1.ok(noun, "list")
+        answer = c.a1.ok(*list_command(noun))
         expect(set(answer) >= {"items", "next_cursor"}, f"{noun} list", sorted(answer))
         for row in answer["items"]:
             check_row(f"{noun} list", row)
@@ -93,11 +93,11 @@ def on_terminal(env, node, *args, columns=80):
 def test_lists_fit_a_terminal_and_name_what_can_be_typed(env):
     c = env.cluster(authorities=3, nodes=1)
     long_name = "a-host-with-quite-a-long-name-of-its-own"
-    c.a1.ok("node", "rename", "n1", long_name)
+    c.a1.ok("node", "set", "n1", "--name", long_name)
     for role in ("relay-node", "core-mesh", "update-cache"):
-        c.a1.ok("role", "assign", long_name, role)
+        c.a1.ok("node", "role", "add", long_name, role)
     for noun in ("node", "authority", "role", "token", "request", "audit"):
-        for line in on_terminal(env, c.a1, noun, "list"):
+        for line in on_terminal(env, c.a1, *list_command(noun)):
             expect(len(line) <= 80, f"{noun} list: a row is a line", line)
     rows = on_terminal(env, c.a1, "node", "list")
     row = next(r.split() for r in rows if r.startswith(long_name[:10]))
@@ -110,8 +110,8 @@ def test_lists_fit_a_terminal_and_name_what_can_be_typed(env):
 
 def test_audit_list_shows_what_happened_last_and_who_did_it(env):
     c = env.cluster(authorities=3, nodes=1)
-    c.a2.ok("role", "assign", "n1", "relay-node")
-    c.a1.ok("node", "rename", "n1", "web-01")
+    c.a2.ok("node", "role", "add", "n1", "relay-node")
+    c.a1.ok("node", "set", "n1", "--name", "web-01")
 
     def read_unchanged_log():  # An election or a node's first heartbeat can add events at any time.
         log = all_items(c.a1, "audit")
@@ -135,7 +135,7 @@ def test_audit_list_shows_what_happened_last_and_who_did_it(env):
 def test_a_node_says_of_itself_what_the_cluster_says(env):
     c = env.cluster(authorities=1, nodes=1)
     for node, name in ((c.a1, "auth-9"), (c.n1, "web-01")):
-        c.a1.ok("node", "rename", node.id, name)
+        c.a1.ok("node", "set", node.id, "--name", name)
         wait_until(lambda n=node, new=name: n.status()["node_name"] == new, f"{name} to know its name")
     r = c.a1.cli("node", "ping", "auth-9")
     expect(r.rc == USAGE and "cannot ping itself" in r.err, "no way leads to itself", r)
@@ -155,7 +155,7 @@ def test_exit_codes_tell_what_happened(env):
     expect(r.rc == USAGE, "an unknown format", r)
     c.a1.refused(NOT_FOUND, "not_found", "node", "show", "nobody")
     c.a1.refused(NOT_FOUND, "not_found", "token", "revoke", str(uuid.uuid4()), "--yes")
-    r = c.a1.cli("role", "assign", "n1", "emperor")
+    r = c.a1.cli("node", "role", "add", "n1", "emperor")
     expect(r.rc != OK and says(r, "role_unknown"), "an unknown role", r)
     # Somebody has the address.
     host = c.add("h0")
@@ -188,17 +188,17 @@ def test_dry_run_changes_nothing_through_any_authority(env):
     c = env.cluster(authorities=3, nodes=1)
     before = decided(picture(c.a1))
     for via in c.authorities():  # two of them pass it on to the leader
-        for args in (("token", "create"), ("role", "assign", "n1", "relay-node"),
+        for args in (("token", "create"), ("node", "role", "add", "n1", "relay-node"),
                      ("authority", "add", "n1", "--owner-dir", c.owner_dir(), "--yes"),
                      ("node", "revoke", "n1", "--reason", "x", "--yes")):
             r = via.cli(*args, "--dry-run")
             expect(r.rc == OK, f"{args} --dry-run", r)
             expect("rapj1_" not in r.out, "no token is made", r.out)
-    r = c.a2.cli("role", "assign", "n1", "emperor", "--dry-run")
+    r = c.a2.cli("node", "role", "add", "n1", "emperor", "--dry-run")
     expect(r.rc != OK and says(r, "role_unknown"), "what would be refused is refused", r)
     # As the real thing would be, after everything that the state itself has to say.
-    for rc, args in ((DENIED, ("role", "assign", "n1", "authority")),
-                     (CONFLICT, ("node", "rename", "n1", "a1")),
+    for rc, args in ((DENIED, ("node", "role", "add", "n1", "authority")),
+                     (CONFLICT, ("node", "set", "n1", "--name", "a1")),
                      (CONFLICT, ("node", "remove", "n1", "--yes")),
                      (CONFLICT, ("node", "revoke", "a1", "--reason", "x", "--yes")),
                      (CONFLICT, ("authority", "add", "a2", "--yes")),

@@ -47,7 +47,7 @@ def test_sso_takes_the_code_from_the_browser_or_the_keyboard_on_windows(env):
     expect(get(f"{callback}wrong")[0] == 404 and p.poll() is None, "a redirect with another state is ignored")
     expect(get(f"{callback}{state}")[0] == 200 and p.wait(60) == OK, "the browser completes the login", p.stderr.read())
     termios.tcflush(console, termios.TCIFLUSH)
-    expect("db" in user.ok("whoami").out, "the user has the team's grant")
+    expect("db" in user.ok("ls").out, "the user has the team's grant")
     user.ok("logout")
     p, url = start_sso_login(user, site, console)
     os.write(keyboard, f"{provider.code(url, 'dev1')}\r".encode())
@@ -75,10 +75,10 @@ def check_policy(user, a1):
     team = "\ufeffusers: {ben: {}}\r\ngrants:\r\n  ben-db: {user: ben, resource: %s}\r\n"
     write(f"{folder}/Büro Süd/team.yml", team % "typo")
     with_separator = user.path(f"{folder}/x")[:-1]  # as a shell completes it
-    refused = user.rap("apply", "-f", with_separator, "--adopt", "--yes")
+    refused = user.rap("apply", with_separator, "--adopt", "--yes")
     expect(refused.rc == USAGE and f"{user.path(f'{folder}/Büro Süd/team.yml')}:3:" in refused.err, "an error has a path", refused)
     write(f"{folder}/Büro Süd/team.yml", team % "db1")
-    user.ok("apply", "-f", "Zugriff für alle", "--adopt", "--yes")
+    user.ok("apply", "Zugriff für alle", "--adopt", "--yes")
     expect(a1.ok("grant", "show", "ben-db")["policy_name"] == "prod", "the files are applied")
 
 
@@ -109,7 +109,7 @@ def check_robot(user, a1, api):
     pathlib.Path(user.home, "ci.key").write_text(f"RAP_KEY=https://{api}/#code={code}\r\n", encoding="utf-16")  # as PowerShell does
     user.environ.setdefault("TMPDIR", user.home)
     robot = ("robot", "run", "--key-file", "ci.key")
-    expect(user.ok(*robot, user.path(user.program), "whoami", "-o", "json").json["login"] == "ci", "the job is logged in")
+    expect(user.ok(*robot, user.path(user.program), "ls", "-o", "json").json["login"] == "ci", "the job is logged in")
     user.pretend_program("job")
     job = user.rap(*robot, "job", 'a "b" c\\', "ü")
     expect((job.rc, job.out) == (42, 'a "b" c\\\0ü\0'), "the job's arguments and exit code are unchanged", job)
@@ -124,7 +124,7 @@ def check_robot_rule(env, user, a1):
     a1.ok("sso", "create", "gh", "--type", "github-actions", "--issuer", issuer.url)
     rule = a1.ok("user", "code", "ci", "--robot", "--provider", "gh", "--claim", "repository=acme/infra")
     user.environ.update(issuer.github_job(run_id="7"), RAP_KEY=rule["rap_key"])
-    job = user.ok("robot", "run", user.path(user.program), "whoami", "-o", "json").json
+    job = user.ok("robot", "run", user.path(user.program), "ls", "-o", "json").json
     expect(job["device"] == "acme/infra run 7", "a job logs in with its OIDC token", job)
 
 
@@ -157,24 +157,24 @@ def test_device_add_writes_the_wireguard_file_of_this_computer_on_windows(env):
     a1.stop()
     a1.environment = {"RAP_NET_SOCKET": helper}
     a1.start(args=("--api", api, "--wireguard", f"127.0.0.1:{free_port()}"))
-    a1.ok("role", "assign", "a1", "wireguard-gateway", "--yes")
+    a1.ok("node", "role", "add", "a1", "wireguard-gateway", "--yes")
     user.log_in(a1, api.partition(":")[2], "ana")
     write(f"{user.home}/password", "a long enough password\r\n")
-    user.ok("factor", "add", "password", "--no-authenticator", "--password-file", "password")
-    wait_until(lambda: user.ok("device", "gateways", "-o", "json").json["items"], "the gateway to report its settings")
+    user.ok("mfa", "add", "password", "--no-authenticator", "--password-file", "password")
+    wait_until(lambda: user.ok("device", "wireguard", "gateways", "-o", "json").json["items"], "the gateway to report its settings")
 
-    added = user.ok("device", "add", "--password-file", "password")
+    added = user.ok("device", "wireguard", "add", "--password-file", "password")
     file, = pathlib.Path(user.home).glob("*.conf")
     expect(re.fullmatch(r"[a-z0-9-]{1,29}-wg", file.stem) and f"\\{file.name} into the WireGuard app" in added.out, "the next step", added)
     text = file.read_text(encoding="ascii")
     public = subprocess.run(["wg", "pubkey"], input=re.search(r"^PrivateKey = (.+)", text, re.M)[1], capture_output=True, text=True,
                             check=True).stdout.strip()
-    expect(public == user.ok("device", "config", file.stem, "-o", "json").json["public_key"], "the file has the registered key")
-    again = user.rap("device", "add", "--password-file", "password")
+    expect(public == user.ok("device", "wireguard", "config", file.stem, "-o", "json").json["public_key"], "the file has the registered key")
+    again = user.rap("device", "wireguard", "add", "--password-file", "password")
     expect(again.rc != OK and "rap device wireguard renew" in again.err and file.read_text(encoding="ascii") == text, "the file stays", again)
 
     screen, console = pty.openpty()
     env.at_end.append(lambda: (os.close(screen), os.close(console)))
-    subprocess.run([*user.prefix, user.program, "device", "add", "aux", "--password-file", "password"], env=user.environ, cwd=user.home,
+    subprocess.run([*user.prefix, user.program, "device", "wireguard", "add", "aux", "--password-file", "password"], env=user.environ, cwd=user.home,
                    stdin=console, stdout=console, stderr=console, timeout=60, check=True)
     expect(os.path.exists(f"{user.home}/aux-wg.conf"), "a console gets a file, whose name Windows does not reserve", os.listdir(user.home))

@@ -95,7 +95,7 @@ def check_passphrase_prompt(user):
 def check_console_writes(user):
     """Wine's console hides the cursor once for each write."""
     master, slave = pty.openpty()
-    with subprocess.Popen([*user.prefix, user.program, "whoami", "--größe"], stdin=slave, stdout=slave, stderr=slave,
+    with subprocess.Popen([*user.prefix, user.program, "ls", "--größe"], stdin=slave, stdout=slave, stderr=slave,
                           env=user.environ, start_new_session=True, preexec_fn=take_terminal):
         screen = b""
         while b"next:" not in ESCAPE.sub(b"", screen):

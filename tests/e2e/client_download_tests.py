@@ -195,7 +195,7 @@ def test_client_downloads_follow_the_running_release_blocks_and_keys(env):
 def test_client_downloads_reach_every_authority_and_an_ingress_node(env):
     site = Ingress(env, authorities=1)
     c = site.cluster
-    c.a1.ok("role", "assign", "n1", "web-ingress")
+    c.a1.ok("node", "role", "add", "n1", "web-ingress")
     archive = clients(env.folder)["windows-amd64.zip"]
     release = sign(c.a1, Signers(env, c, count=1, need=1).keys, Path(env.folder, "c.release"), [archive], "--version", "1")
     c.a1.ok("release", "add", release)

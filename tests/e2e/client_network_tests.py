@@ -115,7 +115,7 @@ def test_the_certificate_store_counts_unless_a_ca_is_specified_on_windows(env):
 
     def is_trusted(*options):
         """The server answers each request with 501."""
-        result = user.rap("idp", "create", "corp", "--issuer", f"https://127.0.0.1:{server.server_port}", "--client-id", "rap",
+        result = user.rap("sso", "create", "corp", "--issuer", f"https://127.0.0.1:{server.server_port}", "--client-id", "rap",
                           "--allow-local", "on", *options)
         expect("HTTP 501" in result.err or "certificate" in result.err, "the client reaches the server", result)
         expect(("open the address in Edge" in result.err) == (not options and "HTTP 501" not in result.err),

@@ -168,5 +168,5 @@ def test_doctor_passes_only_while_relayed_sessions_work_on_posix(env):
     expect(reaches_web(user), "a relayed session works")
     expect((seen := relay_problems()) == (OK, []), "doctor passes", seen)
 
-    c.a1.ok("role", "assign", "n1", "relay-node")  # the authority then stops relaying
+    c.a1.ok("node", "role", "add", "n1", "relay-node")  # the authority then stops relaying
     wait_until(lambda: relay_problems() == (DEGRADED, ["relay_unreachable"]), "doctor to fail without a reachable relay", every=1)

@@ -32,7 +32,7 @@ def check_login(env, user, a1, port):
         expect(refused.rc == USAGE and "--context NAME" in refused.err, "a device's name is refused, and the code stays valid", refused)
     user.ok("login", f"https://127.0.0.1:{port}", "--code", "-", stdin=f"{code}\r\n")
     expect(os.path.exists(f"{user.config}/contexts.json") and os.path.isdir(f"{user.data}/demo"), "the system's directories")
-    me = user.ok("whoami", "-o", "json").json
+    me = user.ok("ls", "-o", "json").json
     expect(me["login"] == "ana" and [r["name"] for r in me["resources"]] == ["echo"], "whoami", me)
     expect("echo" in (listed := user.ok("ls")).out, "ls", listed)
     expect(" is healthy: a node of cluster demo" in (status := user.ok("status")).out, "status", status)
@@ -65,7 +65,7 @@ def check_administration(user, a1):
     folder = pathlib.Path(user.home, "Richtlinien für Teams")
     folder.mkdir()
     (folder / "Büro 1.yaml").write_bytes(b"version: 1\r\npolicy: office\r\nteams:\r\n  dev:\r\n    members:\r\n      - ben\r\n")
-    user.ok("apply", "-f", user.path(folder), "--yes")
+    user.ok("apply", user.path(folder), "--yes")
     expect("ben" in str(team := a1.ok("team", "show", "dev")), "a policy file with CRLF is applied", team)
 
 
@@ -79,8 +79,8 @@ def check_closed_output(user):
 
 
 def check_missing_commands(user, a1):
-    a1.ok("role", "assign", "a1", "vpn-connector", "--yes")
-    a1.ok("vpn", "create", "office", "--network", "192.0.2.0/24", "--node", "a1")
+    a1.ok("node", "role", "add", "a1", "vpn-connector", "--yes")
+    a1.ok("subnet", "create", "office", "--network", "192.0.2.0/24", "--node", "a1")
     a1.ok("grant", "create", "--user", "ana", "--resource", "office")
     wait_until(lambda: "office" in user.ok("ls").out, "the grant to reach the client")
     for command, alternative in MISSING:
@@ -135,14 +135,14 @@ def check_logout(user, a1):
     if user.system == "windows":
         hold = user.compile("hold")
         hold_briefly(user, hold, f"{user.config}/contexts.json")
-        user.ok("whoami")
+        user.ok("ls")
         hold_briefly(user, hold, f"{user.data}/demo/member/node.key")
     expect("The cluster revoked this device" in (done := user.ok("logout")).err, "a confirmed logout", done)
     expect(not keys_of(user) and not os.path.exists(f"{user.data}/demo"), "no key remains", keys_of(user))
     expect(session.wait(20) != OK, "the session fails")
     wait_until(lambda: not user.nodes(), "the node to exit", 5)
     expect([d["trust_state"] for d in items(a1.cli("device", "list"))] == ["revoked"], "the device is revoked")
-    expect("rap login https://" in (left := user.rap("whoami")).err, "the next command asks for a login", left)
+    expect("rap login https://" in (left := user.rap("ls")).err, "the next command asks for a login", left)
 
 
 def check_account(env, user):

@@ -66,9 +66,9 @@ def test_clock_skew_is_told_and_harms_nothing_before_an_hour(env):
         clocks[leader.name].ahead(seconds)
         offset_near(leader, seconds)  # a majority's clocks say whose is wrong
         made.append(leader.ok("token", "create", "--ttl", "2h"))
-        c.others(leader)[0].ok("role", "assign", "n1", "relay-node")
+        c.others(leader)[0].ok("node", "role", "add", "n1", "relay-node")
         wait_until(lambda: "relay-node" in c.n1.roles(), "n1 to get a role")
-        leader.ok("role", "unassign", "n1", "relay-node")
+        leader.ok("node", "role", "remove", "n1", "relay-node")
         wait_until(lambda: "relay-node" not in c.n1.roles(), "n1 to lose it")
     expect(leader.status()["term"] == term, "nobody was elected", term, leader.status()["term"])
     expect(not [e for e in all_items(leader, "audit")[before:] if e["event_type"] == "health_changed" and

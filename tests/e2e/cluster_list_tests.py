@@ -186,7 +186,7 @@ def test_the_console_has_a_page_with_the_clusters_summary(env):
     site = Site(env, nodes=1, run_args=FAST)
     a1 = site.cluster.a1
     offer(a1, "web1", site.cluster.n1, f"127.0.0.1:{free_port()}", "ssh")
-    a1.ok("cluster", "require", "relay-node")
+    a1.ok("cluster", "update", "--require-role", "relay-node")
     code = a1.ok("user", "create", "ops", "--role", "auditor")["code"]
     seen = site.browse("clusters", link=f"{site.url}/#code={code}")
     for section, text in (("Needs attention", "required role relay-node"), ("Quorum", "a1 leader reachable"),

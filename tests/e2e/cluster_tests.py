@@ -4,7 +4,7 @@ import json
 import os
 
 import prom
-from lib import DEGRADED, LIMIT, OK, UNAVAILABLE, UnixConnection, expect, items, wait_until
+from lib import DEGRADED, LIMIT, OK, UNAVAILABLE, UnixConnection, expect, items, list_command, wait_until
 
 
 def names(node, noun, key):
@@ -71,7 +71,7 @@ def all_items(node, noun, *args):
     """Every page of a list."""
     out, cursor = [], None
     while True:
-        page = node.ok(noun, "list", *args, *(["--cursor", cursor] if cursor else []))
+        page = node.ok(*list_command(noun), *args, *(["--cursor", cursor] if cursor else []))
         out += page["items"]
         cursor = page["next_cursor"]
         if not cursor:
@@ -130,7 +130,7 @@ def test_every_authority_knows_who_is_in_contact(env):
 def test_full_restart_of_all_authorities_loses_nothing(env):
     c = env.cluster(authorities=3, nodes=1)
     c.token("--uses", "3")
-    c.a2.ok("role", "assign", "n1", "relay-node")
+    c.a2.ok("node", "role", "add", "n1", "relay-node")
     before = decided(picture(c.a1))
     for how in ("stop", "kill9"):
         for a in c.authorities():
@@ -150,7 +150,7 @@ def test_full_restart_of_all_authorities_loses_nothing(env):
 
 def test_offline_start_uses_the_stored_snapshot(env):
     c = env.cluster(authorities=3, nodes=1)
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
     wait_until(lambda: c.n1.roles() == ["relay-node"], "the role to reach n1")
     for a in c.authorities():
         a.stop()
@@ -174,17 +174,17 @@ def test_offline_start_uses_the_stored_snapshot(env):
 def test_role_reaches_its_node_and_no_other(env):
     """A node's snapshot holds its own roles alone."""
     c = env.cluster(authorities=3, nodes=2)
-    c.a3.ok("role", "assign", "n1", "relay-node")
+    c.a3.ok("node", "role", "add", "n1", "relay-node")
     wait_until(lambda: c.n1.roles() == ["relay-node"], "the role to reach n1", LIMIT)
     expect(c.n2.roles() == [], "no role at n2", c.n2.status())
-    c.a2.ok("role", "unassign", "n1", "relay-node")
+    c.a2.ok("node", "role", "remove", "n1", "relay-node")
     wait_until(lambda: c.n1.roles() == [], "the role to leave n1", LIMIT)
 
 
 def test_audit_chain_verifies_and_lists_events(env):
     """S16, on each authority and in an exported file."""
     c = env.cluster(authorities=3, nodes=1)
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
     _, token = c.token("--uses", "1")
     c.a1.ok("token", "revoke", token["id"], "--yes")
 

@@ -31,10 +31,10 @@ def test_five_people_and_ten_services_take_ten_commands_and_a_form_at_the_provid
         return r.out + r.err
     admin("init", "--cluster", "demo", "--listen", a1.address, "--api", f"127.0.0.1:{port}", "--name", "a1")
     a1.start(args=("--api", f"127.0.0.1:{port}"))  # as the service of the package does
-    said = admin("idp", "create", "corp", "--issuer", provider.url, "--client-id", "rap")
+    said = admin("sso", "create", "corp", "--issuer", provider.url, "--client-id", "rap")
     admin("team", "create", "dev", "--from", "corp:developers")
     admin("grant", "create", "--team", "dev", "--resource", "*")
-    admin("resource", "apply", file)
+    admin("apply", file)
     login = re.search(r"^  rap (login .*)$", said, re.M)
     expect(login is not None and page in said, "what its people do", said)
 
@@ -50,7 +50,7 @@ def test_five_people_and_ten_services_take_ten_commands_and_a_form_at_the_provid
     expect(len(typed) == 10, "ten commands", typed)
 
     for i, name in enumerate(PEOPLE):
-        theirs = desks[name].ok("whoami", "-o", "json").json["resources"]
+        theirs = desks[name].ok("ls", "-o", "json").json["resources"]
         expect(sorted(r["name"] for r in theirs) == sorted(SERVICES), "all of it is theirs", name, theirs)
         for service in SERVICES[i::len(PEOPLE)]:
             p = desks[name].start("connect", service, "--stdio")
@@ -94,7 +94,7 @@ def test_services_are_what_their_file_says_however_often_it_is_applied(env):
     def apply(text, *more):
         with open(file, "w", encoding="utf-8") as f:
             f.write(text)
-        r = run_rap(env.rap, "resource", "apply", "-f", file, *more, "--data-dir", c.a1.dir)
+        r = run_rap(env.rap, "apply", file, *more, "--data-dir", c.a1.dir)
         return r.rc, r.out, r.err
 
     def there():

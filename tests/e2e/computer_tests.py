@@ -35,12 +35,12 @@ def test_one_login_on_a_computer_of_ones_own_opens_a_shell(env):
     ana = Computer(env).log_in(c.a1, port, "ana", "web1")
     seen = ana.ok("ssh", f"{getpass.getuser()}@web1", "-i", sshd.key, "echo $((6 * 7))")
     expect(seen.out == "42\n", "a command over there", seen)
-    expect([r["name"] for r in ana.ok("whoami", "-o", "json").json["resources"]] == ["web1"], "what they may use")
+    expect([r["name"] for r in ana.ok("ls", "-o", "json").json["resources"]] == ["web1"], "what they may use")
     cluster = c.a1.ok("cluster", "show")
     expect(cluster["nodes_count"] == 2 and cluster["computers_count"] == 1, "it is counted apart", cluster)
     expect({n["name"] for n in c.a1.ok("node", "list")["items"]} == {"a1", "n1"}, "no host")
     name, = [n for n in (f"ana-{d['name']}" for d in c.a1.ok("device", "list")["items"])]
-    refused = c.a1.cli("role", "assign", name, "relay-node", "--yes")
+    refused = c.a1.cli("node", "role", "add", name, "relay-node", "--yes")
     expect(refused.rc != OK and "client device of user ana" in refused.err, "it serves nobody", refused)
     wait_until(lambda: not ana.nodes(), "its node to end when nobody needs it")
     expect(ana.ok("ssh", f"{getpass.getuser()}@web1", "-i", sshd.key, "echo again").out == "again\n", "and to start anew")
@@ -134,7 +134,7 @@ def test_two_people_of_one_cluster_share_a_home_and_stay_themselves(env):
     both = Computer(env).log_in(c.a1, port, "ana", "echo").log_in(c.a1, port, "ben")
     for context, login, rc in (("demo-2", "ben", DENIED), ("demo", "ana", OK)):
         both.ok("context", "use", context)
-        expect(both.ok("whoami", "-o", "json").json["login"] == login, "who is asked about", context)
+        expect(both.ok("ls", "-o", "json").json["login"] == login, "who is asked about", context)
         opened = both.rap("connect", "echo", "--stdio", stdin="hi")
         expect(opened.rc == rc, "is who uses services", context, opened)
     both.ok("login", f"https://127.0.0.1:{port}", "--code", c.a1.ok("user", "code", "ben")["code"])
@@ -220,7 +220,7 @@ def test_a_computer_that_nobody_used_for_long_joins_anew(env):
     c.a1.run_args = [*c.a1.run_args, "--api", f"127.0.0.1:{port}"]
     clocks = skewed(env, c)
     level_reached(c)
-    c.a1.ok("trust", "policy", "--leaf-lifetime", "1m")
+    c.a1.ok("cluster", "update", "--leaf-lifetime", "1m")
     ana = Computer(env)
     ana.environ |= c.n1.environment  # the same time
     ana.log_in(c.a1, port, "ana", "echo")
@@ -279,7 +279,7 @@ def test_a_device_that_is_revoked_takes_its_computer_along(env):
     revoked = items(c.a1.cli("audit", "list", "--event-type", "node_revoked"))
     expect([e["details"]["reason"] for e in revoked] == ["device_revoked"], "its certificate counts no more", revoked)
     expect(ana.rap("node", "list").rc == DENIED, "and it administers nothing")
-    for words in (("ssh", "web1"), ("connect", "echo"), ("whoami",), ("doctor",)):
+    for words in (("ssh", "web1"), ("connect", "echo"), ("ls",), ("doctor",)):
         told = wait_until(lambda w=words: (lambda r: r if "revoked" in r.out + r.err else None)(ana.rap(*w)), "the reason")
         expect("rap user code" in told.out + told.err, "and how to come back", words, told)
     ana.ok("login", f"https://127.0.0.1:{port}", "--code", c.a1.ok("user", "code", "ana")["code"])
@@ -309,7 +309,7 @@ def test_a_cluster_that_is_forgotten_leaves_nothing_on_the_computer(env):
     c, port, _, _ = served(env)
     ana = Computer(env).log_in(c.a1, port, "ana", "echo")
     expect(ana.ok("connect", "echo", "--stdio", stdin="hi").out == "hi", "it works")
-    ana.ok("context", "remove", "demo")
+    ana.ok("logout", "--context", "demo")
     left = {os.path.join(at, f) for at, _, files in os.walk(ana.home) for f in files}
     kept = {f"{ana.home}/.config/rap/{name}" for name in ("contexts.json", "lock")}
     expect(not ana.nodes() and left == kept, "no node and no key are left", left)
@@ -324,7 +324,7 @@ def test_doctor_and_logout_mean_the_computer_that_somebody_has(env):
     well = ana.ok("doctor")
     expect("checks passed. No problems found." in well.out, "its own node", well)
     ana.ok("logout")
-    left = ana.rap("whoami")
+    left = ana.rap("ls")
     reason = "you are not logged in" if env.other_client else "has not joined a cluster"
     expect(reason in left.err and "rap login https://" in left.err, "nothing is left, and the way back", left)
 
@@ -340,7 +340,7 @@ def test_computers_go_by_nodes_that_take_them_in(env):
         links = ana.ok("route", "list", "--data-dir", f"{ana.home}/.local/share/rap/demo", "-o", "json").json["links"]
         return {link["node_id"] for link in links if link["state"] == "up"}
     wait_until(lambda: ways() == {c.a1.id}, "a way by the authority")
-    c.a1.ok("role", "assign", "n1", "entry-node", "--yes")
+    c.a1.ok("node", "role", "add", "n1", "entry-node", "--yes")
     wait_until(lambda: ways() == {c.n1.id}, "by the one that takes computers in, and no other")
     expect(talk(p, b"still\n") == b"still\n", "what is open goes on")
     p.stdin.close()

@@ -165,7 +165,7 @@ def test_a_passkey_confirms_for_a_port_and_a_service_name(env):
     connect.answer("", "\x03").finish()
     expect(connect.text.count(refusal_of("echo")) == 1, "rap connect has reported the closed window once", connect.text)
 
-    wait_until(lambda: laptop.ok("whoami", "--json").json["api_addresses"], "the authority to report its address")
+    wait_until(lambda: laptop.ok("ls", "--json").json["api_addresses"], "the authority to report its address")
     headless = on_host.start("access", "confirm", "echo", "--browser", "--json")
     shown = "".join(headless.stderr.readline().decode() for _ in range(5))
     expect(link := re.search(rf"(https://{SITE}:{site.port}/\S+)\s+Enter this code there: +(\S+)", shown), "the link has the console's port", shown)

@@ -18,12 +18,12 @@ def test_a_browser_adds_renews_and_revokes_a_wireguard_device(env):
     a1.run_args += ["--wireguard", endpoint]
     a1.start()
     for role in ("wireguard-gateway", "vpn-connector", "vpn-exit"):
-        a1.ok("role", "assign", "a1", role, "--yes")
-    a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "a1")
-    a1.ok("vpn", "create", "out", "--network", "internet", "--node", "a1")
+        a1.ok("node", "role", "add", "a1", role, "--yes")
+    a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "a1")
+    a1.ok("subnet", "create", "out", "--network", "internet", "--node", "a1")
     a1.ok("resource", "create", "vault", "--node", "a1", "--protocol", "tcp", "--target", "10.20.0.9:7000")
     ana, boss = (a1.ok("user", "create", *args)["code"] for args in (["ana"], ["boss", "--role", "cluster_admin"]))
-    a1.ok("grant", "create", "--user", "ana", "--resource", "vault", "--approval")
+    a1.ok("grant", "create", "--user", "ana", "--resource", "vault", "--reviewers", "admins")
     wait_until(lambda: a1.status().get("wireguard_gateway", {}).get("running"), "the gateway to run")
     seen = site.browse("my_devices", link=f"{site.url}/#code={ana}", admin=f"{site.url}/#code={boss}", rap=env.rap, dir=a1.dir)
 

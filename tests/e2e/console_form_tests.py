@@ -243,7 +243,7 @@ def test_the_forms_for_the_cluster_do_the_same_as_the_commands_that_they_show(en
         provider.redirect = f"{site.url}/"
         provider.start()
         deactivate_one_of_two_users(site, shown, provider)
-    a1, state, seen = use_forms_and_commands(env, "cluster", "role assign a1 vpn-connector --yes", use_values=use_values, issuer=provider.url,
+    a1, state, seen = use_forms_and_commands(env, "cluster", "node role add a1 vpn-connector --yes", use_values=use_values, issuer=provider.url,
                                              platform=platform.url, secret=SECRET)
     shown = seen["shown"]
     corp, gh = state["idps"]
@@ -294,7 +294,7 @@ def test_a_refusal_stands_beside_its_field_in_the_words_of_the_form(env):
     a1.environment = {"RAP_NET_SOCKET": f"{env.folder}/none"}
     a1.start()
     for command in ("user create ben", "team create dev", "team add dev ben", "resource create web1 --node a1 --protocol ssh",
-                    "grant create --user ben --resource web1", "grant create --team dev --resource web* --login deploy", "role assign a1 vpn-connector --yes"):
+                    "grant create --user ben --resource web1", "grant create --team dev --resource web* --login deploy", "node role add a1 vpn-connector --yes"):
         a1.ok(*command.split())
     code = a1.ok("user", "create", "boss", "--role", "owner")["code"]
     refusals = site.browse("form_errors", link=f"{site.url}/#code={code}")["refusals"]
@@ -363,7 +363,7 @@ def test_a_long_list_is_scrolled_and_searched_with_few_elements(env):
     resources = [(f"web{i}", "ssh", ["env=prod" if i < 3 else "env=production"]) for i in range(69)] + [(f"app{i}", "tcp", []) for i in range(927, 0, -1)]
     resources += [(name, protocol, ["tier=data"]) for name, protocol in (("web70", "ssh"), ("db10", "postgres"), ("db2", "postgres"), ("db1", "postgres"))]
     create_all(a1, "/v1/resources", [{"name": name, "node": "a1", "protocol": protocol, "labels": labels} for name, protocol, labels in resources])
-    for grant in ("boss --resource web*", "boss --resource db1", "boss --resource db2 --approval", "user-00001 --resource app197",
+    for grant in ("boss --resource web*", "boss --resource db1", "boss --resource db2 --reviewers admins", "user-00001 --resource app197",
                   "user-00002 --label env=staging"):
         a1.ok("grant", "create", "--user", *grant.split())
     last = f"user-{users - 1:05}"

@@ -140,9 +140,9 @@ def test_a_browser_shows_who_leads_to_a_network_and_why_nobody_does(env):
     a1.stop()
     a1.environment = {"RAP_NET_SOCKET": f"{env.folder}/none"}
     a1.start()
-    a1.ok("role", "assign", "a1", "vpn-connector", "--yes")
-    a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "a1")
-    wait_until(lambda: items(a1.cli("vpn", "list"))[0]["state"] == "blocked", "a1 to say that it has no rap-net")
+    a1.ok("node", "role", "add", "a1", "vpn-connector", "--yes")
+    a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "a1")
+    wait_until(lambda: items(a1.cli("subnet", "list"))[0]["state"] == "blocked", "a1 to say that it has no rap-net")
     code = a1.ok("user", "create", "ben", "--role", "platform_admin")["code"]
     site.browse("networks", link=f"{site.url}/#code={code}", why="is not installed")
 

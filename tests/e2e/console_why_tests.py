@@ -24,7 +24,7 @@ def test_a_refused_connection_is_explained_and_fixed_with_a_button(env):
              for name, grants in (("ana", ["echo"]), ("bob", ["db"]), ("dan", ["dead"]), ("eve", []))}
     closed_day = time.strftime("%a", time.gmtime(time.time() + 3 * 86400)).lower()
     for command in ("grant create --user dan --resource db --for 1s", "team create sre", "grant create --team sre --resource db",
-                    "grant create --user dan --label env=test", "grant create --user ana --resource db --approval",
+                    "grant create --user dan --label env=test", "grant create --user ana --resource db --reviewers admins",
                     "user create idle", "user disable bob"):
         a1.ok(*command.split())
     a1.ok("grant", "create", "--user", "bob", "--resource", "echo", "--hours", f"{closed_day} 08:00-09:00 +00:00")

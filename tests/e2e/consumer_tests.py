@@ -75,7 +75,7 @@ def test_commands_that_wait_exit_without_their_consumer(env):
     c = env.cluster(authorities=1, nodes=1)
     publish(c, "vault", Echo(env).target)
     ops = Person(env, "ops", c.a1).log_in(c.a1)
-    c.a1.ok("grant", "create", "--user", "ops", "--resource", "vault", "--approval")
+    c.a1.ok("grant", "create", "--user", "ops", "--resource", "vault", "--reviewers", "admins")
     waiting = {"waiting for approval": ops.start("connect", "vault", "--stdio", "--reason", "audit"),
                "following": spawn(env, [env.rap, "audit", "list", "--follow", "--event-type", "user_created", "-o", "json",
                                         "--data-dir", c.a1.dir], stdout=subprocess.PIPE, stderr=subprocess.PIPE)}

@@ -130,7 +130,7 @@ def test_one_device_uses_two_clusters_at_once(env):
     expect(refused.rc != OK and "blog.prod" in refused.err, "a bare name does not reach prod, but the error points to it", refused)
     expect({"web1", "web1.prod", "blog.prod"} <= set(laptop.ok("completion", "values", "connect").out.split()), "completion")
 
-    for command in ("whoami", "ssh-config", "names"):
+    for command in ("ls", "ssh-config", "names"):
         laptop.ok(command, "--context", "prod")
     expect(laptop.plain_ssh("web1") == "staging" and laptop.address("blog.rap") == "", "--context moves no bare name")
     check_migration(laptop, staging)
@@ -151,7 +151,7 @@ def test_one_device_uses_two_clusters_at_once(env):
 
     staging.a1.start()
     expect("still logged in to: staging" in laptop.ok("logout", "--yes").err, "the logout names the remaining context")
-    expect("staging" in laptop.rap("whoami").err, "so does `rap ls`")
+    expect("staging" in laptop.rap("ls").err, "so does `rap ls`")
     configured = laptop.run("ssh", "-G", "-F", laptop.config, "web1").stdout
     expect("proxycommand" not in configured, "no cluster inherits the bare names", configured)
     wait_until(lambda: laptop.plain_ssh("web1.staging") == "staging", "qualified names to work without a current context")

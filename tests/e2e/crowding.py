@@ -68,7 +68,7 @@ class Crowd:
         self.admin = Quick(None, self.port, cluster_id=self.cluster_id)
         code = c.a1.ok("user", "create", "boss", "--role", "platform_admin")["code"]
         expect(self.admin.log_in(code)[0] == 200, "the administrator is there")
-        c.a1.ok("role", "assign", "n3", "relay-node", "--yes")
+        c.a1.ok("node", "role", "add", "n3", "relay-node", "--yes")
         wait_until(lambda: c.n3.roles() == ["relay-node"], "the relay to know it")
         self.made = 0
 

@@ -17,7 +17,7 @@ def cut_off(*nodes):
 def test_services_of_who_is_cut_off_go_on_for_as_long_as_the_owner_says(env):
     c = env.cluster(authorities=3, nodes=2, run_args=QUICK)
     for n in ("n1", "n2"):
-        c.a1.ok("role", "assign", n, "update-cache", "--org", "acme")
+        c.a1.ok("node", "role", "add", n, "update-cache", "--org", "acme")
     c.a1.ok("mesh", "set", "--overlay", "on", "--synthetic", "on", "--yes")
     wait_until(lambda: pings(c.n1, c.n2).rc == OK and pings(c.n2, c.n1).rc == OK, "the nodes to talk")
     for value in ("10ms", "200h", "soon", "0s"):

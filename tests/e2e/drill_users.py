@@ -148,7 +148,7 @@ def cli_users(c):
         login = unique()
         newcomer.environ |= {"HOME": tempfile.mkdtemp(dir=newcomer.home), "RAP_COMPUTER_IDLE": IDLE}
         newcomer.output("login", f"https://{CONSOLE}:443", "--code", c.admin().ok("user", "create", login)["code"])
-        expect(f'"{login}"' in (seen := newcomer.output("whoami", "-o", "json")), "the new user is logged in", seen)
+        expect(f'"{login}"' in (seen := newcomer.output("ls", "-o", "json")), "the new user is logged in", seen)
 
     def get_lease():
         """The client would reuse the lease of an open session."""
@@ -284,7 +284,7 @@ class Phone:
         owner = Laptop(c, "owner").sign_in()
         password, path = pathlib.Path(owner.home, "password"), pathlib.Path(owner.home, "phone.conf")
         password.write_text("a long enough password", encoding="ascii")
-        owner.ok("factor", "add", "password", "--no-authenticator", "--password-file", password)
+        owner.ok("mfa", "add", "password", "--no-authenticator", "--password-file", password)
         owner.ok("device", "wireguard", "add", "phone", "--exit", "out", "--file", path, "--password-file", password)
         self.space, self.dns = c.user_host("phone"), re.search(r"DNS = ([\d.]+)", path.read_text(encoding="ascii"))[1]
         # wg-quick would pass the DNS line to this machine's resolvconf.

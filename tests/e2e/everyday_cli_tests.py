@@ -82,10 +82,10 @@ def check_guesses(admin, ana):
     for guess, name in (("hosts", "legacy"), ("db ls --format json", "shop"), ("apps ls -v", "ssh-guide")):
         found = set(re.findall("legacy|shop|ssh-guide", ana.ok(*guess.split()).out))
         expect(found == {name}, f"rap {guess} lists one kind", found)
-    for guess, meant in (("request ls", "rap access list"), ("roles ls", "`rap ls` shows your roles"), ("nodes", "rap ls ssh"),
+    for guess, meant in (("node pending", "rap access list"), ("node role ls", "`rap ls` shows your roles"), ("nodes", "rap ls ssh"),
                          ("sessions ls", "only administrators")):
         expect((r := ana.rap(*guess.split())).rc == DENIED and meant in r.err and "role add" not in r.err, f"rap {guess}", r)
-    expect([r["node_name"] for r in admin.ok("request", "ls")["items"]][0] == "n1", "an administrator still gets the join requests")
+    expect([r["node_name"] for r in admin.ok("node", "pending", "--status", "all")["items"]][0] == "n1", "an administrator still gets the join requests")
 
 
 def check_mistakes(ana):

@@ -25,7 +25,7 @@ def test_a_node_whose_certificate_expired_joins_again(env):
     """Off for longer than its certificate lives: it is told so, opens nothing, and the runbook brings it back."""
     c = env.cluster(authorities=3, nodes=1)
     level_reached(c)
-    c.a1.ok("trust", "policy", "--leaf-lifetime", "1m")
+    c.a1.ok("cluster", "update", "--leaf-lifetime", "1m")
     gone = c.enroll("gone")
     old = gone.id
     gone.stop()
@@ -128,5 +128,5 @@ def test_a_majority_whose_cas_expired_is_recovered_by_the_owner(env):
     wait_until(c.n1.is_ready, "the node to be back")
     for gone in c.others(c.a1):
         c.a1.ok("authority", "remove", gone.name, "--reason", "its CA expired", "--force", "--yes")
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
     wait_until(lambda: "relay-node" in c.n1.roles(), "the cluster to go on")

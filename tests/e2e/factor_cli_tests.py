@@ -76,14 +76,14 @@ class Typist(Laptop):
             seen.append(re.search(r"secret +([A-Z2-7]{32})\b", screen).group(1))
             return totp(seen[0])
         done = self.type([("New password: $", PASSWORD), ("Repeat the password: $", PASSWORD), ("Six-digit code.*: $", code)],
-                         "factor", "add", "password")
+                         "mfa", "add", "password")
         expect(done.rc == OK, "a password is set", done)
         return seen[0]
 
 
 def how_to_sign_in(laptop):
     """The words that `rap mfa list` has for a new machine."""
-    said = laptop.rap("factor", "list").err
+    said = laptop.rap("mfa", "list").err
     return re.search(r"rap (login .*--root [0-9a-f]{64})", said).group(1).split()
 
 
@@ -100,7 +100,7 @@ def test_a_stolen_laptop_lets_no_host_in(env):
     token_file, _ = c.token("--uses", "2")
     joining = [n.join_start(token_file) for n in (n1, n2)]
     asked = [c.pending(n.name) for n in (n1, n2)]
-    approve = [("request", "approve", r["id"], "--fingerprint", r["node_fingerprint"]) for r in asked]
+    approve = [("node", "approve", r["id"], "--fingerprint", r["node_fingerprint"]) for r in asked]
     laptop.ok(*approve[0])
     expect(joining[0].wait(60) == OK, "who has no factor is asked for none")
 
@@ -108,9 +108,9 @@ def test_a_stolen_laptop_lets_no_host_in(env):
     refused = laptop.rap(*approve[1])
     expect(refused.rc == DENIED and "--password-file" in refused.err, "the next command is named", refused)
     shutil.copytree(f"{laptop.home}/.config", f"{thief.home}/.config")
-    expect(thief.ok("whoami", "--can")["login"] == "ana", "the thief is taken for her")
+    expect(thief.ok("ls", "--can")["login"] == "ana", "the thief is taken for her")
     expect(len(items(thief.rap("node", "list", "-o", "json"))) == 4, "and reads")
-    for what in (approve[1], ("factor", "codes"), ("user", "create", "eve"), ("node", "revoke", "n1", "--yes", "--reason", "x")):
+    for what in (approve[1], ("mfa", "codes"), ("user", "create", "eve"), ("node", "revoke", "n1", "--yes", "--reason", "x")):
         refused = thief.rap(*what)
         expect(refused.rc == DENIED and "password" in refused.err, f"{what} is confirmed", refused)
     guess = os.path.join(thief.home, "guess")
@@ -130,7 +130,7 @@ def test_a_password_and_an_authenticator_app_sign_a_new_machine_in(env):
     port = free_port()
     c = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}"))
     first = Typist(env, name="first").log_in(c.a1, f"127.0.0.1:{port}", "ana", "--role", "auditor")
-    expect(first.gives_up("factor", "add", "password"), "the terminal is as it was")
+    expect(first.gives_up("mfa", "add", "password"), "the terminal is as it was")
     secret = first.set_password()
     words = how_to_sign_in(first)
     second, third = Typist(env, name="second"), Typist(env, name="third")
@@ -142,18 +142,18 @@ def test_a_password_and_an_authenticator_app_sign_a_new_machine_in(env):
     code = totp(secret, 1)  # of the next half minute: not the one that the app was set up with
     done = second.type([("Password for ana: $", PASSWORD), ("TOTP code: $", code)], *words)
     expect(done.rc == OK, "signed in", done)
-    expect(second.ok("whoami", "--can")["login"] == "ana", "who they are there")
+    expect(second.ok("ls", "--can")["login"] == "ana", "who they are there")
     again = third.type([("Password for ana: $", PASSWORD), ("TOTP code: $", code)], *words)
     expect(again.rc == DENIED and says(again, "touch_wrong"), "the same code again", again)
 
-    codes = first.type([("Password for ana.*: $", PASSWORD)], "factor", "codes", "-o", "json").json["codes"]
+    codes = first.type([("Password for ana.*: $", PASSWORD)], "mfa", "codes", "-o", "json").json["codes"]
     expect(len(codes) == 10, "ten codes", codes)
     done = third.type([("Recovery code for ana: $", codes[0].lower())], *words, "--recovery")
     expect(done.rc == OK, "by a recovery code", done)
     fourth = Typist(env, name="fourth")
     again = fourth.type([("Recovery code for ana: $", codes[0])], *words, "--recovery")
     expect(again.rc == DENIED and says(again, "touch_wrong"), "it was good once", again)
-    kinds = [f["kind"] for f in items(first.rap("factor", "list", "-o", "json"))]
+    kinds = [f["kind"] for f in items(first.rap("mfa", "list", "-o", "json"))]
     expect(sorted(set(kinds)) == ["password", "recovery"], "what is left", kinds)
 
     # The machine knows the cluster from then on.
@@ -168,11 +168,11 @@ def test_a_password_and_an_authenticator_app_sign_a_new_machine_in(env):
 
     # Everything is lost: an administrator gives a code, and what there was counts no more.
     code = c.a1.ok("user", "reset", "ana", "--yes")["code"]
-    expect(first.rap("whoami", "--can").rc == DENIED, "the devices of before")
+    expect(first.rap("ls", "--can").rc == DENIED, "the devices of before")
     lost = third.type([("Recovery code for ana: $", codes[2])], "login", "--user", "ana", "--recovery")
     expect(lost.rc == DENIED, "the codes of before", lost)
     first.ok("login", f"https://127.0.0.1:{port}", "--code", code)
-    expect(items(first.rap("factor", "list", "-o", "json")) == [], "a new beginning")
+    expect(items(first.rap("mfa", "list", "-o", "json")) == [], "a new beginning")
 
 
 class Between:

@@ -57,7 +57,7 @@ class Sites:
             c.enroll(name)
         relays = [c.r1, c.r2, c.r3, c.r4]
         for r in relays:
-            c.a1.ok("role", "assign", r.name, "relay-node", "--yes")
+            c.a1.ok("node", "role", "add", r.name, "relay-node", "--yes")
         for n in c.nodes.values():
             wait_until(lambda n=n: links_up(n, [r for r in relays if r is not n]),
                        f"{n.name} to have links to its relays")

@@ -41,13 +41,13 @@ class GatewayGroup(NetCluster):
         for node in self.members:
             node.run_args = ["--wireguard", f"{self.floating.address}:{PORT}", "--wireguard-dns", RESOLVER]
         self.start_nodes()
-        self.a1.ok("role", "assign", "g1", ROLE, "--yes")
-        self.a1.ok("role", "assign", "s1", "vpn-exit", "--yes")
-        self.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "s1")
-        self.a1.ok("vpn", "create", "out", "--network", "internet", "--node", "s1")
+        self.a1.ok("node", "role", "add", "g1", ROLE, "--yes")
+        self.a1.ok("node", "role", "add", "s1", "vpn-exit", "--yes")
+        self.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "s1")
+        self.a1.ok("subnet", "create", "out", "--network", "internet", "--node", "s1")
         self.a1.ok("resource", "create", "db1", "--node", "s1", "--protocol", "tcp", "--target", f"{OFFICE_HOST}:{GREETER_PORT}")
         wait_until(lambda: self.g1.status()["wireguard_gateway"]["running"] if ROLE in self.g1.roles() else False, "the gateway to run")
-        wait_until(lambda: all(v["state"] == "running" for v in items(self.a1.cli("vpn", "list"))), "the routers to run")
+        wait_until(lambda: all(v["state"] == "running" for v in items(self.a1.cli("subnet", "list"))), "the routers to run")
 
     def build_networks(self):
         office, s1, router = self.net.space_of("office"), self.net.space_of("s1"), self.net.router

@@ -19,8 +19,8 @@ def single_gateway(env, *others):
     c.init()
     for name in ("n5", *others):
         c.enroll(name)
-    c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
-    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--address", SHARED)
+    c.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--address", SHARED)
     wait_until(lambda: is_active(c), "n5 to become the active gateway")
     return c
 

@@ -96,8 +96,8 @@ def test_an_identity_provider_that_hangs_blocks_no_other_provider(env):
         created = a1.api("POST", "/v1/idps", {"name": "aaa", "issuer": issuer, "client_id": "rap", "local_allowed": True})
         expect(created[0] == 201, "the API, unlike the CLI, does not contact the provider", created)
         other = Provider(env, f"{site.url}/")
-        a1.ok("idp", "create", "other", "--issuer", other.url, "--client-id", "rap")
-        wait_until(lambda: items(a1.cli("idp", "keys", "other")), "the keys of a provider that follows a silent one", limit=40)
+        a1.ok("sso", "create", "other", "--issuer", other.url, "--client-id", "rap")
+        wait_until(lambda: items(a1.cli("sso", "keys", "other")), "the keys of a provider that follows a silent one", limit=40)
 
     a1.ok("team", "create", "guests", "--from", "other", "--group", "developers")
     corp.has(guest=["developers"])  # both providers read the same file

@@ -94,6 +94,6 @@ def test_health_checks_pass_on_every_listener_and_readiness_follows_the_quorum(e
 
 def test_health_checks_pass_through_an_ingress_node(env):
     site = Ingress(env, authorities=1)
-    site.cluster.a1.ok("role", "assign", "n1", "web-ingress")
+    site.cluster.a1.ok("node", "role", "add", "n1", "web-ingress")
     wait_until(lambda: site.state() == ["n1: open"], "the ingress listener to open")
     expect_checks("ingress", tls(site.port), ready=True)

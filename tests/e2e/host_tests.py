@@ -104,7 +104,7 @@ def test_terminal_that_is_stopped_or_goes_away_stops_no_daemon(env):
     a1.prefix = redirected(f"<{os.ttyname(inside)} >&0 2>&0")
     a1.start()
     termios.tcflow(inside, termios.TCOOFF)  # Ctrl-S
-    a1.ok("role", "assign", "a1", "relay-node")  # which is logged
+    a1.ok("node", "role", "add", "a1", "relay-node")  # which is logged
     a1.ok("status", "--check")
     os.close(inside)
     os.close(terminal)

@@ -106,9 +106,9 @@ def company(env, authorities=1, alg="RS256", clock=None):
         a1.environment = clock.environment
         a1.start()
     provider.has(dev1=["developers", "staff"], eve=["staff"])
-    made = a1.cli("idp", "create", "corp", "--issuer", provider.url, "--client-id", "rap")
+    made = a1.cli("sso", "create", "corp", "--issuer", provider.url, "--client-id", "rap")
     expect(made.rc == OK and f"{site.url}/" in made.err, "it is known, and its redirect address said", made)
-    wait_until(lambda: [k["state"] for k in items(a1.cli("idp", "keys", "corp"))] == ["active"], "most authorities to see its key")
+    wait_until(lambda: [k["state"] for k in items(a1.cli("sso", "keys", "corp"))] == ["active"], "most authorities to see its key")
     a1.ok("team", "create", "dev", "--from", "corp", "--group", "developers")
     offer(a1, "db", a1, Echo(env).target)
     a1.ok("grant", "create", "--team", "dev", "--resource", "db")
@@ -187,7 +187,7 @@ def test_a_terminal_is_signed_in_by_a_browser(env):
     shown = site.browse("by_provider", link=here.begin(*words), login="dev1", terminal=True)
     rc, said = here.end()
     expect(rc == OK and "Logged in as dev1" in said, "the browser brings them back", rc, said)
-    expect([r["name"] for r in here.ok("whoami")["resources"]] == ["db"], "with what is theirs")
+    expect([r["name"] for r in here.ok("ls")["resources"]] == ["db"], "with what is theirs")
     rc, said = there.sign_in(provider, "dev1", words)
     expect(rc == OK and "Logged in as dev1" in said, "a code is typed, too", rc, said)
     pasted = provider.code(there.begin(*words), "dev1")
@@ -207,7 +207,7 @@ def test_a_terminal_is_signed_in_by_a_browser(env):
     battery.ahead(-2 * HOUR)
     late = Terminal(env, ["env", *(f"{k}={v}" for k, v in battery.environment.items())], name="late").rap(*words)
     expect("next: check this host's clock" in late.err, "whose clock is behind hears that", late)
-    refused = here.rap("idp", "create", "mine", "--issuer", provider.url, "--client-id", "rap")
+    refused = here.rap("sso", "create", "mine", "--issuer", provider.url, "--client-id", "rap")
     expect(refused.rc == DENIED, "only who runs the platform lets a provider in", refused)
     unknown = there.rap(*words[:3], "other", *words[4:])
     expect(unknown.rc == NOT_FOUND and "did you mean corp?" in unknown.err, "another name", unknown)
@@ -215,11 +215,11 @@ def test_a_terminal_is_signed_in_by_a_browser(env):
     used = spawn(env, [env.rap, "connect", "db", "--stdio"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                  stderr=subprocess.PIPE, env=clean_env() | {"HOME": here.home})
     expect(talk(used) == b"hello\n", "they use it")
-    a1.ok("idp", "delete", "corp")
+    a1.ok("sso", "delete", "corp")
     used.wait(30)  # Its input stays open, because the end of the input would close the session too.
     said = used.communicate(timeout=30)[1].decode()
     expect("next: run the command again" in said, "it ends, and what to do is said to them, no administrator", said)
-    gone = here.rap("whoami", "--can")
+    gone = here.rap("ls", "--can")
     expect(gone.rc == DENIED, "who signed in by it is signed out", gone)
     expect(a1.ok("team", "show", "dev")["member_names"] == [], "and in no team by its word")
 
@@ -251,15 +251,15 @@ def test_a_sign_in_lasts_as_long_as_the_company_knows_them(env):
     expect(rc == OK and "log in again" not in said, "they are in", rc, said)
     for hours in (7, 30, 100):  # in time, after a night, and after a long weekend
         clock.ahead(hours * HOUR)
-        seen = here.rap("whoami")
+        seen = here.rap("ls")
         expect(seen.rc == OK and seen.err == "" and "db" in seen.out, "nobody asks them anything", hours, seen)
     expect(len(items(a1.cli("device", "list"))) == 1, "it is the same device")
     expect(len(items(a1.cli("audit", "list", "--event-type", "device_renewed"))) == 3, "the audit has it")
     provider.has(eve=["staff"])
     clock.ahead(107 * HOUR)
-    expect(here.rap("whoami").rc == OK, "whom the company let go works on for some hours")
+    expect(here.rap("ls").rc == OK, "whom the company let go works on for some hours")
     clock.ahead(112 * HOUR + 60)
-    seen = here.rap("whoami")
+    seen = here.rap("ls")
     expect(seen.rc == DENIED and "rap login --provider corp" in seen.err, "and is out within twelve", seen)
 
 
@@ -270,7 +270,7 @@ def test_a_new_sso_login_revokes_the_expired_one(env):
     expect(here.sign_in(provider, "dev1", way_in(site))[0] == OK, "a login")
     old, = items(a1.cli("device", "list"))
     clock.ahead(13 * HOUR)
-    expect(here.sign_in(provider, "dev1", way_in(site))[0] == OK and here.rap("whoami").rc == OK, "a second login")
+    expect(here.sign_in(provider, "dev1", way_in(site))[0] == OK and here.rap("ls").rc == OK, "a second login")
     expect(a1.ok("device", "show", old["id"])["trust_state"] == "revoked", "the first device to be revoked")
 
 
@@ -308,7 +308,7 @@ def test_logout_revokes_an_expired_sso_login(env):
     clock.ahead(13 * HOUR)
     out = here.rap("logout")
     expect(out.rc == OK and [d["trust_state"] for d in items(a1.cli("device", "list"))] == ["revoked"], "a revoked device", out)
-    refused = copy.rap("whoami")
+    refused = copy.rap("ls")
     expect(refused.rc == DENIED, "a copy of the key and its refresh token to be refused", refused)
 
 
@@ -330,8 +330,8 @@ def test_a_sign_in_goes_on_as_soon_as_what_stood_in_its_way_is_gone(env):
     for day, (why, trouble) in enumerate(troubles.items(), 1):
         clock.ahead(day * 13 * HOUR)
         with trouble:
-            refused = here.rap("whoami")
-        seen = here.rap("whoami")
+            refused = here.rap("ls")
+        seen = here.rap("ls")
         expect(seen.rc == OK and "db" in seen.out, "the next command works", why, seen)
         expect(refused.rc == DENIED and why in refused.err and "try again" in refused.err, "the first one said why not", why, refused)
 
@@ -365,7 +365,7 @@ def test_a_sign_in_goes_on_though_no_majority_took_the_providers_last_word(env):
 def test_a_providers_new_key_counts_under_an_old_name_and_for_a_decision(env):
     clock = Clock(env, os.path.join(env.folder, "clockskew"))
     site, a1, provider = company(env, alg="EdDSA", clock=clock)
-    here, (key,) = Terminal(env), items(a1.cli("idp", "keys", "corp"))
+    here, (key,) = Terminal(env), items(a1.cli("sso", "keys", "corp"))
     provider.start("EdDSA", kid=key["kid"])  # as one does that was installed anew
     clock.lived(15)  # authorities look again after some seconds at the earliest
     rc, said = here.sign_in(provider, "dev1", way_in(site))
@@ -440,7 +440,7 @@ def test_the_company_confirms_what_somebody_decides(env):
     a1.ok("user", "remove", "dev1")
     rc, said = here.sign_in(provider, "dev1", way_in(site))
     expect(rc == DENIED and "rap user readmit dev1" in said, "who was removed stays out", rc, said)
-    expect(a1.ok("idp", "show", "corp")["removed_names"] == ["dev1"], "and is listed")
+    expect(a1.ok("sso", "show", "corp")["removed_names"] == ["dev1"], "and is listed")
     a1.ok("user", "readmit", "dev1")
     rc, said = here.sign_in(provider, "dev1", way_in(site))
     expect(rc == OK and "Logged in as dev1" in said, "until an administrator says otherwise", rc, said)
@@ -452,7 +452,7 @@ def test_a_linked_account_is_an_administrators_first_and_last_factor(env):
     boss = Terminal(env, name="boss").log_in(a1, f"127.0.0.1:{site.port}", "boss", "--role", "platform_admin")
     rc, said = boss.sign_in(provider, "eve", ["login", "--provider", "corp", "--join"])
     expect(rc == OK and a1.ok("user", "show", "boss")["factor"] == "provider", "a new login to link an account", rc, said)
-    for command in (("user", "unlink", "boss"), ("idp", "delete", "corp")):
+    for command in (("user", "unlink", "boss"), ("sso", "delete", "corp")):
         refused = a1.cli(*command, "--yes")
         expect(refused.rc != OK and "rap user disable boss" in refused.out + refused.err, "the lock-out guard", refused)
 
@@ -466,7 +466,7 @@ def test_people_come_in_while_the_company_changes_its_keys(env):
     provider.change_key()  # while all of them are on their way
     came = in_parallel(len(people), zip(people, there, ways), lambda x: x[1].end(provider.code(x[2], x[0]) + "\n"))
     expect(all(rc == OK for rc, _ in came), "everybody is in", came)
-    keys = items(a1.cli("idp", "keys", "corp"))
+    keys = items(a1.cli("sso", "keys", "corp"))
     expect(len(keys) == 2 and {k["state"] for k in keys} == {"active"}, "the keys that authorities saw", keys)
 
     # Who is sent away here is out at once, whatever the company says.
@@ -489,7 +489,7 @@ def test_a_provider_with_a_certificate_of_the_companys_own(env):
     a1, ca = site.cluster.a1, os.path.join(env.folder, "ca/ca.crt")
     provider = Provider(env, f"{site.url}/", tls={"key": site.key, "cert": site.cert, "ca": ca})
     provider.has(dev1=["developers"])
-    words = "idp", "create", "corp", "--issuer", provider.url, "--client-id", "rap"
+    words = "sso", "create", "corp", "--issuer", provider.url, "--client-id", "rap"
     local = a1.cli(*words, "--ca", ca)
     expect(local.rc == DENIED and "--allow-local on" in local.err, "nobody asks this host by mistake", local)
     unknown = a1.cli(*words, "--allow-local", "on")
@@ -499,7 +499,7 @@ def test_a_provider_with_a_certificate_of_the_companys_own(env):
     wait_until(lambda: a1.process.poll() is not None or "cannot fetch the signing keys" in a1.log(), "the authority to try it")
     a1.expect_running()
     a1.ok(*words, "--allow-local", "on", "--ca", ca)
-    wait_until(lambda: [k["state"] for k in items(a1.cli("idp", "keys", "corp"))] == ["active"], "authorities to see its key")
+    wait_until(lambda: [k["state"] for k in items(a1.cli("sso", "keys", "corp"))] == ["active"], "authorities to see its key")
     a1.ok("team", "create", "dev", "--from", "corp")
     a1.ok("grant", "create", "--team", "dev", "--resource", "web-*")
     here = Terminal(env, name="here")
@@ -516,7 +516,7 @@ def test_a_provider_with_a_certificate_of_the_companys_own(env):
     lease = items(a1.cli("audit", "list", "--event-type", "lease_issued"))[-1]
     expect((lease["details"]["team"], lease["details"]["pattern"]) == ("dev", "web-*"), "the audit says by what right", lease)
     a1.ok("user", "disable", "dev1")
-    expect(used.wait(5) != OK and here.rap("whoami").rc == DENIED, "who is disabled is out within five seconds")
+    expect(used.wait(5) != OK and here.rap("ls").rc == DENIED, "who is disabled is out within five seconds")
 
 
 def test_a_provider_that_one_authority_alone_reaches(env):
@@ -529,13 +529,13 @@ def test_a_provider_that_one_authority_alone_reaches(env):
     def there(*args):
         done = subprocess.run([*provider.prefix, env.rap, *args, "--data-dir", c.a1.dir], capture_output=True, text=True, check=False, timeout=60)
         expect(done.returncode == OK, "on that authority", args, done)
-    there("idp", "create", "corp", "--issuer", provider.url, "--client-id", "rap")
-    key, = wait_until(lambda: items(c.a1.cli("idp", "keys", "corp")), "it to see the provider's key")
+    there("sso", "create", "corp", "--issuer", provider.url, "--client-id", "rap")
+    key, = wait_until(lambda: items(c.a1.cli("sso", "keys", "corp")), "it to see the provider's key")
     expect(key["node_names"] == ["a1"] and key["state"] != "active", "one authority is not most", key)
-    expect(c.a1.ok("idp", "show", "corp")["sign_in_url"] is None, "nobody signs in yet")
-    there("idp", "keys", "confirm", "corp")
-    wait_until(lambda: [k["state"] for k in items(c.a2.cli("idp", "keys", "corp"))] == ["active"], "it to count by a person's word")
-    expect(provider.url in c.a1.ok("idp", "show", "corp")["sign_in_url"], "and people sign in there")
+    expect(c.a1.ok("sso", "show", "corp")["sign_in_url"] is None, "nobody signs in yet")
+    there("sso", "keys", "confirm", "corp")
+    wait_until(lambda: [k["state"] for k in items(c.a2.cli("sso", "keys", "corp"))] == ["active"], "it to count by a person's word")
+    expect(provider.url in c.a1.ok("sso", "show", "corp")["sign_in_url"], "and people sign in there")
 
 
 def test_a_session_outlasts_the_sign_in_that_it_began_with(env):

@@ -78,11 +78,11 @@ def test_people_come_in_at_a_node_and_an_authority_dies(env):
     site = Ingress(env)
     c = site.cluster
     expect("node role add NODE web-ingress" in site.state()[0], "the role is missing", site.state())
-    c.a1.ok("role", "assign", "n2", "web-ingress")
+    c.a1.ok("node", "role", "add", "n2", "web-ingress")
     wait_until(lambda: site.state()[0].startswith("n2: certificate: none"), "a node to say that its rap.yaml names no certificate")
     c.n2.expect_running()
-    c.a1.ok("role", "unassign", "n2", "web-ingress", "--yes")
-    c.a1.ok("role", "assign", "n1", "web-ingress")
+    c.a1.ok("node", "role", "remove", "n2", "web-ingress", "--yes")
+    c.a1.ok("node", "role", "add", "n1", "web-ingress")
     os.rename(site.cert, f"{site.cert}.away")
     wait_until(lambda: site.state()[0].startswith("n1: "), "the node to say how it is")
     os.rename(f"{site.cert}.away", site.cert)
@@ -93,7 +93,7 @@ def test_people_come_in_at_a_node_and_an_authority_dies(env):
     wait_until(lambda: site.state() == ["n1: open"], "the ingress to be reported as open")  # A new leader needs a heartbeat.
     laptop = Laptop(env, name="ops").log_in(c.a1, f"127.0.0.1:{site.port}", "ops", "--role", "cluster_admin")
     laptop.ok("node", "list")
-    kinds = items(c.a1.cli("role", "kinds"))
+    kinds = items(c.a1.cli("node", "role", "list", "--coverage"))
     expect("video-relay" in [k["role"] for k in kinds], "an unassigned role for workloads is listed too", kinds)
     offered = [k for k in kinds if k["role"] == "web-ingress"]
     expect(offered[0]["runs"] == "built in" and "console" in offered[0]["purpose"], "the role needs no workload", offered)
@@ -145,7 +145,7 @@ def test_people_come_in_at_a_node_and_an_authority_dies(env):
     wait_until(lambda: c.others(first)[0].ok("cluster", "show")["ingress"] == ["n1: open"], "the door")
     sealed = site.call()
     expect(is_kept(sealed) and is_kept(sealed), "an authority itself, by way of the node")
-    c.others(first)[0].ok("role", "unassign", "n1", "web-ingress", "--yes")
+    c.others(first)[0].ok("node", "role", "remove", "n1", "web-ingress", "--yes")
     wait_until(lambda: not is_kept(sealed), "what people keep to end with the role", limit=8)
 
 
@@ -211,7 +211,7 @@ def test_who_has_only_a_browser_opens_an_internal_page_while_an_authority_dies(e
     wiki.daemon_threads = True
     wiki.shutdown_request = wiki.close_request  # a connection can break
     threading.Thread(target=wiki.serve_forever, daemon=True).start()
-    c.a1.ok("role", "assign", "n1", "web-ingress")
+    c.a1.ok("node", "role", "add", "n1", "web-ingress")
     offer(c.a1, "wiki", c.n2, f"127.0.0.1:{wiki.server_port}", "http")
     code = c.a1.ok("user", "create", "ana", "--grant", "wiki")["code"]
     wait_until(lambda: "the web ingress accepts connections" in c.n1.log(), "the door")
@@ -248,7 +248,7 @@ def test_certbot_brings_the_certificate_through_port_80(env):
     c.n1.stop()
     c.n1.run_args = [*c.n1.run_args, "--api-cert", files[0], "--api-key", files[1]]
     c.n1.start()
-    c.a1.ok("role", "assign", "n1", "web-ingress")
+    c.a1.ok("node", "role", "add", "n1", "web-ingress")
     wait_until(lambda: "n1: certificate" in c.a1.cli("cluster", "show").out, "what is missing")
     there, folder = c.n1.prefix, os.path.join(env.folder, "acme")
     os.makedirs(folder)

@@ -62,8 +62,8 @@ def test_routes_obey_the_owners_intents(env):
         c.a1.ok("intent", "delete", "one-way", "--yes")
 
     # By region, as a wish: it is followed while there is such a way, and no longer.
-    c.a1.ok("node", "mesh", "r1", "--region", "eu", "--yes")
-    c.a1.ok("node", "mesh", "r2", "--region", "us", "--yes")
+    c.a1.ok("node", "set", "r1", "--region", "eu", "--yes")
+    c.a1.ok("node", "set", "r2", "--region", "us", "--yes")
     for wish, args, relay in (("avoid-eu", ("avoid", "--via", "region:eu"), c.r2),
                               ("prefer-eu", ("prefer", "--via", "region:eu"), c.r1)):
         intent(wish, *args)
@@ -145,7 +145,7 @@ def test_what_is_denied_is_refused_when_others_dial_too(env):
     c.a1.ok("intent", "create", "quiet", "--policy", "deny", "--from", "node:n1", "--to", "node:b1",
             "--service", "synthetic", "--org", "acme", "--yes")
     expect(pinged(c.b1, c.n1)["received"] == 1, "n1 does not serve acme")
-    c.a1.ok("role", "assign", "n1", "update-cache", "--org", "acme", "--yes")
+    c.a1.ok("node", "role", "add", "n1", "update-cache", "--org", "acme", "--yes")
     refused(c.b1, c.n1)
     refused(c.n1, c.b1)
     e = c.n1.ok("route", "explain", c.b1.id)
@@ -183,7 +183,7 @@ def test_what_is_said_of_a_host_holds_when_it_is_installed_anew(env):
     """It is revoked and joins under its name; the intent that denies it says so of the new one. Others are told what follows."""
     c = env.cluster(authorities=1, nodes=2, run_args=("--agent-heartbeat", "300ms"))
     for n in ("n1", "n2"):
-        c.a1.ok("role", "assign", n, "update-cache", "--org", "acme")
+        c.a1.ok("node", "role", "add", n, "update-cache", "--org", "acme")
     c.a1.ok("mesh", "set", "--overlay", "on", "--synthetic", "on", "--yes")
 
     def reaches():
@@ -198,7 +198,7 @@ def test_what_is_said_of_a_host_holds_when_it_is_installed_anew(env):
     expect(r.rc != OK and "keep-out" in r.err, "what names it is named", r)
     shutil.rmtree(old.dir)
     c.enroll("n2")  # a host joins, so configurations are signed
-    c.a1.ok("role", "assign", "n2", "update-cache", "--org", "acme")
+    c.a1.ok("node", "role", "add", "n2", "update-cache", "--org", "acme")
     wait_until(lambda: c.n2.roles() == ["update-cache"], "the role to arrive")
     expect(not reaches(), "the new one is denied, too")
     c.a1.ok("node", "remove", old.id, "--yes")  # nothing names the old one any more
@@ -210,7 +210,7 @@ def test_a_route_to_a_pool_is_opaque_and_survives_its_node(env):
     """A caller names a pool and gets an id, not a node; the nearest node is used, another one
     when that dies; an organization's pool is nobody else's."""
     c = mesh(env, ["r1"], ["n1", "e1", "e2"])
-    c.a1.ok("role", "assign", "n1", "update-cache", "--org", "acme", "--yes")
+    c.a1.ok("node", "role", "add", "n1", "update-cache", "--org", "acme", "--yes")
     c.a1.ok("pool", "create", "exits", "--org", "acme", "--yes")
     for e in ("e1", "e2"):
         c.a1.ok("pool", "add", "exits", e, "--yes")
@@ -276,7 +276,7 @@ def test_queues_of_relays_obey_the_owner(env):
     wait_until(lambda: explain(c.n1, c.b1)["data_class"] == "interactive", "n1 to know the class")
     wait_until(lambda: ping(c.n1, c.b1, "--bytes", 4 * MIB)["bytes_per_second"] > 2 * rate,
                "the transfer to be free again")
-    c.a1.ok("qos", "reset", "bulk", "--yes")
+    c.a1.ok("qos", "set", "bulk", "--reset", "--yes")
     c.a1.refused(USAGE, "invalid", "qos", "set", "control", "--rate", "10",
                  "--yes")
     r = c.a1.cli("qos", "set", "express", "--rate", "10", "--yes")

@@ -107,16 +107,16 @@ def test_rejection_reaches_the_host(env):
     host = c.add("h1")
     joining = host.join_start(token)
     request = c.pending("h1")
-    c.a2.ok("request", "reject", request["id"], "--reason", "not our machine")
+    c.a2.ok("node", "reject", request["id"], "--reason", "not our machine")
     rc = joining.wait(LIMIT)
     said = host.log()
     expect(rc not in (OK, UNAVAILABLE), "join fails", rc)
     expect("rejected" in said and "not our machine" in said, "the host is told why", said)
     expect(not os.path.exists(os.path.join(host.dir, "member", "node.crt")), "no certificate")
-    row = c.a3.ok("request", "show", request["id"])
+    row = c.a3.ok("node", "pending", request["id"])
     expect(row["status"] == "rejected" and row["rejection_reason"] == "not our machine",
            "the reason is kept", row)
-    c.a1.refused(CONFLICT, "already_decided", "request", "approve", request["id"],
+    c.a1.refused(CONFLICT, "already_decided", "node", "approve", request["id"],
                  "--fingerprint", request["node_fingerprint"])
 
 
@@ -130,15 +130,15 @@ def test_wrong_fingerprint_is_refused_and_changes_nothing(env):
     right = request["node_fingerprint"]
     flipped = ("0" if right[0] != "0" else "1") + right[1:]
     for wrong in (flipped, flipped[:16], "0" * 64):
-        r = c.a2.cli("request", "approve", request["id"], "--fingerprint", wrong)
+        r = c.a2.cli("node", "approve", request["id"], "--fingerprint", wrong)
         expect(r.rc not in (OK, UNAVAILABLE) and says(r, "fingerprint_mismatch"),
                f"{wrong} is refused", r)
     for short in (right[:15], "", right + "0"):
-        r = c.a2.cli("request", "approve", request["id"], "--fingerprint", short)
+        r = c.a2.cli("node", "approve", request["id"], "--fingerprint", short)
         expect(r.rc != OK, f"\"{short}\" is refused", r)
     expect(c.request("h1") is not None, "still pending")
     expect(right in host.log().replace(":", ""), "the host showed the same fingerprint")
-    c.a2.ok("request", "approve", request["id"], "--fingerprint", right[:16])
+    c.a2.ok("node", "approve", request["id"], "--fingerprint", right[:16])
     expect(joining.wait(LIMIT) == OK, "the first 16 digits are enough")
 
 
@@ -153,7 +153,7 @@ def test_join_resumes_after_interruption(env):
     joining = host.join_start(token)
     wait_until(lambda: joining.poll() is None and request["id"] in host.log(),
                "the second join to name the request")
-    rows = [r for r in items(c.a1.cli("request", "list")) if r["node_name"] == "h1"]
+    rows = [r for r in items(c.a1.cli("node", "pending", "--status", "all")) if r["node_name"] == "h1"]
     expect([r["id"] for r in rows] == [request["id"]], "one request, the same", rows)
     expect(rows[0]["node_fingerprint"] == request["node_fingerprint"], "with the same key", rows)
     # Approved while the host is away: it gets its certificate when it comes back.
@@ -221,7 +221,7 @@ def test_name_in_use_is_refused(env):
     r = twin.cli(*twin.join_args(token, "--no-wait"))
     if r.rc == OK:  # the name is taken when the request is decided
         request = c.pending("n1")
-        r = c.a1.cli("request", "approve", request["id"], "--fingerprint",
+        r = c.a1.cli("node", "approve", request["id"], "--fingerprint",
                      request["node_fingerprint"])
     expect(r.rc not in (OK, UNAVAILABLE) and says(r, "name_taken"), "the name is taken", r)
     expect(len([n for n in all_items(c.a1, "node") if n["name"] == "n1"]) == 1, "one n1")

@@ -126,9 +126,9 @@ def cluster_with_exit(env):
     internet(c)
     add_ipv6(c.net, "n1")
     for role in ("vpn-exit", "vpn-connector"):
-        a1.ok("role", "assign", "n5", role, "--yes")
+        a1.ok("node", "role", "add", "n5", role, "--yes")
     for name, network in (("out", "internet"), ("office", "10.20.0.0/16")):
-        a1.ok("vpn", "create", name, "--network", network, "--node", "n5")
+        a1.ok("subnet", "create", name, "--network", network, "--node", "n5")
         a1.ok("grant", "create", "--node", "n1", "--resource", name)
     wait_until(lambda: c.n5.status()["networks_led"] == 2, "n5 to be the active gateway")
     env.at_end.insert(0, lambda: run_rap("ip", *c.n1.prefix[1:], os.path.join(os.path.dirname(env.rap), "rap-net"), "--release-kill-switch"))
@@ -233,7 +233,7 @@ def test_kill_switch_lets_nothing_leak_until_disconnect(env):
     expect_tunnel("after the node has restarted")
     expect(uplink.own_queries > queries, "the node has resolved the authority's name")
 
-    c.a1.ok("role", "unassign", "n5", "vpn-exit", "--yes")
+    c.a1.ok("node", "role", "remove", "n5", "vpn-exit", "--yes")
     expect_blocked("while the exit is blocked")
     found = {check["code"] for check in json.loads(rap("doctor", "-o", "json").stdout)["items"]}
     expect("kill_switch_blocking" in found and not found & {"udp_blocked", "tunnel_bypassed"}, "`rap doctor` names the kill switch", found)

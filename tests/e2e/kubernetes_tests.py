@@ -395,7 +395,7 @@ def check_approval_and_revocation(scene):
     sam = Person(scene.env, "sam", scene.cluster.n1).log_in(admin)
     password, laptop = scene.env.token_file("a long enough password"), Laptop(scene.env)
     laptop.ok("login", admin.api_url(), "--code", admin.ok("user", "code", "sam")["code"])
-    laptop.ok("factor", "add", "password", "--no-authenticator", "--password-file", password)
+    laptop.ok("mfa", "add", "password", "--no-authenticator", "--password-file", password)
     admin.ok("team", "create", "sre")
     admin.ok("team", "add", "sre", "sam")
     editors = scene.grant("prod", "editors", "--reviewers", "sre", "--max-session", "1h")

@@ -51,7 +51,7 @@ def test_a_published_host_is_reached_by_label_and_edits_keep_allowed_shells(env)
     path = os.path.join(env.folder, "resources.yaml")
     with open(path, "w", encoding="utf-8") as f:
         f.write("web1: {labels: {env: staging, rack: 7}}\ndb1: {protocol: postgres, node: web1, labels: {env: prod}}\n")
-    expect(c.a1.cli("resource", "apply", path).rc == OK, "a file sets labels")
+    expect(c.a1.cli("apply", path).rc == OK, "a file sets labels")
     labels = {r["name"]: r["labels"] for r in items(c.a1.cli("resource", "list"))}
     expect(labels == {"web1": ["env=staging", "rack=7"], "db1": ["env=prod"]}, "the file's labels", labels)
     expect(echoes(dev), "a label that the grant does not select changes nothing")

@@ -79,7 +79,7 @@ def exercise(env, cluster, size, report=lambda what, seconds, elections: None):
         return r.out
 
     def apply(what, content, *options, rc=OK):
-        return rap(what, "apply", "-f", path, *options, content=content, rc=rc)
+        return rap(what, "apply", path, *options, content=content, rc=rc)
 
     account = f"{'a0v0':x<31}" if size.long else "deploy"
     tests = f"tests:\n  - {{user: u1, allow: [{account}@r7], deny: [root@r7]}}\n"

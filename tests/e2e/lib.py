@@ -21,6 +21,7 @@ import threading
 import time
 
 import crashes
+from old_commands import words_for
 from template_pool import StoppedNode
 
 CHECKOUT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -152,7 +153,7 @@ def clean_env():
 def run_rap(rap, *args, timeout=90, stdin=None):
     """A CLI command; what it is to run under may come first. json is None when stdout is not JSON."""
     try:
-        done = subprocess.run([rap, *map(str, args)], capture_output=True, text=True, check=False,
+        done = subprocess.run([rap, *words_for(rap, args)], capture_output=True, text=True, check=False,
                               timeout=timeout, env=clean_env(), input=stdin,
                               stdin=subprocess.DEVNULL if stdin is None else None)
     except subprocess.TimeoutExpired as e:
@@ -190,6 +191,12 @@ def open_files(pid):
     except PermissionError as e:
         raise NeedsRoot from e
     return found
+
+
+def list_command(kind):
+    """The words that list every object of a kind."""
+    return {"request": ("node", "pending", "--status", "all"), "role": ("node", "role", "list"),
+            "vpn": ("subnet", "list")}.get(kind, (kind, "list"))
 
 
 def items(result):
@@ -436,7 +443,7 @@ class Cluster:
         return wait_until(lambda: self.request(name, via=via), f"the request of {name}")
 
     def approve(self, request, via=None):
-        return (via or self.a1).ok("request", "approve", request["id"], "--fingerprint",
+        return (via or self.a1).ok("node", "approve", request["id"], "--fingerprint",
                                    request["node_fingerprint"])
 
     def enroll(self, name, via=None, token_file=None, address=None):

@@ -14,20 +14,20 @@ def doctor_leftovers(node):
 
 
 def add_provider(node, provider, team):
-    node.ok("idp", "create", "corp", "--issuer", provider.url, "--client-id", "rap")
-    wait_until(lambda: node.ok("idp", "show", "corp")["sign_in_url"], "the authority to see the provider")
+    node.ok("sso", "create", "corp", "--issuer", provider.url, "--client-id", "rap")
+    wait_until(lambda: node.ok("sso", "show", "corp")["sign_in_url"], "the authority to see the provider")
     node.ok("team", "create", team, "--from", "corp", "--group", "developers")
 
 
 def test_a_changed_provider_keeps_its_users_and_a_linked_account_can_be_removed(env):
     site, a1, provider = company(env)
     words = way_in(site)
-    a1.ok("idp", "set", "corp", "--client-id", "unregistered", "--ca", site.cert)
-    shown = a1.ok("idp", "show", "corp")
+    a1.ok("sso", "set", "corp", "--client-id", "unregistered", "--ca", site.cert)
+    shown = a1.ok("sso", "show", "corp")
     expect(shown["client_id"] == "unregistered" and shown["own_ca"] and shown["group_names"] == ["dev"], "the provider is changed", shown)
-    expect(not a1.ok("idp", "set", "corp", "--client-id", "rap", "--ca", "none")["own_ca"], "the CA is removed")
-    expect(a1.cli("idp", "set", "corp").rc == USAGE, "a change is required")
-    expect(a1.cli("idp", "set", "corp", "--allow-local", "off").rc == USAGE, "a loopback issuer needs local access")
+    expect(not a1.ok("sso", "set", "corp", "--client-id", "rap", "--ca", "none")["own_ca"], "the CA is removed")
+    expect(a1.cli("sso", "set", "corp").rc == USAGE, "a change is required")
+    expect(a1.cli("sso", "set", "corp", "--allow-local", "off").rc == USAGE, "a loopback issuer needs local access")
 
     boss = Terminal(env, name="boss").log_in(a1, f"127.0.0.1:{site.port}", "boss", "--role", "cluster_admin")
     expect(boss.sign_in(provider, "eve", ["login", "--provider", "corp", "--join"])[0] == OK, "the account is linked")
@@ -73,7 +73,7 @@ def test_upgrade_removes_or_reports_the_leftovers_of_c5a8116a(env):
             expect(Terminal(env, name=name).sign_in(provider, name, words)[0] == OK, f"{name} logs in")
         a1.ok("user", "remove", "banned", "--yes")
         a1.ok("user", "disable", "back", "--yes")
-        a1.ok("idp", "delete", "corp", "--yes")
+        a1.ok("sso", "delete", "corp", "--yes")
         add_provider(a1, provider, "dev2")
         expect(Terminal(env, name="back2").sign_in(provider, "back", words)[0] == OK, "the release admits a disabled user again")
 

@@ -45,7 +45,7 @@ class LinkLab(Site):
 
     def start_ingress_and_sshd(self):
         self.serve_console()
-        self.a1.ok("role", "assign", "n1", "web-ingress")
+        self.a1.ok("node", "role", "add", "n1", "web-ingress")
         host = AnchoredHost(self.env, self.n1)
         self.sshd = f"127.0.0.1:{host.port}"
         host.add_account("noshell", 4010, "/bin/absent")

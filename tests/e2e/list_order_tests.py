@@ -34,7 +34,7 @@ def test_lists_are_sorted_filtered_and_counted(env):
     ana = Person(env, "ana", c.a1).log_in(admin, "web10", "web2")
     expect([r["name"] for r in ana.rap("ls", "-o", "json").json["resources"]] == ["web2", "web10"], "`rap ls` has the same order")
 
-    admin.ok("resource", "check", "wiki", "--every", "2s")
+    admin.ok("resource", "set", "wiki", "--check", "2s")
     admin.ok("node", "disable", "n1", "--reason", "test", "--yes")
     wanted = [("wiki", "failing"), ("web10", "offline"), ("db", "online"), ("web2", "online")]
     wait_until(lambda: [(r["name"], r["status"]) for r in items(admin.cli("resource", "list", "--sort", "status"))] == wanted,

@@ -54,11 +54,11 @@ def test_people_decide_and_root_on_an_authority_only_reads(env):
     token_file, _ = c.token("--uses", "1", via=laptop)
     joining = n1.join_start(token_file)
     request = c.pending("n1")
-    approve = ("request", "approve", request["id"], "--fingerprint", request["node_fingerprint"])
+    approve = ("node", "approve", request["id"], "--fingerprint", request["node_fingerprint"])
     for a in c.authorities():
         refused(a, *approve)
     for what in (("user", "code", "ops"), ("user", "role", "add", "ops", "owner"), ("token", "create"),
-                 ("role", "assign", "a2", "relay-node"), ("node", "rename", "a2", "b2", "--dry-run"),
+                 ("node", "role", "add", "a2", "relay-node"), ("node", "set", "a2", "--name", "b2", "--dry-run"),
                  ("authority", "demote", "a3", "--yes")):
         refused(c.a2, *what)
     laptop.ok(*approve)
@@ -66,7 +66,7 @@ def test_people_decide_and_root_on_an_authority_only_reads(env):
     n1.start()
     # People that people make come in, from a laptop and on a host of the cluster.
     ana = Laptop(env, name="ana").log_in(laptop, address, "ana", "--role", "auditor")
-    expect(ana.ok("whoami")["login"] == "ana", "who she is")
+    expect(ana.ok("ls")["login"] == "ana", "who she is")
     Person(env, "ben", n1).log_in(laptop)
     expect(len(c.a2.ok("node", "list")["items"]) == 4 and c.a2.cli("doctor").rc == OK, "root reads")
     backup(c.a2, os.path.join(env.folder, "kept"))
@@ -87,7 +87,7 @@ def test_people_decide_and_root_on_an_authority_only_reads(env):
         expect([e["details"]["command"] for e in tried] == 3 * ["user_code"] + ["user_role"], f"refused at {a.name}", tried)
     shown = c.a1.ok("user", "show", "ops")
     expect(shown["roles"] == ["cluster_admin"], "no role came of it", shown)
-    laptop.ok("role", "assign", "n1", "relay-node")
+    laptop.ok("node", "role", "add", "n1", "relay-node")
     laptop.ok("token", "create", "--auto-approve", "--name", "web-*")
     laptop.ok("node", "disable", "n1", "--reason", "moving", "--yes")
     laptop.ok("node", "enable", "N1")

@@ -101,7 +101,7 @@ def test_a_login_waits_through_an_election_and_fails_cleanly(env):
     expect((request["address"], request["caller_address"], request["system"], request["for_ms"]) ==
            ("127.0.0.1", "127.0.0.2", "Linux", 3600_000), "the browser sees the device", request)
     login.expect_end(True, "Logged in as ana")
-    device = laptop.ok("whoami", "-o", "json").json["device_id"]
+    device = laptop.ok("ls", "-o", "json").json["device_id"]
 
     opened.unlink()
     laptop.environ |= {"BROWSER": str(opener)}
@@ -121,7 +121,7 @@ def test_a_login_waits_through_an_election_and_fails_cleanly(env):
     expect(late.rc != OK and "not approved in time" in late.err, "the wait has a limit", late)
     for args in ((address, "--no-input"), (invites["ben"],), (f"http://{address}",), (f"{address}/page",), (f"ana@{address}",)):
         expect(laptop.rap("login", *args).rc == USAGE, "the command does not wait", args)
-    expect(laptop.ok("whoami", "-o", "json").json["device_id"] == device, "failed logins leave the earlier login")
+    expect(laptop.ok("ls", "-o", "json").json["device_id"] == device, "failed logins leave the earlier login")
 
     stranger, root = Approver(env.folder, ports[near]), near.ok("cluster", "show")["root_id"]
     poll = {"id": "00" * 32, "tag": "00" * 32, "root": root, "name": "pc", "system": "Linux"}
@@ -145,9 +145,9 @@ def test_an_expired_login_is_approved_again_and_the_command_continues(env):
     expect(browser.log_in(a1.ok("user", "create", "ana")["code"])[0] == 200, "the browser signs in")
     laptop.ok("login", f"https://127.0.0.1:{port}", "--code", a1.ok("user", "code", "ana")["code"], "--for", "8s")
     wait_until(lambda: "(expired)" in laptop.ok("context", "list").out, "the login to expire")
-    other = Screen(laptop, laptop.program, "whoami")
+    other = Screen(laptop, laptop.program, "ls")
     other.wait_for(LOGIN_OFFER)
-    screen = Screen(laptop, laptop.program, "whoami").answer(LOGIN_OFFER, "\r")
+    screen = Screen(laptop, laptop.program, "ls").answer(LOGIN_OFFER, "\r")
     browser.approve(screen.wait_for(r"Enter this code there: +(\S+)\s")[1])
     expect(screen.finish() == OK and "You have no" in screen.text.split("Logged in as ana")[1], "the command continues", screen.text)
     other.answer("", "\r").wait_for("You have no|Enter this code")
@@ -171,7 +171,7 @@ def test_a_restored_backup_revokes_an_approved_login_with_its_approver(env):
     a1.ok("authority", "restore", file, "--listen", a1.address, "--owner-dir", owner, "--as", "a1", "--yes")
     a1.start()
     c.settle()
-    laptop.ok("whoami")
+    laptop.ok("ls")
     a1.ok("device", "revoke", approver["id"], "--reason", "stolen", "--yes")
     states = [device["trust_state"] for device in items(a1.cli("device", "list"))]
     expect(states == ["revoked"] * 2, "the revocation reaches the approved device", states)

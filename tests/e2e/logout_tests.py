@@ -89,7 +89,7 @@ def test_a_copied_key_raises_an_alert_until_a_new_login_revokes_it(env):
     wait_until(lambda: "rap device revoke" in ana.rap("connect", "echo", "--stdio").err, "the advice for the owner")
     ana.ok("ls")  # The advice relies on this.
     ana.ok("login", f"https://127.0.0.1:{port}", "--code", c.a1.ok("user", "code", "ana")["code"])
-    expect(stolen.wait(60) != OK and copy.rap("whoami").rc != OK, "the copy to lose its access")
+    expect(stolen.wait(60) != OK and copy.rap("ls").rc != OK, "the copy to lose its access")
     open_session(ana)
     wait_until(lambda: not alerts(), "the alert to end")
 
@@ -98,7 +98,7 @@ def test_a_new_login_at_a_host_revokes_the_previous_device(env):
     a1 = env.cluster(authorities=1, nodes=0).a1
     ana = Person(env, "ana", a1).log_in(a1)
     r = ana.rap("login", "--code", a1.ok("user", "code", "ana")["code"])
-    expect(device_states(a1, "ana") == ["known", "revoked"] and ana.rap("whoami").rc == OK, "only the new device to work", r)
+    expect(device_states(a1, "ana") == ["known", "revoked"] and ana.rap("ls").rc == OK, "only the new device to work", r)
 
 
 def test_logout_on_a_terminal_asks_a_user_who_needs_a_new_code(env):
@@ -204,7 +204,7 @@ def serve_wiki(env, site):
     wiki.daemon_threads = True
     threading.Thread(target=wiki.serve_forever, daemon=True).start()
     env.at_end.append(wiki.shutdown)
-    c.a1.ok("role", "assign", "n1", "web-ingress")
+    c.a1.ok("node", "role", "add", "n1", "web-ingress")
     apps = {f"wiki-{a.name}": a.id for a in c.authorities()}
     for name in apps:
         offer(c.a1, name, c.n2, f"127.0.0.1:{wiki.server_port}", "http")

@@ -16,7 +16,7 @@ def add_hosts(env, authority):
             f.write(f"version: 1\npolicy: from{start}\nresources:\n")
             f.writelines(f"  host{i:04}: {{protocol: tcp, node: n1, target: '127.0.0.1:5432', labels: {{env: prod, rack: r{i % 7}}}}}\n"
                          for i in range(start, min(HOSTS, start + PLAN)))
-        authority.ok("apply", "-f", path, "--yes", "--timeout", "60s")
+        authority.ok("apply", path, "--yes", "--timeout", "60s")
 
 
 def test_a_user_lists_and_reaches_thousands_of_resources(env):
@@ -31,7 +31,7 @@ def test_a_user_lists_and_reaches_thousands_of_resources(env):
         w.a1.ok("grant", "create", "--team", "dev", "--resource", target, "--yes")
     names = ["db1", *(f"host{i:04}" for i in range(HOSTS))]
 
-    listed = [r["name"] for r in w.run("ana", "rap", "whoami", "-o", "json").json["resources"]]
+    listed = [r["name"] for r in w.run("ana", "rap", "ls", "-o", "json").json["resources"]]
     expect(listed == names, "`rap ls` lists each resource once, in order", len(listed))
     rows = [row["resource_name"] for row in w.a1.ok("user", "show", "ana")["access"]]
     expect(rows == sorted([*names, *twice]), "`rap user show` has a row for each grant of each resource", len(rows))

@@ -127,7 +127,7 @@ def test_rap_connect_outlasts_the_replacement_of_every_member(env):
 def test_a_relayed_member_is_ranked_by_its_whole_path(env):
     scene = PoolScene(env, members=2)
     direct, relayed = scene.members
-    scene.admin.ok("role", "assign", "a1", "relay-node")
+    scene.admin.ok("node", "role", "add", "a1", "relay-node")
     scene.net.cut(scene.c.n1, relayed)
     scene.net.delay(direct, 80)
     ask = scene.connect("ana")

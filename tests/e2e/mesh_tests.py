@@ -30,8 +30,8 @@ def test_the_owner_turns_the_overlay_on_and_off(env):
                            for link in c.n1.ok("route", "list")["links"]), "the authority to relay until others do")
     c.a1.ok("mesh", "set", "--overlay", "off", "--yes")
     wait_until(lambda: not any(overlay_on(n) for n in nodes), "the overlay to be off")
-    c.a1.ok("node", "mesh", "n3", "--overlay", "off", "--yes")
-    c.a1.ok("role", "assign", "n2", "relay-node", "--yes")
+    c.a1.ok("node", "set", "n3", "--overlay", "off", "--yes")
+    c.a1.ok("node", "role", "add", "n2", "relay-node", "--yes")
     c.a1.ok("mesh", "set", "--overlay", "on", "--yes")
     wait_until(lambda: [overlay_on(n) for n in nodes] == [True, True, True, False],
                "everybody but n3 to have an overlay")
@@ -39,7 +39,7 @@ def test_the_owner_turns_the_overlay_on_and_off(env):
                            for link in c.n1.ok("route", "list")["links"]), "n1's link to its relay")
     # Test traffic is a switch of its own.
     expect(c.n1.cli("node", "ping", c.n2.id).rc != OK, "no test traffic yet")
-    c.a1.ok("node", "mesh", "n2", "--synthetic", "on", "--yes")
+    c.a1.ok("node", "set", "n2", "--synthetic", "on", "--yes")
     wait_until(lambda: c.n1.cli("node", "ping", c.n2.id).rc == OK, "n2 to answer")
     expect(c.n2.cli("node", "ping", c.n1.id).rc != OK, "n1 does not")
     c.a1.ok("mesh", "set", "--overlay", "off", "--yes")
@@ -53,7 +53,7 @@ def test_the_owner_turns_the_overlay_on_and_off(env):
     index = c.a1.status()["index"]
     for args in (["--kind", "huge"], ["--overlay", "maybe"], ["--trust", "101"],
                  ["--region", "Not A Name"]):
-        r = c.a1.cli("node", "mesh", "n1", *args, "--yes")
+        r = c.a1.cli("node", "set", "n1", *args, "--yes")
         expect(r.rc in (USAGE, FAILED), f"{args} is refused", r)
     expect(c.a1.cli("mesh", "set", "--yes").rc in (USAGE, FAILED), "nothing to set")
     expect(c.a1.ok("node", "show", "n1")["mesh"] is None, "n1 has no row of its own", index)
@@ -65,11 +65,11 @@ def test_size_and_place_of_a_node_are_configured(env):
     c = env.cluster(authorities=1, nodes=6)
     relays = [c.n2, c.n3, c.n4, c.n5]
     for r in relays:
-        c.a1.ok("role", "assign", r.name, "relay-node", "--yes")
-    c.a1.ok("node", "mesh", "n1", "--kind", "thin", "--region", "eu", "--yes")
-    c.a1.ok("node", "mesh", "n2", "--region", "eu", "--bandwidth", "1000", "--yes")
-    c.a1.ok("node", "mesh", "n3", "--region", "us", "--bandwidth", "10", "--trust", "40", "--yes")
-    c.a1.ok("node", "mesh", "n6", "--region", "eu", "--yes")
+        c.a1.ok("node", "role", "add", r.name, "relay-node", "--yes")
+    c.a1.ok("node", "set", "n1", "--kind", "thin", "--region", "eu", "--yes")
+    c.a1.ok("node", "set", "n2", "--region", "eu", "--bandwidth", "1000", "--yes")
+    c.a1.ok("node", "set", "n3", "--region", "us", "--bandwidth", "10", "--trust", "40", "--yes")
+    c.a1.ok("node", "set", "n6", "--region", "eu", "--yes")
     c.a1.ok("mesh", "set", "--overlay", "on", "--yes")
 
     def scores():
@@ -83,7 +83,7 @@ def test_size_and_place_of_a_node_are_configured(env):
     wait_until(scores, "n6 to know what its relays are like")
     wait_until(lambda: 1 <= c.n1.ok("route", "list")["active_peers"] <= 3, "a thin node's peers")
     wait_until(lambda: c.n6.ok("route", "list")["active_peers"] >= 3, "an ordinary node's peers")
-    c.a1.ok("node", "mesh", "n3", "--kind", "thin", "--yes")
+    c.a1.ok("node", "set", "n3", "--kind", "thin", "--yes")
     wait_until(lambda: not c.n3.ok("route", "list")["relay"] and
                c.n3.id not in {r["node_id"] for r in config(c.n6)["relays"]},
                "n3 to relay no more")
@@ -98,7 +98,7 @@ def test_members_of_an_organization_are_told_each_others_addresses(env):
     c = env.cluster(authorities=1, nodes=3)
     c.a1.ok("mesh", "set", "--synthetic", "on", "--yes")
     for name, org in (("n1", "acme"), ("n2", "acme"), ("n3", "zeta")):
-        c.a1.ok("role", "assign", name, "update-cache", "--org", org, "--yes")
+        c.a1.ok("node", "role", "add", name, "update-cache", "--org", org, "--yes")
     wait_until(lambda: peers(c.n1) == {c.n2.id} and peers(c.n2) == {c.n1.id},
                "n1 and n2 to know each other")
     wait_until(lambda: "update-cache" in c.n3.roles(), "n3 to have its role")
@@ -121,9 +121,9 @@ def test_members_of_an_organization_are_told_each_others_addresses(env):
     c.n2.start()
     expect(c.n2.status()["advertise"] == moved, "kept", c.n2.status())
     # It ends with the role, and with the membership.
-    c.a1.ok("role", "unassign", "n2", "update-cache", "--org", "acme", "--yes")
+    c.a1.ok("node", "role", "remove", "n2", "update-cache", "--org", "acme", "--yes")
     wait_until(lambda: peers(c.n1) == set() and peers(c.n2) == set(), "them to forget each other")
-    c.a1.ok("role", "assign", "n2", "update-cache", "--org", "acme", "--yes")
+    c.a1.ok("node", "role", "add", "n2", "update-cache", "--org", "acme", "--yes")
     wait_until(lambda: peers(c.n1) == {c.n2.id}, "n1 to know n2 again")
     c.a1.ok("node", "revoke", "n2", "--reason", "stolen", "--yes")
     wait_until(lambda: peers(c.n1) == set(), "n1 to forget n2")
@@ -133,7 +133,7 @@ def test_another_nodes_configuration_is_refused(env):
     """A file of another node, put in place of one's own, is not used."""
     c = env.cluster(authorities=1, nodes=2)
     for name in ("n1", "n2"):
-        c.a1.ok("role", "assign", name, "update-cache", "--org", "acme", "--yes")
+        c.a1.ok("node", "role", "add", name, "update-cache", "--org", "acme", "--yes")
     wait_until(lambda: peers(c.n1) and peers(c.n2), "both to have peers")
     c.n1.stop()
     c.n2.stop()
@@ -159,7 +159,7 @@ def test_mesh_live_smoke(env):
     """Three processes and their authority; test traffic is off by default, then echoes
     directly, over one relay and over a forced one, bounded; needs no authority; is off again."""
     c = env.cluster(authorities=1, nodes=3)
-    c.a1.ok("role", "assign", "n3", "relay-node", "--yes")
+    c.a1.ok("node", "role", "add", "n3", "relay-node", "--yes")
     c.a1.ok("mesh", "set", "--overlay", "on", "--yes")
     wait_until(lambda: any(link["node_id"] == c.n3.id and link["state"] == "up"
                            for link in c.n1.ok("route", "list")["links"]), "n1's link to its relay")

@@ -36,7 +36,7 @@ def test_widening_access_asks_for_the_password_once_per_command(env):
     c = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}"))
     ana = Typist(env, name="ana").log_in(c.a1, f"127.0.0.1:{port}", "ana", "--role", "platform_admin")
     ana.set_password()
-    done = ana.type(PROMPT, "resource", "apply", resources_file(ana))
+    done = ana.type(PROMPT, "apply", resources_file(ana))
     expect(done.rc == OK and names(c.a1, "resource") == {"db1", "db2", "db3"}, "one password for three resources", done)
     done = ana.type(PROMPT, "user", "create", "ben", "--grant", "db1")
     expect(done.rc == OK and c.a1.ok("user", "show", "ben")["resources"] == ["db1"], "one for a user and a grant", done)
@@ -44,7 +44,7 @@ def test_widening_access_asks_for_the_password_once_per_command(env):
     for command in (("grant", "create", "--user", "ana", "--resource", "*", "--login", "root"),
                     ("resource", "set", "db1", "--target", "10.0.0.9:5432"),
                     ("team", "add", "dba", "ana"),
-                    ("rollout", "pin", "a1"),
+                    ("release", "pin", "installed", "a1"),
                     ("authority", "backup", os.path.join(ana.home, "backup"))):
         refused = ana.rap(*command)
         expect(refused.rc == DENIED and "--password-file" in refused.err, f"{command} needs the password", refused)
@@ -83,7 +83,7 @@ def test_one_sign_in_at_the_provider_confirms_a_whole_command(env):
     a1.ok("user", "role", "add", "dev1", "platform_admin")
     a1.ok("cluster", "update", "--factors", "required")
     expect(factors(a1) == {"dev1": "provider"}, "the provider is the factor", factors(a1))
-    rc, output = here.sign_in(provider, "dev1", ["resource", "apply", resources_file(here)])
+    rc, output = here.sign_in(provider, "dev1", ["apply", resources_file(here)])
     expect(rc == OK and names(a1, "resource") == {"db", "db1", "db2", "db3"}, "one sign-in for three resources", output)
 
 

@@ -240,7 +240,7 @@ def test_login_join_and_doctor_suggest_a_captive_portal(env):
     c, host, url = cluster_and_host(env)
     ana, bob = (User(env, c.a1, name, host.prefix, RAP_COMPUTER_IDLE="2m") for name in ("ana", "bob"))
     expect(ana.login(url).rc == OK, "ana logs in on an open network")
-    env.at_end.insert(0, lambda: ana.rap("context", "remove", "demo"))  # stops her background node
+    env.at_end.insert(0, lambda: ana.rap("logout", "--context", "demo"))  # stops her background node
     box, token = divert_all_traffic(env, c), c.token()[0]
 
     def suggests_portal(done, observed):

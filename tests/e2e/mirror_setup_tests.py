@@ -43,7 +43,7 @@ def test_mirror_is_enabled_only_when_every_authority_can_use_it(env):
         n.start()
     c.settle()
     expect("from a3" in refused("passfile="), "it says which")
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
     c.a3.stop()
     s = c.a1.cli("mirror", "enable", "--dsn", pg.dsn(), "--mode", "required")
     expect(s.rc == OK and "not tested from a3" in s.err, "who is away keeps nobody, and is named", s)

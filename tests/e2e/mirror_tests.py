@@ -79,7 +79,7 @@ def test_mirror_follows_the_log(env):
     expect(s["state"] == "following" and s["server_version"], "it follows", s)
     expect(pg.value("SELECT count(*) FROM rap.nodes") == "5", "the nodes of before are there")
     tokens(c.a2, 20)
-    for words in (["mesh", "set", "--synthetic", "on"], ["node", "mesh", "n1", "--region", "eu"],
+    for words in (["mesh", "set", "--synthetic", "on"], ["node", "set", "n1", "--region", "eu"],
                   ["pool", "create", "exits"], ["pool", "add", "exits", "n2"],
                   ["qos", "set", "bulk", "--rate", "8000"],
                   ["intent", "create", "i", "--policy", "avoid", "--to", "pool:exits", "--via",
@@ -94,8 +94,8 @@ def test_mirror_follows_the_log(env):
                 "qos_policies", "cluster_route_intents")), "and what is wanted of the mesh", by_name)
     expect(all(t["state_digest"] == t["mirror_digest"] for t in answer["tables"]),
            "equal digests", answer["tables"])
-    c.a1.ok("role", "assign", "n1", "vpn-connector", "--yes")
-    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n1", "--dns", "10.20.0.2", "--domain", "corp.example")
+    c.a1.ok("node", "role", "add", "n1", "vpn-connector", "--yes")
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n1", "--dns", "10.20.0.2", "--domain", "corp.example")
     c.a1.ok("grant", "create", "--node", "n2", "--resource", "office", "--to", "10.20.3.0/24:22")
     caught_up(c.a1)
     subnet = pg.value("SELECT dns_servers || dns_domains || access_rules FROM rap.vpn_connections, rap.access_grants")
@@ -484,7 +484,7 @@ def test_mirror_edited_by_hand_raises_an_alarm(env):
     wait_until(lambda: status(c.a1)["alarm"] == "edited", "the alarm")
     alarms = wait_until(lambda: events(c.a1, "mirror_alarm"), "the alarm in the audit")
     expect(len(alarms) == 1, "one alarm", alarms)
-    c.a3.refused(UNAVAILABLE, "mirror_unavailable", "role", "assign", "n1", "relay-node",
+    c.a3.refused(UNAVAILABLE, "mirror_unavailable", "node", "role", "add", "n1", "relay-node",
                  "--timeout", "2s")
     c.a3.ok("token", "create")
     # The next leader is under the same alarm.
@@ -497,7 +497,7 @@ def test_mirror_edited_by_hand_raises_an_alarm(env):
     leader.start()
     verified(new)
     c.settle()
-    new.ok("role", "assign", "n1", "relay-node")
+    new.ok("node", "role", "add", "n1", "relay-node")
     expect(len(events(new, "mirror_rebuild")) == 1, "the rebuild is audited")
 
 
@@ -530,15 +530,15 @@ def test_mirror_required_refuses_and_recovers(env):
     # The leader must stay the same, because it counts the lag and the reserve in its memory.
     c, pg = mirrored(env, 3, "--mode", "required", "--max-lag", "1s", nodes=1,
                      run_args=("--heartbeat", "300ms", "--election", "3s"))
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
     c.a1.ok("user", "create", "ana", "--role", "auditor")
     pg.kill9()
     c.a2.ok("token", "create")
 
     def refused():
-        r = c.a2.cli("role", "assign", "n1", "audit-sink", "--timeout", "2s")
+        r = c.a2.cli("node", "role", "add", "n1", "audit-sink", "--timeout", "2s")
         if r.rc == OK:  # not yet: take it back
-            c.a2.ok("role", "unassign", "n1", "audit-sink")
+            c.a2.ok("node", "role", "remove", "n1", "audit-sink")
         expect(r.rc == UNAVAILABLE and says(r, "mirror_unavailable"), "it is refused", r)
         expect("behind" in r.err and "mirror enable" in r.err, "it says why and what to do", r)
         return True
@@ -550,7 +550,7 @@ def test_mirror_required_refuses_and_recovers(env):
     expect(status(c.a1)["available"] is False and status(c.a1)["last_error"], "status tells why")
     # Rights can be taken away all the same: a stolen host must not stay in because a database is down.
     before = status(c.a1)["reserve_used"]
-    c.a2.ok("role", "unassign", "n1", "relay-node")
+    c.a2.ok("node", "role", "remove", "n1", "relay-node")
     c.a2.ok("node", "disable", "n1", "--reason", "stolen?", "--yes")
     c.a2.refused(UNAVAILABLE, "mirror_unavailable", "node", "enable", "n1", "--timeout", "2s")
     expect(status(c.a1)["reserve_used"] == before + 2, "counted", status(c.a1))
@@ -561,19 +561,19 @@ def test_mirror_required_refuses_and_recovers(env):
     expect(reason_of(closing) == "cluster_admin_would_be_missing", "the owner is heard", closing)
     c.a1.ok("mirror", "enable", "--dsn", pg.dsn(), "--mode", "async", "--no-wait")
     c.a1.ok("node", "enable", "n1")
-    c.a1.ok("role", "assign", "n1", "core-mesh")
+    c.a1.ok("node", "role", "add", "n1", "core-mesh")
     c.a1.refused(CONFLICT, "mirror_not_ready", "mirror", "enable", "--dsn", pg.dsn(), "--mode", "required")
     c.a1.ok("mirror", "enable", "--dsn", pg.dsn(), "--mode", "required", "--max-lag", "1s",
             "--no-wait", "--force")
     wait_until(lambda: not status(c.a1)["available"], "it to be refused again")
     pg.start()
     wait_until(lambda: status(c.a1)["available"], "it to be allowed again")
-    c.a1.ok("role", "unassign", "n1", "core-mesh")
+    c.a1.ok("node", "role", "remove", "n1", "core-mesh")
     wait_until(lambda: status(c.a1)["reserve_used"] == 0, "the reserve to be whole again")
     whole(c, pg, [])
     c.a1.ok("mirror", "disable", "--yes")
     pg.stop()
-    c.a1.ok("role", "assign", "n1", "core-mesh")
+    c.a1.ok("node", "role", "add", "n1", "core-mesh")
 
 
 def test_mirror_of_two_clusters_in_one_database(env):

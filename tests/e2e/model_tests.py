@@ -148,7 +148,7 @@ def test_root_rotation_under_load(env):
         n.stop()
         n.start()
     c.settle()
-    c.a1.ok("role", "assign", "n2", "relay-node")
+    c.a1.ok("node", "role", "add", "n2", "relay-node")
     wait_until(lambda: "relay-node" in c.n2.roles(), "n2 to get its role")
     # A thief with n1's key and certificate from before, who trusts the new root: the authorities
     # refuse him.
@@ -277,15 +277,15 @@ def test_leaf_lifetime_is_policy(env):
     """Short-lived certificates renew themselves: the next one is of the new length."""
     c = env.cluster(authorities=1, nodes=1, run_args=QUICK)
     level_reached(c)
-    c.a1.refused(USAGE, "invalid", "trust", "policy", "--leaf-lifetime", "10s")
-    c.a1.ok("trust", "policy", "--leaf-lifetime", "1m")
+    c.a1.refused(USAGE, "invalid", "cluster", "update", "--leaf-lifetime", "10s")
+    c.a1.ok("cluster", "update", "--leaf-lifetime", "1m")
     clock = SkewedClock(env, c.enroll("n2"))
     c.n2.stop()
     c.n2.start()
     first = c.a1.ok("node", "show", "n2")["certificate_serial"]
     enrolled_serial, enrolled_life = leaf_certificate(c.n2)
     expect(enrolled_life == 66, "n2 enrols with one minute, backdated by a tenth", enrolled_life)
-    c.a1.ok("trust", "policy", "--leaf-lifetime", "30m")  # is backdated to before the start of the first certificate
+    c.a1.ok("cluster", "update", "--leaf-lifetime", "30m")  # is backdated to before the start of the first certificate
     clock.ahead(45)  # two thirds of its life are over for n2, who decides when
 
     def renewed():
@@ -302,7 +302,7 @@ def test_disabled_member_authorizes_nothing(env):
     again without a restart, and distinct from revoked."""
     c = env.cluster(authorities=3, nodes=2)
     level_reached(c)
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
     wait_until(lambda: "relay-node" in c.n1.roles(), "n1 to get its role")
     c.a1.refused(USAGE, "usage", "node", "disable", "n1", "--yes")
     c.a1.refused(CONFLICT, "conflict", "node", "disable", "a2", "--reason", "no", "--yes")
@@ -318,9 +318,9 @@ def test_disabled_member_authorizes_nothing(env):
     row = c.a1.ok("node", "show", "n1")
     expect(row["membership_status"] == "disabled" and row["disabled_reason"] == "maintenance" and
            row["identity_state"] == "active", "not revoked", row)
-    role = [r for r in items(c.a1.cli("role", "list")) if r["role"] == "relay-node"]
+    role = [r for r in items(c.a1.cli("node", "role", "list")) if r["role"] == "relay-node"]
     expect([r["state"] for r in role] == ["ineffective"], "its role does not count", role)
-    c.a1.refused(DENIED, "membership_disabled", "role", "assign", "n1", "core-mesh")
+    c.a1.refused(DENIED, "membership_disabled", "node", "role", "add", "n1", "core-mesh")
     heard = [h["received_at"] for h in items(c.a1.cli("node", "heartbeats", "n1"))]
     # From nothing but its disk it is still disabled, and its heartbeats count for nothing.
     c.n1.stop()
@@ -376,15 +376,15 @@ def test_groups_are_folders_and_nothing_else(env):
     c.a1.refused(NOT_FOUND, "not_found", *make, "x", "--parent", "nowhere")
     c.a1.refused(CONFLICT, "conflict", "group", "move", "europe", "--parent", "rack-1")
     c.a1.refused(CONFLICT, "conflict", "group", "move", "berlin", "--parent", "berlin")
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
     wait_until(lambda: "relay-node" in c.n1.roles(), "n1 to get its role")
     version = c.n1.status()["config_version"]
-    c.a1.ok("node", "group", "n1", "rack-1")
+    c.a1.ok("node", "set", "n1", "--group", "rack-1")
     c.a1.refused(CONFLICT, "conflict", "group", "delete", "rack-1")
     expect(c.a1.ok("node", "show", "n1")["group_name"] == "rack-1", "n1 is in its rack")
     c.a1.ok("group", "move", "rack-1", "--parent", "/", "--name", "rack-2")
     expect(c.a1.ok("group", "show", "rack-2")["parent_group_id"] is None, "at the top")
-    c.a1.ok("node", "group", "n1")
+    c.a1.ok("node", "set", "n1", "--group", "none")
     c.a1.ok("group", "delete", "rack-2")
     expect([g["name"] for g in items(c.a1.cli("group", "list"))] == ["berlin", "europe"], "left")
     # Nothing that was decided moved: the same configuration, the same role, the same approvals.
@@ -406,21 +406,21 @@ def test_capabilities_are_verified_by_policy(env):
     expect(row["capabilities"] and row["unverified_capabilities"] == row["capabilities"],
            "reported, not verified", row)
     c.a1.refused(USAGE, "invalid", "node", "verify", "n1", "can_fly")
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
 
     def state():
-        return [r["state"] for r in items(c.a1.cli("role", "list", "--node", "n1"))]
+        return [r["state"] for r in items(c.a1.cli("node", "role", "list", "--node", "n1"))]
     expect(state() == ["unverified"], "its role says so", state())
     c.a1.ok("node", "verify", "n1", "can_route_mesh")
     expect(state() == ["effective"], "vouched for", state())
     c.a1.ok("node", "verify", "n1", "can_route_mesh", "--withdraw")
     expect(state() == ["unverified"], "withdrawn", state())
-    c.a1.ok("cluster", "auto-verify", "can_route_mesh")
+    c.a1.ok("cluster", "update", "--auto-verify", "can_route_mesh")
     expect(state() == ["effective"], "by policy", state())
     c.enroll("n2")
     expect("can_route_mesh" not in c.a1.ok("node", "show", "n2")["unverified_capabilities"],
            "whoever comes is verified by policy")
-    c.a1.refused(CONFLICT, "already_decided", "cluster", "auto-verify", "can_route_mesh")
+    c.a1.refused(CONFLICT, "already_decided", "cluster", "update", "--auto-verify", "can_route_mesh")
 
 
 def test_cluster_shows_gaps_and_takes_a_name(env):
@@ -433,15 +433,15 @@ def test_cluster_shows_gaps_and_takes_a_name(env):
                     None)
     expect(coverage("relay-node") is None, "nobody asked for a relay yet")
     c.a1.ok("mesh", "set", "--overlay", "on", "--yes")
-    c.a1.ok("cluster", "require", "relay-node")
+    c.a1.ok("cluster", "update", "--require-role", "relay-node")
     expect(coverage("relay-node")["gap"] and c.a1.ok("cluster", "show")["health"] == "degraded",
            "required, and nobody has it")
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
     expect(not coverage("relay-node")["gap"], "n1 has it", coverage("relay-node"))
     c.a1.ok("node", "disable", "n1", "--reason", "test", "--yes")
     expect(coverage("relay-node")["gap"], "the last holder is gone")
     c.a1.ok("node", "enable", "n1")
-    c.a1.ok("cluster", "require", "relay-node", "--not")
+    c.a1.ok("cluster", "update", "--optional-role", "relay-node")
     r = c.a1.ok("cluster", "update", "--region", "eu-1", "--metadata", '{"owner": "ops"}',
                 "--test-telemetry", "on", "--heartbeat-sample", "1s")
     expect(r["region"] == "eu-1" and r["test_telemetry"] is True, "updated", r)
@@ -463,14 +463,14 @@ def test_organizations_are_there_by_being_named(env):
     """The first --org makes an organization; its telemetry is marked as a node's is."""
     c = env.new_cluster().bootstrap(1, 1)
     expect(items(c.a1.cli("organization", "list")) == [], "none yet")
-    c.a1.ok("role", "assign", "n1", "update-cache", "--org", "acme", "--yes")
+    c.a1.ok("node", "role", "add", "n1", "update-cache", "--org", "acme", "--yes")
     made = c.a1.ok("organization", "show", "acme")
     expect((made["name"], made["test_telemetry"]) == ("acme", False), "made by its role", made)
     r = c.a1.ok("organization", "set", "acme", "--test-telemetry", "on", "--name", "Acme Ltd")
     expect((r["id"], r["name"], r["test_telemetry"]) == ("acme", "Acme Ltd", True), "marked", r)
     c.a1.refused(USAGE, "invalid", "organization", "set", "Two Words")
     c.a1.refused(CONFLICT, "conflict", "organization", "delete", "acme", "--yes")
-    c.a1.ok("role", "unassign", "n1", "update-cache", "--org", "acme", "--yes")
+    c.a1.ok("node", "role", "remove", "n1", "update-cache", "--org", "acme", "--yes")
     c.a1.ok("organization", "delete", "acme", "--yes")
     c.a1.refused(NOT_FOUND, "not_found", "organization", "show", "acme")
     events = [e["event_type"] for e in items(c.a1.cli("audit", "list"))
@@ -489,7 +489,7 @@ def test_two_clusters_on_one_host(env):
     a.enroll("n1")
     b.enroll("n1")
     expect(a.n1.id != b.n1.id and a.n1.dir != b.n1.dir, "two identities, two directories")
-    a.a1.ok("role", "assign", "n1", "relay-node")
+    a.a1.ok("node", "role", "add", "n1", "relay-node")
     wait_until(lambda: "relay-node" in a.n1.roles(), "n1 to be a relay of alpha")
     expect(b.n1.roles() == [], "and nothing of beta")
     b.a1.refused(NOT_FOUND, "not_found", "node", "show", a.n1.id)

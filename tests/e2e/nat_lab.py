@@ -129,10 +129,10 @@ class NatPair:
         """Makes the node the router of "internet" or of the office's "lan", and returns the name of that resource."""
         a1, name, is_exit = self.lab.a1, f"{network}-{self.node.name}", network == "internet"
         for role in ("vpn-connector", "vpn-exit") if is_exit else ("vpn-connector",):
-            a1.ok("role", "assign", self.node.name, role, "--yes")
-        a1.ok("vpn", "create", name, "--network", network if is_exit else f"{self.office.lan}/29", "--node", self.node.name)
+            a1.ok("node", "role", "add", self.node.name, role, "--yes")
+        a1.ok("subnet", "create", name, "--network", network if is_exit else f"{self.office.lan}/29", "--node", self.node.name)
         a1.ok("grant", "create", "--user", self.user, "--resource", name)
-        wait_until(lambda: a1.ok("vpn", "show", name)["state"] == "running", "an active gateway")
+        wait_until(lambda: a1.ok("subnet", "show", name)["state"] == "running", "an active gateway")
         return name
 
     def open_tunnel(self, name):
@@ -205,7 +205,7 @@ class NatLab(NetCluster):
 
     def add_relay(self, name):
         relay = self.enroll(name)
-        self.a1.ok("role", "assign", name, "relay-node", "--yes")
+        self.a1.ok("node", "role", "add", name, "relay-node", "--yes")
         return relay
 
     def run_net_helper(self, space):

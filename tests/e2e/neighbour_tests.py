@@ -42,9 +42,9 @@ def test_a_node_that_restarts_has_its_newest_configuration_from_a_neighbour(env)
     pg = postgres(env)
     pg.prepare(via)
     enable(c, pg, via=via)
-    via.ok("role", "assign", "n2", "config-storage", "--yes")
-    via.refused(USAGE, "invalid", "config", "copies", "9")
-    expect(via.ok("config", "copies", "2")["copies"] == 2, "two of each")
+    via.ok("node", "role", "add", "n2", "config-storage", "--yes")
+    via.refused(USAGE, "invalid", "cluster", "update", "--config-copies", "9")
+    expect(via.ok("cluster", "update", "--config-copies", "2")["copies"] == 2, "two of each")
     apply(env, via, "name: steady\nrun: sleep 1000\nnodes: [n2]\n---\nname: before\nrun: sleep 1000\nnodes: [n1]\n")
     steady = wait_state(via, "steady", "running", "n2")["pid"]
     before = wait_state(via, "before", "running")["pid"]
@@ -91,7 +91,7 @@ def test_a_node_that_restarts_has_its_newest_configuration_from_a_neighbour(env)
         os.unlink(path)
     c.n2.start()
     wait_until(lambda: c.n2.status()["configs_kept"] == count, "the copies to be made anew")
-    via.ok("role", "unassign", "n2", "config-storage", "--yes")
+    via.ok("node", "role", "remove", "n2", "config-storage", "--yes")
     wait_until(lambda: c.n2.status()["configs_kept"] == 0, "who has lost the role to forget them")
 
 
@@ -101,7 +101,7 @@ def test_a_node_that_joined_just_before_has_its_configuration_from_the_neighbour
     c = env.cluster(authorities=1, nodes=2)
     env.at_end.append(lambda: end_all(env))
     for n in (c.n1, c.n2):
-        c.a1.ok("role", "assign", n.name, "config-storage", "--yes")
+        c.a1.ok("node", "role", "add", n.name, "config-storage", "--yes")
     new = c.add("n3")
     joining = new.join_start(c.token("--uses", "1")[0])
     c.approve(c.pending("n3"))

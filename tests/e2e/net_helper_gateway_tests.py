@@ -107,5 +107,5 @@ def test_standby_replaces_a_gateway_whose_rap_net_has_stalled(env):
     c.office("--address", SHARED)
     with stopped(children(c.n5.helper.pid)[0]):
         c.wait_led_by("n6")
-    wait_until(lambda: c.a1.cli("vpn", "move", "office", "n5").rc == 0, "the move back to n5")
+    wait_until(lambda: c.a1.cli("subnet", "move", "office", "n5").rc == 0, "the move back to n5")
     c.wait_led_by("n5")

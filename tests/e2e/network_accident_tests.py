@@ -100,7 +100,7 @@ def somebody_connects_on_the_node_itself(c):
 def exit_loses_its_way_to_everywhere(c):
     ip("-n", c.net.space_of("n5"), "address", "flush", "dev", "wan")
     wait_until(lambda: asked_by(c, "203.0.113.9").startswith("10.77."), "n1 to go the usual way", SOON)
-    out, = [v for v in items(c.a1.cli("vpn", "list")) if v["name"] == "out"]
+    out, = [v for v in items(c.a1.cli("subnet", "list")) if v["name"] == "out"]
     expect(out["state"] == "blocked" and "no route to the subnet" in out["detail"], "why nobody leads there", out)
 
 
@@ -116,9 +116,9 @@ def exit_and_networks(env):
         c.enroll(name)
     internet(c)
     for role in ("vpn-exit", "vpn-connector"):
-        c.a1.ok("role", "assign", "n5", role, "--yes")
+        c.a1.ok("node", "role", "add", "n5", role, "--yes")
     for name, network in (("out", "internet"), ("office", "10.20.0.0/16"), ("cloud", "10.44.0.0/16")):
-        c.a1.ok("vpn", "create", name, "--network", network, "--node", "n5")
+        c.a1.ok("subnet", "create", name, "--network", network, "--node", "n5")
         for node in ("n1", "n5"):
             c.a1.ok("grant", "create", "--node", node, "--resource", name)
     wait_until(lambda: c.n5.status()["networks_led"] == 3, "n5 to lead there")
@@ -147,13 +147,13 @@ def partner_with_a_narrow_line(env):
     c.init()
     for name in ("n1", "n5"):
         c.enroll(name)
-    c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
+    c.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
     partner(c, env.folder)
     with open(f"{env.folder}/partner.conf", encoding="ascii") as f:
         sent = f.read().replace("DNS =", "MTU = 1280\nDNS =")
     with open(f"{secrets}/partner", "w", encoding="ascii", opener=lambda path, flags: os.open(path, flags, 0o600)) as f:
         f.write(sent)
-    c.a1.ok("vpn", "create", "partner", "--wireguard", f"{secrets}/partner", "--node", "n5")
+    c.a1.ok("subnet", "create", "partner", "--wireguard", f"{secrets}/partner", "--node", "n5")
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "partner")
     wait_until(lambda: c.vpn()["state"] == "running", "n5 to lead there")
     c.connect("partner", "10.50.0.0/16")

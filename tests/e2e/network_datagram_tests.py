@@ -167,7 +167,7 @@ def test_udp_and_icmp_work_in_every_mix_with_release_0_1_0(env):
             flow = Flow(c)
             flow.expect_all_sizes()
             other = "n6" if c.vpn()["owner_name"] == "n5" else "n5"
-            c.a1.ok("vpn", "move", "office", other)
+            c.a1.ok("subnet", "move", "office", other)
             c.wait_led_by(other)
             flow.expect_all_sizes()
             ping = subprocess.run([*c.n1.prefix, "ping", "-c", "1", "-w", "10", FAR], capture_output=True, check=False)

@@ -20,7 +20,7 @@ def start_office(env, *options):
     c = start_site(env)
     c.local, c.office_dns = Server(env, c.net.router, c.gateway, LOCAL), Server(env, c.lan, FAR, OFFICE)
     set_resolvers(c, "n1", c.gateway, search="example.net lan")
-    c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
+    c.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
     publish(c, "office", "10.20.0.0/16", "--dns", FAR, *options)
     return c
 
@@ -48,10 +48,10 @@ def disconnect(c, p):
 def check_settings(c):
     for option, domain, reason in (("--domain", "com", "public"), ("--search", "COM.", "public"), ("--domain", "local", "multicast DNS"),
                                    ("--domain", "rap", "service names")):
-        r = c.a1.cli("vpn", "set", "office", option, domain)
+        r = c.a1.cli("subnet", "set", "office", option, domain)
         expect(r.rc != OK and reason in r.out + r.err, "the domain is refused with the reason", domain, r)
-    c.a1.ok("vpn", "set", "office", "--search", "Lan.", "--search", "corp.example")
-    expect((seen := c.a1.ok("vpn", "show", "office")["dns_search"]) == ["lan", "corp.example"], "the search domains keep their order", seen)
+    c.a1.ok("subnet", "set", "office", "--search", "Lan.", "--search", "corp.example")
+    expect((seen := c.a1.ok("subnet", "show", "office")["dns_search"]) == ["lan", "corp.example"], "the search domains keep their order", seen)
     event, = [e for e in items(c.a1.cli("audit", "list")) if e["event_type"] == "vpn_dns_set"]
     expect(event["details"]["dns_search"] == seen, "the audit log has the search domains", event)
 
@@ -75,7 +75,7 @@ def check_second_subnet(c):
     wait_until(lambda: lookup(c, "ci.test") == LAB, "the second subnet's names to resolve")
     expect((seen := [lookup(c, "ci.lab.lan"), lookup(c, "nas.lan")]) == [LAB, OFFICE], "the longest domain wins", seen)
     expect("has the domain home.arpa too" in notes() and "dns_domain_twice" in findings(c), "a domain of both subnets is reported", notes())
-    c.a1.ok("vpn", "set", "lab", "--domain", "test")
+    c.a1.ok("subnet", "set", "lab", "--domain", "test")
     server.process.kill()
     server.process.wait()
     expect((seen := findings(c)).get("dns_servers_silent") == "fail", "rap doctor reports the silent server", seen)
@@ -86,7 +86,7 @@ def check_second_subnet(c):
 
 def check_allowed_domains(c):
     use_helper(c, "listed", c.env.rap, "mount -t tmpfs none /etc; mkdir /etc/rap; printf '10.20.0.0/16\\nCorp.Example.\\n' > /etc/rap/networks")
-    c.a1.ok("vpn", "set", "office", "--domain", "corp.example", "--search", "lan")
+    c.a1.ok("subnet", "set", "office", "--domain", "corp.example", "--search", "lan")
     p = c.connect()
     notes = notes_of(p)
     wait_until(lambda: "lan is not allowed on this host" in notes(), "rap connect to report the refused search domain")
@@ -108,7 +108,7 @@ def test_private_top_level_domains_resolve_in_the_subnet(env):
     expect((seen := findings(c)) == {"ok": "pass", "dns_domain_overlap": "warn", "dns_short_names_unavailable": "warn"}, "rap doctor", seen)
     check_names(c)
     check_second_subnet(c)
-    c.a1.ok("vpn", "set", "office", "--domain", "internal", "--search", "none")
+    c.a1.ok("subnet", "set", "office", "--domain", "internal", "--search", "none")
     wait_until(lambda: lookup(c, "nas.lan") == LOCAL, "a removed domain to be local again")
     expect((seen := findings(c)) == {"ok": "pass"}, "rap doctor has no warning left", seen)
     disconnect(c, p)
@@ -147,7 +147,7 @@ def check_short_names(c, root):
     def run(*command):
         return subprocess.run([*c.n1.prefix, *command], capture_output=True, text=True, check=False, timeout=60).stdout
     start_resolved(c, root)
-    c.a1.ok("vpn", "set", "office", "--domain", "lan", "--domain", "internal", "--search", "corp.example", "--search", "lan")
+    c.a1.ok("subnet", "set", "office", "--domain", "lan", "--domain", "internal", "--search", "corp.example", "--search", "lan")
     p = c.connect()
     notes = notes_of(p)
     wait_until(lambda: lookup(c, "wiki") == OFFICE, "the short name to resolve")
@@ -157,7 +157,7 @@ def check_short_names(c, root):
     run("resolvectl", "domain", c.uplink, "lan")
     expect("dns_domain_overlap" in (seen := findings(c)), "rap doctor finds the same domain on the host's own link", seen)
     run("resolvectl", "revert", c.uplink)
-    c.a1.ok("vpn", "set", "office", "--search", "new.example")
+    c.a1.ok("subnet", "set", "office", "--search", "new.example")
     wait_until(lambda: "\nsearch new.example\n" in run("cat", "/etc/resolv.conf"), "a live change to replace the search domains")
     p.kill()
     wait_until(lambda: "new.example" not in run("cat", "/etc/resolv.conf"), "the search domain to go with the tunnel")

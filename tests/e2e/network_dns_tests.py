@@ -110,9 +110,9 @@ def add_ipv6_resolvers(c, answer):
 
 
 def publish(c, name, network, *options):
-    c.a1.ok("vpn", "create", name, "--network", network, "--node", "n5", *options)
+    c.a1.ok("subnet", "create", name, "--network", network, "--node", "n5", *options)
     c.a1.ok("grant", "create", "--node", "n1", "--resource", name)
-    wait_until(lambda: c.a1.ok("vpn", "show", name)["state"] == "running", f"{name} to be running")
+    wait_until(lambda: c.a1.ok("subnet", "show", name)["state"] == "running", f"{name} to be running")
 
 
 def check_every_kind_of_resolver(c, resolvers):
@@ -164,9 +164,9 @@ def test_split_dns_sends_each_name_to_its_own_server_only(env):
     resolvers[c.gateway] = Server(env, c.net.router, c.gateway, LOCAL)
     office = Server(env, c.lan, FAR, OFFICE)
     before = c.looks("n1")
-    c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
+    c.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
     publish(c, "office", "10.20.0.0/16", "--dns", "10.20.0.77", "--dns", FAR, "--domain", "Corp.Example.")  # the first is down
-    shown = c.a1.ok("vpn", "show", "office")
+    shown = c.a1.ok("subnet", "show", "office")
     expect((shown["dns_servers"], shown["dns_domains"]) == (["10.20.0.77", FAR], ["corp.example"]), "the API shows the settings", shown)
     p = c.connect()
     notes = notes_of(p)
@@ -184,28 +184,28 @@ def test_split_dns_sends_each_name_to_its_own_server_only(env):
              for options in ([], ["-R"])]
     expect(pings == [0, 1], "the router rejects a packet with IP options, also without access rules", pings)
 
-    r = c.a1.cli("vpn", "set", "office", "--dns", "10.21.0.2")
+    r = c.a1.cli("subnet", "set", "office", "--dns", "10.21.0.2")
     expect(r.rc != OK and "outside the subnet" in r.out + r.err, "a server outside the subnet is refused", r)
-    c.a1.ok("vpn", "set", "office", "--domain", "corp.example", "--domain", "new.example")
+    c.a1.ok("subnet", "set", "office", "--domain", "corp.example", "--domain", "new.example")
     wait_until(lambda: "corp.example, new.example" in notes(), "the connected client to apply the change")
     expect_answer(c, "www.new.example", OFFICE, "the new domain resolves")
     event, = [e for e in items(c.a1.cli("audit", "list")) if e["event_type"] == "vpn_dns_set"]
     expect("new.example" in str(event), "the audit log has the new settings", event)
 
-    c.a1.ok("vpn", "disable", "office")
+    c.a1.ok("subnet", "set", "office", "--enabled", "off")
     wait_until(lambda: lookup(c, "wiki.corp.example") is None, "lookups to fail while the subnet is down")
     expect_answer(c, "www.example.com", LOCAL, "other names still resolve")
     leaked = {n for s in resolvers.values() for n in s.names() if n != "corp.example.net" and (".corp.example" in f".{n}" or "lab." in n)}
     expect(not leaked, "no local server saw a name of a subnet", leaked)
     foreign = {n for n in office.names() if not f".{n}".endswith((".corp.example", ".new.example"))}
     expect(not foreign, "the subnet's server saw no other name", foreign)
-    c.a1.ok("vpn", "enable", "office")
+    c.a1.ok("subnet", "set", "office", "--enabled", "on")
     wait_until(lambda: lookup(c, "wiki.corp.example") == OFFICE, "the names to resolve again")
 
-    c.a1.ok("vpn", "set", "office", "--dns", "none")
+    c.a1.ok("subnet", "set", "office", "--dns", "none")
     wait_until(lambda: lookup(c, "www.new.example") == LOCAL, "split DNS to be off")
     expect("no DNS server" not in notes(), "one responding server is enough", notes())
-    c.a1.ok("vpn", "set", "office", "--dns", "10.20.0.15", "--domain", "corp.example")
+    c.a1.ok("subnet", "set", "office", "--dns", "10.20.0.15", "--domain", "corp.example")
     wait_until(lambda: "no DNS server of the subnet responds" in notes(), "rap connect to warn of the missing server")
     Server(env, c.net.space_of("n5"), "10.20.0.15", OFFICE)
     wait_until(lambda: "now responds" in notes() and "rap_dns" in c.looks("n1"), "split DNS to be on again")
@@ -229,7 +229,7 @@ def test_subnet_does_not_take_the_clients_dns_server_or_the_clusters_names(env):
     c.n5.stop()
     c.n5.run_args = (*c.n5.run_args, "--advertise", f"slow.corp.example:{c.n5.port}")
     c.n5.start()
-    c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
+    c.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
     publish(c, "office", "10.20.0.0/16", "--dns", FAR, "--domain", "corp.example")
     notes = notes_of(c.connect())  # the lease arrives before n1 has resolved the name of n5
     expect_answer(c, "www.example.com", local, "the local server still answers")
@@ -271,7 +271,7 @@ def test_dns_through_an_exit_node_works_with_any_resolver(env):
     local = add_ipv6_resolvers(c, LOCAL)
     local[c.gateway] = Server(env, c.net.router, c.gateway, LOCAL)
     public = Server(env, exit_host, "127.0.0.1", PUBLIC)
-    c.a1.ok("role", "assign", "n5", "vpn-exit", "--yes")
+    c.a1.ok("node", "role", "add", "n5", "vpn-exit", "--yes")
     publish(c, "out", "internet")
     c.connect("out", "internet")
     wait_until(lambda: "dnat" in c.looks("n1"), "the exit node to be in use")

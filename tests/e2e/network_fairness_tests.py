@@ -87,7 +87,7 @@ def entry_node_pairs(c):
     c.enroll("n2")
     ip("-n", c.lan, "address", "add", f"{LAB}/16", "dev", "sw0")
     ip("-n", c.net.space_of("n5"), "address", "add", "10.30.0.15/16", "dev", "lan")
-    c.a1.ok("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", "n5")
+    c.a1.ok("subnet", "create", "lab", "--network", "10.30.0.0/16", "--node", "n5")
     for user, subnet, address in (("cy", "office", FAR), ("dan", "lab", LAB)):
         person = Person(c.env, user, c.n2).log_in(c.a1, subnet)
         person.environ |= c.n2.environment

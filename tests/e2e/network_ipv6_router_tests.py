@@ -25,16 +25,16 @@ def start_site(c, *routers):
     for name in routers:
         c.enroll(name)
         plug_in_ipv6(c, name)
-        c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
-    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--network", "fd00:1::/64", "--node", "n5")
-    c.a1.ok("vpn", "create", "lab", "--network", "fd00:2::/64", *(word for name in routers for word in ("--node", name)))
+        c.a1.ok("node", "role", "add", name, "vpn-connector", "--yes")
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--network", "fd00:1::/64", "--node", "n5")
+    c.a1.ok("subnet", "create", "lab", "--network", "fd00:2::/64", *(word for name in routers for word in ("--node", name)))
     for name in ("office", "lab"):
         c.a1.ok("grant", "create", "--node", "n1", "--resource", name)
 
 
 def wait_listed(c, name, state, router, detail):
     def listed():
-        v, = (v for v in items(c.a1.cli("vpn", "list")) if v["name"] == name)
+        v, = (v for v in items(c.a1.cli("subnet", "list")) if v["name"] == name)
         return (v["state"], v["owner_name"]) == (state, router) and (v["detail"] or "").partition(": upgrade")[0] == detail
     wait_until(listed, f"{name} to be {state} on {router} with the detail '{detail}'")
 

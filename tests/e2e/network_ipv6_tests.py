@@ -150,7 +150,7 @@ class Site6(Site):
         return node
 
     def publish(self, name, *networks, rules=()):
-        self.a1.ok("vpn", "create", name, *(a for network in networks for a in ("--network", network)), "--node", "n5", "--node", "n6")
+        self.a1.ok("subnet", "create", name, *(a for network in networks for a in ("--network", network)), "--node", "n5", "--node", "n6")
         self.a1.ok("grant", "create", "--node", "n1", "--resource", name, *(a for rule in rules for a in ("--to", rule)))
         self.wait_active(name, "n5")
 
@@ -159,7 +159,7 @@ class Site6(Site):
                                for v in self.a1.get("/v1/vpn-connections")["items"]), f"{node} to be active for {name}")
 
     def move(self, name, node):
-        self.a1.ok("vpn", "move", name, node)
+        self.a1.ok("subnet", "move", name, node)
         self.wait_active(name, node)
 
 
@@ -247,7 +247,7 @@ def site6(env, role):
     for name in ("n1", "n5", "n6"):
         c.enroll(name)
     for name in ("n5", "n6"):
-        c.a1.ok("role", "assign", name, role, "--yes")
+        c.a1.ok("node", "role", "add", name, role, "--yes")
     return c
 
 
@@ -410,16 +410,16 @@ def test_exit_carries_ipv6_while_it_offers_it_and_nothing_leaks(env):
     ip("-n", n5, "route", "add", "default", "via", "2001:db8:5::1")
     expect_ipv6("after its default route has returned")
     out.expect_note("IPv6 internet traffic is routed through exit node out")
-    c.a1.ok("vpn", "route", "out", "198.51.100.77", "--action", "refuse")
+    c.a1.ok("subnet", "route", "out", "198.51.100.77", "--action", "refuse")
     expect_refusal("while the exit has a route policy")
-    wait_until(lambda: "route policies" in (c.a1.ok("vpn", "show", "out")["detail"] or ""), "the cause to be shown")
-    c.a1.ok("vpn", "unroute", "out", "198.51.100.77")
+    wait_until(lambda: "route policies" in (c.a1.ok("subnet", "show", "out")["detail"] or ""), "the cause to be shown")
+    c.a1.ok("subnet", "route", "out", "198.51.100.77", "--action", "none")
     expect_ipv6("after the policy was removed")
     serve_udp(env, web, "2001:db8:5::1", PORT)
     ip("-n", n5, "address", "delete", "10.99.0.5/16", "dev", "wan")
     wait_until(lambda: ask(space, "2001:db8:5::1", PORT) == EXIT6, "a link with only public IPv4 addresses to count as the internet")
-    c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
-    c.a1.ok("vpn", "create", "campus", "--network", "203.0.113.16/28", "--node", "n5")
+    c.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
+    c.a1.ok("subnet", "create", "campus", "--network", "203.0.113.16/28", "--node", "n5")
     wait_until(lambda: ask(space, "2001:db8:5::1", PORT) == "refused", "the exit to refuse the IPv6 addresses of a subnet's hosts")
     expect(ask(space, WEB6, PORT) == EXIT6, "the internet behind that link stays reachable")
     out.close()

@@ -21,8 +21,8 @@ def test_hosts_of_a_network_without_nat_see_who_comes_and_reach_nobody(env):
         c.enroll(name)
     n1, before = c.net.space_of("n1"), c.looks("n6")
     for name in ("n5", "n6"):
-        c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
-    said = run_rap(env.rap, "vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--node", "n6", "--address", SHARED,
+        c.a1.ok("node", "role", "add", name, "vpn-connector", "--yes")
+    said = run_rap(env.rap, "subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--node", "n6", "--address", SHARED,
                    "--nat", "off", "--data-dir", c.a1.dir)
     route = f"ip route add 198.18.0.0/15 via {SHARED}"
     expect(said.rc == OK and route in said.err, "the route that the router needs", said)
@@ -67,14 +67,14 @@ def test_hosts_of_a_network_without_nat_see_who_comes_and_reach_nobody(env):
 
     flow = c.peer(n1, "flow", FAR, "--receive")
     flow.stdout.readline()
-    for harm, then in ((lambda: c.a1.ok("vpn", "move", "office", "n6"), "n6"), (lambda: c.a1.ok("vpn", "move", "office", "n5"), "n5"),
+    for harm, then in ((lambda: c.a1.ok("subnet", "move", "office", "n6"), "n6"), (lambda: c.a1.ok("subnet", "move", "office", "n5"), "n5"),
                        (c.n5.kill9, "n6")):
         harm()
         c.wait_led_by(then)
         wait_until(lambda: asked_by(c, FAR) == own, f"the same address by {then}")
         flow.send_signal(signal.SIGUSR1)
         expect((line := flow.stdout.readline()) == "came\n", f"an open connection goes on by {then}", line)
-    c.a1.ok("vpn", "delete", "office", "--yes")
+    c.a1.ok("subnet", "delete", "office", "--yes")
     wait_until(lambda: c.looks("n6") == before, "n6 to be as it was")
     wait_until(lambda: f'"VPN client address released" address={own} ' in c.n6.log(), "the log to say until when", 10)
 
@@ -108,13 +108,13 @@ def test_older_rap_net_keeps_its_node_from_a_network_without_nat_and_from_no_oth
     threading.Thread(target=as_older, args=(listener, path), daemon=True).start()
     c.n5.environment["RAP_NET_SOCKET"] = f"{path}.old"
     c.n5.start()
-    c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
-    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
+    c.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
     c.wait_led_by("n5")
-    c.a1.ok("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", "n5", "--address", "10.30.0.4", "--nat", "off")
+    c.a1.ok("subnet", "create", "lab", "--network", "10.30.0.0/16", "--node", "n5", "--address", "10.30.0.4", "--nat", "off")
 
     def of(name):
-        return next(v for v in items(c.a1.cli("vpn", "list")) if v["name"] == name)
+        return next(v for v in items(c.a1.cli("subnet", "list")) if v["name"] == name)
     lab = wait_until(lambda: (v := of("lab"))["state"] == "blocked" and v, "lab to be refused")
     expect("without NAT" in lab["detail"], "why", lab)
     always(0.5, lambda: of("office")["state"] == "running", "office is as it was")

@@ -47,7 +47,7 @@ def test_policies_decide_what_of_a_network_is_reached_also_for_open_connections(
     c.office()
 
     def route(*args):
-        return c.a1.ok("vpn", "route", "office", *args)
+        return c.a1.ok("subnet", "route", "office", *args)
 
     def begin(host, way):
         env.helpers.append(subprocess.Popen([*c.n1.prefix, sys.executable, "-c", TRY, host, way], stdout=subprocess.PIPE, text=True,
@@ -60,7 +60,7 @@ def test_policies_decide_what_of_a_network_is_reached_also_for_open_connections(
     for why, *args in (("route_policy_range_invalid", "10.30.0.0/24", "--action", "refuse"),
                        ("route_policy_action_invalid", OTHER, "--action", "deny"),
                        ("between 1 and 65535", OTHER, "--action", "refuse", "--priority", "0")):
-        r = c.a1.cli("vpn", "route", "office", *args)
+        r = c.a1.cli("subnet", "route", "office", *args)
         expect(r.rc != OK and why in r.err + r.out, f"it says \"{why}\"", args, r.out, r.err)
 
     route(FAR, "--action", "around")
@@ -70,7 +70,7 @@ def test_policies_decide_what_of_a_network_is_reached_also_for_open_connections(
     ip("-n", c.net.space_of("n1"), "route", "add", FAR, "dev", "rap0")
     expect(tried(FAR) == "ECONNREFUSED", "the node forwards what was to go around, for a host that sends it there")
     ip("-n", c.net.space_of("n1"), "route", "delete", FAR, "dev", "rap0")
-    c.a1.ok("vpn", "unroute", "office", FAR)
+    c.a1.ok("subnet", "route", "office", FAR, "--action", "none")
     wait_until(lambda: reaches(c), "the part to go by the tunnel again")
 
     def class_is(name):
@@ -84,17 +84,17 @@ def test_policies_decide_what_of_a_network_is_reached_also_for_open_connections(
     route("10.20.7.0/24", "--action", "refuse")
     expect((end := download.readline()) == "ECONNRESET\n", "an open connection ends at once", end)
     expect((tried(OTHER), tried(OTHER, "udp")) == ("ECONNREFUSED", "EHOSTUNREACH") and reaches(c), "that part alone is refused, at once")
-    c.a1.ok("vpn", "move", "office", "n6")
+    c.a1.ok("subnet", "move", "office", "n6")
     c.wait_led_by("n6")
     wait_until(lambda: reaches(c), "the next node to lead there")
     expect(tried(OTHER) == "ECONNREFUSED", "the next node refuses it, too")
     route("10.20.0.0/17", "--action", "reach", "--priority", "7")
     wait_until(lambda: tried(OTHER) == "there", "the lower priority to decide")
 
-    routes = c.a1.ok("vpn", "show", "office")["routes"]
+    routes = c.a1.ok("subnet", "show", "office")["routes"]
     expect(routes == [{"cidr": "10.20.0.0/17", "action": "reach", "priority": 7, "qos_class": None},
                       {"cidr": "10.20.7.0/24", "action": "refuse", "priority": 100, "qos_class": None}], "the policies", routes)
-    shown = run_rap(env.rap, "vpn", "show", "office", "--data-dir", c.a1.dir, "-o", "table").out
+    shown = run_rap(env.rap, "subnet", "show", "office", "--data-dir", c.a1.dir, "-o", "table").out
     expect(["10.20.7.0/24", "refuse", "100", "-"] in [line.split() for line in shown.splitlines()], "what people see", shown)
     removed, = [e for e in items(c.a1.cli("audit", "list")) if e["event_type"] == "vpn_route_removed"]
     details = json.loads(removed["details"]) if isinstance(removed["details"], str) else removed["details"]
@@ -114,22 +114,22 @@ def test_policies_decide_what_of_a_network_is_reached_also_for_open_connections(
 
 def test_network_is_disabled_and_enabled_and_both_kinds_of_admin_fence_its_node(env):
     c = site(env)
-    c.a1.ok("vpn", "route", "office", "10.20.0.0/24", "--action", "refuse")
+    c.a1.ok("subnet", "route", "office", "10.20.0.0/24", "--action", "refuse")
     c.connect()
-    c.a1.ok("vpn", "disable", "office")
+    c.a1.ok("subnet", "set", "office", "--enabled", "off")
     wait_until(lambda: c.n5.status()["networks"] == c.n6.status()["networks"] == 0, "its nodes to let go of it")
-    c.a1.ok("vpn", "unroute", "office", "10.20.0.0/24")
+    c.a1.ok("subnet", "route", "office", "10.20.0.0/24", "--action", "none")
     expect(c.vpn()["state"] == "disabled" and not reaches(c), "nobody leads there", c.vpn())
-    c.a1.ok("vpn", "enable", "office")
+    c.a1.ok("subnet", "set", "office", "--enabled", "on")
     wait_until(lambda: reaches(c), "who stayed connected to reach it, by the policies that it has now")
     # A second time, as somebody does who has not seen that the next node took over.
     for role, cause, out, stays in (("recovery_admin", "fenced", "n5", "n6"), ("cluster_admin", "moved", "n6", "n5")):
-        c.a1.cli("vpn", "move", "office", out)
+        c.a1.cli("subnet", "move", "office", out)
         admin = Person(env, role.replace("_", "-"), c.a1).log_in(c.a1)
         c.a1.ok("user", "role", "add", admin.name, role)
         if stays == "n5":
             c.a1.ok("pool", "add", "office", "n5")
-        first, second = (admin.rap("vpn", "fence", "office", out) for _ in range(2))
+        first, second = (admin.rap("subnet", "fence", "office", out) for _ in range(2))
         expect(first.rc == OK and second.rc == CONFLICT and c.vpn()["node_names"] == [stays], "that node alone is out", role, first, second, c.vpn())
         expect(c.wait_led_by(stays)["cause"] in (cause, "taken_over"), "why the other one leads there", c.vpn())
 
@@ -137,11 +137,11 @@ def test_network_is_disabled_and_enabled_and_both_kinds_of_admin_fence_its_node(
 def test_node_takes_over_after_the_cluster_went_back_to_a_backup(env):
     """The nodes have heard of changes that the backup does not know."""
     c = site(env)
-    c.a1.ok("vpn", "route", "office", OTHER, "--action", "refuse")
+    c.a1.ok("subnet", "route", "office", OTHER, "--action", "refuse")
     file, owner = os.path.join(env.folder, "backup"), owner_copy(c)
     backup(c.a1, file)
     for name in ("n6", "n5", "n6"):
-        c.a1.ok("vpn", "move", "office", name)
+        c.a1.ok("subnet", "move", "office", name)
         c.wait_led_by(name)
     c.a1.kill9()
     shutil.rmtree(c.a1.dir)
@@ -158,10 +158,10 @@ def test_node_takes_over_after_the_cluster_went_back_to_a_backup(env):
 def test_node_that_slept_is_ready_for_a_network_that_was_made_anew_meanwhile(env):
     """It hears of the end of the one and of the other one at once."""
     c = site(env)
-    c.a1.ok("vpn", "route", "office", FAR, "--action", "refuse")
+    c.a1.ok("subnet", "route", "office", FAR, "--action", "refuse")
     c.n6.stop()
-    c.a1.ok("vpn", "delete", "office", "--yes")
-    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--node", "n6", "--address", SHARED)
+    c.a1.ok("subnet", "delete", "office", "--yes")
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--node", "n6", "--address", SHARED)
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "office")
     c.a1.freeze()  # n6 begins with what it has stored
     c.n6.start(wait=False)
@@ -178,16 +178,16 @@ def test_two_networks_with_the_same_addresses_are_reached_by_others(env):
     for name in ("n1", "n5", "n6", "m1"):
         c.enroll(name)
         if name != "n1":
-            c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
+            c.a1.ok("node", "role", "add", name, "vpn-connector", "--yes")
     lab, n1 = second_site(c, "10.20"), c.net.space_of("n1")
     before = c.looks("n6")
-    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--as", "10.121.0.0/16", "--node", "n5", "--node", "n6", "--address", SHARED)
-    c.a1.ok("vpn", "create", "lab", "--network", "10.20.0.0/16", "--node", "m1")
-    said = run_rap(env.rap, "vpn", "join", "lab", "office", "--data-dir", c.a1.dir)
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--as", "10.121.0.0/16", "--node", "n5", "--node", "n6", "--address", SHARED)
+    c.a1.ok("subnet", "create", "lab", "--network", "10.20.0.0/16", "--node", "m1")
+    said = run_rap(env.rap, "subnet", "join", "lab", "office", "--data-dir", c.a1.dir)
     expect(said.rc == CONFLICT and "--as" in said.err + said.out and not items(c.a1.cli("grant", "list")), "a route into their own network", said)
-    c.a1.ok("vpn", "delete", "lab", "--yes")
-    c.a1.ok("vpn", "create", "lab", "--network", "10.20.0.0/16", "--as", "10.122.0.0/16", "--node", "m1")
-    said = run_rap(env.rap, "vpn", "join", "office", "lab", "--data-dir", c.a1.dir)
+    c.a1.ok("subnet", "delete", "lab", "--yes")
+    c.a1.ok("subnet", "create", "lab", "--network", "10.20.0.0/16", "--as", "10.122.0.0/16", "--node", "m1")
+    said = run_rap(env.rap, "subnet", "join", "office", "lab", "--data-dir", c.a1.dir)
     expect(f"ip route add 10.122.0.0/16 via {SHARED}" in said.err + said.out, "the route of each router", said)
     ip("-n", c.lan, "route", "add", "10.122.0.0/16", "via", SHARED)
     ip("-n", lab, "route", "add", "10.121.0.0/16", "via", "10.20.0.11")
@@ -205,10 +205,10 @@ def test_two_networks_with_the_same_addresses_are_reached_by_others(env):
     wait_until(lambda: reaches_from(n1, "10.121.0.9"), "the next node to map it, too")
     flow.send_signal(signal.SIGUSR1)
     expect(flow.stdout.readline() == "came\n", "an open connection goes on")
-    c.a1.ok("vpn", "route", "office", "10.121.0.9", "--action", "refuse")
+    c.a1.ok("subnet", "route", "office", "10.121.0.9", "--action", "refuse")
     wait_until(lambda: not reaches_from(n1, "10.121.0.9") and not reaches_from(lab, "10.121.0.9"), "a policy to count for people and sites")
     expect(reaches_from(c.lan, "10.122.0.9"), "a host that is refused still reaches the other site")
-    c.a1.ok("vpn", "delete", "office", "--yes")
+    c.a1.ok("subnet", "delete", "office", "--yes")
     wait_until(lambda: c.looks("n6") == before, "n6 to be as it was")
 
 
@@ -222,34 +222,34 @@ def test_exit_leads_to_no_other_network_of_its_node(env):
         f.write("nameserver 10.99.0.9\n")
 
     def all_are(state):
-        wait_until(lambda: {v["state"] for v in items(c.a1.cli("vpn", "list"))} == {state}, f"each network to be {state}", 20)
+        wait_until(lambda: {v["state"] for v in items(c.a1.cli("subnet", "list"))} == {state}, f"each network to be {state}", 20)
     c.init()
     for name in ("n1", "n5"):
         c.enroll(name)
     internet(c)
-    c.a1.ok("role", "assign", "n5", "vpn-exit", "--yes")
+    c.a1.ok("node", "role", "add", "n5", "vpn-exit", "--yes")
     ip("-n", c.net.space_of("n5"), "route", "delete", "default")
     for name in ("out", "guests"):
-        c.a1.ok("vpn", "create", name, "--network", "internet", "--node", "n5")
+        c.a1.ok("subnet", "create", name, "--network", "internet", "--node", "n5")
     all_are("blocked")  # what the host refuses, it refuses to both
     ip("-n", c.net.space_of("n5"), "route", "add", "default", "via", "203.0.113.9")
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "out")
-    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/24", "--as", "192.0.2.0/24", "--node", "n5")
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/24", "--as", "192.0.2.0/24", "--node", "n5")
     all_are("running")
     c.connect("out", "internet")
     wait_until(lambda: asked_by(c, "203.0.113.9") == "203.0.113.5", "n1 to go there by n5")
     expect(not reaches_from(n1, "192.0.2.9"), "a private network is reached without its grant")
-    c.a1.ok("vpn", "create", "servers", "--network", "10.99.0.0/16", "--node", "n5", "--address", "10.99.0.4", "--nat", "off")
+    c.a1.ok("subnet", "create", "servers", "--network", "10.99.0.0/16", "--node", "n5", "--address", "10.99.0.4", "--nat", "off")
     wait_until(lambda: "back by 10.99.0.4" in c.looks("n5"), "n5 to be ready for the network that its server of names is in")
     expect(asked_by(c, "198.18.0.1", 53) == "10.99.0.5", "names are looked up all the same")
     for more in ((), ("--as", "10.130.0.0/24")):
-        c.a1.ok("vpn", "create", "campus", "--network", "203.0.113.0/24", "--node", "n5", *more)
+        c.a1.ok("subnet", "create", "campus", "--network", "203.0.113.0/24", "--node", "n5", *more)
         wait_until(lambda: asked_by(c, "203.0.113.9") == "", "a network with public addresses to need its grant", 10)
         if not more:
-            c.a1.ok("vpn", "disable", "campus")
+            c.a1.ok("subnet", "set", "campus", "--enabled", "off")
             wait_until(lambda: c.n5.status()["networks"] == 4, "n5 to hear that it is disabled")
             always(3, lambda: asked_by(c, "203.0.113.9") == "", "a disabled network is a part of the internet")
-        c.a1.ok("vpn", "delete", "campus", "--yes")
+        c.a1.ok("subnet", "delete", "campus", "--yes")
         wait_until(lambda: asked_by(c, "203.0.113.9") == "203.0.113.5", "it to be a part of the internet again", 10)
 
 
@@ -264,15 +264,15 @@ def test_partner_that_is_joined_to_a_network_of_its_own_nodes_stays_reached(env)
     with open(f"{secrets}/partner", "w", encoding="ascii", opener=lambda path, flags: os.open(path, flags, 0o600)) as f:
         f.write(partner(c, env.folder) + "\n")
     c.office()
-    c.a1.ok("vpn", "create", "partner", "--wireguard", f"{env.folder}/partner.conf", "--node", "n5", "--node", "n6")
+    c.a1.ok("subnet", "create", "partner", "--wireguard", f"{env.folder}/partner.conf", "--node", "n5", "--node", "n6")
     for source, destination in (("partner", "office"), ("office", "partner")):  # `rap subnet join` refuses shared gateways
         said = run_rap(env.rap, "grant", "create", "--network", source, "--resource", destination, "--data-dir", c.a1.dir)
     wait_until(lambda: any(f"10.50.0.0/16 dev rap{i}" in c.looks("n6") for i in (1, 2)), "n6 to have its tunnel there")
-    c.a1.cli("vpn", "move", "partner", "n6")
+    c.a1.cli("subnet", "move", "partner", "n6")
     wait_until(lambda: "10.50.0.0/16 dev rapwg" in c.looks("n6"), "n6 to lead there", 15)
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "partner")
     c.connect("partner", "10.50.0.0/16")
     wait_until(lambda: reaches_from(c.net.space_of("n1"), "10.50.0.1"), "the partner to be reached", 15)
     expect("is a router for both" in said.err and "office has no --address" in said.err, "the grant's warnings", said)
-    shown = run_rap(env.rap, "vpn", "show", "partner", "--data-dir", c.a1.dir)
+    shown = run_rap(env.rap, "subnet", "show", "partner", "--data-dir", c.a1.dir)
     expect("n5 is a router for both" in shown.err and "`rap pool remove " in shown.err, "who looks later hears of it, too", shown)

@@ -49,8 +49,8 @@ def probe(c, kind, host, port=SERVED):
 
 def create_office(c, *gateways):
     for name in gateways:
-        c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
-    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", *(a for name in gateways for a in ("--node", name)))
+        c.a1.ok("node", "role", "add", name, "vpn-connector", "--yes")
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", *(a for name in gateways for a in ("--node", name)))
     c.wait_led_by(gateways[0])
 
 
@@ -88,9 +88,9 @@ def test_gateway_enforces_the_access_rules_of_a_users_grants(env):
 
     c.a1.ok("grant", "create", "--user", "ana", "--resource", "office", "--to", OTHER)
     wait_until(lambda: probe(c, "tcp", OTHER) == "answered", "a second grant to add its rule")
-    c.a1.ok("vpn", "route", "office", OTHER, "--action", "refuse")
+    c.a1.ok("subnet", "route", "office", OTHER, "--action", "refuse")
     wait_until(lambda: probe(c, "tcp", OTHER) == "ECONNREFUSED", "a route policy to override the rule")
-    c.a1.ok("vpn", "unroute", "office", OTHER)
+    c.a1.ok("subnet", "route", "office", OTHER, "--action", "none")
     wait_until(lambda: probe(c, "tcp", OTHER) == "answered", "the rule to apply again")
     download = start_probe(c, "listen", OTHER, SERVED)
     expect(download.readline() == "answered\n", "the download starts")
@@ -121,7 +121,7 @@ def test_gateway_of_release_0_1_0_serves_no_lease_with_access_rules(env):
     wait_until(lambda: reaches(c), "the old gateway to serve a grant without rules")
 
     c.a1.ok("group", "create", "builders")
-    c.a1.ok("node", "group", "n1", "builders")
+    c.a1.ok("node", "set", "n1", "--group", "builders")
     c.a1.ok("grant", "create", "--group", "builders", "--resource", "office", "--to", f"udp:{FAR}:{SERVED}")
     c.a1.ok("grant", "delete", whole["id"], "--yes")
     wait_until(lambda: not reaches(c), "the old gateway to stop forwarding", 10)

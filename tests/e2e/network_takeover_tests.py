@@ -81,11 +81,11 @@ def test_network_goes_on_by_the_next_node_when_the_first_is_cut_off(env):
 
 
 def test_network_moves_when_somebody_says_so(env):
-    c, gap = take_over(env, "moved", lambda c: c.a1.ok("vpn", "move", "office", "n6"))
+    c, gap = take_over(env, "moved", lambda c: c.a1.ok("subnet", "move", "office", "n6"))
     expect(gap < 1, "the connection stood still for too long", gap)
-    expect(c.a1.cli("vpn", "move", "office", "n6").rc != OK, "it is there already")
+    expect(c.a1.cli("subnet", "move", "office", "n6").rc != OK, "it is there already")
     expect(c.vpn()["cause"] == "moved", "why it is there", c.vpn())
-    c.a1.ok("vpn", "delete", "office", "--yes")
+    c.a1.ok("subnet", "delete", "office", "--yes")
     wait_until(lambda: not reaches(c), "the network to be gone")
 
 
@@ -95,7 +95,7 @@ def test_node_that_is_fenced_is_out_at_once_until_somebody_lets_it_in(env):
     wait_until(lambda: reaches(c), "the network to be reached")
     c.n5.freeze()  # it neither hears of it nor answers
     c.n6.freeze()  # Otherwise n6 becomes active after a second, and a slow command fences n6.
-    said = run_rap(env.rap, "vpn", "fence", "office", "--data-dir", c.a1.dir)
+    said = run_rap(env.rap, "subnet", "fence", "office", "--data-dir", c.a1.dir)
     c.n6.thaw()
     expect(said.rc == OK and "rap pool add office n5" in said.err + said.out, "who lets it in again", said)
     expect("Make sure that it is switched off" in said.err + said.out, "the warning about an unreachable gateway", said)
@@ -106,8 +106,8 @@ def test_node_that_is_fenced_is_out_at_once_until_somebody_lets_it_in(env):
     c.n5.wait_healthy(c.a1)
     c.n6.kill9()
     wait_until(lambda: c.vpn()["state"] != "running", "n6 to be missed")
-    expect(c.a1.cli("vpn", "move", "office", "n5").rc != OK, "n5 leads there again, and nobody let it in")
-    alone = run_rap(env.rap, "vpn", "fence", "office", "--data-dir", c.a1.dir)
+    expect(c.a1.cli("subnet", "move", "office", "n5").rc != OK, "n5 leads there again, and nobody let it in")
+    alone = run_rap(env.rap, "subnet", "fence", "office", "--data-dir", c.a1.dir)
     expect(alone.rc == OK and "active router: none" in alone.err + alone.out, "the last one", alone)
     expect("n6 is fenced" in c.vpn()["detail"], "why nobody leads there", c.vpn())
 
@@ -121,10 +121,10 @@ def test_fence_activates_a_standby_that_the_fenced_router_never_knew(env):
     c.wait_led_by("n5")
     r = c.a1.cli("subnet", "fence", "office", "--dry-run")
     expect(r.rc == OK and "would be excluded" in r.err and c.vpn()["node_names"] == ["n5"], "a dry run changes nothing", r)
-    c.a1.ok("role", "assign", "a1", "vpn-connector", "--yes")
+    c.a1.ok("node", "role", "add", "a1", "vpn-connector", "--yes")
     c.n5.kill9()
     c.a1.ok("pool", "add", "office", "a1")  # It is the first standby by name, and loses its role.
-    c.a1.ok("role", "remove", "a1", "vpn-connector", "--yes")
+    c.a1.ok("node", "role", "remove", "a1", "vpn-connector", "--yes")
     c.a1.ok("pool", "add", "office", "n6")
     r = run_rap(env.rap, "subnet", "fence", "office", "n5", "--data-dir", c.a1.dir)
     expect(r.rc == OK and "active router: n6" in r.err, "the command waits until the new standby is eligible", r)
@@ -179,8 +179,8 @@ def test_node_that_is_added_takes_over_for_those_who_are_connected(env):
     c.init()
     for name in ("n1", "n5", "n6"):
         c.enroll(name)
-        c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
-    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
+        c.a1.ok("node", "role", "add", name, "vpn-connector", "--yes")
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "office")
     c.connect()
     wait_until(lambda: reaches(c), "the network to be reached")
@@ -200,8 +200,8 @@ def test_node_that_is_added_while_no_other_answers_is_found_by_those_who_are_con
     c.init()
     for name in ("n1", "n5", "n6"):
         c.enroll(name)
-        c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
-    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
+        c.a1.ok("node", "role", "add", name, "vpn-connector", "--yes")
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "office")
     p = c.connect()
     wait_until(lambda: reaches(c), "the network to be reached")
@@ -275,7 +275,7 @@ def fail_in_turns(env, relayed):
             "cut off": (lambda n, _: cut(n, "cut"), lambda n: cut(n, "mend")),
             "without power": (lambda n, _: power(n, "down"), lambda n: power(n, "up")),
             "stopped": (lambda n, _: n.stop(), lambda n: n.start()),
-            "moved": (lambda _, to: admin.ok("vpn", "move", "office", to.name), lambda n: None)}
+            "moved": (lambda _, to: admin.ok("subnet", "move", "office", to.name), lambda n: None)}
     witness = c.peer(c.lan, "watch", SHARED)
     witness.stdout.readline()
     flow = c.peer(c.net.space_of("n1"), "flow", FAR, "--receive")

@@ -71,8 +71,8 @@ class Site(NetCluster):
     def office(self, *more):
         """The network, for root on n1."""
         for name in ("n5", "n6"):
-            self.a1.ok("role", "assign", name, "vpn-connector", "--yes")
-        self.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--node", "n6", *more)
+            self.a1.ok("node", "role", "add", name, "vpn-connector", "--yes")
+        self.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--node", "n6", *more)
         self.a1.ok("grant", "create", "--node", "n1", "--resource", "office")
         self.wait_led_by("n5")
 
@@ -166,10 +166,10 @@ def test_people_are_told_what_is_wrong_with_a_network(env):
     c.enroll("n5")
 
     def refused(text, *args):
-        r = c.a1.cli("vpn", "create", *args)
+        r = c.a1.cli("subnet", "create", *args)
         expect(r.rc != OK and text in r.err + r.out, f"it says \"{text}\"", args, r.out, r.err)
     refused("rap node role add n5 vpn-connector", "office", "--network", "10.20.0.0/16", "--node", "n5")
-    c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
+    c.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
     refused("host bits set: use 10.20.0.0/16", "office", "--network", "10.20.7.0/16", "--node", "n5")
     refused("reserved address range", "office", "--network", "127.0.0.0/8", "--node", "n5")
     refused("no node \\\"n7\\\"", "office", "--network", "10.20.0.0/16", "--node", "n7")
@@ -188,7 +188,7 @@ def test_people_are_told_what_is_wrong_with_a_network(env):
         with open(sent, "w", encoding="ascii") as f:
             f.write(text)
         refused(why, "office", "--wireguard", sent, "--node", "n5")
-    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "N5")
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "N5")
     refused("office already uses the addresses 10.20.0.0/16", "lab", "--network", "10.20.7.0/24", "--node", "n5")
     r = c.a1.cli("resource", "create", "lab", "--node", "n5", "--protocol", "network", "--target", "10.30.0.0/16")
     expect(r.rc != OK and "rap subnet create" in r.err + r.out, "the command for it", r.out, r.err)
@@ -206,17 +206,17 @@ def test_network_that_a_host_cannot_lead_to_does_not_end_the_others(env):
     wait_until(lambda: reaches(c), "the network to be reached")
     space = c.net.space_of("n5")
     ip("-n", space, "address", "add", "10.30.0.15/16", "dev", "lan")
-    c.a1.ok("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", "n5", "--address", "10.30.0.15")
+    c.a1.ok("subnet", "create", "lab", "--network", "10.30.0.0/16", "--node", "n5", "--address", "10.30.0.15")
 
     def of(name):
-        return next(v for v in items(c.a1.cli("vpn", "list")) if v["name"] == name)
+        return next(v for v in items(c.a1.cli("subnet", "list")) if v["name"] == name)
     lab = wait_until(lambda: (v := of("lab"))["state"] == "blocked" and v, "lab to be refused")
     expect("already belongs to this host" in lab["detail"], "why", lab)
     always(5, lambda: reaches(c) and of("office")["owner_name"] == "n5", "office is as it was")
     ip("-n", space, "address", "delete", "10.30.0.15/16", "dev", "lan")
     wait_until(lambda: of("lab")["state"] == "running", "lab to be led to once it can be")
     expect("eth0/forwarding:1" in c.looks("n5"), "it is reached by the way to everywhere")
-    c.a1.ok("vpn", "delete", "lab", "--yes")
+    c.a1.ok("subnet", "delete", "lab", "--yes")
     wait_until(lambda: "eth0/forwarding:0" in c.looks("n5"), "its device to forward no more")
     expect(reaches(c), "office is as it was")
 
@@ -293,8 +293,8 @@ def test_network_that_the_nodes_are_in_does_not_swallow_the_way_to_them(env):
     c.init()
     for name in ("n1", "n5"):
         c.enroll(name)
-    c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
-    c.a1.ok("vpn", "create", "office", "--network", "10.77.0.0/16", "--node", "n5")
+    c.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
+    c.a1.ok("subnet", "create", "office", "--network", "10.77.0.0/16", "--node", "n5")
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "office")
     wait_until(lambda: c.vpn()["state"] == "running", "n5 to lead there")
     c.peer(c.net.space_of("a1"), "serve").stdout.readline()
@@ -358,10 +358,10 @@ def test_hosts_of_two_networks_reach_each_other_without_rap(env):
     lab = second_site(c)
     before["m1"] = c.looks("m1")
     for name in ("n5", "n6", "m1"):
-        c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
-    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--node", "n6", "--address", SHARED)
-    c.a1.ok("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", "m1")
-    said = run_rap(env.rap, "vpn", "join", "office", "lab", "--data-dir", c.a1.dir)
+        c.a1.ok("node", "role", "add", name, "vpn-connector", "--yes")
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--node", "n6", "--address", SHARED)
+    c.a1.ok("subnet", "create", "lab", "--network", "10.30.0.0/16", "--node", "m1")
+    said = run_rap(env.rap, "subnet", "join", "office", "lab", "--data-dir", c.a1.dir)
     expect(said.rc == OK and f"ip route add 10.30.0.0/16 via {SHARED}" in said.err + said.out, "the route of each router", said.out, said.err)
     ip("-n", c.lan, "route", "add", "10.30.0.0/16", "via", SHARED)
     ip("-n", lab, "route", "add", "10.20.0.0/16", "via", "10.30.0.11")
@@ -371,9 +371,9 @@ def test_hosts_of_two_networks_reach_each_other_without_rap(env):
     c.n5.kill9()
     wait_until(lambda: reaches_from(c.lan, "10.30.0.9"), "office to reach lab by the next node", 30)
     wait_until(lambda: reaches_from(lab, FAR), "lab to reach office by the next node", 30)
-    c.a1.ok("vpn", "delete", "lab", "--yes")
+    c.a1.ok("subnet", "delete", "lab", "--yes")
     wait_until(lambda: not reaches_from(c.lan, "10.30.0.9") and not reaches_from(lab, FAR), "the ways to end with the network")
-    c.a1.ok("vpn", "delete", "office", "--yes")
+    c.a1.ok("subnet", "delete", "office", "--yes")
     for name in ("n6", "m1"):
         wait_until(lambda name=name: c.looks(name) == before[name], f"{name} to be as it was")
 
@@ -422,11 +422,11 @@ def test_host_goes_to_the_internet_by_a_node_and_the_usual_way_when_anything_die
     usual = wait_until(lambda: asked_by(c, "203.0.113.9"), "the internet to be reached without a tunnel")
     expect(usual.startswith("10.77."), "who n1 is there", usual)
     before = c.looks("n1")
-    c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
-    r = c.a1.cli("vpn", "create", "out", "--network", "internet", "--node", "n5")
+    c.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
+    r = c.a1.cli("subnet", "create", "out", "--network", "internet", "--node", "n5")
     expect(r.rc != OK and "vpn-exit" in r.err + r.out, "the role that it needs", r.out, r.err)
-    c.a1.ok("role", "assign", "n5", "vpn-exit", "--yes")
-    c.a1.ok("vpn", "create", "out", "--network", "internet", "--node", "n5")
+    c.a1.ok("node", "role", "add", "n5", "vpn-exit", "--yes")
+    c.a1.ok("subnet", "create", "out", "--network", "internet", "--node", "n5")
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "out")
     wait_until(lambda: c.vpn()["state"] == "running", "n5 to lead there")
 
@@ -438,7 +438,7 @@ def test_host_goes_to_the_internet_by_a_node_and_the_usual_way_when_anything_die
     expect(asked_by(c, "10.99.0.9") == "", "who reaches the internet by a node does not reach what is private there")
     expect(asked_by(c, c.net.addresses["a1"]) == "", "nobody answers there, and that is no matter of the tunnel")
     for action, seen in (("refuse", ""), ("around", usual), ("reach", "203.0.113.5")):
-        c.a1.ok("vpn", "route", "out", "203.0.113.0/24", "--action", action)
+        c.a1.ok("subnet", "route", "out", "203.0.113.0/24", "--action", action)
         wait_until(lambda seen=seen: asked_by(c, "203.0.113.9") == seen, f"a part of the internet to follow {action}", 10)
     os.set_blocking(p.stderr.fileno(), False)
     said = [""]
@@ -496,10 +496,10 @@ def test_partner_is_reached_by_the_file_that_they_sent_and_by_one_node_at_a_time
     for name in ("n1", "n5", "n6"):
         c.enroll(name)
         if name != "n1":
-            c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
+            c.a1.ok("node", "role", "add", name, "vpn-connector", "--yes")
     key = partner(c, env.folder)
     before = {name: c.looks(name) for name in ("n5", "n6")}
-    said = run_rap(env.rap, "vpn", "create", "partner", "--wireguard", f"{env.folder}/partner.conf", "--node", "n5", "--node", "n6",
+    said = run_rap(env.rap, "subnet", "create", "partner", "--wireguard", f"{env.folder}/partner.conf", "--node", "n5", "--node", "n6",
                    "--data-dir", c.a1.dir)
     expect(said.rc == OK and "/etc/rap/secrets/partner" in said.err and key not in said.out + said.err, "where its key belongs", said)
     v = wait_until(lambda: (v := c.vpn())["state"] == "blocked" and "not responded yet" not in v["detail"] and v, "the missing key to be told")
@@ -518,19 +518,19 @@ def test_partner_is_reached_by_the_file_that_they_sent_and_by_one_node_at_a_time
     expect(c.vpn()["owner_name"] == other.name, "who leads there", c.vpn())
     owner.thaw()
     owner.wait_healthy(c.a1)
-    c.a1.ok("vpn", "move", "partner", owner.name)
+    c.a1.ok("subnet", "move", "partner", owner.name)
     c.wait_led_by(owner.name)
     wait_until(lambda: reaches_from(c.net.space_of("n1"), "10.50.0.1"), "the partner to be reached by the node that was frozen", 30)
-    for verb, more, reached in (("route", ("--action", "refuse"), False), ("unroute", (), True)):
-        c.a1.ok("vpn", verb, "partner", "10.50.0.1", *more)
-        wait_until(lambda reached=reached: reaches_from(c.net.space_of("n1"), "10.50.0.1") == reached, f"the partner to follow {verb}", 10)
-    c.a1.ok("vpn", "delete", "partner", "--yes")
-    c.a1.ok("vpn", "create", "partner", "--wireguard", f"{env.folder}/partner.conf", "--as", "10.150.0.0/16", "--node", "n5")
+    for action, reached in (("refuse", False), ("none", True)):
+        c.a1.ok("subnet", "route", "partner", "10.50.0.1", "--action", action)
+        wait_until(lambda reached=reached: reaches_from(c.net.space_of("n1"), "10.50.0.1") == reached, f"the partner to follow {action}", 10)
+    c.a1.ok("subnet", "delete", "partner", "--yes")
+    c.a1.ok("subnet", "create", "partner", "--wireguard", f"{env.folder}/partner.conf", "--as", "10.150.0.0/16", "--node", "n5")
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "partner")
     wait_until(lambda: c.vpn()["state"] == "running", "n5 to lead there")
     c.connect("partner", "10.150.0.0/16")
     wait_until(lambda: reaches_from(c.net.space_of("n1"), "10.150.0.1"), "the partner to be reached by other addresses")
-    c.a1.ok("vpn", "delete", "partner", "--yes")
+    c.a1.ok("subnet", "delete", "partner", "--yes")
     for name, was in before.items():
         wait_until(lambda name=name, was=was: c.looks(name) == was, f"{name} to be as it was")
 
@@ -572,7 +572,7 @@ def test_doctor_names_what_keeps_people_from_a_network(env):
     # FAR is the router between n5 and lab, where nobody asks n5 for the address.
     ip("-n", c.lan, "address", "add", "10.30.0.9/32", "dev", "sw0")
     ip("-n", n5, "route", "add", "10.30.0.0/16", "via", FAR)
-    c.a1.ok("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", "n5", "--address", "10.30.0.4")
+    c.a1.ok("subnet", "create", "lab", "--network", "10.30.0.0/16", "--node", "n5", "--address", "10.30.0.4")
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "lab")
     back = wait_until(lambda: said(c.n5).get("network_no_way_back"), "the missing way back to be named", 10)
     c.connect("lab", "10.30.0.0/16")
@@ -594,5 +594,5 @@ def test_a_subnet_is_redundant_only_while_its_standby_router_works(env):
     def listed():
         return [(p["kind"], p["node_name"], p["subjects"]) for p in c.a1.get("/v1/cluster/single-points")["items"]]
     wait_until(lambda: listed() == [], "the standby to count")
-    c.a1.ok("vpn", "fence", "office", "n6", "--yes")
+    c.a1.ok("subnet", "fence", "office", "n6", "--yes")
     wait_until(lambda: listed() == [("subnet", "n5", ["office"])], "the remaining router to be listed")

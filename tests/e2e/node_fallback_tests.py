@@ -105,8 +105,8 @@ class Walled(Site):
         """Opens a shell and a subnet tunnel from n1 to n5."""
         sshd = Sshd(self.env, address="127.0.0.1", prefix=self.n5.prefix, port=2222)
         offer(self.a1, "web1", self.n5, sshd.target, "ssh")
-        self.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
-        self.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
+        self.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
+        self.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
         self.a1.ok("grant", "create", "--node", "n1", "--resource", "office")
         self.wait_led_by("n5")
         self.shell = Shell(Person(self.env, "ana", self.n1).log_in(self.a1, "web1"), sshd)
@@ -159,7 +159,7 @@ def test_a_node_works_through_a_proxy_and_survives_its_restart_and_a_lost_author
 
 def test_a_node_works_over_tcp_443_alone_beside_a_dedicated_relay(env):
     c = Walled(env, 443, authorities=3)
-    c.a1.ok("role", "assign", c.enroll("r1").name, "relay-node", "--yes")
+    c.a1.ok("node", "role", "add", c.enroll("r1").name, "relay-node", "--yes")
     c.allow_only("tcp dport 443", verdict="reject")
     c.join()
     c.uses("https")

@@ -32,14 +32,14 @@ def test_there_is_no_node_without_an_approval(env):
     c.a1.ok("token", "create")
     c.a1.stop()
     c.a1.start()
-    c.a1.ok("role", "assign", "n1", "relay-node")
-    expect(c.request("h1"), "it is pending still", items(c.a1.cli("request", "list")))
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
+    expect(c.request("h1"), "it is pending still", items(c.a1.cli("node", "pending", "--status", "all")))
     expect({n["id"] for n in all_items(c.a1, "node")} == before, "and there is no node of it")
     host.start(wait=False)
     rc = host.process.wait(30)
     host.process = None
     expect(rc != OK, "an agent does not run there", rc)
-    c.a1.refused(NOT_FOUND, "not_found", "role", "assign", "h1", "relay-node")
+    c.a1.refused(NOT_FOUND, "not_found", "node", "role", "add", "h1", "relay-node")
     joining = host.join_start(token)
     c.approve(request)
     expect(joining.wait(30) == OK, "approved, it is let in")
@@ -74,7 +74,7 @@ def test_health_membership_and_identity_are_three_things(env):
            c.n1.status()["cluster_id"] == cluster["id"], "a certificate of this cluster", row)
     seen = row["last_seen_at"]
     wait_until(lambda: show(c, "n1")["last_seen_at"] > seen, "a heartbeat to be seen")
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
     c.n1.freeze()
     wait_until(lambda: show(c, "n1")["health_status"] == "stale", "its silence to be noticed")
     row = show(c, "n1")
@@ -94,21 +94,21 @@ def test_health_membership_and_identity_are_three_things(env):
 def test_a_role_for_one_organization_is_none_for_another(env):
     """Assigned, restricted to an organization, disabled with its node, removed; each audited."""
     c = env.cluster(authorities=1, nodes=1)
-    c.a1.ok("role", "assign", "n1", "update-cache", "--org", "acme")
-    c.a1.refused(CONFLICT, "exists", "role", "assign", "n1", "update-cache", "--org", "acme")
+    c.a1.ok("node", "role", "add", "n1", "update-cache", "--org", "acme")
+    c.a1.refused(CONFLICT, "exists", "node", "role", "add", "n1", "update-cache", "--org", "acme")
 
     def held():
         return {(r["role"], r["organization_id"], r["state"]) for r in
-                items(c.a1.cli("role", "list", "--node", "n1"))}
-    rows = items(c.a1.cli("role", "list", "--node", "n1"))
+                items(c.a1.cli("node", "role", "list", "--node", "n1"))}
+    rows = items(c.a1.cli("node", "role", "list", "--node", "n1"))
     for key in ("id", "cluster_id", "node_id", "role", "organization_id", "status", "assigned_by_user_id",
                 "assigned_at", "authority_index"):
         expect(key in rows[0], f"an assignment has {key}", rows[0])
-    r = c.a1.cli("role", "unassign", "n1", "update-cache", "--org", "zeta")
+    r = c.a1.cli("node", "role", "remove", "n1", "update-cache", "--org", "zeta")
     expect(r.rc == NOT_FOUND and len(held()) == 1, "zeta has none to take away", r, held())
-    c.a1.ok("role", "assign", "n1", "update-cache", "--org", "zeta")
+    c.a1.ok("node", "role", "add", "n1", "update-cache", "--org", "zeta")
     wait_until(lambda: c.n1.roles() == ["update-cache"] * 2, "the node to serve both")
-    c.a1.ok("role", "unassign", "n1", "update-cache", "--org", "acme")
+    c.a1.ok("node", "role", "remove", "n1", "update-cache", "--org", "acme")
     wait_until(lambda: c.n1.roles() == ["update-cache"], "acme to be served no more")
     expect({o for _, o, _ in held()} == {"zeta"}, "zeta is", held())
     c.a1.ok("node", "disable", "n1", "--reason", "test", "--yes")

@@ -29,7 +29,7 @@ def test_health_follows_what_nodes_report(env):
         return next((s for s in items(admin.cli("node", "services", "n1")) if s["service_type"] == name), {})
 
     def relays():
-        return next(r for r in items(admin.cli("role", "kinds")) if r["role"] == "relay-node")
+        return next(r for r in items(admin.cli("node", "role", "list", "--coverage")) if r["role"] == "relay-node")
 
     def health():
         return {r["name"]: r["health"] for r in items(admin.cli("resource", "list"))}
@@ -40,15 +40,15 @@ def test_health_follows_what_nodes_report(env):
             return connection.getresponse().read().decode()
 
     admin.ok("mesh", "set", "--overlay", "off", "--yes")
-    admin.ok("role", "assign", "n1", "relay-node")
-    admin.ok("cluster", "require", "relay-node")
-    admin.refused(USAGE, "invalid", "role", "assign", "n1", "web-ingress", "--org", "acme")
-    admin.ok("role", "assign", "n2", "config-storage")
+    admin.ok("node", "role", "add", "n1", "relay-node")
+    admin.ok("cluster", "update", "--require-role", "relay-node")
+    admin.refused(USAGE, "invalid", "node", "role", "add", "n1", "web-ingress", "--org", "acme")
+    admin.ok("node", "role", "add", "n2", "config-storage")
     port = free_port()
     offer(admin, "db", c.n1, f"localhost:{port}")
     offer(admin, "unchecked", c.n1, f"localhost:{port}")
-    admin.refused(USAGE, "invalid", "resource", "check", "db", "--every", "1s")
-    admin.ok("resource", "check", "db", "--every", "2s")
+    admin.refused(USAGE, "invalid", "resource", "set", "db", "--check", "1s")
+    admin.ok("resource", "set", "db", "--check", "2s")
     apply(env, admin, "name: shop\nnodes: [n1]\nrun: [/bin/false]\nrestart: never\n")
 
     wait_until(lambda: firing() == [("resource_check", "db"), ("role_gap", "relay-node")], "one alert for each fault")
@@ -73,19 +73,19 @@ def test_health_follows_what_nodes_report(env):
 
     with socket.create_server(("127.0.0.1", port)):
         admin.ok("mesh", "set", "--overlay", "on", "--yes")
-        admin.ok("config", "copies", "1")
+        admin.ok("cluster", "update", "--config-copies", "1")
         apply(env, admin, "name: shop\nnodes: [n1]\nrun: sleep 1000\n")
         wait_until(lambda: firing() == [] and admin.ok("cluster", "show")["health"] == "healthy", "the alerts to resolve")
         expect(health()["db"] == "healthy" and relays()["state"] == "covered", "both work", health(), relays())
         admin.ok("resource", "set", "db", "--allow-local", "off")
         wait_until(lambda: health()["db"] == "unhealthy", "the check to obey the rules for targets")
-    admin.ok("resource", "check", "db", "--off")
+    admin.ok("resource", "set", "db", "--check", "off")
     expect(health()["db"] == "unknown", "no result without a check", health())
 
-    admin.ok("role", "disable", "n1", "relay-node", "--yes")
+    admin.ok("node", "role", "disable", "n1", "relay-node", "--yes")
     wait_until(lambda: "relay-node" not in c.n1.roles(), "the node to lose the disabled role")
     expect(relays()["gap"] and service("relay-node")["reported_state"] == "stopped", "a disabled role covers nothing")
-    admin.ok("role", "enable", "n1", "relay-node", "--yes")
+    admin.ok("node", "role", "enable", "n1", "relay-node", "--yes")
     wait_until(lambda: relays()["state"] == "covered", "the node to relay again")
 
 

@@ -74,7 +74,7 @@ def test_each_provider_type_logs_in_renews_steps_up_and_logs_out(env):
     n1.stop()
     n1.run_args += ["--web", f"127.0.0.1:{ingress_port}", "--api-cert", site.cert, "--api-key", site.key]
     n1.start()
-    a1.ok("role", "assign", "n1", "web-ingress")
+    a1.ok("node", "role", "add", "n1", "web-ingress")
     ports = {"direct": site.port, "ingress": ingress_port}
     urls = {path: f"https://{NAME}:{port}/" for path, port in ports.items()}
     wait_until(lambda: a1.ok("cluster", "show").get("ingress_url") == urls["ingress"], "the ingress to open")
@@ -82,7 +82,7 @@ def test_each_provider_type_logs_in_renews_steps_up_and_logs_out(env):
     providers = {name: ProfileProvider(env, profile, key) for name, profile in PROFILES.items()}
     for name, provider in providers.items():
         secret = () if provider.profile.client_auth == "none" else ("--secret-file", write_secret(env, SECRET))
-        made = a1.cli("idp", "create", name, "--type", name, "--issuer", provider.issuer, "--client-id", "rap", *secret)
+        made = a1.cli("sso", "create", name, "--type", name, "--issuer", provider.issuer, "--client-id", "rap", *secret)
         expect(made.rc == OK and f"rap login {urls['ingress'][:-1]} --provider {name}" in made.err, "the address of the ingress", made)
         a1.ok("team", "create", name, "--from", name, "--group", provider.profile.group)
 
@@ -130,13 +130,13 @@ def test_provider_problems_are_named_and_settings_fix_them(env):
     key = SigningKey(env)
     provider = ProfileProvider(env, dataclasses.replace(standard, algorithm="HS256"), key)
     provider.users = {redirect: "jane"}
-    create = "idp", "create", "corp", "--type", "okta", "--issuer", provider.issuer, "--client-id", "rap"
+    create = "sso", "create", "corp", "--type", "okta", "--issuer", provider.issuer, "--client-id", "rap"
     refused = a1.cli(*create)
     expect(refused.rc != OK and "unsupported algorithm HS256" in refused.err, "a provider without a signing key to be refused", refused)
     provider.profile = standard
     provider.trouble["/common/.well-known/openid-configuration"] = 200, {"issuer": f"{provider.base}/{{tenantid}}"}
     for path, advice in ("/.well-known/openid-configuration", "remove /.well-known/"), ("/common", "your tenant's ID"):
-        refused = a1.cli("idp", "create", "corp", "--issuer", provider.base + path, "--client-id", "rap")
+        refused = a1.cli("sso", "create", "corp", "--issuer", provider.base + path, "--client-id", "rap")
         expect(refused.rc != OK and advice in refused.err, "the correction of the issuer", refused)
     a1.ok(*create, "--secret-file", write_secret(env, "an old secret"))
     a1.ok("team", "create", "dev", "--from", "corp", "--group", "dev")
@@ -144,13 +144,13 @@ def test_provider_problems_are_named_and_settings_fix_them(env):
     login = "login", f"https://127.0.0.1:{site.port}", "--provider", "corp", "--root", a1.ok("trust", "show")["roots"][0]["root_id"]
 
     def trial():
-        return run_through_provider(admin, provider, "idp", "test", "corp", "--data-dir", a1.dir)[1]
+        return run_through_provider(admin, provider, "sso", "test", "corp", "--data-dir", a1.dir)[1]
 
     def teams():
         return a1.ok("user", "show", "jane")["team_names"]
     said = trial()
     expect("rejected this cluster's client id or secret" in said, "a wrong secret to be named", said)
-    stored = run_rap(env.rap, "idp", "set", "corp", "--secret-file", write_secret(env, SECRET), "--data-dir", a1.dir)
+    stored = run_rap(env.rap, "sso", "set", "corp", "--secret-file", write_secret(env, SECRET), "--data-dir", a1.dir)
     expect(stored.rc == OK and "on authority a1" in stored.out and "every other authority" in stored.err, "a new secret", stored)
     said = trial()
     for hint in ("only at its UserInfo endpoint", "custom authorization server", "rap sso set corp --groups-claim roles", "no refresh token",
@@ -166,7 +166,7 @@ def test_provider_problems_are_named_and_settings_fix_them(env):
     rc, said = run_through_provider(laptop, provider, *login)
     expect(rc == DENIED and "no groups claim" in said and "team create" not in said, "a refusal that admits nobody else", rc, said)
     provider.profile = dataclasses.replace(standard, client_refusal=(400, None))
-    a1.ok("idp", "set", "corp", "--groups-claim", "roles", "--auth-params", "prompt=consent")
+    a1.ok("sso", "set", "corp", "--groups-claim", "roles", "--auth-params", "prompt=consent")
     rc, said = run_through_provider(laptop, provider, *login)
     expect(rc == OK and "no refresh token" not in said and teams() == ["dev"], "a login with the new settings", rc, said)
 
@@ -179,7 +179,7 @@ def test_provider_problems_are_named_and_settings_fix_them(env):
     expect(run_through_provider(laptop, provider, *login)[0] == OK, "a login on a device that is not accredited")
     laptop.ok("user", "create", "new", "--password-file", write_secret(env, PASSWORD))
 
-    a1.ok("idp", "set", "corp", "--groups-claim", "default")
+    a1.ok("sso", "set", "corp", "--groups-claim", "default")
     claims["_claim_names"] = {"groups": "src1"}
     rc, said = run_through_provider(laptop, provider, *login)
     expect(rc == DENIED and "group overage" in said and teams() == ["dev"], "an overage to keep the teams", rc, said)
@@ -205,7 +205,7 @@ def test_provider_problems_are_named_and_settings_fix_them(env):
     secrets = os.path.join(a1.dir, "**/idp-secrets/*")
     path, = glob.glob(secrets, recursive=True)
     expect(os.stat(path).st_mode & 0o077 == 0, "a private file for the secret")
-    a1.ok("idp", "delete", "corp", "--yes")
+    a1.ok("sso", "delete", "corp", "--yes")
     wait_until(lambda: glob.glob(secrets, recursive=True) == [], "the secret to be deleted with its provider")
 
 
@@ -254,7 +254,7 @@ def test_only_a_refusal_of_the_grant_ends_a_renewal(env):
     provider.grants.clear()  # the provider disables the user
     before, after = renew(laptop, scopes=login_scopes)
     expect(after["refresh"] == "" and after["ends_ms"] == before["ends_ms"], "the refresh token to be discarded", after)
-    expect("rap login --provider corp" in laptop.rap("whoami").err, "the advice to log in again")
+    expect("rap login --provider corp" in laptop.rap("ls").err, "the advice to log in again")
 
 
 def test_a_failed_key_fetch_is_repeated_unless_the_provider_asks_to_wait(env):

@@ -64,7 +64,7 @@ def put_back_cluster(env, heartbeat="1s"):
     c.a1.start()
     for i in range(5):
         c.a1.ok("group", "create", f"g{i}")
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
     wait_until(lambda: "relay-node" in c.n1.roles(), "n1 to get its role")
     c.a1.stop()
     shutil.rmtree(c.a1.dir)
@@ -81,7 +81,7 @@ def test_only_authority_put_back_from_a_snapshot_is_told_by_its_nodes(env):
     expect("rap authority recover" in failed["history_rewritten"]["next"], "n1 says why, and what to do", checks)
     for i in range(20):  # later it has decided more than was lost
         c.a1.ok("group", "create", f"h{i}")
-    c.a1.ok("role", "assign", "n1", "version-storage")
+    c.a1.ok("node", "role", "add", "n1", "version-storage")
     wait_until(lambda: "configuration rejected" in c.n1.log(), "n1 to be sent something newer")
     expect("history_rewritten" in doctor(c.n1)[0], "it is no better for that")
     c.a1.stop()

@@ -43,7 +43,7 @@ def test_people_of_an_organization_are_told_no_identifier_that_is_not_theirs(env
     a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
     things = Things(env, a1)
     a1.ok("pool", "add", "pool-acme", "a1")
-    a1.ok("node", "rename", "a1", NAME)
+    a1.ok("node", "set", "a1", "--name", NAME)
     foreign = {NAME: "the node", a1.id: "its id", a1.address: "its address", "rival": "a name of another's", NOBODYS: "a name of the platform's"} | {
         thing[place]: f"{noun} of {place}" for noun, thing in things.of.items() for place in ("other", "none") if place in thing}
     shown = {}

@@ -19,7 +19,7 @@ def mesh(env, relays, hosts, *run_args):
     for name in (*relays, *hosts):
         c.enroll(name)
     for name in relays:
-        c.a1.ok("role", "assign", name, "relay-node", "--yes")
+        c.a1.ok("node", "role", "add", name, "relay-node", "--yes")
     for n in c.nodes.values():
         wait_until(lambda n=n: relays_of(n) >= {c.nodes[r].id for r in relays} - {n.id},
                    f"{n.name} to have its relays")
@@ -100,7 +100,7 @@ def test_two_sites_talk_over_one_relay(env):
     answer = pinged(c.b1, c.n1)
     expect(answer["path"] == "relayed", "relayed", answer)
     wait_until(c.b1.is_ready, "b1 to reach its authority")
-    c.a1.ok("role", "assign", "b1", "update-cache", "--yes")
+    c.a1.ok("node", "role", "add", "b1", "update-cache", "--yes")
     wait_until(lambda: "update-cache" in c.b1.roles(), "b1 to hear of its role over the relay")
     # The direct way comes back and is found.
     for a in (c.a1, c.n1):
@@ -233,7 +233,7 @@ def test_forced_relay_and_refusals(env):
     r = c.n1.cli("node", "ping", "n2")
     expect(r.rc != OK and says(r, "not_found"), "no names on an ordinary node", r)
     # n2 without --synthetic and --overlay, and the owner has it off.
-    c.a1.ok("node", "mesh", "n2", "--overlay", "off", "--yes")
+    c.a1.ok("node", "set", "n2", "--overlay", "off", "--yes")
     c.n2.stop()
     c.n2.run_args = []
     c.n2.start()
@@ -251,9 +251,9 @@ def test_revoked_relay_stops_and_sessions_move(env):
         c.net.cut(a, c.b1)
     first = pinged(c.n1, c.b1)["via"]
     relay, other = (c.r1, c.r2) if first == c.r1.id else (c.r2, c.r1)
-    c.a1.ok("role", "unassign", relay.name, "relay-node", "--yes")
+    c.a1.ok("node", "role", "remove", relay.name, "relay-node", "--yes")
     wait_until(lambda: pinged(c.n1, c.b1)["via"] == other.id, "the other relay to be used", 5)
-    c.a1.ok("role", "assign", relay.name, "relay-node", "--yes")
+    c.a1.ok("node", "role", "add", relay.name, "relay-node", "--yes")
     c.a1.ok("node", "revoke", other.name, "--reason", "test", "--yes")
     start = time.monotonic()
     wait_until(lambda: pinged(c.n1, c.b1)["via"] == relay.id, "the first relay to be used", 5)
@@ -287,7 +287,7 @@ def test_authorities_keep_their_quorum_through_a_third(env):
     for name in ("a2", "a3"):
         c.promote(c.enroll(name))
     c.settle()
-    c.a1.ok("role", "assign", "a3", "relay-node", "--yes")
+    c.a1.ok("node", "role", "add", "a3", "relay-node", "--yes")
     for n in (c.a1, c.a2):
         wait_until(lambda n=n: c.a3.id in relays_of(n), f"{n.name} to have its relay")
     c.net.cut(c.a1, c.a2)
@@ -315,8 +315,8 @@ def test_a_node_without_the_role_that_advertises_routes_is_ignored_and_reported(
     for name in ("r1", "r2", "n3", "n1"):
         c.enroll(name)
     for name in ("r1", "r2", "n3"):
-        c.a1.ok("role", "assign", name, "relay-node", "--yes")
-    c.a1.ok("node", "mesh", "a1", "--overlay", "off", "--yes")  # n3 must not reach it over relays
+        c.a1.ok("node", "role", "add", name, "relay-node", "--yes")
+    c.a1.ok("node", "set", "a1", "--overlay", "off", "--yes")  # n3 must not reach it over relays
     c.a1.ok("mesh", "set", "--overlay", "on", "--synthetic", "on", "--yes")
 
     def linked(node, to):
@@ -326,7 +326,7 @@ def test_a_node_without_the_role_that_advertises_routes_is_ignored_and_reported(
     goes = pinged(c.n1, c.r2)
     expect(goes["received"] == 1, "the mesh works", goes)
     c.net.cut(c.n3, c.a1)
-    c.a1.ok("role", "unassign", "n3", "relay-node", "--yes")
+    c.a1.ok("node", "role", "remove", "n3", "relay-node", "--yes")
     wait_until(lambda: all(c.n3.id not in {r["node_id"] for r in n.ok("config", "show")["relays"]}
                            for n in (c.r1, c.r2, c.n1)), "the others to know")
     expect("relay-node" in c.n3.roles() and c.n3.ok("route", "list")["relay"], "n3 does not")
@@ -358,7 +358,7 @@ def test_authorities_in_a_ring_keep_their_quorum(env):
         c.promote(c.enroll(name))
     c.settle()
     for name in names:
-        c.a1.ok("role", "assign", name, "relay-node", "--yes")
+        c.a1.ok("node", "role", "add", name, "relay-node", "--yes")
     ring = [c.nodes[name] for name in names]
     for n in ring:
         wait_until(lambda n=n: relays_of(n) >= {m.id for m in ring} - {n.id},

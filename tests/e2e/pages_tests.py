@@ -19,11 +19,11 @@ def furnish(env, c):
     """Something of each kind, some of it with a long name, and much of what there is much of."""
     a1, n1, n2, echo = c.a1, c.n1, c.n2, Echo(env)
     env.at_end.append(lambda: end_all(env))
-    a1.ok("node", "rename", "n1", LONG)
+    a1.ok("node", "set", "n1", "--name", LONG)
     n1.name = LONG
     a1.ok("group", "create", "frankfurt-am-main")
-    a1.ok("node", "group", LONG, "frankfurt-am-main")
-    a1.ok("role", "assign", LONG, "relay-node")
+    a1.ok("node", "set", LONG, "--group", "frankfurt-am-main")
+    a1.ok("node", "role", "add", LONG, "relay-node")
     offer(a1, "notes", n1, echo.target)
     offer(a1, "web1", n1, f"127.0.0.1:{free_port()}", "ssh")
     offer(a1, "desk1", n1, f"127.0.0.1:{free_port()}", "vnc")
@@ -34,15 +34,15 @@ def furnish(env, c):
                            ("users", {"name": f"annegret.muster-{i}", "code_hash": f"{i:064x}"})):
             status, answer, _ = a1.api("POST", f"/v1/{path}", body)
             expect(status < 300, path, answer)
-    a1.ok("resource", "describe", "notes", "the minutes of every meeting since the company began, and who was there")
+    a1.ok("resource", "set", "notes", "--description", "the minutes of every meeting since the company began, and who was there")
     a1.ok("team", "create", "database-administrators")
     a1.ok("team", "add", "database-administrators", "annegret.muster-1")
-    a1.ok("grant", "create", "--team", "database-administrators", "--resource", f"{LONG}-*", "--hours", "mon-fri 08:00-18:00 +01:00", "--approval")
+    a1.ok("grant", "create", "--team", "database-administrators", "--resource", f"{LONG}-*", "--hours", "mon-fri 08:00-18:00 +01:00", "--reviewers", "admins")
     a1.ok("grant", "create", "--user", "annegret.muster-2", "--resource", "web1", "--for", "2d", "--record", "must", "--max-session", "1h")
 
     dev = Person(env, "dev", n1).log_in(a1, "notes", "wiki")
     a1.ok("user", "role", "add", "dev", "organization_user", "--organization", "acme")
-    a1.ok("grant", "create", "--user", "dev", "--resource", "desk1", "--approval")
+    a1.ok("grant", "create", "--user", "dev", "--resource", "desk1", "--reviewers", "admins")
     dev.start("connect", "desk1", "--stdio")  # waits for somebody
     wait_until(lambda: a1.get("/v1/leases?status=pending")["items"], "somebody to wait")
     for service in ("notes", "acme/wiki"):
@@ -122,9 +122,9 @@ def test_a_script_in_a_name_a_fact_or_a_reason_stays_text(env):
     wait_until(lambda: script in str(a1.get("/v1/nodes/n1")["facts"]), "what n1 says of itself")
     offer(a1, "wiki", a1, f"127.0.0.1:{free_port()}", "tcp", "--org", "acme")
     a1.ok("organization", "set", "acme", "--name", script)
-    a1.ok("resource", "describe", "wiki", script)
+    a1.ok("resource", "set", "wiki", "--description", script)
     a1.ok("node", "disable", "n1", "--reason", script, "--yes")
-    for noun in (("user", "create"), ("team", "create"), ("group", "create"), ("node", "rename", "n1")):
+    for noun in (("user", "create"), ("team", "create"), ("group", "create"), ("node", "set", "n1", "--name")):
         expect(a1.cli(*noun, script).rc != OK, "that is no name", noun)
     code = a1.ok("user", "create", "boss", "--role", "platform_admin", "--grant", "wiki")["code"]
     searches = [f"{page}?q={script}" for page in ("audit", "nodes", "grants")]
@@ -160,10 +160,10 @@ def test_console_search_finds_the_standard_terms(env):
     a1 = site.cluster.a1
     offer(a1, "orders", a1, Echo(env).target)
     ana = Person(env, "ana", a1).log_in(a1)
-    a1.ok("grant", "create", "--user", "ana", "--resource", "orders", "--approval")
+    a1.ok("grant", "create", "--user", "ana", "--resource", "orders", "--reviewers", "admins")
     client = ana.start("connect", "orders", "--stdio")
     wait_until(lambda: a1.get("/v1/leases?status=pending")["items"], "an access request")
-    a1.ok("idp", "create", "corp", "--issuer", Provider(env, f"{site.url}/").url, "--client-id", "rap", "--allow-local", "on")
+    a1.ok("sso", "create", "corp", "--issuer", Provider(env, f"{site.url}/").url, "--client-id", "rap", "--allow-local", "on")
     token = a1.ok("token", "create")["id"]
     terms = {  # search term: first result, heading of its page, text on that page
         "users": ("Users", "Users", "ana"),

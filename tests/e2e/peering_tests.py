@@ -107,7 +107,7 @@ def test_guests_use_granted_resources_of_a_peer_with_one_login(env):
     site.a1.ok("grant", "create", "--team", "hq:ops", "--resource", "*")
     seen = shell()
     expect(seen.out == "42\n", "a shell on the host cluster", seen)
-    expect(ana.ok("whoami", "-o", "json").json["login"] == "ana", "the current context has not changed")
+    expect(ana.ok("ls", "-o", "json").json["login"] == "ana", "the current context has not changed")
     expect(ana.rap("node", "list", "--context", "site-b").rc == DENIED, "a guest has no role")
     leases = [json.dumps(e) for e in events(site.a1) if e["event_type"] == "lease_issued"]
     device = hq.a1.ok("device", "list")["items"][0]["name"]
@@ -126,7 +126,7 @@ def test_guests_use_granted_resources_of_a_peer_with_one_login(env):
     hq.a1.ok("device", "revoke", f"ana/{device}", "--yes")
     expect_closed(session, 10, "the device's revocation")
     ana.ok("login", hq.url, "--code", hq.a1.ok("user", "code", "ana")["code"])
-    wait_until(lambda: ana.rap("whoami", "--context", "site-b").rc == OK, "the guest context to use the key of the new login")
+    wait_until(lambda: ana.rap("ls", "--context", "site-b").rc == OK, "the guest context to use the key of the new login")
     guest = next(d for d in site.a1.ok("device", "list", "--status", "active")["items"] if ":" in d["login"])
     warning, = site.a1.ok("device", "revoke", guest["id"], "--yes", "--dry-run")["warnings"]
     expect(f"`rap user disable {guest['login']}`" in warning, "the host learns how to keep a guest out", warning)
@@ -209,7 +209,7 @@ def test_a_peering_outlasts_an_outage_a_root_rotation_and_a_restore(env):
     ana.environ |= clock.environment
     ana.log_in(restored, hq.api_port, "ana")
     restored.ok("team", "add", "ops", "ana")
-    ana.ok("whoami")  # creates the context
+    ana.ok("ls")  # creates the context
     wait_until(lambda: ana.rap("node", "list", "--context", "site-b").rc == OK, "the guest to have the role auditor")
     session = open_session(ana)
     with urllib.request.urlopen(f"http://{site.metrics}/metrics", timeout=10) as response:
@@ -279,7 +279,7 @@ def test_peers_follow_replaced_authorities_or_report_that_they_cannot(env):
     ana = Computer(env).log_in(home, hq.api_port, "ana")
     home.ok("team", "add", "ops", "ana")
     wait_for_peer(home, "site-b", "announced_addresses", str(site.api_port))
-    ana.ok("whoami")  # creates the context
+    ana.ok("ls")  # creates the context
     wait_until(lambda: ana.rap("node", "list", "--context", "site-b").rc == OK, "a new guest to reach the host")
     home.ok("team", "remove", "ops", "ana", "--yes")
     wait_until(lambda: host.ok("user", "list")["items"] == [], "the revocation to arrive")
@@ -385,7 +385,7 @@ def test_a_peer_takes_over_no_organization_and_cannot_hide_a_failure(env):
     offer(hq.a1, "db", hq.a1, Echo(env).target, "tcp", "--org", "site-b")
     hq.a1.ok("user", "role", "add", "ana", "organization_user", "--organization", "site-b")
     hq.a1.ok("grant", "create", "--user", "ana", "--resource", "site-b/db")
-    expect([p["state"] for p in ana.ok("whoami", "-o", "json").json["peers"]] == ["active"], "the client learns of the peer")
+    expect([p["state"] for p in ana.ok("ls", "-o", "json").json["peers"]] == ["active"], "the client learns of the peer")
     seen = ana.ok("context", "list").out
     expect("site-b" not in seen, "db.site-b still means the organization", seen)
 

@@ -45,7 +45,7 @@ def test_people_and_services_are_called_as_elsewhere(env):
     for given in ("db.prod", "WEB2.corp.example", "web_01"):
         c.a1.ok("resource", "create", given, "--node", "n1", "--protocol", "postgres", "--target", echo.target)
     ann = Person(env, "Ann.Lee@corp.example", c.n1).log_in(c.a1, "DB.prod", "web2.corp.example")
-    who = ann.rap("whoami", "-o", "json")
+    who = ann.rap("ls", "-o", "json")
     expect(who.json["login"] == "ann.lee@corp.example", "who", who)
     for name in ("db.prod", "Web2.corp.example"):
         p = subprocess.run([env.client, "connect", name, "--stdio"], input="hello", text=True, capture_output=True,
@@ -98,7 +98,7 @@ def test_who_is_nowhere_yet_is_told_the_way_on(env):
     """Each wrong turn of a first evening names the right one."""
     laptop = Laptop(env, "new")
     laptop.environ["RAP_DATA_DIR"] = os.path.join(laptop.home, "none")
-    for words in (("ssh", "web1"), ("connect", "db1"), ("whoami",), ("proxy",)):
+    for words in (("ssh", "web1"), ("connect", "db1"), ("ls",), ("proxy",)):
         p = laptop.start(*words)
         out = p.communicate(timeout=60)[0]
         expect(p.returncode == UNAVAILABLE and "has not joined a cluster" in out and "rap login https://HOST:PORT --code CODE" in out, words, out)
@@ -181,7 +181,7 @@ def test_every_command_that_needs_a_login_explains_sudo(env):
     for user in (ana, root):
         user.environ.pop("SUDO_USER", None)
     by_grant = (("ssh", "web1"), ("connect", "web1"), ("connect", "web1", "--stdio"), ("connect", "web1", "--", "true"))
-    by_login = (("whoami",), ("proxy",), ("desktop", "web1"), ("ssh-config",), ("names",))
+    by_login = (("ls",), ("proxy",), ("desktop", "web1"), ("ssh-config",), ("names",))
 
     def expect_hint(*words, **environ):
         r = root.rap(*words, SUDO_USER="ana", **environ)
@@ -189,7 +189,7 @@ def test_every_command_that_needs_a_login_explains_sudo(env):
     for words in by_grant + by_login:
         expect_hint(*words)
         expect_hint(*words, RAP_DATA_DIR=os.path.join(root.home, "none"))
-    expect_hint("factor", "list", RAP_DATA_DIR=c.a1.dir)
+    expect_hint("mfa", "list", RAP_DATA_DIR=c.a1.dir)
     expect_hint("node", "list", "--context", "demo", RAP_DATA_DIR="")
     for words in by_grant:
         r = root.rap(*words)

@@ -67,7 +67,7 @@ def test_a_ci_job_reviews_and_applies_policy_files(env):
 
     def job(account, rc, *args):
         environ = clean_env() | {"TMPDIR": env.folder, "RAP_KEY": f"https://{api}/#code={keys[account]}"}
-        r = subprocess.run([env.rap, "robot", "run", env.rap, "apply", "-f", folder, *args], env=environ, text=True,
+        r = subprocess.run([env.rap, "robot", "run", env.rap, "apply", folder, *args], env=environ, text=True,
                            stdin=subprocess.DEVNULL, capture_output=True, timeout=90, check=False)
         expect(r.returncode == rc, f"{account} {args}: exit {r.returncode} instead of {rc}", r.stdout, r.stderr)
         return r.stdout, r.stderr
@@ -75,11 +75,11 @@ def test_a_ci_job_reviews_and_applies_policy_files(env):
     exported = local(OK, "export", "--policy", "prod")
     write(f"{folder}/all.yaml", exported)
     write(f"{folder}/.github/ci.yml", "on: push\n")
-    expect("add --adopt" in local(CONFLICT, "apply", "-f", folder, "--yes"), "existing objects need --adopt")
-    local(INVALID, "apply", "-f", folder, "--adopt")  # no terminal and no --yes
-    local(DRIFT, "apply", "-f", folder, "--check")
-    expect("No access changes." in local(OK, "apply", "-f", folder, "--adopt", "--yes"), "adoption changes no access")
-    local(OK, "apply", "-f", folder, "--check", "--strict")
+    expect("add --adopt" in local(CONFLICT, "apply", folder, "--yes"), "existing objects need --adopt")
+    local(INVALID, "apply", folder, "--adopt")  # no terminal and no --yes
+    local(DRIFT, "apply", folder, "--check")
+    expect("No access changes." in local(OK, "apply", folder, "--adopt", "--yes"), "adoption changes no access")
+    local(OK, "apply", folder, "--check", "--strict")
     expect(local(OK, "export") == exported and talk(session) == b"hello\n", "the export is stable, and the session is open")
     expect(c.a1.ok("resource", "show", "db1")["policy_name"] == "prod", "a resource names its policy")
 
@@ -116,15 +116,15 @@ def test_a_plan_shows_what_a_revert_restores_and_what_it_does_not(env):
     def apply(objects):
         """Returns the plan as text and as JSON."""
         write(path, "version: 1\npolicy: prod\n" + objects)
-        text = run_rap(env.rap, "apply", "-f", path, "--prune", "--dry-run", "--data-dir", a1.dir).out
-        return text, a1.ok("apply", "-f", path, "--prune", "--yes")
+        text = run_rap(env.rap, "apply", path, "--prune", "--dry-run", "--data-dir", a1.dir).out
+        return text, a1.ok("apply", path, "--prune", "--yes")
 
     apply(earlier)
     a1.ok("team", "create", "oncall")
     a1.ok("team", "add", "oncall", "bob")
     a1.ok("peer", "offer", "site-b", "--team", "ops", "--url", "https://rap.hq.example")
     write(path, "version: 1\npolicy: prod\n")
-    refused = run_rap(env.rap, "apply", "-f", path, "--prune", "--yes", "--data-dir", a1.dir)
+    refused = run_rap(env.rap, "apply", path, "--prune", "--yes", "--data-dir", a1.dir)
     expect(refused.rc == CONFLICT and "the export to peer site-b" in refused.err, "a plan ends no export", refused)
     deleted = run_rap(env.rap, "team", "delete", "ops", "--data-dir", a1.dir)
     expect(deleted.rc == OK and "also ends the export to peer site-b" in deleted.err, "the command reports the export", deleted)
@@ -139,8 +139,8 @@ def test_a_plan_shows_what_a_revert_restores_and_what_it_does_not(env):
     a1.ok("user", "create", "carl")
     a1.ok("team", "add", "ops", "carl")
     lost = "the changes to team ops that were made outside the policy"
-    text = run_rap(env.rap, "apply", "-f", path, "--overwrite", "--dry-run", "--data-dir", a1.dir).out
-    plan = a1.ok("apply", "-f", path, "--overwrite", "--dry-run")
+    text = run_rap(env.rap, "apply", path, "--overwrite", "--dry-run", "--data-dir", a1.dir).out
+    plan = a1.ok("apply", path, "--overwrite", "--dry-run")
     expect(plan["not_restorable"] == [lost] and f"will not restore:\n  {lost}\n" in text, "a manual change", text, plan)
 
 
@@ -155,11 +155,11 @@ def test_the_name_of_an_sso_user_does_not_identify_the_account(env):
         expect(r.rc == rc and f"is the SSO account {account}" in r.out + r.err, f"rap {' '.join(args)} shows the account", r)
 
     write(path, "version: 1\npolicy: prod\nusers: {dev1: {roles: [auditor]}}\n")
-    shows_account(CONFLICT, "apply", "-f", path, "--yes")
-    shows_account(OK, "apply", "-f", path, "--adopt", "--dry-run")
-    expect(len(a1.ok("apply", "-f", path, "--adopt", "--dry-run")["accepted_accounts"]) == 1, "the JSON plan lists the account")
+    shows_account(CONFLICT, "apply", path, "--yes")
+    shows_account(OK, "apply", path, "--adopt", "--dry-run")
+    expect(len(a1.ok("apply", path, "--adopt", "--dry-run")["accepted_accounts"]) == 1, "the JSON plan lists the account")
     write(path, f"version: 1\npolicy: prod\nusers: {{dev1: {{sso: '{account}', roles: [auditor]}}}}\n")
-    a1.ok("apply", "-f", path, "--yes")
+    a1.ok("apply", path, "--yes")
     a1.ok("team", "create", "sre")
     for command in (("user", "role", "add", "dev1", "cluster_admin"), ("team", "add", "sre", "dev1"),
                     ("grant", "create", "--user", "dev1", "--resource", "db"), ("user", "code", "dev1"),
@@ -179,7 +179,7 @@ def test_a_plan_is_applied_once_although_its_leader_is_killed(env):
         leader = c.wait_leader()
         follower = c.others(leader)[0]
         terminal, stdin = os.openpty()
-        with subprocess.Popen([env.rap, "apply", "-f", path, "--data-dir", follower.dir], env=clean_env(), stdin=stdin,
+        with subprocess.Popen([env.rap, "apply", path, "--data-dir", follower.dir], env=clean_env(), stdin=stdin,
                               stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as p:
             asked = b""
             while not asked.endswith(b"[y/N] ") and (byte := p.stderr.read(1)):
@@ -198,7 +198,7 @@ def test_a_plan_is_applied_once_although_its_leader_is_killed(env):
         os.close(stdin)
         expect(p.returncode == OK, "the CLI completes the plan with the new leader", asked, rest)
         leader.start()
-        expect(not follower.ok("apply", "-f", path, "--check")["changes"], "the whole plan is applied")
+        expect(not follower.ok("apply", path, "--check")["changes"], "the whole plan is applied")
         events = items(follower.cli("audit", "list", "--event-type", "policy_applied"))
         expect(len(events) == attempt + 1, "each plan is applied once", events)
     c.one_digest()
@@ -240,7 +240,7 @@ def apply_with_hook(env, authority, path, before_step):
         listener.listen()
         thread = threading.Thread(target=serve, args=(listener,))
         thread.start()
-        r = run_rap(env.rap, "apply", "-f", path, "--yes", "--data-dir", folder, timeout=120)
+        r = run_rap(env.rap, "apply", path, "--yes", "--data-dir", folder, timeout=120)
         last.connect(address)
     thread.join()
     os.unlink(address)
@@ -254,10 +254,10 @@ def test_a_large_plan_is_applied_in_steps_and_completed_after_an_interruption(en
     text = large_policy.text(large_policy.Size(users=1400, teams=3, members=400, resources=20, grants=60), 0)
 
     write(path, text + "  last: {user: nobody, resource: r0}\n")
-    r = run_rap(env.rap, "apply", "-f", path, "--yes", "--data-dir", follower.dir)
+    r = run_rap(env.rap, "apply", path, "--yes", "--data-dir", follower.dir)
     expect(r.rc == INVALID and "grant last" in r.err, "a mistake in a late step is found", r.err)
     write(path, text + "tests: [{user: u1, deny: [deploy@r7]}]\n")
-    r = run_rap(env.rap, "apply", "-f", path, "--yes", "--data-dir", follower.dir)
+    r = run_rap(env.rap, "apply", path, "--yes", "--data-dir", follower.dir)
     expect(r.rc == CONFLICT and "policy test failed" in r.err, "a test covers the whole plan", r.err)
     expect(" steps. " not in r.out, "a plan that cannot be applied announces no steps", r.out[-500:])
     expect(not items(follower.cli("audit", "list", "--event-type", "policy_applied")), "neither plan applied a step")
@@ -272,7 +272,7 @@ def test_a_large_plan_is_applied_in_steps_and_completed_after_an_interruption(en
     expect(r.rc == CONFLICT and "the cluster changed" in r.err and "after step 1" in r.err, "a concurrent change stops it", r.err)
     r = apply_with_hook(env, follower, path, lambda step: step != 2 or leader.kill9())
     expect(r.rc == OK and " steps. " in r.out, "the same command completes the plan, also with a new leader", r.out[-500:], r.err)
-    expect(not follower.ok("apply", "-f", path, "--check")["changes"], "the whole plan is applied")
+    expect(not follower.ok("apply", path, "--check")["changes"], "the whole plan is applied")
     leader.start()
     c.one_digest()
 
@@ -305,7 +305,7 @@ def test_the_steps_of_a_large_plan_need_the_signers_roles_before_any_is_applied(
     def job(role, rc, last_user, *args):
         write(path, large_policy.HEAD + "users:\n" + "".join(f"  u{i}: {{}}\n" for i in range(1100)) + f"  z: {last_user}\n")
         r = run_rap("env", f"TMPDIR={env.folder}", f"RAP_KEY=https://{api}/#code={keys[role]}", env.rap, "robot", "run",
-                    env.rap, "apply", "-f", path, "-o", "json", *args)
+                    env.rap, "apply", path, "-o", "json", *args)
         expect(r.rc == rc, f"{role} {args}: exit {r.rc} instead of {rc}", r.err)
         return r.json
 

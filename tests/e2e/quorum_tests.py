@@ -22,7 +22,7 @@ def many_requests(c, count):
         expect(r.rc == OK, f"{host.name}: join --no-wait", r)
 
     in_parallel(4, hosts, ask)
-    pending = all_items(c.a1, "request", "--status", "pending")
+    pending = [r for r in all_items(c.a1, "request") if r["status"] == "pending"]
     expect(len(pending) == count, f"{count} pending requests", len(pending))
     return pending
 
@@ -48,7 +48,7 @@ def leader_killed_in_approval_storm(env, authorities, count):
     def approve(request):
         with lock:
             via = seed.choice(c.others(leader) if killed.is_set() else c.authorities())
-        r = via.cli("request", "approve", request["id"], "--fingerprint",
+        r = via.cli("node", "approve", request["id"], "--fingerprint",
                     request["node_fingerprint"], "--timeout", "20s")
         with lock:
             if r.rc == OK:
@@ -69,7 +69,7 @@ def leader_killed_in_approval_storm(env, authorities, count):
     # Those without an answer may be tried again, once each (S4: the effect stays single).
     for request in pending:
         if request["id"] in unknown:
-            r = c.a1.cli("request", "approve", request["id"], "--fingerprint",
+            r = c.a1.cli("node", "approve", request["id"], "--fingerprint",
                          request["node_fingerprint"])
             expect(r.rc == OK or (r.rc == CONFLICT and says(r, "already_decided")),
                    "a second try succeeds or finds it decided", r)
@@ -98,17 +98,17 @@ def leader_killed_in_approval_storm(env, authorities, count):
 def gated(c, request, token, authority):
     """Each kind of request that needs a majority."""
     return [
-        ("request", "approve", request["id"], "--fingerprint", request["node_fingerprint"]),
-        ("request", "reject", request["id"], "--reason", "no"),
-        ("role", "assign", c.n1.name, "relay-node"),
+        ("node", "approve", request["id"], "--fingerprint", request["node_fingerprint"]),
+        ("node", "reject", request["id"], "--reason", "no"),
+        ("node", "role", "add", c.n1.name, "relay-node"),
         ("node", "revoke", c.n2.name, "--reason", "test", "--yes"),
-        ("node", "rename", c.n2.name, "renamed"),
+        ("node", "set", c.n2.name, "--name", "renamed"),
         ("token", "create", "--uses", "1"),
         ("token", "create", "--dry-run"),
         ("token", "revoke", token["id"], "--yes"),
         ("authority", "remove", authority.name, "--yes"),
         ("authority", "add", c.n1.name, "--owner-dir", c.owner_dir(), "--yes"),
-        ("trust", "policy", "--leaf-lifetime", "20d", "--yes"),
+        ("cluster", "update", "--leaf-lifetime", "20d", "--yes"),
         ("trust", "rotate", "prepare", "--owner-dir", c.owner_dir(), "--yes"),
     ]
 

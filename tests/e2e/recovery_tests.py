@@ -116,7 +116,7 @@ def test_promoted_minority_wins_and_the_old_majority_reports_what_it_decided(env
         a.thaw()
     leader = c.wait_leader(majority)
     theirs = [leader.ok("token", "create")["id"] for _ in range(3)]
-    leader.ok("node", "rename", c.n1.name, "elsewhere")
+    leader.ok("node", "set", c.n1.name, "--name", "elsewhere")
     status = c.settle(majority).status()
     expect(status["epoch"] == 1, "the old majority is in epoch 1", status)
 
@@ -311,7 +311,7 @@ def test_cluster_goes_on_from_a_backup_on_a_new_host(env):
     rows = events(new, "authority_restored")
     expect(len(rows) == 1 and rows[0]["actor_kind"] == "owner", "audited", rows)
     wait_until(lambda: c.n1.get("/v1/config")["epoch"] == status["epoch"], "n1 to follow")
-    new.ok("role", "assign", "n1", "relay-node")
+    new.ok("node", "role", "add", "n1", "relay-node")
     wait_until(lambda: "relay-node" in c.n1.roles(), "n1 to get its role")
     # One of the lost was not lost: what it decided after the backup is reported, not believed.
     back = lost[1]
@@ -479,9 +479,9 @@ def test_authority_is_demoted_and_promoted_again(env):
                leader.status()["voters"] == 2, "it to have no vote")
     leader.refused(CONFLICT, "already_decided", "authority", "demote", one.name, "--yes", "--force")
     # It follows, answers, and stays what it is over a restart and another leader.
-    leader.ok("role", "assign", "n1", "relay-node")
+    leader.ok("node", "role", "add", "n1", "relay-node")
     one.kill9()
-    leader.ok("role", "unassign", "n1", "relay-node")  # a majority of two
+    leader.ok("node", "role", "remove", "n1", "relay-node")  # a majority of two
     one.start()
     two.ok("authority", "transfer", two.name, "--yes")
     wait_until(lambda: two.status()["leader"] == two.id, "another leader")

@@ -14,7 +14,7 @@ REFUSED = [
     (CONFLICT, "node_is_authority", REVOKE_A1),
     (CONFLICT, "team_name_taken", ("team", "create", "developers")),
     (USAGE, "user_name_invalid", ("user", "create", "a b")),
-    (USAGE, "network_settings_invalid", ("vpn", "create", "lab", "--network", "10.20.0.1/16", "--node", "a1")),
+    (USAGE, "network_settings_invalid", ("subnet", "create", "lab", "--network", "10.20.0.1/16", "--node", "a1")),
 ]
 
 

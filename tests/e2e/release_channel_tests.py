@@ -78,9 +78,9 @@ def test_release_channels_pins_and_a_root_rotation(env):
         wait_until(lambda s=step: via.cli("trust", "rotate", s, "--owner-dir", c.owner_dir(), "--yes").rc == 0, step, every=0.5)
 
     via.ok("group", "create", "lab")
-    via.ok("node", "group", "n1", "lab")
+    via.ok("node", "set", "n1", "--group", "lab")
     via.ok("channel", "follow", "lab", "candidate")
-    expect(via.ok("release", "promote", "1.4.0")["channel"] == "candidate", "the release enters the first channel")
+    expect(via.ok("release", "channel", "1.4.0", "next")["channel"] == "candidate", "the release enters the first channel")
     via.ok("release", "pin", "broken", "n2")
     wait_until(lambda: releases_by_node(via) == {"a1": None, "n1": "1.4.0", "n2": None}, "only the follower to upgrade", 60)
     wait_until(lambda: "rap rollout show --node n2" in [a["next"] for a in items(via.cli("alert", "list"))], "an alert about the pin", 60)

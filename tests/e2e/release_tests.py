@@ -96,14 +96,14 @@ def test_release_the_manual_holds_and_every_node_follows(env):
     wait_until(lambda: runs(c.n2) == number, "who was off to follow", 60)
     row, = c.a1.get("/v1/releases")["items"]
     expect(row["channel"] == "current", "it is what everybody runs", row)
-    c.a1.ok("rollout", "pin", "n2")
+    c.a1.ok("release", "pin", "installed", "n2")
     c.a1.ok("rollout", "back")
     wait_rollout(c.a1, "done")
     expect([runs(n) for n in (c.a1, c.n1, c.n2)] == [number_of(env.rap)] * 2 + [number], "who is not pinned is back", rollout(c.a1))
     c.a1.refused(NOT_FOUND, "not_found", "release", "show", "current")
     c.a1.ok("release", "channel", "1.4.0", "stable")
     expect(c.a1.ok("release", "show", "stable")["version"] == "1.4.0", "a channel is a name for it")
-    c.a1.ok("rollout", "unpin", "n2")
+    c.a1.ok("release", "pin", "none", "n2")
     wait_until(lambda: runs(c.n2) == number_of(env.rap), "n2 to follow", 60)
     c.a1.ok("release", "block", "1.4.0", "--yes")
 
@@ -398,7 +398,7 @@ def test_release_nodes_that_keep_files_pass_on_what_was_approved(env):
     A file that nobody has keeps it from no other."""
     c = env.cluster(authorities=1, nodes=2, run_args=QUICK)
     signers = Signers(env, c, count=1, need=1)
-    c.a1.ok("role", "assign", "n1", "update-cache")
+    c.a1.ok("node", "role", "add", "n1", "update-cache")
     c.a1.ok("release", "add", signers.sign(bad(env, "crash", 2), "later"))
     good, number = patched(env, "good", 1)
     signers.release(good, "next")
@@ -538,7 +538,7 @@ def test_release_that_failed_cuts_no_way_to_the_next_nor_to_itself(env):
 
 def test_release_that_is_damaged_where_it_is_kept_comes_from_elsewhere(env):
     c = env.cluster(authorities=1, nodes=2, run_args=QUICK)
-    c.a1.ok("role", "assign", "n1", "update-cache")
+    c.a1.ok("node", "role", "add", "n1", "update-cache")
     good, number = patched(env, "good", 1)
     Signers(env, c, count=1, need=1).release(good, "next")
     path, = wait_until(lambda: kept(c.n1), "n1 to keep it")

@@ -24,8 +24,8 @@ def test_a_resource_is_reached_by_its_organization_alone(env):
     """A caller names a resource; its organization's nodes know it, the others have no row of it and are
     told apart: out of scope. It moves, behind a pool too; an intent about it follows."""
     c = mesh(env, ["r1"], ["n1", "e1", "e2"])
-    c.a1.ok("role", "assign", "n1", "update-cache", "--org", "acme", "--yes")
-    c.a1.ok("role", "assign", "e2", "update-cache", "--org", "zeta", "--yes")
+    c.a1.ok("node", "role", "add", "n1", "update-cache", "--org", "acme", "--yes")
+    c.a1.ok("node", "role", "add", "e2", "update-cache", "--org", "zeta", "--yes")
     made = c.a1.ok("resource", "create", "db", "--org", "acme", "--protocol", "vnc", "--node", "e1",
                    "--target", "10.9.8.7:5900", "--credential", "file:hidden", "--yes")
     expect((made["organization_id"], made["node_name"], made["egress_pool_id"]) ==
@@ -61,7 +61,7 @@ def test_a_resource_is_reached_by_its_organization_alone(env):
     c.a1.ok("resource", "create", "db", "--org", "zeta", "--protocol", "rdp", "--node", "e2",
             "--yes")
     c.a1.refused(CONFLICT, "ambiguous", "resource", "show", "db")
-    c.a1.ok("role", "assign", "n1", "update-cache", "--org", "zeta", "--yes")
+    c.a1.ok("node", "role", "add", "n1", "update-cache", "--org", "zeta", "--yes")
     wait_until(lambda: len(c.n1.ok("config", "show")["resources"]) == 2, "n1 to know both")
     c.n1.refused(CONFLICT, "ambiguous", "route", "open", "resource:db")
     reaches(c.n1, "resource:zeta/db")

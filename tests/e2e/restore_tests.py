@@ -37,7 +37,7 @@ def test_cluster_is_rebuilt_from_postgresql_alone(env):
     c, pg = mirrored(env, 3, "--mode", "required", nodes=1)
     owner = owner_copy(c)
     _, kept = c.token("--uses", "3")
-    c.a2.ok("role", "assign", "n1", "relay-node")
+    c.a2.ok("node", "role", "add", "n1", "relay-node")
     wait_until(lambda: "relay-node" in c.n1.roles(), "n1 to get its role")
     caught_up(c.a1)
     before = c.a1.ok("audit", "verify")

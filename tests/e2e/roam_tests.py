@@ -55,7 +55,7 @@ def test_stream_goes_on_when_the_host_that_was_dialled_gets_another_address(env)
     c = two_nodes(env)
     c.enroll("n2")
     for n in (c.n1, c.n2):  # they are told of each other
-        c.a1.ok("role", "assign", n.name, "audit-sink", "--org", "acme", "--yes")
+        c.a1.ok("node", "role", "add", n.name, "audit-sink", "--org", "acme", "--yes")
     pinged(c.n2, c.n1)
     t = under_way(c.n2, c.n1)
     c.net.renumber(c.n1)

@@ -26,7 +26,7 @@ def leads(node, dst, over, limit=LIMIT):
 def overlay_cluster(env, nodes, relays):
     c = env.cluster(authorities=1, nodes=nodes)
     for r in relays:
-        c.a1.ok("role", "assign", r, "relay-node", "--yes")
+        c.a1.ok("node", "role", "add", r, "relay-node", "--yes")
     for n in [n for n in c.nodes.values() if n is not c.a1]:
         n.stop()
         n.start(args=("--overlay",))
@@ -93,8 +93,8 @@ def test_a_role_that_ends_takes_the_routes_with_it(env):
     """Who loses the role forwards no more, and its neighbours go elsewhere."""
     c = overlay_cluster(env, 4, ["n3"])
     leads(c.n1, c.n2, [c.n3])
-    c.a1.ok("role", "assign", "n4", "relay-node", "--yes")
-    c.a1.ok("role", "unassign", "n3", "relay-node", "--yes")
+    c.a1.ok("node", "role", "add", "n4", "relay-node", "--yes")
+    c.a1.ok("node", "role", "remove", "n3", "relay-node", "--yes")
     leads(c.n1, c.n2, [c.n4])
     leads(c.n2, c.n1, [c.n4])
     wait_until(lambda: not c.n3.ok("route", "list")["relay"], "n3 to know that it is no relay")
@@ -114,7 +114,7 @@ def test_links_and_routes_are_shown_by_any_authority(env):
     """Samples come with the heartbeat and are no decisions: the state stays as it is.
     Whoever is asked, the leader answers."""
     c = env.cluster(authorities=3, nodes=3, run_args=("--overlay", "--agent-heartbeat", "300ms"))
-    c.a1.ok("role", "assign", "n3", "relay-node", "--yes")
+    c.a1.ok("node", "role", "add", "n3", "relay-node", "--yes")
     leads(c.n1, c.n2, [c.n3])
     follower = c.others(c.wait_leader())[0]
 
@@ -176,7 +176,7 @@ def test_changes_of_links_and_of_decided_ways_are_kept(env):
     """What changed is in the log, coarsely, so every authority has it, also without a
     leader; a way is kept when an intent decided it."""
     c = env.cluster(authorities=3, nodes=3, run_args=("--agent-heartbeat", "300ms"))
-    c.a1.ok("role", "assign", "n3", "relay-node", "--yes")
+    c.a1.ok("node", "role", "add", "n3", "relay-node", "--yes")
     c.a1.ok("mesh", "set", "--overlay", "on", "--yes")
     wanted = c.a1.ok("intent", "create", "over-n3", "--policy", "require", "--from", "node:n1", "--to",
                      "node:n2", "--via", "node:n3", "--yes")

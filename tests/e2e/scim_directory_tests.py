@@ -20,7 +20,7 @@ def test_scim_reports_its_problems_and_works_with_a_read_only_socket(env):
     def as_text(*words):
         return run_rap(env.rap, *words, "--data-dir", c.a1.dir, "-o", "table").out
     scim.ok(200, "GET", "Users")
-    wait_until(lambda: c.a1.ok("idp", "show", "entra")["scim_request_at"], "a read to count as a request")
+    wait_until(lambda: c.a1.ok("sso", "show", "entra")["scim_request_at"], "a read to count as a request")
     entra.external_id = lambda login: None  # as for a login before the upgrade
     ana = entra.log_in("ana", address)
     del entra.external_id

@@ -58,7 +58,7 @@ def start_site(env):
         authority.run_args += ["--api", f"127.0.0.1:{authority.api_port}"]
         authority.start()
     c.settle()
-    c.a1.ok("role", "assign", "n1", "web-ingress")
+    c.a1.ok("node", "role", "add", "n1", "web-ingress")
     companies = [Company(env, c.a1, name, key) for name in ("entra", "okta")]
     wait_until(lambda: site.state() == ["n1: open"], "the ingress to open")
     return site, *companies
@@ -182,7 +182,7 @@ def test_scim_offboarding_ends_access_also_across_a_leader_change(env):
     dev = okta_scim.create("Groups", group("dev", ana_id))
     removal = patch({"op": "remove", "path": f'members[value eq "{ana_id}"]'})
     expect_closed_by("the removal from a group", lambda: okta_scim.ok(204, "PATCH", f"Groups/{dev}", removal), open_shell(ana))
-    ana.ok("whoami")
+    ana.ok("ls")
 
     cy, cy_path = okta.log_in("cy", address), okta.provision(okta_scim, "cy")
     console, profile = okta.log_in_at_console("cy", site.port), okta_scim.ok(200, "GET", cy_path)
@@ -258,7 +258,7 @@ def test_scim_deactivation_ends_a_subnet_and_a_wireguard_device(env):
     for resource in "office", "db1":
         c.a1.ok("grant", "create", "--team", "okta", "--resource", resource)
     ana = call_in(space, okta.log_in, "ana", f"{c.net.addresses['a1']}:{API_PORT}")
-    rc, said = call_in(space, run_through_provider, ana.terminal, okta.provider, "device", "add", "phone", "--wireguard", "--file", path)
+    rc, said = call_in(space, run_through_provider, ana.terminal, okta.provider, "device", "wireguard", "add", "phone", "--file", path)
     expect(rc == OK, "a WireGuard device", said)
     phone = Phone(c, path).wait_active()
 

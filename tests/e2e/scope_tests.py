@@ -75,7 +75,7 @@ def test_a_node_holds_nothing_of_another_organization_whatever_its_role(env):
         listen(node)
     ids = {}
     for org, node, address in (("acme", "n1", "10.66.1.1:5432"), ("rival", "n2", "10.66.2.2:5432")):
-        c.a1.ok("role", "assign", node, "update-cache", "--org", org, "--yes")
+        c.a1.ok("node", "role", "add", node, "update-cache", "--org", org, "--yes")
         ids[f"{org}'s resource"] = c.a1.ok("resource", "create", f"{org}-db", "--org", org, "--protocol", "tcp", "--node", node, "--target", address,
                                           "--yes")["id"]
         ids[f"{org}'s pool"] = c.a1.ok("pool", "create", f"{org}-pool", "--org", org, "--yes")["id"]
@@ -98,13 +98,13 @@ def test_a_node_holds_nothing_of_another_organization_whatever_its_role(env):
     seen = found(c.n1, marks["rival"] | its_node)
     expect(seen == {}, "nothing of rival is at an ordinary node of acme", seen)
     for role in ROLES + FORWARDS:
-        c.a1.ok("role", "assign", "n1", role, "--yes")
+        c.a1.ok("node", "role", "add", "n1", role, "--yes")
         wait_until(lambda role=role: role in c.n1.roles(), f"n1 to hear that it is {role}")
         if role == "config-storage":
             wait_until(lambda: c.n1.status()["configs_kept"] > 0, "it to keep rival's configuration")
         seen = found(c.n1, marks["rival"] | ({} if role in FORWARDS else its_node))
         expect(seen == {}, f"nothing of rival is at {role}", seen)
-        c.a1.ok("role", "unassign", "n1", role, "--yes")
+        c.a1.ok("node", "role", "remove", "n1", role, "--yes")
 
 
 def test_a_tenants_laptop_holds_nothing_of_a_rivals_relay_and_entry_node(env):
@@ -115,7 +115,7 @@ def test_a_tenants_laptop_holds_nothing_of_a_rivals_relay_and_entry_node(env):
     theirs, shared = c.enroll("theirs"), c.enroll("shared")
     c.a1.ok("mesh", "set", "--overlay", "on", "--yes")
     for node, role, org in ((theirs, "relay-node", rival), (theirs, "entry-node", rival), (shared, "entry-node", rival), (shared, "entry-node", "acme")):
-        c.a1.ok("role", "assign", node.name, role, "--org", org, "--yes")
+        c.a1.ok("node", "role", "add", node.name, role, "--org", org, "--yes")
     offer(c.a1, "echo", c.a1, Echo(env).target, "tcp", "--org", "acme")
     code = c.a1.ok("user", "create", "ana", "--role", "organization_user", "--organization", "acme", "--grant", "echo")["code"]
     laptop = Computer(env)

@@ -103,7 +103,7 @@ def test_a_tenant_publishes_within_the_targets_of_a_delegated_pool(env):
         wait_until(lambda: {name: boss.ok("resource", "show", name)["health"] for name in wanted} == wanted, f"the results {wanted}")
 
     for name in ("crm", "six", "elsewhere"):
-        ok("resource", "check", name, "--every", "2s")
+        ok("resource", "set", name, "--check", "2s")
     expect_health(crm="healthy", six="healthy", elsewhere="unhealthy")  # the service also listens outside the targets
     shown = boss.rap("resource", "show", "elsewhere", "-o", "json").out
     expect(OUTSIDE not in shown and "node n1" not in shown, "a result reveals no address and no node", shown)
@@ -111,10 +111,10 @@ def test_a_tenant_publishes_within_the_targets_of_a_delegated_pool(env):
     panel = boss.rap("organization", "panel", "acme").out
     expect(any(line.split()[:4] == ["crm", "tcp", "Main", "office"] for line in panel.splitlines()) and "{" not in panel and "n1" not in panel,
            "the panel is a table with the pool's title", panel)
-    ok("role", "assign", "n1", "vpn-connector", "--yes")
-    ok("vpn", "create", "plant", "--org", "acme", "--network", "10.30.0.0/16", "--node", "n1")
-    ok("vpn", "create", "core", "--network", "10.40.0.0/16", "--node", "n1")
-    subnets = boss.rap("vpn", "list").out
+    ok("node", "role", "add", "n1", "vpn-connector", "--yes")
+    ok("subnet", "create", "plant", "--org", "acme", "--network", "10.30.0.0/16", "--node", "n1")
+    ok("subnet", "create", "core", "--network", "10.40.0.0/16", "--node", "n1")
+    subnets = boss.rap("subnet", "list").out
     expect("10.30.0.0/16" in subnets and "core" not in subnets and "n1" not in subnets, "the organization's subnet, without its router", subnets)
     ok("resource", "create", "vault", "--node", "n1", "--protocol", "ssh")
     events, cursor = [], ()
@@ -165,13 +165,13 @@ def test_the_clients_of_an_organization_prefer_its_entry_node(env):
     c, ok = office.c, office.ok
     entry = c.enroll("entry")
     ok("mesh", "set", "--overlay", "on", "--yes")
-    ok("role", "assign", "n1", "update-cache", "--org", "acme", "--yes")
+    ok("node", "role", "add", "n1", "update-cache", "--org", "acme", "--yes")
     c.net.delay(entry, 10)  # the authority, which relays too, is the faster path
     laptop = type("Host", (), {"name": "laptop"})
     c.net.cut(laptop, c.n1)
     office.publish("crm", INSIDE)
     session = office.connect("crm", INSIDE)
-    ok("role", "assign", "entry", "entry-node", "--org", "acme", "--yes")
+    ok("node", "role", "add", "entry", "entry-node", "--org", "acme", "--yes")
     data_dir = os.path.join(office.ana.home, ".local/share/rap/demo")
 
     def next_hop():
@@ -191,9 +191,9 @@ def test_an_organization_administrator_creates_and_deletes_a_resource_in_the_con
     ok("pool", "create", "office")
     ok("pool", "add", "office", "a1")
     ok("pool", "set", "office", "--org", "acme", "--targets", "10.1.0.0/16", "--title", "Main office")
-    ok("role", "assign", "a1", "entry-node", "--org", "acme", "--yes")
-    ok("role", "assign", "a1", "vpn-connector", "--org", "acme", "--yes")
-    ok("vpn", "create", "plant", "--org", "acme", "--network", "10.30.0.0/16", "--node", "a1")
+    ok("node", "role", "add", "a1", "entry-node", "--org", "acme", "--yes")
+    ok("node", "role", "add", "a1", "vpn-connector", "--org", "acme", "--yes")
+    ok("subnet", "create", "plant", "--org", "acme", "--network", "10.30.0.0/16", "--node", "a1")
     code = ok("user", "create", "boss", "--role", "organization_admin", "--organization", "acme")["code"]
     shown = site.browse("self_service", link=f"{site.url}/#code={code}")["shown"]
     expect(all(text in shown for text in ("crm", "Main office", "10.1.0.0/16", "10.30.0.0/16", site.cluster.a1.address)) and "entry-node" not in shown,

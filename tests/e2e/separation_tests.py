@@ -299,7 +299,7 @@ def test_a_crashed_https_process_of_an_ingress_node_is_replaced_and_audited(env)
     cluster = env.cluster(authorities=1, nodes=1)
     a1, n1 = cluster.a1, cluster.n1
     expect(not crashes.children(a1.process.pid) and not crashes.children(n1.process.pid), "without HTTPS, no process runs")
-    a1.ok("role", "assign", "n1", "web-ingress")
+    a1.ok("node", "role", "add", "n1", "web-ingress")
     pem = os.path.join(env.folder, "web.pem")
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=rap.example",
                     "-keyout", pem, "-out", pem], check=True, capture_output=True)

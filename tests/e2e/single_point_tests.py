@@ -152,7 +152,7 @@ def test_single_points_follow_the_ingress_the_fallback_and_health_checks(env):
     write_secret(os.path.join(c.n1.dir, "secrets/db"), f"{ADMIN}:secret")
     a1.ok("resource", "create", "db", "--pool", "edge", "--protocol", "postgres", "--target", f"127.0.0.1:{pg.port}",
           "--allow-local", "on", "--credential", "file:db")
-    a1.ok("resource", "check", "db", "--every", "2s")
+    a1.ok("resource", "set", "db", "--check", "2s")
     wait_listed(a1, ("pool", "n1", "db"))
     write_secret(os.path.join(c.n2.dir, "secrets/db"), f"{ADMIN}:secret")
     wait_listed(a1)

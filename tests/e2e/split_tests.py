@@ -82,7 +82,7 @@ def test_nodes_leave_for_a_cluster_of_their_own(env):
     """Early, the removal lists every gap; then the nodes leave, and both clusters go on."""
     c = env.cluster(authorities=1, nodes=2)
     level_reached(c)
-    c.a1.ok("role", "assign", "n2", "relay-node")
+    c.a1.ok("node", "role", "add", "n2", "relay-node")
     new = NewCluster(env, "n1")
     plan = begin(c, new, "--dry-run")
     expect(plan["dry_run"] and items(c.a1.cli("split", "list")) == [], "a dry run changes nothing")
@@ -135,7 +135,7 @@ def test_nodes_leave_for_a_cluster_of_their_own(env):
     n2 = new.grow()
     n2_old = c.n2.status()
     expect(n2_old["ready"] and n2.status()["cluster_id"] != n2_old["cluster_id"], "n2 is in both")
-    new.seed.ok("role", "assign", "n2", "relay-node")
+    new.seed.ok("node", "role", "add", "n2", "relay-node")
 
     wait_no_gaps(c, new, c.a1, n2, file)
     r = run_rap(env.rap, "split", "show", "site-b", "--data-dir", c.a1.dir)
@@ -195,7 +195,7 @@ def test_a_split_strands_no_resource_and_no_administrator(env):
     stranded = {("resource_stranded", "db1"), ("resource_stranded", "in-leaving")}
     wait_until(lambda: found() == stranded | {("no_admin_ingress", "")}, "the resources and the logins to be the only gaps")
 
-    new.seed.ok("role", "assign", "n1", "relay-node")
+    new.seed.ok("node", "role", "add", "n1", "relay-node")
     new.seed.ok("resource", "create", "wiki", "--node", "n1", *target)
     r = run_rap(env.rap, "authority", "remove", "n1", "--no-input", "--data-dir", n2.dir)
     expect("no other node provides user logins, role relay-node, resource wiki\n" in r.err, "removing the seed lists the loss", r)

@@ -301,7 +301,7 @@ def test_root_of_a_host_that_was_granted_it_gets_a_shell(env):
     expect(shut.rc == 255 and "Permission denied" in shut.err, "a host is nobody there by itself", shut)
     c.a1.ok("grant", "delete", items(c.a1.cli("grant", "list"))[0]["id"])
     c.a1.ok("group", "create", "builders")
-    c.a1.ok("node", "group", "n1", "builders")
+    c.a1.ok("node", "set", "n1", "--group", "builders")
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "web1", "--login", "dev")
     c.a1.ok("grant", "create", "--group", "builders", "--resource", "web*", "--login", "ops")
     for whom, login in (("web1", "dev"), ("dev@web1", "dev"), ("ops@web1", "ops")):

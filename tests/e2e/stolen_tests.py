@@ -33,7 +33,7 @@ def test_a_leader_that_does_nothing_is_left_and_removed(env):
     with open(file, "w", encoding="ascii"):
         pass
     # Within the time of one command: the others find that it does nothing, and elect one of themselves.
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
     leader = c.wait_leader([c.a1, c.a2])
     for a in (c.a1, c.a2):
         a.wait_for_log("temporarily ignoring an authority")

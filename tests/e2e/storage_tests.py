@@ -103,7 +103,7 @@ def test_node_with_a_full_disk_stays_with_its_authority(env):
     n1 = c.n1
     disk = FailingDisk(env, n1)
     disk.fail("write ENOSPC node.db")
-    c.a1.ok("role", "assign", "n1", "relay-node")
+    c.a1.ok("node", "role", "add", "n1", "relay-node")
 
     wait_until(lambda: "cannot save the signed configuration" in n1.log(), "the disk to refuse it")
     before = n1.status()["last_contact_at"]
@@ -138,7 +138,7 @@ def test_node_keeps_the_authority_set_of_each_restore_across_a_restart(env):
             n1.start()
             wait_until(lambda: on(a1, "idle")["current"], "n1 to store that configuration")
             disk.fail("write ENOSPC node.db")
-    a1.ok("role", "assign", "n1", "relay-node")
+    a1.ok("node", "role", "add", "n1", "relay-node")
     wait_until(lambda: n1.roles() == ["relay-node"], "a configuration that brings no new set")
     expect(not wait_state(a1, "idle", "running")["current"], "a stored version of an earlier epoch is not current")
     disk.recover()
@@ -392,7 +392,7 @@ def test_torn_write_in_the_store_of_a_killed_node_sends_it_back_to_nothing_older
     n1.stop()  # begins a new write-ahead log
     n1.start()
     for role in ("relay-node", "core-mesh", "vpn-exit"):
-        c.a1.ok("role", "assign", "n1", role)
+        c.a1.ok("node", "role", "add", "n1", role)
         wait_until(lambda role=role: role in n1.roles(), f"n1 to hear of {role}")
 
     def stored_version():

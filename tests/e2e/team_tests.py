@@ -36,7 +36,7 @@ def test_a_team_may_use_what_is_called_so_until_somebody_leaves(env):
         is_refused(person, resource)
     offer(c.a1, "web-4", c.n2, echo.target)
     opens(ana, "web-4").kill()
-    expect([r["name"] for r in ana.rap("whoami", "-o", "json").json["resources"]] == ["web-1", "web-2", "web-4"], "what there is")
+    expect([r["name"] for r in ana.rap("ls", "-o", "json").json["resources"]] == ["web-1", "web-2", "web-4"], "what there is")
 
     why = {(r["login"], r["team_name"], r["resource_name"]) for r in items(c.a1.cli("grant", "who", "web-1"))}
     expect(why == {("ana", "dev", "web-*"), ("bob", "dev", "web-*"), ("bob", None, "web-1")}, "who may, and why", why)
@@ -95,7 +95,7 @@ def test_a_code_of_one_organization_opens_nothing_of_the_platform(env):
     opens(ana, "wiki").kill()
     refused = ana.rap("connect", "db", "--stdio", stdin="hello")
     expect(refused.rc != OK and "is valid only for organization" in refused.err, "what the platform gave ana is not the boss's", refused)
-    expect([r["name"] for r in ana.rap("whoami", "-o", "json").json["resources"]] == ["wiki"], "and they see as much")
+    expect([r["name"] for r in ana.rap("ls", "-o", "json").json["resources"]] == ["wiki"], "and they see as much")
     ana.rap("logout")
     expect(ana.rap("login", "--code", c.a1.ok("user", "code", "ana")["code"]).rc == OK, "a code of the cluster's")
     opens(ana, "db").kill()

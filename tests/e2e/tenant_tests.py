@@ -69,7 +69,7 @@ class World:
         self.ids, self.names = {}, {}
         self.admin.ok("mesh", "set", "--overlay", "on", "--yes")
         for role in ("relay-node", "entry-node"):
-            self.admin.ok("role", "assign", self.relay.name, role, "--org", RIVAL, "--yes")
+            self.admin.ok("node", "role", "add", self.relay.name, role, "--org", RIVAL, "--yes")
         self.remember("nodes", PLATFORM, self.host.name, self.host.id)
         self.remember("nodes", RIVAL, self.relay.name, self.relay.id)
         self.remember("organizations", OWN, OWN, OWN)
@@ -116,12 +116,12 @@ class World:
 
     def create_subnets(self, env):
         """Every client knows the nodes of the platform's pools, so the authority routes the platform's subnet."""
-        if any(self.admin.cli("role", "assign", name, "vpn-connector", "--yes").rc != OK for name in ("a1", self.host.name)):
+        if any(self.admin.cli("node", "role", "add", name, "vpn-connector", "--yes").rc != OK for name in ("a1", self.host.name)):
             env.skip_part("subnets of tenants", "a subnet router needs CAP_NET_ADMIN")
             return
-        self.create("vpn-connections", PLATFORM, "vpn", "public-pool-net", "--node", "a1", "--network", "10.20.0.0/16")
+        self.create("vpn-connections", PLATFORM, "subnet", "public-pool-net", "--node", "a1", "--network", "10.20.0.0/16")
         for owner, network in ((OWN, "10.21.0.0/16"), (RIVAL, "10.22.0.0/16")):
-            self.create("vpn-connections", owner, "vpn", f"{owner}-net", "--node", self.host.name, "--network", network, "--org", owner)
+            self.create("vpn-connections", owner, "subnet", f"{owner}-net", "--node", self.host.name, "--network", network, "--org", owner)
 
     def entangle(self):
         """Foreign objects refer to those of OWN, and the other way round."""
@@ -143,7 +143,7 @@ class World:
         ok("user", "create", "both", "--role", "organization_user", "--organization", OWN)
         ok("user", "code", "both", "--robot")
         ok("user", "role", "add", "both", "organization_admin", "--organization", RIVAL)
-        ok("node", "rename", self.host.name, f"{PLATFORM}-renamed")  # devices keep the former name
+        ok("node", "set", self.host.name, "--name", f"{PLATFORM}-renamed")  # devices keep the former name
         self.names["nodes"][PLATFORM] = f"{PLATFORM}-renamed"
 
     def markers(self):
@@ -319,7 +319,7 @@ def test_a_client_device_stores_and_prints_nothing_of_another_tenant(env):
     laptop = Computer(env)
     laptop.ok("login", f"https://127.0.0.1:{world.port}", "--code", ok("user", "code", "ana")["code"])
     expect(laptop.rap("connect", f"{OWN}-db", "--stdio", stdin="hello").out == "hello", "the client works")
-    printed = [laptop.rap(*command) for command in (("whoami",), ("names",), ("ssh-config",), ("doctor",))]
+    printed = [laptop.rap(*command) for command in (("ls",), ("names",), ("ssh-config",), ("doctor",))]
     markers = {marker.encode(): what for marker, what in world.markers().items() if marker not in (world.admin.id, "public-pool",
                world.ids["egress-pools"][PLATFORM])}  # a client needs the authorities, and may use the platform's pools
     markers |= {uuid.UUID(marker.decode()).bytes: what for marker, what in markers.items() if UUID.fullmatch(marker.decode())}
@@ -338,10 +338,10 @@ def test_a_client_device_stores_and_prints_nothing_of_another_tenant(env):
     def relays(node):
         return [r["node_id"] for r in node.ok("config", "show")["relays"] if r["organization_id"] == RIVAL]
     expect(relays(world.host) == [] and relays(world.admin) == [world.relay.id], "only the authority knows the organization's relay")
-    ok("role", "assign", world.host.id, "update-cache", "--org", RIVAL, "--yes")
+    ok("node", "role", "add", world.host.id, "update-cache", "--org", RIVAL, "--yes")
     wait_until(lambda: relays(world.host) == [world.relay.id], "a node of the organization to learn its relay")
-    ok("role", "unassign", world.relay.id, "relay-node", "--org", RIVAL, "--yes")
-    ok("role", "unassign", world.relay.id, "entry-node", "--org", RIVAL, "--yes")
+    ok("node", "role", "remove", world.relay.id, "relay-node", "--org", RIVAL, "--yes")
+    ok("node", "role", "remove", world.relay.id, "entry-node", "--org", RIVAL, "--yes")
     wait_until(lambda: relays(world.host) == [], "the node to forget the relay")
 
 

@@ -100,7 +100,7 @@ def test_only_udp_between_nodes(env):
         for a in ("a2", "a3"):
             c.promote(c.enroll(a))
         n1, n2 = c.enroll(name, token_file=token), c.enroll("n2")
-        c.a1.ok("role", "assign", name, "relay-node")
+        c.a1.ok("node", "role", "add", name, "relay-node")
         wait_until(lambda: n1.roles() == ["relay-node"], "the role to reach it")
         wait_until(lambda: n2.cli("node", "ping", n1.id, "--count", "5", "--bytes", "1000000").rc == OK, "n2 to reach it")
         leader = c.wait_leader()
@@ -206,7 +206,7 @@ def test_no_secret_outside_its_file(env):
     late = c.add("n4")
     late.cli(*late.join_args(token, "--no-wait"))
     shown = "".join(c.a1.cli(*args).out for args in (
-        ("token", "list"), ("audit", "list"), ("request", "list"), ("node", "list"),
+        ("token", "list"), ("audit", "list"), ("node", "pending", "--status", "all"), ("node", "list"),
         ("config", "show"), ("authority", "list")))
     expect(all(s not in shown.encode() for s in spellings(secret)), "no secret in any answer")
     with open(token, encoding="ascii") as f:
@@ -305,7 +305,7 @@ def test_removed_authority_neither_votes_nor_reads(env):
     voters = [a["name"] for a in all_items(c.a1, "authority") if a["status"] == "voter"]
     expect(sorted(voters) == ["a1", "a2"], "two voters", voters)
     _, token = c.token()
-    for reads in (("token", "list"), ("node", "list"), ("request", "list")):
+    for reads in (("token", "list"), ("node", "list"), ("node", "pending", "--status", "all")):
         r = c.a3.cli(*reads, "--timeout", "3s")
         expect(r.rc != OK, "a removed authority gets no answer", r)
     r = c.a3.cli("token", "list", "--stale")
@@ -357,7 +357,7 @@ def test_nodes_of_a_removed_authority_renew_and_stay(env):
     events = {e["event_type"] for e in all_items(left[0], "audit")
               if e["subject_id"] == n1.id}
     expect("certificate_rotated" in events, "the renewal is audited", events)
-    left[0].ok("role", "assign", "n1", "relay-node")
+    left[0].ok("node", "role", "add", "n1", "relay-node")
     wait_until(lambda: n1.roles() == ["relay-node"], "configuration to reach n1 still")
 
 
@@ -374,7 +374,7 @@ def test_stolen_ordinary_node_directory_cannot_act_as_authority(env):
     """An ordinary certificate opens no gated request and no enrolment. Nor does one who
     stands between a host and the authority get the secret of its token."""
     c = env.cluster(authorities=3, nodes=1)
-    for args in (("token", "create"), ("role", "assign", "n1", "relay-node"),
+    for args in (("token", "create"), ("node", "role", "add", "n1", "relay-node"),
                  ("node", "revoke", "a2", "--reason", "x", "--yes"),
                  ("authority", "remove", "a2", "--yes")):
         r = c.n1.cli(*args, "--timeout", "5s")

@@ -56,9 +56,9 @@ def test_connect_reports_a_blocked_or_bypassed_tunnel(env):
         c.enroll(name)
     internet(c)
     for role in ("vpn-exit", "vpn-connector"):
-        c.a1.ok("role", "assign", "n5", role, "--yes")
+        c.a1.ok("node", "role", "add", "n5", role, "--yes")
     for name, network in (("out", "internet"), ("office", "10.20.0.0/16")):
-        c.a1.ok("vpn", "create", name, "--network", network, "--node", "n5")
+        c.a1.ok("subnet", "create", name, "--network", network, "--node", "n5")
     ana = user_on_n1(env, c, "out", "office")
 
     def rule(verb, destination):
@@ -87,7 +87,7 @@ def test_connect_reports_a_blocked_or_bypassed_tunnel(env):
 
     c.wire("n5", "down")
     c.net.inside(c.net.space_of("n5"), "ip", "address", "flush", "dev", "wan")
-    wait_until(lambda: all(v["state"] == "blocked" for v in items(c.a1.cli("vpn", "list"))), "both to be blocked")
+    wait_until(lambda: all(v["state"] == "blocked" for v in items(c.a1.cli("subnet", "list"))), "both to be blocked")
     expect_refusal(c, ana, "office", "no active router, because its nodes are blocked")
     expect_refusal(c, ana, "out", "no active exit node, because its nodes are blocked")
 
@@ -116,12 +116,12 @@ def test_vpn_commands_refuse_what_cannot_work_and_give_safe_advice(env):
     for name in ("n1", "n5"):
         c.enroll(name)
     for node, role in (("n5", "vpn-connector"), ("n1", "vpn-exit")):
-        c.a1.ok("role", "assign", node, role, "--yes")
+        c.a1.ok("node", "role", "add", node, role, "--yes")
     for name, network, node in (("office", "10.20.0.0/16", "n5"), ("lab", "10.30.0.0/16", "n5"), ("out", "internet", "n1")):
-        c.a1.ok("vpn", "create", name, "--network", network, "--node", node)
+        c.a1.ok("subnet", "create", name, "--network", network, "--node", node)
 
     def rap(*args):
-        return run_rap(env.rap, "vpn", *args, "--data-dir", c.a1.dir)
+        return run_rap(env.rap, "subnet", *args, "--data-dir", c.a1.dir)
     r = rap("join", "office", "lab")
     expect(r.rc == CONFLICT and "node n5 is a router for both" in r.err and not items(c.a1.cli("grant", "list")), "a shared gateway", r)
     r = rap("join", "office", "out")

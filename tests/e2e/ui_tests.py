@@ -52,7 +52,7 @@ def test_one_page_says_in_which_cluster_somebody_is_needed(env):
         return {c["page"]: (c["state"], c["says"]) for c in laptop.ok("ui", "--timeout", "30s")["clusters"]}
     here, there = f"{site.url}/", next(page for page in says() if page != f"{site.url}/")
     wait_until(lambda: items(other.a1.cli("alert", "list")), "an alert")
-    other.a1.ok("request", "reject", request["id"], "--reason", "not ours", "--yes")
+    other.a1.ok("node", "reject", request["id"], "--reason", "not ours", "--yes")
     for authority in site.cluster.others(site.cluster.a1):
         authority.kill9()
     wait_until(lambda: not items(other.a1.cli("alert", "list", "--status", "open")), "it to be over")

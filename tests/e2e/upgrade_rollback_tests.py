@@ -58,7 +58,7 @@ def test_rollback_of_a_node(env):
         for node in (c.a1, c.n1):
             upgrade(node)
         wait_for_the_level(c.a1)
-        c.a1.ok("role", "assign", "n1", "relay-node", "--yes")
+        c.a1.ok("node", "role", "add", "n1", "relay-node", "--yes")
         wait_until(lambda c=c: c.n1.roles() == ["relay-node"], "n1 to receive its role")
         put_back(c.n1, commit)
         c.n1.start()
@@ -84,13 +84,13 @@ def test_rollback_of_a_cluster(env):
     for commit in targets(env.long):
         c = old_cluster(env, commit, authorities=1, nodes=1)
         expect(wait_for_the_level(c.a1) == LEVELS[commit], f"the schema level of {commit}")
-        c.a1.ok("role", "assign", "n1", "relay-node", "--yes")
+        c.a1.ok("node", "role", "add", "n1", "relay-node", "--yes")
         for node in (c.a1, c.n1):
             upgrade(node)
         if wait_for_the_level(c.a1) == LEVELS[commit]:
             expect(commit == releases()[-1], "only the latest release can have the current level", commit)
             return  # No level was added since that release, so the leader made no backup.
-        c.a1.ok("role", "assign", "n1", "update-cache", "--yes")
+        c.a1.ok("node", "role", "add", "n1", "update-cache", "--yes")
         wait_until(lambda c=c: len(c.n1.roles()) == 2, "n1 to receive the role that the rollback loses")
         put_back(c.n1, commit)
         owner, aside = c.owner_dir(), c.a1.dir + ".new"

@@ -161,7 +161,7 @@ def use_old_client(env, commit):
     c.a1.rap = old  # The daemon is the new version, and commands on its socket come from the release.
     with using_release(env, commit):
         n2 = c.enroll("n2")
-    c.a1.ok("role", "assign", "n2", "relay-node", "--yes")
+    c.a1.ok("node", "role", "add", "n2", "relay-node", "--yes")
     wait_until(lambda: n2.roles() == ["relay-node"], "the old node to receive its role")
     for command in (("status",), ("cluster", "show"), ("node", "list"), ("node", "show", "n2"), ("audit", "verify")):
         r = run_rap(old, *command, "--data-dir", c.a1.dir)
@@ -356,7 +356,7 @@ def test_upgrade_holds_new_features_back_until_the_last_authority(env):
             asked.refused(FAILED, "unsupported", "team", "list")
             r = asked.refused(FAILED, "unsupported", "workload", "stop", "worker")
             expect("every authority" in r.err, "other methods are refused likewise", r)
-    r = c.a1.cli("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", "a1", "--address", "10.30.0.4",
+    r = c.a1.cli("subnet", "create", "lab", "--network", "10.30.0.0/16", "--node", "a1", "--address", "10.30.0.4",
                  "--nat", "off")
     expect(r.rc == FAILED and "does not support vpn.create; upgrade every authority" in r.err, "a subnet waits for the upgrade", r)
     upgrade(c.a3)
@@ -422,7 +422,7 @@ def test_upgrade_turns_no_ssh_account_into_a_database_role(env):
     wait_for_the_level(c.a1)
     policy = os.path.join(env.folder, "policy.yaml")
     write(policy, run_rap(env.rap, "export", "--policy", "prod", "--data-dir", c.a1.dir).out)
-    c.a1.ok("apply", "-f", policy, "--adopt", "--yes")
+    c.a1.ok("apply", policy, "--adopt", "--yes")
     expect((grant := c.a1.ok("grant", "show", "all"))["ssh_only"] == "login,record", "the grant keeps its meaning", grant)
     shown = run_rap(env.rap, "grant", "list", "all", "--data-dir", c.a1.dir)
     expect(re.search(r"ssh.only +login,record", shown.out), "the text shows it too", shown)

@@ -185,17 +185,17 @@ class Deployment:
     def create_basics(self):
         a1, server = self.c.a1, self.server.name
         self.token_file, _ = self.c.token("--uses", "5")
-        a1.ok("role", "assign", "n1", "relay-node", "--yes")
-        a1.ok("role", "assign", "n1", "update-cache", "--org", "acme", "--yes")
+        a1.ok("node", "role", "add", "n1", "relay-node", "--yes")
+        a1.ok("node", "role", "add", "n1", "update-cache", "--org", "acme", "--yes")
         a1.ok("group", "create", "berlin")
-        a1.ok("node", "group", "n1", "berlin")
+        a1.ok("node", "set", "n1", "--group", "berlin")
         more = ("--allow-local", "on") if has(self.commit, "user") else ("--org", "acme")
         a1.ok("resource", "create", "echo", "--node", server, "--protocol", "tcp", "--target", self.echo.target, *more)
         if has(self.commit, "vpn"):
             if "vpn-connector" not in self.server.roles():
-                a1.ok("role", "assign", server, "vpn-connector", "--yes")
-            a1.ok("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", server)
-            a1.ok("vpn", "disable", "lab", "--yes")
+                a1.ok("node", "role", "add", server, "vpn-connector", "--yes")
+            a1.ok("subnet", "create", "lab", "--network", "10.30.0.0/16", "--node", server)
+            a1.ok("subnet", "set", "lab", "--enabled", "off", "--yes")
 
     def create_users(self):
         a1, n1 = self.c.a1, self.c.n1
@@ -292,6 +292,6 @@ class Deployment:
         self.expect_access()
         self.expect_workload(via)
         expect([o["id"] for o in all_items(via, "organization")] == ["acme"], "a role names its organization")
-        via.ok("role", "unassign", "n1", "update-cache", "--org", "acme", "--yes")
+        via.ok("node", "role", "remove", "n1", "update-cache", "--org", "acme", "--yes")
         wait_until(lambda: self.c.n1.roles() == ["relay-node"], "n1 to receive the change")
         self.c.enroll("n9", via=via, token_file=self.token_file)

@@ -114,7 +114,7 @@ class ApprovedLogin(Feature):
         code = a1.ok("user", "create", "lena", "--grant", "orders")["code"]
         wait_until(lambda: self.browser.log_in(code)[0] == 200, "the browser to sign in")
         self.laptop, copy = self.approve_login("lena"), Computer(self.env, "lena-copy")
-        self.device = self.laptop.ok("whoami", "-o", "json").json["device_id"]
+        self.device = self.laptop.ok("ls", "-o", "json").json["device_id"]
         expect(reaches(self.laptop, "orders"), "the approved login gives access")
         shutil.copytree(f"{self.laptop.home}/.config", f"{copy.home}/.config")
         expect(reaches(copy, "orders"), "the copy joins as another client node")
@@ -130,7 +130,7 @@ class ApprovedLogin(Feature):
         return computer
 
     def expect_access(self):
-        self.laptop.ok("whoami")
+        self.laptop.ok("ls")
         wait_until(lambda: has_alert(self.c.a1, "device_key_copied"), "the alert about the copied key")
 
     def expect_changes(self, via):

@@ -144,16 +144,16 @@ class Policy(Feature):
         super().__init__(d)
         self.gus, self.file = Person(self.env, "gus", self.c.n1).log_in(self.c.a1), os.path.join(self.env.folder, "prod.yaml")
         write(self.file, self.TEAM + self.GRANT)
-        self.c.a1.ok("apply", "-f", self.file, "--yes")
+        self.c.a1.ok("apply", self.file, "--yes")
 
     def expect_access(self):
         expect(reaches(self.gus, "orders"), "the policy's grant gives access")
-        expect(not self.c.a1.ok("apply", "-f", self.file, "--check")["changes"], "the cluster matches the policy file")
+        expect(not self.c.a1.ok("apply", self.file, "--check")["changes"], "the cluster matches the policy file")
 
     def expect_changes(self, via):
         """A policy prunes only the objects that it owns."""
         write(self.file, self.TEAM)
-        via.ok("apply", "-f", self.file, "--prune", "--yes")
+        via.ok("apply", self.file, "--prune", "--yes")
         wait_until(lambda: not reaches(self.gus, "orders"), "the pruned grant to end the access")
 
 
@@ -179,9 +179,9 @@ class WireGuard(Feature):
         self.env.at_end.insert(0, self.stop_helper)
         self.install(d.server)
         a1 = self.c.a1
-        a1.ok("role", "assign", d.server.name, "wireguard-gateway", "--yes")
+        a1.ok("node", "role", "add", d.server.name, "wireguard-gateway", "--yes")
         self.owner = DeviceOwner(self.env).enrol(d.apis[0], a1.ok("user", "create", "wendy", "--grant", "orders")["code"])
-        wait_until(lambda: self.owner.ok("device", "gateways")["items"], "the gateway to report its settings")
+        wait_until(lambda: self.owner.ok("device", "wireguard", "gateways")["items"], "the gateway to report its settings")
         self.phone = Phone(self.env, d.net.host("phone"), self.owner.add_device("phone"))
         self.address = None
         self.expect_access()
@@ -220,9 +220,9 @@ class WireGuard(Feature):
         self.address = address
 
     def expect_changes(self, via):
-        before = self.owner.ok("device", "config", "phone")["expires_at"]
-        self.owner.confirm("device", "renew", "phone", "--for", "2d")
-        expect(self.owner.ok("device", "config", "phone")["expires_at"] > before, "the device is renewed")
+        before = self.owner.ok("device", "wireguard", "config", "phone")["expires_at"]
+        self.owner.confirm("device", "wireguard", "renew", "phone", "--for", "2d")
+        expect(self.owner.ok("device", "wireguard", "config", "phone")["expires_at"] > before, "the device is renewed")
         self.expect_access()
         via.ok("device", "revoke", "wendy/phone", "--yes")
         wait_until(lambda: not self.connects(), "the revoked device to lose access")

@@ -180,7 +180,7 @@ def test_dashboard_and_rules_say_something_of_a_real_cluster(env):
     c.a1.ok("mirror", "enable", "--dsn", pg.dsn())
     apply(env, c.a1, "name: shop\nnodes: [n1]\nrun: sleep 1000\n")
     offer(c.a1, "db", c.n1, Echo(env).target)
-    c.a1.ok("resource", "check", "db")
+    c.a1.ok("resource", "set", "db", "--check", "on")
     wait_until(lambda: c.a1.ok("resource", "show", "db")["health"] == "healthy", "a result of the health check")
 
     def complete():
@@ -234,8 +234,8 @@ def test_mesh_is_drawn(env):
     c.init()
     for name in ("r1", "n1", "n2"):
         c.enroll(name)
-    c.a1.ok("role", "assign", "r1", "relay-node", "--yes")
-    c.a1.ok("node", "mesh", "n1", "--region", "eu", "--yes")
+    c.a1.ok("node", "role", "add", "r1", "relay-node", "--yes")
+    c.a1.ok("node", "set", "n1", "--region", "eu", "--yes")
 
     def linked():
         links = c.a1.ok("mesh", "links")["items"]

@@ -29,7 +29,7 @@ class Site(Ingress):
         self.cert, self.key = self.certify()
         self.cluster = env.cluster(1, nodes, run_args=("--agent-heartbeat", "1s", *run_args))
         self.a1, self.n1 = self.cluster.a1, self.cluster.n1
-        self.a1.ok("role", "assign", "n1", "web-ingress")
+        self.a1.ok("node", "role", "add", "n1", "web-ingress")
         self.restart_ingress("--web", f"127.0.0.1:{self.port}", "--api-cert", self.cert, "--api-key", self.key)
 
     def restart_ingress(self, *args):

@@ -66,7 +66,7 @@ def add_member(env, c, endpoint, laptop):
     members = {state: metric(c.a1, "rap_wireguard_gateway_members", gateway_id=gateway()["id"], state=state) for state in ("serving", "failed")}
     expect(members == {"serving": 2, "failed": 0}, "the metric counts the members", members)
     expect(items(c.a1.cli("pool", "list")) == [], "the gateway is not among the pools")
-    seen, = laptop.ok("device", "gateways")["items"]
+    seen, = laptop.ok("device", "wireguard", "gateways")["items"]
     expect(seen["name"] == "a1" and not (seen["members"] or seen["serving"]), "a user without a role sees no members", seen)
 
 
@@ -80,22 +80,22 @@ def test_a_wireguard_device_is_added_by_qr_code_and_is_in_the_mirror_and_the_bac
     pg = postgres(env)
     pg.prepare(c.a1)
     enable(c, pg)
-    c.a1.ok("role", "assign", "a1", "wireguard-gateway", "--yes")
+    c.a1.ok("node", "role", "add", "a1", "wireguard-gateway", "--yes")
     password = os.path.join(env.folder, "password")
     with open(password, "w", encoding="utf-8") as f:
         f.write("a long enough password")
     laptop = Laptop(env).log_in(c.a1, api, "ana")
-    laptop.ok("factor", "add", "password", "--no-authenticator", "--password-file", password)
-    wait_until(lambda: laptop.ok("device", "gateways")["items"], "the gateway to report its settings")
-    expect(laptop.rap("device", "add", "phone", "--wireguard").rc != OK and laptop.ok("device", "mine")["items"] == [],
+    laptop.ok("mfa", "add", "password", "--no-authenticator", "--password-file", password)
+    wait_until(lambda: laptop.ok("device", "wireguard", "gateways")["items"], "the gateway to report its settings")
+    expect(laptop.rap("device", "wireguard", "add", "phone").rc != OK and laptop.ok("device", "wireguard", "list")["items"] == [],
            "a user without a role also needs the factor")
 
-    screen = on_terminal(laptop, "device", "add", "phone", "--wireguard", "--password-file", password)
+    screen = on_terminal(laptop, "device", "wireguard", "add", "phone", "--password-file", password)
     file = scan_qr_code(screen, os.path.join(env.folder, "qr.pbm"))
     private = re.search(r"^PrivateKey = (.+)\n", file, re.MULTILINE)
     public = subprocess.run(["wg", "pubkey"], input=private[1], capture_output=True, text=True, check=True).stdout.strip()
-    expect(public == laptop.ok("device", "config", "phone")["public_key"], "the QR code holds the registered key")
-    expect(file.replace(private[0], "") == laptop.rap("device", "config", "phone", "-o", "table").out, "and the device's settings", file)
+    expect(public == laptop.ok("device", "wireguard", "config", "phone")["public_key"], "the QR code holds the registered key")
+    expect(file.replace(private[0], "") == laptop.rap("device", "wireguard", "config", "phone", "-o", "table").out, "and the device's settings", file)
 
     c.a1.ok("resource", "create", "vault", "--node", "a1", "--protocol", "tcp", "--target", "10.20.0.9:7000")
     c.a1.ok("grant", "create", "--user", "ana", "--resource", "vault", "--wireguard", "deny")
@@ -112,7 +112,7 @@ def test_a_wireguard_device_is_added_by_qr_code_and_is_in_the_mirror_and_the_bac
     expect(pg.value("SELECT endpoint FROM rap.wireguard_gateways") == endpoint, "the mirror has the gateway")
     verified(c.a1)
 
-    before = laptop.ok("device", "config", "phone")
+    before = laptop.ok("device", "wireguard", "config", "phone")
     owner, path, lost = owner_copy(c), os.path.join(env.folder, "backup"), c.a1
     backup(lost, path)
     lost.kill9()

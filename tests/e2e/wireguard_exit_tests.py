@@ -34,7 +34,7 @@ class ExitCluster(Site):
         self.init()
         for name in ("n1", "n5"):
             self.enroll(name)
-            self.a1.ok("role", "assign", name, "vpn-exit", "--yes")
+            self.a1.ok("node", "role", "add", name, "vpn-exit", "--yes")
         self.password = os.path.join(env.folder, "password")
         with open(self.password, "w", encoding="utf-8") as f:
             f.write("a long enough password")
@@ -50,17 +50,17 @@ class ExitCluster(Site):
         serve_udp(env, router, WEB, HTTP)
         serve_echo(env, router, WEB, DB)
         serve_echo(env, self.lan, FAR, DB)
-        self.a1.ok("role", "assign", "n1", "wireguard-gateway", "--yes")
-        self.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--dns", FAR, "--domain", "corp.example")
+        self.a1.ok("node", "role", "add", "n1", "wireguard-gateway", "--yes")
+        self.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--dns", FAR, "--domain", "corp.example")
         self.a1.ok("resource", "create", "db1", "--node", "n5", "--protocol", "tcp", "--target", f"{FAR}:{DB}")
         for name, node in (("out", "n5"), ("here", "n1")):
-            self.a1.ok("vpn", "create", name, "--network", "internet", "--node", node)
+            self.a1.ok("subnet", "create", name, "--network", "internet", "--node", node)
         self.n1.stop()
         self.n1.run_args = ["--wireguard", "gw.example:51820", "--wireguard-dns", RESOLVERS["devices"][0]]
         self.n1.start()
         env.at_end.insert(0, lambda: Cluster.end_helpers(self))
         wait_until(lambda: self.n1.status()["wireguard_gateway"]["running"], "the gateway to run")
-        wait_until(lambda: all(v["state"] == "running" for v in items(self.a1.cli("vpn", "list"))), "the routers to run")
+        wait_until(lambda: all(v["state"] == "running" for v in items(self.a1.cli("subnet", "list"))), "the routers to run")
 
     def write_etc(self, host):
         """Comes before the host's programs start."""
@@ -137,7 +137,7 @@ class Phone(Device):
                 return None
 
     def listed(self):
-        return self.laptop.ok("device", "config", "phone")
+        return self.laptop.ok("device", "wireguard", "config", "phone")
 
     def wait_for_internet(self, node="n5"):
         wait_until(lambda: self.browse() == self.c.net.addresses[node], f"{self.user} to use the exit node {node}")
@@ -193,10 +193,10 @@ def check_withdrawals(c, ana):
     def regrant(*options):
         c.a1.ok("grant", "delete", ana.grants["out"], "--yes")
         ana.grants["out"] = c.a1.ok("grant", "create", "--user", "ana", "--resource", "out", *options)["id"]
-    c.a1.ok("vpn", "disable", "out", "--yes")
+    c.a1.ok("subnet", "set", "out", "--enabled", "off", "--yes")
     ana.expect_blocked("the exit node is disabled", "disabled")
     wait_until(lambda: ana.browse() == "refused" and c.doctor_reports("wireguard_exit_unreachable"), "rap doctor to name the exit node")
-    c.a1.ok("vpn", "enable", "out", "--yes")
+    c.a1.ok("subnet", "set", "out", "--enabled", "on", "--yes")
     ana.wait_for_internet()
     day = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=3)
     expect_reset("a schedule", lambda: regrant("--hours", f"{day:%a} 08:00-09:00".lower()), ana.open(WEB, DB))
@@ -211,7 +211,7 @@ def check_withdrawals(c, ana):
     ana.wait_for_internet()
     expect_reset("deleting the grant", lambda: c.a1.ok("grant", "delete", ana.grants["out"], "--yes"), ana.open(WEB, DB))
     ana.expect_blocked("the grant is deleted", "not granted")
-    c.a1.ok("vpn", "delete", "out", "--yes")
+    c.a1.ok("subnet", "delete", "out", "--yes")
     ana.expect_blocked("the exit node is deleted", "deleted")
     expect(ana.tries("db1.rap", DB) == ana.tries(FAR, DB) == "open", "the service and the subnet still work")
 
@@ -267,5 +267,5 @@ def test_gateway_of_an_earlier_release_serves_no_device_with_an_exit_node(env):
     expect(ana.rcode("www.example.com") is None and ana.browse(timeout=0.5) == "timeout", "the device with an exit node has no peer")
     c.expect_no_leak()
     wait_until(lambda: ana.listed()["state"] == "suspended", "the device to be listed as suspended")
-    added = cy.laptop.rap("device", "add", "pad", "--exit", "out", "--file", os.path.join(env.folder, "pad.conf"), "--password-file", c.password)
+    added = cy.laptop.rap("device", "wireguard", "add", "pad", "--exit", "out", "--file", os.path.join(env.folder, "pad.conf"), "--password-file", c.password)
     expect(added.rc != OK and "needs an upgrade" in added.err, "a new device with an exit node is refused", added)

@@ -63,9 +63,9 @@ class Cluster(Site):
         for port in (DB, VAULT, OTHER):
             serve_echo(env, self.lan, FAR, port)
         serve_udp(env, self.lan, FAR, DB, lambda data, client: data)
-        self.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
-        self.a1.ok("role", "assign", "n1", "wireguard-gateway", "--yes")
-        self.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--dns", FAR, "--domain", "corp.example")
+        self.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
+        self.a1.ok("node", "role", "add", "n1", "wireguard-gateway", "--yes")
+        self.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--dns", FAR, "--domain", "corp.example")
         for name, port in (("db1", DB), ("vault", VAULT)):
             self.a1.ok("resource", "create", name, "--node", "n5", "--protocol", "tcp", "--target", f"{FAR}:{port}")
         wait_until(lambda: "no endpoint" in self.n1.cli("doctor").out, "rap doctor to name the missing setting")
@@ -115,11 +115,11 @@ class Device:
         self.c, self.user, self.space = c, user, c.net.host(user)
         prefix = ["ip", "netns", "exec", self.space]
         self.laptop = Laptop(c.env, prefix, user).log_in(c.a1, f"{c.net.addresses['a1']}:{API_PORT}", user)
-        self.laptop.ok("factor", "add", "password", "--no-authenticator", "--password-file", c.password)
+        self.laptop.ok("mfa", "add", "password", "--no-authenticator", "--password-file", c.password)
         self.grants = {name: c.a1.ok("grant", "create", "--user", user, "--resource", name, *more)["id"]
                        for name, *more in map(str.split, grants)}
         path = os.path.join(self.laptop.home, "phone.conf")
-        self.laptop.ok("device", "add", "phone", "--wireguard", *options, "--file", path, "--password-file", c.password)
+        self.laptop.ok("device", "wireguard", "add", "phone", *options, "--file", path, "--password-file", c.password)
         self.bring_up(c.env, path)
 
     def bring_up(self, env, path):
@@ -257,9 +257,9 @@ def check_refusals(c, ana, bob):
 def check_short_names(c, ana, bob):
     """The C library gets the DNS line as wg-quick would pass it on. Only ana is granted the subnet."""
     def dns_line(device):
-        text = device.laptop.rap("device", "config", "phone", "-o", "table").out
+        text = device.laptop.rap("device", "wireguard", "config", "phone", "-o", "table").out
         return next(line for line in text.splitlines() if line.startswith("DNS = "))[6:].split(", ")
-    c.a1.ok("vpn", "set", "office", "--domain", "corp.example", "--domain", "lan", "--search", "Lan.", "--search", "eng.example")
+    c.a1.ok("subnet", "set", "office", "--domain", "corp.example", "--domain", "lan", "--search", "Lan.", "--search", "eng.example")
     wait_until(lambda: ana.lookup("nas.lan") == OFFICE, "the gateway to resolve the private top-level domain")
     observed_until = time.monotonic() + 1.2  # The node checks once a second whether to reopen a tunnel.
     while time.monotonic() < observed_until:
@@ -311,8 +311,8 @@ def check_approval(c, bob):
     expect(0 < queued < len(burst) / 2, "a burst of connections waits for one lease request", queued)
     expect(ip("netns", "exec", c.gateway, "ss", "-Htno", "dst", bob.address).count("keepalive") == len(burst), "the connections have TCP keepalives")
     expect_reset("a missing approval", c.n1.thaw, *burst)
-    pending, = items(c.a1.cli("lease", "list", "--status", "pending"))
-    c.a1.ok("lease", "approve", pending["id"])
+    pending, = items(c.a1.cli("access", "list", "--status", "pending"))
+    c.a1.ok("access", "approve", pending["id"])
     expect((seen := bob.tries("vault.rap", VAULT)) == "open", "the next connection, after the approval", seen)
 
 
@@ -345,7 +345,7 @@ def check_datagrams(c, cy):
 
 def check_expiry(c, ana):
     address, held = ana.lookup("db1.rap"), (ana.open("db1.rap", DB), ana.open_busy("db1.rap", DB), ana.open(FAR, DB))
-    renew = ("device", "renew", "phone", "--password-file", c.password)
+    renew = ("device", "wireguard", "renew", "phone", "--password-file", c.password)
     ana.laptop.ok(*renew, "--for", "2s")
     expect_reset("expiry", lambda: wait_until(lambda: ana.lookup("db1.rap") == NXDOMAIN, "the device to expire", 2 + LIMIT_S), *held)
     expect(ana.tries(address, DB) == ana.tries(FAR, DB) == "reset", "an expired device reaches nothing")
@@ -358,11 +358,11 @@ def check_expiry(c, ana):
 def check_early_renewal(cy):
     """A lease ends with the device's old expiry unless the gateway renews it."""
     def renew(*args):
-        return datetime.datetime.fromisoformat(cy.laptop.ok("device", "renew", "phone", "--password-file", cy.c.password, *args)["expires_at"])
+        return datetime.datetime.fromisoformat(cy.laptop.ok("device", "wireguard", "renew", "phone", "--password-file", cy.c.password, *args)["expires_at"])
 
     def lease_ends():
-        return [datetime.datetime.fromisoformat(row["expires_at"]) for row in items(cy.c.a1.cli("lease", "list", "--status", "active"))
-                if row["login"] == "cy"]
+        return [datetime.datetime.fromisoformat(row["expires_at"]) for row in items(cy.c.a1.cli("lease", "list"))
+                if row["login"] == "cy" and row["status"] == "active"]
     expiry = renew("--for", "50m")
     held = cy.open("db1.rap", DB), cy.open(FAR, DB)
     expect(max(lease_ends()) <= expiry, "a lease ends with its device")
@@ -376,7 +376,7 @@ def check_early_renewal(cy):
 def test_wireguard_device_reaches_what_is_granted_until_its_access_ends(env):
     c = Cluster(env)
     ana = Device(c, "ana", "db1", f"office --to {FAR}:{DB},53")
-    bob = Device(c, "bob", "db1", "vault --approval")
+    bob = Device(c, "bob", "db1", "vault --reviewers admins")
     for device in (ana, bob):
         device.wait_active()
     c.signal_helpers(signal.SIGSTOP)
@@ -400,10 +400,10 @@ def test_wireguard_device_reaches_what_is_granted_until_its_access_ends(env):
         expect_reset("deleting the grant", lambda name=name: c.a1.ok("grant", "delete", ana.grants[name], "--yes"), ana.open(host, DB))
     expect(ana.tries(FAR, DB) == "reset" and cy.tries(FAR, DB) == "open", "a subnet is closed to ana while cy uses it")
     expect_reset("disabling the user", lambda: c.a1.ok("user", "disable", "bob", "--yes"), bob.open("db1.rap", DB))
-    expect_reset("revoking the device", lambda: c.a1.ok("device", "revoke", cy.laptop.ok("device", "mine")["items"][0]["id"], "--yes"),
+    expect_reset("revoking the device", lambda: c.a1.ok("device", "revoke", cy.laptop.ok("device", "wireguard", "list")["items"][0]["id"], "--yes"),
                  cy.open("db1.rap", DB), cy.open(FAR, DB))
     wait_until(lambda: cy.tries(DNS, DB, 0.5) == "timeout", "the revoked device to lose its peer", LIMIT_S)
 
-    c.a1.ok("role", "unassign", "n1", "wireguard-gateway", "--yes")
+    c.a1.ok("node", "role", "remove", "n1", "wireguard-gateway", "--yes")
     wait_until(lambda: "rapgw" not in ip("netns", "exec", c.gateway, "sh", "-c", "ip link; ip rule; nft list ruleset"),
                "the gateway's interfaces and rules to be removed")

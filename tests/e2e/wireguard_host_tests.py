@@ -36,8 +36,8 @@ class Office(Site):
         for space, port in ((self.lan, DB), (self.gateway, DB), (self.gateway, OTHER)):
             serve_echo(env, space, "0.0.0.0", port)
         for role in ("vpn-connector", "wireguard-gateway"):
-            self.a1.ok("role", "assign", "n5", role, "--yes")
-        self.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--dns", FAR, "--domain", "corp.example")
+            self.a1.ok("node", "role", "add", "n5", role, "--yes")
+        self.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--dns", FAR, "--domain", "corp.example")
         self.a1.ok("resource", "create", "db1", "--node", "n5", "--protocol", "tcp", "--target", f"127.0.0.1:{DB}")
         self.n5.stop()
         self.sh(f"sysctl -qw net.ipv4.conf.all.rp_filter=1; ip address add {SECOND}/32 dev lo")
@@ -122,7 +122,7 @@ def check_audited_addresses(c, ana):
     expect({address for _, address in sessions()} == {first}, "the sessions have the device's address", sessions())
     for kind in ("lease_issued", "access_opened"):
         expect({(e["source_address"], e["details"]["via"]) for e in events(kind)} == {(first, "wireguard")}, kind, events(kind))
-    wait_until(lambda: first in (ana.laptop.ok("device", "mine")["items"][0]["last_endpoint"] or ""), "the first endpoint to be reported")
+    wait_until(lambda: first in (ana.laptop.ok("device", "wireguard", "list")["items"][0]["last_endpoint"] or ""), "the first endpoint to be reported")
     second = c.net.renumber(types.SimpleNamespace(name="ana"))
     configure(ana, "listen-port 40000")  # The apps also open a new socket on a new network.
     expect_echo(held, "a connection continues while the device roams")

@@ -26,7 +26,7 @@ class DeviceOwner(Laptop):
         self.ok("login", f"https://{api}", "--code", code)
         with open(os.path.join(self.home, "password"), "w", encoding="ascii") as f:
             f.write("a long enough password")
-        self.confirm("factor", "add", "password", "--no-authenticator")
+        self.confirm("mfa", "add", "password", "--no-authenticator")
         return self
 
     def confirm(self, *args):
@@ -35,5 +35,5 @@ class DeviceOwner(Laptop):
     def add_device(self, name, *options):
         """Returns the path of the configuration file."""
         path = os.path.join(self.home, f"{name}.conf")
-        self.confirm("device", "add", name, "--wireguard", "--file", path, *options)
+        self.confirm("device", "wireguard", "add", name, "--file", path, *options)
         return path

@@ -24,7 +24,7 @@ def test_nodes_believe_the_voters(env):
     c.a1.ok("authority", "remove", "a3", "--yes", "--force")
     for node in (c.a1, c.a2, c.n1):
         wait_until(lambda node=node: believes(node, 2), f"{node.name} to believe two authorities")
-    c.a1.ok("role", "assign", "n1", "relay-node", "--yes")
+    c.a1.ok("node", "role", "add", "n1", "relay-node", "--yes")
     wait_until(lambda: "relay-node" in c.n1.roles(), "n1 to hear of its role")
     events = c.a1.ok("audit", "list", "--event-type", "authority_set_changed")["items"]
     expect([e["details"]["members"] for e in events] == [1, 2, 3, 2], "one link a change", events)
@@ -91,7 +91,7 @@ def test_stolen_authority_moves_no_node_to_a_forged_snapshot(env):
                e["details"]["kind"] == "snapshot" and e["high_risk"], "who told what of whom", e)
     expect(c.a1.status()["forgery_reports"] >= 3, "status says so", c.a1.status())
     # The rest of the group goes on without the stolen one.
-    c.a1.ok("role", "assign", "n1", "relay-node", "--yes")
+    c.a1.ok("node", "role", "add", "n1", "relay-node", "--yes")
     wait_until(lambda: "relay-node" in c.n1.roles(), "n1 to hear what was decided")
     c.a1.ok("authority", "remove", "a3", "--reason", "stolen", "--yes", "--force")
     wait_until(lambda: believes(c.n1, 2), "n1 to believe the two that are left")
@@ -143,8 +143,8 @@ def test_certificate_in_a_nodes_name_opens_nothing_at_other_nodes(env):
     relay has a session with it, though it shows that node's own proof; and they report whose CA it was."""
     c = env.cluster(authorities=3, nodes=3)
     relay = c.n3
-    c.a1.ok("role", "assign", "n3", "relay-node", "--yes")
-    c.a1.ok("node", "mesh", "n2", "--overlay", "off", "--yes")  # it has no session of its own with the relay
+    c.a1.ok("node", "role", "add", "n3", "relay-node", "--yes")
+    c.a1.ok("node", "set", "n2", "--overlay", "off", "--yes")  # it has no session of its own with the relay
     for node in (c.n1, relay):
         node.stop()
         node.start(args=["--overlay"])
@@ -251,7 +251,7 @@ def test_owner_vouches_when_a_voter_is_lost_before_the_new_one_signs(env):
     wait_until(lambda: f"authority={a3.id} status=standby" in a1.log(), "the promotion of a3 to begin", every=0.005)
     a2.freeze()
     wait_until(lambda: c.authority_status(a3, a1) == "voter", "a3 to vote")
-    a1.ok("role", "assign", "n1", "relay-node")  # a majority decides
+    a1.ok("node", "role", "add", "n1", "relay-node")  # a majority decides
     r = a1.cli("doctor")
     found = {k["code"]: k for k in r.json["items"]}
     expect(r.rc == DEGRADED and "authority anchor" in found.get("voter_unsigned", {"next": ""})["next"], "the way out", r)

@@ -60,7 +60,7 @@ def stored(node):
 def test_workload_release_runs_on_three_nodes_from_a_cache_and_only_if_signed(env):
     c = cluster(env, nodes=3)
     signers = Signers(env, c)
-    c.a1.ok("role", "assign", "n1", "update-cache")
+    c.a1.ok("node", "role", "add", "n1", "update-cache")
     path = archive(env, "2.1")
 
     r = c.a1.cli("release", "sign", path + ".release", archive(env, "0", link="../../etc"), "--component", "shop",
@@ -116,7 +116,7 @@ def test_workload_release_runs_on_three_nodes_from_a_cache_and_only_if_signed(en
     expect(reason_of(r) == "workload_release_blocked", "a blocked release is not applied", r)
     events = c.a1.get("/v1/audit?names=true&order=newest")["items"]
     expect([e["subject_name"] for e in events if e["event_type"] == "release_blocked"] == ["shop@2.2"], "the audit log", events)
-    c.a1.ok("node", "group", "n3", "shops")
+    c.a1.ok("node", "set", "n3", "--group", "shops")
     refused = wait_until(lambda: (i := on(c.a1, "shop", "n3")).get("update_state") == "failed" and i, "n3 to refuse")
     expect("the release is blocked" in refused["detail"], "the reason is reported", refused)
     expect(on(c.a1, "shop", "n2")["pid"] == running["pid"], "n2 keeps running it", on(c.a1, "shop", "n2"))
@@ -237,7 +237,7 @@ def test_workload_release_is_reported_by_a_node_of_c5a8116a(env):
     c.approve(c.pending("old"))
     expect(joining.wait(60) == OK, "the old node joins")
     node.start().wait_healthy(c.a1)
-    c.a1.ok("role", "assign", "old", "update-cache")
+    c.a1.ok("node", "role", "add", "old", "update-cache")
     release(Signers(env, c, count=1, need=1), "1")
     wait_until(lambda: stored(node), "the old cache to fetch the archive")
     apply(env, c.a1, SHOP % ("1", "[n1, old]"))

@@ -137,19 +137,19 @@ def test_workload_who_has_the_role_or_is_in_the_group_runs_it_and_nobody_else(en
     apply(env, c.a1, "name: cache\nrun: sleep 1000\nrole: update-cache\n---\n"
                      "name: site\nrun: sleep 1000\nnodes: [n2]\n")
     expect(on(c.a1, "cache")["state"] == "none", "nobody has the role")
-    c.a1.ok("role", "assign", "n1", "update-cache")
+    c.a1.ok("node", "role", "add", "n1", "update-cache")
     start = time.monotonic()
     pid = wait_until(lambda: on(c.a1, "cache").get("pid"), "it to run", AT_ONCE)
     expect(time.monotonic() - start < AT_ONCE, "within the time")
-    c.a1.ok("role", "unassign", "n1", "update-cache", "--yes")
+    c.a1.ok("node", "role", "remove", "n1", "update-cache", "--yes")
     wait_until(lambda: not alive(pid), "it to end with the role", AT_ONCE)
     c.a1.ok("group", "create", "berlin")
     c.a1.ok("group", "create", "room-1", "--parent", "berlin")
     apply(env, c.a1, "name: site\nrun: sleep 1000\ngroup: berlin\n")
-    c.a1.ok("node", "group", "n1", "room-1")
+    c.a1.ok("node", "set", "n1", "--group", "room-1")
     pid = wait_until(lambda: on(c.a1, "site").get("pid"), "it to run in a group inside", AT_ONCE)
     c.a1.refused(CONFLICT, "conflict", "group", "delete", "berlin")
-    c.a1.ok("node", "group", "n1")
+    c.a1.ok("node", "set", "n1", "--group", "none")
     wait_until(lambda: not alive(pid), "it to end with the membership", AT_ONCE)
 
 
@@ -158,7 +158,7 @@ def test_what_a_node_does_for_the_cluster_is_told_and_never_pretended(env):
     def services():
         return {s["service_type"]: s for s in c.a1.get("/v1/nodes/n1/services")["items"]}
     for role in ("file-storage-cache", "update-cache"):
-        c.a1.ok("role", "assign", "n1", role)
+        c.a1.ok("node", "role", "add", "n1", role)
     c.a1.ok("mesh", "set", "--overlay", "on", "--synthetic", "on", "--yes")
     wait_until(lambda: [services()[s]["reported_state"] for s in ("core-mesh", "mesh-listener", "synthetic.echo", "update-cache")] == ["running"] * 4,
                "what each node does by itself")

@@ -286,7 +286,7 @@ def test_one_role_serves_desktops_under_each_of_its_names(env):
         return [role for role in a1.ok("node", "show", node)["roles"] if role != "authority"]
 
     def coverage():
-        return next(r for r in items(a1.cli("role", "kinds")) if r["role"] == "desktop")
+        return next(r for r in items(a1.cli("node", "role", "list", "--coverage")) if r["role"] == "desktop")
 
     a1.refused(USAGE, "invalid", "node", "role", "add", "n1", "desktop", "--org", "acme")
     for node in ("a1", "n1"):
@@ -309,7 +309,7 @@ def test_one_role_serves_desktops_under_each_of_its_names(env):
     def apply(n1_roles, *more):
         with open(path, "w", encoding="utf-8") as f:
             f.write(f"version: 1\npolicy: prod\nnodes:\n  n1: {{roles: [{n1_roles}]}}\n")
-        a1.ok("apply", "-f", path, *more)
+        a1.ok("apply", path, *more)
     apply("vnc-worker", "--adopt", "--yes")
     apply("desktop", "--check")
     apply("desktop, relay-node", "--yes")

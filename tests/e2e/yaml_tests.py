@@ -12,7 +12,7 @@ def test_yaml_nesting_is_refused_within_a_second_and_256_mib(env):
         sanitized = b"__asan_init" in f.read()  # ASan reserves terabytes of address space
     limits = ["--cpu=1"] + ([] if sanitized else [f"--as={256 << 20}"])
     path = os.path.join(env.folder, "deep.yaml")
-    for command, size_limit in ((("workload", "apply"), 256 << 10), (("resource", "apply"), 1 << 20),
+    for command, size_limit in ((("workload", "apply"), 256 << 10), (("apply",), 1 << 20),
                                 (("fault", "run"), 64 << 10), (("agent", "run", "--check", "--config"), 64 << 10)):
         for size in (size_limit, 1_000_000):
             with open(path, "w", encoding="ascii") as f:

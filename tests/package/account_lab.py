@@ -40,12 +40,12 @@ class Lab:
         init(self.a1, "--api", f"{self.a1.ip}:7443", "--packages", "/root/packages")
         env = types.SimpleNamespace(folder=t.folder, at_end=t.fleet.at_end)
         self.provider = call_in(self.a1.space, lambda: ProfileProvider(env, PROFILES["keycloak"], SigningKey(env)))
-        for command in (f"idp create corp --type keycloak --issuer {self.provider.issuer} --client-id rap",
+        for command in (f"sso create corp --type keycloak --issuer {self.provider.issuer} --client-id rap",
                         "team create dev --from corp --group /dev", "team create sre",
                         "grant create --name dev --team dev --label env=staging --login +me",
                         "grant create --name dev-sudo --team dev --label env=staging --login +sudo --reviewers sre --max-session 1h"):
             self.a1.rap(*command.split())
-        self.wait(lambda: [key for key in items(self.a1.rap("idp", "keys", "corp")) if key["state"] == "active"], "the provider's key")
+        self.wait(lambda: [key for key in items(self.a1.rap("sso", "keys", "corp")) if key["state"] == "active"], "the provider's key")
         self.sign_in()
         web1.wait_up()
 

@@ -53,18 +53,18 @@ class Deployment:
         init(a1, "--api", f"{a1.ip}:7443")
         e1.run("tee", "-a", "/etc/rap/rap.yaml", stdin=f"wireguard: {e1.ip}:51820\nwireguard-dns: {a1.ip}\n")
         join(e1, token(a1, "--auto-approve"))
-        a1.rap("role", "assign", "e1", "wireguard-gateway", "--yes")
+        a1.rap("node", "role", "add", "e1", "wireguard-gateway", "--yes")
         wait_until(lambda: "`apt install --no-install-recommends wireguard-tools" in e1.run("rap", "doctor", check=False).out,
                    "rap doctor to name the missing packages")
         install_wireguard(e1)
-        a1.rap("role", "assign", "a1", "vpn-connector", "--yes")
-        a1.rap("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "a1")
+        a1.rap("node", "role", "add", "a1", "vpn-connector", "--yes")
+        a1.rap("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "a1")
         for name in ("db1", "vault"):
             a1.rap("resource", "create", name, "--node", "a1", "--protocol", "tcp", "--target", f"{SERVER}:{SERVICE_PORT}")
         code = a1.rap("user", "create", "ana", "--role", "cluster_admin").json["code"]
         self.grant()
         self.ana = self.client().enrol(f"{a1.ip}:7443", code)
-        wait_until(lambda: self.ana.ok("device", "gateways")["items"], "the gateway to report its settings")
+        wait_until(lambda: self.ana.ok("device", "wireguard", "gateways")["items"], "the gateway to report its settings")
 
     def client(self):
         """The packaged CLI, with a home directory and a network namespace of its own."""
@@ -166,7 +166,7 @@ def check_delegated_key(d, device):
             f.seek(0)
             f.write(text)
             f.truncate()
-            for command in (("user", "list"), ("device", "mine")):
+            for command in (("user", "list"), ("device", "wireguard", "list")):
                 expect(((r := d.ana.rap(*command)).rc == 0) == (text == own), "the API accepts only the user's own key", command, r.err)
 
 
@@ -187,7 +187,7 @@ def test_a_wireguard_device_reaches_only_its_grants_through_a_packaged_gateway(t
         raise NotRun("wireguard-tools or wireguard-go is not installed")
     d = Deployment(t)
     a1, e1 = d.a1, d.e1
-    expect(d.ana.rap("device", "add", "phone", "--wireguard").rc != 0 and not d.ana.ok("device", "mine")["items"], "adding a device needs the factor")
+    expect(d.ana.rap("device", "wireguard", "add", "phone").rc != 0 and not d.ana.ok("device", "wireguard", "list")["items"], "adding a device needs the factor")
     d.phone.copy_in(d.ana.add_device("phone"), "/root/demo.conf")
     d.phone.run("systemd-run", "--wait", "--property=KillMode=none", "wg-quick", "up", "/root/demo.conf")
     d.wait_working("with the generated file")
@@ -206,11 +206,11 @@ def test_a_wireguard_device_reaches_only_its_grants_through_a_packaged_gateway(t
     expect_short_interruption(d, "a reinstallation", lambda: e1.run("apt-get", "-q", "-y", "install", "--reinstall", "/root/rap.deb"))
 
     def expire():
-        expiry = d.ana.confirm("device", "renew", "phone", "--for", "4s")["expires_at"]
+        expiry = d.ana.confirm("device", "wireguard", "renew", "phone", "--for", "4s")["expires_at"]
         return datetime.datetime.fromisoformat(expiry).timestamp()
     expect_cut_off(d, "the expiry", expire)
     expect(d.resolve("expired.example.com") == PUBLIC_ADDRESS, "an expired device resolves public names")
-    d.ana.confirm("device", "renew", "phone")
+    d.ana.confirm("device", "wireguard", "renew", "phone")
     renewed = time.monotonic()
     d.wait_working("after its renewal")
     expect(time.monotonic() - renewed <= LIMIT_S, f"the same file works within {LIMIT_S} s of the renewal", time.monotonic() - renewed)

@@ -256,7 +256,7 @@ def enrol(host, text, via, name):
     request = host.rap("join", *args, stdin=text).json
     start = time.monotonic()
     for i in range(100):
-        r = via[i % len(via)].rap("request", "approve", request["join_id"], "--fingerprint", request["fingerprint"],
+        r = via[i % len(via)].rap("node", "approve", request["join_id"], "--fingerprint", request["fingerprint"],
                                   "--data-dir", DATA, check=False)
         if r.rc == 0:
             return time.monotonic() - start

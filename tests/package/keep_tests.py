@@ -24,9 +24,9 @@ class Office(tunnel_tests.Site):
         text = token(a1, "--auto-approve", "--uses", "2")
         for h in (self.n5,) if laptop else (self.n5, n1):
             join(h, text)
-        a1.rap("role", "assign", "n5", "vpn-connector", "--yes")
-        a1.rap("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
-        wait_until(lambda: a1.rap("vpn", "show", "office").json["state"] == "running", "n5 to lead there")
+        a1.rap("node", "role", "add", "n5", "vpn-connector", "--yes")
+        a1.rap("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
+        wait_until(lambda: a1.rap("subnet", "show", "office").json["state"] == "running", "n5 to lead there")
         n1.run("useradd", "--create-home", "dev1")
 
     def rap(self, user, *args, **kw):
@@ -122,7 +122,7 @@ def test_kept_network_of_a_host_stays_until_it_is_disconnected(t):
     c.nothing_is_left("rap disconnect")
 
     c.n5.run("ip", "link", "set", "lan", "down")
-    wait_until(lambda: a1.rap("vpn", "show", "office").json["state"] == "blocked", "its only node to be blocked")
+    wait_until(lambda: a1.rap("subnet", "show", "office").json["state"] == "blocked", "its only node to be blocked")
     with ThreadPoolExecutor(1) as pool:
         waiting = pool.submit(n1.run, "sh", "-c", "echo $$ >/tmp/pid; exec rap connect office --keep", check=False)
         c.wait_state(None, "a tunnel that leads nowhere", state="waiting", why="the subnet has no active router", device="rap0")
@@ -130,7 +130,7 @@ def test_kept_network_of_a_host_stays_until_it_is_disconnected(t):
     expect(waiting.result().rc == 6, "Ctrl-C, before it is reached", waiting.result())
     c.nothing_is_left("Ctrl-C")
     c.n5.run("ip", "link", "set", "lan", "up")
-    wait_until(lambda: a1.rap("vpn", "show", "office").json["state"] == "running", "n5 to lead there again")
+    wait_until(lambda: a1.rap("subnet", "show", "office").json["state"] == "running", "n5 to lead there again")
 
     in_parallel(4, range(4), lambda _: c.rap(None, "connect", "office", "--keep"))  # none is in the way of another
     n1.run("sh", "-c", "mount --bind /etc /etc && mount -o remount,bind,ro /etc")
@@ -146,10 +146,10 @@ def test_kept_kill_switch_returns_after_a_boot_and_ends_with_the_package(t):
     c = Office(t)
     a1, n1 = c.a1, c.n1
     c.n5.run("sh", "-c", "rm -f /etc/resolv.conf; echo nameserver 10.20.0.9 > /etc/resolv.conf")
-    a1.rap("role", "assign", "n5", "vpn-exit", "--yes")
-    a1.rap("vpn", "create", "out", "--network", "internet", "--node", "n5")
+    a1.rap("node", "role", "add", "n5", "vpn-exit", "--yes")
+    a1.rap("subnet", "create", "out", "--network", "internet", "--node", "n5")
     a1.rap("grant", "create", "--node", "n1", "--resource", "out")
-    wait_until(lambda: a1.rap("vpn", "show", "out").json["state"] == "running", "n5 to be the exit node")
+    wait_until(lambda: a1.rap("subnet", "show", "out").json["state"] == "running", "n5 to be the exit node")
 
     def engaged():
         return "rap_kill_switch" in c.looks(n1)

@@ -92,13 +92,13 @@ def test_the_line_explains_each_obstacle_and_continues_after_it(t):
     web1.run("dpkg", "--unpack", web1.copy_in(portable(t, ".deb"), "/root/rap.deb"))  # an interrupted installation
     with ThreadPoolExecutor(1) as pool:
         waiting = pool.submit(paste, web1, line)
-        wait_until(lambda: waiting.done() or items(a1.rap("request", "list", "--status", "pending")), "the join request", 120)
+        wait_until(lambda: waiting.done() or items(a1.rap("node", "pending")), "the join request", 120)
         expect(not runs(web1, "rapj1_"), "no process has the token in its arguments")
         web1.run("systemctl", "stop", "port")
         web1.run("kill", "-KILL", web1.run("pgrep", "-x", "rap").out.strip())
         expect("rap node approve" in waiting.result().err, "the line says how to approve the host", waiting.result())
-    request, = items(a1.rap("request", "list", "--status", "pending"))
-    a1.rap("request", "approve", request["id"], "--fingerprint", request["node_fingerprint"])
+    request, = items(a1.rap("node", "pending"))
+    a1.rap("node", "approve", request["id"], "--fingerprint", request["node_fingerprint"])
     expect_member(a1, web1, paste(web1, line))
 
     web1.run("sh", "-c", "rap ssh-server off; systemctl disable --now rap")

@@ -46,10 +46,10 @@ class Site:
         init(a1)
         text = token(a1, "--auto-approve", "--uses", "2")
         in_parallel(2, (self.n1, self.n5), lambda h: join(h, text))
-        a1.rap("role", "assign", "n5", "vpn-connector", "--yes")
-        a1.rap("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
+        a1.rap("node", "role", "add", "n5", "vpn-connector", "--yes")
+        a1.rap("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
         a1.rap("grant", "create", "--node", "n1", "--resource", "office")
-        wait_until(lambda: a1.rap("vpn", "show", "office").json["state"] == "running", "n5 to lead there")
+        wait_until(lambda: a1.rap("subnet", "show", "office").json["state"] == "running", "n5 to lead there")
         self.n1.run("systemd-run", "--unit=office", "rap", "connect", "office")
 
     def reaches(self, host=FAR):
@@ -215,10 +215,10 @@ def test_wireguard_go_runs_in_its_own_service_if_the_kernel_has_no_wireguard(t):
     text = token(a1, "--auto-approve", "--uses", "2")
     in_parallel(2, (c.n1, n5), lambda h: join(h, text))
     a1.write("/root/partner.conf", conf, 0o600)
-    a1.rap("role", "assign", "n5", "vpn-connector", "--yes")
-    a1.rap("vpn", "create", "partner", "--wireguard", "/root/partner.conf", "--node", "n5")
+    a1.rap("node", "role", "add", "n5", "vpn-connector", "--yes")
+    a1.rap("subnet", "create", "partner", "--wireguard", "/root/partner.conf", "--node", "n5")
     a1.rap("grant", "create", "--node", "n1", "--resource", "partner")
-    wait_until(lambda: "wireguard-go program is missing" in a1.rap("vpn", "show", "partner").out, "the missing program to be reported")
+    wait_until(lambda: "wireguard-go program is missing" in a1.rap("subnet", "show", "partner").out, "the missing program to be reported")
     n5.copy_in(shutil.which("wireguard-go"), "/usr/bin/wireguard-go")
     c.n1.run("systemd-run", "--unit=partner", "--property=Restart=on-failure", "--property=RestartSec=3", "rap", "connect", "partner")
     wait_until(lambda: c.reaches("10.50.0.1"), "the partner to be reachable")
@@ -232,7 +232,7 @@ def test_wireguard_go_runs_in_its_own_service_if_the_kernel_has_no_wireguard(t):
     first = units("rap-net-wireguard")
     n5.run("systemctl", "kill", "--signal=KILL", *first)
     wait_until(lambda: units("rap-net-wireguard") not in ([], first) and c.reaches("10.50.0.1"), "the tunnel to be recreated")
-    a1.rap("vpn", "delete", "partner", "--yes")
+    a1.rap("subnet", "delete", "partner", "--yes")
     wait_until(lambda: not units("rap-net-wireguard") and c.looks(n5) == before, "the service and its device to be removed")
     n5.run("apt-get", "-q", "-y", "purge", "rap")
     expect(n5.run("test", "-e", "/run/rap-net-wireguard.sock", check=False).rc != 0, "the purge removes the socket")
@@ -266,17 +266,17 @@ def test_split_dns_works_with_systemd_resolved(t):
     restart_resolved("")
     c.lead()
     c.goes_on("its start")
-    c.a1.rap("vpn", "set", "office", "--dns", FAR, "--domain", "corp.example")
+    c.a1.rap("subnet", "set", "office", "--dns", FAR, "--domain", "corp.example")
     wait_until(lambda: FAR in n1.run("resolvectl", "dns").out, "systemd-resolved to have the subnet's server")
     for name, address in (("wiki.corp.example", "192.0.2.2"), ("big.corp.example", "192.0.2.2"), ("www.example.com", "192.0.2.1"),
                           ("big.example.com", "192.0.2.1")):
         expect((seen := answers(name)) == [address] * 2, "the right server answers", name, seen)
-    c.a1.rap("vpn", "set", "office", "--search", "corp.example")
+    c.a1.rap("subnet", "set", "office", "--search", "corp.example")
     wait_until(lambda: answers("wiki") == ["192.0.2.2"] * 2, "a short name to resolve")
-    c.a1.rap("vpn", "set", "office", "--search", "none")
+    c.a1.rap("subnet", "set", "office", "--search", "none")
     wait_until(lambda: "corp.example" not in n1.run("cat", "/etc/resolv.conf").out, "the search domain to be removed")
     restart_resolved("DNSOverTLS=yes\nDNSSEC=yes")
-    c.a1.rap("vpn", "set", "office", "--domain", "corp.example", "--domain", "new.example")  # a restart forgets the link's TLS setting
+    c.a1.rap("subnet", "set", "office", "--domain", "corp.example", "--domain", "new.example")  # a restart forgets the link's TLS setting
     wait_until(lambda: "new.example" in n1.run("resolvectl", "domain").out, "systemd-resolved to have the new domain")
     wait_until(lambda: answers("big2.corp.example") == ["192.0.2.2"] * 2, "the subnet's names to resolve with DNS over TLS and DNSSEC", 10)
     for address, path in logs.items():

@@ -163,7 +163,7 @@ def start_busy(deployment):
         c.a2.ok("grant", "delete", c.a3.ok("grant", "create", "--user", "bob", "--resource", "echo")["id"], "--yes")
 
     activities = [Activity("sessions", 2, session), Activity("query rounds", 0.5, queries),
-                  Activity("HTTPS requests", 2, lambda: laptop.ok("whoami")),
+                  Activity("HTTPS requests", 2, lambda: laptop.ok("ls")),
                   Activity("grants created and deleted", 4, grant),
                   Activity("workload log reads", 4, lambda: c.a1.ok("workload", "logs", "service", "-n", "100")),
                   Activity("workload restarts", 10, lambda: c.a1.ok("workload", "restart", "restarted"))]
