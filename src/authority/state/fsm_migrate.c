@@ -2,8 +2,8 @@
  *
  * SQLite parses the whole schema again after each ALTER TABLE. A column without a constraint or a default changes
  * only the text of its table's definition. Such a column is therefore added in a scratch database that holds only this
- * table, and the new text is copied into sqlite_schema. The schema is then parsed once for each series of such
- * statements. https://www.sqlite.org/lang_altertable.html#otheralter describes this way to change a definition. */
+ * table, and the new text is copied into sqlite_schema. The schema is parsed again only before a statement that may
+ * need such a column. https://www.sqlite.org/lang_altertable.html#otheralter describes this way to change a definition. */
 #include "authority/state/fsm_impl.h"
 
 #define SQL_WORD_ "[A-Za-z0-9_]"
@@ -11,7 +11,8 @@
 struct migrating {
     struct fsm *f;
     struct db *scratch;
-    unsigned unparsed; /* columns that were added since SQLite parsed the schema */
+    char unparsed[64][64]; /* the columns that were added since SQLite parsed the schema */
+    unsigned unparsed_count;
 };
 
 static const char *skip_sql_comments(const char *sql)
@@ -25,14 +26,28 @@ static const char *skip_sql_comments(const char *sql)
     }
 }
 
-/* Whether the statement adds a column that has only a name and a type. */
-static bool adds_plain_column(const char *sql, char ret_table[64])
+/* Whether the statement adds a column that has only a name and a type. The outputs may change in any case. */
+static bool adds_plain_column(const char *sql, char ret_table[64], char ret_column[64])
 {
     int len = 0;
     const int found = sscanf(
-        sql, "ALTER TABLE %63" SQL_WORD_ " ADD COLUMN %*" SQL_WORD_ "%*[ ]%*[A-Z];%n", ret_table,
-        &len);
-    return found == 1 && len > 0;
+        sql, "ALTER TABLE %63" SQL_WORD_ " ADD COLUMN %63" SQL_WORD_ "%*[ ]%*[A-Z];%n", ret_table,
+        ret_column, &len);
+    return found == 2 && len > 0;
+}
+
+/* A new table or index depends only on the columns that it names. */
+static bool may_need_unparsed_column(const struct migrating *m, const char *sql)
+{
+    if (strncmp(sql, "CREATE ", strlen("CREATE ")) != 0 || strcasestr(sql, "SELECT") != nullptr) {
+        return true;
+    }
+    for (unsigned i = 0; i < m->unparsed_count; i++) {
+        if (strcasestr(sql, m->unparsed[i]) != nullptr) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static int read_definition(struct db *db, const char *table, struct buf *out)
@@ -85,7 +100,7 @@ static int add_plain_column(struct migrating *m, const char *table, const char *
     }
     db_rollback(m->scratch);
     buf_fini(&sql);
-    m->unparsed++;
+    m->unparsed_count++;
     return rc;
 }
 
@@ -94,7 +109,7 @@ static int parse_schema(struct migrating *m, struct errmsg *em)
 {
     int64_t cookie = 0;
     char sql[128];
-    if (m->unparsed == 0) {
+    if (m->unparsed_count == 0) {
         return 0;
     }
     const int found = fsm_one_int(db_prepare(m->f->db, "PRAGMA schema_version"), &cookie);
@@ -103,8 +118,8 @@ static int parse_schema(struct migrating *m, struct errmsg *em)
     }
     (void)snprintf(sql, sizeof sql,
                    "PRAGMA schema_version=%lld; SELECT count(*) FROM sqlite_schema",
-                   (long long)cookie + m->unparsed);
-    m->unparsed = 0;
+                   (long long)cookie + m->unparsed_count);
+    m->unparsed_count = 0;
     return db_exec(m->f->db, sql, em);
 }
 
@@ -125,11 +140,12 @@ static size_t statement_length(const char *sql)
 static int run_migration_statement(struct migrating *m, const char *sql, struct errmsg *em)
 {
     char table[64];
-    if (adds_plain_column(sql, table)) {
+    int rc;
+    if (m->unparsed_count < ARRAY_SIZE(m->unparsed) &&
+        adds_plain_column(sql, table, m->unparsed[m->unparsed_count])) {
         return add_plain_column(m, table, sql, em);
     }
-    const int rc = parse_schema(m, em);
-    if (rc != 0) {
+    if (may_need_unparsed_column(m, sql) && (rc = parse_schema(m, em)) != 0) {
         return rc;
     }
     return db_exec(m->f->db, sql, em);
