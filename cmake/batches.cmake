@@ -4,7 +4,7 @@
 # A batch hides a missing #include, so the target `single_files` parses each member alone. That target also puts the
 # members into compile_commands.json, for clangd and clang-tidy.
 add_custom_target(single_files)
-find_program(RAP_PYTHON python3 REQUIRED)
+find_program(RAP_PYTHON python3 HINTS /usr/bin REQUIRED)
 find_program(RAP_CTAGS ctags-universal)
 if(NOT RAP_CTAGS)
   message(STATUS "Compiling one file at a time, which is slower: universal-ctags is missing")
