@@ -400,8 +400,7 @@ static bool has_local(const struct duct *d)
 static int take_data(struct duct *d, struct blob b)
 {
     uint64_t end = d->received + b.len;
-    if (d->peer_ended || !has_local(d) || b.len == 0 ||
-        (d->exact ? end > d->granted : end - d->told > 2 * (uint64_t)DUCT_LAN_WINDOW)) {
+    if (d->peer_ended || !has_local(d) || b.len == 0 || end > d->granted) {
         return -ERR_MALFORMED;
     }
     d->received = end;
@@ -497,20 +496,7 @@ int duct_frame(struct duct *d, struct blob frame)
     if (frame.data[0] == 'x') {
         return on_bye(d, frame);
     }
-    if (d->exact) {
-        return take_exact(d, (char)frame.data[0], body);
-    }
-    switch (frame.data[0]) {
-        case 'd':
-            return take_data(d, body);
-        case 'e':
-            return take_end(d);
-        case 'a':
-            return body.len == sizeof(uint64_t) ? on_confirmed(d, number_at(body, 0))
-                                                : -ERR_MALFORMED;
-        default:
-            return -ERR_MALFORMED;
-    }
+    return d->was_linked ? take_exact(d, (char)frame.data[0], body) : -ERR_MALFORMED;
 }
 
 /* --- the way --- */
@@ -653,24 +639,16 @@ int duct_link(struct duct *d, uint64_t peer_received, uint64_t peer_speaks)
     if (peer_received < d->confirmed || peer_received > d->sent) {
         return -ERR_MALFORMED;
     }
-    d->exact = peer_speaks >= DUCT_EXACT;
+    d->was_linked = true;
     d->datagrams = peer_speaks >= DUCT_DATAGRAMS;
     d->retell = true;
     d->has_gap = false;
-    if (d->exact) {
-        /* We keep what the other end has received until it has written it: its process may be replaced before. */
-        d->allowed = d->confirmed + DUCT_FIRST; /* a new process does not know the earlier grants */
-        d->granted = d->written + DUCT_FIRST > d->granted ? d->written + DUCT_FIRST : d->granted;
-    } else {
-        d->allowed = UINT64_MAX;
-        d->promised = d->received; /* the other end was sent this number, and keeps no more */
-        (void)on_confirmed(d, peer_received);
-    }
-    if (!d->over) {
-        d->sent = peer_received;
-        d->linked = true;
-        pump(d);
-    }
+    /* We keep what the other end has received until it has written it: its process may be replaced before. */
+    d->allowed = d->confirmed + DUCT_FIRST; /* a new process does not know the earlier grants */
+    d->granted = duct_max(d->granted, d->written + DUCT_FIRST);
+    d->sent = peer_received;
+    d->linked = true;
+    pump(d);
     return 0;
 }
 

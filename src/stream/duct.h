@@ -12,8 +12,7 @@
  *   'U' a batch of datagrams, which have no position and may be lost (duct_datagram.h)
  *   'x' the stream is over: error number (2 bytes, big endian), text
  * The end counts as one byte, so that it is confirmed, and sent again, as bytes are. A frame at another position than
- * the next one is an error. Programs that know no positions send 'd' with bytes, 'e', and 'a' with how many bytes
- * came.
+ * the next one is an error.
  *
  * A stream arrives whole, or it fails at both ends: a local TCP client finds its connection reset when the one at the
  * other end was reset, when the way is lost for good, and when this process is killed.
@@ -77,16 +76,15 @@ struct duct {
     uv_timer_t confirm;
     struct duct_window window; /* of the incoming data; for a plug, of the outgoing data */
     struct duct_charge kept_charge, unwritten_charge;
-    struct duct_ring kept;    /* from `confirmed` on */
-    uint64_t confirmed, sent; /* positions of what was read here; sent >= confirmed */
-    uint64_t received, told;  /* positions of what came: accepted; confirmed to the other end */
-    uint64_t written;         /* ... handed to the local side */
-    uint64_t promised;        /* ... that an end without positions was told of, and keeps no more */
+    struct duct_ring kept;     /* from `confirmed` on */
+    uint64_t confirmed, sent;  /* positions of what was read here; sent >= confirmed */
+    uint64_t received, told;   /* positions of what came: accepted; confirmed to the other end */
+    uint64_t written;          /* ... handed to the local side */
     uint64_t allowed, granted; /* up to which position we may send; the other end may */
     size_t writing;            /* bytes on their way to the local side */
     size_t writes;             /* the requests that hold them */
     uint64_t datagram_bytes_sent, datagram_bytes_received;
-    bool exact;     /* the other end knows positions */
+    bool was_linked;
     bool datagrams; /* both ends and the link carry datagrams */
     bool retell;    /* the last confirmation may be lost with its way */
     bool linked, reading, over;
@@ -143,8 +141,8 @@ void duct_stop_holding(struct duct *d);
 /* There will be no local side: only what duct_put was given is sent. What comes is heard until the other end has
  * ended, too. */
 void duct_say_no_more(struct duct *d);
-/* What the ends tell each other before a way begins: DUCT_EXACT, or 0 if they know no positions. */
-#define DUCT_EXACT 1
+/* What the ends tell each other before a way begins. */
+#define DUCT_EXACT 1     /* positions */
 #define DUCT_DATAGRAMS 2 /* positions and datagrams */
 /* From now on there is a way for frames. peer_received: how many bytes the other end has. -ERR_MALFORMED: it cannot
  * have so many, or it lacks some that are not kept any more. */

@@ -15,11 +15,11 @@ int duct_send_data(struct duct *d)
     const size_t max = d->plugged ? DUCT_FRAME_MAX - DUCT_HEAD_BYTES : DUCT_DATA_MAX;
     int rc = 0;
     while (rc == 0 && d->sent - d->confirmed < d->kept.len && d->sent < d->allowed) {
-        uint8_t bytes[DUCT_HEAD_BYTES] = {d->exact ? 'D' : 'd'};
+        uint8_t bytes[DUCT_HEAD_BYTES] = {'D'};
         const uint64_t position = htobe64(d->sent);
         const uint64_t allowed = d->allowed - d->sent;
         memcpy(bytes + 1, &position, sizeof position);
-        const struct blob head = blob_of(bytes, d->exact ? sizeof bytes : 1);
+        const struct blob head = blob_of(bytes, sizeof bytes);
         const struct blob body = duct_ring_view(&d->kept, (size_t)(d->sent - d->confirmed),
                                                 allowed < max ? (size_t)allowed : max);
         rc = offers ? d->cfg.offer(d->cfg.data, head, body) : duct_send_joined(d, head, body);

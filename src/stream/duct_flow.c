@@ -14,8 +14,8 @@ static size_t plug_base_window(uint64_t passed)
 
 static uint64_t wanted_send_window(const struct duct *d)
 {
-    if (!d->exact) { /* the peer grants nothing, or has not answered yet */
-        return d->plugged || d->allowed > 0 ? DUCT_LAN_WINDOW : DUCT_FIRST;
+    if (!d->was_linked) {
+        return d->plugged ? DUCT_LAN_WINDOW : DUCT_FIRST;
     }
     if (d->plugged) {
         return duct_max(plug_base_window(d->confirmed), duct_window_size(&d->window));
@@ -92,8 +92,7 @@ int duct_send_confirmation(struct duct *d)
         return 0;
     }
     const uint64_t granted = d->written + receive_window(d);
-    const int rc = d->exact ? send_numbers(d, 'A', d->written, granted, 2)
-                            : send_numbers(d, 'a', d->written, 0, 1);
+    const int rc = send_numbers(d, 'A', d->written, granted, 2);
     if (rc != 0) {
         return rc;
     }
@@ -112,7 +111,7 @@ int duct_send_end(struct duct *d)
     if (!d->in_ended || d->end_confirmed || d->sent != d->confirmed + d->kept.len) {
         return 0;
     }
-    const int rc = send_numbers(d, d->exact ? 'E' : 'e', d->sent, 0, d->exact);
+    const int rc = send_numbers(d, 'E', d->sent, 0, 1);
     d->sent += rc == 0;
     return rc;
 }

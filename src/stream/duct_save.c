@@ -5,10 +5,9 @@
 int duct_save(const struct duct *d, struct buf *kept, struct duct_saved *ret)
 {
     size_t queued = d->out == NULL ? 0 : uv_stream_get_write_queue_size(d->out);
-    /* Bytes that the kernel has not taken are sent again by the other end, unless that has dropped them, or unless
-     * some of the queue did not come from there. */
-    if (queued > d->writing || d->written + d->writing - queued < d->promised || d->broken ||
-        d->deaf || d->last) {
+    /* Bytes that the kernel has not taken are sent again by the other end, unless some of the queue did not come
+     * from there. */
+    if (queued > d->writing || d->broken || d->deaf || d->last) {
         return -ERR_BUSY;
     }
     for (size_t at = 0; at < d->kept.len;) {
@@ -32,9 +31,7 @@ void duct_restore(struct duct *d, const struct duct_saved *s)
     d->confirmed = s->confirmed;
     d->sent = s->confirmed + s->kept.len +
               (s->in_ended && !s->end_confirmed); /* as far as we know */
-    d->received = d->written = d->told = s->received;
-    /* A peer up to release 0.3.0 still uses the grants of the previous process. */
-    d->granted = s->received + DUCT_LAN_WINDOW;
+    d->received = d->written = d->told = d->granted = s->received;
     d->in_ended = s->in_ended;
     d->end_confirmed = s->end_confirmed;
     d->peer_ended = d->out_ended = s->out_ended;

@@ -8,7 +8,7 @@
 #include "base/base.h"
 
 #define DUCT_FIRST (64u << 10) /* the first window, and the smallest */
-#define DUCT_LAN_WINDOW (4u << 20) /* the largest on a short path, and on any path up to release 0.3.0 */
+#define DUCT_LAN_WINDOW (4u << 20) /* the largest on a short path */
 #define DUCT_WINDOW (16u << 20)    /* the largest: 160 MB/s at a round trip of 100 ms */
 
 /* Starts zeroed. Any content is safe, so it may come from another process. */

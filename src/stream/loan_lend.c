@@ -14,7 +14,7 @@
 
 bool loan_is_possible(const struct duct *d)
 {
-    return d->in != NULL && d->in == d->out && d->in->type == UV_TCP && d->exact && d->linked &&
+    return d->in != NULL && d->in == d->out && d->in->type == UV_TCP && d->linked &&
            d->admit == NULL && (d->filter == NULL || d->filter->is_lendable) &&
            d->written == d->received && !d->over && !d->last && !d->broken && !d->deaf &&
            !d->peer_ended && d->in_ended == d->end_confirmed && !d->has_gap &&
@@ -115,7 +115,7 @@ static void load_state(struct duct *d, const struct loan_memory *m, bool returne
     d->confirmed = s.confirmed;
     d->allowed = s.allowed;
     d->received = d->written = d->told = s.written;
-    /* A node that was killed may have sent and granted more than it recorded. See duct_restore. */
+    /* A node that was killed may have sent and granted more than it recorded. */
     d->sent = returned ? s.sent : s.read;
     d->granted = returned ? s.granted : s.written + DUCT_LAN_WINDOW;
     d->retell = true;

@@ -8,11 +8,12 @@
 #include <unistd.h>
 
 /* One run: both programs have something to say, the way breaks, either process is replaced, and readers rest. */
-static unsigned run(uint64_t seed, uint64_t speaks, bool tcp)
+static unsigned run(uint64_t seed, bool tcp)
 {
     unsigned replaced = 0;
     struct duct_pair *p = xcalloc(1, sizeof *p);
-    *p = (struct duct_pair){.random = seed * 77, .speaks = speaks, .tcp = tcp, .offers = seed > 20};
+    *p = (struct duct_pair){
+        .random = seed * 77, .speaks = DUCT_EXACT, .tcp = tcp, .offers = seed > 20};
     assert_int_equal(uv_loop_init(&p->loop), 0);
     open_end(p, &p->a, duct_pair_next(p) % 3000000);
     open_end(p, &p->b, seed % 5 == 0 ? 0 : duct_pair_next(p) % 3000000);
@@ -65,7 +66,7 @@ static void test_every_byte_arrives_once_however_often_the_way_breaks(void **sta
     (void)state;
     for (uint64_t seed = only != NULL ? strtoull(only, NULL, 10) : 1; seed <= 40; seed++) {
         print_message("seed %llu\n", (unsigned long long)seed);
-        replaced += run(seed, seed % 4 == 0 ? 0 : DUCT_EXACT, seed % 2 == 1);
+        replaced += run(seed, seed % 2 == 1);
     }
     assert_true(replaced > 20);
 }
@@ -286,7 +287,7 @@ static void test_who_does_not_read_holds_up_who_writes(void **state)
         deliver(&p->a, &p->b, FRAMES_MAX);
         deliver(&p->b, &p->a, FRAMES_MAX);
     }
-    assert_true(taken >= DUCT_LAN_WINDOW);
+    assert_true(taken >= DUCT_FIRST);
     duct_end(&p->a.duct, -ERR_REVOKED, "enough");
     deliver(&p->a, &p->b, FRAMES_MAX);
     while (!p->b.ended || !p->a.ended) {
@@ -325,13 +326,23 @@ static void test_socket_is_not_read_while_the_link_refuses_data(void **state)
     pair_end(p);
 }
 
+#define AT_START "\0\0\0\0\0\0\0\0"
+#define FRAME(text) blob_of(text, sizeof(text) - 1)
+
 static void test_nonsense_from_the_other_end_is_refused(void **state)
 {
     (void)state;
     static const struct {
         const char *bytes;
         size_t len;
-    } bad[] = {{"", 0}, {"z", 1}, {"d", 1}, {"a123", 4}, {"a\0\0\0\0\0\0\1\0", 9}, {"x", 1}};
+    } bad[] = {{"", 0},
+               {"z", 1},
+               {"dno position", 12},
+               {"D" AT_START, 9},
+               {"A123", 4},
+               {"A" AT_START, 9},
+               {"A\0\0\0\0\0\0\1\0" AT_START, 17},
+               {"x", 1}};
     struct duct_pair *p = xcalloc(1, sizeof *p);
     assert_int_equal(uv_loop_init(&p->loop), 0);
     open_end(p, &p->a, 0);
@@ -340,8 +351,8 @@ static void test_nonsense_from_the_other_end_is_refused(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
         assert_int_equal(duct_frame(&p->a.duct, blob_of(bad[i].bytes, bad[i].len)), -ERR_MALFORMED);
     }
-    assert_int_equal(duct_frame(&p->a.duct, blob_str("e")), 0);
-    assert_int_equal(duct_frame(&p->a.duct, blob_str("dmore")), -ERR_MALFORMED);
+    assert_int_equal(duct_frame(&p->a.duct, FRAME("E" AT_START)), 0);
+    assert_int_equal(duct_frame(&p->a.duct, FRAME("D\0\0\0\0\0\0\0\1more")), -ERR_MALFORMED);
     duct_end(&p->a.duct, -ERR_CLOSED, "");
     duct_end(&p->b.duct, -ERR_CLOSED, "");
     while (!p->b.ended || !p->a.ended) {
@@ -406,10 +417,14 @@ static void test_more_than_can_be_heard_is_refused(void **state)
     open_end(p, &p->a, 0);
     open_end(p, &p->b, 0);
     p->a.duct.out = NULL;
-    assert_int_equal(duct_frame(&p->a.duct, blob_str("dno")), -ERR_MALFORMED); /* nobody listens */
+    link_up(p);
+    assert_int_equal(duct_frame(&p->a.duct, FRAME("D" AT_START "no")),
+                     -ERR_MALFORMED); /* nobody listens */
     duct_hear(&p->a.duct, &heard);
-    assert_int_equal(duct_frame(&p->a.duct, blob_str("d12345678")), 0);
-    assert_int_equal(duct_frame(&p->a.duct, blob_str("d9")), -ERR_MALFORMED);
+    assert_int_equal(duct_frame(&p->a.duct, FRAME("D" AT_START "12345678")), 0);
+    assert_int_equal(duct_frame(&p->a.duct, FRAME("D\0\0\0\0\0\0\0\010"
+                                                  "9")),
+                     -ERR_MALFORMED);
     p->a.duct.out = &p->a.local.stream;
     duct_end(&p->a.duct, -ERR_CLOSED, "");
     duct_end(&p->b.duct, -ERR_CLOSED, "");

@@ -75,9 +75,9 @@ static void read_duct_frame(struct fabric_stream *s, struct blob frame)
         s->received = position + (kind == 'D' ? c.rest.len : 1);
         s->has_received = true;
     }
-    if (kind == 'D' || kind == 'd') {
+    if (kind == 'D') {
         read_stream_data(s, c.rest);
-    } else if (kind == 'A' || kind == 'a') {
+    } else if (kind == 'A') {
         fuzz_observe("confirmed %llu", (unsigned long long)cursor_take_be(&c, 8));
     } else if (duct_is_bye(frame, &rc, why)) {
         fuzz_observe("ended %s", why);

@@ -32,14 +32,6 @@ static void seed_frames(void)
     seed_step(ENTRY_CONFIRM, 0);
     seed_finish("exchange", "opened|service ping|client pong|confirmed 5|done");
 
-    SEED_REQUEST(SERVED_TCP, 0, .stream = 1);
-    SEED_TEXT(ENTRY_FRAME, "dping");
-    SEED_TEXT(SERVICE_SEND, "pong");
-    SEED_TEXT(ENTRY_FRAME, "a\0\0\0\0\0\0\0\4");
-    SEED_TEXT(ENTRY_FRAME, "e");
-    seed_step(ENTRY_CLOSE, 0);
-    seed_finish("without-positions", "service ping|client pong|confirmed 5");
-
     seed_open(SERVED_TCP);
     SEED_TEXT(ENTRY_FRAME, "A\0\0\0\0\0\0\0\0\0\0\0\0\0\1\0\0");
     SEED_TEXT(ENTRY_FRAME, "D\0\0\0\0\0\0\0\0ping");

@@ -22,9 +22,9 @@ static TAILQ_HEAD(, tunnel) open_tunnels = TAILQ_HEAD_INITIALIZER(open_tunnels);
 
 static int observe_frame(void *data, struct blob frame)
 {
-    const size_t packet_at = 1 + PACKETS_HEAD;
+    const size_t packet_at = 1 + sizeof(uint64_t) + PACKETS_HEAD;
     (void)data;
-    if (frame.len > packet_at && frame.data[0] == 'd' && frame.data[packet_at - 1] == PACKETS_IP) {
+    if (frame.len > packet_at && frame.data[0] == 'D' && frame.data[packet_at - 1] == PACKETS_IP) {
         ip_packet_observe("router", blob_of(frame.data + packet_at, frame.len - packet_at));
     }
     return 0;
@@ -51,7 +51,7 @@ struct tunnel *__wrap_tunnel_open(const struct tunnel_config *cfg)
 void __wrap_tunnel_add(struct tunnel *t, const struct tunnel_stream *s)
 {
     duct_plug_in(&t->duct, s->plug);
-    CHECK(duct_link(&t->duct, 0, 0) == 0);
+    CHECK(duct_link(&t->duct, 0, DUCT_EXACT) == 0);
 }
 
 void __wrap_tunnel_close(struct tunnel *t)
@@ -64,7 +64,9 @@ static int send_to_gateway(struct tunnel *t, char type, struct blob body)
 {
     const uint32_t len = htobe32((uint32_t)(sizeof type + body.len));
     AUTO_BUF(frame, SIZE_MAX);
-    buf_add_str(&frame, "d");
+    const uint64_t position = htobe64(t->duct.received);
+    buf_add_str(&frame, "D");
+    buf_add(&frame, &position, sizeof position);
     buf_add(&frame, &len, sizeof len);
     buf_add(&frame, &type, sizeof type);
     buf_add(&frame, body.data, body.len);
