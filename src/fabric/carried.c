@@ -7,8 +7,7 @@
  * Nothing changes for the QUIC library: a packet has the same address whichever way it takes. The other end sees its
  * peer come from another address, as behind a router that forgot its mapping, and follows (RFC 9000 section 9.3). The
  * question over UDP is a packet of a version that nobody speaks. Every node answers such a packet with its own
- * version (section 6), and pads the answer to 1,200 bytes, so that an answer proves both directions. Release 0.2.0
- * does not pad it.
+ * version (section 6), and pads the answer to 1,200 bytes, so that an answer proves both directions.
  *
  * A session that looks up proves nothing, because its keep-alives are small, and those of a dormant one are rare. So when a
  * dial is silent or a session with an authority is lost, the remaining authorities get that question.

@@ -19,7 +19,7 @@
 
 #include "fabric/in_use.h"
 
-/* Release 0.1.0 sends 30 s. The library's idle timeout is only a backstop, so the last digit is free to carry a signal. */
+/* The library's idle timeout is only a backstop, so the last digit is free to carry a signal. */
 #define OFFER_MS 60001
 #define OFFER_CROWDED_MS 60002
 #define IN_USE_NS (10000 * NS_PER_MS)
@@ -30,7 +30,7 @@
 
 /* Padding with exactly this content asks the dialler to wake. */
 static const uint8_t wake_up[] = {OVERLAY_PADDING, 1};
-/* The sender has become crowded since the handshake, and the answer to that. Release 0.2.0 ignores both. */
+/* The sender has become crowded since the handshake, and the answer to that. */
 static const uint8_t invite[] = {OVERLAY_PADDING, 2};
 static const uint8_t agree[] = {OVERLAY_PADDING, 3};
 

@@ -425,7 +425,6 @@ extern const ngtcp2_callbacks session_callbacks;
 /* The number of the 1-RTT packet that this thread has decrypted since the last call. Its length is 0 if there is none. */
 struct packet_number session_take_decrypted_number(void);
 void session_max_datagram(const struct session *ss, size_t *ret);
-bool session_peer_reassembles(const struct session *ss);
 int session_datagram(struct session *ss, struct blob payload);
 void session_open_streams(struct session *ss);
 /* Verifies the peer against the current trust settings. If that fails, closes the session and returns the error. */

@@ -50,8 +50,6 @@ struct peer {
     int up_count;              /* control sessions reported up */
     struct uuid pin;           /* the only relay to use, and no direct way; nil: free choice */
     struct relay_queue *relay; /* what waits to go over it as a neighbour; NULL until needed */
-    uint64_t anew_ns;          /* until then no session is opened anew for the size of packets */
-    uint64_t anew_pause_ns;    /* ... and after the next time for so long */
     struct peer_refit refit;
     bool carries;   /* it brings us relayed packets: keep a data connection to it */
     bool eager;     /* a stream to it is, or was until lately: fabric_stream_to */

@@ -271,8 +271,7 @@ void resume_recheck(struct fabric *f)
 static bool is_final(int rc)
 {
     switch (-rc) {
-        case ERR_NOT_FOUND:  /* the peer was started again, or has given the stream up */
-        case ERR_NO_SERVICE: /* the peer is older than this service */
+        case ERR_NOT_FOUND: /* the peer was started again, or has given the stream up */
         case ERR_DENIED:
         case ERR_SUSPENDED:
         case ERR_NOT_AUTHORITY:
@@ -320,7 +319,7 @@ static void on_refused(struct fabric_stream *s, void *data, int rc)
     if (rc == -ERR_NOT_FOUND && !is_known(t) && s->ss != NULL) {
         begin_anew(t, s->ss);
     } else if (is_final(rc)) {
-        give_up(t, rc == -ERR_NOT_FOUND || rc == -ERR_NO_SERVICE ? -ERR_CLOSED : rc);
+        give_up(t, rc == -ERR_NOT_FOUND ? -ERR_CLOSED : rc);
     } /* else the next session, or the next sweep, asks again */
 }
 

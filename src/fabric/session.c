@@ -281,10 +281,8 @@ static void session_end(struct session *ss, enum session_state state, int rc)
         f->counters.sessions--;
         relay_note_session(ss);
     }
-    /* The malformed stream has already ended with that error. The others only lose their connection. A joining host has
-     * one stream, so the close is about that stream even if the authority is older than 0.4.0 and does not name it. */
-    const bool one_stream = ss->kind == KIND_ENROLL && ss->dialled && state == SESSION_DRAINING;
-    int told = was_up && rc == -ERR_MALFORMED && !one_stream ? -ERR_CLOSED : rc;
+    /* The malformed stream has already ended with that error. The others only lose their connection. */
+    int told = was_up && rc == -ERR_MALFORMED ? -ERR_CLOSED : rc;
     struct link ended;
     list_init(&ended);
     list_splice(&ended, &ss->streams);
@@ -666,7 +664,7 @@ void session_sweep(struct session *ss, int64_t wall_ms)
     }
     packet_size_sweep(ss);
     jumbo_sweep(ss);
-    if (hop_needs_new_connection(ss) || stall_sweep(ss)) {
+    if (stall_sweep(ss)) {
         session_close(ss, FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
     } else if (credit_sweep(ss) || (stall_has_backlog(ss) && resume_keeps_all(ss))) {
         session_replace(ss);

@@ -296,11 +296,6 @@ static void protocol_error(struct fabric_stream *s)
         if (ss->kind == KIND_ENROLL && !ss->dialled) {
             fabric_enroll_failed(s->f, &ss->who.address);
         }
-        /* A peer older than 0.4.0 learns which stream it was only from its reset. */
-        shut_library(s, -ERR_MALFORMED);
-        (void)session_write(ss);
-    }
-    if (ss != NULL && ss->state == SESSION_UP) {
         session_close_malformed(s);
     }
 }

@@ -346,88 +346,6 @@ static struct session *hop(struct relay_line *l, bool bulk)
     return p == NULL ? NULL : relay_carrier(p, bulk);
 }
 
-static bool has_given_up(void *data)
-{
-    struct relay_line *l = data;
-    const struct session *control = hop(l, false), *data_way = hop(l, true);
-    return control != NULL && data_way != NULL &&
-           control->f->now_ns - control->up_ns > 1500 * NS_PER_MS &&
-           control->f->now_ns - data_way->up_ns > 1500 * NS_PER_MS;
-}
-
-/* Makes every session of r and b believe that the other end is release 0.2.0, which cannot reassemble fragments. */
-static bool is_old_and(void *data)
-{
-    const struct wait *wait = data;
-    struct relay_line *l = wait->data;
-    struct fabric *ends[] = {l->r->n->f, l->b->n->f};
-    for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
-        for (struct link *s = ends[i]->sessions.next; s != &ends[i]->sessions; s = s->next) {
-            const ngtcp2_transport_params *tp = ngtcp2_conn_get_remote_transport_params(
-                container_of(s, struct session, link)->conn);
-            if (tp != NULL) {
-                ((ngtcp2_transport_params *)(uintptr_t)tp)->max_datagram_frame_size = 65535;
-            }
-        }
-    }
-    return wait->cond(l);
-}
-
-static void run_as_old_release(struct relay_line *l, bool (*cond)(void *data))
-{
-    fabric_world_run(&l->w->e.w, is_old_and, &(struct wait){.cond = cond, .data = l});
-}
-
-/* A machine that is busy answers no probe in time, and the library asks no more. */
-static void test_relayed_packets_do_not_wait_for_a_size_that_never_comes(void **state)
-{
-    struct relay_line *l = *state;
-    static struct volley t;
-    relay_world_be_patient(l->w);
-    volley_start(&t, l->a->n, l->b->n);
-    volley_run(&l->w->e.w, &t, 10);
-    fabric_node_net(l->b->n)->drop_above = fabric_node_net(l->r->n)->drop_above = 1250;
-    session_close(hop(l, false), FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
-    session_close(hop(l, true), FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
-    run_as_old_release(l, has_given_up);
-    fabric_node_net(l->b->n)->drop_above = fabric_node_net(l->r->n)->drop_above = 0;
-    volley_run(&l->w->e.w, &t, 10);
-    fabric_stream_reset(t.s, -ERR_CANCELED);
-}
-
-static bool has_data_connection(void *data)
-{
-    return hop(data, true) != NULL;
-}
-
-static bool has_two_data_connections(void *data)
-{
-    const struct peer *p = data;
-    return p->up[1][0] != NULL && p->up[1][1] != NULL;
-}
-
-/* The connections open one after the other, so both ends choose the same one for replacement. */
-static void test_both_undersized_connections_are_replaced_together(void **state)
-{
-    struct relay_line *l = *state;
-    static struct volley t;
-    relay_world_be_patient(l->w);
-    volley_start(&t, l->a->n, l->b->n);
-    volley_run(&l->w->e.w, &t, 10);
-    fabric_node_net(l->b->n)->drop_above = fabric_node_net(l->r->n)->drop_above = 1250;
-    session_close(hop(l, true), FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
-    run_as_old_release(l, has_data_connection);
-    struct peer *b = peer_find(l->r->n->f, &l->b->n->id);
-    dial_beside(hop(l, true)->dialled ? peer_find(l->b->n->f, &l->r->n->id) : b, false);
-    fabric_world_run(&l->w->e.w, has_two_data_connections, b);
-    uint64_t start_ns = clock_mono_ns();
-    run_as_old_release(l, has_given_up);
-    fabric_node_net(l->b->n)->drop_above = fabric_node_net(l->r->n)->drop_above = 0;
-    volley_run(&l->w->e.w, &t, 10);
-    assert_true(clock_mono_ns() - start_ns < HEALED_WITHIN_NS);
-    fabric_stream_reset(t.s, -ERR_CANCELED);
-}
-
 static void narrow_both_hops(struct relay_line *l, size_t above)
 {
     struct relay_node *all[] = {l->a, l->r, l->b};
@@ -505,11 +423,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             test_relayed_session_survives_a_hop_that_loses_large_packets, relay_line_setup,
             relay_line_teardown),
-        cmocka_unit_test_setup_teardown(
-            test_relayed_packets_do_not_wait_for_a_size_that_never_comes, relay_line_setup,
-            relay_line_teardown),
-        cmocka_unit_test_setup_teardown(test_both_undersized_connections_are_replaced_together,
-                                        relay_line_setup, relay_line_teardown),
         cmocka_unit_test_setup_teardown(
             test_relayed_session_survives_hops_that_shrink_to_the_minimum, relay_line_setup,
             relay_line_teardown),

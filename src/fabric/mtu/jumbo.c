@@ -122,7 +122,7 @@ static void count_probe(struct session *ss)
 {
     struct jumbo *j = &ss->jumbo;
     const size_t probed = probed_bytes(ss);
-    if (ss->kind == KIND_BULK && session_peer_reassembles(ss) && j->probes < WHOLE_PROBES &&
+    if (ss->kind == KIND_BULK && j->probes < WHOLE_PROBES &&
         probed >= (is_short(ss) ? PATH_MIN_BYTES : ETHERNET_BYTES)) {
         j->path_bytes = (uint16_t)probed;
         j->probes++;

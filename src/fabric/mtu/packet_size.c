@@ -56,12 +56,6 @@ void session_max_datagram(const struct session *ss, size_t *ret)
     *ret = path > DATAGRAM_OVERHEAD ? path - DATAGRAM_OVERHEAD : 0;
 }
 
-bool session_peer_reassembles(const struct session *ss)
-{
-    const ngtcp2_transport_params *tp = ngtcp2_conn_get_remote_transport_params(ss->conn);
-    return tp != NULL && tp->max_datagram_frame_size == REASSEMBLING_DATAGRAM_FRAME_MAX;
-}
-
 uint64_t packet_size_datagram_id(size_t len)
 {
     const size_t full = NGTCP2_MAX_UDP_PAYLOAD_SIZE - DATAGRAM_OVERHEAD;

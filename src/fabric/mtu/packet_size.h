@@ -10,8 +10,7 @@
  * rounded up to a power of two: where jumbo frames pass, 16 KiB in each of many idle connections. */
 #define CONTROL_PAYLOAD_MAX 4096
 #define DATAGRAM_OVERHEAD 32 /* of a packet: header, frame header, tag */
-/* The QUIC parameter max_datagram_frame_size of a node that reassembles segments and the fragments of relayed packets.
- * Release 0.2.0 sends 65,535. */
+/* The QUIC parameter max_datagram_frame_size. A node of 0.4.0 sends segments and fragments only to a peer with this value. */
 #define REASSEMBLING_DATAGRAM_FRAME_MAX 65534
 
 struct session;

@@ -423,7 +423,7 @@ static void begin_if_due(struct session *ss)
 
 static void on_withdrawal_done(struct fabric_call *call, int rc, struct blob body)
 {
-    (void)rc; /* The session has ended, or the peer is too old to have run a round. */
+    (void)rc; /* The session has ended. */
     (void)body;
     free(call);
 }

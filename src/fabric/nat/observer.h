@@ -5,7 +5,7 @@
 #include "base/net/addr.h"
 
 #define NAT_OBSERVE_SERVICE "nat.observe"
-/* A round needs two answers. It asks more observers, because some may be of an older release or behind the same NAT. */
+/* A round needs two answers. It asks more observers, because some may be behind the same NAT. */
 #define NAT_OBSERVERS_MAX 4
 
 struct fabric;

@@ -4,11 +4,6 @@
 #include "fabric/fabric_impl.h"
 
 #define RELAYED_MIN (OVERLAY_HEADER_BYTES + NGTCP2_MAX_UDP_PAYLOAD_SIZE)
-/* A session whose packets are too small for relayed ones is replaced after ANEW_AFTER_NS, and again after pauses
- * that double. */
-#define ANEW_AFTER_NS (2000 * NS_PER_MS)
-#define ANEW_PAUSE_NS (10000 * NS_PER_MS)
-#define ANEW_PAUSE_MAX_NS (600 * 1000 * NS_PER_MS)
 /* The library tries a size three times, and waits one, one and three probe time-outs. */
 #define SIZE_KNOWN_PTOS 6
 #define SIZE_KNOWN_MAX_NS (1500 * NS_PER_MS) /* later the packets that wait would expire */
@@ -36,11 +31,6 @@ static bool knows_its_size(const struct session *ss)
     return max >= RELAYED_MIN && f->now_ns - since_ns > wait_ns;
 }
 
-bool hop_is_ready(const struct session *ss)
-{
-    return session_peer_reassembles(ss) || knows_its_size(ss);
-}
-
 bool hop_refuses(const struct session *ss, size_t len)
 {
     return len > largest_datagram(ss) && knows_its_size(ss);
@@ -64,7 +54,7 @@ struct blob hop_next(struct session *ss, uint8_t scratch[FRAGMENT_MAX])
     if (!h->second_half && packet.len <= largest_datagram(ss)) {
         return packet;
     }
-    if (h->second_half || (session_peer_reassembles(ss) && !knows_its_size(ss))) {
+    if (h->second_half || !knows_its_size(ss)) {
         return blob_of(scratch, fragment_put(packet, h->number, h->second_half, scratch));
     }
     relay_drop(ss->f, FABRIC_DROP_TOO_LARGE);
@@ -101,29 +91,6 @@ void hop_receive_fragment(struct session *ss, struct blob fragment)
     } else if (len > 0) {
         relay_receive(ss, blob_of(packet, (size_t)len));
     }
-}
-
-bool hop_needs_new_connection(struct session *ss)
-{
-    struct peer *p = ss->peer;
-    uint64_t now_ns = ss->f->now_ns;
-    if (session_peer_reassembles(ss) || largest_datagram(ss) >= RELAYED_MIN ||
-        ss->size.limit != 0 || !relay_is_queued(ss) || now_ns - ss->up_ns < ANEW_AFTER_NS) {
-        return false;
-    }
-    /* The pause applies only to connections that were opened after the last replacement. If both ends dialled, there are
-     * two old ones, and the second would otherwise block relayed traffic for the whole pause. */
-    const uint64_t replaced_ns = p->anew_ns - p->anew_pause_ns;
-    if (ss->up_ns >= replaced_ns) {
-        if (now_ns < p->anew_ns) {
-            return false;
-        }
-        const uint64_t pause_ns = p->anew_pause_ns == 0 ? ANEW_PAUSE_NS : 2 * p->anew_pause_ns;
-        p->anew_pause_ns = pause_ns < ANEW_PAUSE_MAX_NS ? pause_ns : ANEW_PAUSE_MAX_NS;
-        p->anew_ns = now_ns + p->anew_pause_ns;
-    }
-    path_log(ss, "packet size too small for relayed traffic, opening a new connection");
-    return true;
 }
 
 void hop_fini(struct hop *h)

@@ -13,8 +13,6 @@ struct hop {
     struct reassembly *reassembly; /* NULL until a fragment arrives */
 };
 
-/* False while relayed packets must wait until the connection knows its packet size. */
-bool hop_is_ready(const struct session *ss);
 /* Whether an overlay packet of this length must be dropped. */
 bool hop_refuses(const struct session *ss, size_t len);
 /* Returns the next datagram to send, which may be built in `scratch`. It is empty if the packet was dropped. */
@@ -23,10 +21,6 @@ struct blob hop_next(struct session *ss, uint8_t scratch[FRAGMENT_MAX]);
 void hop_advance(struct session *ss, struct blob datagram);
 /* Runs inside the library's callback. */
 void hop_receive_fragment(struct session *ss, struct blob fragment);
-/* Whether relayed packets wait for a connection that will never carry one. If the first large packets are lost, as on a
- * busy machine, the library sends small ones for as long as the session lives. This matters only if the neighbour does
- * not reassemble fragments. */
-bool hop_needs_new_connection(struct session *ss);
 void hop_fini(struct hop *h);
 
 #endif

@@ -249,7 +249,7 @@ bool relay_is_queued(const struct session *ss)
 
 bool relay_pending(struct session *ss)
 {
-    return ss->hop.head != NULL || (relay_is_queued(ss) && hop_is_ready(ss));
+    return ss->hop.head != NULL || relay_is_queued(ss);
 }
 
 static void unpark(struct fabric *f)
