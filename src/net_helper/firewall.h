@@ -42,7 +42,7 @@ int firewall_begin(const char *tun);
 /* The node resolves the queries of an exit's clients, and accepts those over TCP on this loopback port (0: on none). The next
  * firewall_set applies it. Returns false unless the text is 0 or an unprivileged port. */
 bool firewall_set_dns_port(const char *text);
-/* False for a node of version 0.1.0, whose clients can use only an IPv4 server outside this host. */
+/* Until the node has sent its port, clients can use only an IPv4 server outside this host. */
 bool firewall_node_resolves(void);
 /* The networks that are led to, or may be soon. */
 int firewall_set(const char *tun, const struct led *led, size_t count);

@@ -3,7 +3,6 @@
 #include "net_helper/cidr.h"
 #include "net_helper/routing_rules.h"
 
-#define PRIORITY_0_1 7400
 #define PRIORITIES 2 /* subnets, then the internet */
 
 static uint32_t current_priority; /* 0: no rules */
@@ -56,7 +55,5 @@ void exit_routing_end(void)
 {
     remove_rules(0);
     routing_rule_delete(&(struct routing_rule){.ipv6 = true, .table = LINKS_TABLE});
-    /* Release 0.1.0 had this rule. */
-    routing_rule_delete(&(struct routing_rule){.priority = PRIORITY_0_1, .table = LINKS_MAIN});
     current_priority = 0;
 }

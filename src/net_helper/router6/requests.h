@@ -1,6 +1,6 @@
 /* The IPv6 part of a router's connection to rap-net. An IPv6 failure leaves the IPv4 part running. The requests follow `lead`:
  *
- *   ipv6 probe            answered with "ok ipv6"; a version without IPv6 rejects the request
+ *   ipv6 probe            answered with "ok ipv6"; a node of 0.4.0 sends it first
  *   ipv6 add PREFIX       prepares forwarding to a subnet, or to the internet (2000::/3); answered with a report
  *   ipv6 hold MS PREFIX   the tunnel forwards for MS from when this was sent, as after `hold`; 0 ends that
  *   ipv6 forget PREFIX    undoes `add`
