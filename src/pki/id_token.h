@@ -39,6 +39,8 @@ struct id_token {
 /* -ERR_MALFORMED. The caller calls id_token_fini either way. Below LEVEL_30 a token needs a "kid", whole seconds, and RS256,
  * ES256 or EdDSA. */
 int id_token_read(struct blob token, unsigned level, struct id_token *ret, struct errmsg *em);
+/* The level for a reader that is not a replica. */
+#define ID_TOKEN_NEWEST_RULES UINT32_MAX
 void id_token_fini(struct id_token *t);
 
 struct id_token_wants {

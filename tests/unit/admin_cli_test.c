@@ -119,14 +119,14 @@ static void test_audit_list_ends_with_the_last_event_and_names_who_it_was(void *
         "\"subject_id\":\"" NODE_ID "\",\"subject_name\":\"web-01\"},"
         "{\"event_type\":\"token_created\",\"actor_kind\":\"admin\","
         "\"actor_id\":\"uid:7777\",\"actor_host\":\"a3\",\"subject_type\":\"join_token\","
-        "\"subject_id\":\"" NODE_ID "\"}],\"next_cursor\":\"8\"}",
+        "\"subject_id\":\"" NODE_ID "\"}],\"next_cursor\":\"8\",\"scanned_to\":9}",
         0);
-    assert_int_equal(rap("audit list"), 0);
+    assert_int_equal(rap("audit list --limit 2"), 0);
     assert_string_equal(o.out, "TIME  EVENT          BY           OBJECT      NAME\n"
                                "-     token_created  uid 7777@a3  join_token  0000000a\n"
                                "-     node_revoked   root@a2      node        web-01\n"
                                "\nolder: add --newest --cursor 8\n");
-    call_is(0, "audit.list {\"order\":\"newest\",\"names\":\"true\"}");
+    call_is(0, "audit.list {\"limit\":2,\"order\":\"newest\",\"names\":\"true\"}");
 }
 
 #define TWIN(seq, text)                                                                            \

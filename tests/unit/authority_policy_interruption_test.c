@@ -358,8 +358,7 @@ static void fail_trial(struct trial *t, const char *what, const char *detail)
 
 static struct policy_options options_of(bool overwrite)
 {
-    return (struct policy_options){
-        .prune = true, .replace = true, .in_steps = true, .overwrite = overwrite};
+    return (struct policy_options){.prune = true, .replace = true, .overwrite = overwrite};
 }
 
 static void save_state(struct fsm_world *w, struct buf *ret)

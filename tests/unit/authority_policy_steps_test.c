@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
-#define PRUNE ((struct policy_options){.prune = true, .replace = true, .in_steps = true})
-#define ADOPT ((struct policy_options){.prune = true, .adopt = true, .in_steps = true})
+#define PRUNE ((struct policy_options){.prune = true, .replace = true})
+#define ADOPT ((struct policy_options){.prune = true, .adopt = true})
 
 enum { USERS = 3, TEAMS = 2, RESOURCES = 4, ACCOUNTS = 2, CASES = USERS * RESOURCES * ACCOUNTS };
 

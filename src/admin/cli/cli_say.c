@@ -499,6 +499,11 @@ static int no_daemon(struct cli *c, int rc)
                         "API (`rap agent run --api`), and that no firewall blocks the connection",
                         "https://%s: %s", c->remote->at.address, err_text(rc));
     }
+    if (rc == -ERR_UNSUPPORTED && computer_is(c->data_dir)) {
+        return cli_fail(
+            c, rc, "connect to a resource with `rap connect` or `rap ssh`, which replaces the node",
+            "this computer's background node has an unsupported version");
+    }
     const char *instead = advice_without_role(c, rc, NULL);
     if (instead != NULL) {
         return cli_fail(c, rc, instead,

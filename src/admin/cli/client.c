@@ -523,7 +523,7 @@ static int ask_there(struct cli *c, const struct api_request *rq, struct buf *do
     return detour_request(c, rq, ask_verified, doc);
 }
 
-/* -ERR_UNSUPPORTED without a document: this node serves its API only on rap.sock. */
+/* -ERR_UNSUPPORTED without a document: the node has an unsupported version. */
 static int call_background_node(struct cli *c, const struct api_request *rq, struct buf *doc)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -559,10 +559,7 @@ static int call_local_node(struct cli *c, const struct api_request *rq, struct b
 {
     buf_clear(doc);
     if (computer_is(c->data_dir)) {
-        const int rc = call_background_node(c, rq, doc);
-        if (rc != -ERR_UNSUPPORTED || doc->len > 0) {
-            return rc;
-        }
+        return call_background_node(c, rq, doc);
     }
     return can_use_api_socket(c) ? exchange_request(c, rq, doc) : -ERR_UNREACHABLE;
 }

@@ -98,9 +98,6 @@ static const char *advise_on_tunnel(enum obstacle obstacle, const struct carrier
     if (obstacle == OBSTACLE_UNANSWERED && tunnel->status == 0) {
         return NULL; /* The server may be a busy authority with a self-signed certificate. */
     }
-    if (tunnel->unknown_target) {
-        return "upgrade the authorities, or " EXEMPT_ADVICE;
-    }
     if (obstacle == OBSTACLE_PORTAL || tunnel->failure == CARRIER_INTERCEPTED) {
         return PORTAL_ADVICE;
     }
@@ -128,10 +125,6 @@ static void diagnose(struct remote *r, int rc, struct blob problem,
         (void)errmsg_set(&direct, 0, "https://%s closed the connection", r->via);
     } else if (d->obstacle == OBSTACLE_FOREIGN_KEY) {
         mp_find_str(problem, "detail", direct.text, sizeof direct.text);
-    }
-    if (tunnel->unknown_target) {
-        why = "the authority's release is too old to serve commands behind TLS inspection or a "
-              "server name filter";
     }
     const bool adds = why[0] != '\0' && strcmp(why, direct.text) != 0;
     d->diagnosis = (struct diagnosis){.rc = rc, .next = next};

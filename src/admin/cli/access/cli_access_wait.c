@@ -240,23 +240,6 @@ static void note_other_accounts(struct cli *c, const char *resource, struct blob
 
 enum eligibility { ELIGIBLE_NOT, ELIGIBLE_RESOURCE, ELIGIBLE_ACCOUNT };
 
-/* For an authority of release 0.2.0, which has no verdict to give. */
-static enum eligibility list_eligibility(struct cli *c, const struct access_need *need)
-{
-    enum eligibility found = ELIGIBLE_NOT;
-    struct mp_reader items;
-    AUTO_BUF(doc, CLIENT_DOC_MAX);
-    for (uint32_t n = read_items(c, "/v1/requestable-access", need->resource, &doc, &items);
-         n > 0 && found != ELIGIBLE_ACCOUNT; n--) {
-        char accounts[SSH_LOGINS_MAX_BYTES + 1];
-        mp_find_str(mp_skip(&items), "accounts", accounts, sizeof accounts);
-        found = need->account[0] != '\0' && accounts_include(accounts, need->account)
-                    ? ELIGIBLE_ACCOUNT
-                    : ELIGIBLE_RESOURCE;
-    }
-    return found;
-}
-
 static enum eligibility find_eligibility(struct cli *c, const struct access_need *need)
 {
     char verdict[16], of_resource[16];
@@ -268,7 +251,7 @@ static enum eligibility find_eligibility(struct cli *c, const struct access_need
     mp_find_str(buf_blob(&doc), "resource_verdict", of_resource, sizeof of_resource);
     buf_fini(&path);
     if (rc != 0) {
-        return list_eligibility(c, need);
+        return ELIGIBLE_NOT;
     }
     if (need->account[0] != '\0' && strcmp(verdict, "request") == 0) {
         return ELIGIBLE_ACCOUNT;

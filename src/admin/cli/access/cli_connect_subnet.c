@@ -48,10 +48,6 @@ static void on_nearer(void *data, const struct route_line *way)
 static void on_network(void *data, const char *device, const char *network)
 {
     struct connection *n = data;
-    /* Below schema level 30, the lease does not say whether this is an exit node. */
-    if (n->kill_switch && !vpn_is_internet(blob_str(network))) {
-        exit(cli_kill_switch_not_an_exit(n->c, n->resource));
-    }
     n->internet = vpn_is_internet(blob_str(network));
     (void)snprintf(n->device, sizeof n->device, "%s", device);
     (void)snprintf(n->network, sizeof n->network, "%s",
@@ -207,10 +203,7 @@ static void on_policies(void *data, const char *described, const char *unheeded)
                  described);
     }
     if (unheeded[0] != '\0') {
-        cli_note(n->c,
-                 "routes that should bypass the tunnel are rejected until this host's package is "
-                 "upgraded: %s",
-                 unheeded);
+        cli_note(n->c, "routes that should bypass the tunnel are rejected: %s", unheeded);
     }
 }
 
@@ -306,7 +299,7 @@ bool connect_subnet_opened(struct connection *n)
 {
     const bool network = strcmp(tunnel_protocol(n->tunnel), "network") == 0;
     const struct blob leased = blob_str(tunnel_leased_network(n->tunnel));
-    if (n->kill_switch && (!network || (leased.len > 0 && !vpn_is_internet(leased)))) {
+    if (n->kill_switch && (!network || !vpn_is_internet(leased))) {
         n->rc = cli_kill_switch_not_an_exit(n->c, n->resource);
         connect_close(n);
         return true;

@@ -43,10 +43,9 @@ static int print_pem(struct cli *c, struct blob keys)
         struct errmsg em = ERRMSG_INIT;
         (void)errmsg_set(&em, -ERR_NOT_FOUND, "no serving node of resource %s has reported a key",
                          c->operands[0]);
-        rc = cli_fail_here(
-            c, -ERR_NOT_FOUND,
-            "run `rap node list` to check that a serving node is online and upgraded",
-            "cannot print the keys", &em);
+        rc = cli_fail_here(c, -ERR_NOT_FOUND,
+                           "run `rap node list` to check that a serving node is online",
+                           "cannot print the keys", &em);
     }
     return rc;
 }

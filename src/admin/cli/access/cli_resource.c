@@ -324,15 +324,6 @@ static int replace_labels(struct cli *c, const struct service *s, const char *la
     return rc;
 }
 
-/* Clusters before 0.3.0 have no batches. */
-static bool cluster_takes_batch(struct cli *c, struct blob batch)
-{
-    AUTO_BUF(doc, CLIENT_DOC_MAX);
-    const int rc = client_once(c, "POST", "/v1/batch?dry_run=true", batch, NULL, c->timeout_ms,
-                               &doc);
-    return rc != -ERR_UNSUPPORTED && rc != -ERR_NOT_FOUND;
-}
-
 /* Prints what the two requests print when they are sent separately. */
 static int send_update_batch(struct cli *c, const struct service *s, struct blob batch)
 {
@@ -358,20 +349,13 @@ static int update_with_labels(struct cli *c, const struct service *s, struct buf
 {
     struct util_body body, relabeling;
     struct buf labels_path;
-    int rc;
     const struct blob new_labels = build_relabeling(s, labels, &labels_path, &relabeling);
     util_body_begin(&body);
     mp_doc_key(&body.w, &body.d, "requests");
     mp_put_array(&body.w, 2);
     cli_put_batch_request(&body.w, "PATCH", buf_cstr(path), changes);
     cli_put_batch_request(&body.w, "POST", buf_cstr(&labels_path), new_labels);
-    const struct blob batch = util_body_end(&body);
-    if (cluster_takes_batch(c, batch)) {
-        rc = send_update_batch(c, s, batch);
-    } else if ((rc = util_mutate(c, "PATCH", path, changes, "Updated resource %s.", s->name)) ==
-               CLI_OK) {
-        rc = replace_labels(c, s, labels, false);
-    }
+    const int rc = send_update_batch(c, s, util_body_end(&body));
     util_body_fini(&body);
     util_body_fini(&relabeling);
     buf_fini(&labels_path);

@@ -242,9 +242,8 @@ int cli_run_session_show(struct cli *c)
     mp_find_str(session, "id", id, sizeof id);
     if (rc == CLI_OK && statement_member(session, "recording_status").len > 0) {
         rc = fetch_commands(c, id, kubernetes ? "kubernetes_requests" : "ssh_commands", &list);
-        /* The protocol of a deleted resource is null. Earlier releases have neither the field nor the event. */
-        if (rc == CLI_OK && list.count == 0 && protocol.len == 0 &&
-            mp_find(session, "protocol").len > 0) {
+        /* The protocol of a deleted resource is null. */
+        if (rc == CLI_OK && list.count == 0 && protocol.len == 0) {
             rc = fetch_commands(c, id, "kubernetes_requests", &list);
             kubernetes = list.count > 0;
         }

@@ -12,7 +12,7 @@
 #define FORWARD_PORT                                                                               \
     "ask an administrator to forward the serving node's UDP port (7400 by default) to it, or use " \
     "IPv6 at both ends"
-#define PUBLIC_RELAY "ask an administrator for an upgraded relay or authority with a public address"
+#define PUBLIC_RELAY "ask an administrator for a relay or authority with a public address"
 #define RETRIES "wait: the node retries automatically"
 
 static const struct path_reason reasons[] = {

@@ -24,8 +24,7 @@ const struct path_reason *path_reason_find(const char *slug);
 /* Writes "direct" or "relayed, because ...". */
 void path_describe(const struct path_row *row, char out[PATH_TEXT_MAX]);
 
-/* Calls visit for each resource to which this Unix user has a connection. A node that is stopped, or is of release 0.1.0,
- * reports none. */
+/* Calls visit for each resource to which this Unix user has a connection. A node that is stopped reports none. */
 void paths_visit(const struct cli *c, void (*visit)(void *data, const struct path_row *row),
                  void *data);
 /* Adds the key `paths`, unless the list is empty. Returns whether it did. */

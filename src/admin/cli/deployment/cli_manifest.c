@@ -530,14 +530,6 @@ int manifests_parse(const char *file, struct blob text, struct manifests *ret, s
     return rc;
 }
 
-void manifest_keep_stored_spelling(struct manifest *m, struct blob stored)
-{
-    if (stored.len <= m->spec.max && workload_manifests_equivalent(buf_blob(&m->spec), stored)) {
-        buf_clear(&m->spec);
-        buf_add(&m->spec, stored.data, stored.len);
-    }
-}
-
 void manifests_fini(struct manifests *m)
 {
     for (size_t i = 0; i < m->count; i++) {

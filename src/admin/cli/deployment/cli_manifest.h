@@ -27,7 +27,4 @@ struct manifests {
 int manifests_parse(const char *file, struct blob text, struct manifests *ret, struct errmsg *em);
 void manifests_fini(struct manifests *m);
 
-/* Replaces the spec with `stored` if both mean the same. Nodes compare manifests as bytes. */
-void manifest_keep_stored_spelling(struct manifest *m, struct blob stored);
-
 #endif

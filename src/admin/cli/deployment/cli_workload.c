@@ -149,7 +149,7 @@ static void print_last_line(struct cli *c, const char *name, const char *node)
 }
 
 /* Waits until each instance has failed or has survived its first second. The wait lasts at least until moment_ms,
- * because older nodes do not report `just_started`, and an authority does not report which manifest it runs. */
+ * because an authority does not report which manifest it runs. */
 static int wait_for(struct cli *c, const char *name, uint64_t sent_ms, int *ret_outcome)
 {
     uint64_t now_ms = clock_mono_ms();
@@ -266,7 +266,7 @@ int cli_run_workload_apply(struct cli *c)
         rc = wait_for(c, all.all[i].name, sent_ms, &outcome);
         worst = outcome == CLI_OK || worst == CLI_DEGRADED ? worst : outcome;
     }
-    /* Scripts for release 0.1.0, which ignored --timeout here, expect 8 for every workload that does not run. */
+    /* Without --timeout, every workload that does not run gives the same exit code. */
     if (worst == CLI_TIMED_OUT && !c->timeout_given) {
         worst = CLI_DEGRADED;
     }

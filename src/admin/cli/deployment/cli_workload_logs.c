@@ -156,13 +156,7 @@ static int fetch(struct cli *c, struct source *s, bool named, bool follow, bool 
     struct buf path;
     put_request(c, s, named, follow, &path);
     AUTO_BUF(doc, CLIENT_DOC_MAX);
-    int rc = ask(c, s, !named && !follow, &path, &doc);
-    /* A leader of release 0.1.0 ignores the two options, and its answers lack this field. */
-    if (rc == CLI_OK && s->failed == CLI_OK && mp_find(buf_blob(&doc), "base64url").len == 0 &&
-        (cli_get(c, "since") != NULL || cli_get(c, "timestamps") != NULL)) {
-        rc = cli_fail(c, -ERR_UNSUPPORTED, "upgrade all authorities",
-                      "the leader's version does not support --since and --timestamps");
-    }
+    const int rc = ask(c, s, !named && !follow, &path, &doc);
     const bool came = rc == CLI_OK && s->failed == CLI_OK;
     s->over = s->over || (!came && !follow);
     if (came && !s->skipping && c->json) {

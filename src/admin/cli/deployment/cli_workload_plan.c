@@ -202,31 +202,26 @@ static void put_plan(struct blob before, struct blob after, struct mp_writer *w)
     mp_list_end(w, at, changes.count);
 
     put_instance_names(before, &instances);
-    /* An authority of release 0.1.0 does not report the nodes of a new placement. */
-    struct blob selected = mp_find(after, "node_names");
-    selected = selected.len == 0 && !moves ? buf_blob(&instances) : selected;
-    const bool replaced = selected.len > 0 && !workload_lists_equal(selected, buf_blob(&instances));
+    const struct blob selected = mp_find(after, "node_names");
+    const bool replaced = !workload_lists_equal(selected, buf_blob(&instances));
     mp_doc_str(w, &d, "action",
                before.len == 0                 ? "create"
                : changes.count > 0 || replaced ? "change"
                                                : "unchanged");
-    if (selected.len > 0) {
-        const struct blob old = is_stopped(before) || is_unapproved(before) ? none
-                                                                            : buf_blob(&instances);
-        const struct blob new = is_stopped(after) || is_unapproved(after) ? none : selected;
-        mp_doc_key(w, &d, "start_nodes");
-        put_nodes(w, new, old, false);
-        mp_doc_key(w, &d, "restart_nodes");
-        put_nodes(w, restarts ? new : none, old, true);
-        mp_doc_key(w, &d, "stop_nodes");
-        put_nodes(w, old, new, false);
-    }
+    const struct blob old = is_stopped(before) || is_unapproved(before) ? none
+                                                                        : buf_blob(&instances);
+    const struct blob new = is_stopped(after) || is_unapproved(after) ? none : selected;
+    mp_doc_key(w, &d, "start_nodes");
+    put_nodes(w, new, old, false);
+    mp_doc_key(w, &d, "restart_nodes");
+    put_nodes(w, restarts ? new : none, old, true);
+    mp_doc_key(w, &d, "stop_nodes");
+    put_nodes(w, old, new, false);
     mp_doc_bool(w, &d, "stays_stopped", is_stopped(after));
     mp_doc_bool(w, &d, "needs_approval",
                 is_unapproved(after) ||
                     blob_equal(find_text(after, "rollout"), blob_str("unapproved")));
-    mp_doc_bool(w, &d, "ends_rollout",
-                selected.len > 0 && has_open_rollout(before) && !has_open_rollout(after));
+    mp_doc_bool(w, &d, "ends_rollout", has_open_rollout(before) && !has_open_rollout(after));
     if (mp_find(after, "warnings").len > 0) {
         mp_doc_key(w, &d, "warnings");
         mp_put_raw(w, mp_find(after, "warnings"));
@@ -276,9 +271,6 @@ static void print_text(struct cli *c, struct blob name, struct blob plan)
             out_cell(mp_find(plan, nodes[i][0]), OUT_TEXT, 0, &line);
             fprintf(c->out, "  %s on %s.\n", nodes[i][1], buf_cstr(&line));
         }
-    }
-    if (mp_find(plan, "start_nodes").len == 0) {
-        out_line(c, "  This version of the authority does not report the affected nodes.");
     }
     for (size_t i = 0; i < ARRAY_SIZE(notes); i++) {
         if (mp_find_bool(plan, notes[i][0])) {

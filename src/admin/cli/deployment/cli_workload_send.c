@@ -13,7 +13,7 @@
 
 struct item {
     struct manifest *manifest;
-    struct buf before; /* the workload; empty: it does not exist */
+    struct buf before; /* in a dry run, the workload; empty: it does not exist */
     struct buf places; /* a list of texts */
 };
 
@@ -25,10 +25,9 @@ struct sending {
     const struct item *current; /* of the request in progress; NULL: the batch */
 };
 
-/* Below level 30 the authorities store the bytes that they receive, and other bytes restart the workload. */
-static int keep_stored_spelling(struct cli *c, struct item *it)
+static int fetch_workload(struct cli *c, struct item *it)
 {
-    char stored[WORKLOAD_MANIFEST_MAX + 1], name[NAME_MAX_BYTES + 1];
+    char name[NAME_MAX_BYTES + 1];
     struct buf path;
     util_path(&path, "/v1/workloads/", it->manifest->name, "");
     int rc = client_once(c, "GET", buf_cstr(&path), blob_of(NULL, 0), NULL, c->timeout_ms,
@@ -45,8 +44,6 @@ static int keep_stored_spelling(struct cli *c, struct item *it)
     if (strcmp(name, it->manifest->name) != 0) {
         buf_clear(&it->before);
     }
-    mp_find_str(buf_blob(&it->before), "manifest", stored, sizeof stored);
-    manifest_keep_stored_spelling(it->manifest, blob_str(stored));
     buf_fini(&path);
     return rc;
 }
@@ -71,17 +68,7 @@ static int add_item(struct sending *s, struct manifest *m)
         mp_put_str(&w, m->places[n]);
     }
     mp_list_end(&w, at, n);
-    return keep_stored_spelling(s->c, it);
-}
-
-static bool is_stopped_and_unchanged(const struct item *it)
-{
-    char desired[16], stored[WORKLOAD_MANIFEST_MAX + 1];
-    mp_find_str(buf_blob(&it->before), "desired", desired, sizeof desired);
-    mp_find_str(buf_blob(&it->before), "manifest", stored, sizeof stored);
-    return strcmp(desired, "stopped") == 0 &&
-           blob_equal(blob_str(stored), buf_blob(&it->manifest->spec)) &&
-           workload_lists_equal(mp_find(buf_blob(&it->before), "places"), buf_blob(&it->places));
+    return s->c->dry_run ? fetch_workload(s->c, it) : CLI_OK;
 }
 
 /* The refusal of a batch begins with "workload NAME: ". */
@@ -114,28 +101,13 @@ static int post(struct sending *s, const char *route, struct blob body, struct b
     return rc;
 }
 
-/* An authority of release 0.1.0 answers a dry run without the workload. */
-static void print_plan_from_file(struct cli *c, const struct item *it)
-{
-    struct util_body after;
-    util_body_begin(&after);
-    mp_doc_str(&after.w, &after.d, "name", it->manifest->name);
-    mp_doc_str(&after.w, &after.d, "manifest", buf_cstr(&it->manifest->spec));
-    mp_doc_key(&after.w, &after.d, "places");
-    mp_put_raw(&after.w, buf_blob(&it->places));
-    workload_plan_print(c, buf_blob(&it->before), util_body_end(&after));
-    util_body_fini(&after);
-}
-
 static void report(const struct sending *s, const struct item *it, struct blob doc)
 {
     struct cli *c = s->c;
     const char *name = it->manifest->name;
     char desired[16];
     mp_find_str(doc, "desired", desired, sizeof desired);
-    if (c->dry_run && desired[0] == '\0') {
-        print_plan_from_file(c, it);
-    } else if (c->dry_run) {
+    if (c->dry_run) {
         workload_plan_print(c, buf_blob(&it->before), doc);
     } else if (s->waits) {
         util_warnings(c, doc);
@@ -191,8 +163,7 @@ static void note_applied(const struct sending *s, size_t count)
     }
 }
 
-/* old_cluster: the authorities would start a stopped workload although its manifest is unchanged. */
-static int send_each(struct sending *s, bool old_cluster)
+static int send_each(struct sending *s)
 {
     for (size_t i = 0; s->count > 1 && !s->c->dry_run && i < s->count; i++) {
         const int rc = send_one(s, &s->items[i], true);
@@ -202,12 +173,7 @@ static int send_each(struct sending *s, bool old_cluster)
         }
     }
     for (size_t i = 0; i < s->count; i++) {
-        const struct item *it = &s->items[i];
-        if (old_cluster && is_stopped_and_unchanged(it)) {
-            report(s, it, buf_blob(&it->before));
-            continue;
-        }
-        const int rc = send_one(s, it, false);
+        const int rc = send_one(s, &s->items[i], false);
         if (rc != CLI_OK) {
             note_applied(s, i);
             return rc;
@@ -312,26 +278,15 @@ static int send_batch(struct sending *s)
                      "first and then applied one by one",
                      BATCH_BYTES_MAX);
         }
-        rc = send_each(s, false);
+        rc = send_each(s);
     }
     util_body_fini(&body);
-    return rc;
-}
-
-static int is_old_cluster(struct cli *c, bool *ret)
-{
-    struct buf status;
-    const int rc = util_fetch(c, "/v1/status", NULL, &status);
-    const int64_t level = mp_find_int(buf_blob(&status), "level");
-    *ret = level != 0 && level < LEVEL_30;
-    buf_fini(&status);
     return rc;
 }
 
 int workload_send_all(struct cli *c, struct manifests *all, bool waits)
 {
     struct sending s = {.c = c, .waits = waits};
-    bool old_cluster = false;
     int rc = CLI_OK;
     for (size_t i = 0; rc == CLI_OK && i < all->count; i++) {
         rc = add_item(&s, &all->all[i]);
@@ -339,11 +294,8 @@ int workload_send_all(struct cli *c, struct manifests *all, bool waits)
     if (rc == CLI_OK && s.count > 1 && cli_get(c, "restore-data") != NULL) {
         rc = cli_usage(c, NULL, "%s", "--restore-data applies to one workload at a time");
     }
-    if (rc == CLI_OK && (s.count > 1 || (s.count == 1 && is_stopped_and_unchanged(&s.items[0])))) {
-        rc = is_old_cluster(c, &old_cluster);
-    }
     if (rc == CLI_OK) {
-        rc = s.count > 1 && !old_cluster ? send_batch(&s) : send_each(&s, old_cluster);
+        rc = s.count > 1 ? send_batch(&s) : send_each(&s);
     }
     if (rc == CLI_OK && c->dry_run) {
         cli_note(c, "dry run: nothing was changed");

@@ -10,7 +10,6 @@
 #include "base/text_file.h"
 #include "json/json.h"
 #include "pki/id_token.h"
-#include "wire/cmd.h"
 #include "wire/said.h"
 
 #include <curl/curl.h>
@@ -420,9 +419,8 @@ static int send_secret(struct cli *c, struct buf *secret, bool alone)
     return rc;
 }
 
-/* Confirms the keys in a document of provider_look that a cluster at this level supports. */
-static int send_keys(struct cli *c, const char *name, struct blob report, unsigned level,
-                     struct buf *ret_doc)
+/* Confirms the keys in a document of provider_look. */
+static int send_keys(struct cli *c, const char *name, struct blob report, struct buf *ret_doc)
 {
     char address[IDP_URL_MAX + 1], kid[IDP_KID_MAX + 1], key[2 * IDP_KEY_DER_MAX + 1];
     struct util_body body;
@@ -432,24 +430,17 @@ static int send_keys(struct cli *c, const char *name, struct blob report, unsign
     mp_find_str(report, "sign_in_url", address, sizeof address);
     mp_doc_str(&body.w, &body.d, "sign_in_url", address);
     mp_doc_key(&body.w, &body.d, "keys");
-    size_t at = mp_list_begin(&body.w);
     mp_reader_init(&r, mp_find(report, "keys"));
-    uint32_t n = mp_get_array(&r, IDP_KEYS_MAX);
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < n; i++) {
-        uint8_t der[IDP_KEY_DER_MAX];
+    const uint32_t count = mp_get_array(&r, IDP_KEYS_MAX);
+    mp_put_array(&body.w, count);
+    for (uint32_t i = 0; i < count; i++) {
         const struct blob one = mp_skip(&r);
         mp_find_str(one, "kid", kid, sizeof kid);
         mp_find_str(one, "public_key", key, sizeof key);
-        const size_t len = strlen(key) / 2;
-        if (hex_decode(key, der, len) == 0 && id_token_key_is_sound(blob_of(der, len), level)) {
-            char *text = xasprintf("%s %s", kid, key);
-            mp_put_str(&body.w, text);
-            free(text);
-            count++;
-        }
+        char *text = xasprintf("%s %s", kid, key);
+        mp_put_str(&body.w, text);
+        free(text);
     }
-    mp_list_end(&body.w, at, count);
     util_path(&path, "/v1/idps/", name, "/keys");
     const int rc = client_send(c, "POST", &path, util_body_end(&body), ret_doc);
     util_body_fini(&body);
@@ -487,7 +478,7 @@ static int create_platform(struct cli *c, const struct provider *p, struct blob 
     int rc = send_creation(c, p, &doc);
     if (rc == CLI_OK && has_keys && !c->dry_run) {
         buf_clear(&doc);
-        rc = send_keys(c, name, report, LEVEL_31, &doc);
+        rc = send_keys(c, name, report, &doc);
         if (rc != CLI_OK) {
             cli_note(
                 c, "provider %s exists, but has no keys; run `rap sso keys confirm %s --jwks FILE`",
@@ -629,7 +620,6 @@ static int confirm_keys(struct cli *c, const char *name)
     int rc = util_fetch(c, "/v1/idps/", name, &doc);
     mp_find_str(buf_blob(&doc), "issuer", issuer, sizeof issuer);
     p.local_allowed = mp_find_bool(buf_blob(&doc), "local_allowed");
-    const unsigned level = mp_find(buf_blob(&doc), "type").len > 0 ? LEVEL_30 : LEVEL_29;
     const struct blob type = provider_text(buf_blob(&doc), "type");
     const bool is_kubernetes = blob_equal(type, blob_str("kubernetes"));
     p.platform = platform_of(type) != NULL;
@@ -638,7 +628,7 @@ static int confirm_keys(struct cli *c, const char *name)
     rc = rc != CLI_OK ? rc : idp_read_ca(c, &ca, &p.ca);
     rc = rc != CLI_OK ? rc : look(c, &p, &said);
     buf_clear(&doc);
-    rc = rc != CLI_OK ? rc : send_keys(c, name, buf_blob(&said), level, &doc);
+    rc = rc != CLI_OK ? rc : send_keys(c, name, buf_blob(&said), &doc);
     if (rc == CLI_OK) {
         util_done(c, buf_blob(&doc),
                   "Confirmed the current signing keys of identity provider %s. They are trusted "

@@ -6,7 +6,6 @@
 #include "client/oidc/provider.h"
 #include "json/json.h"
 #include "pki/id_token.h"
-#include "wire/cmd.h"
 
 /* A provider has to send auth_time if the request has max_age. The value is a year, so that it asks for no new login. */
 #define ASK_FOR_AUTH_TIME "max_age=31536000"
@@ -205,7 +204,7 @@ static int show_result(struct cli *c, const struct trial *trial, struct blob res
         return cli_fail(c, -ERR_DENIED, NULL, "%s", em.text);
     }
     AUTO_BUF(claims, PROVIDER_DOC_MAX);
-    int rc = id_token_read(provider_text(result, "id_token"), LEVEL_31, &t, &em);
+    int rc = id_token_read(provider_text(result, "id_token"), ID_TOKEN_NEWEST_RULES, &t, &em);
     if (rc != 0) {
         rc = cli_fail(c, rc, NULL, "%s", em.text);
     } else {
@@ -258,7 +257,7 @@ static int exchange_on_authority(struct cli *c, const struct idp_code *got, stru
     return rc;
 }
 
-/* An auditor may not use the authority's secret, and version 0.1.0 lacks the method. Exit code. */
+/* An auditor may not use the authority's secret. Exit code. */
 static int authority_can_exchange(struct cli *c, bool *ret)
 {
     struct buf person;
@@ -286,9 +285,6 @@ static int fetch_settings(struct cli *c, struct trial *ret)
     mp_find_str(idp, "sign_in_url", ret->login_url, IDP_LOGIN_URL_MAX + 1);
     ret->local_allowed = mp_find_bool(idp, "local_allowed");
     buf_fini(&doc);
-    if (ret->groups_claim[0] == '\0') { /* the cluster is not upgraded */
-        (void)snprintf(ret->groups_claim, sizeof ret->groups_claim, "groups");
-    }
     const size_t len = strlen(ret->login_url);
     if (platform_of(blob_str(ret->type)) != NULL) {
         return cli_fail(c, -ERR_INVALID, NULL,

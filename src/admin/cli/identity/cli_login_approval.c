@@ -263,12 +263,6 @@ static int obtain_approval(struct approval *a)
         return rc;
     }
     rc = send_poll(a, false);
-    if (rc == -ERR_NOT_FOUND || rc == -ERR_UNSUPPORTED) {
-        cli_note(c, "this cluster runs an earlier version, which cannot approve a login in the web "
-                    "console: use an invite code, --user or --provider");
-        a->invite->is_needed = true;
-        return CLI_OK;
-    }
     if (rc != 0 && !is_undecided(a, rc)) {
         return cli_problem(c, rc, buf_blob(&a->answer));
     }

@@ -6,7 +6,7 @@
 
 #define INVITE_LINE_MAX 128
 
-/* The login needs an invite code after all, because the user has typed one or the cluster is too old. */
+/* The login needs an invite code after all, because the user has typed one. */
 struct invite_fallback {
     bool is_needed;
     char typed[INVITE_LINE_MAX]; /* "": none yet */

@@ -22,7 +22,7 @@ struct logout {
     struct cli *c;
     const struct use *host; /* the login on this host's node; NULL: the context in c->remote */
     char login[NAME_MAX_BYTES + 1];
-    char device[2 * NAME_MAX_BYTES + 2]; /* its id, or USER/HOST; empty: unknown */
+    char device[UUID_TEXT_MAX]; /* its id; empty: unknown */
     bool needs_code;
     int rc; /* of the last request */
     char detail[384];
@@ -88,19 +88,13 @@ static void request_through_node(struct logout *l, const struct access_request *
 static void identify_over_https(struct logout *l, struct buf *doc)
 {
     request_over_https(l, "GET", "/v1/person", blob_of(NULL, 0), doc);
-    if (l->rc != -ERR_NOT_LOGGED_IN && l->rc != -ERR_SUSPENDED) {
-        return;
-    }
-    const struct logout refused = *l;
-    request_over_https(l, "GET", "/v1/person?logout=true", blob_of(NULL, 0), doc);
-    if (l->rc == -ERR_INVALID) { /* Version 0.1.0 does not have the parameter. */
-        *l = refused;
+    if (l->rc == -ERR_NOT_LOGGED_IN || l->rc == -ERR_SUSPENDED) {
+        request_over_https(l, "GET", "/v1/person?logout=true", blob_of(NULL, 0), doc);
     }
 }
 
 static void identify_device(struct logout *l)
 {
-    char name[NAME_MAX_BYTES + 1];
     AUTO_BUF(doc, CLIENT_DOC_MAX);
     if (l->host == NULL) {
         identify_over_https(l, &doc);
@@ -113,12 +107,8 @@ static void identify_device(struct logout *l)
     }
     if (l->rc == 0) {
         mp_find_str(buf_blob(&doc), "login", l->login, sizeof l->login);
-        mp_find_str(buf_blob(&doc), "device", name, sizeof name);
         mp_find_str(buf_blob(&doc), "device_id", l->device, sizeof l->device);
         l->needs_code = mp_find_bool(buf_blob(&doc), "needs_code");
-        if (l->device[0] == '\0') { /* Version 0.1.0 does not report the id over HTTPS. */
-            (void)snprintf(l->device, sizeof l->device, "%s/%s", l->login, name);
-        }
     }
 }
 
@@ -182,12 +172,7 @@ static int warn_of_lockout(const struct logout *l)
 
 static void explain_failure(const struct logout *l)
 {
-    const bool too_old = l->device[0] != '\0' &&
-                         (l->rc == -ERR_UNSUPPORTED || l->rc == -ERR_DENIED);
-    cli_note(l->c, "Cause: %s",
-             too_old                ? "the cluster or this host's node is not upgraded yet"
-             : l->detail[0] != '\0' ? l->detail
-                                    : err_text(l->rc));
+    cli_note(l->c, "Cause: %s", l->detail[0] != '\0' ? l->detail : err_text(l->rc));
     if (l->device[0] != '\0') {
         cli_note(l->c, "Ask an administrator to run `rap device revoke %s`.", l->device);
     } else {

@@ -50,7 +50,7 @@ static const struct section sections[] = {
     {"events", "", COLS(event_cols), EVENTS_SHOWN},
 };
 
-/* NULL if the authority is too old to report the state. */
+/* NULL for a kind of row that has no such state. */
 static const char *state_of(struct blob row)
 {
     if (mp_find(row, "enabled").len > 0 && !mp_find_bool(row, "enabled")) {

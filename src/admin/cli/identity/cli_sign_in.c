@@ -478,15 +478,14 @@ int join_provider(struct cli *c)
 
 #define RENEW_MS 20000
 
-static int post_renewal(struct cli *c, const struct renewal *r, bool with_scopes, struct buf *doc)
+static int post_renewal(struct cli *c, const struct renewal *r, struct buf *doc)
 {
     struct util_body body;
     util_body_begin(&body);
     mp_doc_str(&body.w, &body.d, "refresh", r->refresh);
-    if (with_scopes) {
+    if (r->scopes[0] != '\0') {
         mp_doc_str(&body.w, &body.d, "scopes", r->scopes);
     }
-    buf_clear(doc);
     const int rc = client_once(c, "POST", "/v1/login/renew", util_body_end(&body), NULL, RENEW_MS,
                                doc);
     util_body_fini(&body);
@@ -498,11 +497,7 @@ static void ask_renewal(struct cli *c, struct renewal *r)
     struct errmsg em = ERRMSG_INIT;
     struct buf doc;
     buf_init(&doc, CLIENT_DOC_MAX);
-    int rc = post_renewal(c, r, r->scopes[0] != '\0', &doc);
-    /* An authority of version 0.2.0 refuses the field before it contacts the provider. */
-    if (r->scopes[0] != '\0' && rc == -ERR_INVALID && mp_find(buf_blob(&doc), "errors").len > 0) {
-        rc = post_renewal(c, r, false, &doc);
-    }
+    const int rc = post_renewal(c, r, &doc);
     if (rc == 0) {
         renewal_take(r, buf_blob(&doc));
     } else {

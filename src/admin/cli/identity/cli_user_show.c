@@ -47,7 +47,7 @@ static void show_tables(struct cli *c, struct blob user, const struct user_listi
     }
 }
 
-/* An authority of an earlier release has no such route, and an organization administrator cannot list rules. */
+/* An organization administrator cannot list rules. */
 static int fetch_listing(struct cli *c, const char *suffix, struct user_listing *ret)
 {
     struct buf path;
@@ -55,7 +55,7 @@ static int fetch_listing(struct cli *c, const char *suffix, struct user_listing 
     AUTO_BUF(answer, CLIENT_DOC_MAX);
     const int err = client_once(c, "GET", buf_cstr(&path), blob_of(NULL, 0), NULL, c->timeout_ms,
                                 &answer);
-    ret->is_available = err != -ERR_NOT_FOUND && err != -ERR_UNSUPPORTED && err != -ERR_DENIED;
+    ret->is_available = err != -ERR_DENIED;
     const int rc = ret->is_available ? out_fetch(c, buf_cstr(&path), &ret->rows, &ret->count)
                                      : CLI_OK;
     buf_fini(&path);

@@ -87,7 +87,7 @@ static void add_allowed_ips(struct buf *out, struct blob device)
     }
 }
 
-/* The apps take each entry of the DNS line that is not an address as a search domain. Below level 31, there is no list. */
+/* The apps take each entry of the DNS line that is not an address as a search domain. */
 static void add_search_domains(struct buf *out, struct blob device)
 {
     struct mp_reader r;

@@ -5,14 +5,12 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "pki/pki.h"
-#include "wire/cmd.h"
 #include "wire/http/fallback_addresses.h"
 #include "wire/method.h"
 #include "wire/token.h"
 
 #define INSTALL_COMMAND_MAX 1024
 #define INSTALLER_TIMEOUT_MS 30000 /* The authority may have to hash new packages. */
-#define LEVEL_TIMEOUT_MS 5000
 
 /* --- revoke, and who came by it --- */
 
@@ -174,22 +172,6 @@ static int request_body(struct cli *c, const uint8_t secret[32], struct util_bod
     return CLI_OK;
 }
 
-/* An authority of an earlier release would report only an unknown field. */
-static int check_public_level(struct cli *c)
-{
-    struct buf status;
-    buf_init(&status, CLIENT_DOC_MAX);
-    const int rc = client_once(c, "GET", "/v1/status?stale=true", blob_of(NULL, 0), NULL,
-                               LEVEL_TIMEOUT_MS, &status);
-    const long long level = rc == 0 ? mp_find_int(buf_blob(&status), "level") : 0;
-    buf_fini(&status);
-    return level == 0 || level >= LEVEL_31
-               ? CLI_OK
-               : cli_fail(c, -ERR_UNSUPPORTED, "upgrade every authority",
-                          "the cluster is at schema level %lld, but --provider requires level %d",
-                          level, LEVEL_31);
-}
-
 static int read_public_secret(struct cli *c, struct blob answer, uint8_t ret[TOKEN_SECRET_BYTES])
 {
     char text[UUID_TEXT_MAX];
@@ -340,7 +322,6 @@ static void put_install_command(struct cli *c, struct buf *token, struct buf *ou
     }
     cli_note(c, "there is no one-line install command, because %s",
              unavailable[0] != '\0' ? unavailable
-             : rc == -ERR_NOT_FOUND ? "the authority runs an earlier version"
                                     : "the authority did not answer the request for it");
 }
 
@@ -480,7 +461,6 @@ int cli_run_token_create(struct cli *c)
     if (rc == CLI_OK) {
         rc = request_body(c, secret, &body);
     }
-    rc = rc != CLI_OK || !is_public(c) ? rc : check_public_level(c);
     rc = rc != CLI_OK ? rc : client_send(c, "POST", &path, util_body_end(&body), &answer);
     if (rc != CLI_OK) {
         goto out;

@@ -122,12 +122,10 @@ int audit_query_fetch(struct cli *c, const struct audit_request *request, struct
     while (rc == CLI_OK && more) {
         rc = fetch_page(c, request, count == 0 ? request->limit : wanted - count, cursor, &page);
         count += copy_items(buf_blob(&page), &w);
-        /* The pages of release 0.1.0 have no scanned_to, and are shown as they are. */
-        const bool has_position = mp_find(buf_blob(&page), "scanned_to").len > 0;
-        if (has_position && (scanned_to < 0 || !request->newest)) {
+        if (rc == CLI_OK && (scanned_to < 0 || !request->newest)) {
             scanned_to = mp_find_int(buf_blob(&page), "scanned_to");
         }
-        more = has_position && cursor[0] != '\0' && count < wanted;
+        more = cursor[0] != '\0' && count < wanted;
     }
     mp_list_end(&w, at, count);
     mp_doc_str(&w, &d, "next_cursor", cursor[0] == '\0' ? NULL : cursor);
@@ -171,14 +169,9 @@ int audit_query_stream(struct cli *c, const struct audit_request *request, audit
         if (rc != CLI_OK || !follow || cursor[0] != '\0') {
             continue;
         }
-        if (mp_find(buf_blob(&page), "scanned_to").len == 0) {
-            rc = cli_fail(c, -ERR_UNSUPPORTED, "upgrade the authorities",
-                          "the authority's release does not support --follow");
-        } else {
-            (void)snprintf(cursor, sizeof cursor, "%lld",
-                           (long long)mp_find_int(buf_blob(&page), "scanned_to"));
-            clock_pause_ms(FOLLOW_PAUSE_MS);
-        }
+        (void)snprintf(cursor, sizeof cursor, "%lld",
+                       (long long)mp_find_int(buf_blob(&page), "scanned_to"));
+        clock_pause_ms(FOLLOW_PAUSE_MS);
     } while (rc == CLI_OK && (follow || cursor[0] != '\0'));
     return rc;
 }

@@ -327,7 +327,7 @@ static void look_at_split(struct doctor_run *r, struct blob split)
     add_result(r, "split", CLI_CHECK_WARN, "split_open", text, next);
 }
 
-/* rows: a list of {kind, detail, next}, which an older daemon may omit. */
+/* rows: a list of {kind, detail, next}. */
 static void warn_of_each(struct doctor_run *r, const char *check, struct blob rows)
 {
     struct mp_reader in;

@@ -72,7 +72,7 @@ static bool add_workloads(struct matrix *m, const struct surveyed_cluster *k)
         out_cell(mp_find(item, "places"), OUT_TEXT, 0, &text);
         add_cell(m, name, buf_cstr(&text));
     }
-    return mp_find(k->summary, "workloads").len > 0;
+    return k->summary.len > 0;
 }
 
 static void add_node_groups(struct matrix *m, struct blob summary, const char *key,
@@ -107,7 +107,7 @@ static bool add_nodes(struct matrix *m, const struct surveyed_cluster *k)
     }
     add_node_groups(m, k->summary, "nodes_by_region", "region");
     add_node_groups(m, k->summary, "nodes_by_version", "version");
-    return mp_find(k->summary, "nodes_by_version").len > 0;
+    return k->summary.len > 0;
 }
 
 static bool add_capacity(struct matrix *m, const struct surveyed_cluster *k)
@@ -121,7 +121,7 @@ static bool add_capacity(struct matrix *m, const struct surveyed_cluster *k)
                        (long long)mp_find_int(item, "limit"));
         add_cell(m, name, text);
     }
-    return mp_find(k->summary, "capacity").len > 0;
+    return k->summary.len > 0;
 }
 
 /* Nodes share a row if they have the same host id and host name. A node without a host id has its own row. */

@@ -63,44 +63,6 @@ static int put_summary(struct query *q)
     return 0;
 }
 
-static void put_alert_counts(struct blob page, struct mp_writer *w)
-{
-    struct mp_reader r;
-    struct mp_doc d;
-    int64_t critical = 0, warning = 0;
-    for (uint32_t n = survey_list(page, "items", &r); n > 0 && r.err == 0; n--) {
-        char severity[8];
-        mp_find_str(mp_skip(&r), "severity", severity, sizeof severity);
-        critical += strcmp(severity, "bad") == 0;
-        warning += strcmp(severity, "warn") == 0;
-    }
-    mp_doc_begin(w, &d);
-    mp_doc_int(w, &d, "critical", critical);
-    mp_doc_int(w, &d, "warning", warning);
-    mp_doc_end(w, &d);
-}
-
-/* Release 0.1.0 has no summary. */
-static int put_summary_of_old_release(struct query *q)
-{
-    struct mp_doc summary;
-    const int rc = fetch(q, "/v1/cluster?stale=true");
-    if (rc != 0) {
-        return rc;
-    }
-    mp_doc_key(&q->w, &q->d, "summary");
-    mp_doc_begin(&q->w, &summary);
-    mp_doc_key(&q->w, &summary, "cluster");
-    mp_put_raw(&q->w, buf_blob(&q->response));
-    if (fetch_within(q, "/v1/alerts?status=open&limit=500&stale=true", time_left_ms(q),
-                     &q->response) == 0) {
-        mp_doc_key(&q->w, &summary, "alerts");
-        put_alert_counts(buf_blob(&q->response), &q->w);
-    }
-    mp_doc_end(&q->w, &summary);
-    return 0;
-}
-
 static void put_text_of(struct query *q, struct mp_doc *d, struct blob from, const char *key)
 {
     char text[128];
@@ -174,11 +136,10 @@ static int query_cluster(struct query *q, bool nodes)
     if (q->c->remote != NULL) {
         guest_contexts_create(&q->c->remote->at, person);
     }
-    if (!survey_may_call(person, "cluster.show")) {
+    if (!survey_may_call(person, "cluster.summary")) {
         return 0;
     }
-    rc = survey_may_call(person, "cluster.summary") ? put_summary(q)
-                                                    : put_summary_of_old_release(q);
+    rc = put_summary(q);
     return rc == 0 && nodes ? put_nodes(q) : rc;
 }
 

@@ -23,8 +23,7 @@ struct surveyed_cluster {
     char error[512];       /* "": the cluster responded */
     char console_url[512]; /* "": none */
     int64_t last_seen_ms;  /* when this device last reached the cluster; 0: unknown */
-    /* These point into `reply`, and are empty if they are unknown. For release 0.1.0, the summary has only `cluster`
-     * and `alerts`. */
+    /* These point into `reply`, and are empty if they are unknown. */
     struct blob summary, cluster, nodes;
     struct buf reply;
 };

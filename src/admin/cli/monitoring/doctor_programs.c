@@ -21,9 +21,6 @@ bool doctor_programs_differ(struct blob status, struct cli_check *ret)
                        "after the release's trial");
     }
     mp_find_str(status, "programs_version", version, sizeof version);
-    if (version[0] == '\0') { /* A daemon of 0.2.0 does not report it. */
-        mp_find_str(status, "package_version", version, sizeof version);
-    }
     (void)snprintf(check.text, sizeof check.text,
                    "the daemon runs %s%s, but some of this host's other programs, such as rap-net "
                    "or sshd's key command, do not (installed: %s)",

@@ -131,7 +131,6 @@ static int make_plan_once(struct apply *a)
         return rc;
     }
     a->options.now_ms = clock_wall_ms();
-    a->options.in_steps = a->current.has_steps;
     respell_desktop_roles(&a->current, &a->source.objects);
     policy_diff_make(&a->source, &a->current, &a->options, &a->diff);
     hex_encode(a->diff.sha256, sizeof a->diff.sha256, a->hash);
@@ -141,9 +140,8 @@ static int make_plan_once(struct apply *a)
     }
     if (a->diff.plan.len > 0) {
         rc = policy_call(a->c, METHOD(policy, preview), buf_blob(&a->diff.plan), &a->preview);
-        if (rc != CLI_OK || !a->options.in_steps ||
-            !policy_has_reason(mp_find(buf_blob(&a->preview), "refusal"),
-                               "policy_plan_too_large")) {
+        if (rc != CLI_OK || !policy_has_reason(mp_find(buf_blob(&a->preview), "refusal"),
+                                               "policy_plan_too_large")) {
             return rc;
         }
     }
@@ -242,15 +240,9 @@ static int judge_plan(struct apply *a)
         return cli_fail(a->c, -ERR_CONFLICT, "resolve the listed conflicts",
                         "the files conflict with the cluster, so nothing was changed");
     }
-    if (a->diff.too_large && a->options.in_steps) {
+    if (a->diff.too_large) {
         return cli_fail(a->c, -ERR_TOO_LARGE, "apply the changes in several parts",
                         "the plan exceeds the limit of %u MiB", POLICY_OBJECTS_MAX_BYTES >> 20);
-    }
-    if (a->diff.too_large) {
-        return cli_fail(a->c, -ERR_TOO_LARGE,
-                        "upgrade every authority, or apply the changes in several parts",
-                        "the plan exceeds the limit of %d changes or %u KiB", POLICY_CHANGES_MAX,
-                        POLICY_PLAN_MAX_BYTES >> 10);
     }
     const int rc = refusal.len > 0 ? report_refusal(a, refusal) : report_failed_tests(a);
     if (rc == CLI_OK && reviewed != NULL && a->diff.change_count > 0 &&

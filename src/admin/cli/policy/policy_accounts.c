@@ -12,7 +12,6 @@ struct account_check {
     bool *settled;
 };
 
-/* An authority of release 0.2.0 reports only that a user is an SSO user without roles. */
 static bool has_chosen_name(const struct policy_object *user)
 {
     return user->sso != NULL || user->implicit || user->name_reused;

@@ -477,17 +477,6 @@ static void plan_wanted(struct planner *p, const struct policy_object *current,
     }
 }
 
-static bool is_full(const struct planner *p)
-{
-    size_t bytes = p->changes.len + p->diff->tests.len + 1024;
-    for (size_t i = 0; i < PHASE_COUNT; i++) {
-        bytes += p->diff->requests.phases[i].len;
-    }
-    return p->diff->change_count >= POLICY_CHANGES_MAX ||
-           p->diff->requests.count >= POLICY_CHANGES_MAX || bytes > POLICY_PLAN_MAX_BYTES;
-}
-
-/* Adopting an unchanged object changes no access, so those that do not fit can wait for the next plan. */
 static void plan_adoptions(struct planner *p)
 {
     for (size_t i = 0; i < p->source->objects.count; i++) {
@@ -497,10 +486,6 @@ static void plan_adoptions(struct planner *p)
         }
         if (wanted->sso != NULL && current->implicit && !was_released(p, current)) {
             continue; /* The entry only identifies the user, which several policies may do. */
-        }
-        if (!p->options->in_steps && is_full(p)) {
-            p->diff->postponed++;
-            continue;
         }
         add_change(p, ACTION_ADOPT, current, wanted);
         policy_request_update(&p->diff->requests, current, wanted);
@@ -607,7 +592,6 @@ static void encode_plan(struct planner *p)
     d->too_large = err != 0 || requests.err != 0 || d->plan.err != 0;
     if (d->too_large || d->change_count > POLICY_CHANGES_MAX ||
         d->requests.count > POLICY_CHANGES_MAX || d->plan.len > POLICY_PLAN_MAX_BYTES) {
-        d->too_large = d->too_large || !p->options->in_steps;
         buf_fini(&d->plan);
     }
 }
@@ -678,7 +662,7 @@ bool policy_diff_has_drift(const struct policy_diff *d)
     for (size_t i = 0; i < d->change_count; i++) {
         drift = drift || d->changes[i].action != ACTION_ACCEPT;
     }
-    return drift || d->postponed > 0;
+    return drift;
 }
 
 void policy_diff_fini(struct policy_diff *d)

@@ -9,7 +9,6 @@
 struct policy_options {
     int64_t now_ms;
     bool prune, disown, adopt, overwrite, replace, strict;
-    bool in_steps; /* the plan may exceed one command */
 };
 
 enum policy_action {
@@ -39,7 +38,6 @@ struct policy_diff {
     struct buf accounts;  /* with `adopt`: the users whom only their self-chosen name identifies */
     struct buf leftovers; /* owned objects that the files do not define */
     struct buf unowned;   /* with `strict`: objects that belong to no policy */
-    size_t postponed;     /* adoptions that do not fit into this plan */
     struct buf plan;      /* encoded; empty if it exceeds one command */
     struct policy_requests requests;
     struct buf tests; /* of encoded policy_test */

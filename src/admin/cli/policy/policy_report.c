@@ -286,11 +286,6 @@ void policy_report_text(struct cli *c, const struct policy_report *r)
     for (size_t i = 0; i < d->change_count; i++) {
         print_change(&p, &d->changes[i]);
     }
-    if (d->postponed > 0) {
-        buf_addf(&p.line, "The next runs with --adopt take over %zu more unchanged object%s.",
-                 d->postponed, plural(d->postponed));
-        flush_line(&p);
-    }
     print_list(
         &p, "Not in the files (--prune deletes these, and --disown releases them):", &d->leftovers);
     print_list(&p, "Owned by no policy:", &d->unowned);
@@ -440,7 +435,7 @@ void policy_report_json(struct cli *c, const struct policy_report *r)
     for (size_t i = 0; i < diff->change_count; i++) {
         put_change(&w, &diff->changes[i]);
     }
-    mp_doc_int(&w, &d, "postponed_adoptions", (int64_t)diff->postponed);
+    mp_doc_int(&w, &d, "postponed_adoptions", 0); /* scripts may read it */
     put_lines(&w, &d, "leftovers", &diff->leftovers);
     put_lines(&w, &d, "unowned", &diff->unowned);
     put_lines(&w, &d, "accepted_accounts", &diff->accounts);

@@ -31,10 +31,9 @@ void owner_resign_release_keys(struct cli *c, const struct uuid *cluster_id,
     struct mp_reader r;
     struct buf doc;
     buf_init(&doc, CLIENT_DOC_MAX);
-    /* A cluster below level 29 has no release keys, and refuses the query. */
     const int rc = client_once(c, "GET", "/v1/release-keys", blob_of(NULL, 0), NULL, 10000, &doc);
     mp_reader_init(&r, mp_find(buf_blob(&doc), "items"));
-    if (rc == -ERR_UNSUPPORTED || (rc == 0 && mp_get_array(&r, 1) == 0)) {
+    if (rc == 0 && mp_get_array(&r, 1) == 0) {
         buf_fini(&doc);
         return;
     }

@@ -168,7 +168,6 @@ static void warn_of_lagging_peers(struct cli *c)
     struct buf doc;
     struct mp_reader r;
     buf_init(&doc, CLIENT_DOC_MAX);
-    /* A cluster of an older version has no peers, and answers with an error. */
     (void)client_once(c, "GET", "/v1/peers", blob_of(NULL, 0), NULL, c->timeout_ms, &doc);
     mp_reader_init(&r, mp_find(buf_blob(&doc), "items"));
     for (uint32_t left = mp_get_array(&r, UINT32_MAX); left > 0 && r.err == 0; left--) {

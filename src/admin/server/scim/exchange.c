@@ -109,7 +109,7 @@ static void start_scim_call(struct scim_exchange *x, const struct scim_request *
     c->pub.stale = x->stage == EXCHANGE_CHECK;
     if (parsed->change.action != 0 && x->request->conn->door->ingress) {
         struct blob id = blob_str(exchange_header(x, SCIM_REQUEST_ID_HEADER));
-        (void)scim_id_parse(id, &c->pub.request_id); /* An older ingress sends none. */
+        (void)scim_id_parse(id, &c->pub.request_id);
     }
     request_wait_for(x->request, c);
 }

@@ -73,7 +73,6 @@ static bool is_replaced(struct blob name)
     return http1_name_starts_with(name, "X-Forwarded-");
 }
 
-/* An ingress node of release 0.1.0 reports the client with its port. */
 static bool read_client(const struct web_request *rq, char ret[ADDR_TEXT_MAX])
 {
     char text[ADDR_TEXT_MAX];
