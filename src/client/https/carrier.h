@@ -53,7 +53,6 @@ struct carrier_report {
     enum carrier_failure failure; /* of the last attempt */
     struct errmsg why;
     unsigned status;                /* of the response that refused the WebSocket; 0: none */
-    bool unknown_target;            /* that response came from an authority of an older release */
     char address[HOSTPORT_MAX + 1]; /* of the last connection; "": none */
     char proxy[HOSTPORT_MAX + 1];   /* of the last connection or failure; "": none */
 };

@@ -264,9 +264,6 @@ static void note_refusal(struct dial_race *r, const struct lane *l, const struct
     char location[512];
     struct carrier_report report = report_of(r->c, l, CARRIER_REJECTED, "");
     report.status = head->status;
-    /* An authority demands a signature for every path that it does not know. */
-    report.unknown_target = head->status == 403 &&
-                            http1_is(http1_value(head, "Content-Type"), "application/problem+json");
     text_copy(location, sizeof location, http1_value(head, "Location"));
     if (portal_describe(l->plan.address, (long)head->status, location, &report.why)) {
         report.failure = interception_at(l);

@@ -56,7 +56,7 @@ void listed_resource_read(struct blob row, struct listed_resource *ret)
     mp_find_str(row, "requestable_accounts", ret->requestable, sizeof ret->requestable);
     mp_find_str(row, "keyless_ssh", ret->keyless_ssh, sizeof ret->keyless_ssh);
     mp_find_str(row, "verdict", verdict, sizeof verdict);
-    /* An authority of release 0.2.0 gives no verdict. */
+    /* A list that release 0.2.0 has saved has no verdict. */
     ret->needs_request = verdict[0] == '\0' ? mp_find_bool(row, "approval")
                                             : strcmp(verdict, "request") == 0;
     if (ret->needs_request) {

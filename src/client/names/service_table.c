@@ -13,7 +13,7 @@ void service_read(struct blob item, struct service *ret)
     mp_find_str(item, "organization_id", ret->organization, sizeof ret->organization);
     mp_find_str(item, "protocol", ret->protocol, sizeof ret->protocol);
     ret->self_service = mp_find_bool(item, "self_service");
-    int64_t port = mp_find_int(item, "port"); /* older authorities omit it */
+    int64_t port = mp_find_int(item, "port");
     ret->port = port > 0 && port <= UINT16_MAX ? (uint16_t)port
                                                : protocol_port(blob_str(ret->protocol));
     ret->port = ret->port != 0 ? ret->port : port_of_resource(ret->name);

@@ -5,7 +5,6 @@
 #include "base/text_file.h"
 #include "client/oidc/provider.h"
 #include "pki/id_token.h"
-#include "wire/cmd.h"
 
 #include <curl/curl.h>
 #include <uv.h>
@@ -32,7 +31,7 @@ static int take_token(const char *source, struct blob text, struct buf *ret, str
     while (text.len > 0 && strchr(SPACE, text.data[text.len - 1]) != NULL) {
         text.len--;
     }
-    const int rc = id_token_read(text, LEVEL_31, &t, em);
+    const int rc = id_token_read(text, ID_TOKEN_NEWEST_RULES, &t, em);
     id_token_fini(&t);
     if (rc != 0) {
         return errmsg_set(em, -ERR_INVALID, "%s did not provide a signed JWT of at most %d bytes",
@@ -154,7 +153,7 @@ static bool read_name(const struct id_token *t, const char *claim, char *ret, si
 static int read_pod(struct blob token, struct pod *ret, struct errmsg *em)
 {
     struct id_token t;
-    const bool valid = id_token_read(token, LEVEL_31, &t, em) == 0 &&
+    const bool valid = id_token_read(token, ID_TOKEN_NEWEST_RULES, &t, em) == 0 &&
                        read_name(&t, "kubernetes.io.namespace", ret->namespace,
                                  sizeof ret->namespace) &&
                        read_name(&t, "kubernetes.io.serviceaccount.name", ret->account,

@@ -16,7 +16,7 @@ void refusal_put_http(int rc, const char *text, struct buf *out);
 /* Appends an SSH server's version line and a disconnect message. */
 void refusal_put_ssh(int rc, const char *text, struct buf *out);
 
-/* Whether the grant's confirmation window is closed. The text decides, because an older entry node passes on no reason. */
+/* Whether the grant's confirmation window is closed. */
 bool refusal_is_unconfirmed(const char *detail);
 /* Adds what only the client knows to the command in such a text: the account, which may be empty, and --context unless the node in
  * data_dir is the default one. Any other text stays as it is. */

@@ -81,7 +81,7 @@ struct tunnel_stream {
     void (*opened)(void *data, struct tunnel_stream *s, struct blob *ret_first);
 };
 void tunnel_add(struct tunnel *t, const struct tunnel_stream *s);
-/* With many, once it is open: what is spoken there. "": the node that dials it is older, and does not say. */
+/* With many, once it is open: what is spoken there. */
 const char *tunnel_protocol(const struct tunnel *t);
 /* With many, once it is open: whether the serving node logs in to a database or a Kubernetes cluster for the user. */
 bool tunnel_injects_credential(const struct tunnel *t);
@@ -93,7 +93,7 @@ const char *tunnel_roles(const struct tunnel *t);
 const char *tunnel_only_role(const struct tunnel *t);
 /* With web_host, once the tunnel is open: an encoded web_settings. Empty: the local node does not know the resource. */
 struct blob tunnel_web_settings(const struct tunnel *t);
-/* Once a stream is open: the subnet that the signed lease names, or "internet". "": the cluster is below level 30. */
+/* Once a stream is open: the subnet that the signed lease names, or "internet". "": it names none. */
 const char *tunnel_leased_network(const struct tunnel *t);
 /* The IPv6 prefix that the signed lease names, which may be different at each call of `at`. "": none. An exit node has 2000::/3. */
 const char *tunnel_leased_network6(const struct tunnel *t);

@@ -177,9 +177,7 @@ static void check_short_names(const struct dns_inspection *in, const struct dns_
         (void)snprintf(w.next, sizeof w.next, "use full names such as HOST.%.63s, or %s", search,
                        !in->resolved ? "add that domain to this host's search list"
                        : passed_on   ? "check that polkitd is installed, and reconnect"
-                       : r->obstacle == DNS_OBSTACLE_OLD_HELPER
-                           ? "upgrade this host's RAP package"
-                           : "see the output of `rap connect`");
+                                     : "see the output of `rap connect`");
         in->found(in->data, &w);
         return;
     }

@@ -11,8 +11,7 @@
 enum dns_obstacle {
     DNS_OBSTACLE_NONE,
     DNS_OBSTACLE_NOT_ALLOWED, /* by /etc/rap/networks */
-    DNS_OBSTACLE_OLD_HELPER,
-    DNS_OBSTACLE_OTHER,
+    DNS_OBSTACLE_OTHER = 3,   /* the numbers travel between releases */
 };
 
 struct dns_report {

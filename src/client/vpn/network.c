@@ -392,14 +392,17 @@ static void say_hello_again(uv_timer_t *t)
     }
 }
 
-/* The signed lease decides what this host routes. A lease names no network below level 30, and the gateway's is used then. */
-static void choose_network(const struct way *w, struct blob of_gateway,
-                           char ret[VPN_NETWORK_MAX_BYTES + 1])
+/* The signed lease decides what this host routes, and never the router. */
+static int make_leased_tun(struct way *w, struct mp_list routes)
 {
-    const struct blob leased = blob_str(tunnel_leased_network(w->tunnel));
-    const struct blob chosen = leased.len > 0 ? leased : of_gateway;
-    text_copy(ret, VPN_NETWORK_MAX_BYTES + 1,
-              vpn_is_internet(chosen) ? blob_str("0.0.0.0/0") : chosen);
+    const char *leased = tunnel_leased_network(w->tunnel);
+    if (leased[0] == '\0') {
+        end(w->n, -ERR_LEASE_ENDED,
+            "the lease names no subnet, because this host's configuration is out of date: run "
+            "`rap doctor`");
+        return -ERR_LEASE_ENDED;
+    }
+    return make_tun(w, vpn_is_internet(blob_str(leased)) ? "0.0.0.0/0" : leased, routes);
 }
 
 static void report_silent(const struct network *n)
@@ -420,7 +423,6 @@ static void on_said(void *data, struct blob message)
     struct vpn_told m;
     struct errmsg em = ERRMSG_INIT;
     struct mp_reader r;
-    char network[VPN_NETWORK_MAX_BYTES + 1];
     w->heard_ms = clock_mono_ms();
     if (msg_decode(&vpn_told_desc, MSG_LENIENT, message, &m) != 0) {
         return;
@@ -441,8 +443,7 @@ static void on_said(void *data, struct blob message)
     w->token = m.token;
     w->running = m.running;
     text_copy(w->offered6, sizeof w->offered6, m.network6);
-    choose_network(w, m.network, network);
-    if (!n->tun_open && make_tun(w, network, m.routes) != 0) {
+    if (!n->tun_open && make_leased_tun(w, m.routes) != 0) {
         return;
     }
     mp_reader_init(&r, m.nodes.raw);

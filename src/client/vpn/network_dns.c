@@ -25,10 +25,8 @@
 #define WARNINGS_MAX_BYTES 8192
 #define RECENT_NAMES_MAX 128
 #define RETRY_WINDOW_MS 15000 /* a resolver may first wait for each of its servers */
-/* Parts of rap-net's refusals. */
+/* A part of rap-net's refusal. */
 #define HELPER_NOT_ALLOWED "is not allowed on this host"
-#define HELPER_UNSUPPORTED "invalid or unsupported request"
-#define HELPER_TOO_OLD "rap-net is too old: upgrade this host's RAP package"
 
 /* A DNS server of this host whose address lies in the subnet. */
 struct overlap {
@@ -93,9 +91,6 @@ static int ask_helper(const struct network_dns *d, const char *request, char *re
     const int rc = net_helper_answer(d->cfg.helper, NULL, ret, size, em);
     if (rc == 0) {
         return errmsg_set(em, -ERR_TIMEOUT, "rap-net did not respond");
-    }
-    if (rc < 0 && strcmp(em->text, NET_HELPER_UNKNOWN_0_1) == 0) {
-        return errmsg_set(em, rc, HELPER_TOO_OLD);
     }
     return rc < 0 ? rc : 0;
 }
@@ -374,7 +369,7 @@ static void publish_report(struct network_dns *d)
     }
 }
 
-/* If rap-net refuses the settings, it may still accept the part that release 0.2.0 understands. Returns the error, or
+/* If rap-net refuses the settings, it may still accept their base part (split_dns_parts). Returns the error, or
  * rap-net's warning, in em. */
 static void apply_requested(struct network_dns *d, const struct split_dns *wanted,
                             struct errmsg *em)
@@ -387,11 +382,7 @@ static void apply_requested(struct network_dns *d, const struct split_dns *wante
         return;
     }
     split_dns_format_parts(wanted, &parts);
-    if (parts.more[0] != '\0' && strstr(em->text, HELPER_UNSUPPORTED) != NULL) {
-        (void)errmsg_set(em, rc, HELPER_TOO_OLD);
-    }
     d->report.obstacle = strstr(em->text, HELPER_NOT_ALLOWED) != NULL ? DNS_OBSTACLE_NOT_ALLOWED
-                         : strcmp(em->text, HELPER_TOO_OLD) == 0      ? DNS_OBSTACLE_OLD_HELPER
                                                                       : DNS_OBSTACLE_OTHER;
     if (rc == -ERR_TIMEOUT || parts.base[0] == '\0' || parts.more[0] == '\0' ||
         start_diverting(d, parts.base, &ERRMSG_INIT) != 0 ||

@@ -7,10 +7,7 @@ static int request_prefix(int helper, const char *prefix, struct errmsg *em)
 {
     char request[IP6_PREFIX_TEXT_MAX + 8];
     (void)snprintf(request, sizeof request, "ipv6 %s", prefix);
-    const int rc = net_helper_request(helper, request, em);
-    return rc != 0 && net_helper_is_unsupported(em)
-               ? errmsg_set(em, rc, "rap-net is too old: upgrade this host's RAP package")
-               : rc;
+    return net_helper_request(helper, request, em);
 }
 
 bool network_ipv6_update(struct network_ipv6 *v, int helper, const char *leased,
@@ -36,9 +33,7 @@ bool network_ipv6_update(struct network_ipv6 *v, int helper, const char *leased,
     v->refused = false;
     *routed = (struct ip6_prefix){.length = 0};
     if (leased[0] == '\0' && offered[0] != '\0') {
-        (void)errmsg_set(em, 0,
-                         "the lease names no IPv6 prefix; if this persists, upgrade and restart "
-                         "this host's node");
+        (void)errmsg_set(em, 0, "the lease names no IPv6 prefix");
     } else if (offered[0] != '\0') {
         (void)errmsg_set(em, 0, "the active router forwards another prefix than the lease names");
     } else if (leased[0] != '\0') {

@@ -40,11 +40,6 @@ int scope_open_device(struct tunnel_scope *s, const char *network, const char *s
         return *ret_helper;
     }
     const int rc = net_helper_ask(*ret_helper, request, ret_tun, ret_device, SCOPE_DEVICE_MAX, em);
-    if (rc != 0 && s->ipv6_only && net_helper_is_unsupported(em)) {
-        return errmsg_set(
-            em, -ERR_UNSUPPORTED,
-            "rap-net is too old for an IPv6-only subnet: upgrade this host's RAP package");
-    }
     return rc != 0 ? rc : tun_begin(*ret_tun, em);
 }
 

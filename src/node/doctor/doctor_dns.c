@@ -73,10 +73,6 @@ static void check_dns_in_force(const struct dns_findings *f, const struct dns_re
             cause = "/etc/rap/networks does not allow all domains of the subnet";
             next = "ask root to add the subnet's domains to /etc/rap/networks, and reconnect";
             break;
-        case DNS_OBSTACLE_OLD_HELPER:
-            cause = "rap-net is too old";
-            next = "upgrade this host's RAP package, and reconnect";
-            break;
         case DNS_OBSTACLE_NONE:
         case DNS_OBSTACLE_OTHER:
             break;
