@@ -1,16 +1,12 @@
 """A network without NAT: its hosts see each person's own address, and answer by way of the address that moves with the node."""
 
-import contextlib
-import select
 import signal
-import socket
 import subprocess
-import threading
 
 from doctor_tests import doctor
-from lib import OK, expect, items, run_rap, wait_until
+from lib import OK, expect, run_rap, wait_until
 from netns import ip
-from network_tests import FAR, SHARED, Site, always, asked_by, reaches, reaches_from
+from network_tests import FAR, SHARED, Site, asked_by, reaches, reaches_from
 
 
 def test_hosts_of_a_network_without_nat_see_who_comes_and_reach_nobody(env):
@@ -77,45 +73,3 @@ def test_hosts_of_a_network_without_nat_see_who_comes_and_reach_nobody(env):
     c.a1.ok("subnet", "delete", "office", "--yes")
     wait_until(lambda: c.looks("n6") == before, "n6 to be as it was")
     wait_until(lambda: f'"VPN client address released" address={own} ' in c.n6.log(), "the log to say until when", 10)
-
-
-def as_older(listener, path):
-    """Stands before the rap-net at that path, and spoils the word that older ones do not know."""
-    with contextlib.suppress(OSError):
-        while True:
-            with listener.accept()[0] as node, socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as helper:
-                helper.connect(path)
-                text = True
-                while text:
-                    ready = select.select([node, helper], [], [])[0][0]
-                    text, fds, _, _ = socket.recv_fds(ready, 4096, 1)
-                    older = text.replace(b"via:", b"new:").replace(b"rap-net received an invalid or unsupported request",
-                                                                   b"rap-net was asked for something that it does not know")
-                    socket.send_fds(helper if ready is node else node, [older], fds)
-                    for fd in fds:
-                        socket.close(fd)
-
-
-def test_older_rap_net_keeps_its_node_from_a_network_without_nat_and_from_no_other(env):
-    """`rap-net --listen` runs on after an upgrade."""
-    c = Site(env)
-    c.init()
-    c.enroll("n5").stop()
-    listener, path = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET), c.n5.environment["RAP_NET_SOCKET"]
-    env.at_end.append(listener.close)
-    listener.bind(f"{path}.old")
-    listener.listen()
-    threading.Thread(target=as_older, args=(listener, path), daemon=True).start()
-    c.n5.environment["RAP_NET_SOCKET"] = f"{path}.old"
-    c.n5.start()
-    c.a1.ok("node", "role", "add", "n5", "vpn-connector", "--yes")
-    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
-    c.wait_led_by("n5")
-    c.a1.ok("subnet", "create", "lab", "--network", "10.30.0.0/16", "--node", "n5", "--address", "10.30.0.4", "--nat", "off")
-
-    def of(name):
-        return next(v for v in items(c.a1.cli("subnet", "list")) if v["name"] == name)
-    lab = wait_until(lambda: (v := of("lab"))["state"] == "blocked" and v, "lab to be refused")
-    expect("without NAT" in lab["detail"], "why", lab)
-    always(0.5, lambda: of("office")["state"] == "running", "office is as it was")
-    expect("VPN tunnel unavailable" not in c.n5.final_log(), "the node gave its tunnel up")

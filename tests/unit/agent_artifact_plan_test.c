@@ -110,9 +110,21 @@ static void test_versions_are_ordered_by_their_numbers(void **state)
     }
 }
 
+static void test_a_configuration_from_before_consent_gives_none(void **state)
+{
+    const struct artifact_state s = {.journal = {.data_number = 2}};
+    (void)state;
+    assert_false(artifact_has_consent(&s, &(struct config_workload){.needs_consent = false}));
+    assert_false(
+        artifact_has_consent(&s, &(struct config_workload){.needs_consent = true, .consent = 1}));
+    assert_true(
+        artifact_has_consent(&s, &(struct config_workload){.needs_consent = true, .consent = 2}));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_configuration_from_before_consent_gives_none),
         cmocka_unit_test(test_the_node_verifies_a_release_for_itself),
         cmocka_unit_test(test_a_version_is_refused_unless_data_for_it_exists),
         cmocka_unit_test(test_versions_are_ordered_by_their_numbers),

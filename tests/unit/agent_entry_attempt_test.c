@@ -247,7 +247,6 @@ static void test_a_policy_refusal_causes_one_attempt_and_no_demotion(void **stat
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(refusals); i++) {
         connect_to("tcp");
-        scene.c.self_service = refusals[i] == ERR_TARGET_REFUSED;
         respond(await_attempt(0, 0), refusals[i], MEMBER_FAULT_NONE);
         expect_answer(refusals[i], 0, 1);
     }
@@ -258,14 +257,14 @@ static void test_a_fault_moves_to_the_next_member_and_demotes(void **state)
     (void)state;
     connect_to("tcp");
     respond(await_attempt(0, 0), ERR_DENIED, MEMBER_FAULT_UNABLE);
-    respond(await_attempt(1, 1), ERR_TARGET_UNREACHABLE, MEMBER_FAULT_NONE); /* an older node */
+    respond(await_attempt(1, 1), ERR_TARGET_UNREACHABLE, MEMBER_FAULT_NONE);
     respond(await_attempt(2, 2), 0, MEMBER_FAULT_NONE);
     expect_answer(0, 2, 3);
     connect_to("tcp");
     (void)await_attempt(0, 2);
 }
 
-static void test_an_older_member_without_a_feature_is_skipped(void **state)
+static void test_a_member_without_a_feature_is_skipped(void **state)
 {
     (void)state;
     connect_to("tcp");
@@ -279,7 +278,7 @@ static void test_one_connection_causes_at_most_two_failed_logins(void **state)
     (void)state;
     connect_to("postgres");
     respond(await_attempt(0, 0), ERR_SECRET, MEMBER_FAULT_CREDENTIAL);
-    respond(await_attempt(1, 1), ERR_SECRET, MEMBER_FAULT_NONE); /* an older node */
+    respond(await_attempt(1, 1), ERR_SECRET, MEMBER_FAULT_NONE);
     expect_answer(ERR_SECRET, 0, 2);
 }
 
@@ -410,7 +409,7 @@ static void test_a_closed_window_is_no_grant_for_the_client_and_no_fault_of_the_
                &frame);
     for (int i = 0; i < 2; i++) {
         connect_to("tcp");
-        scene.c.asked = scene.c.needs_features = scene.c.has_window = true;
+        scene.c.asked = scene.c.needs_features = true;
         struct fabric_stream *s = await_attempt(0, 0);
         entry_stream_vtab.frame(s, s->data, buf_blob(&frame));
         expect_answer(ERR_NO_GRANT, 0, 1);
@@ -423,7 +422,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_a_policy_refusal_causes_one_attempt_and_no_demotion),
         TEST(test_a_fault_moves_to_the_next_member_and_demotes),
-        TEST(test_an_older_member_without_a_feature_is_skipped),
+        TEST(test_a_member_without_a_feature_is_skipped),
         TEST(test_one_connection_causes_at_most_two_failed_logins),
         TEST(test_a_fault_after_the_answer_demotes_without_a_retry),
         TEST(test_the_user_gets_the_most_useful_error_and_no_member_is_excluded),

@@ -461,7 +461,6 @@ static struct session *begin_session(const struct way *w, const struct access_re
     return egress_session_new(w->a, &is);
 }
 
-/* An entry node of release 0.1.0 passes the client's offer on, but cannot carry datagrams. */
 static uint64_t agree_on_frames(const struct way *w, const struct access_request *rq,
                                 const struct config_lease *l)
 {
@@ -470,7 +469,7 @@ static uint64_t agree_on_frames(const struct way *w, const struct access_request
         (w->link.enable_datagrams == NULL || w->link.enable_datagrams(w->link.data, l->login))) {
         return DUCT_DATAGRAMS;
     }
-    return rq->speaks < DUCT_EXACT ? rq->speaks : DUCT_EXACT;
+    return DUCT_EXACT;
 }
 
 /* 0 decided, the way may be gone; -ERR_NOT_FOUND, -ERR_EXPIRED: the lease is not here yet, or over; -ERR_BUSY: a confirmation may
@@ -515,7 +514,6 @@ static int decide(struct way *w)
     w->wait_until_ms = 0;
     w->speaks = rc == 0 ? agree_on_frames(w, &rq, &l) : 0;
     w->egress_count = rq.egress_count;
-    w->fault_notices = rq.fault_notices;
     LIST_REMOVE(w, entry_);
     if (rc != 0) {
         a->counts.refused++;

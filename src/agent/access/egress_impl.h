@@ -19,7 +19,6 @@ struct way {
     uint64_t looked;         /* the last of access.looks at it */
     uint64_t speaks;         /* access_request */
     uint64_t egress_count;   /* likewise */
-    bool fault_notices;      /* likewise */
     enum member_fault fault; /* for its refusal */
     bool is_unconfirmed;     /* likewise */
     bool awaits_config;      /* the request's config_version may still arrive */

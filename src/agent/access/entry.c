@@ -112,7 +112,7 @@ static int send_first_answer(struct client *c, struct blob frame)
 void entry_opened(struct client *c, const struct access_answer *answer, struct blob frame)
 {
     c->state = CL_RELAYING;
-    c->may_move = !c->network && !c->connection && answer->hold_may_move;
+    c->may_move = !c->network && !c->connection;
     entry_network_answered(c, answer);
     if (send_first_answer(c, frame) != 0 &&
         c->way == NULL) { /* a way is still in use by the caller */
@@ -248,7 +248,6 @@ static void open_with(struct client *c, const struct config_lease *l)
     c->ignores_settings = rq.ignores_settings;
     c->needs_recording = l->ssh_record == RECORD_MUST && uuid_is_nil(&rq.recording_id) && !rq.look;
     c->needs_features = l->features != 0 || c->needs_recording;
-    c->has_window = (l->features & LEASE_FEATURE_CONFIRM) != 0;
     c->is_pooled = l->egress.count > 1 && !c->network;
     c->state = CL_OPENING;
     entry_attempts_start(c, l);

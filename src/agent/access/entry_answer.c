@@ -13,22 +13,6 @@ void entry_put_first_answer(const struct client *c, struct blob frame, struct bu
         return;
     }
     m.resource = blob_str(c->resource);
-    struct errmsg em = ERRMSG_INIT;
-    if (c->has_window && m.error == ERR_NO_GRANT) {
-        char node[UUID_TEXT_MAX];
-        uuid_format(&c->egress, node);
-        m.error = (uint64_t)-errmsg_set(&em, -ERR_TARGET_REFUSED,
-                                        "the version of serving node %s cannot enforce the "
-                                        "confirmation that a grant for %s requires: ask an "
-                                        "administrator to upgrade the node",
-                                        node, c->resource);
-        m.detail = blob_str(em.text);
-    }
-    if (c->self_service && m.error == ERR_NO_GRANT) {
-        m.error = ERR_TARGET_REFUSED;
-        m.detail = blob_str("the serving node's version cannot enforce the address ranges of its "
-                            "pool: ask an administrator to upgrade the node");
-    }
     if ((c->needs_features && m.error == ERR_NO_GRANT) ||
         (c->needs_recording && m.error == 0 && !m.recorded)) {
         m.error = ERR_TARGET_REFUSED;

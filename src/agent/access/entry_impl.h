@@ -33,9 +33,7 @@ struct client {
     struct fabric_stream *stream; /* to that node, if it is another one */
     struct way *way;              /* to this node, already during the attempt */
     struct ssh_channel *channel;  /* the client is an SSH recorder */
-    bool self_service; /* a serving node that cannot enforce the address ranges refuses the lease */
     bool needs_features;  /* a serving node without the lease's features refuses the lease */
-    bool has_window;      /* one of those features is LEASE_FEATURE_CONFIRM */
     bool needs_recording; /* the serving node must confirm that it records the session */
     char protocol[PROTOCOL_MAX_BYTES + 1]; /* of the lease */
     bool network; /* any of its nodes may be needed at once, and the client has pauses of its own */

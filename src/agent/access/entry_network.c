@@ -66,7 +66,6 @@ static struct blob network6_of(const struct config_lease *lease)
 
 void entry_network_use_lease(struct client *c, const struct config_lease *lease)
 {
-    c->self_service = lease->self_service;
     text_copy(c->protocol, sizeof c->protocol, lease->protocol);
     c->network = blob_equal(lease->protocol, blob_str("network"));
     text_copy(c->leased_network, sizeof c->leased_network, lease->network);

@@ -276,10 +276,6 @@ const char *entry_authority_error(const struct access *a, int rc)
     if (rc == -ERR_SUSPENDED) {
         return "this device or its user is disabled: contact an administrator";
     }
-    if (rc == -ERR_NO_SERVICE) {
-        return "the authorities of this cluster do not support user logins: upgrade the "
-               "authorities";
-    }
     return "no authority is reachable, and this host has no lease for the resource yet: run `rap "
            "doctor` to find the cause";
 }

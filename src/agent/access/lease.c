@@ -193,12 +193,6 @@ void lease_correct_answer(struct access_answer *m, bool is_network, struct blob 
     m->network6 = network6;
     m->dns = blob_str(dns->base);
     m->dns_more = blob_str(dns->more);
-    /* A gateway that does not know access rules concludes that it does not serve a restricted lease. */
-    if (is_network && m->error == ERR_NO_GRANT) {
-        m->error = ERR_TARGET_REFUSED;
-        m->detail = blob_str("the router's version cannot enforce the access rules of your grant: "
-                             "ask an administrator to upgrade the router");
-    }
     if (!is_network && blob_equal(m->protocol, blob_str("network"))) {
         m->protocol = blob_str("tcp");
     }

@@ -89,7 +89,6 @@ static void restart_accounts_helper(void)
 {
     struct errmsg em = ERRMSG_INIT;
     char *restart[] = {"systemctl", "--no-block", "try-restart", "rap-accounts.service", NULL};
-    /* An older package lacks the unit, but such a host has no limits either. */
     if (file_exists(SSH_ANCHOR_OF_SERVICE ACCOUNT_LIMITS_SUFFIX) &&
         service_run(restart, &em) != 0) {
         log_warn(LOG_BASE, "cannot restart rap-accounts.service", "why=\"%s\"", em.text);

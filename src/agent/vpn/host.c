@@ -25,7 +25,7 @@ void vpn_host_hang_up(struct vpns *v)
         (void)close(v->asked);
     }
     v->helper = v->asked = -1;
-    v->dns_port_sent = v->dns_answer_due = false;
+    v->dns_port_sent = false;
     vpn_ipv6_hang_up(v);
 }
 
@@ -115,17 +115,8 @@ static void announce_dns_port(struct vpns *v)
     char text[32];
     if (v->helper >= 0 && !v->dns_port_sent) {
         (void)snprintf(text, sizeof text, "exit-dns %u", vswitch_open_exit_dns(v->sw));
-        v->dns_port_sent = v->dns_answer_due = vpn_host_send(v, text, false);
+        v->dns_port_sent = vpn_host_send(v, text, false);
     }
-}
-
-/* An older rap-net sends DNS over TCP to the host's first IPv4 server instead. */
-static bool is_dns_answer(struct vpns *v, const char *text)
-{
-    const bool is = v->dns_answer_due &&
-                    (strcmp(text, "ok exit-dns") == 0 || strcmp(text, NET_HELPER_UNKNOWN_0_1) == 0);
-    v->dns_answer_due = v->dns_answer_due && !is;
-    return is;
 }
 
 /* "hold 0": its rules are to be there when the time comes; a peer's are made when it is led to. */
@@ -173,22 +164,6 @@ static bool is_refusal(struct vpns *v, const char *text)
     return strncmp(text, "no ", 3) == 0; /* also of one that has gone since */
 }
 
-/* An older rap-net does not know "via:", and does not say which network it was asked for. It goes on with the others. */
-static bool is_too_old(struct vpns *v, const char *text)
-{
-    struct vpn *n;
-    bool found = false;
-    LIST_FOREACH(n, &v->all, link)
-    {
-        if (n->bare && strcmp(text, NET_HELPER_UNKNOWN_0_1) == 0) {
-            cannot(n, "this version of rap-net cannot route a subnet without NAT: upgrade rap-net, "
-                      "then restart rap-net and the node");
-            found = true;
-        }
-    }
-    return found;
-}
-
 /* Root may have let it meanwhile. */
 void vpn_host_try_again(struct vpn *n, uint64_t now_ms)
 {
@@ -212,7 +187,7 @@ void vpn_host_look(struct vpns *v)
     }
     if (v->asked >= 0 && helper_answered(v)) {
         struct vpn *n;
-        vpn_ipv6_probe(v);
+        vpn_ipv6_send_link_policy(v);
         LIST_FOREACH(n, &v->all, link)
         {
             vpn_host_prepare(n);
@@ -220,7 +195,7 @@ void vpn_host_look(struct vpns *v)
     }
     int rc = v->helper < 0 ? 0 : net_helper_heard(v->helper, text, sizeof text);
     while (rc > 0 && (vpn_ipv6_take_answer(v, text) || is_refusal(v, text) ||
-                      is_dns_answer(v, text) || is_too_old(v, text))) {
+                      strcmp(text, "ok exit-dns") == 0)) {
         rc = net_helper_heard(v->helper, text, sizeof text);
     }
     if (rc != 0) {

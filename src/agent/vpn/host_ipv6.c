@@ -4,12 +4,8 @@
 
 #include "base/log.h"
 #include "base/text.h"
-#include "vpn/net_helper.h"
 
 #define REQUEST_MAX (IP6_PREFIX_TEXT_MAX + 40)
-#define HELPER_UNKNOWN_0_2 /* verbatim */ "rap-net received an invalid or unsupported request"
-#define HELPER_TOO_OLD \
-    "this version of rap-net does not support IPv6: upgrade rap-net, then restart rap-net and the node"
 
 static void set_ipv6_state(struct vpn *n, enum vpn_ipv6_state state, const char *why)
 {
@@ -31,22 +27,15 @@ static void set_ipv6_state(struct vpn *n, enum vpn_ipv6_state state, const char 
 static void send_ipv6_request(const struct vpn *n, const char *verb, bool renewal)
 {
     char text[REQUEST_MAX];
-    if (n->valid && n->ipv6.text[0] != '\0' && !n->ipv6.withheld &&
-        n->v->helper_ipv6 == HELPER_IPV6_SUPPORTED) {
+    if (n->valid && n->ipv6.text[0] != '\0' && !n->ipv6.withheld) {
         (void)snprintf(text, sizeof text, "ipv6 %s %s", verb, n->ipv6.text);
         (void)vpn_host_send(n->v, text, renewal);
     }
 }
 
-void vpn_ipv6_probe(struct vpns *v)
-{
-    (void)vpn_host_send(v, "ipv6 probe", false);
-}
-
 void vpn_ipv6_hang_up(struct vpns *v)
 {
     struct vpn *n;
-    v->helper_ipv6 = HELPER_IPV6_UNKNOWN;
     LIST_FOREACH(n, &v->all, link)
     {
         n->ipv6.state = VPN_IPV6_PENDING;
@@ -59,8 +48,6 @@ void vpn_ipv6_prepare(struct vpn *n)
     if (n->ipv6.withheld) {
         set_ipv6_state(n, VPN_IPV6_UNAVAILABLE,
                        "IPv6 would bypass the route policies of this exit node");
-    } else if (n->ipv6.text[0] != '\0' && n->v->helper_ipv6 == HELPER_IPV6_UNSUPPORTED) {
-        set_ipv6_state(n, VPN_IPV6_FAILED, HELPER_TOO_OLD);
     }
     send_ipv6_request(n, "add", false);
 }
@@ -92,12 +79,10 @@ void vpn_ipv6_forget(struct vpn *n)
 }
 
 /* The hosts of a public IPv4 subnet may be on any link, and an exit node must not expose their IPv6 addresses. */
-static void send_link_policy(struct vpns *v)
+void vpn_ipv6_send_link_policy(struct vpns *v)
 {
-    if (v->helper_ipv6 == HELPER_IPV6_SUPPORTED) {
-        (void)vpn_host_send(v, v->has_public_subnet ? "ipv6 links local" : "ipv6 links by-ipv4",
-                            false); /* a failure closes the connection */
-    }
+    (void)vpn_host_send(v, v->has_public_subnet ? "ipv6 links local" : "ipv6 links by-ipv4",
+                        false); /* a failure closes the connection */
 }
 
 void vpn_ipv6_set_subnets(struct vpns *v, const struct vpn_network *all, size_t count)
@@ -108,26 +93,8 @@ void vpn_ipv6_set_subnets(struct vpns *v, const struct vpn_network *all, size_t 
     }
     if (has_public != v->has_public_subnet) {
         v->has_public_subnet = has_public;
-        send_link_policy(v);
+        vpn_ipv6_send_link_policy(v);
     }
-}
-
-static bool take_probe_answer(struct vpns *v, const char *text)
-{
-    struct vpn *n;
-    if (strcmp(text, "ok ipv6") == 0) {
-        v->helper_ipv6 = HELPER_IPV6_SUPPORTED;
-    } else if (strcmp(text, HELPER_UNKNOWN_0_2) == 0 || strcmp(text, NET_HELPER_UNKNOWN_0_1) == 0) {
-        v->helper_ipv6 = HELPER_IPV6_UNSUPPORTED;
-    } else {
-        return false;
-    }
-    send_link_policy(v);
-    LIST_FOREACH(n, &v->all, link)
-    {
-        vpn_ipv6_prepare(n);
-    }
-    return true;
 }
 
 bool vpn_ipv6_take_answer(struct vpns *v, const char *text)
@@ -135,9 +102,6 @@ bool vpn_ipv6_take_answer(struct vpns *v, const char *text)
     char prefix[IP6_PREFIX_TEXT_MAX], word[16];
     int why_at = 0;
     struct vpn *n;
-    if (v->helper_ipv6 == HELPER_IPV6_UNKNOWN) {
-        return take_probe_answer(v, text);
-    }
     _Static_assert(sizeof prefix == 44, "the width in the format");
     if (sscanf(text, "ipv6 %43s %15s %n", prefix, word, &why_at) != 2) {
         return false;

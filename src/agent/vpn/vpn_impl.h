@@ -23,8 +23,6 @@ struct vpn_ipv6 {
     char why[VPN_DETAIL_MAX + 1]; /* why it is not on; while it is on, a warning or "" */
 };
 
-enum helper_ipv6 { HELPER_IPV6_UNKNOWN, HELPER_IPV6_SUPPORTED, HELPER_IPV6_UNSUPPORTED };
-
 struct vpn {
     struct vpns *v;
     struct uuid id;
@@ -65,12 +63,11 @@ struct vpns {
     int asked;  /* one that has not made the tunnel yet; -1: none */
     char why[VPN_DETAIL_MAX + 1];
     uint64_t helper_ms;
-    bool dns_port_sent, dns_answer_due; /* on this connection to rap-net */
-    enum helper_ipv6 helper_ipv6;       /* likewise */
-    bool has_public_subnet;             /* in IPv4, enabled or not */
-    int unread_bytes;                   /* of the requests to rap-net, when last measured */
-    uint64_t read_ms;                   /* when rap-net last read a request, or had none to read */
-    unsigned questions;                 /* under way */
+    bool dns_port_sent;     /* on this connection to rap-net */
+    bool has_public_subnet; /* in IPv4, enabled or not */
+    int unread_bytes;       /* of the requests to rap-net, when last measured */
+    uint64_t read_ms;       /* when rap-net last read a request, or had none to read */
+    unsigned questions;     /* under way */
     unsigned open;
     bool closing;
     void (*close_cb)(void *data);
@@ -98,8 +95,8 @@ void vpn_host_hold(struct vpn *n, int64_t left_ms);
 void vpn_host_let_go(struct vpn *n, bool forget);
 
 /* host_ipv6.c; host.c calls these from the functions with the same purpose. */
-/* Must send the first request of a connection. */
-void vpn_ipv6_probe(struct vpns *v);
+/* Call it before the other requests of a connection. */
+void vpn_ipv6_send_link_policy(struct vpns *v);
 void vpn_ipv6_hang_up(struct vpns *v);
 void vpn_ipv6_prepare(struct vpn *n);
 /* left_ms 0 releases the network. */

@@ -66,7 +66,7 @@ enum artifact_phase {
     X(T, 17, STR, replaced_release, NAME_MAX_BYTES, 0)                                                  \
     X(T, 18, U64, replaced_number, 0, 0)                                                                \
     X(T, 19, STR, restored_copy, WORKLOAD_COPY_NAME_MAX, 0) /* in ARTIFACT_RESTORING */                 \
-    X(T, 20, U64, epoch, 0, 0) /* in which `current` was last the wanted version; 0: the first one */ \
+    X(T, 20, U64, epoch, 0, 0) /* only supervisors up to 0.4.0 use it */ \
     X(T, 21, FLAG, restored, 0, 0) /* the data is a copy of restored_release, and `current` is from before */ \
     X(T, 22, FLAG, failed_preflight, 0, 0) /* `failure` has left the previous version undisturbed */ \
     X(T, 23, STR, restored_release, NAME_MAX_BYTES, 0)

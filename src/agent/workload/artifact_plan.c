@@ -99,15 +99,10 @@ bool artifact_needs_preflight(const struct artifact_state *s, const struct artif
     return !artifact_same_release(v, &s->current) && !returns && !artifact_rolls_data_back(s, v);
 }
 
-/* Authorities below level 31 cannot send consent, and their rollbacks must keep working during an upgrade. Their order
- * counts as consent unless a restore or a recovery has produced it. */
-bool artifact_has_consent(const struct artifact_state *s, const struct config_workload *w,
-                          uint64_t epoch)
+/* A stored configuration from before level 31 has no consent, so it never replaces data. */
+bool artifact_has_consent(const struct artifact_state *s, const struct config_workload *w)
 {
-    if (w->needs_consent) {
-        return w->consent == s->journal.data_number;
-    }
-    return epoch <= EPOCH_FIRST || epoch == s->journal.epoch;
+    return w->needs_consent && w->consent == s->journal.data_number;
 }
 
 bool artifact_describe_data(const struct artifact_state *s, struct workload_data *ret)

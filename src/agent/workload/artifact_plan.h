@@ -22,8 +22,7 @@ int artifact_check_change(const struct artifact_state *s, const struct artifact_
 /* Whether a change to this version replaces the data with the backup from before the last migration. */
 bool artifact_rolls_data_back(const struct artifact_state *s, const struct artifact_version *v);
 /* Whether the order permits that. */
-bool artifact_has_consent(const struct artifact_state *s, const struct config_workload *w,
-                          uint64_t epoch);
+bool artifact_has_consent(const struct artifact_state *s, const struct config_workload *w);
 /* Whether a change to this version runs its preflight. A return to the previous release must not be held up, and a release
  * that needs the backup cannot check the data in use. */
 bool artifact_needs_preflight(const struct artifact_state *s, const struct artifact_version *v);

@@ -460,7 +460,7 @@ static int check_data(struct artifact *a, const struct artifact_version *v, stru
                            artifact_store_has_backup(&a->store, s.journal.data_number);
     const int rc = artifact_check_change(&s, v, &a->offer.upgrade_from, em);
     a->attempt.held = rc == 0 && artifact_rolls_data_back(&s, v) &&
-                      !artifact_has_consent(&s, &a->workload, a->order.epoch);
+                      !artifact_has_consent(&s, &a->workload);
     if (a->attempt.held) {
         return errmsg_set(em, -ERR_ROLLBACK,
                           "the data is newer; apply a newer release, or use --allow-data-rollback");
@@ -499,11 +499,6 @@ static bool plan(struct artifact *a, uint64_t now_ms)
     if (!artifact_is_ending(a) && s.journal.failed_manifest.len > 0 && !artifact_has_failed(a)) {
         s.journal.failed_manifest = s.journal.failure = blob_of(NULL, 0);
         s.journal.failed_preflight = false;
-        artifact_store_note(&a->store, &s);
-        return true;
-    }
-    if (artifact_is_installed(a) && s.journal.epoch != a->order.epoch) {
-        s.journal.epoch = a->order.epoch;
         artifact_store_note(&a->store, &s);
         return true;
     }

@@ -19,7 +19,7 @@
     X(T, 5, FLAG, paused, 0, 0) /* it ends, until the node may serve again */ \
     X(T, 6, BIN, artifact, ARTIFACT_OFFER_MAX, 0) /* artifact_offer, if the manifest names a release */ \
     X(T, 7, FLAG, has_archive, 0, 0) /* the first descriptor is that release's verified archive */ \
-    X(T, 8, U64, epoch, 0, 0) /* of the configuration that has this workload */
+    X(T, 8, U64, epoch, 0, 0) /* of the configuration; only supervisors up to 0.4.0 read it */
 MSG_DECLARE(parent_order, PARENT_ORDER_FIELDS)
 
 /* How it is; also the file "state" beside the logs. */

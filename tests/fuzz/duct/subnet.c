@@ -49,8 +49,7 @@ int __wrap_tun_begin(int fd, struct errmsg *em)
 
 static void answer_as_net_helper(struct blob request)
 {
-    static const char *const answers[][2] = {{"ipv6 probe", "ok ipv6"},
-                                             {"ipv6 add fd20::/64", "ipv6 fd20::/64 on"},
+    static const char *const answers[][2] = {{"ipv6 add fd20::/64", "ipv6 fd20::/64 on"},
                                              {"ipv6 add 2000::/3", "ipv6 2000::/3 on"},
                                              {"exit-dns 53", "ok exit-dns"}};
     fuzz_observe_bytes("rap-net", request);

@@ -23,7 +23,7 @@ void egress_set_fault(struct stream *st, enum member_fault fault)
         return;
     }
     st->fault = fault;
-    if (w != NULL && w->fault_notices && st->is_answered) {
+    if (w != NULL && st->is_answered) {
         /* Without the notice, the entry node learns of the fault from its next connection. */
         (void)w->link.send(w->link.data, member_fault_put_notice(fault, notice));
     }
@@ -80,12 +80,10 @@ int egress_check_recording_space(struct stream *st, const struct config_lease *l
     return rc;
 }
 
-/* A desktop's login precedes the answer, and a subnet's client uses several gateways at once. A client that knows no positions may
- * send no frame until it has data. */
+/* A desktop's login precedes the answer, and a subnet's client uses several gateways at once. */
 bool egress_awaits_choice(const struct stream *st)
 {
-    return st->has_alternative && st->way != NULL && st->way->speaks >= DUCT_EXACT &&
-           !st->session->network && st->desk[0] == '\0' &&
+    return st->has_alternative && st->way != NULL && !st->session->network && st->desk[0] == '\0' &&
            !blob_equal(egress_injected_protocol(st), blob_str("vnc"));
 }
 

@@ -357,7 +357,7 @@ static enum refusal_context context_of(const struct client *c)
     if (c->network) {
         return REFUSAL_OF_SUBNET;
     }
-    return c->self_service || c->needs_features ? REFUSAL_WITH_FEATURES : REFUSAL_PLAIN;
+    return c->needs_features ? REFUSAL_WITH_FEATURES : REFUSAL_PLAIN;
 }
 
 static void accept_attempt(struct attempts *all, struct attempt *t, const struct access_answer *m,

@@ -7,7 +7,7 @@
 
 enum refusal_context {
     REFUSAL_PLAIN,
-    REFUSAL_WITH_FEATURES, /* an older serving node may not understand the lease */
+    REFUSAL_WITH_FEATURES, /* a serving node may lack a feature of the lease */
     REFUSAL_OF_SUBNET,
 };
 
@@ -18,7 +18,7 @@ struct refusal_verdict {
     unsigned usefulness;      /* of several refusals, the user gets the highest */
 };
 
-/* `fault` is MEMBER_FAULT_NONE for a policy refusal, and for every refusal of an older serving node. */
+/* `fault` is MEMBER_FAULT_NONE for a policy refusal, and where only the error code shows the fault. */
 struct refusal_verdict refusal_judge(int rc, enum member_fault fault, enum refusal_context context);
 /* Whether to ask again without `has_alternative` once all members have refused. The serving node then reports the fault in the
  * client's own protocol. It may also accept, because the fault may concern only a role or a grant that the client does not use. */
