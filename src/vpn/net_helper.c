@@ -15,6 +15,7 @@
 
 #define WAIT_S 10
 #define SLICES_PER_S 10
+#define UNSUPPORTED /* verbatim */ "rap-net received an invalid or unsupported request"
 #define ENDED "rap-net exited: check `journalctl -u 'rap-net@*'`"
 
 const char *net_helper_path(void)
@@ -90,6 +91,9 @@ static ssize_t receive(int fd, char *text, size_t size, int *ret_fd)
         }
     }
     text[n < 0 ? 0 : n] = '\0';
+    if (strcmp(text, UNSUPPORTED) == 0) {
+        (void)snprintf(text, size, UNSUPPORTED ": check that rap-net has the same version as rap");
+    }
     return n;
 }
 
@@ -174,12 +178,6 @@ int net_helper_request(int fd, const char *what, struct errmsg *em)
     }
     const int rc = net_helper_answer(fd, NULL, answer, sizeof answer, em);
     return rc == 0 ? errmsg_set(em, -ERR_TIMEOUT, "rap-net did not respond") : rc < 0 ? rc : 0;
-}
-
-bool net_helper_is_unsupported(const struct errmsg *em)
-{
-    return strcmp(em->text, NET_HELPER_UNKNOWN_0_1) == 0 ||
-           strcmp(em->text, "rap-net received an invalid or unsupported request") == 0;
 }
 
 int net_helper_send(int fd, const char *what)

@@ -6,9 +6,6 @@
 
 #include "base/err.h"
 
-/* The answer of rap-net up to version 0.1.0 to a request that it does not support. */
-#define NET_HELPER_UNKNOWN_0_1 /* verbatim */ "rap-net was asked for something that it does not know"
-
 /* Before the first answer, systemd must start rap-net, and the kernel may have to load modules. A node retries, and
  * each attempt starts another service, so a node that gave up early would overload a slow host further. */
 #define NET_HELPER_CLIENT_WAIT_S 30
@@ -26,8 +23,6 @@ int net_helper_ask(int fd, const char *what, int *ret_fd, char *ret, size_t size
                    struct errmsg *em);
 /* Like net_helper_ask, for a connection that a loop has made non-blocking. Waits for 10 seconds at most. */
 int net_helper_request(int fd, const char *what, struct errmsg *em);
-/* Whether the error is the answer of any version to a request that it does not know. */
-bool net_helper_is_unsupported(const struct errmsg *em);
 /* Sends a message that is not answered. -ERR_CLOSED: rap-net is gone, and with it all that it made. The message is
  * dropped if the queue is full, so the caller must repeat it periodically. */
 int net_helper_say(int fd, const char *what);

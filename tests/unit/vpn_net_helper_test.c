@@ -72,6 +72,20 @@ static void test_slow_helper_is_not_reported_as_exited(void **state)
     close(ends[1]);
 }
 
+static void test_unsupported_request_names_the_versions(void **state)
+{
+    static const char refusal[] = "rap-net received an invalid or unsupported request";
+    char text[256];
+    int ends[2];
+    (void)state;
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0);
+    assert_int_equal(send(ends[1], refusal, strlen(refusal), 0), strlen(refusal));
+    assert_int_equal(net_helper_heard(ends[0], text, sizeof text), 1);
+    assert_non_null(strstr(text, "check that rap-net has the same version"));
+    close(ends[0]);
+    close(ends[1]);
+}
+
 static void on_interrupt(int number)
 {
     (void)number;
@@ -102,6 +116,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_request_survives_an_interrupted_wait),
         cmocka_unit_test(test_slow_helper_is_not_reported_as_exited),
+        cmocka_unit_test(test_unsupported_request_names_the_versions),
         cmocka_unit_test(test_interrupt_ends_the_wait_for_a_stalled_helper),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
