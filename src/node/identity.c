@@ -71,8 +71,8 @@ static bool another_daemon_listens(const char *data_dir)
     return fd >= 0;
 }
 
-/* A command can hold the directory for a moment without changing it: a repeated `rap init` or `rap join`, the dry run of a
- * recovery, or the `rap doctor` of an earlier release. */
+/* A command can hold the directory for a moment without changing it: a repeated `rap init` or `rap join`, or the dry run of
+ * a recovery. */
 static int open_member_when_free(struct node *n, struct errmsg *em)
 {
     const char *dir = n->options->data_dir;

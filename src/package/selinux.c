@@ -21,7 +21,7 @@ bool selinux_file_has_type(const char *path, const char *type)
            sscanf(label, "%*[^:]:%*[^:]:%63[^:]", found) == 1 && strcmp(found, type) == 0;
 }
 
-/* A release does not bring the script, so a host with an older package lacks it. */
+/* Only the package brings the script. */
 const char *selinux_repair_hint(void)
 {
     if (file_exists("/usr" SELINUX_SETUP)) {

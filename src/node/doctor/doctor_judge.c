@@ -117,7 +117,7 @@ static void judge_gate(const struct doctor_target *t, const char *at, struct cli
                      at, t->by_token ? "the join token has" : "this node has",
                      t->gate.key.is_set ? "an outdated or wrong" : "no");
     next(c,
-         t->by_token ? "get a new token from `rap token create`, version 0.4.0 or later"
+         t->by_token ? "get a new token from `rap token create`"
          : t->is_client
              ? "run `rap login` again, which fetches the current key"
              : "unless this node is revoked, copy member/gate-key from a connected node's data "

@@ -183,10 +183,6 @@ int storage_receive(struct node *n, const struct uuid *sender,
     }
     const struct recording_owner owner = recording_owner_of(known.login, known.organization);
     ret->refusal = append_upload(n, upload, &owner, &ret->size);
-    /* Release 0.3.0 would refuse all of its users. After an error, it keeps the lines and tries again. */
-    if ((ret->refusal & RECORDING_PARTIES) != 0 && !upload->knows_shares) {
-        return -ERR_BUSY;
-    }
     if (ret->refusal == 0 && upload->last && ret->size == upload->offset + upload->lines.len) {
         finish_recording(n, id, id, upload->gaps);
     } else if (unassigned && ret->size > 0) {

@@ -109,7 +109,7 @@ bool updates_read_config(struct node *n, struct config_release *ret)
 {
     const struct config *cfg = n->agent == NULL ? NULL : agent_in_force(n->agent);
     *ret = (struct config_release){.wanted = false};
-    /* The section is absent if the cluster has no release keys, and on many nodes below level 31. */
+    /* The section is absent if the cluster has no release keys. */
     return cfg != NULL &&
            (cfg->body.release.len == 0 ||
             msg_decode(&config_release_desc, MSG_LENIENT, cfg->body.release, ret) == 0);

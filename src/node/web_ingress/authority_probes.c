@@ -35,10 +35,10 @@ void authority_probes_serve(struct node *n)
 
 /* --- at an ingress node --- */
 
-/* An authority of an older release lacks the service, and an intent may deny it. Then the connection has to be enough. */
+/* An intent may deny the service. Then the connection has to be enough. */
 static enum probe_result result_of_probe(int rc, bool answered)
 {
-    if (rc == 0 || rc == -ERR_NO_SERVICE || rc == -ERR_DENIED) {
+    if (rc == 0 || rc == -ERR_DENIED) {
         return PROBE_SERVES;
     }
     return answered ? PROBE_REFUSES : PROBE_SILENT;

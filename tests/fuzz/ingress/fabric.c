@@ -60,14 +60,14 @@ int __wrap_fabric_call_start(struct fabric *f, struct fabric_call *call, const s
 {
     (void)f, (void)name, (void)deadline_ms;
     struct fabric_request *rq = xmalloc(sizeof *rq);
-    *rq = (struct fabric_request){.call = call, .rc = -ERR_NO_SERVICE};
+    *rq = (struct fabric_request){.call = call, .rc = -ERR_DENIED};
     call->cb = cb;
     call->impl = rq;
-    call->answered = !conditions[OLDER_AUTHORITIES];
+    call->answered = !conditions[PROBES_DENIED];
     LL_APPEND(requests, rq);
     if (conditions[SECOND_REFUSES] && to->b[0] == SECOND_AUTHORITY) {
         rq->rc = -ERR_NO_QUORUM;
-    } else if (!conditions[OLDER_AUTHORITIES]) {
+    } else if (!conditions[PROBES_DENIED]) {
         probe_service.request(probe_service.data, rq, body);
     }
     return 0;

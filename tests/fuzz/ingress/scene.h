@@ -27,9 +27,9 @@ enum condition {
     HAS_PORT_OPTION,
     PROCESS_FAILS, /* the HTTPS process cannot start */
     PROCESS_HANGS,
-    NO_QUORUM,         /* at any authority */
-    SECOND_REFUSES,    /* only the second authority lacks a quorum */
-    OLDER_AUTHORITIES, /* they do not know probes */
+    NO_QUORUM,      /* at any authority */
+    SECOND_REFUSES, /* only the second authority lacks a quorum */
+    PROBES_DENIED,  /* by an intent */
     CONDITIONS
 };
 extern bool conditions[CONDITIONS];

@@ -71,7 +71,7 @@ static void seed_probes(void)
 #define OPEN_APPLICATION \
     BROWSER(0), SEND(0, REQUEST_TO("wiki." HOST_APPS, "GET /", "Cookie: " WEB_PAGE_COOKIE "=" SECOND_AUTHORITY_ID ".00\r\n"))
     SEED("ready", "0< HTTP/1.1 200", ROUNDS, CHECK_READINESS(0));
-    SEED("ready-with-older-authorities", "0< HTTP/1.1 200", TOGGLE(OLDER_AUTHORITIES), ROUNDS,
+    SEED("ready-with-denied-probes", "0< HTTP/1.1 200", TOGGLE(PROBES_DENIED), ROUNDS,
          CHECK_READINESS(0));
     SEED("ready-during-an-election", "0< HTTP/1.1 200", ROUNDS, TOGGLE(NO_QUORUM), WAIT(OVER_2_S),
          WAIT(OVER_2_S), CHECK_READINESS(0));
