@@ -33,11 +33,7 @@ function afterFailure(kept: Vouched, { code, message, more }: Problem): Vouched 
     failures: failures + 1, error: message, dueMs: Math.min(Date.now() + delayMs, lastMs > Date.now() ? lastMs : Infinity) };
 }
 
-/** An authority of version 0.2.0 refuses the field `scopes` before it contacts the provider. */
-function post(device: Device, { refresh, scopes }: Vouched): Promise<Renewal> {
-  const send = (body: object) => call<Renewal>(device, "POST", "/v1/login/renew", body);
-  return send({ refresh, scopes }).catch((e: unknown) => (asProblem(e).more.pointer === "/scopes" ? send({ refresh }) : Promise.reject(e)));
-}
+const post = (device: Device, { refresh, scopes }: Vouched): Promise<Renewal> => call<Renewal>(device, "POST", "/v1/login/renew", { refresh, scopes });
 
 /** The provider is asked for more when half of the time is over, as commands do it. One window does, for what it gives may be good once. */
 const renew = (device: Device): Promise<void> => navigator.locks.request("rap-renewal", async () => {

@@ -31,7 +31,7 @@ export const Clusters = () => (
                 <Voters voters={summary.voters} />
               </Section>
               <Section title="Role coverage"><Coverage cluster={{ ...cluster, workload_health: null }} /></Section>
-              <Section title="Enabled services" note={count(summary.open_sessions ?? 0, "open session")}><Services summary={summary} /></Section>
+              <Section title="Enabled services" note={count(summary.open_sessions, "open session")}><Services summary={summary} /></Section>
               <Section title="Nodes" note={cluster.health === "no_quorum" ? "As last committed" : count(active, "active node")}>
                 <Distribution summary={summary} />
               </Section>
@@ -43,10 +43,10 @@ export const Clusters = () => (
                   <p class="note">Node <a href={href("nodes", load.busiest_node)}>{load.busiest_node}</a> has the highest CPU use, {load.busiest_cpu_percent}%.</p>
                 )}
               </Section>
-              <Section title="Capacity"><Capacity limits={summary.capacity ?? []} /></Section>
+              <Section title="Capacity"><Capacity limits={summary.capacity} /></Section>
             </div>
           </div>
-          <Section title="Peers"><PeersTable peers={summary.peers ?? []} /></Section>
+          <Section title="Peers"><PeersTable peers={summary.peers} /></Section>
           <p class="foot">Compare all clusters that your device is logged in to: <Command text="rap ui" /></p>
         </>
       );
@@ -65,7 +65,7 @@ const Voters = ({ voters }: Pick<ClusterSummary, "voters">) => (
   </ul>
 );
 
-function Services({ summary: { resources_by_protocol: protocols = [], workloads = [] } }: { summary: ClusterSummary }) {
+function Services({ summary: { resources_by_protocol: protocols, workloads } }: { summary: ClusterSummary }) {
   return protocols.length + workloads.length === 0 ? <p class="none">The cluster has no resources or workloads.</p> : (
     <ul class="lines">
       {protocols.map((p) => <li key={p.name}><span>{p.name}</span><span class="note">{count(p.resources, "resource")}</span></li>)}
@@ -80,7 +80,7 @@ function Services({ summary: { resources_by_protocol: protocols = [], workloads 
   );
 }
 
-const groupLines = (label: string, none: string, groups: NodeGroup[] = []) => groups.map((g) => (
+const groupLines = (label: string, none: string, groups: NodeGroup[]) => groups.map((g) => (
   <li key={`${label} ${g.name}`}>
     <span>{g.name === null ? none : `${label} ${g.name}`}</span><span class="note">{number(g.healthy)} of {number(g.nodes)} healthy</span>
   </li>
@@ -96,7 +96,7 @@ const Distribution = ({ summary }: { summary: ClusterSummary }) => (
   </ul>
 );
 
-const Capacity = ({ limits }: { limits: NonNullable<ClusterSummary["capacity"]> }) => (
+const Capacity = ({ limits }: { limits: ClusterSummary["capacity"] }) => (
   <ul class="lines">
     {limits.toSorted((a, b) => b.used / b.limit - a.used / a.limit).map(({ name, used, limit }) => {
       const use = `${number(used)} of ${number(limit)}`;

@@ -61,7 +61,7 @@ const GATEWAY_COLUMNS: Column<WireguardGateway>[] = [
   ) },
 ];
 
-/** Users without a cluster-wide role receive no members, and neither does a cluster that awaits an upgrade. */
+/** Users without a cluster-wide role receive no members. */
 function Gateways() {
   const answers = useReads({ gateways: reads.gateways });
   const gateways = answers === null || answers instanceof Problem ? [] : answers.gateways.items;

@@ -27,8 +27,8 @@ export const isBlocked = (u: User): boolean => u.disabled_by?.includes("scim") =
 export const isInvited = (u: User): boolean => u.state === "invited";
 const status = (u: User): string => (isBlocked(u) ? "disabled by SCIM" : u.state ?? u.status ?? "");
 
-/** The cluster deletes the device of a login some time after the login ends. An earlier release reports no logins. */
-export const lastLogin = (u: User) => u.last_login_at != null ? <Ago at={u.last_login_at} /> : u.state != null && !isInvited(u) && <span class="note">none recently</span>;
+/** The cluster deletes the device of a login some time after the login ends. */
+export const lastLogin = (u: User) => u.last_login_at != null ? <Ago at={u.last_login_at} /> : !isInvited(u) && <span class="note">none recently</span>;
 export const privileges = (u: User): string[] => (u.reviewer === true ? [...u.roles, "reviewer"] : u.roles);
 export const factor = (u: User): string => u.factor?.replace(",", ", ").replace("-", " ") ?? "none";
 const targetsOf = (u: User): string[] => [...new Set([...u.resources, ...u.team_resources ?? []])];

@@ -23,7 +23,7 @@ import { Subnet } from "./subnet";
 
 const HTTP_PROTOCOLS = ["http", "grafana", "prometheus", "elasticsearch"];
 
-/** A cause may quote the target, so it is shown as plain text. An earlier release reports only `health_detail`. */
+/** A cause may quote the target, so it is shown as plain text. */
 function failingNodes(r: Resource) {
   const nodes = (r.failing_nodes ?? []) as { node_name: string; detail: string }[];
   return nodes.length === 0 ? r.health_detail

@@ -29,8 +29,7 @@ const MEANINGS: Record<string, string> = {
   failing: "No node can serve the resource.", offline: "No serving node is online.",
 };
 
-/** An authority of release 0.2.0 reports only the result of the health check. */
-const statusOf = ({ status, health }: Resource): string => status ?? (health === "healthy" ? health : (health ?? "unknown") === "unknown" ? "not checked" : "failing");
+const statusOf = (r: Resource): string => r.status ?? "not checked";
 /** Some serving nodes fail, and the others take the connections. */
 export const failsPartly = (r: Resource): boolean => statusOf(r) === "failing" && r.health === "degraded";
 export const statusMeaning = (r: Resource): string | undefined => failsPartly(r) ? "Some serving nodes fail. The resource works through the others." : MEANINGS[statusOf(r)];

@@ -97,10 +97,8 @@ function offerAccounts(session: Session): void {
 /** Why there is no shell: the answer to a WebSocket is kept from scripts, that to any other request is not. */
 async function why(session: Session): Promise<string> {
   try {
-    const now = await explain(session.device, { resource }).catch((e: unknown) => { // An earlier release cannot explain.
-      return ["not_found", "unsupported"].includes(asProblem(e).code) ? undefined : Promise.reject(e);
-    });
-    return now?.verdict === "deny" ? `${now.detail} For details, run: \`rap access explain ${word(resource)}\``
+    const now = await explain(session.device, { resource });
+    return now.verdict === "deny" ? `${now.detail} For details, run: \`rap access explain ${word(resource)}\``
       : "Cannot open the terminal. You can have at most 8 terminals and desktops open, and an authority serves at most 64. "
         + "A reverse proxy must pass WebSockets.";
   } catch (e) {
