@@ -53,6 +53,7 @@
 #define LEVEL_31 31
 #define LEVEL_32 32
 #define LEVEL_33 33
+#define LEVEL_OLDEST_LIVE 32
 
 /* Code tests a level by the name of its reason, so that a search finds all parts of one rule. */
 #define LEVEL_CONFIG_COPIES LEVEL_29

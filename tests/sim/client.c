@@ -158,7 +158,8 @@ static void attempt(struct client *c)
     int i = c->node >= 0 ? c->node : (int)between(w, 0, (uint64_t)w->n - 1);
     struct node *n = &w->nodes[i];
     c->attempts++;
-    if (!n->up || n->failed || n->paused_until_us > w->now_us) {
+    if (!n->up || n->failed || n->paused_until_us > w->now_us ||
+        fsm_level(n->fsm) < LEVEL_OLDEST_LIVE) {
         again(c);
         return;
     }

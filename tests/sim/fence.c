@@ -211,9 +211,10 @@ static void step(struct node *n)
         fence_shown(n, raft_io_statement(&leader->io)); /* the owner recovered once more */
     }
     if (n->fence.is && n->fence.has_divergence && leader != NULL &&
-        fsm_level(leader->fsm) >= LEVEL_RECOVERY && leader != n && leader->oracle == n->fence.by &&
-        leader->paused_until_us <= w->now_us && net_reaches(w, n->i, leader->i) &&
-        w->now_us >= n->fence.busy_until_us && core_check_leader(leader->core) == 0) {
+        fsm_level(leader->fsm) >= LEVEL_OLDEST_LIVE && leader != n &&
+        leader->oracle == n->fence.by && leader->paused_until_us <= w->now_us &&
+        net_reaches(w, n->i, leader->i) && w->now_us >= n->fence.busy_until_us &&
+        core_check_leader(leader->core) == 0) {
         ask_to_return(n, leader);
     }
 }

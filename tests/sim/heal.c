@@ -22,13 +22,12 @@ static bool majority_left(const struct node *n)
     return members_majority_without(n->w, lost);
 }
 
-/* Where the owner recovers as well, who is lost would be one question more. The version before cannot do it.
+/* Where the owner recovers as well, who is lost would be one question more.
  * Without a majority the owner restores what is damaged (faults.c). */
 bool heal_begins(struct node *n)
 {
     struct world *w = n->w;
-    if (n->old || recovery_begins(w) || w->now_us >= w->calm_us || !chance(w, 700) ||
-        !majority_left(n)) {
+    if (recovery_begins(w) || w->now_us >= w->calm_us || !chance(w, 700) || !majority_left(n)) {
         return false;
     }
     n->heals = true;

@@ -355,7 +355,8 @@ static void step(struct world *w)
         }
         p->busy = false; /* its node is gone, the outcome unknown */
     }
-    if (leader == NULL || leader->paused_until_us > w->now_us) {
+    if (leader == NULL || leader->paused_until_us > w->now_us ||
+        fsm_level(leader->fsm) < LEVEL_OLDEST_LIVE) {
         return;
     }
     struct core_status s;

@@ -43,18 +43,14 @@ static void put_one(struct world *w, const struct node *n, struct any_command *a
     }
 }
 
-/* Below LEVEL_29 nothing holds the log's time to a majority's clocks: whoever leads can end every ban by a date.
- * One of two voters can also commit a future date alone, if it then removes the other voter. Standbys refuse such a
+/* One of two voters can commit a future date alone, if it then removes the other voter. Standbys refuse such a
  * log and cannot converge, so this fault is not injected. */
 static bool is_dated_well(const struct node *n, struct blob command)
 {
     struct fsm_command c;
     fsm_command_read(command, &c);
     int64_t ahead_ms = c.cmd.time_ms - node_wall_ms(n);
-    if (fsm_level(n->fsm) >= LEVEL_29) {
-        return ahead_ms <= 0 || __builtin_popcount(members_voters(n)) != 2;
-    }
-    return c.cmd.time_ms == 0 || (ahead_ms < 3600 * 1000 && ahead_ms > -3600 * 1000);
+    return ahead_ms <= 0 || __builtin_popcount(members_voters(n)) != 2;
 }
 
 static void pass_on(struct world *w, struct node *n)
@@ -100,7 +96,7 @@ static void make_entry(struct world *w, const struct node *n, struct buf *out)
         out->len = between(w, 1, out->len);
     }
     raft_msg_pad(out);
-    if (fsm_level(n->fsm) >= LEVEL_29 && chance(w, 100)) {
+    if (chance(w, 100)) {
         out->data[between(w, 0, out->len - 1)] ^= 1;
     }
     any_command_fini(&any);
@@ -112,7 +108,8 @@ void nonsense_fault(struct world *w)
 {
     struct node *n = members_leader(w);
     if (n == NULL || !n->up || n->failed || n->core->failed || n->core->closing ||
-        n->core->fenced || n->paused_until_us > w->now_us) {
+        n->core->fenced || fsm_level(n->fsm) < LEVEL_OLDEST_LIVE ||
+        n->paused_until_us > w->now_us) {
         return;
     }
     if (w->seed % 3 == 1) {

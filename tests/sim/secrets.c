@@ -238,7 +238,7 @@ void secrets_password(struct node *n)
     struct buf args;
     struct mp_writer mw;
     struct mp_doc d;
-    if (prng_below(&s->rng, 1000) >= PASSWORDS || fsm_level(n->fsm) < LEVEL_MIRROR) {
+    if (prng_below(&s->rng, 1000) >= PASSWORDS || fsm_level(n->fsm) < LEVEL_OLDEST_LIVE) {
         return;
     }
     buf_init(&args, 256);

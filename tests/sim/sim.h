@@ -157,7 +157,7 @@ struct node {
     struct prng rng;
     struct disk disk;
     struct net_port port;
-    bool old;     /* of the version before: knows one schema level */
+    bool old;     /* of the version before: knows the oldest live level */
     bool in_play; /* a host of the owner's; others are not there yet */
     bool up;
     bool lost;   /* for good: nobody will start it again */

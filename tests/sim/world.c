@@ -225,11 +225,11 @@ static void run_deferred(struct node *n)
 /* --- life of a node --- */
 
 #define LEVELS_MAX 64
-static struct db_migration schema_old[2];
+static struct db_migration schema_old[LEVEL_OLDEST_LIVE + 1];
 static struct db_migration schema_product[LEVELS_MAX + 1];
 static struct db_migration schema_new[LEVELS_MAX + 2];
 
-/* The versions of this world: one that knows the first level, one that knows all of the product's
+/* The versions of this world: one that knows the oldest live level, one that knows all of the product's
  * and one more (not where the owner recovers: what he recovers with is the product's). */
 static void make_schemas(void)
 {
@@ -242,7 +242,7 @@ static void make_schemas(void)
                                           "ALTER TABLE nodes ADD COLUMN sim INTEGER;"
                                           "CREATE TABLE sim (id TEXT PRIMARY KEY NOT NULL) STRICT;"
                                           "INSERT INTO sim (id) SELECT id FROM nodes ORDER BY id;"};
-    schema_old[0] = migrations_state[0];
+    memcpy(schema_old, migrations_state, LEVEL_OLDEST_LIVE * sizeof schema_old[0]);
 }
 
 static const struct db_migration *schema_of(const struct node *n)

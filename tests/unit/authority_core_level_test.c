@@ -227,6 +227,36 @@ static void test_who_was_left_cannot_hold_the_level_back_by_silence(void **state
     core_cluster_fini(&c);
 }
 
+static void test_a_quorum_raises_old_data_to_the_oldest_live_level_and_no_further(void **state)
+{
+    (void)state;
+    static struct db_migration older[LEVEL_OLDEST_LIVE];
+    struct core_cluster c = {0};
+    memcpy(older, migrations_state, (LEVEL_OLDEST_LIVE - 1) * sizeof older[0]);
+    core_cluster_init(&c, 3, 3);
+    for (int i = 0; i < c.n; i++) {
+        core_cluster_stop(&c, i);
+        c.nodes[i].schema = i == 0 ? NULL : older;
+    }
+    core_cluster_start(&c, 0);
+    core_cluster_start(&c, 1);
+    (void)core_cluster_elect(&c);
+    core_cluster_run(&c, 2000);
+    assert_int_equal(fsm_level(c.nodes[0].fsm), FSM_LEVEL_FIRST);
+
+    upgrade(&c, 1);
+    (void)core_cluster_elect(&c);
+    core_cluster_run(&c, 2000);
+    assert_int_equal(fsm_level(c.nodes[0].fsm), LEVEL_OLDEST_LIVE);
+    assert_int_equal(fsm_level(c.nodes[1].fsm), LEVEL_OLDEST_LIVE);
+
+    c.nodes[2].schema = NULL;
+    core_cluster_start(&c, 2);
+    core_cluster_run(&c, 2000);
+    assert_int_equal(fsm_level(c.nodes[2].fsm), level);
+    core_cluster_fini(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -236,6 +266,7 @@ int main(void)
         cmocka_unit_test(test_a_reason_that_each_leader_has_costs_few_elections),
         cmocka_unit_test(test_nobody_is_left_while_a_member_is_away_or_older),
         cmocka_unit_test(test_who_was_left_cannot_hold_the_level_back_by_silence),
+        cmocka_unit_test(test_a_quorum_raises_old_data_to_the_oldest_live_level_and_no_further),
     };
     return cmocka_run_group_tests(tests, set_up, NULL);
 }

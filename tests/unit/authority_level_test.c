@@ -432,7 +432,7 @@ static void test_level_waits_for_a_member_that_is_away(void **state)
     int leader = core_cluster_elect(&c);
     commit(&c, leader, 1);
     core_cluster_run(&c, 2000);
-    assert_int_equal(fsm_level(c.nodes[leader].fsm), 1);
+    assert_int_equal(fsm_level(c.nodes[leader].fsm), LEVEL_OLDEST_LIVE);
     core_cluster_start(&c, 2);
     core_cluster_run(&c, 2000);
     assert_int_equal(fsm_level(c.nodes[leader].fsm), two);
@@ -498,25 +498,6 @@ static void test_snapshot_of_an_unreleased_level_is_refused(void **state)
     fsm_world_fini(&to);
 }
 
-static void test_leader_does_not_raise_to_an_unreleased_level_that_a_member_reports(void **state)
-{
-    (void)state;
-    static struct db_migration unreleased[LEVEL_29];
-    struct core_cluster c = {0};
-    memcpy(unreleased, migrations_state, (LEVEL_29 - 1) * sizeof *unreleased);
-    core_cluster_init(&c, 3, 3);
-    core_cluster_stop(&c, 2);
-    c.nodes[2].schema = unreleased;
-    core_cluster_start(&c, 2);
-    commit(&c, core_cluster_elect(&c), 1);
-    core_cluster_run(&c, 2000);
-    for (int i = 0; i < 3; i++) {
-        assert_int_equal(c.nodes[i].fatals, 0);
-        assert_int_equal(fsm_level(c.nodes[i].fsm), LEVEL_FACTORS);
-    }
-    core_cluster_fini(&c);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -536,7 +517,6 @@ int main(void)
         cmocka_unit_test(test_level_waits_for_a_member_that_is_away),
         cmocka_unit_test(test_replica_stops_unchanged_at_a_raise_to_an_unreleased_level),
         cmocka_unit_test(test_snapshot_of_an_unreleased_level_is_refused),
-        cmocka_unit_test(test_leader_does_not_raise_to_an_unreleased_level_that_a_member_reports),
     };
     return cmocka_run_group_tests(tests, set_up, NULL);
 }

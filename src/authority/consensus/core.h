@@ -219,6 +219,9 @@ const struct core_stats *core_stats(const struct core *c);
 uint64_t core_snapshot_index(const struct core *c);
 /* The highest schema level that a member knows, as it said lately; 0: it did not. */
 unsigned core_level_of(const struct core *c, raft_id id);
+/* Whether the member has lately said that it supports the oldest live level, and how many voters have. */
+bool core_member_has_live_level(const struct core *c, raft_id id);
+unsigned core_voters_with_live_level(const struct core *c);
 /* As core_status, without the members: for each call, where core_status would read their ids out of text. */
 void core_status_brief(const struct core *c, struct core_status *ret);
 

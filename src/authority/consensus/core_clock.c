@@ -211,7 +211,7 @@ bool core_vouches(void *data, uint64_t index, struct blob padded)
     struct mp_reader r;
     struct blob bytes;
     int64_t now_ms = wall_ms(c);
-    if (fsm_level(c->fsm) < LEVEL_29 || core_is_decided(c, index) ||
+    if (!core_state_binds_leader(c->fsm) || core_is_decided(c, index) ||
         raft_msg_unpad(padded, &bytes) != 0 ||
         msg_decode(&cmd_entry_desc, MSG_LENIENT, bytes, &entry) != 0) {
         return true;

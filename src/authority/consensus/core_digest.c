@@ -106,7 +106,7 @@ static void count_against(struct core *c, uint64_t index)
     }
 }
 
-/* From LEVEL_29 on followers hear each other, and none of them stops because its leader alone says that it is wrong. */
+/* Followers hear each other, and none of them stops because its leader alone says that it is wrong. */
 static void compare(struct core *c, raft_id from, const struct raft_digest *d)
 {
     uint8_t ours[32];
@@ -194,7 +194,7 @@ static void in(void *data, raft_id from, const struct raft_digest *d)
     if (c->failed || c->closing || !c->started) {
         return;
     }
-    if (fsm_level(c->fsm) < LEVEL_29 || PLANTED("leader_alone_contradicts")) {
+    if (PLANTED("leader_alone_contradicts")) {
         check_agreed(c, from, d);
     } else if (c->raft.state != RAFT_LEADER) {
         compare(c, from, d);

@@ -131,7 +131,6 @@ void core_image_tell(const struct core *c, struct raft_digest *ret)
     }
     if (is_within(c, im->asked_ms, TELL_MS) && ret->applied_index != 0) {
         ret->tells_sum = true;
-        ret->raised = fsm_level(c->fsm) >= LEVEL_29;
         ret->sum_index = im->sum.index;
         ret->has_sum = im->added;
         memcpy(ret->sum, im->sum.hash, sizeof ret->sum);
@@ -220,8 +219,7 @@ void core_image_note(struct core *c, raft_id from, const struct raft_digest *d)
                                 .told_ms = now_ms(c),
                                 .applied = d->applied_index,
                                 .sum.index = d->sum_index,
-                                .added = d->has_sum,
-                                .raised = d->raised};
+                                .added = d->has_sum};
         memcpy(w->sum.hash, d->sum, sizeof d->sum);
     }
     if (im->judging && im->too_old && from == im->from && d->image_index > im->end) {
@@ -304,7 +302,6 @@ static void list_voters(struct core *c, const struct raft_configuration *given)
 struct count {
     size_t yes, no, past, others; /* others: may still say it */
     size_t behind; /* the part of `others` that has not applied the snapshot's last entry */
-    bool raised;
 };
 
 static void count_voter(const struct core *c, raft_id id, struct count *n)
@@ -322,13 +319,12 @@ static void count_voter(const struct core *c, raft_id id, struct count *n)
         n->others++;
         n->behind += told && w->applied < im->given.index;
     }
-    n->raised = n->raised || (told && w->raised);
 }
 
 static enum raft_io_image decide(struct core *c)
 {
     struct core_images *im = &c->images;
-    struct count n = {.yes = 1, .raised = fsm_level(c->fsm) >= LEVEL_29};
+    struct count n = {.yes = 1};
     size_t asked = im->voters_count; /* all but this member */
     for (size_t i = 0; i < im->voters_count; i++) {
         asked -= im->voters[i] == c->config.id;
@@ -346,9 +342,7 @@ static enum raft_io_image decide(struct core *c)
     }
     if (n.past > 0 && n.yes + n.others < needed) {
         im->too_old = true;
-        /* A leader of a version before makes no newer one for it. */
-        return n.no == 0 && !n.raised && !is_within(c, im->since_ms, PATIENCE_MS) ? RAFT_IO_TAKE
-                                                                                  : RAFT_IO_KEEP;
+        return RAFT_IO_KEEP;
     }
     /* A voter that was removed may still answer, but never catches up. The voters that are past can verify a newer snapshot. */
     if (n.past > 0 && n.yes + n.others - n.behind < needed &&
@@ -395,7 +389,7 @@ enum raft_io_image core_image_judge(void *data, raft_id from, const struct raft_
     struct fsm_position at;
     fsm_position(state, &at);
     /* An epoch begins with the state of the one before, and with one voter. */
-    if (c->env->votes_fit != NULL && fsm_level(state) >= LEVEL_29 &&
+    if (c->env->votes_fit != NULL && core_state_binds_leader(state) &&
         at.epoch == raft_io_epoch(c->config.io) &&
         !c->env->votes_fit(c->env->data, state, &s->conf)) {
         log_error(LOG_AUTHORITY, "leader's snapshot rejected",

@@ -84,7 +84,7 @@ struct core_word {
     raft_id id;
     uint64_t told_ms, applied;
     struct fsm_sum sum; /* index: where it added up last */
-    bool added, raised;
+    bool added;
 };
 
 struct core_images {
@@ -257,5 +257,8 @@ void core_digest_reset(struct core *c);
  * level stays. */
 unsigned core_level_due(const struct core *c);
 void core_level_tick(struct core *c);
+/* Whether followers can check their leader's timestamps and voters against this state. An empty state has nothing to
+ * check them against, and the logs of the first releases do not obey these rules. */
+bool core_state_binds_leader(const struct fsm *state);
 
 #endif

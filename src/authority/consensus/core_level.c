@@ -1,4 +1,5 @@
-/* The schema level rises once every member knows a higher one: the leader raises it (core_propose.c).
+/* The schema level rises once every member knows a higher one: the leader raises it (core_propose.c). A quorum of the
+ * voters is enough to reach the oldest live level.
  *
  * At an old level commands are held less strictly against what people signed, so a stolen leader would stay there. Who follows, and would
  * have raised the level for LATE_MS if it led, tells the others that this is late. When most voters tell it, they leave that leader
@@ -30,18 +31,55 @@ static bool is_asked(const struct core *c, raft_id id)
     return c->env->is_authority == NULL || c->env->is_authority(c->env->data, id);
 }
 
-unsigned core_level_due(const struct core *c)
+bool core_state_binds_leader(const struct fsm *state)
 {
+    return fsm_level(state) >= LEVEL_29;
+}
+
+bool core_member_has_live_level(const struct core *c, raft_id id)
+{
+    return core_level_of(c, id) >= LEVEL_OLDEST_LIVE;
+}
+
+unsigned core_voters_with_live_level(const struct core *c)
+{
+    const struct raft_configuration *conf = &c->raft.configuration;
+    unsigned count = 0;
+    for (unsigned i = 0; i < conf->n; i++) {
+        count += conf->servers[i].role == RAFT_VOTER &&
+                 core_member_has_live_level(c, conf->servers[i].id);
+    }
+    return count;
+}
+
+static bool quorum_has_live_level(const struct core *c)
+{
+    const struct raft_configuration *conf = &c->raft.configuration;
+    unsigned voters = 0;
+    for (unsigned i = 0; i < conf->n; i++) {
+        voters += conf->servers[i].role == RAFT_VOTER;
+    }
+    return core_voters_with_live_level(c) > voters / 2;
+}
+
+static unsigned supported_level(const struct core *c)
+{
+    /* An upgrading cluster cannot remove a lost member, so it does not wait for all of them. */
+    if (fsm_level(c->fsm) < LEVEL_OLDEST_LIVE) {
+        return quorum_has_live_level(c) ? LEVEL_OLDEST_LIVE : 0;
+    }
     unsigned level = fsm_level_known(c->fsm);
     for (unsigned i = 0; i < c->raft.configuration.n && level > fsm_level(c->fsm); i++) {
         raft_id id = c->raft.configuration.servers[i].id;
         unsigned its = core_level_of(c, id);
         level = its < level && is_asked(c, id) && !PLANTED("level_not_asked") ? its : level;
     }
-    /* A member that reports one of the unreleased levels keeps the cluster at the level before them. */
-    if (fsm_level_check(level, NULL) != 0) {
-        level = LEVEL_FACTORS;
-    }
+    return level;
+}
+
+unsigned core_level_due(const struct core *c)
+{
+    const unsigned level = supported_level(c);
     return level <= fsm_level(c->fsm) ||
                    (c->env->level_held != NULL && c->env->level_held(c->env->data))
                ? 0

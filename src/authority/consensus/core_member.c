@@ -189,8 +189,8 @@ bool core_allows(void *data, uint64_t index, struct blob change)
                                                   ? &r->configuration_committed
                                                   : &r->configuration;
     struct raft_configuration after;
-    if (c->env->vote_allowed == NULL || fsm_level(c->fsm) < LEVEL_29 || core_is_decided(c, index) ||
-        raft_msg_change_decode(change, &after) != 0) {
+    if (c->env->vote_allowed == NULL || !core_state_binds_leader(c->fsm) ||
+        core_is_decided(c, index) || raft_msg_change_decode(change, &after) != 0) {
         return true;
     }
     unsigned changes = 0;

@@ -297,7 +297,8 @@ int raft_msg_encode(const struct raft_message *m, const struct raft_digest *d, s
         f.refuses = d->refuses;
         f.asks_sum = d->asks_sum;
         f.tells_sum = d->tells_sum;
-        f.raised = d->raised;
+        /* Without this flag, a new authority of 0.4.0 would accept an unverified snapshot. */
+        f.raised = d->tells_sum;
         f.sum_index = d->sum_index;
         f.sum = d->has_sum ? blob_of(d->sum, sizeof d->sum) : blob_of(NULL, 0);
         f.image_index = d->image_index;
@@ -585,7 +586,6 @@ static int decode(struct blob in, bool unpacked, struct raft_message *ret,
         .silent_count = (unsigned)(f.silent.len / 8),
         .asks_sum = f.asks_sum,
         .tells_sum = f.tells_sum,
-        .raised = f.raised,
         .sum_index = f.sum_index,
         .has_sum = f.sum.len != 0,
         .image_index = f.image_index,

@@ -47,7 +47,7 @@ struct raft_digest {
     /* Whether an image is what the others have (core_image.c). asks_sum: the entry after which the sender wants to know what
      * all rows add up to; 0 none. tells_sum: who can be asked, and where it added up last; without a hash it still does. */
     uint64_t asks_sum;
-    bool tells_sum, raised; /* to a level at which every authority can be asked */
+    bool tells_sum;
     uint64_t sum_index;
     bool has_sum;
     uint8_t sum[32];

@@ -426,8 +426,8 @@ static void first_entry(const struct recovery_plan *p, const struct recovery_sta
     mp_writer_init(&w, &list);
     pki_sha256(start->statement, seed);
     int64_t now_ms = s->time_ms > p->fsm->vars.time_ms ? s->time_ms : p->fsm->vars.time_ms;
-    if (fsm_level(p->fsm) < LEVEL_RECOVERY) {
-        struct level_raise raise = {.level = LEVEL_RECOVERY};
+    if (fsm_level(p->fsm) < LEVEL_OLDEST_LIVE) {
+        struct level_raise raise = {.level = LEVEL_OLDEST_LIVE};
         struct cmd cmd = {.kind = CMD_LEVEL_RAISE,
                           .request_id = uuid_make(now_ms, seed),
                           .time_ms = now_ms,
