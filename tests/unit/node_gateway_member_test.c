@@ -104,15 +104,23 @@ static void expect_hosts(const struct test_member *m, const char *hosts, const c
     assert_string_equal(buf_cstr(&text), proposals);
 }
 
+/* As releases before 0.4.0 wrote it: service 1 has the host number 8, and service 2 has 7. */
+static void write_address_file(const struct test_member *m)
+{
+    const struct {
+        struct uuid resource_id;
+        uint32_t address;
+    } rows[] = {{{{1, [15] = 7}}, SERVICES + 8}, {{{2, [15] = 7}}, SERVICES + 7}};
+    assert_int_equal(file_write_atomic(m->addresses_path, blob_of(rows, sizeof rows), 0600, NULL),
+                     0);
+}
+
 static void test_the_address_file_is_proposed_and_kept_until_the_authorities_have_it(void **state)
 {
     struct test_member *m = new_member(1);
     (void)state;
-    LIST(m, {2, 0});
-    LIST(m, {1, 0}, {2, 0});
-    expect_hosts(m, "8 7", "");
-
-    m->g.listed.level_32 = m->g.listed.supports_groups = true;
+    write_address_file(m);
+    m->g.listed.supports_groups = true;
     m->g.listed.problem = blob_str("this node differs from its gateway");
     list_services(m, NULL, 0);
     m->g.listed.problem = blob_str("");
@@ -132,8 +140,7 @@ static void test_an_assigned_address_wins_over_the_file_and_the_hash(void **stat
 {
     struct test_member *m = new_member(1);
     (void)state;
-    LIST(m, {1, 0}, {2, 0});
-    m->g.listed.level_32 = true;
+    write_address_file(m);
     LIST(m, {1, 0}, {2, 99}, {3, 7});
     expect_hosts(m, "8 99 7", "1:8");
     LIST(m, {4, 255}, {5, 256}, {6, UINT64_MAX}); /* none is a host of the network */

@@ -19,7 +19,7 @@ struct sender {
     struct outbox outbox;
     struct alert_status alerts[ALERTS];
     uint64_t now_ms;
-    bool leads, needs_probe, is_level_30;
+    bool leads, needs_probe;
 };
 
 static struct uuid id_of_alert(size_t alert)
@@ -58,7 +58,7 @@ static void model_record(void *data, const struct outbox_notice *notice, unsigne
     struct sender *s = data;
     struct alert_status *status = &s->alerts[alert_of(notice)];
     const unsigned sent = notice->resolved ? ALERT_TOLD_OVER : ALERT_TOLD_BEGUN;
-    status->unsent = s->is_level_30 ? 0 : status->told == sent ? status->unsent & unsent : unsent;
+    status->unsent = status->told == sent ? status->unsent & unsent : unsent;
     status->told = sent;
 }
 
@@ -397,24 +397,6 @@ static void test_a_resumed_alert_ends_without_its_channel_or_after_a_late_delive
     assert_true(TAILQ_EMPTY(&s->outbox.messages));
 }
 
-static void test_a_former_leader_at_level_30_keeps_what_the_state_records_as_sent(void **state)
-{
-    struct sender *s = *state;
-    s->is_level_30 = true;
-    add(s, 1, OUTBOX_ALERT, false);
-    (void)finish(s, "mail", NULL);
-    (void)finish(s, "webhook", "status 503");
-    add_request(s, 2, TEAM_A);
-    (void)finish(s, TEAM_A, "status 404");
-    s->leads = false;
-    pass_ms(s, OUTBOX_RETRY_MIN_MS);
-    assert_null(in_progress(s, TEAM_A));
-    assert_int_equal(finish(s, "webhook", "status 503"), 1);
-    s->alerts[1].told = ALERT_TELLING_OVER;
-    pass_ms(s, 0);
-    assert_int_equal(dropped(s, OUTBOX_WEBHOOK, OUTBOX_SUPERSEDED), 1);
-}
-
 static void test_a_receiver_that_missed_an_outage_misses_its_end(void **state)
 {
     struct sender *s = *state;
@@ -477,7 +459,6 @@ int main(void)
         SENDER_TEST(test_a_probe_is_sent_only_to_an_otherwise_idle_destination),
         SENDER_TEST(test_the_next_leader_retries_only_the_channels_that_lack_an_alert),
         SENDER_TEST(test_a_resumed_alert_ends_without_its_channel_or_after_a_late_delivery),
-        SENDER_TEST(test_a_former_leader_at_level_30_keeps_what_the_state_records_as_sent),
         SENDER_TEST(test_a_receiver_that_missed_an_outage_misses_its_end),
         SENDER_TEST(test_retry_after_holds_new_messages_of_that_receiver_only),
         SENDER_TEST(test_retry_after_outlasts_the_request_that_caused_it),

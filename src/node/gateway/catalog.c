@@ -3,7 +3,6 @@
 
 #include "agent/config.h"
 #include "base/file.h"
-#include "base/log.h"
 #include "base/text.h"
 #include "client/tunnel/port.h"
 #include "wire/dns.h"
@@ -13,8 +12,8 @@
 
 #define ADDRESS_FILE "wireguard.addresses"
 
-/* The file is an array of these. Below LEVEL_GATEWAY_GROUPS it keeps the addresses that resulted from hash collisions. From that level
- * it is only read, until the authorities have assigned its addresses. */
+/* The file is an array of these. Releases before 0.4.0 wrote it, to keep the addresses that resulted from hash collisions.
+ * It is read until the authorities have assigned its addresses. */
 struct stored_address {
     struct uuid resource_id;
     uint32_t address;
@@ -91,22 +90,6 @@ static bool is_provisional(const struct gateway_service *s)
     return s->address != 0 && s->row.host == 0;
 }
 
-static void save_addresses(const struct gateway *g, const char *path, struct blob before)
-{
-    struct errmsg em = ERRMSG_INIT;
-    AUTO_BUF(after, ADDRESS_FILE_MAX_BYTES);
-    for (const struct gateway_service *s = g->services; s < g->services + g->service_count; s++) {
-        if (s->address != 0) {
-            const struct stored_address stored = {s->row.resource_id, s->address};
-            buf_add(&after, &stored, sizeof stored);
-        }
-    }
-    if (!blob_equal(before, buf_blob(&after)) &&
-        file_write_atomic(path, buf_blob(&after), 0600, &em) != 0) {
-        log_warn(LOG_AGENT, "cannot save the gateway's service addresses", "why=\"%s\"", em.text);
-    }
-}
-
 static bool has_only_assigned_addresses(const struct gateway *g)
 {
     for (const struct gateway_service *s = g->services; s < g->services + g->service_count; s++) {
@@ -133,9 +116,7 @@ static void assign_addresses(struct gateway *g)
             g->status.services_omitted = g->status.services_omitted || s->address == 0;
         }
     }
-    if (!g->listed.level_32) {
-        save_addresses(g, path, buf_blob(&file));
-    } else if (has_file && has_only_assigned_addresses(g)) {
+    if (has_file && has_only_assigned_addresses(g)) {
         (void)unlink(path); /* a file that remains is harmless */
     }
     free(path);
@@ -145,7 +126,7 @@ static void assign_addresses(struct gateway *g)
 void catalog_put_proposals(const struct gateway *g, struct buf *out, struct mp_list *ret)
 {
     for (const struct gateway_service *s = g->services; s < g->services + g->service_count; s++) {
-        if (g->listed.level_32 && is_provisional(s) && ret->count < WIREGUARD_PROPOSALS_MAX) {
+        if (is_provisional(s) && ret->count < WIREGUARD_PROPOSALS_MAX) {
             const struct wireguard_proposal proposal = {
                 .resource_id = s->row.resource_id, .host = s->address & ~g->service_network.mask};
             msg_list_add(&wireguard_proposal_desc, &proposal, out, &ret->count);

@@ -148,8 +148,7 @@ void devices_update(struct gateway *g)
     {
         d->has_peer = d->has_peer && (d->listed || !is_replaced(d));
     }
-    g->status.registered = g->listed.supports_exits == g->listed.level_31 &&
-                           g->listed.supports_groups == g->listed.level_32 &&
+    g->status.registered = g->listed.supports_exits && g->listed.supports_groups &&
                            blob_equal(g->listed.endpoint, g->settings.endpoint) &&
                            blob_equal(g->listed.device_network, g->settings.device_network) &&
                            blob_equal(g->listed.service_network, g->settings.service_network) &&
@@ -293,14 +292,12 @@ void devices_put_report(struct gateway *g, struct buf *out)
                                       .public_key = blob_of(g->public_key, sizeof g->public_key),
                                       .device_network = g->settings.device_network,
                                       .service_network = g->settings.service_network,
-                                      .supports_exits = g->listed.level_31,
-                                      .supports_groups = g->listed.level_32};
+                                      .supports_exits = true,
+                                      .supports_groups = true};
     if (!g->status.serving || uv_now(&g->loop) - g->reported_ms < REPORT_RETRY_MS) {
         return;
     }
-    if (g->listed.level_31) {
-        report.endpoint_addresses = endpoint_addresses(g);
-    }
+    report.endpoint_addresses = endpoint_addresses(g);
     AUTO_BUF(delegations, GATEWAY_FRAME_MAX_BYTES);
     AUTO_BUF(handshakes, GATEWAY_FRAME_MAX_BYTES);
     AUTO_BUF(proposals, GATEWAY_FRAME_MAX_BYTES);

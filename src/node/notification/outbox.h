@@ -9,7 +9,7 @@
  *
  * A message is the job of whichever authority leads. When one receiver has it, the state records it as sent, with the
  * default channels that still lack it. Only this outbox retries deferred mail recipients and further destinations of
- * an access request, and below level 31 also the other channels (decision 0075). */
+ * an access request (decision 0075). */
 #ifndef RAP_NODE_OUTBOX_H
 #define RAP_NODE_OUTBOX_H
 
