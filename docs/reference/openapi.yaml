@@ -774,12 +774,13 @@ components:
       epoch_began_at: {type: [string, 'null'], format: date-time}, seen: {type: [integer, 'null'], description: "The
       number of voters in contact with the leader, including the leader; null if not yet known here"},
       level_known: {type: [integer, 'null'], description: "The highest schema level that this binary supports"},
-      state_known: {type: [boolean, 'null'], description: "false on an authority that has had no quorum since it
-      started. Such an authority does not know which log entries are committed, answers no reads, and omits
-      forgery_reports, level and state_digest"}, forgery_reports: {type: [integer, 'null'], description: "The number
-      of forgeries that nodes reported in the last 24 hours"}, level: {type: [integer, 'null'], description: "The
-      schema level of the replicated state"}, form_waits: {type: [string, 'null'], description: "The reason that this
-      host's data still has the storage format of the previous version; absent if it does not"},
+      state_known: {type: [boolean, 'null'], description: "false on an authority that is upgrading, or has had no
+      quorum since it started. Such an authority answers no reads, and omits forgery_reports, level and state_digest"},
+      upgrade_waits: {type: [string, 'null'], description: "What an authority waits for while its authority_state is
+      upgrading; absent in other states"}, forgery_reports: {type: [integer, 'null'], description: "The number of
+      forgeries that nodes reported in the last 24 hours"}, level: {type: [integer, 'null'], description: "The schema
+      level of the replicated state"}, form_waits: {type: [string, 'null'], description: "The reason that this host's
+      data still has the storage format of the previous version; absent if it does not"},
       identity_used_at: {type: [string, 'null'], format: date-time, description: "The address from which another host
       uses the identity of this node"}, clock_ahead_ms: {type: [integer, 'null'], description: "How far this host's
       clock is ahead of the authority's"}, advertise: {type: [string, 'null'], description: "The address at which

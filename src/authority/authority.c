@@ -106,11 +106,15 @@ static void env_applied(void *data, uint64_t index)
     env_want_flush(a);
 }
 
-/* A release that is on its way may be taken back, and then there is no way back from a level but by a backup. */
+/* A release that is on its way may be taken back, and then there is no way back from a level but by a backup. An
+ * upgrading authority takes no reports from nodes, so a rollout cannot end, and must not hold the level. */
 static bool env_level_held(void *data)
 {
     struct authority *a = data;
-    return rollout_holds_levels(a->fsm) || (a->leader_since_ms != 0 && !before_level_is_kept(a));
+    struct core_status s;
+    core_status_brief(a->core, &s);
+    return (!authority_is_upgrading(a) && rollout_holds_levels(a->fsm)) ||
+           (s.role == CORE_LEADER && !before_level_is_kept(a));
 }
 
 static void env_role_changed(void *data)
@@ -118,11 +122,11 @@ static void env_role_changed(void *data)
     struct authority *a = data;
     struct core_status s;
     core_status_brief(a->core, &s);
-    if (s.role == CORE_LEADER && a->leader_since_ms == 0) {
+    if (s.role == CORE_LEADER && a->leader_since_ms == 0 && !authority_is_upgrading(a)) {
         a->leader_since_ms = authority_mono_ms();
         log_info(LOG_AUTHORITY, "leader", "term=%llu", (unsigned long long)s.term);
         health_became_leader(a);
-        if (fsm_level(a->fsm) >= LEVEL_WITNESS && !fsm_authority_set(a->fsm)->known) {
+        if (!fsm_authority_set(a->fsm)->known) {
             log_warn(LOG_AUTHORITY, "nodes trust the signature of a single authority", "%s",
                      "why=\"this cluster predates authority sets\" next=\"run rap authority anchor "
                      "with the root key\"");
@@ -146,9 +150,23 @@ static void load_root(struct authority *a)
     }
 }
 
+static void follow_old_state(struct authority *a)
+{
+    load_root(a); /* for the backup */
+    if (a->self_changed && a->fence.fenced && a->cfg.config_changed != NULL) {
+        a->self_changed = false;
+        a->cfg.config_changed(a->cfg.data);
+    }
+}
+
 static void follow_state(struct authority *a)
 {
     struct fsm_position pos;
+    if (authority_is_upgrading(a)) {
+        follow_old_state(a);
+        return;
+    }
+    env_role_changed(a); /* a leader takes up its duties when the upgrade ends */
     state_look(a);
     fsm_position(a->fsm, &pos);
     bool everybody = pos.config_index != a->config_seen;
@@ -179,6 +197,7 @@ static void follow_state(struct authority *a)
         a->joins_new = false;
         auto_approve(a);
     }
+    mirror_applied(a->mirror);
 }
 
 /* Row changes of the entry being applied: only what saves a look at all who wait. */
@@ -222,7 +241,6 @@ static void on_prepare(uv_prepare_t *h)
         if (a->applied_dirty) {
             a->applied_dirty = false;
             follow_state(a);
-            mirror_applied(a->mirror);
         }
     }
     if (!a->flush_wanted && !uv_is_closing((uv_handle_t *)&a->spin)) {
@@ -247,6 +265,7 @@ static void expire_joins(struct authority *a)
 }
 
 static void close_now(void *arg);
+static void record_leaf(struct authority *a);
 
 static void probe_overdue_leader(struct authority *a)
 {
@@ -256,27 +275,11 @@ static void probe_overdue_leader(struct authority *a)
     }
 }
 
-/* The mirror is told here who leads, at each tick and not when the role changes, because a recovery changes only the
- * epoch. */
-static void on_tick(uv_timer_t *t)
+static void maintain(struct authority *a, uint64_t now)
 {
-    struct authority *a = t->data;
-    core_tick(a->core);
-    probe_overdue_leader(a);
-    state_look(a);
-    call_tick(a);
-    authority_mirror_tick(a);
-    alone_tick(a);
-    uint64_t now = authority_mono_ms();
-    if (a->leaving && now >= a->leave_by_ms) {
-        close_now(a);
-        return;
+    if (a->leaf_unrecorded) {
+        record_leaf(a);
     }
-    if (now - a->last_reconcile_ms < RECONCILE_MS) {
-        return;
-    }
-    a->last_reconcile_ms = now;
-    raft_net_members(a);
     members_reconcile(a);
     partitions_tick(a);
     backup_tick(a, now);
@@ -300,6 +303,34 @@ static void on_tick(uv_timer_t *t)
         rollouts_tick(a);
         mesh_log_tick(a);
     }
+}
+
+/* The mirror is told here who leads, at each tick and not when the role changes, because a recovery changes only the
+ * epoch. */
+static void on_tick(uv_timer_t *t)
+{
+    struct authority *a = t->data;
+    core_tick(a->core);
+    probe_overdue_leader(a);
+    state_look(a);
+    call_tick(a);
+    if (!authority_is_upgrading(a)) {
+        authority_mirror_tick(a);
+    }
+    alone_tick(a);
+    uint64_t now = authority_mono_ms();
+    if (a->leaving && now >= a->leave_by_ms) {
+        close_now(a);
+        return;
+    }
+    if (now - a->last_reconcile_ms < RECONCILE_MS) {
+        return;
+    }
+    a->last_reconcile_ms = now;
+    raft_net_members(a);
+    if (!authority_is_upgrading(a)) {
+        maintain(a, now);
+    }
     fence_tick(a, now); /* last: it may end this authority */
 }
 
@@ -321,11 +352,13 @@ static void recorded(void *data, int rc, struct blob doc)
     }
 }
 
-void authority_leaf_renewed(struct authority *a, struct blob leaf, struct blob issuer)
+static void record_leaf(struct authority *a)
 {
     struct pki_cert info;
-    authority_set_leaf(a, leaf, issuer);
-    if (pki_cert_parse(leaf, &info, NULL) != 0) {
+    const struct blob leaf = buf_blob(&a->leaf_der);
+    const struct blob issuer = buf_blob(&a->leaf_issuer_der);
+    a->leaf_unrecorded = authority_is_upgrading(a);
+    if (a->leaf_unrecorded || pki_cert_parse(leaf, &info, NULL) != 0) {
         return;
     }
     struct cmd_cert cert = {
@@ -349,6 +382,12 @@ void authority_leaf_renewed(struct authority *a, struct blob leaf, struct blob i
     call_internal(a, "authority.renewed", buf_blob(&args), NULL, ACTOR_NODE, actor, recorded, NULL);
     buf_fini(&bytes);
     buf_fini(&args);
+}
+
+void authority_leaf_renewed(struct authority *a, struct blob leaf, struct blob issuer)
+{
+    authority_set_leaf(a, leaf, issuer);
+    record_leaf(a);
 }
 
 /* --- opening and closing --- */

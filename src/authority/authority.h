@@ -107,6 +107,9 @@ void authority_report_soon(struct authority *a);
  * until the state has it. `unsent` has the default channels that still lack the notification. */
 void authority_told(struct authority *a, const struct uuid *alert_id, bool over, unsigned unsent);
 
+/* A retryable error while this authority is upgrading, that is, until its state has the oldest live schema level. */
+int authority_check_upgraded(const struct authority *a, struct errmsg *em);
+
 /* --- calls (admin/server/admin.h lists methods and arguments) --- */
 typedef void (*authority_call_cb)(void *data, int rc, struct blob doc);
 struct authority_call {
@@ -252,7 +255,7 @@ struct authority_recording {
     bool stranded; /* the authority that stored it was removed */
     bool deleted;  /* by an administrator */
 };
-/* -ERR_NOT_FOUND; -ERR_UNSUPPORTED below level 30; -ERR_BUSY while this authority's state cannot be relied on. */
+/* -ERR_NOT_FOUND; -ERR_BUSY while this authority's state cannot be relied on. */
 int authority_recording_find(struct authority *a, const struct uuid *recording_id,
                              struct authority_recording *ret);
 typedef void (*recording_id_cb)(void *data, const struct uuid *recording_id);
@@ -275,7 +278,7 @@ struct authority_retention {
     int64_t now_ms, settled_ms; /* state/settled_time.h */
     int64_t period_ms;
 };
-/* -ERR_BUSY if nothing may be deleted now: below level 31, without a quorum, or while this host's clock differs from the quorum's. */
+/* -ERR_BUSY if nothing may be deleted now: without a quorum, or while this host's clock differs from the quorum's. */
 int authority_recording_retention(struct authority *a, struct authority_retention *ret);
 
 /* This node's own question about a network that it may lead to: a vpn_ask, answered by a vpn_word (wire/messages/vpn_msg.h). As above. */
@@ -305,8 +308,9 @@ void authority_refused(struct authority *a, const struct fabric_refusal *refusal
 /* An encoded forgery_report of this node itself. */
 void authority_forgery(struct authority *a, struct blob report);
 
+#define AUTHORITY_UPGRADE_TEXT_MAX 384
 struct authority_state {
-    const char *state;     /* healthy, no_quorum, recovering (catching up), fenced */
+    const char *state;     /* healthy, no_quorum, recovering (catching up), upgrading, fenced */
     const char *raft_role; /* leader, follower, candidate */
     bool quorum;
     bool known; /* the state: what of the log counts was learnt since the start */
@@ -334,6 +338,7 @@ struct authority_state {
     const char *level_waits;     /* why it is not raised, though everybody knows a higher one; "" */
     unsigned log_form;           /* of raft.db (db_version) */
     uint8_t digest[32];
+    char upgrade_waits[AUTHORITY_UPGRADE_TEXT_MAX]; /* "" unless the state is upgrading */
 };
 void authority_state(const struct authority *a, struct authority_state *ret);
 

@@ -58,7 +58,7 @@ bool authority_is_current(const struct authority *a)
 void state_look(struct authority *a)
 {
     struct core_status s;
-    if (a->state_known) {
+    if (a->state_known || authority_is_upgrading(a)) {
         return;
     }
     core_status_brief(a->core, &s);
@@ -77,7 +77,7 @@ static int stranger(const struct authority *a)
 
 int authority_admits(struct authority *a, const struct fabric_peer *peer)
 {
-    return is_active(a, peer) ? 0 : stranger(a);
+    return !authority_is_upgrading(a) && is_active(a, peer) ? 0 : stranger(a);
 }
 
 int authority_admits_heartbeat(struct authority *a, const struct fabric_peer *peer)
@@ -102,7 +102,7 @@ int authority_admits_heartbeat(struct authority *a, const struct fabric_peer *pe
 
 int authority_tells(struct authority *a, const struct fabric_peer *peer)
 {
-    return is_listed(a, peer) ? 0 : stranger(a);
+    return !authority_is_upgrading(a) && is_listed(a, peer) ? 0 : stranger(a);
 }
 
 bool authority_lists(struct authority *a, const struct pki_identity *who)
@@ -113,6 +113,9 @@ bool authority_lists(struct authority *a, const struct pki_identity *who)
 
 int authority_find_node(struct authority *a, const char *text, struct uuid *ret, struct errmsg *em)
 {
+    if (authority_is_upgrading(a)) {
+        return state_check_known(a, em);
+    }
     int rc = query_resolve(a->fsm, &rows_nodes, text, ret, em);
     return rc == -ERR_NOT_FOUND && !state_is_known(a)
                ? errmsg_set(em, -ERR_NO_QUORUM, STATE_UNKNOWN_TEXT)

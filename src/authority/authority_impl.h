@@ -113,9 +113,10 @@ struct authority {
     bool self_changed;     /* our own configuration says something else since the daemon got it */
     uint64_t config_seen;  /* config_index that directory and daemon know of */
     uint64_t last_reconcile_ms;
-    uint64_t leader_since_ms; /* monotonic; 0 when not leader */
+    uint64_t leader_since_ms; /* monotonic; 0 when not leader, or upgrading */
     uint64_t last_expire_ms;  /* monotonic */
 
+    bool leaf_unrecorded;   /* renewed while upgrading */
     bool damaged_busy;      /* a command of heal_grant.c is under way */
     int64_t clock_ahead_ms; /* ahead of the leader's clock; of a majority's where those are known */
 
@@ -154,6 +155,15 @@ int authority_tells(struct authority *a, const struct fabric_peer *peer);
 /* In contact with the leader, or leading with a majority, and with all applied that was decided before this
  * term. A follower may still be a moment behind. */
 bool authority_is_current(const struct authority *a);
+/* Below the oldest live level, no query of the running product may touch the state (upgrading.c). That is also so
+ * while a log is replayed from its first entry. Then the state is not known, leader_since_ms is 0, and no peer is
+ * admitted. */
+static inline bool authority_is_upgrading(const struct authority *a)
+{
+    return fsm_level(a->fsm) < LEVEL_OLDEST_LIVE;
+}
+/* Writes what the upgrade waits for. False without a quorum, because the log may then hold a raise that is not applied yet. */
+bool upgrade_describe(const struct authority *a, char ret[AUTHORITY_UPGRADE_TEXT_MAX]);
 /* After a start the state is that of the last image, or empty, until a majority has said how far the log counts.
  * Until then it is no answer to anybody: what it lacks may have been decided long ago. Once known it stays so,
  * also without a majority. */
@@ -161,6 +171,8 @@ static inline bool state_is_known(const struct authority *a)
 {
     return a->state_known;
 }
+/* 0 if the state is known. Else a retryable error: -ERR_BUSY during an upgrade, or -ERR_NO_QUORUM. */
+int state_check_known(const struct authority *a, struct errmsg *em);
 /* Looks whether the state is known by now. */
 void state_look(struct authority *a);
 #define STATE_UNKNOWN_TEXT                                                                         \
@@ -196,8 +208,7 @@ struct op_input {
 };
 /* The refusal of a method that this program has never heard of; by it a member knows a leader that is older. */
 #define NO_METHOD_TEXT "no method "
-/* What a peer says where others reach it; empty when nobody can dial that (base/net/addr.h), as older versions
- * say who listen on every address. */
+/* What a peer says where others reach it; empty when nobody can dial that (base/net/addr.h). */
 struct blob peer_told_address(struct blob address);
 /* -ERR_INVALID: the other authorities, being where this one is, cannot dial it. */
 int peer_check_reach(const struct authority *a, const char *address, struct errmsg *em);

@@ -62,9 +62,6 @@ static void put_data_copies(struct authority *a, struct prom *p)
     prom_family(
         p, PROM_GAUGE, "rap_workload_data_copies",
         "Copies of a workload's data that its nodes have set aside. Reported by the leader.");
-    if (fsm_level(a->fsm) < LEVEL_WORKLOAD_DATA) {
-        return;
-    }
     struct db_stmt *workloads = workloads_with_data(state_db(a));
     while (db_step(workloads) == 1) {
         const char *id = db_col_text(workloads, "id");
@@ -79,9 +76,6 @@ static void put_gateway_members(struct authority *a, struct prom *p)
     prom_family(p, PROM_GAUGE, "rap_wireguard_gateway_members",
                 "Members of a WireGuard gateway, by whether they serve its devices. Reported by "
                 "the leader.");
-    if (fsm_level(a->fsm) < LEVEL_GATEWAY_GROUPS) {
-        return;
-    }
     struct db_stmt *st = wireguard_member_counts(state_db(a));
     while (db_step(st) == 1) {
         prom_label(p, "gateway_id", db_col_text(st, "gateway_id"));
@@ -135,22 +129,19 @@ static void put_approvals(struct authority *a, const struct observation *o, stru
 static void put_scim_failures(struct authority *a, struct prom *p)
 {
     uint64_t refused = 0;
-    if (fsm_level(a->fsm) >= LEVEL_SCIM_REFUSALS) {
-        struct scim_open_refusal refusal;
-        struct db_stmt *st = scim_directories(a->fsm, authority_now_ms(a));
-        while (db_step(st) == 1) {
-            refused += scim_find_refusal(a->fsm, db_col_text(st, "id"), &refusal);
-        }
-        db_done(st);
+    struct scim_open_refusal refusal;
+    struct db_stmt *st = scim_directories(a->fsm, authority_now_ms(a));
+    while (db_step(st) == 1) {
+        refused += scim_find_refusal(a->fsm, db_col_text(st, "id"), &refusal);
     }
+    db_done(st);
     prom_gauge(p, "rap_scim_providers_refused",
                "Providers that have to repeat a refused SCIM request. Reported by the leader.",
                refused);
     prom_gauge(
         p, "rap_scim_last_owner_spared",
         "1 while the last owner keeps access after a SCIM deactivation. Reported by the leader.",
-        fsm_level(a->fsm) >= LEVEL_SCIM_EXEMPTIONS &&
-            fsm_exists(scim_spared_owner(state_db(a))) == 1);
+        fsm_exists(scim_spared_owner(state_db(a))) == 1);
 }
 
 static void put_scim(struct authority *a, struct prom *p)
@@ -165,9 +156,6 @@ static void put_scim(struct authority *a, struct prom *p)
          "Users with a valid SSO login whom SCIM cannot match. Reported by the leader."}};
     for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
         prom_family(p, PROM_GAUGE, families[i].name, families[i].help);
-        if (fsm_level(a->fsm) < LEVEL_SCIM) {
-            continue;
-        }
         const int64_t now_ms = authority_now_ms(a);
         struct db_stmt *st = scim_directories(a->fsm, now_ms);
         while (db_step(st) == 1) {
@@ -207,9 +195,6 @@ static void put_capacity(struct authority *a, struct prom *p)
 
 void authority_health_metrics(struct authority *a, struct prom *p)
 {
-    if (fsm_level(a->fsm) < LEVEL_29) {
-        return;
-    }
     struct observation *o = observation_acquire(a);
     put_roles(a, o, p);
     put_workloads(o, p);

@@ -54,9 +54,6 @@ static void count_nodes(struct authority *a)
 
 static void count_rollouts(struct authority *a)
 {
-    if (fsm_level(a->fsm) < LEVEL_29) {
-        return;
-    }
     struct db_stmt *st = rollout_counts(state_db(a));
     if (db_step(st) == 1) {
         a->counts.rollouts.running = (uint64_t)db_col_int(st, "running");
@@ -194,16 +191,18 @@ void authority_state(const struct authority *a, struct authority_state *ret)
         .clock_ahead_ms = a->clock_ahead_ms,
     };
     (void)core_clock_ahead_ms(a->core, &ret->clock_ahead_ms);
-    ret->alarms = trust_alarms(a->fsm);
-    (void)faults_on(state_db(a), fsm_level(a->fsm), authority_now_ms(a), &faults);
-    ret->faults = (unsigned)faults;
+    if (!authority_is_upgrading(a)) {
+        ret->alarms = trust_alarms(a->fsm);
+        (void)faults_on(state_db(a), fsm_level(a->fsm), authority_now_ms(a), &faults);
+        ret->faults = (unsigned)faults;
+        ret->forgeries = forgery_count(a);
+    }
     ret->level = fsm_level(a->fsm);
     ret->level_known = fsm_level_known(a->fsm);
     ret->level_waits = a->leader_since_ms != 0 && ret->level < ret->level_known
                            ? a->upkeep->before_level.why
                            : "";
     ret->log_form = raft_log_form(a->store);
-    ret->forgeries = forgery_count(a);
     memcpy(ret->digest, pos.digest, sizeof ret->digest);
     struct signed_recovery whole;
     struct recovery_statement statement;
@@ -222,6 +221,9 @@ void authority_state(const struct authority *a, struct authority_state *ret)
                  : !s.quorum   ? "no_quorum"
                  : !ret->known ? "recovering"
                                : "healthy";
+    if (ret->member && upgrade_describe(a, ret->upgrade_waits)) {
+        ret->state = "upgrading";
+    }
     ret->epoch_rival = a->fence.rival;
     if (a->fence.fenced) {
         ret->state = "fenced";

@@ -49,7 +49,7 @@ static bool read_alert_status(void *data, const struct outbox_notice *notice,
                               struct alert_status *ret)
 {
     const struct telling *t = data;
-    if (t->n->authority == NULL) {
+    if (t->n->authority == NULL || authority_check_upgraded(t->n->authority, NULL) != 0) {
         return false;
     }
     authority_alert_status(t->n->authority, &notice->alert_id, notice->request_id, ret);

@@ -74,6 +74,16 @@ static bool answer_locally(struct node *n, struct admin_call *c)
     return true;
 }
 
+/* Every request of a device needs the state, except that for the certificates by which it verifies this authority. */
+static int check_upgraded(const struct node *n, const struct admin_call *c, struct errmsg *em)
+{
+    if (n->authority == NULL || c->person.len == 0 ||
+        strcmp(c->method, METHOD(login, chain)->name) == 0) {
+        return 0;
+    }
+    return authority_check_upgraded(n->authority, em);
+}
+
 static void dispatch_call(struct node *n, struct admin_call *c)
 {
     if (n->stopping) {
@@ -81,8 +91,8 @@ static void dispatch_call(struct node *n, struct admin_call *c)
         return;
     }
     struct errmsg em = ERRMSG_INIT;
-    int rc = node_person(n, c, &em);
-    if (rc != 0) {
+    int rc;
+    if ((rc = check_upgraded(n, c, &em)) != 0 || (rc = node_person(n, c, &em)) != 0) {
         node_refuse_call(c, rc, &em);
         return;
     }

@@ -78,6 +78,9 @@ static void put_authority(struct node *n, struct mp_writer *w, struct mp_doc *do
     mp_doc_int(w, doc, "needed", st->needed);
     mp_doc_int(w, doc, "level_known", st->level_known);
     mp_doc_bool(w, doc, "state_known", st->known);
+    if (st->upgrade_waits[0] != '\0') {
+        mp_doc_str(w, doc, "upgrade_waits", st->upgrade_waits);
+    }
     if (!st->known) {
         return; /* the rest is read from the state */
     }

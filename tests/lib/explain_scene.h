@@ -193,9 +193,8 @@ static inline void expect_unchanged_by_the_tenant_filter(struct scene *s)
 {
     struct buf filtered, json[2];
     buf_init(&filtered, s->answer.max);
-    assert_int_equal(
-        tenant_filter_answer(METHOD(access, explain), LEVEL_31, buf_blob(&s->answer), &filtered),
-        0);
+    assert_int_equal(tenant_filter_answer(METHOD(access, explain), buf_blob(&s->answer), &filtered),
+                     0);
     for (size_t i = 0; i < 2; i++) {
         buf_init(&json[i], s->answer.max);
         assert_int_equal(

@@ -33,7 +33,7 @@ static int leader_setup(void **state)
 {
     struct leader *l = *state = xcalloc(1, sizeof *l);
     fsm_world_init(&l->w);
-    fsm_world_raise_to(&l->w, LEVEL_30);
+    fsm_world_raise(&l->w);
     l->a.fsm = l->w.fsm;
     l->a.serve = &l->serve;
     l->a.upkeep = &l->upkeep;
@@ -129,10 +129,6 @@ static void test_an_unsent_notification_of_an_ended_request_is_withdrawn(void **
     fsm_must(&l->w, advance(l, outage, ALERT_TELLING));
     resolve(l, request);
     resolve(l, outage);
-    assert_int_equal(step_due(l, request), 0);
-    assert_int_equal(advance(l, request, ALERT_WITHDRAW), -ERR_CONFLICT);
-
-    fsm_world_raise(&l->w);
     assert_int_equal(step_due(l, pending), ALERT_TELLING);
     assert_int_equal(step_due(l, outage), ALERT_TELLING);
     assert_int_equal(step_due(l, request), ALERT_WITHDRAW);

@@ -52,7 +52,7 @@ static void test_revoked_member_is_refused_at_once(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        FSM_TEST(test_revoked_member_is_refused_at_once),
+        FSM_TEST_RAISED(test_revoked_member_is_refused_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

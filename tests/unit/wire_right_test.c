@@ -86,7 +86,7 @@ static bool is_told(const struct method *m, const char *key, size_t len)
     mp_put_str(&w, "x");
     mp_put_str(&w, "subject_name"); /* subject_id is visible only beside it */
     mp_put_str(&w, "x");
-    assert_int_equal(tenant_filter_answer(m, LEVEL_30, buf_blob(&doc), &out), 0);
+    assert_int_equal(tenant_filter_answer(m, buf_blob(&doc), &out), 0);
     (void)snprintf(name, sizeof name, "%.*s", (int)len, key);
     const bool told = mp_find(buf_blob(&out), name).len > 1;
     buf_fini(&doc);

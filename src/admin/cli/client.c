@@ -657,7 +657,7 @@ static int exchange_until(struct cli *c, const char *method, struct buf *path, s
             return cli_problem(c, rc, buf_blob(doc));
         }
         if (wait_ms == 50) {
-            char why[160] = "";
+            char why[384] = "";
             if (rc == -ERR_BUSY) { /* with what, only the other end knows */
                 mp_find_str(buf_blob(doc), "detail", why, sizeof why);
             }

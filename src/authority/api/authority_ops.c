@@ -546,9 +546,6 @@ static int refuse_leaving(struct authority *a, const struct uuid *node_id, struc
 {
     char id[UUID_TEXT_MAX], name[NAME_MAX_BYTES + 1];
     struct split s;
-    if (fsm_level(a->fsm) < LEVEL_SPLITS) {
-        return 0;
-    }
     uuid_format(node_id, id);
     int rc = split_of_node(state_db(a), id, &s);
     if (rc <= 0) {

@@ -284,13 +284,7 @@ static void begin(struct pending_call *pc,
                   int (*run)(struct authority *a, struct pending_call *pc, struct errmsg *em))
 {
     struct errmsg em = ERRMSG_INIT;
-    unsigned level = fsm_level(pc->a->fsm);
-    int rc = 0;
-    if (level < LEVEL_MODEL) {
-        rc = errmsg_set(&em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level, pc->method, LEVEL_MODEL);
-    } else if (!call_answer_again(pc)) {
-        rc = run(pc->a, pc, &em);
-    }
+    const int rc = call_answer_again(pc) ? 0 : run(pc->a, pc, &em);
     if (rc != 0) {
         call_refuse(pc, rc, &em);
     }

@@ -239,7 +239,7 @@ static void encode_command(const struct pending_call *pc, const struct uuid *req
         .actor_id = blob_str(pc->actor_id),
         .body = buf_blob(&pc->prep.body),
         .request_hash = blob_of(pc->request_hash, sizeof pc->request_hash),
-        .via = fsm_level(a->fsm) >= LEVEL_SIGNED ? pc->via.identity.node_id : UUID_NIL,
+        .via = pc->via.identity.node_id,
         .attachment = buf_blob(&pc->attachment),
     };
     struct buf proof;
@@ -247,7 +247,7 @@ static void encode_command(const struct pending_call *pc, const struct uuid *req
     if (pc->person.len > 0) {
         struct person_call said;
         CHECK(msg_decode(&person_call_desc, MSG_LENIENT, buf_blob(&pc->person), &said) == 0);
-        person_put_proof(&said, pc->totp_step, fsm_level(a->fsm), &proof);
+        person_put_proof(&said, pc->totp_step, &proof);
         cmd.person = buf_blob(&proof);
         cmd.request_id = pc->request_id; /* they signed for it, also for a dry run */
     }
@@ -447,12 +447,18 @@ void call_begin(struct pending_call *pc)
         call_answer_text(pc, admitted, &em);
         return;
     }
-    if (pc->way == WAY_LOCAL) {
+    /* Without a quorum, the local calls are those that recover the cluster. They read the log, and not the state. */
+    if (pc->way == WAY_LOCAL && !(authority_is_upgrading(a) && s.quorum)) {
         call_run(pc);
         return;
     }
     if (a->fence.fenced) {
         call_answer_fenced(pc);
+        return;
+    }
+    if (authority_is_upgrading(a)) {
+        /* Most upgrades, and the replay of a young log, end within this wait. */
+        call_wait_leader(pc);
         return;
     }
     if (pc->reads && !pc->stale) {
@@ -575,7 +581,8 @@ static void tick(struct pending_call *pc, const struct core_status *s, uint64_t 
         (pc->settling ? call_settled : s->quorum ? call_answer_timeout : call_answer_no_quorum)(pc);
     } else if (pc->state == CALL_WAIT_BACKLOG) {
         call_wait_backlog(pc, s->quorum);
-    } else if (pc->state == CALL_WAIT_LEADER && s->leader != 0 && s->quorum) {
+    } else if (pc->state == CALL_WAIT_LEADER && s->leader != 0 && s->quorum &&
+               !authority_is_upgrading(pc->a)) {
         call_begin(pc);
     } else if (pc->state == CALL_WAIT_LEADER && now >= pc->leader_by_ms) {
         call_answer_no_quorum(pc);

@@ -4,7 +4,6 @@
 #include "authority/api/calls.h"
 #include "authority/node_api/serve.h"
 #include "authority/state/prepare.h"
-#include "authority/state/query_list.h"
 
 void call_forget_prepared(struct op_prepared *p)
 {
@@ -43,7 +42,7 @@ static void answer_tenant(struct pending_call *pc, struct blob all)
     const int rc = m == NULL ? -ERR_DENIED
                    : m == METHOD(batch, apply) && !pc->dry_run
                        ? call_batch_filter_answer(pc, all, &doc)
-                       : tenant_filter_answer(m, fsm_level(pc->a->fsm), all, &doc);
+                       : tenant_filter_answer(m, all, &doc);
     pc->cb(pc->data, rc, rc == 0 ? buf_blob(&doc) : blob_of(NULL, 0));
     buf_wipe(&doc);
 }
@@ -73,7 +72,6 @@ static bool is_logout(const struct pending_call *pc)
 {
     struct person_call c;
     return msg_decode(&person_call_desc, MSG_LENIENT, buf_blob(&pc->person), &c) == 0 &&
-           fsm_level(pc->a->fsm) >= LEVEL_30 &&
            logout_is_requested(pc->a->fsm, c.device_key, pc->method, buf_blob(&pc->args));
 }
 
@@ -189,9 +187,14 @@ static void answer_undecided(struct pending_call *pc, int rc, const char *detail
 {
     struct core_status s;
     struct buf doc;
+    char upgrade[AUTHORITY_UPGRADE_TEXT_MAX];
     if (pc->a->fence.fenced) {
         call_answer_fenced(pc);
         return;
+    }
+    if (upgrade_describe(pc->a, upgrade)) {
+        rc = -ERR_BUSY;
+        detail = upgrade;
     }
     core_status_brief(pc->a->core, &s);
     buf_init(&doc, 4096);
@@ -264,22 +267,6 @@ void call_answer_dry_run_with(struct pending_call *pc, const char *method, struc
     buf_fini(&doc);
 }
 
-/* A leader below level 31 would ignore the order and the search of a list, and take the cursor for an id. */
-static int check_list_known(const struct pending_call *pc, const struct method *m, unsigned known,
-                            struct errmsg *em)
-{
-    char cursor[QUERY_CURSOR_MAX];
-    const struct blob args = buf_blob(&pc->args);
-    mp_find_str(args, "cursor", cursor, sizeof cursor);
-    if (m == NULL || !m->many || known >= LEVEL_31 || fsm_level(pc->a->fsm) >= LEVEL_31 ||
-        (mp_find(args, "sort").len == 0 && mp_find(args, "q").len == 0 &&
-         !query_cursor_is_sorted(cursor))) {
-        return 0;
-    }
-    return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(pc->a->fsm),
-                      "sorting or searching this list", (unsigned)LEVEL_31);
-}
-
 bool call_refuse_for_leader(struct pending_call *pc, raft_id leader)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -289,8 +276,7 @@ bool call_refuse_for_leader(struct pending_call *pc, raft_id leader)
     }
     const struct method *m = method_find(pc->method);
     const unsigned known = core_level_of(pc->a->core, leader);
-    int rc = prepare_check_known(&p, m, pc->kind, known);
-    rc = rc != 0 ? rc : check_list_known(pc, m, known, &em);
+    const int rc = prepare_check_known(&p, m, pc->kind, known);
     if (rc != 0) {
         call_answer_text(pc, rc, &em);
     }

@@ -180,7 +180,7 @@ static void put_policy_name(struct authority *a, const char *id, struct mp_write
                             struct mp_doc *d)
 {
     char name[NAME_MAX_BYTES + 1];
-    if (fsm_level(a->fsm) >= LEVEL_30 && policy_owner_of(state_db(a), id, name) == 0) {
+    if (policy_owner_of(state_db(a), id, name) == 0) {
         mp_doc_str(w, d, "policy_name", name[0] == '\0' ? NULL : name);
     }
 }
@@ -227,7 +227,7 @@ static void put_live(struct pending_call *pc, const char *kind, struct blob row,
             mesh_node_links(a, &id, w, &d);
         }
         query_node_more(a->fsm, text, w, &d);
-        if (alone && fsm_level(a->fsm) >= LEVEL_ACCESS) {
+        if (alone) {
             sole_provider_put(a->fsm, text, w, &d);
         }
     } else if (strcmp(kind, "splits") == 0) {

@@ -59,9 +59,6 @@ static int find_rule(struct authority *a, const struct person_call *c,
     bool applies = false;
     int rc;
     *ret = STEP_UP_WAIVED;
-    if (fsm_level(a->fsm) < LEVEL_FACTORS) {
-        return 0;
-    }
     if ((rc = request_needs_step_up(a, c, wants, who, &applies)) != 0 || !applies ||
         (rc = step_up_rule_get(state_db(a), fsm_level(a->fsm), &request, &mfa, ret)) != 0) {
         return rc;
@@ -187,7 +184,7 @@ int person_confirmed(struct authority *a, const struct person_call *c,
     }
     if (touch_is_possible(state_db(a), who->user) != 1) {
         char name[NAME_MAX_BYTES + 1];
-        return fsm_level(a->fsm) < LEVEL_29 || provider_of(state_db(a), who->user, name) != 1
+        return provider_of(state_db(a), who->user, name) != 1
                    ? 0
                    : provider_step_up(state_db(a), fsm_level(a->fsm), authority_now_ms(a),
                                       who->user, c->touch, touch, em);
@@ -297,7 +294,7 @@ static void propose(struct authority *a, const struct authority_call *call,
     struct buf proof, args;
     buf_init(&proof, PERSON_PROOF_MAX);
     buf_init(&args, CMD_BODY_MAX);
-    person_put_proof(c, 0, fsm_level(a->fsm), &proof);
+    person_put_proof(c, 0, &proof);
     const struct device_sign_in body = {.said = buf_blob(&proof), .totp_step = step};
     msg_encode(&device_sign_in_desc, &body, &args);
     uuid_format(&a->cfg.node_id, self);
@@ -317,11 +314,7 @@ int authority_sign_in(struct authority *a, const struct authority_call *call, st
     struct showing s = {.c = &c, .login = login, .totp = call->totp};
     uint64_t step = 0;
     if (!state_is_known(a)) {
-        return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
-    }
-    if (fsm_level(a->fsm) < LEVEL_FACTORS) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
-                          "logging in without a one-time code", LEVEL_FACTORS);
+        return state_check_known(a, em);
     }
     mp_find_str(call->args, "login", login, sizeof login);
     int rc = msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c);

@@ -94,5 +94,5 @@ bool call_enters(struct pending_call *pc)
 bool authority_has_role(struct authority *a, const struct uuid *node_id, const char *role)
 {
     char id[UUID_TEXT_MAX];
-    return member_has_role(state_db(a), fsm_id(node_id, id), role);
+    return !authority_is_upgrading(a) && member_has_role(state_db(a), fsm_id(node_id, id), role);
 }

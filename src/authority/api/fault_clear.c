@@ -57,7 +57,7 @@ static bool clear_names_a_fault(const struct pending_call *pc)
 static void clear_cover_future_faults(struct pending_call *pc)
 {
     struct authority *a = pc->a;
-    const int64_t newest_ms = fsm_level(a->fsm) >= LEVEL_FAULTS ? faults_newest_ms(state_db(a)) : 0;
+    const int64_t newest_ms = faults_newest_ms(state_db(a));
     if (newest_ms > clock_host_ms()) {
         pc->faults_until_ms = newest_ms;
     }
@@ -110,7 +110,7 @@ static void clear_tell(struct pending_call *pc, int64_t until_ms,
     buf_init(&fault_ids, CALL_DOC_MAX);
     mp_writer_init(&nodes, &node_ids);
     mp_writer_init(&faults, &fault_ids);
-    if (fsm_level(pc->a->fsm) >= LEVEL_FAULTS && clear_find_fault(pc, id)) {
+    if (clear_find_fault(pc, id)) {
         struct db_stmt *st = faults_befall(state_db(pc->a), id, until_ms);
         struct uuid node, fault;
         while (db_step(st) == 1 && uuid_parse(db_col_text(st, "node_id"), &node) == 0 &&
@@ -149,11 +149,6 @@ void fault_clear_in_reach(struct pending_call *pc)
     }
 }
 
-static bool clear_can_be_bounded(const struct pending_call *pc)
-{
-    return fsm_level(pc->a->fsm) >= LEVEL_BOUNDED_FAULT_CLEAR;
-}
-
 /* The command ends only the faults whose targets were told, and not one that was injected while they answered. */
 static void clear_commit(struct fault_round *r)
 {
@@ -171,7 +166,7 @@ static void clear_commit(struct fault_round *r)
     mp_doc_begin(&w, &d);
     mp_doc_copy(&w, &d, buf_blob(&pc->args));
     mp_doc_str(&w, &d, "not_reached", silent);
-    if (clear_can_be_bounded(pc) && !clear_names_a_fault(pc)) {
+    if (!clear_names_a_fault(pc)) {
         mp_doc_int(&w, &d, "until_ms", r->until_ms);
     }
     mp_doc_end(&w, &d);
@@ -202,6 +197,5 @@ void call_fault_clear(struct pending_call *pc)
     /* A new leader may not have applied its predecessor's last faults yet. */
     core_status_brief(pc->a->core, &s);
     const bool may_lack_faults = s.quorum && !authority_is_current(pc->a);
-    clear_tell(pc, clear_can_be_bounded(pc) ? pc->faults_until_ms : INT64_MAX,
-               may_lack_faults ? clear_again_later : clear_commit);
+    clear_tell(pc, pc->faults_until_ms, may_lack_faults ? clear_again_later : clear_commit);
 }

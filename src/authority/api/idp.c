@@ -59,7 +59,7 @@ static void put_provider(const struct authority *a, struct db_stmt *st, struct m
 
 void authority_idps(struct authority *a, struct mp_writer *w, struct mp_doc *d)
 {
-    const bool knows = state_is_known(a) && fsm_level(a->fsm) >= LEVEL_29;
+    const bool knows = state_is_known(a);
     struct db_stmt *st = knows ? idps_listed(a->fsm, true) : NULL;
     uint32_t count = 0;
     mp_doc_key(w, d, "providers");
@@ -107,11 +107,7 @@ int authority_idp_asked(struct authority *a, struct authority_call *call,
     struct person_call c;
     uint8_t touch[PKI_HASH_BYTES];
     if (!state_is_known(a)) {
-        return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
-    }
-    if (fsm_level(a->fsm) < LEVEL_29) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
-                          renews ? "renewing an SSO login" : "logging in with SSO", LEVEL_29);
+        return state_check_known(a, em);
     }
     int rc;
     if ((rc = msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c)) != 0 ||
@@ -144,10 +140,7 @@ int authority_idp_find(struct authority *a, const char *name, struct mp_writer *
     char text[UUID_TEXT_MAX];
     struct uuid id;
     if (!state_is_known(a)) {
-        return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
-    }
-    if (fsm_level(a->fsm) < LEVEL_29) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm), "SSO", LEVEL_29);
+        return state_check_known(a, em);
     }
     int rc = query_resolve(a->fsm, &rows_idps, name, &id, em);
     if (rc != 0) {
@@ -175,7 +168,7 @@ bool authority_idp_is_deleted(struct authority *a, const struct uuid *idp_id)
     char text[UUID_TEXT_MAX];
     struct fsm_position at;
     int64_t created_ms = 0; /* an id begins with the time at which the leader made it */
-    if (!state_is_known(a) || fsm_level(a->fsm) < LEVEL_29) {
+    if (!state_is_known(a)) {
         return false;
     }
     for (size_t i = 0; i < TIME_BYTES; i++) {
@@ -230,7 +223,7 @@ static void propose(struct authority *a, const struct authority_call *call,
     if (said_route(c->target, RENEW_TARGET, NULL)) {
         person_put_proof_only(c, &proof); /* what the provider gave this device is for no log */
     } else {
-        person_put_proof(c, call->totp_step, fsm_level(a->fsm), &proof);
+        person_put_proof(c, call->totp_step, &proof);
     }
     const struct device_vouch body = {.said = buf_blob(&proof), .id_token = token};
     msg_encode(&device_vouch_desc, &body, &args);
@@ -261,9 +254,8 @@ bool authority_idp_key_is_new(struct authority *a, struct blob token)
     struct buf key;
     bool lacks = false, has = false; /* several providers here may have one issuer */
     buf_init(&key, IDP_KEY_DER_MAX);
-    const unsigned level = state_is_known(a) ? fsm_level(a->fsm) : 0;
-    if (id_token_read(token, level, &t, &em) == 0 && id_token_check_algorithm(&t, &em) == 0 &&
-        id_token_issuer(&t, issuer)) {
+    if (state_is_known(a) && id_token_read(token, fsm_level(a->fsm), &t, &em) == 0 &&
+        id_token_check_algorithm(&t, &em) == 0 && id_token_issuer(&t, issuer)) {
         struct db_stmt *st = idps_of_issuer(a->fsm, issuer);
         while (db_step(st) == 1) {
             buf_clear(&key);
@@ -349,7 +341,7 @@ bool authority_idp_due(struct authority *a, struct uuid *ret, struct mp_writer *
     char self[UUID_TEXT_MAX];
     const uint64_t now = authority_mono_ms();
     bool due = false;
-    if (!state_is_known(a) || fsm_level(a->fsm) < LEVEL_29) {
+    if (!state_is_known(a)) {
         return false;
     }
     uuid_format(&a->cfg.node_id, self);

@@ -175,10 +175,6 @@ static void put_stored(struct mesh_page *p)
 {
     char from[UUID_TEXT_MAX], to[UUID_TEXT_MAX], about[UUID_TEXT_MAX];
     size_t at = mp_list_begin(p->w);
-    if (fsm_level(p->a->fsm) < LEVEL_MESH_LOG) {
-        mp_list_end(p->w, at, 0);
-        return;
-    }
     struct db_stmt *st = mesh_stored_page(
         state_db(p->a), p->routes, fsm_id(&p->after.from, from), fsm_id(&p->after.to, to),
         p->about == NULL ? "" : fsm_id(p->about, about), (int64_t)p->limit + 1);

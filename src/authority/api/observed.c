@@ -167,10 +167,8 @@ void observed_put_resource(struct pending_call *pc, struct blob row, struct mp_w
     const bool checked = mp_find_int(row, "check_interval_ms") != 0;
     mp_find_str(row, "id", id, sizeof id);
     const struct blob result = mp_find(buf_blob(&pc->observed), id);
-    if (fsm_level(pc->a->fsm) >= LEVEL_29) {
-        const int rc = resource_put_status(pc->a->fsm, id, result, w, d);
-        w->out->err = w->out->err != 0 ? w->out->err : rc;
-    }
+    const int rc = resource_put_status(pc->a->fsm, id, result, w, d);
+    w->out->err = w->out->err != 0 ? w->out->err : rc;
     char failing[RESOURCE_PROBLEM_MAX + 1];
     AUTO_BUF(problem, 2 * RESOURCE_PROBLEM_MAX);
     mp_find_str(result, "problem", failing, sizeof failing);
@@ -215,10 +213,6 @@ static int put_placements(struct pending_call *pc, struct buf *out, struct errms
     struct mp_doc d;
     char last[UUID_TEXT_MAX] = "";
     uint32_t limit = 0, count = 0;
-    if (fsm_level(pc->a->fsm) < LEVEL_CONFIG_COPIES) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(pc->a->fsm),
-                          "config placement", (unsigned)LEVEL_CONFIG_COPIES);
-    }
     int rc = call_read_args(pc->a, buf_blob(&pc->args), &texts, &args, em);
     if (rc == 0) {
         rc = query_page_limit(&args, &limit, em);

@@ -106,7 +106,6 @@ static const struct op {
     {"policy.apply", OP_BY_PERSON, NULL, CMD_POLICY_APPLY},
     {"authority.remove", OP_BY_PERSON, NULL, CMD_AUTHORITY_REMOVE},
     {"authority.demote", OP_BY_PERSON, NULL, CMD_AUTHORITY_VOTE},
-    {"authority.expire", OP_BY_LEADER, NULL, CMD_AUTHORITY_EXPIRE},
     {"mirror.event", OP_BY_LEADER, NULL, CMD_MIRROR_EVENT},
     {"join.submit", OP_BY_NODE, op_join_submit, CMD_JOIN_SUBMIT},
     {"refusal.noted", OP_BY_MEMBER, NULL, CMD_REFUSAL_NOTED},

@@ -33,13 +33,9 @@ int op_device_bind(struct prepare *p)
     body.public_key = rq.device_key;
     body.signature = rq.signature;
     body.name = rq.device_name;
-    if (fsm_level(p->a->fsm) >= LEVEL_LOCAL_ADMIN) {
-        body.code_key = rq.code_key;
-        body.code_signature = rq.code_signature;
-    }
-    if (fsm_level(p->a->fsm) >= LEVEL_FACTORS) {
-        body.life_ms = rq.life_ms;
-    }
+    body.code_key = rq.code_key;
+    body.code_signature = rq.code_signature;
+    body.life_ms = rq.life_ms;
     return put(p, rc, CMD_DEVICE_BIND, &body);
 }
 
@@ -56,12 +52,8 @@ int op_lease_issue(struct prepare *p)
     }
     body.device_key = rq.device_key;
     body.ask = rq.ask;
-    if (fsm_level(p->fsm) >= LEVEL_30) {
-        body.client_address = rq.client_address;
-    }
-    if (fsm_level(p->fsm) >= LEVEL_31) {
-        body.claimed_address = rq.claimed_address;
-    }
+    body.client_address = rq.client_address;
+    body.claimed_address = rq.claimed_address;
     body.signature = rq.signature;
     (void)snprintf(name, sizeof name, "%.*s", (int)ask.resource.len,
                    (const char *)ask.resource.data);
@@ -92,19 +84,6 @@ int op_session_report(struct prepare *p)
     int rc = from_node(p, &rq, &node_id);
     rc = rc != 0 ? rc : msg_decode(&session_report_desc, MSG_LENIENT, rq.report, &body);
     body.egress_node_id = node_id;
-    if (fsm_level(p->fsm) < LEVEL_29) {
-        body.recording_id = UUID_NIL;
-    }
-    if (fsm_level(p->fsm) < LEVEL_30) {
-        body.account = body.peer_address = body.browser_address = blob_of(NULL, 0);
-    }
-    if (fsm_level(p->fsm) < LEVEL_31) {
-        body.database_roles = body.database_names = blob_of(NULL, 0);
-        body.statement_count = body.error_count = 0;
-    }
-    if (fsm_level(p->fsm) < LEVEL_AUDITED_SSH_KEYS) {
-        body.restricted_key_hash = blob_of(NULL, 0);
-    }
     return put(p, rc, CMD_SESSION_REPORT, &body);
 }
 

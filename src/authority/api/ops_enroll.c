@@ -39,7 +39,6 @@ static struct set_pin pin_of(const struct witness_set *set)
     return pin;
 }
 
-/* What exists since LEVEL_AUTO_APPROVE. */
 static int check_limits(struct prepare *p, bool pattern, struct blob name,
                         const struct mp_list *sources)
 {
@@ -64,10 +63,7 @@ static int check_limits(struct prepare *p, bool pattern, struct blob name,
                 (int)(range.len < 64 ? range.len : 64), (const char *)range.data);
         }
     }
-    return fsm_level(p->a->fsm) >= LEVEL_AUTO_APPROVE
-               ? 0
-               : errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->a->fsm),
-                            "a token with restrictions or automatic approval", LEVEL_AUTO_APPROVE);
+    return 0;
 }
 
 /* What a caller needs to write the token down; the secret only when we made it, and then it is in this one answer and
@@ -130,14 +126,6 @@ static int check_addresses(struct prepare *p)
                             "authority once with `rap agent run --advertise HOST:PORT`");
 }
 
-static int check_oidc_level(struct prepare *p)
-{
-    return fsm_level(p->a->fsm) >= LEVEL_31
-               ? 0
-               : errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->a->fsm),
-                            "joining with an OIDC token", (unsigned)LEVEL_31);
-}
-
 /* Reads the provider and the claims of a public token. The handler validates the rule. */
 static int read_rule_args(struct prepare *p, struct token_create *body)
 {
@@ -148,10 +136,6 @@ static int read_rule_args(struct prepare *p, struct token_create *body)
     body->unbound = mp_find_int(p->args, "unbound") != 0;
     if (!has_provider && body->claims.count == 0 && !body->unbound) {
         return 0;
-    }
-    const int rc = check_oidc_level(p);
-    if (rc != 0) {
-        return rc;
     }
     if (body->claims.count > RULE_CLAIMS_MAX) {
         return errmsg_set(p->em, -ERR_TOO_LARGE, "a token can have at most %d claims",
@@ -195,10 +179,6 @@ int op_token_create(struct prepare *p)
                                                        : 0;
     const bool publish_ssh = mp_find_int(p->args, "publish_ssh") != 0;
     const struct mp_list labels = arg_list(p, "labels");
-    if (rc == 0 && (publish_ssh || labels.count > 0) && fsm_level(p->a->fsm) < LEVEL_30) {
-        rc = errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->a->fsm),
-                        "a token that publishes its hosts", (unsigned)LEVEL_30);
-    }
     struct token_create body = {
         .token_id = prepare_id(p),
         .expires_at_ms = p->now_ms + ttl_ms,
@@ -283,10 +263,6 @@ int op_join_submit(struct prepare *p)
      * id and the time limit are decided here. */
     struct join_submit body;
     int rc = msg_decode(&join_submit_desc, MSG_STRICT, p->args, &body);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = body.id_token.len == 0 ? 0 : check_oidc_level(p);
     if (rc != 0) {
         return rc;
     }

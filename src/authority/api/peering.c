@@ -17,7 +17,7 @@ static const struct budget_rate contacts = {.burst = 30, .per_minute = 6};
 
 static bool has_peerings(const struct authority *a)
 {
-    return !a->closing && state_is_known(a) && fsm_level(a->fsm) >= LEVEL_PEERING;
+    return !a->closing && state_is_known(a);
 }
 
 static void report(struct authority *a, const struct peering *p, enum peering_state state,
@@ -34,9 +34,7 @@ static void report(struct authority *a, const struct peering *p, enum peering_st
 
 static void watch_host(struct authority *a, const struct peering *p, int64_t now_ms)
 {
-    const char *silence = fsm_level(a->fsm) < LEVEL_SILENT_PEER_HOSTS
-                              ? ""
-                              : peering_host_silence(p, now_ms);
+    const char *silence = peering_host_silence(p, now_ms);
     const enum peering_state observed = silence[0] == '\0' ? PEERING_ACTIVE : PEERING_UNREACHABLE;
     const enum peering_state state = peering_state_at(p, observed, now_ms);
     const char *detail = state == PEERING_UNREACHABLE ? silence : "";
@@ -152,12 +150,12 @@ static bool routes_of(const struct peering *p, struct peer_routes *ret)
     return peer_routes_init(ret, blob_str(p->url), blob_str(p->announced_addresses));
 }
 
-/* A list that arrived below LEVEL_31 was stored without its addresses. */
-static bool lacks_listed_addresses(const struct authority *a, const struct peering *p)
+/* A list that arrived below level 31 was stored without its addresses. */
+static bool lacks_listed_addresses(const struct peering *p)
 {
     struct peer_list_view view;
-    return fsm_level(a->fsm) >= LEVEL_PEER_ADDRESSES && p->announced_addresses[0] == '\0' &&
-           peer_list_parse(p->list, &view) == 0 && view.list.addresses.len > 0;
+    return p->announced_addresses[0] == '\0' && peer_list_parse(p->list, &view) == 0 &&
+           view.list.addresses.len > 0;
 }
 
 int authority_peer_request(struct authority *a, const struct uuid *id, unsigned attempt,
@@ -176,7 +174,7 @@ int authority_peer_request(struct authority *a, const struct uuid *id, unsigned 
                                           .leaf = buf_blob(&a->leaf_der),
                                           .issuer = buf_blob(&a->issuer_der),
                                           .now_ms = authority_now_ms(a),
-                                          .wants_list = lacks_listed_addresses(a, &p),
+                                          .wants_list = lacks_listed_addresses(&p),
                                           .no_wait = no_wait};
     AUTO_BUF(request, PEER_REQUEST_MAX);
     const int rc = peering_request_build(state_db(a), &p, &caller, &request);
@@ -375,6 +373,13 @@ static int check_current(const struct authority *a, struct errmsg *em)
                             "this authority has no quorum, or its cluster is not fully upgraded");
 }
 
+static bool has_news_besides_addresses(struct authority *a, struct verified_poll v)
+{
+    v.peering.addresses_changed_at_ms = 0;
+    v.poll.addresses = blob_str(v.peering.announced_addresses);
+    return peering_poll_is_news(&v, fsm_level(a->fsm), authority_now_ms(a));
+}
+
 int authority_peer_waiter_new(struct authority *a, struct blob request, struct peer_waiter **ret,
                               struct errmsg *em)
 {
@@ -392,7 +397,7 @@ int authority_peer_waiter_new(struct authority *a, struct blob request, struct p
     if (w->is_news && !authority_has_budget(a, CMD_PEER_CONTACT,
                                             blob_str(w->verified.peering.id_text), &contacts)) {
         /* Replayed polls with earlier addresses can use up the budget. The addresses then wait, and the revocations do not. */
-        w->is_news = peering_poll_is_news(&w->verified, LEVEL_30, authority_now_ms(a));
+        w->is_news = has_news_besides_addresses(a, w->verified);
         rc = !w->is_news ? 0
                          : errmsg_set(em, -ERR_RATE_LIMITED,
                                       "the peer has made too many changes in a short time");

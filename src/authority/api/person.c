@@ -196,9 +196,7 @@ static int check_right(struct authority *a, const struct person_call *c,
     struct errmsg denied = ERRMSG_INIT;
     const int rc = person_may_call(a, wants->method, ret, &denied);
     if (rc != 0 && logout_is_requested(a->fsm, c->device_key, wants->method, wants->args)) {
-        return fsm_level(a->fsm) >= LEVEL_30 ? 0
-                                             : errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT,
-                                                          fsm_level(a->fsm), "logout", LEVEL_30);
+        return 0;
     }
     return rc == 0 ? 0 : errmsg_set(em, rc, "%s", denied.text);
 }
@@ -207,11 +205,7 @@ static int check_signature(struct authority *a, const struct person_call *c,
                            uint8_t ret_touch[PKI_HASH_BYTES], struct errmsg *em)
 {
     if (!state_is_known(a)) {
-        return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
-    }
-    if (fsm_level(a->fsm) < LEVEL_RIGHTS) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
-                          "remote administration", LEVEL_RIGHTS);
+        return state_check_known(a, em);
     }
     return check_request(&memory(a)->last, &a->cfg.cluster_id, authority_now_ms(a), c, ret_touch,
                          em);
@@ -296,8 +290,7 @@ struct uuid person_request(struct blob person)
     return c.request_id;
 }
 
-static void put_proof(const struct person_call *c, uint64_t totp_step, unsigned level, size_t kept,
-                      struct buf *out)
+static void put_proof(const struct person_call *c, uint64_t totp_step, size_t kept, struct buf *out)
 {
     uint8_t hash[PKI_HASH_BYTES];
     struct person_proof p = {.device_key = c->device_key,
@@ -306,8 +299,8 @@ static void put_proof(const struct person_call *c, uint64_t totp_step, unsigned 
                              .http = c->http,
                              .target = c->target,
                              .address = c->address,
-                             .totp_step = level >= LEVEL_PRESENCE ? totp_step : 0,
-                             .touch = level >= LEVEL_FACTORS ? c->touch : blob_of(NULL, 0)};
+                             .totp_step = totp_step,
+                             .touch = c->touch};
     if (c->body.len <= kept) {
         p.body = c->body;
     } else {
@@ -317,19 +310,14 @@ static void put_proof(const struct person_call *c, uint64_t totp_step, unsigned 
     msg_encode(&person_proof_desc, &p, out);
 }
 
-void person_put_proof(const struct person_call *c, uint64_t totp_step, unsigned level,
-                      struct buf *out)
+void person_put_proof(const struct person_call *c, uint64_t totp_step, struct buf *out)
 {
-    put_proof(c, totp_step, level,
-              level >= LEVEL_29        ? PERSON_BODY_KEPT_MAX
-              : level >= LEVEL_FACTORS ? PERSON_BODY_KEPT_BEFORE
-                                       : PERSON_BODY_KEPT_FIRST,
-              out);
+    put_proof(c, totp_step, PERSON_BODY_KEPT_MAX, out);
 }
 
 void person_put_proof_only(const struct person_call *c, struct buf *out)
 {
-    put_proof(c, 0, LEVEL_29, 0, out);
+    put_proof(c, 0, 0, out);
 }
 
 /* --- for the node --- */
@@ -372,7 +360,6 @@ bool authority_person_needs_barrier(struct authority *a, const struct authority_
     uint8_t touch[PKI_HASH_BYTES];
     const bool is_current_leader = a->leader_since_ms != 0 && authority_is_current(a);
     if ((is_current_leader && !even_if_allowed) || !state_is_known(a) ||
-        fsm_level(a->fsm) < LEVEL_RIGHTS ||
         msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c) != 0) {
         return false;
     }
@@ -390,11 +377,10 @@ int authority_code_root(struct authority *a, struct blob person, struct blob cod
     uint8_t hash[PKI_HASH_BYTES], proof[PKI_HASH_BYTES], touch[PKI_HASH_BYTES];
     char cluster[NAME_MAX_BYTES + 1] = "";
     const struct uuid nobody = UUID_NIL;
-    const unsigned level = fsm_level(a->fsm);
     struct person_call c;
     struct mp_doc d;
     if (!state_is_known(a)) {
-        return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
+        return state_check_known(a, em);
     }
     int rc = msg_decode(&person_call_desc, MSG_LENIENT, person, &c);
     if (rc == 0 && !guesses_may_look(person_guesses(a), c.address, authority_mono_ms())) {
@@ -404,7 +390,7 @@ int authority_code_root(struct authority *a, struct blob person, struct blob cod
     if (rc != 0) {
         return rc;
     }
-    if (level < LEVEL_RIGHTS || !user_code_find(a->fsm, code_id, authority_now_ms(a), hash)) {
+    if (!user_code_find(a->fsm, code_id, authority_now_ms(a), hash)) {
         return errmsg_set(em, -ERR_CODE_UNKNOWN,
                           "the invite code is unknown, used or expired, or its user is disabled; "
                           "ask an administrator to create a new code with `rap user code NAME`");
@@ -440,8 +426,7 @@ void authority_put_api_addresses(struct authority *a, struct mp_writer *w, struc
 
 bool authority_knows_code(struct authority *a, struct blob code_hash)
 {
-    return state_is_known(a) && fsm_level(a->fsm) >= LEVEL_RIGHTS &&
-           user_code_exists(state_db(a), code_hash);
+    return state_is_known(a) && user_code_exists(state_db(a), code_hash);
 }
 
 /* What they may use. */
@@ -455,8 +440,7 @@ static void put_resources(struct authority *a, struct blob device_key, struct bl
     const struct check_source checks = resource_health_source(a);
     buf_init(&doc, CALL_DOC_MAX);
     mp_writer_init(&own, &doc);
-    if (fsm_level(a->fsm) >= LEVEL_ACCESS &&
-        query_of_device(a->fsm, device_key, "", cursor, authority_now_ms(a), &checks, &own, NULL) ==
+    if (query_of_device(a->fsm, device_key, "", cursor, authority_now_ms(a), &checks, &own, NULL) ==
             0 &&
         doc.err == 0) {
         mp_doc_key(w, d, "device_id");
@@ -503,9 +487,6 @@ static void put_peers(struct authority *a, struct blob device_key, struct mp_wri
     char key[HEX32];
     uint32_t count = 0;
     size_t at = 0;
-    if (fsm_level(a->fsm) < LEVEL_30) {
-        return;
-    }
     struct db_stmt *st = peering_hosts_of_device(state_db(a), fsm_hex(device_key, key));
     for (; db_step(st) == 1; count++) {
         if (count == 0) {

@@ -60,15 +60,14 @@ void person_find(struct authority *a, struct blob person, struct person_who *ret
 
 /* The id of the request that was signed: the leader holds a call against it, also one that only reads. */
 struct uuid person_request(struct blob person);
-/* Writes what the log keeps of the call, at this level of the state. */
-void person_put_proof(const struct person_call *c, uint64_t totp_step, unsigned level,
-                      struct buf *out);
+/* Writes what the log keeps of the call. */
+void person_put_proof(const struct person_call *c, uint64_t totp_step, struct buf *out);
 /* As person_put_proof, with a hash of the body. */
 void person_put_proof_only(const struct person_call *c, struct buf *out);
 
 /* --- tenant_fields.c --- */
-/* Copies the method's answer, with null in every field that is not listed for tenants. `level` is that of the state. */
-int tenant_filter_answer(const struct method *m, unsigned level, struct blob doc, struct buf *out);
+/* Copies the method's answer, with null in every field that is not listed for tenants. */
+int tenant_filter_answer(const struct method *m, struct blob doc, struct buf *out);
 /* Whose view of the state this call gets. The result points into `who`. */
 struct tenant person_tenant(const struct person_who *who, const struct method *m);
 

@@ -98,10 +98,6 @@ static int find_recording(struct pending_call *pc, struct asking *q, struct errm
 {
     char name[128], id[UUID_TEXT_MAX];
     struct uuid session;
-    if (fsm_level(pc->a->fsm) < LEVEL_29) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(pc->a->fsm),
-                          "session recording", LEVEL_29);
-    }
     mp_find_str(buf_blob(&pc->args), "id", name, sizeof name);
     int rc = query_resolve(pc->a->fsm, &rows_sessions, name, &session, em);
     if (rc != 0) {
@@ -137,7 +133,7 @@ static int find_recording(struct pending_call *pc, struct asking *q, struct errm
         (void)snprintf(q->node, sizeof q->node, "%s", db_col_text(st, "node_name"));
         q->closed = db_col_int(st, "closed_at") != 0;
     }
-    if (rc == 0 && fsm_level(pc->a->fsm) >= LEVEL_30) {
+    if (rc == 0) {
         text_copy(q->gaps, sizeof q->gaps, blob_str(db_col_text(st, "recording_gaps")));
         q->finished = db_col_text(st, "recording_sha256")[0] != '\0';
     }
@@ -322,9 +318,6 @@ int authority_recording_find(struct authority *a, const struct uuid *recording_i
     if (a->closing || a->fence.fenced || !state_is_known(a)) {
         return -ERR_BUSY;
     }
-    if (fsm_level(a->fsm) < LEVEL_30) {
-        return -ERR_UNSUPPORTED;
-    }
     struct db_stmt *st = session_of_recording(state_db(a), fsm_id(recording_id, id));
     const bool found = db_step(st) == 1;
     if (found) {
@@ -351,8 +344,7 @@ int authority_recording_deletions(struct authority *a, recording_id_cb cb, void 
     char self[UUID_TEXT_MAX];
     struct uuid id;
     int rc;
-    if (a->closing || a->fence.fenced || !state_is_known(a) ||
-        fsm_level(a->fsm) < LEVEL_RECORDING_DELETION) {
+    if (a->closing || a->fence.fenced || !state_is_known(a)) {
         return -ERR_BUSY;
     }
     struct db_stmt *st = recordings_to_erase(state_db(a), fsm_id(&a->cfg.node_id, self));
@@ -378,7 +370,7 @@ void authority_recordings_count(struct authority *a, uint64_t min_count,
                                            uint64_t count),
                                 void *data)
 {
-    if (a->closing || !state_is_known(a) || fsm_level(a->fsm) < LEVEL_SESSION_RECORDING ||
+    if (a->closing || !state_is_known(a) ||
         sessions_recorded_count(state_db(a)) < (int64_t)min_count) {
         return;
     }
@@ -393,7 +385,7 @@ void authority_recordings_count(struct authority *a, uint64_t min_count,
 int authority_recording_retention(struct authority *a, struct authority_retention *ret)
 {
     int64_t ahead_ms = 0;
-    if (a->closing || a->fence.fenced || !authority_is_current(a) || fsm_level(a->fsm) < LEVEL_31 ||
+    if (a->closing || a->fence.fenced || !authority_is_current(a) ||
         !core_clock_ahead_ms(a->core, &ahead_ms) || llabs(ahead_ms) >= CLOCK_AHEAD_WARN_MS) {
         return -ERR_BUSY;
     }

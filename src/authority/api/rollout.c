@@ -120,7 +120,7 @@ static void put_manifest_node(struct authority *a, const struct uuid *workload, 
                : status[0] != '\0'           ? status
                                              : "waits for its turn");
     char copy[WORKLOAD_COPY_NAME_MAX + 1] = "";
-    if (status[0] != '\0' && fsm_level(a->fsm) >= LEVEL_31) {
+    if (status[0] != '\0') {
         workload_data_newest_copy(state_db(a), workload, db_col_text(st, "id"), copy);
     }
     char *text = xasprintf("%s%s%s%s", detail, detail[0] != '\0' && copy[0] != '\0' ? "; " : "",

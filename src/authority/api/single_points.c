@@ -89,8 +89,7 @@ static void observe_resource(void *data, const struct uuid *node_id, const struc
         return;
     }
     uuid_format(resource_id, id);
-    if (fsm_level(view->a->fsm) < LEVEL_RESOURCE_CHECKS ||
-        !resource_read_definition(state_db(view->a), id, NULL, &resource.definition,
+    if (!resource_read_definition(state_db(view->a), id, NULL, &resource.definition,
                                   &resource.is_checked)) {
         return;
     }
@@ -155,7 +154,7 @@ static void visit_mirror(const char *dsn, const struct duty_visitor *v)
 
 void authority_visit_duties(struct authority *a, const struct duty_visitor *v)
 {
-    if (a->closing || !state_is_known(a) || fsm_level(a->fsm) < LEVEL_AUTHORITY_DUTIES) {
+    if (a->closing || !state_is_known(a)) {
         return;
     }
     struct db_stmt *st = duties_with_files(state_db(a));

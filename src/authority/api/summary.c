@@ -59,8 +59,8 @@ static void view_committed(void *data, int rc, struct blob doc)
 static void audit_view(struct authority *a, const struct cluster_viewed *view, bool quorum)
 {
     struct recent_view *recent = find_recent(a, view);
-    if (!quorum || fsm_level(a->fsm) < cmd_kind_level(CMD_CLUSTER_VIEWED)) {
-        log_view(recent, err_slug(quorum ? -ERR_UNSUPPORTED : -ERR_NO_QUORUM));
+    if (!quorum) {
+        log_view(recent, err_slug(-ERR_NO_QUORUM));
     } else if (authority_mono_ms() >= recent->propose_after_ms &&
                !cluster_view_is_audited(state_db(a), view, authority_now_ms(a))) {
         struct recent_view *copy = xmalloc(sizeof *copy);
@@ -205,7 +205,6 @@ static void leader_answered(struct fabric_call *call, int rc, struct blob body)
     if (call_returned(pc)) {
         return;
     }
-    /* A leader of release 0.1.0 answers without this part. */
     const struct blob live = rc == 0 ? mp_find(body, "summary") : blob_of(NULL, 0);
     if (live.len > 0) {
         call_store_seen(pc, body);

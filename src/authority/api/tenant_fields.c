@@ -100,16 +100,12 @@ static const struct {
 
 /* Any answer may have these at its top level: paging, the position in the log, and the result of a dry run. */
 #define ENVELOPE " items next_cursor total scanned_to _index _last_contact_ms dry_run method command "
-/* Below level 30, a command stores one result for all callers. These fields may then name objects of other organizations. */
-#define UNSCOPED_BELOW_30 \
-    " devices resources name device_name device_id user_id login subject_id subject_name "
 
 #define ANSWER_NAME_MAX 128
 
 struct filter {
     struct mp_reader in;
     struct mp_writer out;
-    bool unscoped;
 };
 
 static bool has_word(const char *words, struct blob word)
@@ -129,14 +125,13 @@ static bool is_listed(const char *answer, struct blob field)
     return false;
 }
 
-static bool is_visible(const struct filter *f, const char *answer, struct blob object,
-                       struct blob field)
+static bool is_visible(const char *answer, struct blob object, struct blob field)
 {
     /* The id of a grant's subject is visible only together with the subject's name. */
     if (blob_equal(field, blob_str("subject_id")) && mp_find(object, "subject_name").len <= 1) {
         return false;
     }
-    return is_listed(answer, field) && !(f->unscoped && has_word(UNSCOPED_BELOW_30, field));
+    return is_listed(answer, field);
 }
 
 static void filter_value(struct filter *f, const char *answer, bool top);
@@ -153,7 +148,7 @@ static void filter_object(struct filter *f, const char *answer, bool top)
         mp_put_strn(&f->out, (const char *)field.data, field.len);
         if (top && has_word(ENVELOPE, field)) {
             filter_value(f, answer, false);
-        } else if (is_visible(f, answer, object, field)) {
+        } else if (is_visible(answer, object, field)) {
             (void)snprintf(nested, sizeof nested, "%s.%.*s", answer, (int)field.len,
                            (const char *)field.data);
             filter_value(f, nested, false);
@@ -180,13 +175,12 @@ static void filter_value(struct filter *f, const char *answer, bool top)
     }
 }
 
-int tenant_filter_answer(const struct method *m, unsigned level, struct blob doc, struct buf *out)
+int tenant_filter_answer(const struct method *m, struct blob doc, struct buf *out)
 {
     char answer[ANSWER_NAME_MAX];
     const char *name = m->answer != NULL ? m->answer : m->name;
     (void)snprintf(answer, sizeof answer, "%.*s", (int)strcspn(name, "."), name);
-    struct filter f = {.unscoped = level < LEVEL_TENANT_ISOLATION && m->kind == METHOD_CHANGE &&
-                                   tenant_view_applies(m->right)};
+    struct filter f;
     mp_reader_init(&f.in, doc);
     mp_writer_init(&f.out, out);
     filter_value(&f, answer, true);

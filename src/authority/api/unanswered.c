@@ -75,7 +75,7 @@ static void asked(struct fabric_call *call, int rc, struct blob body)
     struct question_round *r = q->round;
     const bool undecided = is_undecided(rc, body);
     r->answered = r->answered || (call->answered && !undecided);
-    /* One of the version before does not try, and says at once that it does not lead. */
+    /* An authority that is not ready to try answers at once that it does not lead. */
     r->agree += call->answered && undecided && rc != -ERR_NOT_LEADER;
     if (--r->open > 0) {
         return;

@@ -151,21 +151,19 @@ static void put_copies(struct authority *a, const char *id, struct mp_writer *w,
     uint32_t count = 0;
     mp_doc_key(w, doc, "data_copies");
     const size_t at = mp_list_begin(w);
-    if (fsm_level(a->fsm) >= LEVEL_31) {
-        struct db_stmt *st = workload_data_copies(state_db(a), id);
-        for (; count < COPIES_SHOWN_MAX && db_step(st) == 1; count++) {
-            struct mp_doc d;
-            mp_doc_begin(w, &d);
-            mp_doc_str(w, &d, "name", db_col_text(st, "name"));
-            mp_doc_str(w, &d, "node_id", db_col_text(st, "node_id"));
-            mp_doc_str(w, &d, "node_name", db_col_text(st, "node_name"));
-            put_text(w, &d, "release", blob_str(db_col_text(st, "release")));
-            mp_doc_time(w, &d, "created_at", db_col_int(st, "created_at"));
-            mp_doc_bool(w, &d, "restore_pending", db_col_int(st, "restore_pending") != 0);
-            mp_doc_end(w, &d);
-        }
-        db_done(st);
+    struct db_stmt *st = workload_data_copies(state_db(a), id);
+    for (; count < COPIES_SHOWN_MAX && db_step(st) == 1; count++) {
+        struct mp_doc d;
+        mp_doc_begin(w, &d);
+        mp_doc_str(w, &d, "name", db_col_text(st, "name"));
+        mp_doc_str(w, &d, "node_id", db_col_text(st, "node_id"));
+        mp_doc_str(w, &d, "node_name", db_col_text(st, "node_name"));
+        put_text(w, &d, "release", blob_str(db_col_text(st, "release")));
+        mp_doc_time(w, &d, "created_at", db_col_int(st, "created_at"));
+        mp_doc_bool(w, &d, "restore_pending", db_col_int(st, "restore_pending") != 0);
+        mp_doc_end(w, &d);
     }
+    db_done(st);
     mp_list_end(w, at, count);
 }
 

@@ -18,7 +18,6 @@ struct asking {
     struct uuid node_id;
     char node_name[NAME_MAX_BYTES + 1];
     struct buf ask;
-    bool needs_times; /* a node of release 0.1.0 would ignore since and timestamps */
 };
 
 /* Bytes of a program are text for people: what is none becomes U+FFFD. */
@@ -76,13 +75,7 @@ static void answered(void *data, int rc, struct blob body)
     buf_init(&doc, CALL_DOC_MAX);
     if (!call_returned(q->pc)) {
         rc = rc != 0 ? rc : msg_decode(&workload_log_desc, MSG_LENIENT, body, &l);
-        if (rc == 0 && q->needs_times && l.file != 0 && !l.timed) {
-            (void)errmsg_set(&em, -ERR_UNSUPPORTED,
-                             "node %s runs a version that does not record the times of log lines; "
-                             "upgrade the node",
-                             q->node_name);
-            call_answer_text(q->pc, -ERR_UNSUPPORTED, &em);
-        } else if (rc == 0) {
+        if (rc == 0) {
             put_log(q, &l, &doc);
             call_answer(q->pc, doc.err, buf_blob(&doc));
         } else if (rc == -ERR_NO_SERVICE) {
@@ -204,7 +197,6 @@ void call_workload_logs(struct pending_call *pc)
     if (rc == 0) {
         ask.lines = lines > 0 ? (uint64_t)lines : ask.since_ms > 0 ? 0 : LINES;
         ask.timestamps = mp_find_int(args, "timestamps") != 0;
-        q->needs_times = ask.timestamps || ask.since_ms > 0;
         ask.wait_ms = (uint64_t)wait_ms;
         msg_encode(&workload_log_ask_desc, &ask, &q->ask);
         q->reach = (struct reach){.a = pc->a,

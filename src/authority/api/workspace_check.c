@@ -36,11 +36,10 @@ static void put_report(const struct asking *q, int rc, struct blob body, struct 
     }
     char role[ROLE_MAX_BYTES + 1];
     (void)snprintf(role, sizeof role, "%s-worker", q->kind);
-    if (fsm_level(q->pc->a->fsm) >= LEVEL_30 &&
-        !node_has_role(state_db(q->pc->a), q->node_id, role)) {
+    if (!node_has_role(state_db(q->pc->a), q->node_id, role)) {
         (void)snprintf(fault, sizeof fault,
                        "enablement: the role %s is not in effect; see `rap node role list`",
-                       fsm_level(q->pc->a->fsm) >= LEVEL_31 ? DESKTOP_ROLE : role);
+                       DESKTOP_ROLE);
     }
     mp_writer_init(&w, doc);
     mp_doc_begin(&w, &d);

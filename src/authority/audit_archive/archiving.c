@@ -137,7 +137,7 @@ static void seal_old(struct authority *a, uint64_t now)
     const uint64_t number = fsm_sealed(a->fsm) + 1;
     const uint64_t kept = a->cfg.audit_kept == 0 ? KEPT_DEFAULT : a->cfg.audit_kept;
     fsm_position(a->fsm, &pos);
-    if (a->archive->sealing || now < a->archive->seal_again_ms || fsm_level(a->fsm) < LEVEL_29 ||
+    if (a->archive->sealing || now < a->archive->seal_again_ms ||
         pos.audit_seq < number * HISTORY_PART + kept) {
         return;
     }

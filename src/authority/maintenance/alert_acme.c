@@ -13,9 +13,6 @@ static int cause_summary_len(const char *cause)
 
 void alert_find_acme(struct fsm *fsm, int64_t now_ms, struct findings *f)
 {
-    if (fsm_level(fsm) < LEVEL_ACME) {
-        return;
-    }
     struct db_stmt *st = acme_problems(fsm_db(fsm), now_ms);
     while (db_step(st) == 1) {
         char end[CLOCK_TEXT_MAX];

@@ -156,8 +156,7 @@ void alert_find_destinations(struct authority *a, struct findings *f)
 {
     size_t named = alerts_open_with_subject(state_db(a), ALERT_TEAM_DESTINATION);
     size_t further = 0;
-    if (a->cfg.tell_team == NULL || fsm_level(a->fsm) < LEVEL_TEAM_NOTIFICATIONS ||
-        (named == 0 && a->upkeep->destinations == NULL)) {
+    if (a->cfg.tell_team == NULL || (named == 0 && a->upkeep->destinations == NULL)) {
         return;
     }
     AUTO_BUF(further_teams, (size_t)TEAMS_MAX * 256);

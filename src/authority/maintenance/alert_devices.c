@@ -22,7 +22,7 @@ static void add_copied_key(struct db_stmt *device, struct findings *f)
 static void find_unenrolled_users(struct fsm *fsm, struct findings *f)
 {
     char text[MFA_UNENROLLED_TEXT_MAX];
-    if (fsm_level(fsm) < LEVEL_PRESENCE || mfa_describe_unenrolled(fsm_db(fsm), "", text) != 1) {
+    if (mfa_describe_unenrolled(fsm_db(fsm), "", text) != 1) {
         return;
     }
     struct finding *all = findings_add(f, "confirm_without_factor", "", "", "warn");
@@ -34,9 +34,6 @@ static void find_unenrolled_users(struct fsm *fsm, struct findings *f)
 
 void alert_find_devices(struct fsm *fsm, int64_t now_ms, struct findings *f)
 {
-    if (fsm_level(fsm) < LEVEL_COPIED_KEYS) {
-        return;
-    }
     find_unenrolled_users(fsm, f);
     unsigned count = 0;
     struct db_stmt *st = devices_with_copied_key(fsm_db(fsm), now_ms);

@@ -9,8 +9,7 @@
 
 static void find_stuck_deletion(struct fsm *fsm, struct findings *f)
 {
-    if (fsm_level(fsm) < LEVEL_BACKLOG ||
-        (!backlog_is_pending(fsm) && !scim_has_pending_removals(fsm_db(fsm)))) {
+    if (!backlog_is_pending(fsm) && !scim_has_pending_removals(fsm_db(fsm))) {
         return;
     }
     struct finding *one = findings_add(f, "deletion_stuck", "", "", "bad");

@@ -452,7 +452,7 @@ static void find_waiting(struct authority *a, struct findings *f)
 
 static void find_recorded_sessions(struct authority *a, struct findings *f)
 {
-    const int64_t count = fsm_level(a->fsm) < LEVEL_30 ? 0 : sessions_recorded_count(state_db(a));
+    const int64_t count = sessions_recorded_count(state_db(a));
     if (count < (int64_t)RECORDED_SESSIONS_MAX / 10 * 9) {
         return;
     }
@@ -470,8 +470,7 @@ static void find_recorded_sessions(struct authority *a, struct findings *f)
 void alert_find_unix_uids(struct fsm *fsm, struct findings *f)
 {
     struct uid_range free_uids;
-    if (fsm_level(fsm) < LEVEL_PERSONAL_ACCOUNTS ||
-        unix_uids_find_free(fsm_db(fsm), &free_uids) != 0) {
+    if (unix_uids_find_free(fsm_db(fsm), &free_uids) != 0) {
         return;
     }
     struct finding *one = findings_add(f, "unix_uids", "", "", "warn");
@@ -497,9 +496,6 @@ static void find_faults(struct authority *a, struct findings *f)
 
 static void find_rollouts(struct authority *a, struct findings *f)
 {
-    if (fsm_level(a->fsm) < LEVEL_29) {
-        return;
-    }
     struct db_stmt *st = rollouts_halted(a->fsm);
     while (db_step(st) == 1) {
         const char *workload = db_col_text(st, "workload");

@@ -283,9 +283,6 @@ static void find_degraded_gateways(const struct observation *o, struct findings 
 
 static void find_full_gateways(struct authority *a, struct findings *f)
 {
-    if (fsm_level(a->fsm) < LEVEL_WIREGUARD) {
-        return;
-    }
     struct db_stmt *st = wireguard_full_gateways(state_db(a), fsm_level(a->fsm),
                                                  FINDINGS_NAMED_MAX);
     while (db_step(st) == 1) {
@@ -348,11 +345,6 @@ static void describe_access_request(struct db_stmt *row, struct finding *one)
     one->severity = "warn";
     SET_TEXT(one->title, "%s is waiting for access to %s", db_col_text(row, "login"),
              db_col_text(row, "name"));
-    if (db_col_is_null(row, "duration")) { /* below level 30 */
-        SET_TEXT(one->detail, "Approve or deny the access request before it expires.");
-        SET_TEXT(one->next, "rap lease list %s", id);
-        return;
-    }
     char *detail = xasprintf("%s%s%sDuration: %s. %s%s",
                              account[0] == '\0' ? "" : "Account: ", account,
                              account[0] == '\0' ? "" : ". ", db_col_text(row, "duration"),
@@ -389,9 +381,7 @@ static void find_access_requests(struct authority *a, struct findings *f)
     db_done(st);
     if (others > FINDINGS_NAMED_MAX || routed > ROUTED_REQUESTS_MAX) {
         add_summary(f, "access_request", others, "access requests are waiting for approval",
-                    fsm_level(a->fsm) >= LEVEL_ACCESS_REQUESTS ? "rap access list --status pending"
-                                                               : "rap lease list",
-                    BRIEF_HOLD_MS);
+                    "rap access list --status pending", BRIEF_HOLD_MS);
         return;
     }
     st = access_requests_pending(state_db(a), fsm_level(a->fsm), authority_now_ms(a));
@@ -415,10 +405,8 @@ void alert_find_observed(struct authority *a, struct findings *f)
     find_degraded_gateways(o, f);
     observation_release(a, o);
     find_full_gateways(a, f);
-    if (fsm_level(a->fsm) >= LEVEL_GATEWAY_GROUPS) {
-        find_gateway_members(a, f);
-        find_shared_gateway_keys(a, f);
-    }
+    find_gateway_members(a, f);
+    find_shared_gateway_keys(a, f);
     find_access_requests(a, f);
 }
 

@@ -84,7 +84,7 @@ void alert_find_peers(struct authority *a, struct findings *f)
 {
     struct node_ids ids = {0};
     struct peering p;
-    if (fsm_level(a->fsm) >= LEVEL_PEERING && peering_ids(state_db(a), &ids) == 0) {
+    if (peering_ids(state_db(a), &ids) == 0) {
         for (size_t i = 0; i < ids.count; i++) {
             if (peering_get(state_db(a), ids.id[i], &p) == 1) {
                 alert_find_peering(&p, authority_now_ms(a), f);

@@ -23,7 +23,5 @@ void alert_defer_requests(struct db *db, struct findings *f)
 
 bool alert_request_lasts(struct authority *a, const char *subject_id)
 {
-    return fsm_level(a->fsm) >= LEVEL_ACCESS_REQUESTS
-               ? access_request_is_pending(state_db(a), subject_id, authority_now_ms(a))
-               : alert_lasts(a, ALERT_ACCESS_REQUEST, subject_id);
+    return access_request_is_pending(state_db(a), subject_id, authority_now_ms(a));
 }

@@ -78,7 +78,7 @@ static bool find_spared_owner(struct db *db, struct findings *f)
     return found;
 }
 
-/* Below LEVEL_SCIM_EXEMPTIONS, the state records the attempt but no reactivation, so only time can end the alert. */
+/* Level 31 recorded the attempt but no reactivation, so only time can end an alert from before the upgrade. */
 static void find_spared_owner_31(struct db_stmt *directory, int64_t now_ms, struct findings *f)
 {
     const char *login = db_col_text(directory, "spared_login");
@@ -115,11 +115,7 @@ static void find_unmatched_users(struct db *db, struct db_stmt *directory, int64
 
 void alert_find_scim(struct fsm *fsm, int64_t now_ms, struct findings *f)
 {
-    if (fsm_level(fsm) < LEVEL_SCIM) {
-        return;
-    }
-    const bool spares_owner = fsm_level(fsm) >= LEVEL_SCIM_EXEMPTIONS &&
-                              find_spared_owner(fsm_db(fsm), f);
+    const bool spares_owner = find_spared_owner(fsm_db(fsm), f);
     struct db_stmt *st = scim_directories(fsm, now_ms);
     while (db_step(st) == 1) {
         find_mass_deactivation(fsm_db(fsm), st, f);

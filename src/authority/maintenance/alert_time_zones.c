@@ -26,7 +26,7 @@ static bool zone_rule_is_current(struct blob stored, int64_t now_s, struct errms
 
 void alert_find_time_zones(struct fsm *fsm, int64_t now_ms, struct findings *f)
 {
-    if (fsm_level(fsm) < LEVEL_TIME_ZONES || f->count == FINDINGS_MAX) {
+    if (f->count == FINDINGS_MAX) {
         return;
     }
     struct finding *one = &f->all[f->count];

@@ -69,7 +69,7 @@ static void find_data_alert(struct db *db, const struct data_alert *alert, struc
 
 void alert_find_workload_data(struct fsm *fsm, struct findings *f)
 {
-    for (size_t i = 0; fsm_level(fsm) >= LEVEL_WORKLOAD_DATA && i < ARRAY_SIZE(data_alerts); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(data_alerts); i++) {
         find_data_alert(fsm_db(fsm), &data_alerts[i], f);
     }
 }

@@ -171,9 +171,6 @@ static void look(struct authority *a, struct alerting *s)
 void alerts_tick(struct authority *a)
 {
     const uint64_t now = authority_mono_ms();
-    if (fsm_level(a->fsm) < LEVEL_29) {
-        return;
-    }
     if (a->upkeep->alerting == NULL) {
         a->upkeep->alerting = xcalloc(1, sizeof *a->upkeep->alerting);
     }

@@ -62,8 +62,7 @@ static bool approve_batch(struct authority *a)
 
 void auto_approve(struct authority *a)
 {
-    if (a->closing || a->leaving || a->leader_since_ms == 0 || a->upkeep->auto_approving > 0 ||
-        fsm_level(a->fsm) < LEVEL_AUTO_APPROVE) {
+    if (a->closing || a->leaving || a->leader_since_ms == 0 || a->upkeep->auto_approving > 0) {
         return;
     }
     /* Requests that keep failing stay at the front, so the later ones get a turn after a failure. */

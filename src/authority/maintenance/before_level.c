@@ -11,11 +11,13 @@
 
 #define FRESH_MS 10000 /* it rises at once, if it does: what was decided in between is not in the backup */
 #define RETRY_MS 30000
+#define RETRY_UPGRADING_MS 2000 /* the cluster serves nobody meanwhile */
 
 struct writing {
     uv_work_t req;
     struct authority *a;
     char *path;
+    char *lasting_path; /* NULL: no second copy */
     struct buf file;
     unsigned level;
     int rc;
@@ -34,11 +36,12 @@ static void end(struct authority *a, unsigned level, int rc, const char *why)
         a->core_env.want_flush(a);
         return;
     }
-    b->not_before_ms = now + RETRY_MS;
+    const unsigned retry_ms = authority_is_upgrading(a) ? RETRY_UPGRADING_MS : RETRY_MS;
+    b->not_before_ms = now + retry_ms;
     if (strcmp(b->why, why) != 0) {
         (void)snprintf(b->why, sizeof b->why, "%s", why);
         log_warn(LOG_AUTHORITY, "schema level not raised, because the state could not be backed up",
-                 "why=\"%s\" next=\"will retry in %d s\"", why, RETRY_MS / 1000);
+                 "why=\"%s\" next=\"will retry in %u s\"", why, retry_ms / 1000);
     }
 }
 
@@ -46,6 +49,9 @@ static void write_file(uv_work_t *req)
 {
     struct writing *w = container_of(req, struct writing, req);
     w->rc = file_write_atomic(w->path, buf_blob(&w->file), 0600, &w->em);
+    if (w->rc == 0 && w->lasting_path != NULL) {
+        w->rc = file_write_atomic(w->lasting_path, buf_blob(&w->file), 0600, &w->em);
+    }
 }
 
 static void written(uv_work_t *req, int status)
@@ -55,6 +61,7 @@ static void written(uv_work_t *req, int status)
     end(a, w->level, status != 0 ? -ERR_CANCELED : w->rc, w->em.text);
     buf_fini(&w->file);
     free(w->path);
+    free(w->lasting_path);
     free(w);
     authority_release(a);
 }
@@ -71,6 +78,10 @@ static void made(void *data, int rc, const struct backup_header *h, struct buf *
     w->level = (unsigned)h->level;
     w->em = ERRMSG_INIT;
     w->path = path_join(a->dir, "state.before");
+    /* The next raise follows at once, and replaces state.before with a backup that the old release cannot restore. */
+    if (authority_is_upgrading(a)) {
+        w->lasting_path = xasprintf("%s.%u", w->path, w->level);
+    }
     w->file = *file;
     *file = (struct buf){0};
     authority_hold(a);

@@ -35,8 +35,8 @@ void clock_tick(struct authority *a)
     warn(a);
     fsm_position(a->fsm, &at);
     const struct clock_set body = {.to_ms = authority_now_ms(a)};
-    if (a->leader_since_ms == 0 || fsm_level(a->fsm) < LEVEL_29 ||
-        at.time_ms - body.to_ms < CLOCK_LEAP_MAX_MS + STEADY_MS || !core_clocks_agree(a->core)) {
+    if (a->leader_since_ms == 0 || at.time_ms - body.to_ms < CLOCK_LEAP_MAX_MS + STEADY_MS ||
+        !core_clocks_agree(a->core)) {
         a->upkeep->clock_wrong_since_ms = 0;
         return;
     }

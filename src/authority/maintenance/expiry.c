@@ -74,8 +74,8 @@ static void look_at_the_gone(struct look *l)
 void expiry_tick(struct authority *a)
 {
     uint64_t now = authority_mono_ms();
-    if (fsm_level(a->fsm) < LEVEL_MODEL || (a->upkeep->last_expiry_look_ms != 0 &&
-                                            now - a->upkeep->last_expiry_look_ms < LOOK_EVERY_MS)) {
+    if (a->upkeep->last_expiry_look_ms != 0 &&
+        now - a->upkeep->last_expiry_look_ms < LOOK_EVERY_MS) {
         return;
     }
     a->upkeep->last_expiry_look_ms = now;

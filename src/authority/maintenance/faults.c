@@ -13,7 +13,7 @@ static void done(void *data, int rc, struct blob doc)
 
 void faults_tick(struct authority *a)
 {
-    if (fsm_level(a->fsm) < LEVEL_FAULTS || a->upkeep->faults_busy) {
+    if (a->upkeep->faults_busy) {
         return;
     }
     int64_t now_ms = authority_now_ms(a);

@@ -52,11 +52,9 @@ void leases_tick(struct authority *a)
         return;
     }
     uint64_t mono_ms = authority_mono_ms();
-    const bool is_urgent = fsm_level(a->fsm) >= LEVEL_SCIM &&
-                           (scim_has_pending_removals(state_db(a)) ||
-                            scim_has_due_deactivation(a->fsm));
-    if (fsm_level(a->fsm) < LEVEL_ACCESS ||
-        mono_ms - a->upkeep->leases_looked_ms < (is_urgent ? SCIM_STEP_EVERY_MS : LOOK_EVERY_MS)) {
+    const bool is_urgent = scim_has_pending_removals(state_db(a)) ||
+                           scim_has_due_deactivation(a->fsm);
+    if (mono_ms - a->upkeep->leases_looked_ms < (is_urgent ? SCIM_STEP_EVERY_MS : LOOK_EVERY_MS)) {
         return;
     }
     a->upkeep->leases_looked_ms = mono_ms;

@@ -170,19 +170,6 @@ bool members_votes_fit(void *data, struct fsm *state, const struct raft_configur
     return fit && strangers == 0;
 }
 
-/* Below LEVEL_29. From there on only people remove an authority: the leader alone says what time it is, and who votes. */
-static bool expire_one(struct authority *a)
-{
-    struct authority_expire body;
-    bool found = authority_waits_since(a->fsm, authority_now_ms(a) - AUTHORITY_WAIT_MAX_MS,
-                                       &body.node_id);
-    if (found) {
-        a->upkeep->change_busy = true;
-        call_system(a, "authority.expire", &authority_expire_desc, &body, status_done, a);
-    }
-    return found;
-}
-
 struct listed {
     struct uuid id;
     char status[16];
@@ -224,9 +211,6 @@ void members_reconcile(struct authority *a)
     struct core_status s;
     core_status(a->core, &s);
     if (s.role != CORE_LEADER || !s.quorum || a->upkeep->change_busy || a->closing) {
-        return;
-    }
-    if (fsm_level(a->fsm) >= LEVEL_VOTES && fsm_level(a->fsm) < LEVEL_29 && expire_one(a)) {
         return;
     }
     /* All of them first: a step asks for the same list. */

@@ -145,7 +145,7 @@ void mesh_log_tick(struct authority *a)
     uint64_t now = authority_mono_ms();
     uint32_t interval_ms = health_interval_ms(a);
     if (!authority_is_current(a) || a->upkeep->mesh_logging ||
-        now < a->upkeep->mesh_log_ms + interval_ms / 3 || fsm_level(a->fsm) < LEVEL_MESH_LOG) {
+        now < a->upkeep->mesh_log_ms + interval_ms / 3) {
         return;
     }
     struct changes c = {

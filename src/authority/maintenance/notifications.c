@@ -17,7 +17,7 @@
 
 static bool notifies_teams(const struct authority *a)
 {
-    return a->cfg.tell_team != NULL && fsm_level(a->fsm) >= LEVEL_TEAM_NOTIFICATIONS;
+    return a->cfg.tell_team != NULL;
 }
 
 static void read_destinations(struct authority *a, const char *request_id,
@@ -60,7 +60,7 @@ static void on_claimed(void *data, int rc, struct blob doc)
 static void resume_partly_sent(struct authority *a)
 {
     uint64_t *resumed_ms = &a->upkeep->notifications_resumed_ms;
-    if (a->cfg.tell == NULL || fsm_level(a->fsm) < LEVEL_UNSENT_CHANNELS ||
+    if (a->cfg.tell == NULL ||
         (*resumed_ms > a->leader_since_ms && authority_mono_ms() - *resumed_ms < RESUME_EVERY_MS)) {
         return;
     }
@@ -104,10 +104,8 @@ void notifications_claim(struct authority *a)
 
 void authority_told(struct authority *a, const struct uuid *alert_id, bool over, unsigned unsent)
 {
-    const struct alert_tell body = {.alert_id = *alert_id,
-                                    .told = over ? ALERT_TOLD_OVER : ALERT_TOLD_BEGUN,
-                                    .unsent = fsm_level(a->fsm) >= LEVEL_UNSENT_CHANNELS ? unsent
-                                                                                         : 0};
+    const struct alert_tell body = {
+        .alert_id = *alert_id, .told = over ? ALERT_TOLD_OVER : ALERT_TOLD_BEGUN, .unsent = unsent};
     call_system(a, "alert.tell", &alert_tell_desc, &body, call_ignore, NULL);
 }
 
@@ -116,10 +114,8 @@ void authority_alert_status(struct authority *a, const struct uuid *alert_id,
 {
     *ret = (struct alert_status){.ended = false};
     ret->told = alert_told(state_db(a), alert_id, &ret->ended);
-    if (fsm_level(a->fsm) >= LEVEL_UNSENT_CHANNELS) {
-        ret->unsent = alert_unsent_channels(state_db(a), alert_id);
-    }
-    if (request_id[0] != '\0' && fsm_level(a->fsm) >= LEVEL_ACCESS_REQUESTS) {
+    ret->unsent = alert_unsent_channels(state_db(a), alert_id);
+    if (request_id[0] != '\0') {
         ret->ended = ret->ended ||
                      !access_request_is_pending(state_db(a), request_id, authority_now_ms(a));
         read_destinations(a, request_id, &ret->destinations);

@@ -176,8 +176,7 @@ void partitions_tick(struct authority *a)
 {
     struct core_status s;
     core_status(a->core, &s);
-    if (s.role != CORE_LEADER || !s.quorum || a->upkeep->partition_busy || a->closing ||
-        fsm_level(a->fsm) < LEVEL_RECOVERY) {
+    if (s.role != CORE_LEADER || !s.quorum || a->upkeep->partition_busy || a->closing) {
         return;
     }
     if (!take_out_old_disk(a, &s)) {

@@ -76,9 +76,7 @@ static void find_unverifiable(struct db *db, struct findings *f)
 
 void release_alerts_find(struct authority *a, struct findings *f)
 {
-    if (fsm_level(a->fsm) >= LEVEL_30) {
-        find_halted(state_db(a), f);
-        find_left_behind(state_db(a), f);
-        find_unverifiable(state_db(a), f);
-    }
+    find_halted(state_db(a), f);
+    find_left_behind(state_db(a), f);
+    find_unverifiable(state_db(a), f);
 }

@@ -260,8 +260,7 @@ void rollouts_tick(struct authority *a)
 {
     struct rollout live[RELEASE_PINS_MAX + 4]; /* The cluster and each channel have one, too. */
     const uint64_t now = authority_mono_ms();
-    if (fsm_level(a->fsm) < LEVEL_29 || a->upkeep->rollout_busy ||
-        now - a->upkeep->rollouts_looked_ms < LOOK_MS) {
+    if (a->upkeep->rollout_busy || now - a->upkeep->rollouts_looked_ms < LOOK_MS) {
         return;
     }
     a->upkeep->rollouts_looked_ms = now;

@@ -33,7 +33,7 @@ void workload_data_tick(struct authority *a)
 {
     const uint64_t now_ms = authority_mono_ms();
     unsigned examined = 0;
-    if (fsm_level(a->fsm) < LEVEL_WORKLOAD_DATA || !a->serve->work_changed) {
+    if (!a->serve->work_changed) {
         return;
     }
     a->serve->work_changed = false;

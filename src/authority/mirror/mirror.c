@@ -49,27 +49,24 @@ static void load_settings(struct mirror *m)
     m->settings_dirty = false;
     s.enabled = s.required = s.alarmed = false;
     m->mode[0] = m->alarm[0] = m->alarm_detail[0] = '\0';
-    if (fsm_level(m->fsm) >= LEVEL_MIRROR) {
-        struct db_stmt *st = db_prepare(fsm_db(m->fsm),
-                                        "SELECT cluster_id, mode, dsn, max_lag_ms, rebuilds, alarm,"
-                                        " alarm_detail, alarm_at FROM mirror_settings");
-        if (db_step(st) == 1) {
-            (void)snprintf(m->cluster_id, sizeof m->cluster_id, "%s",
-                           db_col_text(st, "cluster_id"));
-            (void)snprintf(m->mode, sizeof m->mode, "%s", db_col_text(st, "mode"));
-            (void)snprintf(dsn, sizeof dsn, "%s", db_col_text(st, "dsn"));
-            (void)snprintf(m->alarm, sizeof m->alarm, "%s", db_col_text(st, "alarm"));
-            (void)snprintf(m->alarm_detail, sizeof m->alarm_detail, "%s",
-                           db_col_text(st, "alarm_detail"));
-            m->alarm_at_ms = db_col_int(st, "alarm_at");
-            s.enabled = strcmp(m->mode, "disabled") != 0;
-            s.required = strcmp(m->mode, "required") == 0;
-            s.alarmed = !db_col_is_null(st, "alarm");
-            s.max_lag_ms = (uint32_t)db_col_int(st, "max_lag_ms");
-            s.rebuilds = (uint64_t)db_col_int(st, "rebuilds");
-        }
-        db_done(st);
+    struct db_stmt *st = db_prepare(fsm_db(m->fsm),
+                                    "SELECT cluster_id, mode, dsn, max_lag_ms, rebuilds, alarm,"
+                                    " alarm_detail, alarm_at FROM mirror_settings");
+    if (db_step(st) == 1) {
+        (void)snprintf(m->cluster_id, sizeof m->cluster_id, "%s", db_col_text(st, "cluster_id"));
+        (void)snprintf(m->mode, sizeof m->mode, "%s", db_col_text(st, "mode"));
+        (void)snprintf(dsn, sizeof dsn, "%s", db_col_text(st, "dsn"));
+        (void)snprintf(m->alarm, sizeof m->alarm, "%s", db_col_text(st, "alarm"));
+        (void)snprintf(m->alarm_detail, sizeof m->alarm_detail, "%s",
+                       db_col_text(st, "alarm_detail"));
+        m->alarm_at_ms = db_col_int(st, "alarm_at");
+        s.enabled = strcmp(m->mode, "disabled") != 0;
+        s.required = strcmp(m->mode, "required") == 0;
+        s.alarmed = !db_col_is_null(st, "alarm");
+        s.max_lag_ms = (uint32_t)db_col_int(st, "max_lag_ms");
+        s.rebuilds = (uint64_t)db_col_int(st, "rebuilds");
     }
+    db_done(st);
     if (strcmp(dsn, m->dsn) != 0) {
         memcpy(m->dsn, dsn, sizeof dsn);
         s.version++;

@@ -58,10 +58,6 @@ static int whoami(struct authority *a, const struct uuid *node_id, const struct 
     struct mp_writer w;
     const struct check_source checks = resource_health_source(a);
     mp_writer_init(&w, out);
-    if (fsm_level(a->fsm) < LEVEL_ACCESS) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm), "logging in",
-                          LEVEL_ACCESS);
-    }
     int rc = rq->device_key.len == 0 || rq->signature.len == 0
                  ? -ERR_MALFORMED
                  : pki_verify(rq->device_key.data, ACCESS_ASK_DOMAIN, rq->ask, rq->signature);
@@ -165,6 +161,9 @@ void authority_access(struct authority *a, const struct uuid *node_id, struct bl
                                             .data = q};
         a->call(a, &call);
         return;
+    }
+    if (rc == 0) {
+        rc = authority_check_upgraded(a, &em);
     }
     if (rc == 0 && (rq.verb == ACCESS_LOGOUT || rq.verb == ACCESS_CALL)) {
         rc = start_relayed(q, &rq, &em);

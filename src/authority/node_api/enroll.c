@@ -243,7 +243,6 @@ static void ask(struct enrolling *e, const struct enroll_request *rq, struct enr
 {
     addr_format(&fabric_stream_peer(e->stream)->address, s->source);
     enroll_draft_of(rq, s);
-    /* Only a cluster that has a public token is at a level that knows the field. */
     if (!dry_run && token_secret_is_public(s->token_hash)) {
         s->body.id_token = rq->id_token;
     }
@@ -386,8 +385,8 @@ static void on_stream(void *data, struct fabric_stream *s)
         return;
     }
     authority_state(a, &st);
-    if (!st.member || a->root_der.len == 0 || a->fence.fenced) {
-        fabric_stream_reset(s, -ERR_NO_QUORUM); /* it has no state yet */
+    if (!st.member || authority_is_upgrading(a) || a->fence.fenced) {
+        fabric_stream_reset(s, -ERR_NO_QUORUM); /* it has no usable state yet */
         return;
     }
     struct enrolling *e = xcalloc(1, sizeof *e);

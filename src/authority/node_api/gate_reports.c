@@ -32,8 +32,8 @@ void gate_report_take(struct authority *a, const struct heartbeat *hb)
     struct gate_settings s;
     struct gate_step step = {.enforce = false};
     uint8_t key[GATE_KEY_BYTES];
-    if (hb->agent_version.len > 0 && fsm_level(a->fsm) >= LEVEL_GATE &&
-        gate_settings_get(state_db(a), LEVEL_GATE, &s) == 0 && find_step(a, hb, &s, key, &step) &&
+    if (hb->agent_version.len > 0 && gate_settings_get(state_db(a), fsm_level(a->fsm), &s) == 0 &&
+        find_step(a, hb, &s, key, &step) &&
         authority_has_budget(a, CMD_GATE_STEP, blob_of(hb->node_id.b, sizeof hb->node_id.b),
                              &rate)) {
         call_system(a, "gate.step", &gate_step_desc, &step, call_ignore, NULL);

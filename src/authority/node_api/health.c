@@ -159,7 +159,7 @@ static void look_for_twin(struct authority *a, struct live_node *n, const struct
 {
     struct twin now = {.process = hb->process, .heard_ms = n->seen_mono_ms};
     if (uuid_is_nil(&hb->process)) {
-        return; /* of a version before, or seen through Raft */
+        return; /* seen through Raft */
     }
     if (n->twins == NULL && (uuid_is_nil(&n->process) || uuid_equal(&n->process, &hb->process))) {
         n->process = hb->process;
@@ -300,13 +300,11 @@ static void sample(struct authority *a)
     struct buf list;
     uint32_t count = 0;
     const uint64_t mono_ms = authority_mono_ms();
-    if (a->serve->sampling || mono_ms < a->serve->sample_at_ms ||
-        fsm_level(a->fsm) < LEVEL_MEMBERS) {
+    if (a->serve->sampling || mono_ms < a->serve->sample_at_ms) {
         return;
     }
     int64_t now_ms = authority_now_ms(a);
     int64_t every_ms = heartbeat_sample_ms(a->fsm);
-    const bool records_services = fsm_level(a->fsm) >= LEVEL_31;
     buf_init(&list, CMD_BODY_MAX);
     struct live_node *n = a->serve->live;
     for (; n != NULL && count < HEARTBEAT_SAMPLES_MAX; n = n->hh.next) {
@@ -314,7 +312,7 @@ static void sample(struct authority *a)
             continue;
         }
         const bool periodic = n->seen_ms > n->sampled_ms && now_ms - n->sampled_ms >= every_ms;
-        if (!periodic && !(records_services && service_change_is_due(n, mono_ms))) {
+        if (!periodic && !service_change_is_due(n, mono_ms)) {
             continue;
         }
         if (!add_sample(a, n, !periodic, &list, &count)) {
@@ -325,7 +323,7 @@ static void sample(struct authority *a)
         } else {
             service_change_charge(n, mono_ms);
         }
-        if (records_services && strcmp(n->committed, "stale") != 0) {
+        if (strcmp(n->committed, "stale") != 0) {
             n->services_recorded = n->services_digest;
         }
     }
@@ -594,7 +592,8 @@ static void on_heartbeat(void *data, struct fabric_request *rq, struct blob body
         fabric_answer(rq, a->closing ? -ERR_CLOSED : -ERR_FENCED, blob_of(NULL, 0));
         return;
     }
-    int rc = msg_decode(&heartbeat_desc, MSG_LENIENT, body, &hb);
+    int rc = authority_is_upgrading(a) ? -ERR_NO_QUORUM
+                                       : msg_decode(&heartbeat_desc, MSG_LENIENT, body, &hb);
     bool other = rc == 0 && !uuid_is_nil(&hb.node_id) &&
                  !uuid_equal(&hb.node_id, &peer->identity.node_id);
     bool forwarded = other && peer->identity.authority;

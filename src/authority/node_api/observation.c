@@ -143,9 +143,6 @@ static struct observation *observe(struct authority *a)
     for (size_t i = 0; i < ROLE_KINDS_COUNT; i++) {
         observe_role(a, &role_kinds[i], &o->roles[i]);
     }
-    if (fsm_level(a->fsm) < LEVEL_29) {
-        return o;
-    }
     observe_copies(a, o);
     struct db_stmt *st = workloads_wanted(state_db(a));
     while (db_step(st) == 1) {

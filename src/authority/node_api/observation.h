@@ -59,7 +59,7 @@ void observation_forget(struct authority *a);
 /* Writes the document for query_live.observed. */
 void observation_put_cluster(const struct observation *o, struct mp_writer *w);
 
-/* config_index is that of the node's row. Needs level 29. */
+/* config_index is that of the node's row. */
 void copy_status_read(struct authority *a, const char *node_id, uint64_t config_index,
                       struct copy_status *ret);
 

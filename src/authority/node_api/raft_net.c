@@ -243,10 +243,7 @@ static int take_stream(struct authority *a, struct raft_peer *p, struct fabric_s
 {
     bool image = fabric_stream_is_bulk(s);
     if (!image) {
-        /* A leader of a version before sends images here too. */
-        if (fsm_level(a->fsm) >= LEVEL_SIGNED) {
-            fabric_stream_limit(s, ENTRIES_FRAME_MAX);
-        }
+        fabric_stream_limit(s, ENTRIES_FRAME_MAX);
     } else if (!may_bring_image(a, p)) {
         return -ERR_BUSY;
     } else {

@@ -70,11 +70,11 @@ static void write_row(struct authority *a, const struct refusal *r)
     call_system(a, "refusal.noted", &refusal_noted_desc, &body, written, w);
 }
 
-/* While the group runs two versions, refusals are counted and wait. */
+/* While the authority is upgrading, refusals are counted and wait. */
 static void pump(struct authority *a)
 {
     struct refusal r;
-    if (fsm_level(a->fsm) < cmd_kind_level(CMD_REFUSAL_NOTED)) {
+    if (authority_is_upgrading(a)) {
         return;
     }
     uint64_t now = authority_mono_ms();
@@ -204,7 +204,7 @@ void refused_lease(struct authority *a, struct blob body, int rc, const char *re
     struct refusal r = {.what = REFUSAL_ACCESS, .rc = rc, .last_ms = authority_now_ms(a)};
     struct lease_issue lease;
     struct access_ask ask;
-    if (fsm_level(a->fsm) < LEVEL_31 || refusal_cause_find(reason) == NULL ||
+    if (refusal_cause_find(reason) == NULL ||
         msg_decode(&lease_issue_desc, MSG_STRICT, body, &lease) != 0 ||
         msg_decode(&access_ask_desc, MSG_LENIENT, lease.ask, &ask) != 0 ||
         !device_find_login(a->fsm, lease.device_key, r.subject)) {

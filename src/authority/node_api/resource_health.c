@@ -58,7 +58,7 @@ void resource_health_observe(struct authority *a, const char *resource_id,
     struct served_resource resource;
     *ret = (struct resource_health){.nodes = 0};
     text_copy(ret->id, sizeof ret->id, blob_str(resource_id));
-    if (fsm_level(a->fsm) < LEVEL_RESOURCE_CHECKS || uuid_parse(resource_id, &resource.id) != 0 ||
+    if (uuid_parse(resource_id, &resource.id) != 0 ||
         !resource_read_definition(state_db(a), resource_id, NULL, &resource.definition,
                                   &resource.is_checked)) {
         return;
@@ -181,9 +181,6 @@ static bool lacks_node_reports(const struct authority *a)
 void resource_healths_observe(struct authority *a, struct resource_healths *ret)
 {
     *ret = (struct resource_healths){.lacks_reports = lacks_node_reports(a)};
-    if (fsm_level(a->fsm) < LEVEL_RESOURCE_CHECKS) {
-        return;
-    }
     AUTO_BUF(ids, SIZE_MAX);
     buf_add_str(&ids, "[\"\"");
     add_faulty_ids(a, &ids);
@@ -299,7 +296,7 @@ void resource_faults_review(struct authority *a, struct live_node *n)
 {
     const struct check_outcomes *faults = &n->services.faults;
     char node_id[UUID_TEXT_MAX], resource_id[UUID_TEXT_MAX];
-    if (faults->count == 0 || fsm_level(a->fsm) < LEVEL_RESOURCE_CHECKS) {
+    if (faults->count == 0) {
         return;
     }
     uuid_format(&n->node_id, node_id);

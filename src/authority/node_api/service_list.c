@@ -106,13 +106,11 @@ static void put_workload(struct listing *l, const char *type, struct db_stmt *ro
 static void put_workloads_of_role(struct listing *l, const struct role_kind *k)
 {
     uint32_t before = l->count;
-    if (fsm_level(l->a->fsm) >= LEVEL_WORKLOADS) {
-        struct db_stmt *st = workloads_of_role(state_db(l->a), k->name, l->id);
-        while (db_step(st) == 1) {
-            put_workload(l, k->name, st);
-        }
-        db_done(st);
+    struct db_stmt *st = workloads_of_role(state_db(l->a), k->name, l->id);
+    while (db_step(st) == 1) {
+        put_workload(l, k->name, st);
     }
+    db_done(st);
     if (l->count == before) {
         char why[160];
         (void)snprintf(
@@ -146,9 +144,6 @@ static void put_roles(struct listing *l)
 
 static void put_other_workloads(struct listing *l)
 {
-    if (fsm_level(l->a->fsm) < LEVEL_WORKLOADS) {
-        return;
-    }
     struct db_stmt *st = workloads_of_node(state_db(l->a), l->id);
     while (db_step(st) == 1) {
         char type[NAME_MAX_BYTES + 16];
@@ -208,8 +203,7 @@ int64_t service_states_encode(struct authority *a, const struct live_node *n, st
 {
     struct fsm_json record;
     buf_init(ret, SERVICE_STATES_MAX_BYTES);
-    if (fsm_level(a->fsm) < LEVEL_SERVICE_STATES || !n->heard ||
-        strcmp(n->committed, "stale") == 0) {
+    if (!n->heard || strcmp(n->committed, "stale") == 0) {
         return 0;
     }
     fsm_json_begin(&record);

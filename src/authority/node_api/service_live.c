@@ -316,9 +316,6 @@ void service_live_role(struct authority *a, const struct uuid *node_id,
     }
     *ret = (struct service_status){.state = SERVICE_STOPPED};
     set_status(ret, SERVICE_STOPPED, "no workload implements this role");
-    if (fsm_level(a->fsm) < LEVEL_WORKLOADS) {
-        return;
-    }
     uuid_format(node_id, id);
     struct db_stmt *st = workloads_of_role(state_db(a), role->name, id);
     while (db_step(st) == 1) {

@@ -25,20 +25,6 @@ int64_t work_live_said_ms(const struct authority *a, const struct uuid *node_id)
     return n != NULL && n->heard ? n->seen_ms : 0;
 }
 
-/* A node of 0.2.0 refuses a release that has signed commands with a misleading text. The authorities have verified the
- * release, so that text has no other cause. */
-static void explain_old_refusal(struct workload_sample *s)
-{
-    const struct blob old = blob_str(
-        "the release has an invalid number, unpacked size or source version");
-    if (s->detail.len >= old.len &&
-        memcmp(s->detail.data + s->detail.len - old.len, old.data, old.len) == 0) {
-        s->detail = blob_str(
-            "cannot install the release: this node's version of RAP does not support "
-            "signed commands; upgrade the node");
-    }
-}
-
 bool work_live_find(const struct authority *a, const struct uuid *node_id,
                     const struct uuid *workload_id, struct workload_sample *ret, bool *ret_heard)
 {
@@ -51,7 +37,6 @@ bool work_live_find(const struct authority *a, const struct uuid *node_id,
         struct blob one = mp_get_bin(&r, REPORT_MAX);
         if (r.err == 0 && msg_decode(&workload_sample_desc, MSG_LENIENT, one, ret) == 0 &&
             uuid_equal(&ret->workload_id, workload_id)) {
-            explain_old_refusal(ret);
             return true;
         }
     }

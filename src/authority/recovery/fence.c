@@ -367,7 +367,7 @@ static void on_ask(void *data, struct fabric_request *rq, struct blob body)
     check_rival(a, ask.epoch, ask.statement);
     core_status(a->core, &s);
     bool decides = s.role == CORE_LEADER && s.quorum && !a->fence.fenced &&
-                   ask.epoch < authority_epoch(a) && fsm_level(a->fsm) >= LEVEL_RECOVERY;
+                   ask.epoch < authority_epoch(a) && !authority_is_upgrading(a);
     if (decides && ask.step == RECOVERY_RETURN) {
         m.verdict = is_voter(&s, core_raft_id(&from)) ? (uint64_t)RECOVERY_SAYS_WAIT
                                                       : verdict_for(a, &from, &m.rows);

@@ -27,7 +27,7 @@ uint64_t heal_verdict(struct authority *a, const struct core_status *s, const st
                       struct blob why)
 {
     char status[16];
-    if (s->role != CORE_LEADER || !s->quorum || a->fence.fenced || fsm_level(a->fsm) < LEVEL_HEAL) {
+    if (s->role != CORE_LEADER || !s->quorum || a->fence.fenced || authority_is_upgrading(a)) {
         return RECOVERY_SAYS_NOTHING;
     }
     authority_status_of(a->fsm, from, status, sizeof status);

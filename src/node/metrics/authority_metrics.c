@@ -12,7 +12,8 @@ static void one_of(struct prom *p, const char *label, const char *const *names, 
 static void put_raft_state(struct node *n, struct prom *p, const struct authority_state *st)
 {
     static const char *const roles[] = {"leader", "follower", "candidate"};
-    static const char *const states[] = {"healthy", "no_quorum", "recovering", "fenced"};
+    static const char *const states[] = {"healthy", "no_quorum", "recovering", "upgrading",
+                                         "fenced"};
     char leader[UUID_TEXT_MAX];
     (void)n;
     prom_family(p, PROM_GAUGE, "rap_raft_role", "1 for the current Raft role of this authority.");

@@ -28,7 +28,6 @@
 MSG_DECLARE(person_call, PERSON_CALL_FIELDS)
 
 /* The same in a command of the log, which has the request id itself. */
-#define PERSON_BODY_KEPT_FIRST 1024  /* below LEVEL_FACTORS */
 #define PERSON_BODY_KEPT_BEFORE 4096 /* below LEVEL_29; from there on it is kept whole */
 #define PERSON_BODY_KEPT_MAX CMD_BODY_MAX
 #define PERSON_PROOF_FIELDS(X, T)                         \

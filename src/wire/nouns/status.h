@@ -33,8 +33,10 @@ ANSWER(status, KEYS(TEXT, "node_id node_name cluster_id cluster_name authority_s
             "The number of voters in contact with the leader, including the leader; null if not yet known here")
        KEYS(NUMBER, "level_known", "The highest schema level that this binary supports")
        KEYS(FLAG, "state_known",
-            "false on an authority that has had no quorum since it started. Such an authority does not know which log "
-            "entries are committed, answers no reads, and omits forgery_reports, level and state_digest")
+            "false on an authority that is upgrading, or has had no quorum since it started. Such an authority "
+            "answers no reads, and omits forgery_reports, level and state_digest")
+       KEYS(TEXT, "upgrade_waits",
+            "What an authority waits for while its authority_state is upgrading; absent in other states")
        KEYS(NUMBER, "forgery_reports", "The number of forgeries that nodes reported in the last 24 hours")
        KEYS(NUMBER, "level", "The schema level of the replicated state")
        KEYS(TEXT, "form_waits",

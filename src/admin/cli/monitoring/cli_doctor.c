@@ -169,6 +169,11 @@ static void check_authority(struct doctor_run *r, struct blob doc)
             "this authority is fenced: the owner recovered the cluster without it",
             "run `rap partition divergence` on this host, then `rap partition merge NODE` in the "
             "recovered cluster");
+    } else if (strcmp(state, "upgrading") == 0) {
+        char waits[384];
+        mp_find_str(doc, "upgrade_waits", waits, sizeof waits);
+        add_result(r, "quorum", CLI_CHECK_FAIL, "upgrading", waits,
+                   "remove the cause if one is named, and wait until `rap status` reports healthy");
     } else if (strcmp(state, "recovering") == 0) {
         add_result(r, "quorum", CLI_CHECK_WARN, "recovering",
                    "this authority is catching up with the other authorities",
@@ -559,6 +564,8 @@ static void check_daemon_status(struct doctor_run *r)
             check_contact(r, doc);
         }
         check_relays(r, doc);
+    } else if (strcmp(state, "upgrading") == 0) {
+        check_authority(r, doc); /* the other checks need the cluster's state */
     } else {
         check_authority(r, doc);
         if (mp_find_bool(doc, "quorum")) {

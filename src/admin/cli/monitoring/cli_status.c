@@ -47,6 +47,7 @@ static void age(struct blob doc, const char *key, char *out, size_t size)
 struct host {
     struct blob doc;
     char name[NAME_MAX_BYTES + 1], cluster[NAME_MAX_BYTES + 1], member[32], role[32], health[32];
+    char upgrade[384];
     bool authority, leads, quorum, connected, cut_off;
 };
 
@@ -58,6 +59,7 @@ static void read_host(struct blob doc, struct host *h)
     mp_find_str(doc, "membership_status", h->member, sizeof h->member);
     mp_find_str(doc, "raft_role", h->role, sizeof h->role);
     mp_find_str(doc, "health", h->health, sizeof h->health);
+    mp_find_str(doc, "upgrade_waits", h->upgrade, sizeof h->upgrade);
     h->authority = h->role[0] != '\0';
     h->leads = strcmp(h->role, "leader") == 0;
     h->quorum = is_set(doc, "quorum");
@@ -71,6 +73,8 @@ static void say_head(struct cli *c, const struct host *h, bool ready)
     age(h->doc, "last_contact_at", since, sizeof since);
     if (h->member[0] != '\0' && strcmp(h->member, "active") != 0) {
         fprintf(c->out, "%s is %s in cluster %s\n\n", h->name, h->member, h->cluster);
+    } else if (h->upgrade[0] != '\0') {
+        fprintf(c->out, "%s is not ready: %s\n\n", h->name, h->upgrade);
     } else if (h->authority && !h->quorum) {
         fprintf(c->out,
                 "%s is degraded: cluster %s has no quorum, because too few authorities are in "

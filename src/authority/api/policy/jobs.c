@@ -220,15 +220,6 @@ static void start_job(struct pending_call *pc, enum job_kind kind, struct blob p
 
 void call_policy_show(struct pending_call *pc)
 {
-    struct errmsg em = ERRMSG_INIT;
-    const unsigned level = fsm_level(pc->a->fsm);
-    if (level < LEVEL_POLICY_AS_CODE) {
-        call_answer_text(pc,
-                         errmsg_set(&em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level, pc->method,
-                                    LEVEL_POLICY_AS_CODE),
-                         &em);
-        return;
-    }
     if (!policy_pages_answer(pc)) {
         start_job(pc, JOB_EXPORT, blob_of(NULL, 0), NULL);
     }

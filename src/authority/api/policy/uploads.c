@@ -47,11 +47,6 @@ void policy_uploads_free(struct authority *a)
 int policy_read_hash(const struct pending_call *pc, uint8_t ret[PKI_HASH_BYTES], struct errmsg *em)
 {
     char text[(2 * PKI_HASH_BYTES) + 2];
-    const unsigned level = fsm_level(pc->a->fsm);
-    if (level < LEVEL_POLICY_AS_CODE) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level, pc->method,
-                          LEVEL_POLICY_AS_CODE);
-    }
     mp_find_str(buf_blob(&pc->args), "sha256", text, sizeof text);
     return hex_decode(text, ret, PKI_HASH_BYTES) == 0
                ? 0

@@ -15,10 +15,6 @@ static int run_query(struct pending_call *pc, access_query query, struct buf *ou
     struct call_texts texts;
     struct query_args args;
     struct mp_writer w;
-    if (fsm_level(pc->a->fsm) < LEVEL_ACCESS_REQUESTS) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(pc->a->fsm), "rap access",
-                          LEVEL_ACCESS_REQUESTS);
-    }
     /* Without a user, the viewer would be root on the local socket. */
     if (pc->person.len > 0 && pc->who.user[0] == '\0') {
         return errmsg_set(em, -ERR_NOT_LOGGED_IN, "this device is not logged in; run `rap login`");
@@ -63,15 +59,11 @@ void call_access_eligible(struct pending_call *pc)
 
 void call_access_confirmations(struct pending_call *pc)
 {
-    const unsigned level = fsm_level(pc->a->fsm);
     struct errmsg em = ERRMSG_INIT;
     struct mp_writer w;
     AUTO_BUF(body, CALL_DOC_MAX);
     mp_writer_init(&w, &body);
-    const int rc = level < LEVEL_PRESENCE
-                       ? errmsg_set(&em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level, "a confirmation",
-                                    LEVEL_PRESENCE)
-                       : confirmations_query(state_db(pc->a), pc->who.user, pc->who.reach,
-                                             authority_now_ms(pc->a), &w);
+    const int rc = confirmations_query(state_db(pc->a), pc->who.user, pc->who.reach,
+                                       authority_now_ms(pc->a), &w);
     call_answer_state(pc, rc, buf_blob(&body), &em);
 }

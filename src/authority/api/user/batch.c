@@ -146,11 +146,7 @@ void call_batch_apply(struct pending_call *pc)
     }
     call_begin_prepared(&pc->prep);
     buf_fini(&pc->attachment);
-    const unsigned level = fsm_level(pc->a->fsm);
-    const int rc = level >= LEVEL_REQUEST_BATCHES
-                       ? rehearse_batch(pc, &em)
-                       : errmsg_set(&em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level,
-                                    "a request with several changes", LEVEL_REQUEST_BATCHES);
+    const int rc = rehearse_batch(pc, &em);
     if (rc != 0) {
         call_refuse(pc, rc, &em);
         return;
@@ -173,8 +169,7 @@ int call_batch_filter_answer(const struct pending_call *pc, struct blob doc, str
     mp_put_array(&w, count);
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         const struct method *m = batched_method(mp_skip(&requests));
-        rc = m == NULL ? -ERR_DENIED
-                       : tenant_filter_answer(m, fsm_level(pc->a->fsm), mp_skip(&results), out);
+        rc = m == NULL ? -ERR_DENIED : tenant_filter_answer(m, mp_skip(&results), out);
     }
     mp_doc_end(&w, &d);
     return rc != 0 ? rc : out->err;

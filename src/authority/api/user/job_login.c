@@ -49,7 +49,7 @@ static void propose_job_login(struct authority *a, const struct authority_call *
     char self[UUID_TEXT_MAX];
     AUTO_BUF(proof, PERSON_PROOF_MAX);
     AUTO_BUF(args, PERSON_PROOF_MAX);
-    person_put_proof(c, 0, fsm_level(a->fsm), &proof);
+    person_put_proof(c, 0, &proof);
     msg_encode(&job_login_desc, &(struct job_login){.said = buf_blob(&proof)}, &args);
     uuid_format(&a->cfg.node_id, self);
     call_internal(a, "job.login", buf_blob(&args), &c->request_id, ACTOR_NODE, self, call->cb,
@@ -61,11 +61,7 @@ int authority_job_login(struct authority *a, const struct authority_call *call, 
     struct person_call c;
     uint8_t hash[PKI_HASH_BYTES];
     if (!state_is_known(a)) {
-        return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
-    }
-    if (fsm_level(a->fsm) < LEVEL_JOB_LOGIN) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
-                          "logging in with the OIDC token of a CI job", LEVEL_JOB_LOGIN);
+        return state_check_known(a, em);
     }
     int rc = msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c);
     rc = rc != 0 ? rc : person_check(&a->cfg.cluster_id, authority_now_ms(a), &c, hash, em);

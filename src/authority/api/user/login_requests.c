@@ -35,18 +35,6 @@ void login_requests_free(struct login_requests *r)
     free(r);
 }
 
-static int check_level(struct authority *a, struct errmsg *em)
-{
-    if (!state_is_known(a)) {
-        return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
-    }
-    if (fsm_level(a->fsm) < LEVEL_LOGIN_APPROVAL) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
-                          "approving a login in the web console", LEVEL_LOGIN_APPROVAL);
-    }
-    return 0;
-}
-
 static bool find_hash(struct blob args, const char *key, uint8_t ret[PKI_HASH_BYTES])
 {
     char text[HEX32 + 1];
@@ -138,7 +126,7 @@ int authority_login_poll(struct authority *a, const struct authority_call *call,
     struct person_call c;
     uint8_t touch[PKI_HASH_BYTES];
     int rc;
-    if ((rc = check_level(a, em)) != 0 ||
+    if ((rc = state_check_known(a, em)) != 0 ||
         (rc = msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c)) != 0 ||
         (rc = person_check(&a->cfg.cluster_id, authority_now_ms(a), &c, touch, em)) != 0 ||
         (rc = read_request(call->args, &request, em)) != 0) {
@@ -229,7 +217,7 @@ static int show_request(struct pending_call *pc, struct buf *out, struct errmsg 
 {
     char address[PENDING_LOGIN_ADDRESS_MAX + 1] = "";
     struct person_call c;
-    const int rc = check_level(pc->a, em);
+    const int rc = state_check_known(pc->a, em);
     if (rc != 0) {
         return rc;
     }

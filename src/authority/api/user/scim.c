@@ -14,8 +14,10 @@ static int authenticate(struct authority *a, struct blob args, struct scim_call 
                         struct scim_directory *ret, struct errmsg *em)
 {
     *ret = (struct scim_directory){.idp_id = ""};
-    if (msg_decode(&scim_call_desc, MSG_STRICT, args, ret_call) != 0 ||
-        fsm_level(a->fsm) < LEVEL_SCIM) {
+    if (authority_is_upgrading(a)) {
+        return state_check_known(a, em);
+    }
+    if (msg_decode(&scim_call_desc, MSG_STRICT, args, ret_call) != 0) {
         return errmsg_set(em, -ERR_DENIED, "%s", SCIM_DENIED_TEXT);
     }
     const int rc = scim_directory_open(a->fsm, ret_call->provider, ret_call->token_hash, ret);
@@ -60,9 +62,7 @@ void call_scim_check(struct pending_call *pc)
 void call_scim_write(struct pending_call *pc)
 {
     struct scim_call call;
-    const int rc = fsm_level(pc->a->fsm) < LEVEL_SCIM
-                       ? -ERR_UNSUPPORTED
-                       : msg_decode(&scim_call_desc, MSG_STRICT, buf_blob(&pc->args), &call);
+    const int rc = msg_decode(&scim_call_desc, MSG_STRICT, buf_blob(&pc->args), &call);
     if (rc != 0) {
         call_answer(pc, rc, blob_of(NULL, 0));
         return;
@@ -135,8 +135,7 @@ static bool is_note_due(struct authority *a, const struct scim_directory *d,
     static const struct budget_rate status_rate = {.burst = 10, .per_minute = 2};
     static const struct budget_rate alert_rate = {.burst = 200, .per_minute = 600};
     char source[UUID_TEXT_MAX + 16];
-    const bool changes_alert = fsm_level(a->fsm) >= LEVEL_SCIM_REFUSALS &&
-                               scim_note_changes_refusals(state_db(a), note);
+    const bool changes_alert = scim_note_changes_refusals(state_db(a), note);
     if (!changes_alert &&
         llabs(authority_now_ms(a) - last_recorded_ms(d, note->cause)) < SCIM_NOTE_INTERVAL_MS) {
         return false;
@@ -158,15 +157,14 @@ static void note_request(struct scim_pending *e, int rc, struct blob doc)
     if (uuid_parse(d.idp_id, &note.idp_id) != 0 || note.authenticated == (rc == -ERR_DENIED)) {
         return;
     }
-    const bool has_alert = fsm_level(e->a->fsm) >= LEVEL_SCIM_REFUSALS;
     if (d.denial != NULL) {
         note.cause = blob_str(d.denial);
-        note.raises_alert = has_alert && d.has_replaced_token;
+        note.raises_alert = d.has_replaced_token;
     } else {
         const struct scim_change change = requested_change(e, &call);
         note.cause = call.cause.len > 0 ? call.cause : refusal_cause(&change, rc, doc, detail);
         /* A conflict is a spared owner, who has another alert. */
-        note.raises_alert = has_alert && note.cause.len > 0 && rc != -ERR_CONFLICT;
+        note.raises_alert = note.cause.len > 0 && rc != -ERR_CONFLICT;
         note.resource_id = note.raises_alert ? change.id : UUID_NIL;
     }
     if (is_note_due(e->a, &d, &note)) {

@@ -8,10 +8,6 @@ static int put_answer(struct pending_call *pc, struct mp_writer *w, struct errms
     struct db *db = state_db(pc->a);
     const unsigned level = fsm_level(pc->a->fsm);
     char name[128], id[UUID_TEXT_MAX];
-    if (level < LEVEL_WIREGUARD) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level, "a WireGuard device",
-                          LEVEL_WIREGUARD);
-    }
     if (strcmp(pc->method, "device.gateways") == 0) {
         return wireguard_gateways_put(db, level, &owner, authority_now_ms(pc->a), w);
     }
