@@ -193,7 +193,7 @@ def test_a_script_can_run_right_after_rap_init(env):
 
 
 def test_state_keeps_its_level_until_there_is_room_for_a_backup(env):
-    """A cluster that a release has created begins at a low level."""
+    """A cluster that the previous release has created begins at the level of that release."""
     c = env.new_cluster()
     a1 = c.add("a1")
     disk = FailingDisk(env, a1, restart=False)

@@ -5,6 +5,7 @@ import os
 import time
 
 from cluster_tests import all_items
+from computers import Computer
 from lib import DENIED, LIBC, LIMIT, NOT_FOUND, OK, Cluster, expect, in_parallel, releases, wait_until
 from services import Echo, Person
 from workload_tests import apply, wait_state
@@ -157,6 +158,13 @@ class Feature:
     def install(self, node):
         """Replaces the other programs on the host of a stopped node with those beside `node.rap`."""
 
+    def upgrade_clients_and_peers(self):
+        """A client continues with the profile and the background node's data that the release wrote."""
+        for client in vars(self).values():
+            if isinstance(client, Computer):
+                client.end()
+                client.program = self.env.rap
+
     def restored(self, lost_dir):
         """Does what the manual asks for after a restore on a new host."""
 
@@ -227,6 +235,11 @@ class Deployment:
         node.stop()
         self.install(node, self.env.rap)
         node.start()
+
+    def install_everywhere(self):
+        """Puts the new version on all hosts, which are stopped."""
+        for node in self.c.nodes.values():
+            self.install(node, self.env.rap)
 
     def restored(self, lost_dir):
         """Is called after a1 was restored on a new host. `lost_dir` is its previous data directory."""

@@ -51,7 +51,7 @@ def enter_namespace(env, space):
 
 
 class Peers(Feature):
-    """The cluster "partner" keeps running the release. Each of the two clusters is both a home and a host."""
+    """The cluster "partner" is upgraded separately. Each of the two clusters is both a home and a host."""
 
     def __init__(self, d):
         super().__init__(d)
@@ -70,6 +70,13 @@ class Peers(Feature):
 
     def open_sessions(self):
         return {"a guest's session": self.dora.start("connect", "orders.demo", "--stdio")}
+
+    def upgrade_clients_and_peers(self):
+        super().upgrade_clients_and_peers()
+        self.partner.stop_all()
+        for node in self.partner.nodes.values():
+            node.rap = self.env.rap
+        self.partner.start_all()
 
     def is_guest(self, login):
         return self.partner.a1.api("GET", f"/v1/users/hq:{login}")[0] == 200
@@ -600,6 +607,11 @@ class FeatureDeployment(Deployment):
         super().install(node, program)
         for feature in self.features:
             feature.install(node)
+
+    def install_everywhere(self):
+        super().install_everywhere()
+        for feature in self.features:
+            feature.upgrade_clients_and_peers()
 
     def restored(self, lost_dir):
         for feature in self.features:
