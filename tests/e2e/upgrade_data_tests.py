@@ -8,16 +8,15 @@ import re
 import threading
 
 from archive_tests import FEW, PART, make_events, wait_files, wait_first_segment
-from cluster_tests import all_items
 from computers import Computer
+from failing_disk import FailingDisk
 from lib import CHECKOUT, UNAVAILABLE, Failure, expect, free_port, run_rap, wait_until
 from mirror_tests import caught_up, enable, verified
 from pg import ADMIN, postgres
 from recovery_tests import backup, owner_copy, recover
 from releasing import Signers, patched
-from storage_tests import FailingDisk
-from upgrading import (Deployment, audit_hashes, expect_replicas_agree, has, old_cluster, upgrade, using_release,
-                       wait_for_the_level)
+from upgrading import (Deployment, all_items, audit_hashes, expect_replicas_agree, has, old_cluster, upgrade,
+                       using_release, wait_for_the_level)
 from upgrading_access import ConfirmedDevice
 from upgrading_features import PartialDeployment, Policy, deploy
 
