@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import wording
 
-TABLES = "src/admin/cli/commands/spellings.c"
+TABLES = "src/admin/cli/commands/forms.c"
 # This file records what earlier releases did.
 HISTORY = "CHANGELOG.md"
 FORMER_SPELLINGS = re.compile(r"^#+ Former spellings of commands$.*?(?=^#|\Z)", re.M | re.S)

@@ -1,6 +1,6 @@
 #include "admin/cli/cli_alias.h"
 
-#include "admin/cli/commands/spellings.h"
+#include "admin/cli/commands/forms.h"
 
 static const struct {
     const char *noun; /* NULL: any noun */

@@ -1,9 +1,9 @@
-/* Applies the tables of commands/spellings.h to the command table and to a parsed command line. */
+/* Applies the tables of commands/forms.h to the command table and to a parsed command line. */
 #ifndef RAP_ADMIN_CLI_FORMS_H
 #define RAP_ADMIN_CLI_FORMS_H
 
 #include "admin/cli/cli_priv.h"
-#include "admin/cli/commands/spellings.h"
+#include "admin/cli/commands/forms.h"
 
 /* Marks the hidden and the internal commands, and adds the operands and options of the forms. */
 void cli_forms_complete_table(struct cli_cmd *table);

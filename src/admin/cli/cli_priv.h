@@ -58,7 +58,7 @@ enum cli_flags {
     CLI_HOST = 4096,    /* server roles, which the client does not have */
     CLI_SUBNETS = 8192, /* subnets and exit nodes */
     CLI_NAMES = 16384,  /* *.rap names */
-    /* The table of commands sets these from commands/spellings.c. */
+    /* The table of commands sets these from commands/forms.c. */
     CLI_HIDDEN = 32768,   /* an old spelling */
     CLI_INTERNAL = 65536, /* listed only by `rap help internals` */
 };

@@ -2,8 +2,8 @@
  * releases keep working. tools/spellings.py reads these tables, and tools/check_manual rejects the old spellings.
  *
  * In a command line, a word in capitals is a placeholder. Each table ends with NULL. */
-#ifndef RAP_ADMIN_CLI_SPELLINGS_H
-#define RAP_ADMIN_CLI_SPELLINGS_H
+#ifndef RAP_ADMIN_CLI_COMMANDS_FORMS_H
+#define RAP_ADMIN_CLI_COMMANDS_FORMS_H
 
 struct cli_spelling {
     const char *old, *kept;

@@ -1,4 +1,4 @@
-#include "admin/cli/commands/spellings.h"
+#include "admin/cli/commands/forms.h"
 
 /* clang-format off */
 const struct cli_spelling cli_renamed[] = {
