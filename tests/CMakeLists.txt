@@ -16,6 +16,10 @@ if(lib_sources)
   list(PREPEND RAP_LIBS rap_testlib)
 endif()
 
+# Takes lib/private_home.c into a program.
+add_library(private_home INTERFACE)
+target_link_options(private_home INTERFACE -Wl,--wrap=getpwuid -Wl,--undefined=__wrap_getpwuid)
+
 # llhttp is the second HTTP parser of lib/http_differential.c. Debian's node-llhttp has its sources, and libllhttp-dev has a library.
 add_library(reference_http INTERFACE)
 find_path(LLHTTP_INCLUDE llhttp.h PATHS /usr/share/include/llhttp /usr/share/llhttp)
@@ -58,7 +62,7 @@ endif()
 file(GLOB fuzz_support_sources CONFIGURE_DEPENDS fuzz/support/*.c)
 list(FILTER fuzz_support_sources EXCLUDE REGEX "/seed\\.c$")
 add_library(fuzz_support STATIC ${fuzz_support_sources})
-target_link_libraries(fuzz_support PUBLIC ${RAP_LIBS})
+target_link_libraries(fuzz_support PUBLIC ${RAP_LIBS} private_home)
 add_library(fuzz_driver OBJECT fuzz/support/seed.c)
 target_include_directories(fuzz_driver PRIVATE . ${CMAKE_SOURCE_DIR}/src)
 if(RAP_FUZZ)
@@ -101,7 +105,7 @@ if(RAP_TESTS)
   target_compile_definitions(unit_tests PUBLIC RAP_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
   # The code under test is optimised. The tests themselves compile twice as fast without.
   target_compile_options(unit_tests PUBLIC -O0 -g1 -U_FORTIFY_SOURCE)
-  target_link_libraries(unit_tests PUBLIC ${RAP_LIBS} PkgConfig::CMOCKA PkgConfig::JANSSON)
+  target_link_libraries(unit_tests PUBLIC ${RAP_LIBS} private_home PkgConfig::CMOCKA PkgConfig::JANSSON)
   target_precompile_headers(unit_tests PRIVATE <errno.h> <fcntl.h> <unistd.h> <uv.h> <base/clock.h> <base/file.h>
                             <base/log.h> <base/text.h> <pki/pki.h> <wire/cmd.h> <unit/rename_main.h>)
   include(${CMAKE_SOURCE_DIR}/cmake/unit_tests.cmake)

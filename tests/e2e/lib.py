@@ -21,8 +21,11 @@ import threading
 import time
 
 import crashes
+import private_home
 from old_commands import words_for
 from template_pool import StoppedNode
+
+private_home.enter()
 
 CHECKOUT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PORTS = range(10000, 20000)  # below the default ports of `rap connect`; a worker narrows it (run)

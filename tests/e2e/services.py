@@ -77,7 +77,7 @@ class Sshd:
             "-o", "Subsystem=sftp internal-sftp", "-o", f"PermitRootLogin={'yes' if password else 'prohibit-password'}",
             *(["-o", "ForceCommand=env 'PS1=here> ' bash --norc --noprofile -i"] if password else []),
             # Without SHLVL bash reads a .bashrc that is not ours.
-            "-o", "SetEnv=" + " ".join(f"{k}={v}" for k, v in {"SHLVL": 1, **(environ or {})}.items())])
+            "-o", "SetEnv=" + " ".join(f"{k}={v}" for k, v in {"SHLVL": 1, "HOME": self.dir, **(environ or {})}.items())])
         wait_until(self.listens, "sshd to listen")
 
     def listens(self):
