@@ -1,7 +1,7 @@
 """Plays tests/golden/scripts/scenario.txt, and reduces each result to the facts that a script can depend on.
 
 A fact is a pair of a subject and a value: ("exit", "3"), ("code", "not_found") or ("out.items[].name", "string").
-The file of a release, beside the scenario, has the facts that no earlier release has."""
+The file of the last release, beside the scenario, has its facts."""
 
 import collections
 import dataclasses
@@ -14,7 +14,7 @@ import shlex
 import string
 import subprocess
 
-from lib import CHECKOUT, OK, Result, clean_env, expect, free_port, parse_json, releases, wait_until
+from lib import CHECKOUT, OK, Result, clean_env, expect, free_port, parse_json, wait_until
 from oidc_profiles import PROFILES, ProfileProvider, SigningKey
 from pg import ADMIN, postgres
 from platform_issuer import GITLAB_CLAIMS, PlatformIssuer
@@ -34,7 +34,6 @@ class Step:
     actor: str
     words: list
     fails: bool
-    since: str
     notes: dict
 
     def command(self, commands):
@@ -43,15 +42,13 @@ class Step:
 
 
 def read_scenario():
-    steps, since = [], releases()[0]
+    steps = []
     with open(os.path.join(FOLDER, "scenario.txt"), encoding="utf-8") as f:
         for line in map(str.strip, f):
-            if not line or line.startswith("since "):
-                since = line.removeprefix("since ") or releases()[0]
-            elif not line.startswith("#"):
+            if line and not line.startswith("#"):
                 title, *notes = line.split(" | ")
                 actor, *words = shlex.split(title, comments=True)
-                steps.append(Step(title, actor.rstrip("!"), words, actor.endswith("!"), since,
+                steps.append(Step(title, actor.rstrip("!"), words, actor.endswith("!"),
                                   dict(note.partition(" ")[::2] for note in notes)))
     titles = collections.Counter(step.title for step in steps if step.actor != "test")
     expect(max(titles.values()) == 1, "a repeated command line has a comment that sets it apart", titles.most_common(5))
