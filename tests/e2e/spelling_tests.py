@@ -1,104 +1,31 @@
-"""Each command has one spelling in help and completions, and its former spellings keep working."""
+"""Commands that are more than one API method: combined settings, `show` of a list's entry, and `apply`."""
 
 import json
-import os
-import re
-import sys
 
-from lib import CHECKOUT, OK, USAGE, expect, run_rap
-
-sys.path.insert(0, os.path.join(CHECKOUT, "tools"))
-import spellings
-
-RELEASE = "87c776b1"  # 0.2.0
-OPTION = re.compile(r"^complete -c rap -n '(.*?)' -l ([\w-]+)( -r)?", re.M)
-UNSTABLE = re.compile(r"\b[0-9a-f]{8}-[0-9a-f-]{27}\b|\b\d{4}-\d\d-\d\dT[\d:.]+Z")
-NO_ID = "00000000-0000-7000-8000-000000000000"
-VALUES = {"N": "n1", "NODE": "n1", "G": "lab", "GROUP": "lab", "R": "db1", "V": "office", "NETWORK": "office", "A": "office",
-          "B": "plant", "P": "gateways", "O": "acme", "I": "no-lab", "GRANT": "ana/db1", "NAME": "other", "TEXT": "text",
-          "ROLE": "vpn-connector", "CAPABILITY": "can_run_file_cache", "CIDR": "10.20.7.0/24", "CLASS": "bulk", "T": "10m",
-          "VERSION": "1.0", "STATUS": "approved", "FEED": "siem", "PEER": "hq", "ID": NO_ID, "FP": "0" * 16,
-          "URL": "https://127.0.0.1:1", "C": "rap", "reach|around|refuse": "refuse"}
+from computers import Computer
+from lib import NOT_FOUND, USAGE, expect, free_port, items, run_rap
 
 
-def table(name):
-    with open(os.path.join(CHECKOUT, spellings.TABLES), encoding="utf-8") as f:
-        return spellings.table(f.read(), name)
+def test_show_prints_an_entry_of_each_list_that_the_api_cannot_select_from(env):
+    api = f"127.0.0.1:{free_port()}"
+    a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", api)).a1
+    for noun, name in ("authority", "a1"), ("qos", "bulk"), ("channel", "stable"):
+        shown = a1.ok(noun, "show", name)
+        expect(name in shown.values() and shown in items(a1.cli(noun, "list")), f"rap {noun} show", shown)
+        a1.refused(NOT_FOUND, "not_found", noun, "show", "nothing")
+    laptop = Computer(env, "laptop")
+    laptop.ok("login", f"https://{api}", "--code", a1.ok("user", "create", "ana")["code"])
+    laptop.ok("mfa", "add", "password", "--no-authenticator", "--password-file", env.token_file("a long enough password"))
+    for words, field in ("context show demo", "name"), ("mfa show password", "kind"):
+        expect(laptop.ok(*words.split(), "-o", "json").json[field] == words.split()[-1], words)
+    expect((r := laptop.rap("device", "wireguard", "show", "phone")).rc == NOT_FOUND, "the user has no WireGuard device", r)
 
 
-def options_by_command(rap):
-    """The commands that a program completes, each with its options as they could be typed."""
-    found = {}
-    for condition, option, has_value in OPTION.findall(run_rap(rap, "completion", "fish").out):
-        command = " ".join(re.findall(r"__fish_seen_subcommand_from ([\w-]+)", condition))
-        found.setdefault(command, []).append(f"--{option}=table" if has_value else f"--{option}")
-    return found
-
-
-def respelled(line):
-    old, kept = next(((old, kept) for old, kept in table("cli_renamed") if f"{line} ".startswith(f"{old} ")), ("", ""))
-    return kept + line[len(old):]
-
-
-class Twins:
-    """A cluster with one object of most kinds, on which two command lines are compared."""
-
-    def __init__(self, env):
-        self.env, self.cluster = env, env.cluster(authorities=1, nodes=1)
-        self.a1 = self.cluster.a1
-        for line in ("role assign n1 vpn-connector", "role assign a1 vpn-connector", "group create lab", "pool create gateways",
-                     "organization set acme", "resource create db1 --node n1 --protocol postgres --target 10.20.0.5:5432",
-                     "user create ana --grant db1", "vpn create office --network 10.20.0.0/16 --node n1",
-                     "vpn create plant --network 10.30.0.0/16 --node a1", "vpn route office 10.20.7.0/24 --action refuse",
-                     "intent create no-lab --policy avoid --via node:n1", "vpn disable office", "vpn disable plant"):
-            self.a1.ok(*line.split(), "--yes")
-        token_file, token = self.cluster.token()
-        self.cluster.add("n2").join_start(token_file)
-        request = self.cluster.pending("n2")
-        self.values = {"token": {"ID": token["id"]}, "config": {"N": "3"},
-                       "request": {"ID": request["id"], "FP": request["node_fingerprint"]}}
-        self.succeeded = 0
-
-    def outcome(self, rap, line, values):
-        """The exit status, the JSON without what differs in each run, and the code of the error."""
-        words = [values.get(word, word) for word in line.split()]
-        dry_run = ["--dry-run"] if "--dry-run" in run_rap(rap, *words, "--help").out else []
-        result = run_rap(rap, *words, *dry_run, "--yes", "--no-input", "-o", "json", "--data-dir", self.a1.dir)
-        return result.rc, UNSTABLE.sub("*", json.dumps(result.json)), re.findall(r'"code": "(\w+)"', result.err)
-
-    def compare(self, old, kept, programs):
-        values = VALUES | self.values.get(old.split()[0], {})
-        expected = self.outcome(self.env.rap, kept, values)
-        for rap in programs:
-            seen = self.outcome(rap, old, values)
-            expect(seen == expected, f"`{rap} {old}` does what `rap {kept}` does", seen, expected)
-        self.succeeded += expected[0] == OK
-
-
-def test_a_former_spelling_gives_the_same_status_and_json(env):
-    release = env.release(RELEASE)
-    twins, released = Twins(env), options_by_command(release)
-    for command in released:
-        if respelled(command) != command:
-            usage = run_rap(release, "help", *command.split()).out.partition("\n")[0].removeprefix("Usage: rap ")
-            line = re.sub(r" \[\S+\]", "", usage)
-            twins.compare(line, respelled(line), (env.rap, release))
-    former = {respelled(command): command for command in released}
-    for old, kept in table("cli_forms"):
-        name = spellings.name_of(old)
-        if name in former:
-            twins.compare(former[name] + old[len(name):], kept, (env.rap, release))
-        else:
-            twins.compare(old, kept, (env.rap,))
-    expect(twins.succeeded >= 40, "most of the compared commands succeed", twins.succeeded)
-    twins.compare("divergence show N", "partition divergence N", (env.rap, release))
-    listed = [request["node_name"] for request in twins.a1.ok("node", "pending")["items"]]
-    expect(listed == ["n2"], "`rap node pending` omits the approved requests", listed)
-    check_combined_settings(twins.a1)
-
-
-def check_combined_settings(a1):
-    """Settings that are separate API methods can be changed by one command, completely or not at all."""
+def test_combined_settings_are_changed_completely_or_not_at_all(env):
+    a1 = env.cluster(authorities=1, nodes=1).a1
+    for line in ("node role add n1 vpn-connector", "group create lab", "subnet create office --network 10.20.0.0/16 --node n1",
+                 "subnet set office --enabled off", "resource create db1 --node n1 --protocol postgres --target 10.20.0.5:5432"):
+        a1.ok(*line.split(), "--yes")
     before = a1.ok("resource", "show", "db1")
     refused = a1.cli(*"resource set db1 --target 10.20.0.6:5432 --description Orders --check 1ms".split())
     expect(refused.rc == USAGE and a1.ok("resource", "show", "db1") == before, "a refused setting undoes the others", refused)
@@ -119,7 +46,6 @@ def test_apply_accepts_a_plain_list_of_resources_and_deletes_nothing(env):
                        ("web3", "name: web3\nprotocol: ssh\nnode: a1"), ("users", "users: {protocol: ssh, node: a1}")):
         made = a1.ok("apply", "-", stdin=text)
         expect(made["name"] == name, "the resource is created", made)
-        expect(a1.ok("apply", "-", stdin=text) == a1.ok("resource", "apply", "-", stdin=text), "both spellings give the same JSON")
     for words, text, reason in ((["--prune"], "web1: {protocol: ssh, node: a1}", "--prune needs a policy"),
                                 ([], "resources: {web4: {protocol: ssh, node: a1}}", "`version: 1` is missing")):
         refused = a1.cli("apply", "-", *words, stdin=text)

@@ -199,7 +199,7 @@ static void check_grant_who(struct access_world *world, size_t resource, uint32_
     end_comparison(x, "grant who", world->facts->resources[resource].full_name);
 }
 
-/* --- `rap whoami` and `rap access eligible` --- */
+/* --- `rap ls` and `rap access eligible` --- */
 
 /* Clients get the personal name in place of +me. */
 static bool lists_account(const char *list, const char *account)

@@ -98,7 +98,7 @@ def sso(reader, task):
 
 @guide("docs/identity/scim.md", after=("identity/sso",))
 def scim(reader, task):
-    output = task.run(before="rap sso list")
+    output = task.run(before="rap sso show")
     url, token = (re.search(rf"^  {field} +(\S+)$", output, re.M)[1] for field in ("URL", "Token"))
 
     def send(method, path, body):

@@ -5,7 +5,6 @@
 static void test_an_alias_selects_its_command(void **state)
 {
     static const char *const cases[][2] = {
-        {"ls", "whoami"},
         {"node ls", "node list"},
         {"nodes", "node list"},
         {"authorities ls", "authority list"},
@@ -17,12 +16,11 @@ static void test_an_alias_selects_its_command(void **state)
         {"resource update", "resource set"},
         {"grant revoke", "grant delete"},
         {"cluster status", "cluster show"},
-        {"role add", "role assign"},
+        {"node role rm", "node role remove"},
         {"token rm", "token revoke"},
-        {"networks", "vpn list"},
-        {"network add", "vpn create"},
-        {"mfa add", "factor add"},
-        {"sso test", "idp test"},
+        {"subnets", "subnet list"},
+        {"subnet add", "subnet create"},
+        {"token status", "token show"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -57,7 +55,7 @@ static void test_an_ambiguous_or_unknown_alias_is_a_usage_error(void **state)
     }
     assert_null(cli_alias_find("", NULL));
     assert_int_equal(rap("mfa frobnicate"), CLI_USAGE);
-    contains(o.err, "one of: list, add");
+    contains(o.err, "one of: list, show, add");
 }
 
 static void test_options_follow_a_plural_noun_without_a_verb(void **state)

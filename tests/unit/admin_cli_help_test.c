@@ -1,5 +1,5 @@
 /* Help, usage errors, the man page and completions show the full text of every command in the table. */
-#include "admin/cli/cli_forms.h"
+#include "admin/cli/cli_features.h"
 #include "admin/cli/help/help.h"
 #include "base/file.h"
 #include "lib/cli_fixture.h"
@@ -9,8 +9,8 @@
 #include <stdarg.h>
 
 #define EACH_COMMAND_WITHOUT(cmd, omitted) for (const struct cli_cmd *cmd = next_without(cli_commands(), omitted); (cmd)->noun != NULL; (cmd) = next_without((cmd) + 1, omitted))
-#define EACH_COMMAND(cmd) EACH_COMMAND_WITHOUT(cmd, CLI_HIDDEN)
-#define EACH_LISTED_COMMAND(cmd) EACH_COMMAND_WITHOUT(cmd, CLI_HIDDEN | CLI_INTERNAL)
+#define EACH_COMMAND(cmd) EACH_COMMAND_WITHOUT(cmd, 0)
+#define EACH_LISTED_COMMAND(cmd) EACH_COMMAND_WITHOUT(cmd, CLI_INTERNAL)
 
 static const struct cli_cmd *next_without(const struct cli_cmd *cmd, unsigned flags)
 {
@@ -103,7 +103,7 @@ static const char *or_empty(const char *text)
 static const struct cli_opt *option(const struct cli_cmd *cmd, size_t nth)
 {
     for (size_t i = 0; i < CLI_OPTS_MAX && cmd->opts[i].name != NULL; i++) {
-        if (!cli_option_is_hidden(cmd, &cmd->opts[i]) && nth-- == 0) {
+        if (cli_option_is_offered(cmd, &cmd->opts[i], 0) && nth-- == 0) {
             return &cmd->opts[i];
         }
     }
@@ -192,7 +192,7 @@ static void test_a_missing_subcommand_lists_all_subcommands(void **state)
     EACH_COMMAND(cmd)
     {
         if (cmd->verb != NULL) {
-            const struct cli_cmd *next = next_without(cmd + 1, CLI_HIDDEN);
+            const struct cli_cmd *next = cmd + 1;
             bool last = next->noun == NULL || strcmp(next->noun, cmd->noun) != 0;
             assert_int_equal(run("%s zzzzzzzzzzzzzzzz", cmd->noun), CLI_USAGE);
             char *listed = xasprintf(" %s%s", cmd->verb, last ? "\n" : ",");

@@ -133,7 +133,7 @@ static void test_messages_show_typed_values_and_answers(void **state)
          "Granted team dev access to db for 8h.\n"},
         {"node.verify", "{}", "node verify web1 can_route_mesh --withdraw",
          "Withdrew the verification of capability can_route_mesh on node web1.\n"},
-        {"node.group", "{}", "node group web1", "Removed node web1 from its group.\n"},
+        {"node.group", "{}", "node set web1 --group none", "Removed node web1 from its group.\n"},
         {"device.accredit", "{\"login\":\"bob\",\"name\":\"pc\\u001b[2J\"}", "device accredit 1a2b",
          "Marked device bob/pc?[2J as trusted.\n"},
         {"user.role_add", "{}", "user role add carol platform_admin",
@@ -195,7 +195,7 @@ static void test_device_add_writes_a_private_file_and_sends_only_the_public_key(
     struct stat st;
     (void)state;
     (void)snprintf(path, sizeof path, "%s/phone.conf", fake_admin_dir(fake));
-    (void)snprintf(words, sizeof words, "device add phone --wireguard --for 7d --file %s", path);
+    (void)snprintf(words, sizeof words, "device wireguard add phone --for 7d --file %s", path);
     fake_admin_rule(fake, "device.add", 0, PHONE("192.0.2.1:51820"), 1);
     assert_int_equal(rap(words), 0);
     assert_true(stat(path, &st) == 0 && (st.st_mode & 0777) == 0600);
@@ -215,21 +215,21 @@ static void test_device_add_writes_a_private_file_and_sends_only_the_public_key(
     static const char *const refused[] = {"sixteen-letters1.conf", "phone.txt", "phone(1).conf"};
     for (size_t i = 0; i < ARRAY_SIZE(refused); i++) {
         (void)snprintf(path, sizeof path, "%s/%s", fake_admin_dir(fake), refused[i]);
-        (void)snprintf(words, sizeof words, "device add phone --wireguard --file %s", path);
+        (void)snprintf(words, sizeof words, "device wireguard add phone --file %s", path);
         fake_admin_rule(fake, "device.add", 0, PHONE("192.0.2.1:51820"), 1);
         assert_int_equal(rap(words), 0);
         contains(o.err, "rename the file");
         assert_int_equal(remove(path), 0);
     }
     fake_admin_rule(fake, "device.config", 0, PHONE("192.0.2.1:51820"), 1);
-    assert_int_equal(rap("device config phone"), 0);
+    assert_int_equal(rap("device wireguard config phone"), 0);
     contains(o.out, "AllowedIPs = 100.96.0.0/16, 10.20.0.0/16\n");
     fake_admin_rule(fake, "device.config", 0, PHONE("10.20.255.255:51820"), 1);
-    assert_int_equal(rap("device config phone"), 0);
+    assert_int_equal(rap("device wireguard config phone"), 0);
     contains(o.out, "AllowedIPs = 100.96.0.0/16, 10.20.0.0/17, 10.20.128.0/18, ");
     contains(o.out, ", 10.20.255.254/32\n");
     fake_admin_rule(fake, "device.config", 0, PHONE("gw:1\\nPostUp = id"), 1);
-    assert_int_not_equal(rap("device config phone"), 0);
+    assert_int_not_equal(rap("device wireguard config phone"), 0);
     assert_null(strstr(o.out, "PostUp"));
 }
 
@@ -241,7 +241,7 @@ static void test_device_add_without_a_name_writes_a_file_that_the_apps_accept(vo
     (void)state;
     assert_true(getcwd(before, sizeof before) != NULL && chdir(fake_admin_dir(fake)) == 0);
     fake_admin_rule(fake, "device.add", 0, PHONE("192.0.2.1:51820"), 0);
-    assert_int_equal(rap("device add"), 0);
+    assert_int_equal(rap("device wireguard add"), 0);
     assert_true(glob("*-wg.conf", 0, NULL, &files) == 0 && files.gl_pathc == 1);
     const char *file = files.gl_pathv[0];
     assert_true(strlen(file) <= 15 + strlen(".conf"));
@@ -250,9 +250,9 @@ static void test_device_add_without_a_name_writes_a_file_that_the_apps_accept(vo
     assert_null(strstr(o.out, "PrivateKey"));
     fake_admin_call(fake, 0, call, sizeof call);
     contains(call, "-wg\"");
-    assert_int_not_equal(rap("device add"), 0); /* the file exists */
+    assert_int_not_equal(rap("device wireguard add"), 0); /* the file exists */
     assert_int_equal(fake_admin_calls(fake), 1);
-    assert_int_equal(rap("device add phone"), 0);
+    assert_int_equal(rap("device wireguard add phone"), 0);
     contains(o.out, "PrivateKey");
     assert_true(remove(file) == 0 && chdir(before) == 0);
     globfree(&files);

@@ -1,6 +1,6 @@
 /* The command line without a daemon: parsing, help, generated files, and the commands that work on
  * the host itself. */
-#include "admin/cli/cli_forms.h"
+#include "admin/cli/cli_features.h"
 #include "lib/run_cli.h"
 
 #include "json/json.h"
@@ -134,14 +134,14 @@ static void test_usage_errors_exit_2_and_say_what_next(void **state)
         {"statsu", "did you mean `rap status`?"},
         {"node lst", "did you mean `rap node list`?"},
         {"list nodes", "did you mean `rap node list`?"},
-        {"rename web-01", "did you mean `rap node set`?"},
+        {"rename web-01", "did you mean `rap node set`"},
         {"auth list", "did you mean `rap authority`?"},
         {"node", "list, count, show, services, revoke, remove, ping"},
         {"node frobnicate", "one of: list"},
         {"node show", "missing argument: N"},
         {"node show a b", "too many arguments"},
         {"connect db1 psql -U app", "rap connect db1 -- psql"},
-        {"node rename a", "missing argument: N NAME"},
+        {"node verify a", "missing argument: N CAPABILITY"},
         {"node revoke a", "missing option: --reason TEXT"},
         {"node list --limt 3", "did you mean --limit?"},
         {"node list --frobnicate", "rap help node list"},
@@ -151,7 +151,7 @@ static void test_usage_errors_exit_2_and_say_what_next(void **state)
         {"node list --limit 1 --limit 2", "--limit is given more than once"},
         {"node list --stale=true", "--stale takes no value"},
         {"node list --dry-run", "unknown option --dry-run"},
-        {"node rename a b --stale", "unknown option --stale"},
+        {"node set a --name b --stale", "unknown option --stale"},
         {"node list -o yaml", "-o json"},
         {"node list --timeout soon", "invalid timeout"},
         {"--stale node list", "unknown option --stale"},
@@ -218,14 +218,14 @@ static void test_help_for_each_command(void **state)
         (void)snprintf(words, sizeof words, "%s%s%s --help", cmd->noun,
                        cmd->verb == NULL ? "" : " ", cmd->verb == NULL ? "" : cmd->verb);
         assert_int_equal(rap(words), 0);
-        contains(o.out, cmd->run == cli_run_help ? "rap" : cli_kept_command(cmd)->summary);
+        contains(o.out, cmd->run == cli_run_help ? "rap" : cmd->summary);
     }
     assert_int_equal(rap("help node"), 0);
     contains(o.out, "rap node revoke");
     assert_int_equal(rap("node --help"), 0);
     contains(o.out, "rap node revoke");
     assert_int_equal(rap("help nodde"), CLI_USAGE);
-    assert_int_equal(rap("help role assign"), 0);
+    assert_int_equal(rap("help node role add"), 0);
     contains(o.out, "relay-node                 forwards for nodes that cannot reach each other\n");
 }
 
@@ -495,14 +495,15 @@ static void test_completions_know_every_command_and_option(void **state)
         (void)snprintf(words, sizeof words, "completion %s", shells[i]);
         assert_int_equal(rap(words), 0);
         for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
-            if ((cmd->flags & (CLI_HIDDEN | CLI_INTERNAL)) != 0) {
+            if ((cmd->flags & CLI_INTERNAL) != 0) {
                 continue;
             }
             const char *word = cmd->verb == NULL ? cmd->noun : cmd->verb;
             contains(o.out, cmd->noun);
             contains(o.out, word + (strchr(word, ' ') == NULL ? 0 : strcspn(word, " ")));
             for (size_t k = 0; k < CLI_OPTS_MAX && cmd->opts[k].name != NULL; k++) {
-                contains(o.out, cli_option_is_hidden(cmd, &cmd->opts[k]) ? "" : cmd->opts[k].name);
+                contains(o.out,
+                         cli_option_is_offered(cmd, &cmd->opts[k], 0) ? cmd->opts[k].name : "");
             }
         }
     }
@@ -569,7 +570,7 @@ static void test_values_are_completed_without_a_daemon(void **state)
         assert_string_equal(o.out, cases[i].out);
         assert_string_equal(o.err, "");
     }
-    assert_int_equal(rap("completion values role assign n1"), 0);
+    assert_int_equal(rap("completion values node role add n1"), 0);
     contains(o.out, "relay-node\n");
     assert_int_equal(rap("completion values token create --role"), 0);
     contains(o.out, "relay-node\n");

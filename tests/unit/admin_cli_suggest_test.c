@@ -3,6 +3,7 @@
 #include "admin/cli/cli_suggest.h"
 #include "base/file.h"
 #include "base/os/files.h"
+#include "client/login/device.h"
 #include "lib/cli_fixture.h"
 
 #include <errno.h>
@@ -18,7 +19,7 @@ static const char *const guesses[][2] = {
     {"db ls", "ls databases"}, {"db", "ls databases"}, {"db connect orders", "connect NAME -- psql"},
     {"db login orders", "connect NAME -- psql"}, {"play 1234", "session watch"}, {"recordings ls", "session list"},
     {"recordings", "session list"}, {"sessions ls", "session list"}, {"session play 1234", "session watch"},
-    {"request create", "access request"}, {"request review 1234", "access approve"}, {"request ls", "request list"},
+    {"request create", "access request"}, {"request review 1234", "access approve"}, {"request ls", "access list"},
     {"requests deny 1234", "access deny"}, {"mfa ls", "mfa list"}, {"mfa add", "mfa add"},
     {"latency ssh web1", "ping"},
     /* tctl */
@@ -80,21 +81,19 @@ static const char *const user_guesses[][2] = {
     {"netcheck", "`rap doctor`"}, {"exit-node suggest", "`rap ls subnets`"}, {"configure kubeconfig k1", "`rap kubeconfig --merge`"},
     {"drive share docs", "`rap scp`"}, {"file get .", "`rap scp`"}, {"update", "`rap version`"}, {"metrics print", "`rap status`"},
     {"lock status", "`rap status`"}, {"status --peers", "`rap ls`"}, {"whois 100.64.0.1", "`rap ls`"}, {"logs", "`rap doctor`"},
-    {"join " NODE_ID, "`rap ssh`"}, {"request approve 12", "`rap access approve ID`"}, {"connect", "`rap ls`"},
+    {"join " NODE_ID, "`rap ssh`"}, {"node approve 12", "`rap access approve ID`"}, {"connect", "`rap ls`"},
     {"headless approve 12", "enter its code in the web console"},
 };
 /* clang-format on */
 
 /* The command line only checks that the file of a login exists. */
-static char login_home[] = "/tmp/rap-suggest-XXXXXX";
-
 static void set_logged_in(bool logged_in)
 {
-    char *dir = xasprintf("%s/rap", login_home), *key = xasprintf("%s/" CLUSTER_ID ".key", dir);
-    assert_true(mkdir(dir, 0700) == 0 || errno == EEXIST);
+    char dir[DEVICE_PATH_MAX];
+    assert_int_equal(device_dir(dir, NULL), 0);
+    char *key = xasprintf("%s/" CLUSTER_ID ".key", dir);
     assert_int_equal(logged_in ? file_write_atomic(key, blob_str(""), 0600, NULL) : unlink(key), 0);
     free(key);
-    free(dir);
 }
 
 /* Resolves the first words as the command line does. */
@@ -275,8 +274,5 @@ int main(void)
         CLI_TEST(test_help_for_an_unknown_command_suggests_too),
         CLI_TEST(test_meaningless_words_get_no_suggestion),
     };
-    CHECK(mkdtemp(login_home) != NULL && setenv("XDG_CONFIG_HOME", login_home, 1) == 0);
-    const int failed = cmocka_run_group_tests(tests, NULL, NULL);
-    CHECK(os_remove_tree(login_home) == 0);
-    return failed;
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -87,7 +87,7 @@ static void test_list_renders_a_table(void **state)
         "\"status\":\"active\",\"assigned_by_user_id\":\"uid:0\",\"assigned_at\":null}],"
         "\"next_cursor\":null}",
         0);
-    assert_int_equal(rap("role list --node n"), 0);
+    assert_int_equal(rap("node role list --node n"), 0);
     assert_string_equal(o.out, "NODE  ROLE        STATE  ORGANIZATION  ASSIGNED BY  ASSIGNED\n"
                                "a     relay-node  -      -             uid:0        -\n"
                                "bbbb  x?[31m      -      o             uid:0        -\n");
@@ -338,10 +338,10 @@ static void test_approve_sends_the_whole_fingerprint(void **state)
                     "{\"id\":\"r-full\",\"node_fingerprint\":\"" FP "\",\"status\":\"pending\"}",
                     0);
     fake_admin_rule(fake, "request.approve", 0, "{\"id\":\"r-full\",\"status\":\"approved\"}", 0);
-    assert_int_equal(rap("request approve r --fingerprint 0011223344556677"), 0);
+    assert_int_equal(rap("node approve r --fingerprint 0011223344556677"), 0);
     call_is(0, "request.show {\"id\":\"r\"}");
     call_is(1, "request.approve {\"id\":\"r-full\",\"fingerprint\":\"" FP "\"}");
-    assert_int_equal(rap("request approve r --fingerprint " FP " --dry-run"), 0);
+    assert_int_equal(rap("node approve r --fingerprint " FP " --dry-run"), 0);
     call_is(3, "request.approve {\"id\":\"r-full\",\"fingerprint\":\"" FP "\"} dry_run");
     contains(o.err, "nothing was changed");
 }
@@ -350,11 +350,11 @@ static void test_approve_refuses_another_fingerprint(void **state)
 {
     (void)state;
     fake_admin_rule(fake, "request.show", 0, "{\"id\":\"r\",\"node_fingerprint\":\"" FP "\"}", 0);
-    assert_int_equal(rap("request approve r --fingerprint 0011223344556678 -o json"), CLI_CONFLICT);
+    assert_int_equal(rap("node approve r --fingerprint 0011223344556678 -o json"), CLI_CONFLICT);
     contains(o.err, "\"code\": \"fingerprint_mismatch\"");
     assert_int_equal(fake_admin_calls(fake), 1);
-    assert_int_equal(rap("request approve r --fingerprint 0011"), CLI_USAGE);
-    assert_int_equal(rap("request approve r"), CLI_USAGE);
+    assert_int_equal(rap("node approve r --fingerprint 0011"), CLI_USAGE);
+    assert_int_equal(rap("node approve r"), CLI_USAGE);
     assert_int_equal(fake_admin_calls(fake), 1);
 }
 
@@ -366,7 +366,7 @@ static void test_retry_uses_the_same_key(void **state)
     fake_admin_rule(fake, "role.assign", -ERR_OUTCOME_UNKNOWN, "{\"detail\":\"lost\"}", 1);
     fake_admin_rule(fake, "role.assign", -ERR_BUSY, NULL, 1);
     fake_admin_rule(fake, "role.assign", 0, "{\"id\":\"x\"}", 1);
-    assert_int_equal(rap("role assign n relay-node"), 0);
+    assert_int_equal(rap("node role add n relay-node"), 0);
     assert_int_equal(fake_admin_calls(fake), 4);
     call_is(3, "role.assign {\"id\":\"n\",\"role\":\"relay-node\"}");
     struct uuid first = fake_admin_request_id(fake, 0);
@@ -382,7 +382,7 @@ static void test_the_last_retry_has_time_for_an_answer(void **state)
 {
     (void)state;
     fake_admin_rule(fake, "role.assign", -ERR_MIRROR_UNAVAILABLE, "{\"detail\":\"behind\"}", 0);
-    assert_int_equal(rap("role assign n relay-node --timeout 3s"), CLI_UNREACHABLE);
+    assert_int_equal(rap("node role add n relay-node --timeout 3s"), CLI_UNREACHABLE);
     const size_t calls = fake_admin_calls(fake);
     assert_true(calls > 1);
     assert_int_equal(fake_admin_timeout_ms(fake, calls - 1), 2000);
@@ -401,7 +401,7 @@ static void test_refusals_are_not_repeated(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         fake_admin_rule(fake, "node.rename", cases[i].rc, "{\"detail\":\"because\"}", 1);
-        assert_int_equal(rap("node rename a b"), cases[i].code);
+        assert_int_equal(rap("node set a --name b"), cases[i].code);
         assert_int_equal(fake_admin_calls(fake), i + 1);
         contains(o.err, "because");
         contains(o.err, err_slug(cases[i].rc));
@@ -415,7 +415,7 @@ static void test_a_refusal_does_not_drive_the_terminal(void **state)
     (void)state;
     fake_admin_rule(fake, "node.rename", -ERR_DENIED,
                     "{\"detail\":\"no\\u001b]0;x\\u0007\\u009b2J, J\u00fcrgen\"}", 1);
-    assert_int_equal(rap("node rename a b"), CLI_DENIED);
+    assert_int_equal(rap("node set a --name b"), CLI_DENIED);
     contains(o.err, "no?]0;x??2J, J\u00fcrgen");
 }
 
@@ -427,10 +427,10 @@ static void test_no_quorum_is_reported_soon(void **state)
                     "\"epoch\":1,\"term\":8}",
                     0);
     uint64_t start = clock_mono_ns();
-    assert_int_equal(rap("node rename a b"), CLI_UNREACHABLE);
+    assert_int_equal(rap("node set a --name b"), CLI_UNREACHABLE);
     assert_true(clock_mono_ns() - start < 10000000000u); /* not the 60 s of --timeout */
     contains(o.err, "seen 1, needed 2, epoch 1, term 8");
-    assert_int_equal(rap("node rename a b -o json --timeout 1ms"), CLI_UNREACHABLE);
+    assert_int_equal(rap("node set a --name b -o json --timeout 1ms"), CLI_UNREACHABLE);
     contains(o.err, "\"needed\": 2");
 }
 
@@ -536,15 +536,14 @@ static void test_every_other_command_reaches_its_method(void **state)
         const char *words, *method, *call;
     } cases[] = {
         {"token revoke t", "token.revoke", "token.revoke {\"id\":\"t\"}"},
-        {"request list --status pending", "request.list",
-         "request.list {\"status\":\"pending\",\"limit\":500}"},
-        {"request show r/1", "request.show", "request.show {\"id\":\"r/1\"}"},
-        {"request reject r --reason no", "request.reject",
+        {"node pending", "request.list", "request.list {\"status\":\"pending\",\"limit\":500}"},
+        {"node pending r/1", "request.show", "request.show {\"id\":\"r/1\"}"},
+        {"node reject r --reason no", "request.reject",
          "request.reject {\"id\":\"r\",\"reason\":\"no\"}"},
-        {"node rename a b", "node.rename", "node.rename {\"id\":\"a\",\"name\":\"b\"}"},
+        {"node set a --name b", "node.rename", "node.rename {\"id\":\"a\",\"name\":\"b\"}"},
         {"authority list", "authority.list", "authority.list {}"},
         {"authority transfer b --yes", "authority.transfer", "authority.transfer {\"id\":\"b\"}"},
-        {"role unassign n r --org o", "role.unassign",
+        {"node role remove n r --org o", "role.unassign",
          "role.unassign {\"id\":\"n\",\"role\":\"r\",\"organization_id\":\"o\"}"},
         {"audit list --event-type t --subject s --limit 5", "audit.list",
          "audit.list {\"event_type\":\"t\",\"subject_id\":\"s\",\"limit\":5,\"order\":\"newest\","

@@ -1,4 +1,4 @@
-/* `rap whoami`, `rap user show`, `rap grant who` and the choice among equal names agree with the evaluator. */
+/* `rap ls`, `rap user show`, `rap grant who` and the choice among equal names agree with the evaluator. */
 #include "lib/fsm_request.h"
 
 #include "authority/nouns/access/resource.h"

@@ -259,7 +259,7 @@ static void fault(void)
                 w.n[a].ran = w.n[a].decided = false;
             }
             break;
-        case 6: /* as `rap vpn move` does; configurations say so */
+        case 6: /* as `rap subnet move` does; configurations say so */
             if (a != LEADER && a != w.owner) {
                 w.token++;
                 w.owner = a;

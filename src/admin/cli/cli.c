@@ -157,6 +157,10 @@ static const struct cli_opt *parse_option_word(const struct cli_cmd *cmd, const 
     const bool is_long = arg[1] == '-';
     const size_t len = is_long ? strcspn(arg, "=") : strlen(arg);
     const struct cli_opt *o = is_long ? cli_find_opt(cmd, arg + 2, len - 2) : NULL;
+    /* Here the -f of other tools means a file, and not the output format. */
+    if (cmd != NULL && strcmp(cmd->noun, "apply") == 0 && strcmp(arg, "-f") == 0) {
+        return NULL;
+    }
     for (size_t i = 0; o == NULL && i < ARRAY_SIZE(others); i++) {
         if (blob_equal(blob_of(arg, len), blob_str(others[i].typed))) {
             o = cli_find_opt(cmd, others[i].name, strlen(others[i].name));
@@ -585,9 +589,6 @@ int cli_main_on(int argc, char **argv, const struct cli_ops *ops, FILE *in, FILE
             rc = check_data_dir(&c);
             rc = rc == CLI_OK && (c.cmd->flags & CLI_OFFLINE) == 0 ? remote_open(&c) : rc;
             rc = rc == CLI_OK ? cli_forms_run(&c) : rc;
-            if (rc == CLI_OK) {
-                cli_note_other_meaning(&c, argv[1]);
-            }
             remote_close(&c);
         }
     }

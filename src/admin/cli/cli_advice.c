@@ -44,6 +44,7 @@ const struct cli_advice cli_foreign_options[] = {
     {"* --request-roles|* --request-reason|* --request-id|request --roles|request --resource|access --roles|access --resource",
      "request a resource or an account with `rap access request NAME --login ACCOUNT --reason TEXT`"},
     {"* --proxy|* --cluster|* --profile", "select the cluster with --context; `rap context list` shows the names"},
+    {"apply -f|apply --file|apply --filename", "give the file as an argument, as in `rap apply FILE`"},
     {"switch --list", "list your logins with `rap context list`"},
     {"logout --all", "log out of each cluster of `rap context list` with `rap logout --context NAME`"},
     {"ls --all|ls -R|ls -a", "`rap ls` lists all resources of one cluster; for another, run `rap ls --context NAME`"},
@@ -73,10 +74,9 @@ const struct cli_advice cli_foreign_options[] = {
 };
 
 const struct cli_advice cli_commands_with_role[] = {
-    {"request list|node pending|lease list",
+    {"node pending|lease list",
      "for access requests, run `rap access list`; this command is for administrators"},
-    {"request show", "for an access request, run `rap access show ID`; this command is for administrators"},
-    {"node approve|node reject|lease approve",
+    {"node approve|node reject",
      "for an access request, run `rap access approve ID` or `rap access deny ID`; this command is for administrators"},
     {"node role|user|team|group|grant",
      "`rap ls` shows your roles and your access, and `rap access eligible` what you can request"},

@@ -1,7 +1,5 @@
 #include "admin/cli/cli_alias.h"
 
-#include "admin/cli/commands/forms.h"
-
 static const struct {
     const char *noun; /* NULL: any noun */
     const char *alias, *verb;
@@ -30,16 +28,6 @@ const char *cli_after_name(const struct cli_cmd *cmd, const char *text)
     return rest == NULL || cmd->verb == NULL ? rest : cli_after_words(cmd->verb, rest);
 }
 
-char *cli_respell(const char *words)
-{
-    for (const struct cli_spelling *s = cli_renamed; s->old != NULL; s++) {
-        if (cli_after_words(s->old, words) != NULL) {
-            return xasprintf("%s%s", s->kept, words + strlen(s->old));
-        }
-    }
-    return xstrdup(words);
-}
-
 static bool is_plural_of(const char *word, const char *noun)
 {
     size_t len = strlen(noun);
@@ -49,8 +37,7 @@ static bool is_plural_of(const char *word, const char *noun)
     return strncmp(word, noun, len) == 0 && strcmp(word + len, "s") == 0;
 }
 
-/* Returns the singular of a present or former noun, or the word itself. */
-static const char *singular_of(const char *word)
+const char *cli_alias_noun(const char *word)
 {
     const char *noun = word;
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
@@ -60,22 +47,6 @@ static const char *singular_of(const char *word)
         /* A command without a verb has no plural, so that `rap logouts` does not log the user out. */
         if (cmd->verb != NULL && is_plural_of(word, cmd->noun)) {
             noun = cmd->noun;
-        }
-    }
-    for (const struct cli_spelling *s = cli_renamed; s->old != NULL; s++) {
-        if (is_plural_of(word, s->old) && cli_find(s->kept, NULL) == NULL) {
-            noun = s->old;
-        }
-    }
-    return noun;
-}
-
-const char *cli_alias_noun(const char *word)
-{
-    const char *noun = singular_of(word);
-    for (const struct cli_spelling *s = cli_renamed; s->old != NULL; s++) {
-        if (strcmp(s->old, noun) == 0 && strchr(s->kept, ' ') == NULL) {
-            return s->kept;
         }
     }
     return noun;
@@ -113,25 +84,21 @@ static const struct cli_cmd *find_by_verb_alias(const char *name)
     return found;
 }
 
-/* Returns the first `count` words in their current spelling. The caller frees the result. */
-static char *respell_first(const char *const words[CLI_NAME_WORDS_MAX], size_t count)
+/* Joins the first `count` words, with the noun in the singular. The caller frees the result. */
+static char *join_first(const char *const words[CLI_NAME_WORDS_MAX], size_t count)
 {
-    char *typed = xasprintf("%s%s%s%s%s", singular_of(words[0]), count > 1 ? " " : "",
-                            count > 1 ? words[1] : "", count > 2 ? " " : "",
-                            count > 2 ? words[2] : "");
-    char *name = cli_respell(typed);
-    free(typed);
-    return name;
+    return xasprintf("%s%s%s%s%s", cli_alias_noun(words[0]), count > 1 ? " " : "",
+                     count > 1 ? words[1] : "", count > 2 ? " " : "", count > 2 ? words[2] : "");
 }
 
 const struct cli_cmd *cli_alias_parse(const char *const words[CLI_NAME_WORDS_MAX], size_t *ret_used)
 {
-    const bool lists = words[1] == NULL && singular_of(words[0]) != words[0];
+    const bool lists = words[1] == NULL && cli_alias_noun(words[0]) != words[0];
     const char *const list[CLI_NAME_WORDS_MAX] = {words[0], "list"};
     const struct cli_cmd *cmd = NULL;
     for (size_t count = 1; cmd == NULL && count <= CLI_NAME_WORDS_MAX && words[count - 1] != NULL;
          count++) {
-        char *name = lists ? respell_first(list, 2) : respell_first(words, count);
+        char *name = lists ? join_first(list, 2) : join_first(words, count);
         cmd = find_by_name(name);
         cmd = cmd != NULL ? cmd : find_by_verb_alias(name);
         free(name);
@@ -163,7 +130,7 @@ char *cli_alias_group(const char *noun, const char *verb, size_t *ret_used)
 {
     const char *const words[CLI_NAME_WORDS_MAX] = {noun, verb};
     for (size_t count = verb == NULL ? 1 : 2; count > 0; count--) {
-        char *group = respell_first(words, count);
+        char *group = join_first(words, count);
         for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
             if (cli_name_in_group(cmd, group) != NULL) {
                 *ret_used = count;

@@ -1,6 +1,5 @@
 #include "admin/cli/cli_features.h"
 
-#include "admin/cli/cli_forms.h"
 #include "admin/cli/help/help.h"
 #include "base/file.h"
 
@@ -46,7 +45,10 @@ unsigned cli_option_needs(const struct cli_cmd *cmd, const struct cli_opt *opt)
 
 bool cli_option_is_offered(const struct cli_cmd *cmd, const struct cli_opt *opt, unsigned missing)
 {
-    return (cli_option_needs(cmd, opt) & missing) == 0 && !cli_option_is_hidden(cmd, opt);
+    /* Only a cluster with a team named admins accepts this option (cli_grant.c). */
+    const bool is_rare = cmd != NULL && strcmp(cmd->noun, "grant") == 0 &&
+                         strcmp(opt->name, "approval") == 0;
+    return (cli_option_needs(cmd, opt) & missing) == 0 && !is_rare;
 }
 
 int cli_refuse(struct cli *c, unsigned feature, const char *subject)

@@ -6,7 +6,7 @@
 #include <ctype.h>
 
 #define LINE_MAX_BYTES 96
-#define EACH_SPELLING(s, table) for (const struct cli_spelling *s = (table); (s)->old != NULL; (s)++)
+#define EACH_FORM(s) for (const struct cli_form *s = cli_forms; (s)->target != NULL; (s)++)
 
 /* A line of a table: a command, its operands and at most one option. */
 struct form_line {
@@ -16,13 +16,22 @@ struct form_line {
     char text[LINE_MAX_BYTES];
 };
 
-const struct cli_cmd *cli_command_of_line(const char *line)
+/* The commands that only forms run. They are not in the command table, so no parser, help or completion sees them. */
+static struct cli_cmd *targets;
+
+static const struct cli_cmd *find_start_of(const char *line, const struct cli_cmd *cmd)
 {
-    const struct cli_cmd *cmd = cli_commands();
     while (cmd->noun != NULL && cli_after_name(cmd, line) == NULL) {
         cmd++;
     }
-    CHECK(cmd->noun != NULL);
+    return cmd->noun != NULL ? cmd : NULL;
+}
+
+const struct cli_cmd *cli_command_of_line(const char *line)
+{
+    const struct cli_cmd *cmd = find_start_of(line, cli_commands());
+    cmd = cmd != NULL ? cmd : find_start_of(line, targets);
+    CHECK(cmd != NULL);
     return cmd;
 }
 
@@ -64,11 +73,11 @@ const char *cli_keep_text(char *text)
     return text;
 }
 
-static void add_operands(struct cli_cmd *cmd, const struct form_line *kept)
+static void add_operands(struct cli_cmd *cmd, const struct form_line *typed)
 {
     size_t end = 0;
-    for (size_t i = 0; i < CLI_OPERANDS_MAX && kept->operands[i] != NULL; i++) {
-        const char *text = cmd->operands, *word = kept->operands[i];
+    for (size_t i = 0; i < CLI_OPERANDS_MAX && typed->operands[i] != NULL; i++) {
+        const char *text = cmd->operands, *word = typed->operands[i];
         const bool is_new = text[end] == '\0';
         end += strspn(text + end, " ");
         end += strcspn(text + end, " ");
@@ -82,179 +91,187 @@ static void add_operands(struct cli_cmd *cmd, const struct form_line *kept)
 }
 
 /* Returns NULL if the line has no option, or one that its command has without forms. */
-static const struct cli_form_option *form_option_of(const struct form_line *kept)
+static const struct cli_form_option *form_option_of(const struct form_line *typed)
 {
     const struct cli_form_option *o = cli_form_options;
-    while (o->name != NULL && (kept->option == NULL || strcmp(o->name, kept->option) != 0)) {
+    while (o->name != NULL && (typed->option == NULL || strcmp(o->name, typed->option) != 0)) {
         o++;
     }
     return o->name != NULL ? o : NULL;
 }
 
-static void add_option(struct cli_cmd *cmd, const struct form_line *kept)
+static void add_option(struct cli_cmd *cmd, const struct form_line *typed)
 {
-    const struct cli_form_option *added = form_option_of(kept);
+    const struct cli_form_option *added = form_option_of(typed);
     struct cli_opt *opt = cmd->opts;
-    while (opt->name != NULL && strcmp(opt->name, kept->option) != 0) {
+    while (opt->name != NULL && strcmp(opt->name, typed->option) != 0) {
         opt++;
         CHECK(opt < cmd->opts + CLI_OPTS_MAX);
     }
     if (opt->name == NULL) {
         CHECK(added != NULL);
         *opt = (struct cli_opt){.name = added->name, .help = added->help};
-    } else if (added == NULL && kept->value != NULL && is_placeholder(kept->value)) {
+    } else if (added == NULL && typed->value != NULL && is_placeholder(typed->value)) {
         return; /* The command's own option already lists its values. */
     }
-    if (kept->value != NULL) {
+    if (typed->value != NULL) {
         opt->value = cli_keep_text(opt->value == NULL
-                                       ? xstrdup(kept->value)
-                                       : xasprintf("%s|%s", opt->value, kept->value));
+                                       ? xstrdup(typed->value)
+                                       : xasprintf("%s|%s", opt->value, typed->value));
     }
+}
+
+static bool is_show_of_list(const struct cli_form *s)
+{
+    const size_t noun_len = strcspn(s->target, " ") + strlen(" ");
+    return strncmp(s->target, s->typed, noun_len) == 0 &&
+           cli_after_words("show", s->target + noun_len) != NULL;
+}
+
+/* Returns NULL for a command that users can type. */
+static const struct cli_form *form_with_target(const struct cli_cmd *cmd)
+{
+    EACH_FORM(s)
+    {
+        if (cli_after_name(cmd, s->target) != NULL && !is_show_of_list(s)) {
+            return s;
+        }
+    }
+    return NULL;
+}
+
+static void move_targets_out_of(struct cli_cmd *table)
+{
+    size_t count = 0;
+    EACH_FORM(s)
+    {
+        count++;
+    }
+    targets = xcalloc(count + 1, sizeof *targets);
+    struct cli_cmd *next_target = targets, *next = table;
+    for (const struct cli_cmd *cmd = table; cmd->noun != NULL; cmd++) {
+        if (form_with_target(cmd) != NULL) {
+            *next_target++ = *cmd;
+        } else if (next++ != cmd) {
+            next[-1] = *cmd;
+        }
+    }
+    *next = (struct cli_cmd){0};
 }
 
 void cli_forms_complete_table(struct cli_cmd *table)
 {
-    struct form_line old, kept;
-    EACH_SPELLING(s, cli_forms)
+    struct form_line typed;
+    move_targets_out_of(table);
+    EACH_FORM(s)
     {
-        split_line(s->old, &old);
-        split_line(s->kept, &kept);
-        table[old.cmd - table].flags |= CLI_HIDDEN;
-        add_operands(&table[kept.cmd - table], &kept);
-        if (kept.option != NULL) {
-            add_option(&table[kept.cmd - table], &kept);
+        split_line(s->typed, &typed);
+        add_operands(&table[typed.cmd - table], &typed);
+        if (typed.option != NULL) {
+            add_option(&table[typed.cmd - table], &typed);
         }
     }
     for (const struct cli_form_summary *s = cli_form_summaries; s->command != NULL; s++) {
         table[cli_command_of_line(s->command) - table].summary = s->summary;
-    }
-    EACH_SPELLING(s, cli_replaced)
-    {
-        split_line(s->old, &old);
-        table[old.cmd - table].flags |= old.option == NULL ? CLI_HIDDEN : 0;
     }
     for (const char *const *name = cli_internal; *name != NULL; name++) {
         table[cli_command_of_line(*name) - table].flags |= CLI_INTERNAL;
     }
 }
 
-const struct cli_cmd *cli_kept_command(const struct cli_cmd *cmd)
+const struct cli_cmd *cli_typed_command(const struct cli_cmd *cmd)
 {
-    const struct cli_spelling *const tables[] = {cli_forms, cli_replaced};
-    for (size_t i = 0; cmd != NULL && (cmd->flags & CLI_HIDDEN) != 0 && i < ARRAY_SIZE(tables);
-         i++) {
-        EACH_SPELLING(s, tables[i])
-        {
-            if (cli_after_name(cmd, s->old) != NULL) {
-                return cli_command_of_line(s->kept);
-            }
-        }
-    }
-    return cmd;
-}
-
-bool cli_option_is_hidden(const struct cli_cmd *cmd, const struct cli_opt *opt)
-{
-    struct form_line old;
-    EACH_SPELLING(s, cli_replaced)
-    {
-        if (cmd != NULL && cli_after_name(cmd, s->old) != NULL) {
-            split_line(s->old, &old);
-            if (old.option != NULL && strcmp(old.option, opt->name) == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
+    const struct cli_form *s = cmd == NULL ? NULL : form_with_target(cmd);
+    return s == NULL ? cmd : cli_command_of_line(s->typed);
 }
 
 /* --- the command line --- */
 
-static bool fits(const char *word, const char *typed)
+static bool fits(const char *word, const char *given)
 {
-    return word == NULL || (typed != NULL && (is_placeholder(word) || strcmp(word, typed) == 0));
+    return word == NULL || (given != NULL && (is_placeholder(word) || strcmp(word, given) == 0));
 }
 
-static bool is_typed(const struct cli *c, const struct form_line *kept)
+static bool is_typed(const struct cli *c, const struct form_line *typed)
 {
     for (size_t i = 0; i < CLI_OPERANDS_MAX; i++) {
-        if (!fits(kept->operands[i], c->operands[i])) {
+        if (!fits(typed->operands[i], c->operands[i])) {
             return false;
         }
     }
-    const char *value = kept->option == NULL ? "" : cli_get(c, kept->option);
-    return value != NULL && fits(kept->value, value);
+    const char *value = typed->option == NULL ? "" : cli_get(c, typed->option);
+    return value != NULL && fits(typed->value, value);
 }
 
-/* Returns what was typed for a word of the old line. The result outlives both lines. */
-static const char *typed_for(const struct cli *c, const struct form_line *kept, const char *word)
+/* Returns what was typed for a word of the target's line. The result outlives both lines. */
+static const char *typed_for(const struct cli *c, const struct form_line *typed, const char *word)
 {
-    for (size_t i = 0; i < CLI_OPERANDS_MAX && kept->operands[i] != NULL; i++) {
-        if (strcmp(kept->operands[i], word) == 0) {
+    for (size_t i = 0; i < CLI_OPERANDS_MAX && typed->operands[i] != NULL; i++) {
+        if (strcmp(typed->operands[i], word) == 0) {
             return c->operands[i];
         }
     }
-    return is_placeholder(word) ? cli_get(c, kept->option) : cli_keep_text(xstrdup(word));
+    return is_placeholder(word) ? cli_get(c, typed->option) : cli_keep_text(xstrdup(word));
 }
 
-static int select_form(struct cli *c, const struct cli_spelling *s, const struct form_line *kept)
+static int select_form(struct cli *c, const struct cli_form *s, const struct form_line *typed)
 {
-    struct form_line old;
+    struct form_line target;
     struct cli_given given[CLI_GIVEN_MAX + 1];
     const char *operands[CLI_OPERANDS_MAX] = {NULL};
     size_t count = 0;
     int64_t ms;
-    /* The old command would name its own option in the message. */
-    if (kept->value != NULL && strcmp(kept->value, "T") == 0 &&
-        cli_get_duration(c, kept->option, &ms) != CLI_OK) {
+    /* The target would name its own option in the message. */
+    if (typed->value != NULL && strcmp(typed->value, "T") == 0 &&
+        cli_get_duration(c, typed->option, &ms) != CLI_OK) {
         return CLI_USAGE;
     }
-    split_line(s->old, &old);
+    split_line(s->target, &target);
     for (size_t i = 0; i < c->given_count; i++) {
         const char *name = c->given[i].opt->name;
-        if (kept->option != NULL && strcmp(name, kept->option) == 0) {
+        if (typed->option != NULL && strcmp(name, typed->option) == 0) {
             continue;
         }
         given[count] = c->given[i];
-        given[count].opt = cli_find_opt(old.cmd, name, strlen(name));
+        given[count].opt = cli_find_opt(target.cmd, name, strlen(name));
         if (given[count++].opt == NULL) {
-            return cli_usage(c, NULL, "--%s cannot be combined with `rap %s`", name, s->kept);
+            return cli_usage(c, NULL, "--%s cannot be combined with `rap %s`", name, s->typed);
         }
     }
-    if (old.option != NULL) {
+    if (target.option != NULL) {
         given[count++] = (struct cli_given){
-            .opt = cli_find_opt(old.cmd, old.option, strlen(old.option)),
-            .value = old.value == NULL ? "" : typed_for(c, kept, old.value)};
+            .opt = cli_find_opt(target.cmd, target.option, strlen(target.option)),
+            .value = target.value == NULL ? "" : typed_for(c, typed, target.value)};
     }
     if (count > CLI_GIVEN_MAX) {
         return cli_usage(c, NULL, "too many options (the limit is %d)", CLI_GIVEN_MAX);
     }
-    for (size_t i = 0; i < CLI_OPERANDS_MAX && old.operands[i] != NULL; i++) {
-        operands[i] = typed_for(c, kept, old.operands[i]);
+    for (size_t i = 0; i < CLI_OPERANDS_MAX && target.operands[i] != NULL; i++) {
+        operands[i] = typed_for(c, typed, target.operands[i]);
     }
     memcpy((void *)c->operands, (const void *)operands, sizeof operands);
     memcpy(c->given, given, count * sizeof *given);
     c->given_count = count;
-    c->cmd = old.cmd;
+    c->cmd = target.cmd;
     return CLI_OK;
 }
 
 static int select_typed_form(struct cli *c)
 {
-    struct form_line kept;
+    struct form_line typed;
     const char *unmatched = NULL;
-    EACH_SPELLING(s, cli_forms)
+    EACH_FORM(s)
     {
-        if (cli_after_name(c->cmd, s->kept) == NULL) {
+        if (cli_after_name(c->cmd, s->typed) == NULL) {
             continue;
         }
-        split_line(s->kept, &kept);
-        if (is_typed(c, &kept)) {
-            return select_form(c, s, &kept);
+        split_line(s->typed, &typed);
+        if (is_typed(c, &typed)) {
+            return select_form(c, s, &typed);
         }
         /* The command itself would ignore an option that only its forms have. */
-        if (form_option_of(&kept) != NULL && cli_get(c, kept.option) != NULL) {
-            unmatched = form_option_of(&kept)->name;
+        if (form_option_of(&typed) != NULL && cli_get(c, typed.option) != NULL) {
+            unmatched = form_option_of(&typed)->name;
         }
     }
     return unmatched == NULL ? CLI_OK
@@ -267,12 +284,12 @@ static int select_typed_form(struct cli *c)
 /* Whether a form adds this option to the command, and the option takes a value. */
 static bool is_form_setting(const struct cli_cmd *cmd, const struct cli_opt *opt)
 {
-    struct form_line kept;
-    EACH_SPELLING(s, cli_forms)
+    struct form_line typed;
+    EACH_FORM(s)
     {
-        if (opt->value != NULL && cli_after_name(cmd, s->kept) != NULL) {
-            split_line(s->kept, &kept);
-            if (form_option_of(&kept) != NULL && strcmp(kept.option, opt->name) == 0) {
+        if (opt->value != NULL && cli_after_name(cmd, s->typed) != NULL) {
+            split_line(s->typed, &typed);
+            if (form_option_of(&typed) != NULL && strcmp(typed.option, opt->name) == 0) {
                 return true;
             }
         }

@@ -5,7 +5,7 @@
 #include "admin/cli/cli_priv.h"
 #include "admin/cli/commands/forms.h"
 
-/* Marks the hidden and the internal commands, and adds the operands and options of the forms. */
+/* Takes the targets of the forms out of the table, adds the operands and options of the forms, and marks the internal commands. */
 void cli_forms_complete_table(struct cli_cmd *table);
 /* If the command line is a form, selects the command that runs it. Returns an exit code. */
 int cli_forms_select(struct cli *c);
@@ -22,9 +22,8 @@ bool cli_method_has_option(const struct method *m, const char *name);
 
 /* Returns the command that a line of those tables starts with. */
 const struct cli_cmd *cli_command_of_line(const char *line);
-/* Returns the command that help shows in place of a hidden one. Any other command is returned unchanged. */
-const struct cli_cmd *cli_kept_command(const struct cli_cmd *cmd);
-bool cli_option_is_hidden(const struct cli_cmd *cmd, const struct cli_opt *opt);
+/* For the target of a form, returns the command that the user has typed. Any other command is returned unchanged. */
+const struct cli_cmd *cli_typed_command(const struct cli_cmd *cmd);
 
 /* Takes ownership of an allocated text for the life of the program, even if the command table later replaces it. */
 const char *cli_keep_text(char *text);

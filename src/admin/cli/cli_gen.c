@@ -355,7 +355,7 @@ static void generate_powershell(FILE *out, const struct cli_cmd *all)
     /* clang-format on */
 }
 
-/* Returns the command table without the commands and options that are hidden or missing. The caller frees it. */
+/* Returns the command table without the commands and options that are internal or missing. The caller frees it. */
 static struct cli_cmd *available_commands(const struct cli_ops *ops)
 {
     size_t count = 0;
@@ -364,7 +364,7 @@ static struct cli_cmd *available_commands(const struct cli_ops *ops)
     }
     struct cli_cmd *all = xcalloc(count + 1, sizeof *all), *next = all;
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
-        if (cli_command_lacks(ops, cmd) != 0 || (cmd->flags & (CLI_HIDDEN | CLI_INTERNAL)) != 0) {
+        if (cli_command_lacks(ops, cmd) != 0 || (cmd->flags & CLI_INTERNAL) != 0) {
             continue;
         }
         *next = *cmd;

@@ -43,12 +43,26 @@ size_t cli_method_opts(const struct method *m, struct cli_opt ret[CLI_OPTS_MAX])
     size_t n = 0;
     for (size_t i = 0; i < METHOD_FIELDS_MAX && m->fields[i].name != NULL; i++) {
         const struct method_field *f = &m->fields[i];
-        if (is_option(f)) {
+        /* `rap access list` shows the pending leases, which are all that this filter selects. */
+        const bool is_left_out = m == METHOD(lease, list) && strcmp(f->name, "status") == 0;
+        if (is_option(f) && !is_left_out) {
             ret[n++] = (struct cli_opt){cli_option_name(f), f->word, f->help, f->required,
                                         f->type == METHOD_STRS};
         }
     }
     return n;
+}
+
+/* Takes the words of a method's name. The caller frees the result, which is empty if the method has no command. */
+static char *command_words(const char *words)
+{
+    for (const struct cli_method_name *n = cli_method_names; n->method != NULL; n++) {
+        if (cli_after_words(n->method, words) != NULL) {
+            return xasprintf("%s%s", n->command == NULL ? "" : n->command,
+                             words + strlen(n->method));
+        }
+    }
+    return xstrdup(words);
 }
 
 /* Returns the name of a method's command, such as "subnet list" for vpn.list. */
@@ -65,11 +79,16 @@ static const char *command_name_of(const struct method *m)
             char *words = xstrdup(methods[i].command != NULL ? methods[i].command
                                                              : methods[i].name);
             words[strcspn(words, " .")] = ' ';
-            names[i] = cli_respell(words);
+            names[i] = command_words(words);
             free(words);
         }
     }
     return names[m - methods];
+}
+
+bool cli_method_has_command(const struct method *m)
+{
+    return !m->bare && command_name_of(m)[0] != '\0';
 }
 
 void cli_from_method(const struct method *m, struct cli_cmd *ret)

@@ -48,10 +48,8 @@ static const struct {
     {"route", "explain", "DST", "nodes"},
     {"token", NULL, "ID", "tokens"},
     {"node", NULL, "ID", "requests"},
-    {"request", NULL, "ID", "requests"},
     {"mfa", NULL, "ID", "factors"},
     {"group", NULL, "G", "groups"},
-    {"node", "group", "GROUP", "groups"},
     {"resource", NULL, "R", "resources"},
     {"ssh", NULL, "USER@", "ssh"},
     {"scp", NULL, "SOURCE...", "ssh"},
@@ -247,7 +245,7 @@ static void print_subcommands(struct cli *c, const char *noun, const char *verb)
 {
     char *group = xasprintf("%s %s", noun, verb);
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
-        if (cli_name_in_group(cmd, group) != NULL && (cmd->flags & CLI_HIDDEN) == 0) {
+        if (cli_name_in_group(cmd, group) != NULL) {
             print_word(c, cli_name_in_group(cmd, group));
         }
     }

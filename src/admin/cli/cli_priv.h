@@ -55,12 +55,10 @@ enum cli_flags {
     CLI_MORE = 2048,    /* the last operand may stand there several times: c->more */
     CLI_CLIENT = 1024,  /* what follows `--` after the operand is another program's */
     /* Features that a program may lack (cli_features.h). */
-    CLI_HOST = 4096,    /* server roles, which the client does not have */
-    CLI_SUBNETS = 8192, /* subnets and exit nodes */
-    CLI_NAMES = 16384,  /* *.rap names */
-    /* The table of commands sets these from commands/forms.c. */
-    CLI_HIDDEN = 32768,   /* an old spelling */
-    CLI_INTERNAL = 65536, /* listed only by `rap help internals` */
+    CLI_HOST = 4096,      /* server roles, which the client does not have */
+    CLI_SUBNETS = 8192,   /* subnets and exit nodes */
+    CLI_NAMES = 16384,    /* *.rap names */
+    CLI_INTERNAL = 32768, /* listed only by `rap help internals` (commands/forms.c) */
 };
 
 #define CLI_OPTS_MAX 48
@@ -79,6 +77,7 @@ struct cli_cmd {
 /* All there are, the verbs of a noun together; ends with a NULL noun. */
 const struct cli_cmd *cli_commands(void);
 /* The command that follows from a method (cli_method.c). */
+bool cli_method_has_command(const struct method *m);
 void cli_from_method(const struct method *m, struct cli_cmd *ret);
 /* The name of a field's option, without the leading dashes. The caller frees it. */
 char *cli_option_name(const struct method_field *f);
@@ -89,6 +88,8 @@ bool cli_is_of_method(const struct cli_cmd *cmd, const struct method *m);
 /* The first method of a command. */
 const struct method *cli_method_of(const struct cli_cmd *cmd);
 int cli_run_method(struct cli *c);
+/* The `show` of a noun that has no method for it. Runs the noun's `list`, which calls out_entry. */
+int cli_run_show_entry(struct cli *c);
 extern const struct cli_opt cli_common[]; /* every command's; ends with a NULL name */
 /* The options a command takes besides its own and cli_common, by flag; NULL when it does not. */
 const struct cli_opt *cli_flag_opt(unsigned flags, size_t i);
@@ -112,6 +113,7 @@ struct cli {
     bool timeout_given; /* by option or environment */
     uint32_t timeout_ms;
     const char *operands[CLI_OPERANDS_MAX]; /* NULL when not given */
+    const char *entry;                      /* the only entry that a list prints; NULL: all */
     const char *more[CLI_MORE_MAX];
     size_t more_count;
     char **rest; /* CLI_REST, CLI_CLIENT: ends with a NULL; NULL: nothing was given */
@@ -234,7 +236,6 @@ int cli_run_ssh(struct cli *c);
 int cli_run_ssh_config(struct cli *c);
 int cli_run_team_member(struct cli *c);
 int cli_run_resource_create(struct cli *c);
-int cli_run_resource_apply(struct cli *c);
 int cli_run_resource_jwks(struct cli *c);
 int cli_run_grant_create(struct cli *c);
 int cli_run_resource_label(struct cli *c);
@@ -262,7 +263,6 @@ int cli_run_mesh_map(struct cli *c);
 int cli_run_token_create(struct cli *c);
 int cli_run_context_list(struct cli *c);
 int cli_run_context_use(struct cli *c);
-int cli_run_context_remove(struct cli *c);
 int cli_run_user_role(struct cli *c);
 int cli_run_user_show(struct cli *c);
 int cli_run_token_show(struct cli *c);

@@ -102,7 +102,7 @@ static const struct cli_cmd *list_beside(const struct cli_cmd *cmd)
 /* For every other error: by its kind, and the command that was typed. */
 static const char *advice(const struct cli *c, int rc, char buf[ADVICE_MAX])
 {
-    const struct cli_cmd *cmd = cli_kept_command(c->cmd), *list = list_beside(cmd);
+    const struct cli_cmd *cmd = cli_typed_command(c->cmd), *list = list_beside(cmd);
     const char *noun = cmd == NULL ? "" : cmd->noun;
     const char *verb = cmd == NULL || cmd->verb == NULL ? "" : cmd->verb;
     const bool listed = list != NULL && list != c->cmd;
@@ -251,7 +251,7 @@ int cli_usage(struct cli *c, const char *next, const char *fmt, ...)
     (void)vsnprintf(detail, sizeof detail, fmt, ap);
     va_end(ap);
     char help[128];
-    const struct cli_cmd *cmd = cli_kept_command(c->cmd);
+    const struct cli_cmd *cmd = cli_typed_command(c->cmd);
     const char *verb = cmd == NULL || cmd->verb == NULL ? "" : cmd->verb;
     (void)snprintf(help, sizeof help, "rap help%s%s%s%s", cmd == NULL ? "" : " ",
                    cmd == NULL ? "" : cmd->noun, verb[0] == '\0' ? "" : " ", verb);

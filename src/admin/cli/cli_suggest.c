@@ -49,7 +49,7 @@ static const struct {
     {"undo|rollback|revert", {"back"}},
     {"switch|select", {"use"}},
     {"silence|snooze", {"mute"}},
-    {"mv|rename", {"rename", "move"}},
+    {"mv|rename", {"move", "set"}},
     {"deploy", {"apply"}},
     {"history", {"list"}},
 };
@@ -82,7 +82,6 @@ static void suggest_text(struct suggestions *s, const char *noun, const char *ve
 
 static void suggest_command(struct suggestions *s, const struct cli_cmd *cmd)
 {
-    cmd = cli_kept_command(cmd);
     for (size_t i = 0; i < s->count; i++) {
         if (cli_after_name(cmd, s->commands[i]) != NULL) {
             return;
@@ -155,12 +154,11 @@ static bool is_list_verb(const char *word)
     return is_among("ls|list|get", word, NULL);
 }
 
-/* Returns the first command of a noun that is not hidden, or NULL. */
+/* Returns the first command of a noun, or NULL. */
 static const struct cli_cmd *find_noun(const char *noun, size_t len)
 {
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
-        if (strlen(cmd->noun) == len && strncmp(cmd->noun, noun, len) == 0 &&
-            (cmd->flags & CLI_HIDDEN) == 0) {
+        if (strlen(cmd->noun) == len && strncmp(cmd->noun, noun, len) == 0) {
             return cmd;
         }
     }
@@ -233,7 +231,7 @@ static void suggest_by_spelling(struct suggestions *s, const char *noun, const c
 {
     const char *best = NULL;
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
-        if (noun == NULL && (cmd->flags & CLI_HIDDEN) == 0) {
+        if (noun == NULL) {
             best = text_nearest(word, best, cmd->noun);
         } else if (noun != NULL && cmd->verb != NULL && strcmp(cmd->noun, noun) == 0) {
             best = text_nearest(word, best, cmd->verb);
@@ -369,6 +367,7 @@ static char *format_for_user(const struct suggestions *all, const char *first, c
 const char *cli_suggest_without_role(const struct cli_cmd *cmd)
 {
     char name[COMMAND_MAX], *rest = name;
+    cmd = cli_typed_command(cmd);
     (void)snprintf(name, sizeof name, "%s %s", cmd->noun, cmd->verb == NULL ? "" : cmd->verb);
     if (!needs_role(name) || !has_user_login()) {
         return NULL;

@@ -115,7 +115,7 @@ const struct cli_cmd *cli_commands(void)
     t.cmds = xcalloc(n + 1, sizeof *t.cmds);
     n = 0;
     for (const struct method *m = methods; m->name != NULL; m++) {
-        if (!m->bare && !is_own(m)) {
+        if (cli_method_has_command(m) && !is_own(m)) {
             cli_from_method(m, &given[n++]);
         }
     }

@@ -33,7 +33,7 @@ static char *subcommands_of(const struct cli *c, const char *group,
     char *verbs = NULL;
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
         const char *rest = cli_name_in_group(cmd, group);
-        if (rest == NULL || (cmd->flags & CLI_HIDDEN) != 0) {
+        if (rest == NULL) {
             continue;
         }
         if (cli_command_lacks(c->ops, cmd) != 0) {
@@ -80,18 +80,4 @@ int cli_check_foreign_operand(struct cli *c, const char *operand)
                        : cli_usage(c, next, "there is no command \"%s %.64s\"", noun, operand);
     free(next);
     return rc;
-}
-
-void cli_note_other_meaning(struct cli *c, const char *noun)
-{
-    if (c->json || c->cmd->verb == NULL || strstr(c->cmd->verb, "list") == NULL) {
-        return;
-    }
-    if (strncmp(noun, "request", strlen("request")) == 0) {
-        cli_note(
-            c,
-            "this is the list of hosts' join requests; for access requests, run `rap access list`");
-    } else if (strncmp(noun, "role", strlen("role")) == 0) {
-        cli_note(c, "this is the list of node roles; `rap user list` shows the roles of users");
-    }
 }

@@ -10,7 +10,5 @@ int cli_unknown_noun(struct cli *c, const char *noun, const char *verb, char **r
 int cli_unknown_subcommand(struct cli *c, const char *group, const char *verb);
 /* Fails if the word after a one-word command belongs to a command of another tool, as in `proxy db` or `join SESSION-ID`. */
 int cli_check_foreign_operand(struct cli *c, const char *operand);
-/* After a former spelling that lists other things in Teleport, such as `request ls`, points to the command for those. */
-void cli_note_other_meaning(struct cli *c, const char *noun);
 
 #endif

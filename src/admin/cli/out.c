@@ -539,7 +539,7 @@ static void show_list(struct cli *c, const struct out_list *list, const struct b
 int out_list(struct cli *c, const struct out_list *list)
 {
     const char *limit = cli_get(c, "limit");
-    if (limit == NULL && c->columns > 0 && !c->json) {
+    if (limit == NULL && c->columns > 0 && !c->json && c->entry == NULL) {
         limit = TERMINAL_ROWS; /* nobody reads ten thousand rows as they pass */
     }
     bool one_page = list->one_page || limit != NULL;
@@ -574,7 +574,9 @@ int out_list(struct cli *c, const struct out_list *list)
             total = mp_find_int(buf_blob(&doc), "total");
         }
     } while (!one_page && cursor[0] != '\0');
-    if (c->json && pages == 1) {
+    if (c->entry != NULL) {
+        rc = out_entry(c, list->cols, list->cols_count, buf_blob(&all), count);
+    } else if (c->json && pages == 1) {
         out_json(c, buf_blob(&doc)); /* as it is: it may say more than its items */
     } else {
         show_list(c, list, &all, count, cursor, total);

@@ -59,6 +59,9 @@ struct out_list {
     const char *empty; /* what to do when there is nothing yet */
 };
 int out_list(struct cli *c, const struct out_list *list);
+/* Prints the row that c->entry names, by its first column, its name or its ID. Exit code. */
+int out_entry(struct cli *c, const struct out_col *cols, size_t cols_count, struct blob rows,
+              uint32_t rows_count);
 /* All pages of a list into rows (initialised by the caller), as encoded documents. Exit code; what went
  * wrong is said. */
 int out_fetch(struct cli *c, const char *path, struct buf *rows, uint32_t *ret_count);

@@ -24,7 +24,7 @@ bool whoami_next_cursor(struct blob doc, char cursor[RESOURCES_CURSOR_MAX + 1]);
 int whoami_fetch(const char *data_dir, const struct access_request *rq, uint32_t timeout_ms,
                  struct buf *raw, struct access_answer *ret, struct errmsg *em);
 
-/* On a thread. Once, later: rc 0 and what `rap whoami -o json` shows, a view; or why there is none. */
+/* On a thread. Once, later: rc 0 and what `rap ls -o json` shows, a view; or why there is none. */
 typedef void (*whoami_told)(void *data, int rc, struct blob doc);
 void whoami_ask(uv_loop_t *loop, const struct whoami *who, whoami_told cb, void *data);
 

@@ -7,7 +7,7 @@
 #include "client/oidc/token_response.h"
 
 #define PROVIDER_DOC_MAX (1u << 18)
-#define PROVIDER_QUESTION_MAX ((size_t)1 << 17) /* what an authority passes to `rap idp ask` */
+#define PROVIDER_QUESTION_MAX ((size_t)1 << 17) /* what an authority passes to `rap sso ask` */
 
 struct provider {
     const char *issuer;
@@ -54,7 +54,7 @@ struct provider_code {
 /* The caller initialises and wipes ret. See token_response_read for the errors and for the tokens of a failed request. */
 int provider_token(const struct provider *p, const struct provider_code *c,
                    struct provider_tokens *ret, struct errmsg *em);
-/* Exchanges a code for `rap idp test`, and writes the answer of the method idp.trial. */
+/* Exchanges a code for `rap sso test`, and writes the answer of the method idp.trial. */
 void provider_trial(const struct provider *p, const struct provider_code *c,
                     const char *groups_claim, struct buf *ret_doc);
 

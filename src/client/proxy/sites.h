@@ -1,4 +1,4 @@
-/* The web pages that a person may use, from what `rap whoami` says. */
+/* The web pages that a person may use, from what `rap ls` says. */
 #ifndef RAP_ADMIN_USE_SITES_H
 #define RAP_ADMIN_USE_SITES_H
 

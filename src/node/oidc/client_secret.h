@@ -1,5 +1,5 @@
 /* The client secrets of identity providers. They are files on each authority, so the Raft log, backups and the PostgreSQL
- * mirror never contain one. A secret that `rap idp set` stored takes precedence over the file idp-NAME in secrets-dir. */
+ * mirror never contain one. A secret that `rap sso set` stored takes precedence over the file idp-NAME in secrets-dir. */
 #ifndef RAP_NODE_OIDC_CLIENT_SECRET_H
 #define RAP_NODE_OIDC_CLIENT_SECRET_H
 

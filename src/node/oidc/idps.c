@@ -1,5 +1,5 @@
 /* Asks the providers of a company's own sign-in, on authorities: which keys they sign with, and for the token of a
- * person who signs in. Each question is a process of its own (`rap idp ask`), so that this one reads nothing that a
+ * person who signs in. Each question is a process of its own (`rap sso ask`), so that this one reads nothing that a
  * provider says but three texts.
  *
  *   every 2 s: authority_idp_due ──> process ──> authority_idp_seen

@@ -48,8 +48,8 @@ enum template_id {
     TOKEN_HEADER,       /* its "alg" selects the key that signs <token> */
     TOKEN_CLAIMS,
     JWKS,
-    TOKEN_OUTPUT, /* of `rap idp ask` for a login */
-    KEYS_OUTPUT,  /* of `rap idp ask` for the signing keys */
+    TOKEN_OUTPUT, /* of `rap sso ask` for a login */
+    KEYS_OUTPUT,  /* of `rap sso ask` for the signing keys */
     PEER_POLL,
     PEER_CLAIM,
     PEER_RESPONSE,

@@ -97,7 +97,7 @@ static void write_now(struct buf *out)
     buf_add_int(out, clock_wall_ms() / 1000);
 }
 
-/* Reads the JWKS as `rap idp ask` does. */
+/* Reads the JWKS as `rap sso ask` does. */
 static void write_keys(struct buf *out)
 {
     struct errmsg em = ERRMSG_INIT;

@@ -7,10 +7,8 @@
 #include "admin/cli/cli_yaml_doc.h"
 #include "base/labels.h"
 #include "base/text.h"
-#include "base/text_file.h"
 #include "wire/method.h"
 
-#define FILE_MAX (1u << 20)
 #define SEE_EXAMPLE "see `rap help apply` for an example"
 #define FIELDS_MAX METHOD_FIELDS_MAX
 
@@ -466,33 +464,5 @@ int cli_apply_resource_list(struct cli *c, const char *file, struct blob text)
         }
     }
     free(r.all);
-    return rc;
-}
-
-int cli_get_file_to_apply(struct cli *c, const char **ret)
-{
-    const char *option = cli_get(c, "file");
-    if ((option == NULL) == (c->operands[0] == NULL)) {
-        return cli_usage(c, SEE_EXAMPLE, "%s",
-                         option == NULL ? "missing file, as in `rap apply services.yaml`"
-                                        : "specify only one file");
-    }
-    *ret = option != NULL ? option : c->operands[0];
-    return CLI_OK;
-}
-
-int cli_run_resource_apply(struct cli *c)
-{
-    struct errmsg em = ERRMSG_INIT;
-    struct buf text;
-    const char *file = "";
-    int rc = cli_get_file_to_apply(c, &file);
-    if (rc != CLI_OK) {
-        return rc;
-    }
-    rc = text_file_read(file, FILE_MAX, &text, &em);
-    rc = rc == 0 ? cli_apply_resource_list(c, file, buf_blob(&text))
-                 : cli_fail_here(c, rc, SEE_EXAMPLE, "nothing was applied", &em);
-    buf_fini(&text);
     return rc;
 }

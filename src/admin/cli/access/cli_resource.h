@@ -6,8 +6,7 @@
 
 /* Returns false for a policy, for a part of one, and for a text that is not YAML. */
 bool cli_is_resource_list(struct blob text);
-/* These return exit codes. The file is the operand or the value of --file. */
-int cli_get_file_to_apply(struct cli *c, const char **ret);
+/* Returns an exit code. */
 int cli_apply_resource_list(struct cli *c, const char *file, struct blob text);
 
 #endif

@@ -351,7 +351,7 @@ static int send_alert(struct cli *c, const struct channels *channels)
         rc = deliver_all(&d);
     } else {
         rc = cli_fail(
-            c, rc, "pass an alert on standard input, in the format of `rap alert list ID -o json`",
+            c, rc, "pass an alert on standard input, in the format of `rap alert show ID -o json`",
             "%s", d.em.text);
     }
     buf_fini(&d.mail.rejected);

@@ -65,6 +65,7 @@ const struct cli_cmd cli_access_commands[] = {
      "also logs you in on a new device. A user without a factor is not asked for one, unless the cluster requires MFA. "
      "See `rap help mfa`.",
      CLI_READS | CLI_TABLE, cli_run_factor_list, {{0}}},
+    {"mfa", "show", "ID", "Show one of your MFA factors", NULL, CLI_READS, cli_run_show_entry, {{0}}},
     {"mfa", "add", "password", "Set your password and enrol an authenticator app (TOTP)",
      "The new password replaces the previous one. To enrol a passkey, use the web console.",
      0, cli_run_factor_add,
@@ -98,12 +99,11 @@ const struct cli_cmd cli_access_commands[] = {
 
     {"context", "list", "", "List your contexts (logins to clusters)", NULL, CLI_OFFLINE | CLI_TABLE,
      cli_run_context_list, {{0}}},
+    {"context", "show", "NAME", "Show a context", NULL, CLI_OFFLINE | CLI_TABLE, cli_run_show_entry, {{0}}},
     {"context", "use", "NAME", "Select the context for later commands",
      "The name local selects the node of this host. Bare resource names belong to the selected context. To reach a "
      "resource of another context, write NAME.CONTEXT.",
      CLI_OFFLINE, cli_run_context_use, {{0}}},
-    {"context", "remove", "NAME", "Log out of a cluster and remove its context", NULL, CLI_OFFLINE,
-     cli_run_context_remove, {{0}}},
 
     {"ssh", NULL, "[USER@]R [...]", "Open a shell or run a command on an SSH resource",
      "Runs the OpenSSH client, and accepts all of its options before or after the resource name. To use resource names "
@@ -183,17 +183,13 @@ const struct cli_cmd cli_access_commands[] = {
     {"team", "create", "NAME", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_team_create, {{0}}},
     {"team", "show", "T", NULL, NULL, CLI_READS, cli_run_team_show, {{0}}},
 
-    {"resource", "apply", "[FILE|-]", "Create or update resources from a file", NULL,
-     CLI_MUTATES, cli_run_resource_apply,
-     {{"file", "F|-", "File to apply, as an alternative to FILE; short form: -f", false, false}}},
-
     {"export", NULL, "", "Print the cluster's access policy as a file for `rap apply`",
      "The file has the users, teams, node roles, pools, subnets, resources and grants, and no secrets. It omits the "
      "objects of other policies, the resources that hosts or organization administrators published, temporary grants, "
      "and team members from an identity provider. A grant without a name gets one from its subject and target.",
      CLI_READS, cli_run_export,
      {{"policy", "NAME", "Name of the policy (default: the cluster's only policy, or default)", false, false}}},
-    {"apply", NULL, "[DIR|FILE|-]", "Make the cluster match a policy, or a list of resources",
+    {"apply", NULL, "DIR|FILE|-", "Make the cluster match a policy, or a list of resources",
      "The command prints a plan with the changed objects and with the users who gain or lose access. After one "
      "confirmation, the plan is applied completely or not at all. A plan with more than 1,000 changes is applied "
      "in steps, and the same command completes it after an interruption. A failed policy test blocks the plan.\n\n"
@@ -207,8 +203,7 @@ const struct cli_cmd cli_access_commands[] = {
      "10.0.0.5:5432}`. The command then creates or updates those resources without a plan, and deletes nothing. Omitted "
      "keys keep their values, and the options below do not apply.",
      CLI_MUTATES, cli_run_apply,
-     {{"file", "DIR|F|-", "Directory of YAML or JSON files, or one file; short form: -f", false, false},
-      {"prune", NULL, "Delete the objects that the policy owns and the files no longer define", false, false},
+     {{"prune", NULL, "Delete the objects that the policy owns and the files no longer define", false, false},
       {"disown", NULL, "Keep those objects, and release them from the policy", false, false},
       {"adopt", NULL, "Take over existing objects that belong to no policy, and accept SSO users by name", false, false},
       {"overwrite", NULL, "Undo manual changes to the policy's objects", false, false},
@@ -392,14 +387,14 @@ const struct cli_cmd cli_access_commands[] = {
      CLI_MUTATES, cli_run_user_role,
      {{"organization", "O", "Organization in which the role applies", false, false}}},
 
+    {"device", "wireguard show", "NAME", "Show one of your WireGuard devices", NULL, CLI_READS, cli_run_show_entry, {{0}}},
     {"device", "wireguard add", "[NAME]", NULL,
      "The command creates the device's private key on this host and sends it nowhere. You need an MFA factor or an SSO account.\n\n"
      "Without NAME, it adds this computer, and writes a new file for the WireGuard app to the current directory. With NAME, it prints "
      "the configuration. A terminal on Linux shows a QR code if the program qrencode is installed. In a terminal on Windows or macOS, "
      "the command writes NAME.conf instead.",
      CLI_CONFIRMS, cli_run_device_add,
-     {{"wireguard", NULL, "The device uses a WireGuard app (the default)", false, false},
-      {"gateway", "NODE", "The gateway that the device uses (default: the only one)", false, false},
+     {{"gateway", "NODE", "The gateway that the device uses (default: the only one)", false, false},
       {"exit", "NAME", "Route the device's internet traffic and DNS queries through this exit node", false, false},
       {"for", "T", "Time until the device expires, at most 30d (default: 12h)", false, false},
       {"file", "F", "Write the configuration to this new file", false, false}}},

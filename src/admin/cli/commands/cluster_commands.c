@@ -189,7 +189,7 @@ const struct cli_cmd cli_cluster_commands[] = {
       {"if-needed", NULL, "Succeed if this host is already a running member of the token's cluster", false, false},
       NO_SERVICE}},
 
-    /* Each command line of this row is a form (spellings.c). */
+    /* Each command line of this row is a form (forms.c). */
     {"node", "pending", "", "List the join requests of hosts that wait for approval", NULL, CLI_READS | CLI_LISTS, cli_run_method,
      {{"status", "pending|approved|rejected|expired", "Show the join requests with this status (default: pending)", false,
        false}}},
@@ -203,7 +203,7 @@ const struct cli_cmd cli_cluster_commands[] = {
      "Without --mail and --webhook, the command uses every channel in this host's rap.yaml, with the rights of the "
      "service. Run it with sudo on each authority. With --mail, the mail server and the sender still come from that "
      "file, unless options replace them.\n\n"
-     "It reads the alert from standard input, in the format of `rap alert list ID -o json`. Without input, it sends a "
+     "It reads the alert from standard input, in the format of `rap alert show ID -o json`. Without input, it sends a "
      "test notification.",
      CLI_OFFLINE | CLI_HOST, NULL,
      {{"mail", "ADDRESS,...", "Email recipients", false, false},
@@ -221,6 +221,7 @@ const struct cli_cmd cli_cluster_commands[] = {
      "Without DIR, it examines those of /var/lib/rap, and all instances.",
      CLI_OFFLINE | CLI_TABLE | CLI_HOST, NULL, {{0}}},
 
+    {"authority", "show", "N", "Show an authority", NULL, CLI_READS, cli_run_show_entry, {{0}}},
     {"authority", "add", "N", NULL,
      "The node generates the key of its issuing CA, and this command certifies that key with the root key. The command "
      "then waits until the node is a voter.",

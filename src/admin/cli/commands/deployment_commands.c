@@ -96,6 +96,7 @@ const struct cli_cmd cli_deployment_commands[] = {
      "upload resumes where it stopped.",
      CLI_MUTATES | CLI_MORE, cli_run_release_add, {{0}}},
 
+    {"channel", "show", "CHANNEL", "Show a release channel", NULL, CLI_READS, cli_run_show_entry, {{0}}},
     {"rollout", "show", "[ID]", "Show the progress of a rollout on each node",
      "Without ID, the command shows the last cluster rollout. For the rollout of a manifest, give the name of the "
      "workload.",
@@ -103,6 +104,7 @@ const struct cli_cmd cli_deployment_commands[] = {
      {{"channel", "C", "Show the last rollout of this channel", false, false},
       {"node", "N", "Show the rollout that pins this node to a release", false, false}}},
 
+    {"qos", "show", "CLASS", "Show the QoS settings of a traffic class", NULL, CLI_READS, cli_run_show_entry, {{0}}},
     {"mesh", "map", "", "Draw the overlay's nodes, links and routes",
      "The map groups the nodes by kind and region, and shows what they reported in their last heartbeats. The command "
      "needs access to an authority. The option --svg writes a self-contained image.",

@@ -1,37 +1,34 @@
 #include "admin/cli/commands/forms.h"
 
 /* clang-format off */
-const struct cli_spelling cli_renamed[] = {
-    {"whoami", "ls"},
+const struct cli_method_name cli_method_names[] = {
     {"factor", "mfa"},
     {"idp", "sso"},
     {"vpn", "subnet"},
-    {"network", "subnet"},
-    {"request approve", "node approve"},
-    {"request reject", "node reject"},
-    {"node mesh", "node set"},
     {"role assign", "node role add"},
     {"role unassign", "node role remove"},
     {"role", "node role"},
-    {"node role assign", "node role add"},
-    {"node role unassign", "node role remove"},
+    {"request approve", "node approve"},
+    {"request reject", "node reject"},
+    {"node mesh", "node set"},
     {"device add", "device wireguard add"},
     {"device mine", "device wireguard list"},
-    {"device wireguard mine", "device wireguard list"},
     {"device renew", "device wireguard renew"},
     {"device remove", "device wireguard remove"},
     {"device config", "device wireguard config"},
     {"device gateways", "device wireguard gateways"},
+    {"divergence show", nullptr}, /* `partition divergence` calls it */
+    {"lease approve", nullptr},   /* `access approve` does the same */
     {0},
 };
 
-const struct cli_spelling cli_forms[] = {
+const struct cli_form cli_forms[] = {
     {"request show ID", "node pending ID"},
     {"request list", "node pending --status all"},
     {"request list --status STATUS", "node pending --status STATUS"},
     {"request list --status pending", "node pending"},
 
-    /* These commands show one entry of a list, and nothing more. */
+    /* With an operand, these lists run `show`. */
     {"alert show ID", "alert list ID"},
     {"device show ID", "device list ID"},
     {"fault show ID", "fault list ID"},
@@ -48,7 +45,7 @@ const struct cli_spelling cli_forms[] = {
     {"sso show P", "sso list P"},
     {"token show ID", "token list ID"},
 
-    /* These commands change a setting that another command also changes. */
+    /* These methods change a setting that another command also changes. */
     {"channel unfollow G", "channel follow G none"},
     {"qos reset CLASS", "qos set CLASS --reset"},
     {"release promote VERSION", "release channel VERSION next"},
@@ -56,7 +53,7 @@ const struct cli_spelling cli_forms[] = {
     {"rollout unpin N", "release pin none N"},
     {"subnet unroute V CIDR", "subnet route V CIDR --action none"},
 
-    /* These commands change one setting of an object that has a command for its settings. A batch applies
+    /* These methods change one setting of an object that has a command for its settings. A batch applies
      * combined settings in this order, so a node is renamed last. */
     {"cluster auto-verify CAPABILITY", "cluster update --auto-verify CAPABILITY"},
     {"cluster auto-verify CAPABILITY --manual", "cluster update --manual-verify CAPABILITY"},
@@ -99,20 +96,6 @@ const struct cli_form_summary cli_form_summaries[] = {
     {"node set", "Rename a node, or change its group or overlay settings"},
     {"resource set", "Change a resource's target, health check or other settings"},
     {"subnet set", "Enable or disable a subnet, or change its IPv6 prefix or split DNS"},
-    {0},
-};
-
-const struct cli_spelling cli_replaced[] = {
-    {"context remove NAME", "logout --context NAME"},
-    {"divergence show N", "partition divergence N"},
-    {"lease approve ID", "access approve ID"},
-    {"resource apply FILE", "apply FILE"},
-    {"apply --file FILE", "apply FILE"},
-    {"device wireguard add --wireguard", "device wireguard add"},
-    {"lease list --status pending", "access list --status pending"},
-    {"grant create --approval", "grant create --reviewers admins"},
-    {"grant set --approval on", "grant set --reviewers admins"},
-    {"grant set --approval off", "grant set --unset approval"},
     {0},
 };
 

@@ -1,19 +1,22 @@
-/* Each concept has one spelling in help, completions, messages and the manual (decision 0181). The spellings of earlier
- * releases keep working. tools/spellings.py reads these tables, and tools/check_manual rejects the old spellings.
+/* Where the commands differ from the API's methods (decision 0181).
  *
  * In a command line, a word in capitals is a placeholder. Each table ends with NULL. */
 #ifndef RAP_ADMIN_CLI_COMMANDS_FORMS_H
 #define RAP_ADMIN_CLI_COMMANDS_FORMS_H
 
-struct cli_spelling {
-    const char *old, *kept;
+/* The first words of a method's name, and the words that its command has instead. The first row that matches applies. */
+struct cli_method_name {
+    const char *method;
+    const char *command; /* NULL: the method has no command of its own */
 };
-
-/* The first words of a command or method, and their replacement. The first row that matches applies. */
-extern const struct cli_spelling cli_renamed[];
-/* The kept command line runs the old command, which stays in the command table and is hidden. The kept command gets the
- * operand, option or value that its line adds. The first row that matches applies. */
-extern const struct cli_spelling cli_forms[];
+extern const struct cli_method_name cli_method_names[];
+/* A form is a way to type a command that runs another method. The command gets the operand, option or value that its
+ * line adds. The first row that matches applies. */
+struct cli_form {
+    const char *target; /* Users cannot type this line, unless it is the `show` of the same noun. */
+    const char *typed;
+};
+extern const struct cli_form cli_forms[];
 /* The options that only forms have. */
 struct cli_form_option {
     const char *name, *help;
@@ -24,8 +27,6 @@ struct cli_form_summary {
     const char *command, *summary;
 };
 extern const struct cli_form_summary cli_form_summaries[];
-/* Hidden commands and options whose work another command already does. A row with an option hides only that option. */
-extern const struct cli_spelling cli_replaced[];
 /* Commands for other programs and for debugging RAP, which `rap help internals` lists in place of `rap help all`. */
 extern const char *const cli_internal[];
 

@@ -126,21 +126,26 @@ static void put_common_option_names(const struct help_format *format, FILE *out,
 /* A form has the text of the command that runs it. For an option, its own help replaces the summary. */
 static void put_forms(const struct help_format *format, FILE *out, const struct cli_cmd *cmd)
 {
-    for (const struct cli_spelling *s = cli_forms; s->old != NULL; s++) {
-        const char *rest = cli_after_name(cmd, s->kept);
+    for (const struct cli_form *s = cli_forms; s->target != NULL; s++) {
+        const char *rest = cli_after_name(cmd, s->typed);
         if (rest == NULL || rest[0] == '\0') {
             continue;
         }
-        const struct cli_cmd *old = cli_command_of_line(s->old);
-        const bool repeats = s[1].old != NULL && cli_after_name(old, s[1].old) != NULL;
+        const struct cli_cmd *target = cli_command_of_line(s->target);
+        const bool repeats = s[1].target != NULL && cli_after_name(target, s[1].target) != NULL;
         const bool is_option = strstr(rest, "--") != NULL && strstr(rest, "none") == NULL;
-        if (!repeats && (!is_option || old->details != NULL)) {
-            char *text = xasprintf("`rap %s`: %s.%s%s", s->kept, old->summary,
-                                   old->details == NULL ? "" : " ",
-                                   old->details == NULL ? "" : old->details);
-            put_paragraphs(format, out, text);
-            free(text);
+        char *text = NULL;
+        if (cli_typed_command(target) == target) {
+            text = xasprintf("`rap %s` is the same as `rap %s`.", s->typed, s->target);
+        } else if (!repeats && (!is_option || target->details != NULL)) {
+            text = xasprintf("`rap %s`: %s.%s%s", s->typed, target->summary,
+                             target->details == NULL ? "" : " ",
+                             target->details == NULL ? "" : target->details);
         }
+        if (text != NULL) {
+            put_paragraphs(format, out, text);
+        }
+        free(text);
     }
 }
 

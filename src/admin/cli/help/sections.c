@@ -53,7 +53,7 @@ const struct cli_cmd *help_section_next(const struct help_section *section,
                                         const struct cli_cmd *previous)
 {
     const struct cli_cmd *cmd = next_in_section(section, previous);
-    while (cmd != NULL && (cmd->flags & (CLI_HIDDEN | CLI_INTERNAL)) != 0) {
+    while (cmd != NULL && (cmd->flags & CLI_INTERNAL) != 0) {
         cmd = next_in_section(section, cmd);
     }
     return cmd;

@@ -69,7 +69,6 @@ static struct help_format terminal_format(const struct cli *c)
 void cli_help_command(struct cli *c, const struct cli_cmd *cmd)
 {
     struct help_format format = terminal_format(c);
-    cmd = cli_kept_command(cmd);
     if (cli_command_lacks(c->ops, cmd) != 0) {
         (void)cli_refuse_command(c, cmd);
         format.missing = 0; /* The page describes the command as a Linux host has it. */
@@ -192,27 +191,12 @@ static bool put_topic(const struct cli *c, const char *name)
     return false;
 }
 
-/* Whether the command replaces an old spelling that starts with these words. */
-static bool replaces_one_of(const struct cli_cmd *cmd, const char *group)
-{
-    const struct cli_spelling *const tables[] = {cli_renamed, cli_forms, cli_replaced};
-    for (size_t i = 0; i < ARRAY_SIZE(tables); i++) {
-        for (const struct cli_spelling *s = tables[i]; s->old != NULL; s++) {
-            if (cli_after_words(group, s->old) != NULL && cli_after_name(cmd, s->kept) != NULL) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 static void put_commands_of(struct cli *c, const char *group)
 {
     const struct cli_cmd *missing = NULL;
     bool listed = false;
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
-        if ((cmd->flags & CLI_HIDDEN) != 0 ||
-            (cli_name_in_group(cmd, group) == NULL && !replaces_one_of(cmd, group))) {
+        if (cli_name_in_group(cmd, group) == NULL) {
             continue;
         }
         if (cli_command_lacks(c->ops, cmd) != 0) {
@@ -242,8 +226,7 @@ int cli_run_help(struct cli *c)
     char *group = cli_alias_group(noun, verb, &used);
     const bool is_group = group != NULL && c->operands[used] == NULL;
     const struct cli_cmd *cmd = is_group ? NULL : cli_alias_parse(c->operands, &used);
-    const bool is_topic = verb == NULL &&
-                          put_topic(c, strcmp(noun, "networks") == 0 ? "subnets" : noun);
+    const bool is_topic = verb == NULL && put_topic(c, noun);
     int rc = CLI_OK;
     if (is_group) {
         if (is_topic) {

@@ -236,8 +236,7 @@ const struct help_topic help_topics[] = {
          "An alias applies only where no command has that name. Teams and pools have both remove, which removes a "
          "member, and delete, which deletes the whole team or pool. They therefore do not accept rm.\n\n"
          "The options --json and --format json mean -o json, and -v means --wide. If you are logged in, `rap hosts`, `rap db "
-         "ls`, `rap apps ls` and `rap kube ls` run `rap ls` with a filter.\n\n"
-         "The commands of earlier releases also keep working. For such a command, `rap help` shows the present spelling.",
+         "ls`, `rap apps ls` and `rap kube ls` run `rap ls` with a filter.",
      .terms_label = "Aliases",
      .terms = aliases,
      .examples =

@@ -386,15 +386,17 @@ int cli_run_context_list(struct cli *c)
     AUTO_BUF(stored, 1u << 20);
     int rc = context_all(&stored, &em);
     login_status_extend_contexts(buf_blob(&stored), &doc);
+    mp_reader_init(&r, mp_find(buf_blob(&doc), "contexts"));
+    const uint32_t n = doc.len == 0 ? 0 : mp_get_array(&r, UINT32_MAX);
+    const struct blob rows = blob_of(r.p, (size_t)(r.end - r.p));
     if (rc != 0) {
         rc = cli_fail(c, rc, NULL, "%s", em.text);
+    } else if (c->entry != NULL) {
+        rc = out_entry(c, cols, ARRAY_SIZE(cols), rows, n);
     } else if (c->json) {
         out_doc(c, buf_blob(&doc));
     } else {
-        mp_reader_init(&r, mp_find(buf_blob(&doc), "contexts"));
-        uint32_t n = doc.len == 0 ? 0 : mp_get_array(&r, UINT32_MAX);
-        out_table(c, cols, ARRAY_SIZE(cols), blob_of(r.p, (size_t)(r.end - r.p)), n,
-                  "No contexts. Log in with `rap login HOST`.");
+        out_table(c, cols, ARRAY_SIZE(cols), rows, n, "No contexts. Log in with `rap login HOST`.");
         mp_find_str(buf_blob(&doc), "current", current, sizeof current);
         cli_note(c, "current context: %s",
                  current[0] == '\0' ? CONTEXT_LOCAL " (this host's node)" : current);

@@ -1,4 +1,4 @@
-/* `rap factor`: the password, the authenticator app and the recovery codes of whoever types. They are made here; the
+/* `rap mfa`: the password, the authenticator app and the recovery codes of whoever types. They are made here; the
  * cluster gets public keys. */
 #include "admin/cli/cli_util.h"
 #include "admin/cli/identity/touch.h"
@@ -79,6 +79,13 @@ int cli_run_factor_list(struct cli *c)
     int rc = need_person(c);
     if (rc != CLI_OK) {
         return rc;
+    }
+    if (c->entry != NULL) {
+        struct out_col cols[OUT_COLS_MAX];
+        const size_t count = cli_method_cols(method_find("factor.list"), cols);
+        return out_list(
+            c, &(struct out_list){
+                   .path = "/v1/factors", .cols = cols, .cols_count = count, .one_page = true});
     }
     rc = util_fetch(c, "/v1/factors", NULL, &doc);
     if (rc == CLI_OK && c->json) {

@@ -44,11 +44,31 @@ static void note_keyless_ssh(struct cli *c, const char *resource)
     }
 }
 
+/* In a cluster that has a team named admins, `--reviewers admins` selects that team. There, and only there, --approval selects
+ * the administrators. */
+static int check_approval_option(struct cli *c)
+{
+    const char *value = cli_get(c, "approval");
+    if (value == nullptr) {
+        return CLI_OK;
+    }
+    if (strcmp(value, "off") == 0) {
+        return cli_usage(c, "did you mean --unset approval?", "unknown option --approval off");
+    }
+    AUTO_BUF(doc, CLIENT_DOC_MAX);
+    const int rc = client_once(c, "GET", "/v1/teams/admins", blob_of(nullptr, 0), nullptr,
+                               c->timeout_ms, &doc);
+    return rc == -ERR_NOT_FOUND
+               ? cli_usage(c, "did you mean --reviewers admins?", "unknown option --approval")
+               : CLI_OK;
+}
+
 int cli_run_grant_create(struct cli *c)
 {
     const char *login = cli_get(c, "login"), *resource = cli_get(c, "resource");
-    const int rc = cli_run_method(c);
-    if (rc != CLI_OK || c->json || c->dry_run) {
+    int rc;
+    if ((rc = check_approval_option(c)) != CLI_OK || (rc = cli_run_method(c)) != CLI_OK ||
+        c->json || c->dry_run) {
         return rc;
     }
     if (login != NULL && strcmp(login, "none") != 0 && !covers_many(resource)) {
@@ -160,6 +180,9 @@ int cli_run_grant_named(struct cli *c)
 {
     const char *typed = c->operands[0];
     struct grant_matches m = {.count = 0};
+    if (check_approval_option(c) != CLI_OK) {
+        return CLI_USAGE;
+    }
     buf_init(&m.list, CLI_PATH_MAX);
     int status = strchr(typed, '/') == NULL ? CLI_OK : resolve_grant(c, typed, &m);
     if (status == CLI_OK && m.count > 1) {

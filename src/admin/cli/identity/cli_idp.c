@@ -1,4 +1,4 @@
-/* Providers of a company's own sign-in: `rap idp create|set|keys`, and the browser's part of `rap login --provider`. */
+/* Providers of a company's own sign-in: `rap sso create|set|keys`, and the browser's part of `rap login --provider`. */
 #include "admin/cli/identity/cli_idp.h"
 
 #include "admin/cli/local_http.h"

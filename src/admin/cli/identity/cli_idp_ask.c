@@ -1,4 +1,4 @@
-/* `rap idp ask`: one exchange with an identity provider. An authority runs it for each request (node/oidc/idps.c). */
+/* `rap sso ask`: one exchange with an identity provider. An authority runs it for each request (node/oidc/idps.c). */
 #include "admin/cli/identity/cli_idp.h"
 
 #include "base/os/terminal.h"

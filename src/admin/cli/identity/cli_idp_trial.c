@@ -1,4 +1,4 @@
-/* `rap idp test`: a login at an identity provider that creates no user. It prints the claims, and for each feature that would
+/* `rap sso test`: a login at an identity provider that creates no user. It prints the claims, and for each feature that would
  * not work, the setting that fixes it. */
 #include "admin/cli/identity/cli_idp.h"
 

@@ -1,4 +1,4 @@
-/* `rap logout` and `rap context remove`: revoke this device, then delete its key (decision 0115). The key is deleted
+/* `rap logout`: revokes this device, then deletes its key (decision 0115). The key is deleted
  * even if the revocation fails, and the command then succeeds with a warning. A login revokes the device that it
  * replaces in the same way. */
 #include "admin/cli/remote.h"
@@ -325,15 +325,6 @@ static int log_out_of_host(struct cli *c, const struct use *u)
     ssh_config_update(c);
     report_outcome(&l);
     return CLI_OK;
-}
-
-int cli_run_context_remove(struct cli *c)
-{
-    struct errmsg em = ERRMSG_INIT;
-    struct context at;
-    const int rc = context_find(c->operands[0], &at, &em);
-    return rc == 0 ? log_out_of_context(c, &at)
-                   : cli_fail(c, rc, "rap context list", "%s", em.text);
 }
 
 int cli_run_logout(struct cli *c)

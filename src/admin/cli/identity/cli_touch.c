@@ -130,7 +130,7 @@ static unsigned kinds_of(struct cli *c, char provider[NAME_MAX_BYTES + 1])
     return kinds == 0 ? ~0u : kinds;
 }
 
-/* `rap factor add` has two: that one is the new password. */
+/* `rap mfa add` has two: that one is the new password. */
 static const char *file_of(const struct cli *c)
 {
     return cli_get(c, c->cmd->run == cli_run_factor_add ? "old-password-file" : "password-file");

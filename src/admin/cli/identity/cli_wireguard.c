@@ -1,4 +1,4 @@
-/* `rap device add` and `rap device config`: the configuration file of a WireGuard app. */
+/* `rap device wireguard add` and `rap device wireguard config`: the configuration file of a WireGuard app. */
 #include "admin/cli/cli_util.h"
 
 #include "admin/cli/access/cli_use.h"

@@ -431,7 +431,7 @@ static int apply_resource_list(struct cli *c, const char *path, struct blob text
 {
     for (size_t i = 0; i < CLI_OPTS_MAX && c->cmd->opts[i].name != NULL; i++) {
         const char *name = c->cmd->opts[i].name;
-        if (strcmp(name, "file") != 0 && cli_get(c, name) != NULL) {
+        if (cli_get(c, name) != NULL) {
             return cli_usage(c, SEE_HELP,
                              "--%s needs a policy, but %s is a plain list of resources", name,
                              path);
@@ -444,11 +444,8 @@ int cli_run_apply(struct cli *c)
 {
     struct errmsg em = ERRMSG_INIT;
     struct buf text;
-    const char *path = "";
-    int rc = cli_get_file_to_apply(c, &path);
-    if (rc != CLI_OK) {
-        return rc;
-    }
+    const char *path = c->operands[0];
+    int rc;
     if (strcmp(path, "-") != 0 && policy_is_directory(path)) {
         return apply_policy(c, path, NULL);
     }

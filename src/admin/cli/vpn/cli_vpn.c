@@ -209,7 +209,7 @@ int cli_run_vpn_create(struct cli *c)
     return rc;
 }
 
-/* --- `rap vpn show` --- */
+/* --- `rap subnet show` --- */
 
 static void show_routes(struct cli *c, struct blob routes)
 {
@@ -250,7 +250,7 @@ int cli_run_vpn_show(struct cli *c)
     return rc;
 }
 
-/* --- `rap vpn join A B` --- */
+/* --- `rap subnet join A B` --- */
 
 struct joined {
     char name[NAME_MAX_BYTES + 1], network[32], address[32], owner[NAME_MAX_BYTES + 1];
@@ -384,7 +384,7 @@ int cli_run_vpn_join(struct cli *c)
     return rc != CLI_OK ? rc : let(c, &b, &a);
 }
 
-/* --- `rap vpn fence` --- */
+/* --- `rap subnet fence` --- */
 
 static int say_node(struct cli *c, const char *of, const char *name, const char *what,
                     const char *node)

@@ -1,4 +1,4 @@
-/* The approval of a pending lease, by `rap lease approve` or through the lease's access request. */
+/* The approval of a pending lease, through its own route or through the lease's access request. */
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/requests/access_request.h"
 #include "authority/nouns/identity/delegation.h"

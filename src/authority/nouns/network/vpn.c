@@ -530,7 +530,7 @@ int fsm_vpn_move(struct fsm_ctx *x, const struct vpn_move *b)
     return rc != 0 ? rc : fsm_vpn_report(x, "vpn_moved", v.id);
 }
 
-/* The first by name that `rap vpn move` would take. 0: there is none. */
+/* The first by name that `rap subnet move` would take. 0: there is none. */
 static int find_next(struct fsm_ctx *x, const struct vpn_row *v, char ret[UUID_TEXT_MAX])
 {
     struct db_stmt *st = db_prepare(
