@@ -58,9 +58,10 @@ static int check_approval_option(struct cli *c)
     AUTO_BUF(doc, CLIENT_DOC_MAX);
     const int rc = client_once(c, "GET", "/v1/teams/admins", blob_of(nullptr, 0), nullptr,
                                c->timeout_ms, &doc);
-    return rc == -ERR_NOT_FOUND
-               ? cli_usage(c, "did you mean --reviewers admins?", "unknown option --approval")
-               : CLI_OK;
+    if (rc == -ERR_NOT_FOUND) {
+        return cli_usage(c, "did you mean --reviewers admins?", "unknown option --approval");
+    }
+    return CLI_OK;
 }
 
 int cli_run_grant_create(struct cli *c)
