@@ -24,6 +24,7 @@ import crashes
 import private_home
 from old_commands import words_for
 from template_pool import StoppedNode
+from unix_connection import UnixConnection
 
 private_home.enter()
 
@@ -207,17 +208,6 @@ def items(result):
     expect(result.rc == OK and isinstance(result.json, dict) and "items" in result.json,
            "a list was expected", result)
     return result.json["items"]
-
-
-class UnixConnection(http.client.HTTPConnection):
-    def __init__(self, path, timeout):
-        super().__init__("localhost", timeout=timeout)
-        self.path = path
-
-    def connect(self):
-        self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-        self.sock.settimeout(self.timeout)
-        self.sock.connect(self.path)
 
 
 class Node:
