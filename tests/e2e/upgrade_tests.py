@@ -27,7 +27,8 @@ from witness_tests import believes
 
 def rolling_upgrade(d, nodes, upgrade_node=None, check=lambda: None):
     """Upgrades the authorities and then the nodes, one at a time. The sessions that the release opened stay open
-    throughout. `check` runs after each step."""
+    throughout. `check` runs after each step. Without --long, the objects of all features are used only after the upgrades of
+    the first authority and of the serving node, and at the end."""
     env, c = d.env, d.c
     with using_release(env, d.commit):
         sessions = d.open_sessions()
@@ -43,7 +44,10 @@ def rolling_upgrade(d, nodes, upgrade_node=None, check=lambda: None):
         d.expect_sessions(node)
         expect(d.echo.total == connections, "the service kept its connection", d.echo.total, connections)
         with using_release(env, d.commit):
-            d.expect_access()
+            if env.long or node in (c.a1, d.server):
+                d.expect_access()
+            else:
+                Deployment.expect_access(d)
         connections = d.echo.total
         check()
 
@@ -122,7 +126,8 @@ def test_rolling_upgrade_from_76be9ee4_keeps_open_sessions_and_loses_nothing(env
 
 def test_rolling_upgrade_from_81deef378_keeps_open_sessions_and_every_users_access(env):
     """As above, with a shell that has sudo, a confirmed session, and sessions under label and wildcard grants. AccessMatrix
-    compares every user's access to every resource on each authority after its upgrade, and again at the new level."""
+    compares every user's access to every resource on the first authority after its upgrade (with --long, on each), and again
+    at the new level."""
     c = old_cluster(env, "81deef378", authorities=3, nodes=2)
     d = deploy(env, "81deef378", c)
     rolling_upgrade(d, (c.n2, *d.added_nodes, c.n1))

@@ -149,7 +149,7 @@ class AccessMatrix(Feature):
         expect(not changes, f"{via.name} changes none of {len(self.questions)} answers, but changes {len(changes)}", *changes[:10])
 
     def expect_sessions(self, upgraded):
-        if upgraded in self.c.authorities():
+        if upgraded in (self.c.authorities() if self.env.long else [self.c.a1]):
             self.expect_unchanged(upgraded)
 
     def expect_changes(self, via):
