@@ -14,12 +14,10 @@ import secrets
 import ssl
 import struct
 import subprocess
-import tempfile
 import time
 import uuid
 
 SITE = "rap.example.com"
-SEED = bytes.fromhex("302e020100300506032b657004220420")  # PKCS#8 of an Ed25519 key, up to its seed
 
 CRYPTO = ctypes.CDLL(ctypes.util.find_library("crypto"))
 for made in (CRYPTO.EVP_PKEY_new_raw_private_key, CRYPTO.EVP_MD_CTX_new):
@@ -39,27 +37,11 @@ def openssl(*args, data=b""):
 
 
 class Key:
-    """Ed25519 from 32 bytes, in a file: OpenSSL takes what it signs and the key from files alone."""
+    """Ed25519 from 32 bytes."""
 
-    def __init__(self, folder, seed=None):
-        self.path = os.path.join(folder, f"key-{uuid.uuid4()}")
-        with open(self.path, "wb") as f:
-            f.write(SEED + (seed or secrets.token_bytes(32)))
-        self.public = openssl("pkey", "-inform", "DER", "-in", self.path, "-pubout", "-outform", "DER")[-32:]
-
-    def sign(self, domain, data):
-        with tempfile.NamedTemporaryFile(dir=os.path.dirname(self.path)) as f:
-            f.write(b"rap-sig-v1\0" + domain + b"\0" + data)
-            f.flush()
-            return openssl("pkeyutl", "-sign", "-rawin", "-keyform", "DER", "-inkey", self.path, "-in", f.name)
-
-
-class QuickKey:
-    """As Key, without a process for each of thousands of signatures."""
-
-    def __init__(self, _folder):
+    def __init__(self, seed=None):
         self.key = ctypes.c_void_p(CRYPTO.EVP_PKEY_new_raw_private_key(
-            ED25519, None, secrets.token_bytes(32), ctypes.c_size_t(32)))
+            ED25519, None, seed or secrets.token_bytes(32), ctypes.c_size_t(32)))
         out, size = ctypes.create_string_buffer(32), ctypes.c_size_t(32)
         assert CRYPTO.EVP_PKEY_get_raw_public_key(self.key, out, ctypes.byref(size)) == 1
         self.public = out.raw
@@ -116,10 +98,10 @@ def gcm_seal(key, nonce, text):
 
 
 class Password:
-    def __init__(self, folder, cluster_id, login, text):
+    def __init__(self, _folder, cluster_id, login, text):
         salt = hashlib.sha256(b"rap-password\0" + uuid.UUID(cluster_id).bytes + login.encode()).digest()
         made = hashlib.scrypt(text.encode(), salt=salt, n=2**15, r=8, p=3, dklen=64, maxmem=1 << 26)
-        self.key, self.wrap, self.secret = Key(folder, made[:32]), made[32:], secrets.token_bytes(20)
+        self.key, self.wrap, self.secret = Key(made[:32]), made[32:], secrets.token_bytes(20)
 
     def factor(self):
         return {"kind": "password", "public_key": self.key.public.hex(),
@@ -136,19 +118,17 @@ class Password:
 
 
 class RecoveryCode:
-    def __init__(self, folder):
+    def __init__(self, _folder):
         code = "".join(secrets.choice("0123456789ABCDEFGHJKMNPQRSTVWXYZ") for _ in range(16))
-        self.key = Key(folder, hashlib.sha256(b"rap-recovery\0" + code.encode()).digest())
+        self.key = Key(hashlib.sha256(b"rap-recovery\0" + code.encode()).digest())
 
     def touch(self, said):
         return f"recovery.{b64(self.key.public)}.{b64(self.key.sign(b'rap-touch', said))}"
 
 
 class Browser:
-    KEY = Key
-
-    def __init__(self, folder, port, source="127.0.0.1", cluster_id=None):
-        self.key, self.port, self.source = self.KEY(folder), port, source
+    def __init__(self, _folder, port, source="127.0.0.1", cluster_id=None):
+        self.key, self.port, self.source = Key(), port, source
         self.cluster_id = cluster_id or "00000000-0000-0000-0000-000000000000"
         if cluster_id is None:
             self.cluster_id = self.ask("GET", "/v1/login/chain")[1]["cluster_id"]

@@ -15,7 +15,7 @@ import sys
 import threading
 import time
 
-from browser import Browser, QuickKey
+from browser import Browser
 from flooder import field
 
 HELLO, LOGIN, WHOAMI, OPEN, LEASE, REPORT = range(1, 7)
@@ -70,12 +70,8 @@ def user(until, path):
 
 # --- a person ---
 
-class Quick(Browser):
-    KEY = QuickKey
-
-
 def person(until, port, cluster, code):
-    b = Quick(None, int(port), cluster_id=cluster)
+    b = Browser(None, int(port), cluster_id=cluster)
     status, said = b.log_in(code)
     assert status < 300, said
     def targets():
@@ -109,7 +105,7 @@ def address(until, port, udp_port):
         return "turned away"
 
     def ask():
-        b = Quick(None, port, source=source, cluster_id="00000000-0000-0000-0000-000000000000")
+        b = Browser(None, port, source=source, cluster_id="00000000-0000-0000-0000-000000000000")
         return b.log_in(secrets.token_hex(8))[0]
 
     def packets():

@@ -11,7 +11,7 @@ import struct
 import subprocess
 import time
 
-from browser import Browser, QuickKey
+from browser import Browser
 from lib import Failure, expect, wait_until
 from services import spawn
 
@@ -60,8 +60,6 @@ class Screen:
 
 class Approver(Browser):
     """Approves as the web console does."""
-
-    KEY = QuickKey
 
     def mac(self, code, *lines):
         key = hashlib.pbkdf2_hmac("sha256", code.encode(), f"rap-approval-code\n{self.cluster_id}\n".encode(), 100_000)

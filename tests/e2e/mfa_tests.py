@@ -6,7 +6,7 @@ import subprocess
 import time
 import uuid
 
-from browser import Browser, Passkey, Password, QuickKey
+from browser import Browser, Key, Passkey, Password
 from factor_cli_tests import PASSWORD, Typist
 from idp_tests import Terminal, company, way_in
 from lib import DENIED, OK, Cluster, clean_env, expect, free_port, items, says, wait_until
@@ -177,7 +177,7 @@ def check_a_flood_of_logins_evicts_no_count(env, a1, port):
     expect(dee.ask("POST", "/v1/factors", password.factor())[0] == 201, "the password is set")
     a1.ok("team", "add", "sre", "dee")
     wrong = Password(env.folder, dee.cluster_id, "dee", "wrong")
-    stranger.key = wrong.key = QuickKey(env.folder)
+    stranger.key = wrong.key = Key()
     for block in range(64):
         logins = [stranger.ready("POST", "/v1/login/factor", {"login": f"u{block}-{i}"}, wrong) for i in range(64)]
         twice = [login for login in logins for _ in range(2)]

@@ -8,7 +8,7 @@ import shutil
 import socket
 import urllib.parse
 
-from browser import Browser, Passkey, QuickKey
+from browser import Browser, Passkey
 from computers import Computer
 from lib import OK, expect, wait_until
 from logins import Screen, totp
@@ -82,8 +82,6 @@ class Laptop(Computer):
 
 class Phone(Browser):
     """A browser with a passkey, which sends the same request as the web console's confirmation page."""
-
-    KEY = QuickKey
 
     def __init__(self, env, port, invite):
         super().__init__(env.folder, port)

@@ -6,7 +6,7 @@ import os
 import re
 import uuid
 
-from browser import Browser, QuickKey
+from browser import Browser
 from lib import OK, expect, free_port, in_parallel, wait_until
 from services import Echo, Person, talk
 
@@ -163,7 +163,6 @@ class Things:
 
 class Asked(Browser):
     """Somebody with one role."""
-    KEY = QuickKey
 
     def __init__(self, env, port, admin, role):
         super().__init__(env.folder, port)

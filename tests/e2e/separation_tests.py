@@ -21,7 +21,7 @@ from pathlib import Path
 
 import crashes
 import prom
-from browser import Browser, QuickKey
+from browser import Browser
 from lib import LIMIT, UnixConnection, expect, free_port, items, need_root, wait_until
 from refusing import refusing
 from services import Echo, Person, Sshd, force_https_fallback, talk
@@ -31,17 +31,13 @@ TERMINAL = "/v1/person/terminal"
 WITHOUT_LANDLOCK = refusing("landlock_create_ruleset,absent")
 
 
-class Quick(Browser):
-    KEY = QuickKey
-
-
 def authority_with_https(env):
     port = free_port()
     return env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1, port
 
 
 def logged_in(env, a1, port, login, *options):
-    user = Quick(env.folder, port)
+    user = Browser(env.folder, port)
     expect(user.log_in(a1.ok("user", "create", login, *options)["code"])[0] == 200, f"{login} logs in")
     return user
 
@@ -143,7 +139,7 @@ def test_the_daemon_does_for_a_compromised_https_process_only_what_a_user_has_si
     a1, port = authority_with_https(env)
     a1.ok("resource", "create", "echo", "--node", "a1", "--target", Echo(env).target, "--protocol", "tcp")
     a1.ok("grant", "create", "--node", "a1", "--resource", "echo")
-    ana, stranger = logged_in(env, a1, port, "ana", "--role", "cluster_admin"), Quick(env.folder, port)
+    ana, stranger = logged_in(env, a1, port, "ana", "--role", "cluster_admin"), Browser(env.folder, port)
     challenges = Path(a1.dir, "acme/.well-known/acme-challenge")
     challenges.mkdir(parents=True)
     (challenges / "token").write_text("proof", encoding="ascii")

@@ -12,7 +12,7 @@ from urllib.parse import unquote
 
 from access_tests import offer
 from audit_query_tests import create_failing_feed
-from browser import Browser, QuickKey, signed_ask
+from browser import Browser, signed_ask
 from computer_tests import Computer
 from console_tests import Site
 from lib import OK, expect, free_port, items, wait_until
@@ -30,7 +30,6 @@ NAMED_IN_BODY = {"grant.create": SUBJECTS | {"resource": "resources"}, "resource
 
 class Tenant(Browser):
     """A user of OWN who remembers every answer."""
-    KEY = QuickKey
 
     def __init__(self, env, port, code):
         super().__init__(env.folder, port)

@@ -12,7 +12,7 @@ import threading
 
 import crashes
 from access_tests import offer
-from browser import Browser, QuickKey, frames, signed_ask
+from browser import Browser, frames, signed_ask
 from console_tests import Site
 from lib import expect, free_port, items, need_root, wait_until
 from refusing import refusing
@@ -100,11 +100,8 @@ def test_one_organization_cannot_take_all_terminals(env):
     a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}", *FAST_HEARTBEAT)).a1
     origin = f"https://127.0.0.1:{port}"
 
-    class QuickBrowser(Browser):
-        KEY = QuickKey
-
     def log_in(login, organization, role="organization_user"):
-        browser = QuickBrowser(env.folder, port)
+        browser = Browser(env.folder, port)
         code = a1.ok("user", "create", login, "--role", role, "--organization", organization)["code"]
         expect(browser.log_in(code)[0] == 200, f"{login} logs in")
         return browser

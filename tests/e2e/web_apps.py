@@ -13,7 +13,7 @@ import urllib.parse
 import uuid
 
 from access_tests import offer
-from browser import Browser, QuickKey
+from browser import Browser
 from console_tests import NAME, tool
 from ingress_tests import APPS, Ingress
 from lib import expect, free_port, wait_until
@@ -56,8 +56,6 @@ class Site(Ingress):
 
 class Visitor(Browser):
     """Opens applications as the web console does, and keeps their cookies."""
-
-    KEY = QuickKey
 
     def __init__(self, site, code):
         super().__init__(site.env.folder, site.port)

@@ -23,9 +23,9 @@ class Console(Approver):
     def connect(self):
         return http.client.HTTPSConnection(PUBLIC["a1"], self.port, context=ANYBODY, timeout=20)
 
-    def open_invite(self, folder, invite):
+    def open_invite(self, invite):
         """With a read-only local admin socket, an invite code is the seed of a key, which signs for the browser."""
-        key = Key(folder, hashlib.sha256(b"rap-login-key\0" + invite.replace("-", "").encode()).digest())
+        key = Key(hashlib.sha256(b"rap-login-key\0" + invite.replace("-", "").encode()).digest())
         code_hash = hashlib.sha256(b"rap-login-code-key" + key.public).digest()
         bind = b"\x83\x01\xc4\x10" + uuid.UUID(self.cluster_id).bytes + b"\x02\xc4\x20" + code_hash + b"\x03\xc4\x20" + self.key.public
         return self.ask("POST", "/v1/login", {
@@ -35,7 +35,7 @@ class Console(Approver):
 
 def approve_in_a_browser(folder, invite, code):
     browser = Console(folder, 7443)
-    signed_in = browser.open_invite(folder, invite)
+    signed_in = browser.open_invite(invite)
     expect(signed_in[0] == 200, "the invite signs the browser in", signed_in)
     browser.approve(code, user="dan")
 
