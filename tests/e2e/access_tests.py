@@ -72,7 +72,8 @@ def test_everyday_tools_reach_what_is_behind_a_node(env):
     told = ops.rap("ls", "-o", "json").json
     expect(told["login"] == "ops" and [r["name"] for r in told["resources"]] == ["db1", "web1"], "whoami", told)
     use_everyday_tools(env, ops, sshd)
-    use_ansible(env, ops, sshd)
+    if env.long:
+        use_ansible(env, ops, sshd)
 
     port, connect = ops.connect("db1")
     query = ("psql", "-X", "-A", "-t", "-h", "127.0.0.1", "-p", port, "-U", ADMIN, "-d", "postgres", "-c")

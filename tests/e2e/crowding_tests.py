@@ -6,4 +6,4 @@ from lib import need_root
 
 def test_nobody_notices_what_a_crowd_of_strangers_members_and_relays_sends(env):
     need_root()
-    Crowd(env).run(120 if env.long else 15, alone=env.long)
+    Crowd(env).run(120 if env.long else 6, alone=env.long)

@@ -15,10 +15,12 @@ def lose_large(c, to, longest, what, moved):
     for name in c.nodes:  # else a burst of small packets passes the filter as one large one
         ip("-n", c.net.space_of(name), "link", "set", "eth0", "gso_max_segs", "1")
 
+    size = SIZE if c.env.long else SIZE // 2
+
     def begin():
         before = moved()
-        t = Transfer(c.n1, to, SIZE)
-        wait_until(lambda: moved() > before + 16 * MIB, "the transfer to be under way")
+        t = Transfer(c.n1, to, size)
+        wait_until(lambda: moved() > before + size // 6, "the transfer to be under way")
         return t
 
     first = begin()

@@ -45,9 +45,9 @@ def expect_switch_without_loss(lab):
 
 def test_nat_traversal_goes_direct_and_outlives_the_relay(env):
     lab = NatLab(env)
-    rows = [("keep", "keep", False), ("plain", "plain", False), ("keep+keep", "keep+keep", False), ("plain+plain", "plain+plain", False),
-            (HOPS, HOPS, False), ("random", "forward", False), ("random", "random", True), ("keep", "wall", False)]
-    rows += [("plain", "plain", False)] * (19 if env.long else 0)
+    rows = [("keep", "keep", False), ("plain+plain", "plain+plain", False), ("random", "forward", False), ("random", "random", True)]
+    if env.long:
+        rows += [("keep+keep", "keep+keep", False), (HOPS, HOPS, False), ("keep", "wall", False), *[("plain", "plain", False)] * 20]
 
     def go_direct(row):
         pair = NatPair(lab, *row).connect()
