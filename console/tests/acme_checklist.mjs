@@ -31,7 +31,7 @@ await run(async (given, browser) => {
   await button(dialog, "Back").click();
   const { commands } = await submit(page, null, { "More options": true, "Directory URL of another CA": given.directory,
     "Private root certificate": given.root, "Contact email address": "ops@example.test" }, "Accept and order",
-  (stage) => (!given.auditsOnce || given.pictures) && look(`acme-${stage}`));
+  (stage) => given.axe && look(`acme-${stage}`));
   await step.getByText(`a1 cannot get the certificate for ${hostname}.`).waitFor();
   await askOutside(given, "failed", await step.innerText());
 

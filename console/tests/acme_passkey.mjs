@@ -20,7 +20,7 @@ await run(async (given, browser) => {
 
   await go(page, "Settings");
   await page.getByRole("table", { name: "Certificates" }).getByRole("row", { name: `${hostname} a1 valid` }).waitFor();
-  const found = given.auditsOnce && !given.pictures ? [] : await inspect(page, given, "acme-settings");
+  const found = given.axe ? await inspect(page, given, "acme-settings") : [];
   await go(page, "Audit log");
   await page.getByText(`set up automatic certificates for ${hostname} and accepted the CA's terms`).waitFor();
   await page.getByText(`recorded a new HTTPS certificate of a1 for ${hostname}`).waitFor();

@@ -35,9 +35,13 @@ function chromiumFor(given) {
 const resolverRules = ({ url, usesDns, address = "127.0.0.1" }) => usesDns ? NO_WEB_FONTS
   : `MAP ${new URL(url).hostname} ${address}, MAP *.apps.test ${address}, ${NO_WEB_FONTS}`;
 
+/** A quarter of a test's CPU time goes into starting Chromium's processes and into the messages between them. */
+const ONE_PROCESS = ["--single-process", "--no-zygote", "--disable-gpu", "--disable-software-rasterizer"];
+const processModel = (given) => (given.oneProcess && chromiumFor(given) !== given.chromium ? ONE_PROCESS : []);
+
 const launchChromium = (given, profile) => chromium.launchPersistentContext(profile, {
   executablePath: chromiumFor(given),
-  args: ["--no-sandbox", `--host-resolver-rules=${resolverRules(given)}`],
+  args: ["--no-sandbox", `--host-resolver-rules=${resolverRules(given)}`, ...processModel(given)],
   env: { ...process.env, HOME: given.home, DISPLAY: given.display },
   headless: !given.display,
   reducedMotion: "reduce", // axe finds too little contrast in whatever is still fading in
@@ -99,22 +103,21 @@ const findTooWide = () => (document.documentElement.scrollWidth <= innerWidth ? 
 /** What axe finds on this view, and what is wider than the screen: on a phone and a desktop, light and dark. Its pictures, where
  * given.pictures is a folder. A view whose colours another view already covers can skip the dark scheme.
  *
- * With given.auditsOnce, axe checks only the light desktop view. The layout is still checked at both sizes. */
+ * given.axe is "all", "desktop" for only the light desktop view, or absent. The layout is always checked at both sizes. */
 export async function inspect(page, given, name, { skipsDark = false } = {}) {
   const found = [];
-  const auditsOnce = given.auditsOnce && !given.pictures;
-  if (!await page.evaluate(() => "axe" in globalThis)) {
+  if (given.axe && !await page.evaluate(() => "axe" in globalThis)) {
     await page.evaluate(AXE);
   }
   for (const [size, width, height] of SIZES) {
     await page.setViewportSize({ width, height });
-    for (const [colorScheme, rules] of Object.entries(RULES).slice(0, skipsDark || auditsOnce ? 1 : 2).reverse()) {
+    for (const [colorScheme, rules] of Object.entries(RULES).slice(0, skipsDark || given.axe !== "all" ? 1 : 2).reverse()) {
       const view = `${name}-${size}-${colorScheme}`;
       await page.emulateMedia({ colorScheme });
       // axe would compare the colours of two schemes if it ran before the page is drawn in the new one.
       await page.evaluate(() => document.hidden || new Promise((drawn) => requestAnimationFrame(() => setTimeout(drawn))));
       await page.evaluate(finishAnimations); // Firefox cannot emulate reduced motion
-      const violations = auditsOnce && size === "phone" ? [] : await page.evaluate(runAxe, rules);
+      const violations = ["all", size].includes(given.axe) ? await page.evaluate(runAxe, rules) : [];
       const wide = await page.evaluate(findTooWide);
       found.push(...violations.map((v) => `${view}: ${v.id}: ${v.nodes.map((n) => n.html).join(" ")}`));
       found.push(...(await page.evaluate(findRoughEdges)).map((fault) => `${view}: ${fault}`));

@@ -2,14 +2,15 @@
  * page; and what people see who may not, or not yet. given.furnished: there is something of each kind.
  *
  * Each view takes up to four runs of axe, so one run inspects only the views of given.part: "pages", "details" (the first item of each page)
- * or "other" (sign-in, errors, dialogs and a guest's views). */
+ * or "other" (sign-in, errors, dialogs and a guest's views). Without given.axe, axe checks the pages of given.sample. */
 import assert from "node:assert/strict";
 import { inspect, run } from "./browser.mjs";
 import { arrived, go, opened, PAGES, signIn, waitInPage } from "./steps.mjs";
 
 await run(async (given, browser) => {
   const found = [];
-  const look = async (page, name) => found.push(...(await inspect(page, given, `${given.furnished ? "" : "empty-"}${name}`)));
+  const audited = (name) => (given.sample?.includes(name) ? { axe: "desktop", ...given } : given);
+  const look = async (page, name) => found.push(...(await inspect(page, audited(name), `${given.furnished ? "" : "empty-"}${name}`)));
   const boss = await browser();
   const { page, errors } = boss;
 

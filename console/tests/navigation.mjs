@@ -33,7 +33,7 @@ await run(async (given, browser) => {
   assert.equal(new Set(entries.map((e) => e.icon)).size, entries.length, "each entry has its own icon");
   await page.locator(".side").getByRole("link", { name: "Nodes 1" }).waitFor(); // The badge of the pending host.
 
-  for (const [path, key, name] of OLD) {
+  for (const [path, key, name] of OLD.filter((_, i) => given.long || i % 5 === 1)) {
     await page.keyboard.type(`g${key}`);
     await shows(name);
     assert.equal(new URL(page.url()).hash, `#/${path}`);

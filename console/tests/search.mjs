@@ -34,10 +34,11 @@ await run(async (given, browser) => {
   await page.getByText("No results.").waitFor();
   await page.keyboard.press("Escape");
 
-  await open("devices", "Devices", "Devices");
-  const found = await inspect(page, given, "devices");
-  await open("sso", "Single sign-on", "Single sign-on");
-  found.push(...await inspect(page, given, "sso"));
+  const found = [];
+  for (const [term, name] of given.axe ? [["devices", "Devices"], ["sso", "Single sign-on"]] : []) {
+    await open(term, name, name);
+    found.push(...await inspect(page, given, term));
+  }
   await open("tokens", "Join tokens", "Join tokens");
   await decide(`Revoke the join token ${given.token}`, "Revoke");
   await open("access requests", "Access requests", "Access requests");

@@ -72,22 +72,24 @@ await run(async (given, browser) => {
   await question.dismiss();
   await terminal.keyboard.up("Control");
 
-  const tab = await openTab();
-  const logIn = async () => {
-    await sees("password:", tab);
-    await tab.getByLabel("Terminal input").focus();
-    await tab.keyboard.type(`${given.password}\n`);
-    await sees("here>", tab);
-  };
-  for (let i = 0; i < OF_ONE_MAX; i++) { // shells whose tabs never come back take nobody's room, and not all of them wait
+  if (given.long) {
+    const tab = await openTab();
+    const logIn = async () => {
+      await sees("password:", tab);
+      await tab.getByLabel("Terminal input").focus();
+      await tab.keyboard.type(`${given.password}\n`);
+      await sees("here>", tab);
+    };
+    for (let i = 0; i < OF_ONE_MAX; i++) { // shells whose tabs never come back take nobody's room, and not all of them wait
+      await logIn();
+      await tab.evaluate(() => sessionStorage.clear());
+      await tab.reload();
+    }
     await logIn();
-    await tab.evaluate(() => sessionStorage.clear());
-    await tab.reload();
-  }
-  await logIn();
-  await tab.close();
-  while ((await readdir(given.terminals)).filter((name) => /^[0-9a-f]{32}$/.test(name)).length > OF_ONE_MAX + 1) {
-    await page.waitForTimeout(50);
+    await tab.close();
+    while ((await readdir(given.terminals)).filter((name) => /^[0-9a-f]{32}$/.test(name)).length > OF_ONE_MAX + 1) {
+      await page.waitForTimeout(50);
+    }
   }
   await terminal.bringToFront();
   await terminal.getByLabel("Terminal input").focus();

@@ -111,10 +111,11 @@ def test_each_broken_link_is_named_to_the_user_by_explain_and_in_the_console(env
     faults = [fault for case in CASES for fault in faults_of(lab, case)]
     link = f"{lab.url}/#code={lab.a1.ok('user', 'create', 'admin', '--role', 'cluster_admin')['code']}"
     remove_ingress = [env.rap, "node", "role", "remove", "n1", "web-ingress", "--yes", "--data-dir", lab.a1.dir]
-    cases = [c._asdict() for c in CONTROLS + CASES] + [NO_INGRESS._asdict() | {"before": remove_ingress}]
+    in_console = CONTROLS + [c for c in CASES if env.long or c.step in ("Grant", "User") or c.name in ("account missing", "wrong password")]
+    cases = [c._asdict() for c in in_console] + [NO_INGRESS._asdict() | {"before": remove_ingress}]
     seen = lab.browse("broken_links", link=link, cases=cases, postgres=lab.postgres, secrets=str(lab.secrets), secret=f"app:{PASSWORD}")
     faults += faults_of(lab, NO_INGRESS)
-    for case, page in zip(CONTROLS + CASES + [NO_INGRESS], seen["pages"], strict=True):
+    for case, page in zip(in_console + [NO_INGRESS], seen["pages"], strict=True):
         if case in CONTROLS:
             is_right = " can reach " in page["verdict"] and not page["problems"]
         else:

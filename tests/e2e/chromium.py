@@ -39,12 +39,16 @@ def trust_root(home, certificate):
 
 
 def browse(env, test, given, prefix=()):
-    """Runs console/tests/TEST.mjs under the command `prefix`, and returns what it saw. Without --long, axe checks each view once,
-    unless `given` has auditsOnce=False."""
+    """Runs console/tests/TEST.mjs under the command `prefix`, and returns what it saw. With --long, axe checks every view.
+    Otherwise `given` may ask for that with `axe`; see inspect() in browser.mjs."""
     chromium = shutil.which("chromium")
     libraries = os.path.join(HERE, "../../console/node_modules/playwright-core")
     expect(chromium and os.path.isdir(libraries), "Chromium and playwright-core: `./dev deps test` brings them")
-    given = {"auditsOnce": not env.long} | given | {"folder": env.folder, "chromium": chromium, "pictures": os.environ.get("RAP_TEST_PICTURES")}
+    pictures = os.environ.get("RAP_TEST_PICTURES")
+    one_process = env.in_worker and not env.long and not pictures  # Benchmarks measure the browser as users have it.
+    given = {"oneProcess": one_process} | given | {"folder": env.folder, "chromium": chromium, "pictures": pictures, "long": env.long}
+    if env.long or pictures:
+        given["axe"] = "all"
     seen = parse_json(in_browser(test, given, prefix))
     expect(seen["found"] == [], "everybody can use it, light and dark", seen["found"])
     expect(seen["errors"] == [], "the browser has nothing to complain about", seen["errors"])

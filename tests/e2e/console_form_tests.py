@@ -265,7 +265,7 @@ def test_a_form_is_one_request_with_one_prompt(env):
         a1.ok(*command.split())
     code = a1.ok("user", "create", "boss", "--role", "owner")["code"]
     with ThreadPoolExecutor(1) as pool:
-        browsing = pool.submit(site.browse, "one_prompt", link=f"{site.url}/#code={code}")
+        browsing = pool.submit(site.browse, "one_prompt", axe="desktop", link=f"{site.url}/#code={code}")
         with asked(env, browsing, "remove-leaver"):
             a1.ok("user", "remove", "leaver", "--reason", "left", "--yes")
         for name in ("kim", "lou"):
@@ -357,7 +357,7 @@ def create_all(authority, path, bodies):
 def test_a_long_list_is_scrolled_and_searched_with_few_elements(env):
     """The same cluster and browser then sort, filter and change 1,000 resources."""
     site = Site(env)
-    a1, users = site.cluster.a1, 10000 if env.long else 2100
+    a1, users = site.cluster.a1, 10000 if env.long else 1100
     code = a1.ok("user", "create", "boss", "--role", "cluster_admin")["code"]
     create_all(a1, "/v1/users", [{"name": f"user-{i:05}", "code_hash": f"{i:064x}"} for i in range(1, users)])
     resources = [(f"web{i}", "ssh", ["env=prod" if i < 3 else "env=production"]) for i in range(69)] + [(f"app{i}", "tcp", []) for i in range(927, 0, -1)]

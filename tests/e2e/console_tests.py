@@ -67,7 +67,7 @@ def test_a_browser_signs_in_with_a_code_and_admits_a_host(env):
            "what to pass on", made.err)
     laptop.ok("user", "create", "eve")
     laptop.ok("user", "disable", "eve", "--reason", MARKUP)
-    seen = site.browse("by_code", link=link, host="web1", auditsOnce=False)
+    seen = site.browse("by_code", link=link, host="web1", axe="all")
     print(f"    the overview is there {min(seen['loads']):.0f} ms after the page was asked for")
     expect(seen["address"] == f"{site.url}/", "the code is not in the address any more", seen["address"])
     expect(MARKUP in seen["text"] and seen["images"] == 0, "text stays text", seen["text"])

@@ -174,7 +174,7 @@ def work_through_faults(env, names, repairs):
     given = {"link": f"{site.url}/#code={code}", "login": "ana", "address": site.floating.address, "application": f"https://wiki.{APPS}",
              "faults": [{"name": name, "mayReload": FAULTS[name][0]} for name in names], "signsInAgain": repairs}
     with ThreadPoolExecutor(1) as thread:
-        browsing = thread.submit(call_in, site.user_space, lambda: site.browse("floating_address", **given))
+        browsing = thread.submit(call_in, site.user_space, lambda: site.browse("floating_address", oneProcess=False, **given))
         for name in names:
             faults = contextlib.ExitStack()
             node, cli_seconds[name] = cause_fault(site, browsing, laptop, name, faults)

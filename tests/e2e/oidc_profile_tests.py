@@ -68,7 +68,7 @@ def check_cli(env, authority, name, provider, login_words, user):
 
 def test_each_provider_type_logs_in_renews_steps_up_and_logs_out(env):
     """With --long, both clients use both paths to each provider. Otherwise each client uses one, and the providers alternate.
-    The console then uses only three providers, which cover each kind of logout and of step-up authentication."""
+    The console then uses only two providers: one with a logout endpoint and step-up authentication, and one without."""
     site = Site(env, nodes=1, run_args=("--agent-heartbeat", "1s"))
     a1, n1, ingress_port = site.cluster.a1, site.cluster.n1, free_port()
     n1.stop()
@@ -89,7 +89,7 @@ def test_each_provider_type_logs_in_renews_steps_up_and_logs_out(env):
     def paths(name, client):
         if env.long:
             return list(ports)
-        if client == "console" and name not in ("entra", "google", "okta"):
+        if client == "console" and name not in ("google", "okta"):
             return []
         return [list(ports)[(list(providers).index(name) + (client == "cli")) % 2]]
 

@@ -62,7 +62,7 @@ def inspect_furnished_console(env, part):
     boss = a1.ok("user", "create", "boss", "--role", "platform_admin", "--grant", "web1")["code"]
     guest = a1.ok("user", "create", "guest", "--grant", "web1", "--grant", "desk1")["code"]
     site.browse("every_page", link=f"{site.url}/#code={boss}", guest=f"{site.url}/#code={guest}", furnished=True, part=part,
-                grant=a1.get("/v1/grants")["items"][0]["id"])
+                sample=["overview", "mine", "resources", "settings"], grant=a1.get("/v1/grants")["items"][0]["id"])
 
 
 def test_everybody_can_use_every_page(env):
@@ -84,7 +84,8 @@ def test_everybody_can_use_every_page_of_a_cluster_that_begins(env):
 
 
 def test_every_page_is_two_clicks_away_in_a_menu_of_eight_entries(env):
-    """Without --long, the clicks are counted for five pages, which cover each kind of link that leads to a page."""
+    """Without --long, the clicks are counted for five pages, which cover each kind of link that leads to a page.
+    Only every fifth shortcut is then used."""
     site = Site(env)
     c, a1 = site.cluster, site.cluster.a1
     c.add("web1").join_start(c.token("--uses", "1")[0])
@@ -95,7 +96,7 @@ def test_every_page_is_two_clicks_away_in_a_menu_of_eight_entries(env):
         return f"{site.url}/#code={a1.ok('user', 'create', name, *options)['code']}"
     others = {"none": (invite("ana"), "My services"), "tenant": (invite("tom"), "Organization")}
     a1.ok("user", "role", "add", "tom", "organization_admin", "--organization", "acme")
-    seen = site.browse("navigation", owner=invite("boss", "--role", "owner"), others=others, auditsOnce=False,
+    seen = site.browse("navigation", owner=invite("boss", "--role", "owner"), others=others, axe="desktop",
                        counted=None if env.long else ["Overview", "Join requests", "Teams", "Audit log", "My devices"])
     expect(seen["clicks"]["phone"].pop("Join requests") <= 3, "on a phone, a join request is one tap from Nodes", seen["clicks"])
     for size, clicks in seen["clicks"].items():
@@ -155,7 +156,8 @@ def test_who_administers_people_uses_every_button_once(env):
 
 
 def test_console_search_finds_the_standard_terms(env):
-    """Also revokes a join token and denies an access request on the pages that the search opens."""
+    """Also revokes a join token and denies an access request on the pages that the search opens. Without --long, there is
+    one term for each kind of result."""
     site = Site(env)
     a1 = site.cluster.a1
     offer(a1, "orders", a1, Echo(env).target)
@@ -184,6 +186,8 @@ def test_console_search_finds_the_standard_terms(env):
         "ana": ("ana", "ana", "Devices"),
         "orders": ("orders", "orders", "on request"),
     }
+    if not env.long:
+        terms = {term: terms[term] for term in ("rbac", "MFA", "ana", "orders")}
     code = a1.ok("user", "create", "boss", "--role", "platform_admin")["code"]
     pages = site.browse("search", link=f"{site.url}/#code={code}", terms=terms, token=token[-8:])["pages"]
     for term, (_, _, text) in terms.items():
