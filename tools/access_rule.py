@@ -45,7 +45,7 @@ CODE_RULES = [  # pattern, the files that may contain it
 TERM_COPIERS = ("src/authority/state/tenant_view.c",) + in_nouns(
     "access/explain/explain.c", "access/grants/candidates", "access/grants/grant.c", "access/grants/grant_find.c",
     "access/grants/grant_rules.c",
-    "access/grants/grant_schedule.c", "access/grants/grant_set.c", "access/grants/schema_view.c", "access/lease_room.c",
+    "access/grants/grant_schedule.c", "access/grants/grant_set.c", "access/lease_room.c",
     "access/requests/access_request_review.c", "access/requests/request_coverage.c", "access/workspace.c",
     "access/grants/grant_protocols.c", "access/grants/grant_roles.c",
     "access/resource_probe.c", "identity/panel.c", "policy/access.c", "policy/export.c")

@@ -114,8 +114,7 @@ static void put_approvals(struct authority *a, const struct observation *o, stru
     for (size_t i = 0; i < o->workloads.count; i++) {
         workloads += o->workloads.all[i].unapproved || o->workloads.all[i].rollout_unapproved;
     }
-    struct db_stmt *st = access_requests_pending(state_db(a), fsm_level(a->fsm),
-                                                 authority_now_ms(a));
+    struct db_stmt *st = access_requests_pending(state_db(a), authority_now_ms(a));
     while (db_step(st) == 1) {
         requests++;
     }

@@ -17,7 +17,7 @@ static void fetch_objects(struct fsm_world *w, struct policy_objects *ret)
     struct buf doc;
     buf_init(&doc, TEXT_MAX_BYTES);
     mp_writer_init(&writer, &doc);
-    CHECK(policy_export(fsm_db(w->fsm), fsm_level(w->fsm), &stored) == 0);
+    CHECK(policy_export(fsm_db(w->fsm), &stored) == 0);
     policy_objects_encode(&stored, &writer);
     CHECK(policy_objects_decode(buf_blob(&doc), ret, &em) == 0);
     policy_objects_fini(&stored);

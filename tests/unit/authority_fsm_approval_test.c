@@ -224,7 +224,7 @@ static void test_each_team_is_notified_at_its_destination(void **state)
     fsm_request_must(&s->w, "team.set", "dev", "{\"notify\":\"file:b\"}");
     request(s, HOUR_OF_ROOT);
     buf_init(&seen, 256);
-    struct db_stmt *st = access_request_destinations(fsm_db(s->w.fsm), fsm_levels(), s->id);
+    struct db_stmt *st = access_request_destinations(fsm_db(s->w.fsm), s->id);
     while (db_step(st) == 1) {
         buf_addf(&seen, "[%s]", db_col_text(st, "notify"));
     }

@@ -112,8 +112,7 @@ static void a_node_with_the_key_serves_only_after_an_administrator_adds_it(void 
     expect_serving(s, E1);
     expect_serving(s, E2);
     assert_int_equal(events(s, "wireguard_member_added"), 1);
-    expect_rows(wireguard_gateway_members(fsm_db(s->w->fsm), fsm_levels()), "member_count",
-                "[2 2]");
+    expect_rows(wireguard_gateway_members(fsm_db(s->w->fsm)), "member_count", "[2 2]");
 
     assert_int_equal(fsm_request_lease_at(s->w, E2, &s->phone[E1], "box"), -ERR_NOT_LOGGED_IN);
     s->phone[WEB] = s->phone[E2];
@@ -208,8 +207,7 @@ static void one_member_cannot_change_the_settings_of_the_gateway(void **state)
         expect_excluded(s, node, "endpoint");
         expect_serving(s, E1 + E2 - node);
         assert_true(gateway_list_has(s, "the endpoint of the node differs"));
-        expect_rows(wireguard_gateway_members(fsm_db(s->w->fsm), fsm_levels()), "member_count",
-                    "[1]");
+        expect_rows(wireguard_gateway_members(fsm_db(s->w->fsm)), "member_count", "[1]");
         report(s, .node = node);
         expect_serving(s, node);
     }

@@ -95,8 +95,7 @@ static int64_t step_due(struct leader *l, struct uuid id)
 {
     char text[UUID_TEXT_MAX];
     int64_t step = 0;
-    struct db_stmt *st = alerts_to_tell(fsm_db(l->w.fsm), fsm_level(l->w.fsm), INT64_MAX, INT64_MAX,
-                                        false);
+    struct db_stmt *st = alerts_to_tell(fsm_db(l->w.fsm), INT64_MAX, INT64_MAX, false);
     uuid_format(&id, text);
     while (db_step(st) == 1) {
         step = strcmp(db_col_text(st, "id"), text) == 0 ? db_col_int(st, "step") : step;

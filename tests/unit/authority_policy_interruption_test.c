@@ -173,7 +173,7 @@ static void write_version(struct version *v, struct prng *rng, uint64_t rarity, 
 
 static void read_objects(struct fsm_world *w, struct policy_objects *ret)
 {
-    assert_int_equal(policy_export(fsm_db(w->fsm), fsm_level(w->fsm), ret), 0);
+    assert_int_equal(policy_export(fsm_db(w->fsm), ret), 0);
 }
 
 /* Labels only select, so they are no part of a fact. */

@@ -111,7 +111,7 @@ static void dump_state(struct fsm_world *w, struct buf *ret)
 {
     struct policy_objects objects;
     struct db *db = fsm_db(w->fsm);
-    assert_int_equal(policy_export(db, fsm_level(w->fsm), &objects), 0);
+    assert_int_equal(policy_export(db, &objects), 0);
     buf_init(ret, TEXT_MAX_BYTES);
     buf_add_str(ret, "\n");
     struct db_stmt *st = db_prepare(

@@ -86,7 +86,7 @@ static void put_token_facts(struct prepare *p, const uint8_t *secret, const char
         set_pin_format(&pin, text);
         mp_doc_str(&w, &d, "authority_set_pin", text);
     }
-    const struct gate_key key = gate_current_key(fsm_db(p->a->fsm), fsm_level(p->a->fsm));
+    const struct gate_key key = gate_current_key(fsm_db(p->a->fsm));
     if (key.is_set) {
         mp_doc_hex(&w, &d, "gate_key", gate_key_blob(&key));
     }

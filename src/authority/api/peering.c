@@ -377,7 +377,7 @@ static bool has_news_besides_addresses(struct authority *a, struct verified_poll
 {
     v.peering.addresses_changed_at_ms = 0;
     v.poll.addresses = blob_str(v.peering.announced_addresses);
-    return peering_poll_is_news(&v, fsm_level(a->fsm), authority_now_ms(a));
+    return peering_poll_is_news(&v, authority_now_ms(a));
 }
 
 int authority_peer_waiter_new(struct authority *a, struct blob request, struct peer_waiter **ret,
@@ -392,8 +392,7 @@ int authority_peer_waiter_new(struct authority *a, struct blob request, struct p
     buf_add(&w->request, request.data, request.len);
     rc = peering_verify_poll(state_db(a), authority_now_ms(a), buf_blob(&w->request), &w->verified,
                              em);
-    w->is_news = rc == 0 &&
-                 peering_poll_is_news(&w->verified, fsm_level(a->fsm), authority_now_ms(a));
+    w->is_news = rc == 0 && peering_poll_is_news(&w->verified, authority_now_ms(a));
     if (w->is_news && !authority_has_budget(a, CMD_PEER_CONTACT,
                                             blob_str(w->verified.peering.id_text), &contacts)) {
         /* Replayed polls with earlier addresses can use up the budget. The addresses then wait, and the revocations do not. */

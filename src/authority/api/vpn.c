@@ -54,18 +54,6 @@ static const char *state_of(struct authority *a, const struct uuid *vpn, struct 
     return vpn_live_state(a, vpn, ret_detail);
 }
 
-/* Such a router forwards the IPv4 part of a subnet without a complaint, and cannot start a subnet that has none. */
-static bool lacks_ipv6_support(struct authority *a, struct blob row, const char *detail)
-{
-    char network6[IP6_PREFIX_TEXT_MAX];
-    char owner[UUID_TEXT_MAX];
-    mp_find_str(row, "network6", network6, sizeof network6);
-    mp_find_str(row, "owner_node_id", owner, sizeof owner);
-    return network6[0] != '\0' && owner[0] != '\0' &&
-           (detail[0] == '\0' || strcmp(detail, VPN_NO_SENSE) == 0) &&
-           vpn_router_predates_ipv6(state_db(a), owner);
-}
-
 static void put_vpn(struct authority *a, struct blob row, bool alone, struct mp_writer *w)
 {
     char id[UUID_TEXT_MAX], real[VPN_NETWORK_MAX_BYTES + 1], detail[VPN_DETAIL_MAX + 1] = "";
@@ -82,10 +70,7 @@ static void put_vpn(struct authority *a, struct blob row, bool alone, struct mp_
     mp_find_str(row, "nat", nat, sizeof nat);
     mp_doc_str(w, &d, "state", state_of(a, &vpn, row, detail));
     mp_doc_key(w, &d, "detail");
-    if (lacks_ipv6_support(a, row, detail)) {
-        mp_put_str(w,
-                   "the subnet router runs a version that does not support IPv6; upgrade the node");
-    } else if (detail[0] == '\0') {
+    if (detail[0] == '\0') {
         mp_put_nil(w);
     } else if (strcmp(nat, "off") == 0 && strcmp(detail, VPN_NO_SENSE) == 0) {
         mp_put_str(w, "the subnet router runs a version that does not support routing without NAT; "

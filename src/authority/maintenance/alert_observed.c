@@ -283,8 +283,7 @@ static void find_degraded_gateways(const struct observation *o, struct findings 
 
 static void find_full_gateways(struct authority *a, struct findings *f)
 {
-    struct db_stmt *st = wireguard_full_gateways(state_db(a), fsm_level(a->fsm),
-                                                 FINDINGS_NAMED_MAX);
+    struct db_stmt *st = wireguard_full_gateways(state_db(a), FINDINGS_NAMED_MAX);
     while (db_step(st) == 1) {
         const char *name = db_col_text(st, "name");
         struct finding *one = add_finding(f, "wireguard_full", db_col_text(st, "id"), name,
@@ -369,8 +368,7 @@ static void add_access_request(struct findings *f, struct db_stmt *row)
 static void find_access_requests(struct authority *a, struct findings *f)
 {
     size_t routed = 0, others = 0;
-    struct db_stmt *st = access_requests_pending(state_db(a), fsm_level(a->fsm),
-                                                 authority_now_ms(a));
+    struct db_stmt *st = access_requests_pending(state_db(a), authority_now_ms(a));
     while (db_step(st) == 1) {
         if (!db_col_is_null(st, "notify") && routed++ < ROUTED_REQUESTS_MAX) {
             add_access_request(f, st);
@@ -384,7 +382,7 @@ static void find_access_requests(struct authority *a, struct findings *f)
                     "rap access list --status pending", BRIEF_HOLD_MS);
         return;
     }
-    st = access_requests_pending(state_db(a), fsm_level(a->fsm), authority_now_ms(a));
+    st = access_requests_pending(state_db(a), authority_now_ms(a));
     while (others > 0 && db_step(st) == 1) {
         if (db_col_is_null(st, "notify")) {
             add_access_request(f, st);
@@ -435,8 +433,7 @@ bool alert_observed_lasts(struct authority *a, const char *kind, const char *sub
         return resource_alert_lasts(a, subject_id);
     }
     if (strcmp(kind, "access_request") == 0) {
-        struct db_stmt *st = access_requests_pending(state_db(a), fsm_level(a->fsm),
-                                                     authority_now_ms(a));
+        struct db_stmt *st = access_requests_pending(state_db(a), authority_now_ms(a));
         while (!pending && db_step(st) == 1) {
             pending = strcmp(db_col_text(st, "id"), subject_id) == 0;
         }

@@ -23,7 +23,7 @@ static bool notifies_teams(const struct authority *a)
 static void read_destinations(struct authority *a, const char *request_id,
                               struct request_destinations *ret)
 {
-    struct db_stmt *st = access_request_destinations(state_db(a), fsm_level(a->fsm), request_id);
+    struct db_stmt *st = access_request_destinations(state_db(a), request_id);
     size_t count = 0;
     ret->names[0][0] = '\0';
     while (count < ARRAY_SIZE(ret->names) && db_step(st) == 1) {
@@ -88,8 +88,7 @@ void notifications_claim(struct authority *a)
     if (!is_new) {
         resume_partly_sent(a);
     }
-    struct db_stmt *st = alerts_to_tell(state_db(a), fsm_level(a->fsm), now_ms,
-                                        is_new ? 0 : now_ms - ALERT_TELLING_MS,
+    struct db_stmt *st = alerts_to_tell(state_db(a), now_ms, is_new ? 0 : now_ms - ALERT_TELLING_MS,
                                         a->cfg.tell == NULL);
     while (count < ARRAY_SIZE(due) && db_step(st) == 1) {
         due[count] = (struct alert_tell){.told = (uint64_t)db_col_int(st, "step")};

@@ -320,9 +320,7 @@ bool backlog_has_task(struct fsm *f, enum backlog_task task)
 
 int64_t backlog_count_jobs(struct fsm *f)
 {
-    return fsm_level(f) < LEVEL_BACKLOG
-               ? 0
-               : fsm_number(db_prepare(f->db, "SELECT count(*) FROM backlog"));
+    return fsm_number(db_prepare(f->db, "SELECT count(*) FROM backlog"));
 }
 
 bool backlog_has_request(struct fsm *f, const struct uuid *request_id)

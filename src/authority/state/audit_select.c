@@ -129,16 +129,14 @@ void audit_selection_fini(struct audit_selection *s)
     buf_fini(&s->open_sessions);
 }
 
-#define SEGMENT_OUTSIDE(earliest)                                                                 \
-    "SELECT 1 FROM audit_segments WHERE number = ?1 AND (last_at < ?2 OR CASE WHEN ?4 THEN " earliest \
+#define SEGMENT_OUTSIDE                                                                                              \
+    "SELECT 1 FROM audit_segments WHERE number = ?1 AND (last_at < ?2 OR CASE WHEN ?4 THEN coalesce(earliest_at, 0)" \
     " ELSE first_at END >= ?3)"
 
 bool audit_selection_needs_segment(const struct audit_selection *s, struct fsm *f, uint64_t number)
 {
     /* A segment that was archived below level 30 may close a session of any age. */
-    struct db_stmt *st = db_prepare(fsm_db(f), fsm_level(f) >= LEVEL_30
-                                                   ? SEGMENT_OUTSIDE("coalesce(earliest_at, 0)")
-                                                   : SEGMENT_OUTSIDE("0"));
+    struct db_stmt *st = db_prepare(fsm_db(f), SEGMENT_OUTSIDE);
     db_bind_int(st, (int64_t)number);
     db_bind_int(st, s->scan_from_ms);
     db_bind_int(st, s->filter.until_ms);

@@ -211,14 +211,6 @@ static bool has_absolute_end(const struct making *k)
     return k->how->absolute != NULL && mp_find(k->p->args, k->how->absolute).len > 0;
 }
 
-static int check_absolute_end_level(const struct making *k)
-{
-    const unsigned level = fsm_level(k->p->fsm);
-    return level >= LEVEL_30 ? 0
-                             : errmsg_set(k->p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level,
-                                          k->how->absolute, (unsigned)LEVEL_30);
-}
-
 static int make_absolute_end(struct making *k)
 {
     char text[64];
@@ -228,14 +220,14 @@ static int make_absolute_end(struct making *k)
         return errmsg_set(k->p->em, -ERR_INVALID, "cannot combine --%s with --%s", k->how->key,
                           k->how->absolute);
     }
-    const bool offsets = fsm_level(k->p->fsm) >= LEVEL_31;
-    if ((offsets ? quantity_parse_time : clock_parse)(text, &ms) != 0 || ms <= 0) {
-        return errmsg_set(k->p->em, -ERR_INVALID,
-                          "--%s must be a time %s, such as 2027-03-31T18:00:00Z", k->how->absolute,
-                          offsets ? "with Z or a UTC offset" : "in UTC");
+    if (quantity_parse_time(text, &ms) != 0 || ms <= 0) {
+        return errmsg_set(
+            k->p->em, -ERR_INVALID,
+            "--%s must be a time with Z or a UTC offset, such as 2027-03-31T18:00:00Z",
+            k->how->absolute);
     }
     put_number(k, (uint64_t)ms);
-    return check_absolute_end_level(k);
+    return 0;
 }
 
 static void make_end(struct making *k)
@@ -368,9 +360,6 @@ int prepare_check_known(struct prepare *p, const struct method *m, uint64_t kind
         const struct method_field *f = find_argument(m, k.how->key);
         k.key = f == NULL ? "" : method_key(f);
         rc = known < k.how->since && fsm_level(p->fsm) < k.how->since ? check_level(&k) : 0;
-        if (rc == 0 && known < LEVEL_30 && has_absolute_end(&k)) {
-            rc = check_absolute_end_level(&k);
-        }
     }
     return rc;
 }

@@ -10,7 +10,6 @@
 
 struct query_filter {
     struct db *db;
-    unsigned level;
     bool tenant;       /* the statement is read through the tenant view */
     struct buf where;  /* " AND ..." for each condition */
     struct buf values; /* of the conditions, each ending with NUL; the first is ?2 */
@@ -19,7 +18,7 @@ struct query_filter {
     const char
         *columns; /* "EXPRESSION AS NAME": more columns for conditions and sort keys; NULL: none */
 };
-void query_filter_init(struct query_filter *f, struct db *db, unsigned level);
+void query_filter_init(struct query_filter *f, struct db *db);
 void query_filter_fini(struct query_filter *f);
 /* Adds a condition, unless the value is NULL. Each "$" in the condition stands for the value. */
 void query_filter_add(struct query_filter *f, const char *condition, const char *value);
@@ -36,7 +35,6 @@ struct query_sort {
     const char *columns; /* comma-separated expressions: texts in natural order, or integers */
 };
 struct query_list {
-    unsigned since; /* below this level, the list has neither sort keys nor filters */
     /* The first is the default, and breaks the ties of the others. */
     struct query_sort sorts[6];
     int (*filter)(struct query_filter *f, const struct query_args *args, struct errmsg *em);
@@ -58,10 +56,10 @@ void query_list_row_sql(const struct rows_query *q, struct buf *out);
 #define QUERY_SORT_MAX 10    /* "-KEY" with its NUL */
 #define QUERY_KEY_MAX 124    /* rows whose keys agree this far are ordered by id */
 
-/* The last row of a page. Releases up to 0.2.0 list by id, and their cursor is that id alone. */
+/* The last row of a page. */
 struct query_cursor {
-    char sort[QUERY_SORT_MAX]; /* "": by id */
-    uint64_t began;            /* the log index at which the first page was read */
+    char sort[QUERY_SORT_MAX];
+    uint64_t began; /* the log index at which the first page was read */
     uint8_t key[QUERY_KEY_MAX];
     size_t key_len;
     char id[QUERY_FOUND_MAX];
@@ -86,7 +84,7 @@ struct query_order {
 struct query_order_request {
     const char *select; /* id, the default key's columns, NULL AS own, and another key's columns */
     struct query_filter *filter;
-    bool by_id, reversed;
+    bool reversed;
     /* A later page may use an order that is not current, if it was made at or after `began`. */
     bool later_page;
     uint64_t began;

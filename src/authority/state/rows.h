@@ -52,15 +52,14 @@ int query_bad_cursor(struct errmsg *em);
 /* Statements give the column id; each NULL when the kind has no such thing. */
 struct query_finder {
     const char *noun;
-    const char *reason;     /* of the API error when none is found; NULL: none */
-    const char *list;       /* the command that shows them */
-    const char *by_id;      /* ?1 id */
-    const char *by_name;    /* ?1 name, the preferred ones */
-    const char *by_name_30; /* replaces by_name from level 30 */
-    const char *by_name2;   /* ?1 name, when there is no preferred one */
-    const char *by_range;   /* ?1 <= id < ?2, two rows */
-    const char *by_end;     /* ?1 the end of the id, two rows */
-    const char *names;      /* column name: what may have been meant */
+    const char *reason;   /* of the API error when none is found; NULL: none */
+    const char *list;     /* the command that shows them */
+    const char *by_id;    /* ?1 id */
+    const char *by_name;  /* ?1 name, the preferred ones */
+    const char *by_name2; /* ?1 name, when there is no preferred one */
+    const char *by_range; /* ?1 <= id < ?2, two rows */
+    const char *by_end;   /* ?1 the end of the id, two rows */
+    const char *names;    /* column name: what may have been meant */
     const char *
         mistaken; /* ?1 a name that is not found: the error text, if the name is that of a related object */
     bool hosts; /* they are called as their host is: its full name will do */
@@ -111,7 +110,7 @@ struct naming {
     " GLOB '*' || ?1 LIMIT 2"
 
 struct rows_query {
-    unsigned level;   /* of the tables it reads; 0: there from the first */
+    unsigned level;   /* that it needs; 0: LEVEL_OLDEST_LIVE is enough */
     const char *all;  /* every row of a sorted list (query_list.h); it replaces `page` */
     const char *one;  /* ?1: its id. NULL: the row of `all`, or they are only listed */
     const char *page; /* ?1: the last of the page before, ?2: how many */
@@ -128,7 +127,7 @@ struct rows {
     struct naming said;
     bool large_documents; /* `one` grows with the grants, so a name is resolved by `find` alone */
     const struct query_list *list; /* how the rows of `all` are sorted and filtered */
-    struct rows_query query[6];    /* the highest level comes first */
+    struct rows_query query[2];    /* the highest level comes first */
 };
 /* As query_run, of these rows. */
 int query_rows(struct fsm *f, const struct rows *r, const struct query_args *args,

@@ -38,7 +38,7 @@ static int export_objects(struct job *j)
 {
     struct policy_objects objects;
     struct mp_writer w;
-    int rc = policy_export(fsm_db(j->trial.scratch), fsm_level(j->trial.scratch), &objects);
+    int rc = policy_export(fsm_db(j->trial.scratch), &objects);
     if (rc == 0) {
         mp_writer_init(&w, &j->result);
         policy_objects_encode(&objects, &w);

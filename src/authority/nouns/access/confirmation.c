@@ -363,7 +363,7 @@ int fsm_confirmations_expire(struct fsm_ctx *x, int64_t before_ms)
 
 bool confirmations_overdue(struct fsm *f, int64_t now_ms)
 {
-    return fsm_level(f) >= LEVEL_PRESENCE && fsm_exists(select_expired(f->db, now_ms, 1)) == 1;
+    return fsm_exists(select_expired(f->db, now_ms, 1)) == 1;
 }
 
 int fsm_confirmations_add_protocols(struct fsm_ctx *x, const char *grant_id)

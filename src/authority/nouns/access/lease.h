@@ -8,8 +8,7 @@
 #include "wire/messages/workspace_batch.h"
 
 #define FSM_SQL_LEASE FSM_SQL_LEASE_("")
-/* From LEVEL_29 on: by which way a desktop's batches go, and what they are. */
-#define FSM_SQL_LEASE_NOW FSM_SQL_LEASE_NOW_("")
+/* For queries: also the path and the media type of a desktop's batches. */
 #define FSM_SQL_LEASE_NOW_(more)                                                              \
     FSM_SQL_LEASE_(", CASE WHEN r.protocol IN ('vnc', 'rdp') THEN '" BATCH_PATH_HEAD           \
                    "' || l.resource_id || '" BATCH_PATH_TAIL "' END AS stream_path, CASE WHEN" \

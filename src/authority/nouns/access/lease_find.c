@@ -17,9 +17,7 @@ ROWS(leases,
               .list = "rap lease list",
               QUERY_IDS("service_channel_leases", "id")},
      .said = {.by_part = PART_OF("service_channel_leases", "id")},
-     .query = {{.level = LEVEL_30, LEASE_QUERIES(FSM_SQL_LEASE_30)},
-               {.level = LEVEL_29, LEASE_QUERIES(FSM_SQL_LEASE_NOW)},
-               {.level = LEVEL_ACCESS, LEASE_QUERIES(FSM_SQL_LEASE)}});
+     .query = {{LEASE_QUERIES(FSM_SQL_LEASE_30)}});
 
 int fsm_lease_load(struct fsm_ctx *x, const char *id, struct lease_row *ret)
 {

@@ -137,7 +137,8 @@ static int offer_no_access(struct fsm_ctx *x, const struct access_result *r,
                : 0;
 }
 
-/* A node of release 0.2.0 admits the accounts of the new terms on connections that it opened without a recording. */
+/* Released logs depend on this rule. A node of release 0.2.0 admits the accounts of the new terms on connections
+ * that it opened without a recording. */
 static int replace_for_older_node(struct fsm_ctx *x, const struct lease_row *lease,
                                   const struct stored_terms *stored, struct lease_offer *offer)
 {

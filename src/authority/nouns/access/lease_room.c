@@ -264,9 +264,9 @@ int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource)
 #define DUE                                                                         \
     "SELECT EXISTS (SELECT 1 FROM service_channel_leases WHERE expires_at <= ?1)"    \
     " OR EXISTS (SELECT 1 FROM access_grants WHERE expires_at <= ?1)"                \
-    " OR EXISTS (SELECT 1 FROM admin_login_codes WHERE expires_at <= ?1)"
-#define DUE_OR_DEVICES(over) DUE " OR EXISTS (SELECT 1 FROM admin_devices WHERE " over ")"
-#define OR_IDLE " OR EXISTS (SELECT 1 FROM unix_account_uses WHERE idle_at <= ?1)"
+    " OR EXISTS (SELECT 1 FROM admin_login_codes WHERE expires_at <= ?1)"                        \
+    " OR EXISTS (SELECT 1 FROM admin_devices WHERE " DEVICE_FORGOTTEN_32("?2") ")"              \
+    " OR EXISTS (SELECT 1 FROM unix_account_uses WHERE idle_at <= ?1)"
 
 bool leases_overdue(struct fsm *f, int64_t now_ms)
 {
@@ -274,23 +274,14 @@ bool leases_overdue(struct fsm *f, int64_t now_ms)
     if (settled_time(f->db, fsm_level(f), now_ms, &settled_ms) != 0) {
         return false;
     }
-    if (fsm_level(f) >= LEVEL_31 &&
-        (backlog_is_pending(f) || leases_outlast_grants(f->db, now_ms) ||
-         confirmations_overdue(f, now_ms) || scim_overdue(f->db, now_ms) ||
-         scim_has_due_deactivation(f))) {
+    if (backlog_is_pending(f) || leases_outlast_grants(f->db, now_ms) ||
+        confirmations_overdue(f, now_ms) || scim_overdue(f->db, now_ms) ||
+        scim_has_due_deactivation(f) || device_logins_overdue(f->db, now_ms) ||
+        accounts_teams_overdue(f->db, now_ms) || recordings_overdue(f, settled_ms) ||
+        access_requests_overdue(f->db, now_ms, settled_ms)) {
         return true;
     }
-    if (fsm_level(f) >= LEVEL_30 &&
-        (device_logins_overdue(f->db, now_ms) || accounts_teams_overdue(f->db, now_ms) ||
-         recordings_overdue(f, settled_ms) || access_requests_overdue(f->db, now_ms, settled_ms))) {
-        return true;
-    }
-    struct db_stmt *st = db_prepare(
-        f->db, fsm_level(f) >= LEVEL_PRESENCE  ? DUE_OR_DEVICES(DEVICE_FORGOTTEN_32("?2")) OR_IDLE
-               : fsm_level(f) >= LEVEL_30      ? DUE_OR_DEVICES(DEVICE_FORGOTTEN_30("?2"))
-               : fsm_level(f) >= LEVEL_29      ? DUE_OR_DEVICES(DEVICE_FORGOTTEN("?2"))
-               : fsm_level(f) >= LEVEL_FACTORS ? DUE_OR_DEVICES("expires_at <= ?2")
-                                               : DUE " AND ?2 > 0");
+    struct db_stmt *st = db_prepare(f->db, DUE);
     db_bind_int(st, now_ms);
     db_bind_int(st, settled_ms - SIGN_IN_KEPT_MS);
     return fsm_number(st) != 0;

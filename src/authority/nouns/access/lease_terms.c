@@ -83,7 +83,8 @@ static bool needs_list(const struct members *m, enum resource_kind kind, int64_t
     return needed;
 }
 
-bool lease_terms_need_roles(const struct access_resource *r, const struct access_decision *d)
+/* Whether the serving node must be able to apply groups or roles and to record requests. */
+static bool lease_terms_need_roles(const struct access_resource *r, const struct access_decision *d)
 {
     bool needed = !r->is_postgres;
     for (const struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
@@ -209,18 +210,6 @@ static void list_accounts(const struct members *m, int64_t max_session_ms,
             ssh_logins_add_end(ret, m->parts[i]->accounts, ends_ms[i]);
         }
     }
-}
-
-bool lease_terms_list_account(const struct access_decision *d, const char *account)
-{
-    struct members m;
-    struct ssh_logins logins = {.until_ms = 0};
-    int64_t max_session_ms;
-    enum access_record record;
-    find_members(d, d->until_ms, &m);
-    limit_all_sessions(&m, &max_session_ms, &record);
-    list_accounts(&m, max_session_ms, record, &logins);
-    return accounts_include(logins.now, account);
 }
 
 /* --- the column --- */

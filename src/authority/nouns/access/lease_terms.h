@@ -27,10 +27,6 @@ void ssh_logins_add_end(struct ssh_logins *all, const char *accounts, int64_t en
 /* Encodes the decision for a lease that ends at offer->until_ms. -ERR_TOO_LARGE: its grants do not fit. */
 int lease_terms_encode(const struct access_case *c, enum device_kind device,
                        const struct access_decision *d, struct lease_offer *offer);
-/* Whether a node that cannot read the list of grants gets this account. The decision must have a chosen grant. */
-bool lease_terms_list_account(const struct access_decision *d, const char *account);
-/* Whether the serving node must be able to apply groups or roles and to record requests. */
-bool lease_terms_need_roles(const struct access_resource *r, const struct access_decision *d);
 /* The recording mode of the chosen grant. A lease from level 30 has no terms yet, and its sessions satisfy its grant. */
 enum access_record lease_terms_record(struct blob terms);
 /* Whether a serving node that cannot read the list of grants must record every SSH session. True for a lease without terms. */

@@ -65,9 +65,7 @@ bool session_is_watched(struct db *db, const char *id, const char *actor_id, int
 
 struct db_stmt *session_recording_location(struct fsm *f, const char *id)
 {
-    return fsm_select(
-        fsm_db(f),
-        fsm_level(f) >= LEVEL_30 ? LOCATION_(SQL_STORING_NODE) : LOCATION_("s.entry_node_id"), id);
+    return fsm_select(fsm_db(f), LOCATION_(SQL_STORING_NODE), id);
 }
 
 struct db_stmt *session_of_recording(struct db *db, const char *recording_id)

@@ -17,28 +17,23 @@ int fsm_recording_keep_organization(struct fsm_ctx *x, const char *session_id)
                              session_id));
 }
 
-#define OF_SESSION(organization) \
-    "SELECT coalesce(" organization ", '') FROM access_sessions s WHERE s.id = ?"
+#define OF_SESSION \
+    "SELECT coalesce(" STORED_ORGANIZATION ", '') FROM access_sessions s WHERE s.id = ?"
 
 void session_recording_organization(struct fsm *f, const char *session_id,
                                     char ret[ORGANIZATION_MAX_BYTES + 1])
 {
-    const char *sql = fsm_level(f) >= LEVEL_RECORDING_SHARES ? OF_SESSION(STORED_ORGANIZATION)
-                                                             : OF_SESSION(ORGANIZATION_OF_RESOURCE);
     /* Without a row, the text is empty. */
-    (void)fsm_one_text(fsm_select(fsm_db(f), sql, session_id), ret, ORGANIZATION_MAX_BYTES + 1);
+    (void)fsm_one_text(fsm_select(fsm_db(f), OF_SESSION, session_id), ret,
+                       ORGANIZATION_MAX_BYTES + 1);
 }
 
-#define BY_OWNER(organization, groups)                                              \
-    "SELECT s.login, " organization " AS organization, count(*) AS count FROM" \
-    " access_sessions s WHERE s.recording IS NOT NULL GROUP BY " groups
+#define BY_OWNER                                                                      \
+    "SELECT s.login, " STORED_ORGANIZATION " AS organization, count(*) AS count FROM" \
+    " access_sessions s WHERE s.recording IS NOT NULL GROUP BY s.login, s.recording_organization, s.resource_id"
 
 /* The groups are those of the index access_sessions_by_owner. */
 struct db_stmt *sessions_recorded_by_owner(struct fsm *f)
 {
-    return db_prepare(
-        fsm_db(f),
-        fsm_level(f) >= LEVEL_RECORDING_SHARES
-            ? BY_OWNER(STORED_ORGANIZATION, "s.login, s.recording_organization, s.resource_id")
-            : BY_OWNER(ORGANIZATION_OF_RESOURCE, "s.login, s.resource_id"));
+    return db_prepare(fsm_db(f), BY_OWNER);
 }

@@ -265,12 +265,6 @@ static int set_legacy_rdp_allowed(struct fsm_ctx *x, const char *id, bool allowe
 
 static int judge_legacy_rdp(struct prepare *p, struct blob protocol, bool allowed)
 {
-    static const char key[] = "legacy_rdp_allowed";
-    if (fsm_level(p->fsm) < LEVEL_30 &&
-        (mp_find_bool(p->args, key) || mp_find_int(p->args, key) != 0)) {
-        return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm), key,
-                          (unsigned)LEVEL_30);
-    }
     return allowed && !blob_equal(protocol, blob_str("rdp"))
                ? errmsg_set(p->em, -ERR_INVALID,
                             "--allow-legacy-rdp must be off unless the protocol is rdp")
@@ -299,7 +293,6 @@ static int judge_create(struct prepare *p, const void *body)
     rc = rc != 0 ? rc
                  : resource_credential_judge(p, &b->resource_id, b->protocol, b->target_ref,
                                              b->credential_ref);
-    rc = rc != 0 ? rc : web_app_judge_level(p);
     rc = rc != 0 ? rc : judge_legacy_rdp(p, b->protocol, b->legacy_rdp_allowed);
     return rc != 0 ? rc : judge_server(p, &b->node_id, &b->egress_pool_id);
 }
@@ -413,7 +406,6 @@ static int judge_set(struct prepare *p, const void *body)
     db_bind_textn(st, b->target_ref.len == 0 ? "" : (const char *)b->target_ref.data,
                   b->target_ref.len);
     rc = fsm_exists(st) == 1 || rc != 0 ? rc : protocol_judge_target(b->target_ref, p->em);
-    rc = rc != 0 ? rc : web_app_judge_level(p);
     rc = rc != 0 ? rc : judge_legacy_rdp(p, b->protocol, b->legacy_rdp_allowed);
     return rc != 0 ? rc : judge_server(p, &b->node_id, &b->egress_pool_id);
 }
@@ -666,9 +658,4 @@ ROWS(resources,
               " (name = ?1 AND NOT EXISTS (SELECT 1 FROM organization_resources WHERE"
               " organization_id || '/' || name = ?1)) LIMIT 2",
           .by_part = PART_OF("organization_resources", "id")},
-     .list = &resource_list,
-     .query = {{.level = LEVEL_31, .all = FSM_SQL_RESOURCE_31},
-               {.level = LEVEL_30, .all = FSM_SQL_RESOURCE_30},
-               {.level = LEVEL_29, .all = FSM_SQL_RESOURCE_NOW},
-               {.level = LEVEL_ACCESS, .all = FSM_SQL_RESOURCE_("r.local_allowed,")},
-               {.level = LEVEL_RESOURCES, .all = FSM_SQL_RESOURCE}});
+     .list = &resource_list, .query = {{.all = FSM_SQL_RESOURCE_31}});

@@ -11,7 +11,6 @@ int resource_credential_judge(struct prepare *p, const struct uuid *resource_id,
                               struct blob protocol, struct blob target, struct blob credential)
 {
     char id[UUID_TEXT_MAX];
-    const enum protocol_family family = protocol_family(protocol);
     struct db_stmt *st = fsm_select(
         fsm_db(p->fsm),
         "SELECT 1 FROM organization_resources WHERE id = ?1 AND protocol"
@@ -23,10 +22,6 @@ int resource_credential_judge(struct prepare *p, const struct uuid *resource_id,
     db_bind_opt(st, target);
     if (fsm_exists(st) == 1 || credential.len == 0) {
         return 0;
-    }
-    if (fsm_level(p->fsm) < LEVEL_31 && (family == FAMILY_KUBERNETES || family == FAMILY_MYSQL)) {
-        return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm),
-                          "a credential for MySQL or Kubernetes", (unsigned)LEVEL_31);
     }
     return credential_judge(protocol, target, credential, p->em);
 }

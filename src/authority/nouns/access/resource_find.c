@@ -1,7 +1,6 @@
 /* Finds the resource that a lease request means, by its name or by the host name that browsers use. Among several, it prefers one
  * that the requester can use. Only the leader runs this, before it proposes the lease. */
 #include "authority/nouns/access/grants/candidates.h"
-#include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/resource.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/state/prepare.h"
@@ -104,11 +103,9 @@ static int search_resources(struct prepare *p, const struct uuid *entry, struct 
                             struct name_search *s)
 {
     struct db *db = fsm_db(p->fsm);
-    struct access_schema_view view;
     s->best = MATCH_NOTHING;
     s->question.now_ms = p->now_ms;
     s->question.assume_presence = true; /* A name must not lead elsewhere when a window ends. */
-    access_schema_view_begin(&view, db, fsm_level(p->fsm));
     int rc = load_requester(db, entry, device_key, s);
     /* A self-service resource has no alias, because its organization could claim any host name. */
     struct db_stmt *st = s->by_alias
@@ -123,7 +120,6 @@ static int search_resources(struct prepare *p, const struct uuid *entry, struct 
         rc = !s->by_alias || has_alias(st, s->name) ? consider_resource(db, st, s) : 0;
     }
     db_done(st);
-    access_schema_view_end(&view, db);
     return rc;
 }
 

@@ -52,9 +52,7 @@ int resource_put_status(struct fsm *f, const char *id, struct blob check, struct
     buf_add_str(&results, "{");
     add_check_result(&results, blob_str(id), check);
     buf_add_str(&results, "}");
-    struct db_stmt *st = db_prepare(fsm_db(f), fsm_level(f) >= LEVEL_30
-                                                   ? "SELECT " STATUS_OF("?2", CASES_30("r"))
-                                                   : "SELECT " STATUS_OF("?2", ""));
+    struct db_stmt *st = db_prepare(fsm_db(f), "SELECT " STATUS_OF("?2", CASES_30("r")));
     db_bind_text(st, buf_cstr(&results));
     db_bind_text(st, id);
     const int rc = db_step(st);
@@ -75,9 +73,7 @@ static void add_status_column(struct query_filter *f, struct blob checks)
         add_check_result(&f->shared, id, mp_skip(&r));
     }
     buf_add_str(&f->shared, "}");
-    f->columns = f->level < LEVEL_30 ? STATUS_OF("x.id", "")
-                 : f->tenant         ? STATUS_OF("x.id", CASES_30("r"))
-                                     : STATUS_IN_LIST;
+    f->columns = f->tenant ? STATUS_OF("x.id", CASES_30("r")) : STATUS_IN_LIST;
 }
 
 /* --- filters --- */
@@ -120,10 +116,6 @@ static int filter_by_label(struct query_filter *f, struct blob label, struct err
 static int filter_by_labels(struct query_filter *f, const char *next, struct errmsg *em)
 {
     int rc = 0;
-    if (next != NULL && f->level < LEVEL_RESOURCE_LABELS) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, f->level, "a label",
-                          (unsigned)LEVEL_RESOURCE_LABELS);
-    }
     for (size_t count = 0; rc == 0 && next != NULL; count++) {
         const size_t len = strcspn(next, ",");
         rc = count < LABELS_MAX
@@ -151,7 +143,6 @@ static int filter_resources(struct query_filter *f, const struct query_args *arg
 }
 
 const struct query_list resource_list = {
-    .since = LEVEL_29,
     .sorts = {{"name", "name, organization_id"},
               {"status", "CASE status WHEN 'failing' THEN 0 WHEN 'offline' THEN 1 ELSE 2 END"},
               {"protocol", "protocol"},

@@ -10,13 +10,6 @@
 #include "authority/nouns/access/session_context.h"
 #include "authority/nouns/identity/wireguard/wireguard_group.h"
 
-#define FSM_SQL_SESSION                                                                       \
-    "SELECT s.id, s.cluster_id, s.login, s.user_id, s.device_name, s.resource_id,"             \
-    " s.resource_name, s.lease_id, s.entry_node_id, e.name AS entry_node_name,"                \
-    " s.egress_node_id, g.name AS egress_node_name, s.opened_at, s.closed_at, s.bytes_in,"     \
-    " s.bytes_out, s.reason FROM access_sessions s LEFT JOIN nodes e ON"                       \
-    " e.id = s.entry_node_id LEFT JOIN nodes g ON g.id = s.egress_node_id"
-
 static const char *const events[] = {
     [SESSION_OPENED] = "access_opened",
     [SESSION_CLOSED] = "access_closed",
@@ -436,8 +429,8 @@ struct session_queries {
     const char *one, *oldest_first, *newest_first;
 };
 
-static int query_sessions(struct db *db, const struct session_queries *sql,
-                          const struct query_args *args, struct mp_writer *w, struct errmsg *em)
+static int put_sessions(struct db *db, const struct session_queries *sql,
+                        const struct query_args *args, struct mp_writer *w, struct errmsg *em)
 {
     struct query_page page = {.cursor_column = "id", .search = args->q};
     if (args->id != NULL) {
@@ -461,13 +454,6 @@ static int query_sessions(struct db *db, const struct session_queries *sql,
     return query_put_page(&page, st, w, em);
 }
 
-static int query_sessions_30(struct db *db, const struct query_args *args, struct mp_writer *w,
-                             struct errmsg *em)
-{
-    static const struct session_queries sql = SESSION_QUERIES(FSM_SQL_SESSION_30);
-    return query_sessions(db, &sql, args, w, em);
-}
-
 /* A serving node ends a session with one of these reasons if none of its connections has worked (egress_end_reason). */
 #define FAILURE_REASONS \
     "('login_denied', 'keyless_off', 'account_missing', 'shell_missing', 'secret_unusable'," \
@@ -489,20 +475,12 @@ static int query_sessions_30(struct db *db, const struct query_args *args, struc
     " AS outcome, " ACCOUNT_CLAIMED " AS account_claimed, coalesce(s.account, " ACCOUNT_CLAIMED    \
     " || ' (claimed)') AS account_summary"
 
-static int query_sessions_31(struct db *db, const struct query_args *args, struct mp_writer *w,
-                             struct errmsg *em)
-{
-    static const struct session_queries sql = SESSION_QUERIES(
-        FSM_SQL_SESSION_WITH(FSM_SQL_SESSION_COLUMNS_30 SUMMARY_COLUMNS));
-    return query_sessions(db, &sql, args, w, em);
-}
-
-static int query_sessions_32(struct db *db, const struct query_args *args, struct mp_writer *w,
-                             struct errmsg *em)
+static int query_sessions(struct db *db, const struct query_args *args, struct mp_writer *w,
+                          struct errmsg *em)
 {
     static const struct session_queries sql = SESSION_QUERIES(
         FSM_SQL_SESSION_WITH(FSM_SQL_SESSION_COLUMNS_32 SUMMARY_COLUMNS));
-    return query_sessions(db, &sql, args, w, em);
+    return put_sessions(db, &sql, args, w, em);
 }
 
 ROWS(sessions,
@@ -510,22 +488,7 @@ ROWS(sessions,
               .reason = "session_not_found",
               .list = "rap session list",
               QUERY_IDS("access_sessions", "id")},
-     .said = {.by_part = PART_OF("access_sessions", "id")},
-     .query = {{.level = LEVEL_RECORDING_DELETION, .run = query_sessions_32},
-               {.level = LEVEL_31, .run = query_sessions_31},
-               {.level = LEVEL_30, .run = query_sessions_30},
-               {.level = LEVEL_29,
-                .one = FSM_SQL_SESSION_NOW " WHERE s.id = ?",
-                .page = FSM_SQL_SESSION_NOW " WHERE s.id > ?1 ORDER BY s.id LIMIT ?2",
-                .status = "open",
-                .some = FSM_SQL_SESSION_NOW
-                " WHERE s.id > ?1 AND s.closed_at IS NULL ORDER BY s.id LIMIT ?2"},
-               {.level = LEVEL_ACCESS,
-                .one = FSM_SQL_SESSION " WHERE s.id = ?",
-                .page = FSM_SQL_SESSION " WHERE s.id > ?1 ORDER BY s.id LIMIT ?2",
-                .status = "open",
-                .some = FSM_SQL_SESSION
-                " WHERE s.id > ?1 AND s.closed_at IS NULL ORDER BY s.id LIMIT ?2"}});
+     .said = {.by_part = PART_OF("access_sessions", "id")}, .query = {{.run = query_sessions}});
 
 bool query_knows_session(struct fsm *f, const struct session_report *r)
 {

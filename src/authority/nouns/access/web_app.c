@@ -4,18 +4,6 @@
 #include "wire/messages/access_msg.h"
 #include "wire/protocol.h"
 
-int web_app_judge_level(struct prepare *p)
-{
-    static const char *const keys[] = {"identity", "tls_verify", "sso_callbacks"};
-    for (size_t i = 0; fsm_level(p->fsm) < LEVEL_WEB_APPS && i < ARRAY_SIZE(keys); i++) {
-        if (mp_find(p->args, keys[i]).len > 0) {
-            return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm), keys[i],
-                              (unsigned)LEVEL_WEB_APPS);
-        }
-    }
-    return 0;
-}
-
 static int check_settings(struct fsm_ctx *x, const struct web_app *app)
 {
     uint8_t fingerprint[32];
@@ -98,22 +86,15 @@ void web_app_put_audit(struct db_stmt *row, struct fsm_json *j)
     }
 }
 
-#define SETTINGS_OF_LEASE(columns)                                                            \
-    "SELECT r.protocol, r.target_ref, u.login, " columns " FROM service_channel_leases l"     \
-    " JOIN organization_resources r ON r.id = l.resource_id"                                  \
+#define SETTINGS_OF_LEASE                                                                                   \
+    "SELECT r.protocol, r.target_ref, u.login, r.tls_verify, r.sso_callbacks FROM service_channel_leases l" \
+    " JOIN organization_resources r ON r.id = l.resource_id"                                                \
     " LEFT JOIN admin_users u ON u.id = l.user_id WHERE l.id = ?"
 
 void web_app_put_settings(struct fsm *f, const struct uuid *lease_id, struct buf *out)
 {
     char id[UUID_TEXT_MAX];
-    if (fsm_level(f) < LEVEL_ACCESS) {
-        return;
-    }
-    struct db_stmt *st = fsm_select(
-        fsm_db(f),
-        fsm_level(f) >= LEVEL_WEB_APPS ? SETTINGS_OF_LEASE("r.tls_verify, r.sso_callbacks")
-                                       : SETTINGS_OF_LEASE("'' AS tls_verify, '' AS sso_callbacks"),
-        fsm_id(lease_id, id));
+    struct db_stmt *st = fsm_select(fsm_db(f), SETTINGS_OF_LEASE, fsm_id(lease_id, id));
     if (db_step(st) == 1) {
         const struct web_settings settings = {
             .target = blob_str(db_col_text(st, "target_ref")),

@@ -22,8 +22,6 @@ struct web_app {
 /* SQL: columns of the resource r. */
 #define WEB_APP_COLUMNS " coalesce(r.identity, 0) AS identity, r.tls_verify, r.sso_callbacks,"
 
-/* Refuses a request that uses one of the settings below LEVEL_30. */
-int web_app_judge_level(struct prepare *p);
 /* Validates and stores the settings. A change ends the resource's leases, because open connections use the previous settings. */
 int web_app_set(struct fsm_ctx *x, const char *resource_id, const struct web_app *app);
 /* Adds the settings to the details of an audit event. `row` has WEB_APP_COLUMNS and the protocol. */

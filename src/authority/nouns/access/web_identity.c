@@ -185,10 +185,8 @@ static int find_resource(struct fsm *f, const char *resource, bool anonymous,
         return rc;
     }
     uuid_format(&id, ret);
-    if (fsm_level(f) >= LEVEL_WEB_APPS) {
-        rc = fsm_exists(fsm_select(
-            fsm_db(f), "SELECT 1 FROM organization_resources WHERE id = ? AND identity = 1", ret));
-    }
+    rc = fsm_exists(fsm_select(
+        fsm_db(f), "SELECT 1 FROM organization_resources WHERE id = ? AND identity = 1", ret));
     if (rc != 0) {
         return rc < 0 ? rc : 0;
     }

@@ -380,9 +380,8 @@ ROWS(workspace_gates,
               .reason = "workspace_gate_not_found",
               .list = "rap workspace gates",
               QUERY_IDS("workspace_gates", "id")},
-     .query = {{.level = LEVEL_29,
-                .one = GATE " WHERE g.id = ?",
-                .page = GATE " WHERE g.id > ?1 ORDER BY g.id LIMIT ?2"}});
+     .query = {
+         {.one = GATE " WHERE g.id = ?", .page = GATE " WHERE g.id > ?1 ORDER BY g.id LIMIT ?2"}});
 
 /* --- the clipboard --- */
 

@@ -315,4 +315,4 @@ int fsm_channel_follow(struct fsm_ctx *x, const struct channel_follow *b)
 /* clang-format on */
 
 ROWS(channels, .find = {.noun = "channel", .list = "rap channel list"},
-     .query = {{.level = LEVEL_RELEASE_CHANNELS, .page = CHANNEL_PAGE}});
+     .query = {{.page = CHANNEL_PAGE}});

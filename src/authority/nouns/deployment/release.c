@@ -447,15 +447,8 @@ ROWS(releases,
               .names = "SELECT version AS name FROM releases"},
      .said = {.by_name = "SELECT id FROM releases WHERE version = ?1 OR channel = ?1",
               .by_part = PART_OF("releases", "id")},
-     .query = {{.level = LEVEL_31,
-                .one = FSM_SQL_RELEASE_31 " WHERE r.id = ?",
-                .page = FSM_SQL_RELEASE_31 " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"},
-               {.level = LEVEL_30,
-                .one = FSM_SQL_RELEASE_30 " WHERE r.id = ?",
-                .page = FSM_SQL_RELEASE_30 " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"},
-               {.level = LEVEL_29,
-                .one = FSM_SQL_RELEASE " WHERE r.id = ?",
-                .page = FSM_SQL_RELEASE " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"}});
+     .query = {{.one = FSM_SQL_RELEASE_31 " WHERE r.id = ?",
+                .page = FSM_SQL_RELEASE_31 " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"}});
 
 static int query_description(struct db *db, const struct query_args *args, struct mp_writer *w,
                              struct errmsg *em)
@@ -465,15 +458,13 @@ static int query_description(struct db *db, const struct query_args *args, struc
                      args->id == NULL ? "" : args->id, w, em);
 }
 
-ROWS(release_descriptions, .find = {.noun = "release"},
-     .query = {{.level = LEVEL_29, .run = query_description}});
+ROWS(release_descriptions, .find = {.noun = "release"}, .query = {{.run = query_description}});
 
 ROWS(release_keys,
      .find = {.noun = "list of release keys",
               .reason = "release_keys_not_found",
               .list = "rap release keys"},
-     .query = {{.level = LEVEL_29,
-                .page = "SELECT k.cluster_id AS id, k.cluster_id, k.seq, k.need, k.keys,"
+     .query = {{.page = "SELECT k.cluster_id AS id, k.cluster_id, k.seq, k.need, k.keys,"
                         " k.named_at, lower(hex(k.signed)) AS signed FROM release_keys k WHERE"
                         " k.cluster_id > ?1 ORDER BY k.cluster_id LIMIT ?2"}});
 

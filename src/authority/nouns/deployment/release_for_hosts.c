@@ -7,19 +7,14 @@
 /* The version of a workload's release is COMPONENT@VERSION, at every level. */
 #define IS_NODE_RELEASE "instr(version, '@') = 0"
 #define ABOVE_FLOORS_OF(table) " AND number >= (SELECT coalesce(max(floor), 0) FROM " table " WHERE number <= ?1)"
-#define RELEASES_FOR_HOSTS(more) \
+#define RELEASES_FOR_HOSTS                                                                       \
     "SELECT id, signed FROM releases WHERE " IS_NODE_RELEASE " AND NOT blocked AND number <= ?1" \
-    " AND number < ?2" ABOVE_FLOORS_OF("releases") more " ORDER BY number DESC"
+    " AND number < ?2" ABOVE_FLOORS_OF("releases") ABOVE_FLOORS_OF("pruned_releases") " ORDER BY number DESC"
 
 int release_for_hosts(struct fsm *f, uint64_t running, uint64_t below, struct buf *out)
 {
-    if (fsm_level(f) < LEVEL_RELEASES) {
-        return -ERR_NOT_FOUND;
-    }
     struct db *db = fsm_db(f);
-    struct db_stmt *st = db_prepare(db, fsm_level(f) >= LEVEL_PRUNED_RELEASES
-                                            ? RELEASES_FOR_HOSTS(ABOVE_FLOORS_OF("pruned_releases"))
-                                            : RELEASES_FOR_HOSTS(""));
+    struct db_stmt *st = db_prepare(db, RELEASES_FOR_HOSTS);
     db_bind_int(st, (int64_t)running);
     db_bind_int(st, (int64_t)below);
     int rc = db_step(st);
@@ -40,9 +35,6 @@ int release_for_hosts(struct fsm *f, uint64_t running, uint64_t below, struct bu
 int release_for_users(struct fsm *f, uint64_t running, size_t max,
                       void (*visit)(void *data, const struct release_manifest *m), void *data)
 {
-    if (fsm_level(f) < LEVEL_30) {
-        return 0;
-    }
     struct db *db = fsm_db(f);
     struct db_stmt *st = db_prepare(
         db, "SELECT id, signed FROM releases WHERE component = '" COMPONENT_OF_CLIENTS "' AND NOT"
@@ -79,12 +71,8 @@ static bool release_has_file(const struct release_manifest *m, struct blob sha25
 
 bool release_blocks(struct fsm *f, const char *version, struct blob sha256)
 {
-    if (fsm_level(f) < LEVEL_RELEASES) {
-        return false;
-    }
     struct db *db = fsm_db(f);
-    if (fsm_level(f) >= LEVEL_PRUNED_RELEASES &&
-        fsm_exists(fsm_select(db, "SELECT 1 FROM pruned_releases WHERE blocked AND version = ?",
+    if (fsm_exists(fsm_select(db, "SELECT 1 FROM pruned_releases WHERE blocked AND version = ?",
                               version)) != 0) {
         return true;
     }

@@ -26,7 +26,7 @@
 /* The rollout of a channel or of a pinned node counts only once it has reached an authority. */
 bool rollout_holds_levels(struct fsm *f)
 {
-    return fsm_level(f) >= LEVEL_29 &&
+    return fsm_level(f) >= LEVEL_OLDEST_LIVE &&
            fsm_exists(db_prepare(
                fsm_db(f),
                "SELECT 1 FROM rollouts o WHERE status IN (" ROLLOUT_OPEN ") AND workload_id IS NULL"
@@ -644,6 +644,5 @@ ROWS(rollouts,
               .by_name = ROLLOUT_LAST_OF(SCOPE_OF_NAME),
               .by_name2 = "SELECT o.id FROM rollouts o JOIN workloads w ON w.id = o.workload_id"
                           " WHERE w.name = ?1"},
-     .query = {{.level = LEVEL_29,
-                .one = FSM_SQL_SCOPED_ROLLOUT " WHERE o.id = ?",
+     .query = {{.one = FSM_SQL_SCOPED_ROLLOUT " WHERE o.id = ?",
                 .page = FSM_SQL_SCOPED_ROLLOUT " WHERE o.id > ?1 ORDER BY o.id LIMIT ?2"}});

@@ -61,14 +61,9 @@ void rollout_workload(struct db *db, const char *id, char ret[UUID_TEXT_MAX])
 
 struct db_stmt *rollout_nodes(struct fsm *f, const char *id)
 {
-    static const char below_30[] =
-        NODES_OF_ROLLOUT("iif(n.id IN (SELECT node_id FROM rollout_pins), 'node:' || n.id, '')", "");
     static const char all[] = ROLLOUT_WITH_FOLLOWERS NODES_OF_ROLLOUT(ROLLOUT_NODE_SCOPE, "");
     static const char pinned[] = ROLLOUT_WITH_FOLLOWERS NODES_OF_ROLLOUT(
         ROLLOUT_NODE_SCOPE, " AND n.id IN (" PINNED_NODE " UNION SELECT node_id FROM cluster_authorities)");
-    if (fsm_level(f) < LEVEL_30) {
-        return fsm_select(fsm_db(f), below_30, id);
-    }
     const bool is_pin = fsm_exists(fsm_select(fsm_db(f), PINNED_NODE, id)) == 1;
     return fsm_select(fsm_db(f), is_pin ? pinned : all, id);
 }
@@ -87,15 +82,14 @@ struct db_stmt *rollout_work_nodes(struct db *db, const char *id, const char *wo
 }
 
 /* clang-format off */
-#define LIVE_ROLLOUTS(since)                                                                    \
-    "SELECT o.id, o.status, o.back, o.at_most, o.failures, o.window_ms, o.watch_ms, "           \
-    ROLLOUT_SCOPE_OF("o.id") " AS scope, " since " AS running_since FROM rollouts o WHERE"      \
+#define LIVE_ROLLOUTS                                                                                                 \
+    "SELECT o.id, o.status, o.back, o.at_most, o.failures, o.window_ms, o.watch_ms, "                                 \
+    ROLLOUT_SCOPE_OF("o.id") " AS scope, coalesce(o.resumed_at, o.created_at) AS running_since FROM rollouts o WHERE" \
     " o.workload_id IS NULL AND o.status <> 'ended' ORDER BY scope DESC"
 
 struct db_stmt *rollouts_live(struct fsm *f)
 {
-    return db_prepare(fsm_db(f), fsm_level(f) >= LEVEL_30 ? LIVE_ROLLOUTS("coalesce(o.resumed_at, o.created_at)")
-                                                          : LIVE_ROLLOUTS("0"));
+    return db_prepare(fsm_db(f), LIVE_ROLLOUTS);
 }
 
 struct db_stmt *rollouts_halted_in_scopes(struct db *db)

@@ -89,9 +89,6 @@ int rollout_work_judge(struct prepare *p, struct blob name, const struct uuid *i
     struct workload_spec spec;
     struct errmsg unread = ERRMSG_INIT; /* what a later release wrote */
     char text[UUID_TEXT_MAX];
-    if (fsm_level(p->fsm) < LEVEL_29) {
-        return 0; /* there are none */
-    }
     uuid_format(id, text);
     struct db_stmt *st = db_prepare(
         fsm_db(p->fsm), "SELECT manifest FROM workloads WHERE name = ?1 UNION ALL SELECT"

@@ -72,25 +72,7 @@ int workload_judge_apply(struct prepare *p, const void *body)
 {
     const struct workload_apply *b = body;
     struct workload_spec spec;
-    if (fsm_level(p->fsm) < LEVEL_30 && workload_asks_mounts(b->manifest)) {
-        return errmsg_set(p->em, -ERR_UNSUPPORTED,
-                          "mounts require an approval that authorities of release 0.1.0 do not "
-                          "enforce; upgrade all authorities first");
-    }
     int rc = workload_spec_parse(b->manifest, &spec, NULL, p->em);
-    if (rc == 0 && spec.release != NULL && fsm_level(p->fsm) < LEVEL_30) {
-        workload_spec_fini(&spec);
-        return errmsg_set(p->em, -ERR_UNSUPPORTED,
-                          "`release` requires schema level %d: upgrade all authorities first",
-                          LEVEL_30);
-    }
-    if (rc == 0 && (spec.preflight != NULL || spec.preflight_timeout_ms != 0) &&
-        fsm_level(p->fsm) < LEVEL_31) {
-        workload_spec_fini(&spec);
-        return errmsg_set(p->em, -ERR_UNSUPPORTED,
-                          "`preflight` requires schema level %d: upgrade all authorities first",
-                          LEVEL_31);
-    }
     if (rc == 0 && !b->rollout &&
         (b->canary.count > 0 || b->rings.count > 0 || b->at_most > 0 || b->window_ms > 0 ||
          b->watch_ms > 0)) {
@@ -546,7 +528,7 @@ ROWS(workloads,
               .names = "SELECT name FROM workloads"},
      .said = {.by_name = "SELECT id FROM workloads WHERE name = ?1",
               .by_part = PART_OF("workloads", "id")},
-     .list = &query_named_list, .query = {{.level = LEVEL_29, .all = FSM_SQL_WORKLOAD}});
+     .list = &query_named_list, .query = {{.all = FSM_SQL_WORKLOAD}});
 
 struct db_stmt *workloads_of_role(struct db *db, const char *role, const char *node_id)
 {

@@ -199,4 +199,4 @@ static int list_revisions(struct db *db, const struct query_args *args, struct m
     return query_put_page(&page, st, w, em);
 }
 
-ROWS(workload_revisions, .query = {{.level = LEVEL_WORKLOAD_HISTORY, .run = list_revisions}});
+ROWS(workload_revisions, .query = {{.run = list_revisions}});

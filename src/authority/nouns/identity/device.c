@@ -585,10 +585,7 @@ int query_of_device(struct fsm *f, struct blob key, const char *entry_node_id, s
 {
     char text[HEX32];
     struct mp_doc d;
-    struct db_stmt *st = db_prepare(fsm_db(f), fsm_level(f) >= LEVEL_FACTORS ? WHOSE_DEVICE
-                                                   " AND coalesce(d.expires_at > ?2, 1)"
-                                                                             : WHOSE_DEVICE
-                                                   " AND ?2 > 0");
+    struct db_stmt *st = db_prepare(fsm_db(f), WHOSE_DEVICE " AND coalesce(d.expires_at > ?2, 1)");
     db_bind_text(st, fsm_hex(key, text));
     db_bind_int(st, now_ms);
     int rc = db_step(st);
@@ -630,9 +627,4 @@ ROWS(devices,
                   "SELECT d.id FROM admin_devices d JOIN admin_users u ON u.id = d.user_id WHERE"
                   " u.login || '/' || d.name = ?1 AND d.trust_state <> 'revoked' LIMIT 2",
               .by_part = PART_OF("admin_devices", "id")},
-     .list = &device_list,
-     .query = {{.level = LEVEL_GATEWAY_GROUPS, .all = FSM_SQL_DEVICE_32},
-               {.level = LEVEL_31, .all = FSM_SQL_DEVICE_31},
-               {.level = LEVEL_30, .all = FSM_SQL_DEVICE_30},
-               {.level = LEVEL_FACTORS, .all = FSM_SQL_DEVICE_NOW},
-               {.level = LEVEL_ACCESS, .all = FSM_SQL_DEVICE}});
+     .list = &device_list, .query = {{.all = FSM_SQL_DEVICE_32}});

@@ -18,7 +18,7 @@ static ROWS(approvable_nodes,
                      .by_name = NODE_OF_NAME,
                      .hosts = true},
             .said = {.by_name = NODE_OF_NAME, .by_part = PART_OF("nodes", "id"), .hosts = true},
-            .query = {{.level = LEVEL_PRESENCE, .all = APPROVAL}});
+            .query = {{.all = APPROVAL}});
 
 int device_is_approved(struct db *db, unsigned level, const char *node_id)
 {

@@ -15,19 +15,14 @@ bool device_sign_in_is_decided(struct db *db, const struct person_call *c, const
     return fsm_exists(st) == 1;
 }
 
-#define SIGNED_IN "d.accredited_at IS NOT NULL AS accredited, d.expires_at AS ends_at"
-#define OWNER_(signed_in, reach)                                                               \
-    "SELECT d.name, d.trust_state, u.id, u.login, u.status, " signed_in ", " reach " AS reach" \
-    " FROM admin_devices d JOIN admin_users u ON u.id = d.user_id WHERE d.public_key = ?"
-
 bool device_owner(struct fsm *f, struct blob key, struct device_owner *ret)
 {
     char hex[HEX32];
     struct db_stmt *st = fsm_select(
         f->db,
-        fsm_level(f) >= LEVEL_29        ? OWNER_(SIGNED_IN, "d.organization_id")
-        : fsm_level(f) >= LEVEL_FACTORS ? OWNER_(SIGNED_IN, "''")
-                                        : OWNER_("0 AS accredited, 0 AS ends_at", "''"),
+        "SELECT d.name, d.trust_state, u.id, u.login, u.status, d.accredited_at IS NOT NULL AS"
+        " accredited, d.expires_at AS ends_at, d.organization_id AS reach FROM admin_devices d"
+        " JOIN admin_users u ON u.id = d.user_id WHERE d.public_key = ?",
         fsm_hex(key, hex));
     const bool found = db_step(st) == 1;
     *ret = (struct device_owner){.user = ""};
@@ -57,12 +52,6 @@ bool device_is_unrevoked(struct fsm *f, struct blob key)
 bool device_find_login(struct fsm *f, struct blob key, char ret[NAME_MAX_BYTES + 1])
 {
     char hex[HEX32];
-    return fsm_one_text(
-               fsm_select(f->db,
-                          fsm_level(f) >= LEVEL_GATEWAY_GROUPS
-                              ? SQL_LOGIN_OF_KEY
-                              : "SELECT u.login FROM admin_devices d JOIN admin_users u ON u.id"
-                                " = d.user_id WHERE d.public_key = ?1 OR d.delegated_key = ?1",
-                          fsm_hex(key, hex)),
-               ret, NAME_MAX_BYTES + 1) == 1;
+    return fsm_one_text(fsm_select(f->db, SQL_LOGIN_OF_KEY, fsm_hex(key, hex)), ret,
+                        NAME_MAX_BYTES + 1) == 1;
 }

@@ -408,16 +408,9 @@ static int query_by(struct db *db, const char *sql, const struct query_args *arg
     return query_put_page(&p, st, w, em);
 }
 
+/* Whom a provider vouches for confirms by it, as long as they have nothing of their own. */
 static int query_factors(struct db *db, const struct query_args *args, struct mp_writer *w,
                          struct errmsg *em)
-{
-    return query_by(db, FSM_SQL_FACTOR " WHERE id > ?1 AND user_id = ?3 ORDER BY id LIMIT ?2", args,
-                    w, em);
-}
-
-/* Whom a provider vouches for confirms by it, as long as they have nothing of their own. */
-static int query_factors_now(struct db *db, const struct query_args *args, struct mp_writer *w,
-                             struct errmsg *em)
 {
     return query_by(db,
                     "SELECT * FROM (" FSM_SQL_FACTOR " WHERE user_id = ?3 UNION ALL SELECT i.id,"
@@ -433,6 +426,4 @@ ROWS(factors,
               .reason = "factor_not_found",
               .list = "rap mfa list",
               QUERY_IDS("admin_factors", "id")},
-     .said = {.by_part = PART_OF("admin_factors", "id")},
-     .query = {{.level = LEVEL_29, .run = query_factors_now},
-               {.level = LEVEL_FACTORS, .run = query_factors}});
+     .said = {.by_part = PART_OF("admin_factors", "id")}, .query = {{.run = query_factors}});

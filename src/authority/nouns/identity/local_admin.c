@@ -70,9 +70,6 @@ static int check_somebody(struct fsm_ctx *x)
 bool owner_is_logged_in(struct fsm *f, int64_t now_ms)
 {
     bool found = false;
-    if (fsm_level(f) < LEVEL_MFA_POLICY) {
-        return false;
-    }
     struct db_stmt *st = db_prepare(
         fsm_db(f), DEVICES_OF_PEOPLE
         " AND b.role = 'owner' AND d.gateway_node_id IS NULL AND d.organization_id IS NULL"

@@ -20,9 +20,6 @@ bool logout_needs_only_the_key(struct fsm *f, struct blob device_key, const char
                                struct blob args)
 {
     char flag[8];
-    if (fsm_level(f) < LEVEL_30) {
-        return false;
-    }
     if (strcmp(method, "person.show") != 0) {
         return logout_is_requested(f, device_key, method, args);
     }
@@ -42,8 +39,7 @@ void logout_device_id(struct fsm *f, struct blob device_key, char ret[UUID_TEXT_
 
 bool logout_needs_new_code(struct fsm *f, const char *user_id)
 {
-    return fsm_level(f) >= LEVEL_29 &&
-           fsm_exists(fsm_select(fsm_db(f),
+    return fsm_exists(fsm_select(fsm_db(f),
                                  "SELECT 1 FROM admin_factors WHERE user_id = ?1 UNION ALL"
                                  " SELECT 1 FROM idp_people WHERE user_id = ?1 UNION ALL"
                                  " SELECT 1 FROM admin_login_codes WHERE user_id = ?1 AND robot",

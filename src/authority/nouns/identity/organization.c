@@ -188,5 +188,4 @@ ROWS(organizations,
               .by_name = "SELECT id FROM organizations WHERE id = ?",
               .by_range = "SELECT id FROM organizations WHERE id >= ? AND id < ? LIMIT 2",
               .names = "SELECT id AS name FROM organizations"},
-     .list = &query_named_list,
-     .query = {{.level = LEVEL_ORGANIZATIONS, .all = FSM_SQL_ORGANIZATION}});
+     .list = &query_named_list, .query = {{.all = FSM_SQL_ORGANIZATION}});

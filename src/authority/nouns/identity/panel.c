@@ -22,23 +22,23 @@
 #define POOL_WORKS(pool)                                                                       \
     "EXISTS (SELECT 1 FROM egress_pool_members m JOIN nodes n ON n.id = m.node_id WHERE"       \
     " m.pool_id = " pool " AND " IS_WELL ")"
-/* title, self_service, stranded: expressions over columns that exist from level 30. */
-#define RESOURCES(title, self_service, stranded)                                               \
-    "SELECT r.name, r.protocol, r.purpose, CASE WHEN p.organization_id = ?1 THEN coalesce("    \
-    title ", p.name) END AS pool, " self_service " AS self_service, NOT (" stranded ") AND"    \
-    " (EXISTS (SELECT 1 FROM nodes n WHERE n.id = r.node_id AND " IS_WELL ") OR "              \
-    POOL_WORKS("p.id") ") AS works, coalesce(o.n, 0) AS open FROM organization_resources r"    \
-    " LEFT JOIN egress_pools p ON p.id = r.egress_pool_id LEFT JOIN (SELECT resource_id,"      \
-    " count(*) AS n FROM access_sessions WHERE closed_at IS NULL GROUP BY resource_id) o ON"   \
+#define RESOURCES                                                                            \
+    "SELECT r.name, r.protocol, r.purpose, CASE WHEN p.organization_id = ?1 THEN coalesce("  \
+    "p.title, p.name) END AS pool, coalesce(r.self_service, 0) AS self_service, "            \
+    " NOT (r.self_service IS 1 AND p.targets IS NULL) AND"                                   \
+    " (EXISTS (SELECT 1 FROM nodes n WHERE n.id = r.node_id AND " IS_WELL ") OR "            \
+    POOL_WORKS("p.id") ") AS works, coalesce(o.n, 0) AS open FROM organization_resources r"  \
+    " LEFT JOIN egress_pools p ON p.id = r.egress_pool_id LEFT JOIN (SELECT resource_id,"    \
+    " count(*) AS n FROM access_sessions WHERE closed_at IS NULL GROUP BY resource_id) o ON" \
     " o.resource_id = r.id WHERE r.organization_id = ?1 ORDER BY r.name LIMIT " SHOWN_MAX
 /* The pools, except those of subnets, and the entry nodes that the organization's client devices receive. Tenants do not get the
  * columns nodes and ready. */
-#define ENTRIES(title)                                                                         \
-    "SELECT p.name, 'pool' AS kind, " title " AS title, NULL AS address, " POOL_WORKS("p.id")  \
+#define ENTRIES                                                                                \
+    "SELECT p.name, 'pool' AS kind, p.title AS title, NULL AS address, " POOL_WORKS("p.id")    \
     " AS works, count(m.node_id) AS nodes, coalesce(sum(" IS_WELL "), 0) AS ready FROM"        \
     " egress_pools p LEFT JOIN egress_pool_members m ON m.pool_id = p.id LEFT JOIN nodes n ON" \
     " n.id = m.node_id WHERE p.organization_id = ?1 AND NOT EXISTS (SELECT 1 FROM"             \
-    " organization_resources r JOIN vpn_connections v ON v.id = r.id WHERE r.egress_pool_id ="  \
+    " organization_resources r JOIN vpn_connections v ON v.id = r.id WHERE r.egress_pool_id =" \
     " p.id) GROUP BY p.id UNION ALL SELECT n.address, 'entry', NULL, n.address, " IS_WELL      \
     ", 1, " IS_WELL " FROM nodes n JOIN cluster_memberships c ON c.node_id = n.id WHERE"       \
     " c.membership_status = 'active' AND n.address <> '' AND n.id IN (SELECT node_id FROM"     \
@@ -52,19 +52,20 @@
     " JOIN nodes n ON n.id = a.node_id WHERE a.organization_id = ?1 AND a.status = 'active'"   \
     " GROUP BY a.role ORDER BY 1 LIMIT " SHOWN_MAX
 
-#define NETWORKS(prefixes)                                                                      \
-    "SELECT r.name, " prefixes ", v.desired_state IS NOT 'disabled' AS enabled,"                \
-    " v.desired_state IS NOT 'disabled' AND EXISTS (SELECT 1 FROM egress_pool_members m JOIN"   \
-    " nodes n ON n.id = m.node_id WHERE m.pool_id = r.egress_pool_id AND n.id ="                \
-    " v.owner_node_id AND " IS_WELL ") AS works FROM vpn_connections v JOIN"                    \
-    " organization_resources r ON r.id = v.id WHERE r.organization_id = ?1 ORDER BY r.name"     \
+#define NETWORKS                                                                              \
+    "SELECT r.name, nullif(r.target_ref, '" VPN_IPV6_ONLY "') AS network, v.network6,"        \
+    " v.desired_state IS NOT 'disabled' AS enabled,"                                          \
+    " v.desired_state IS NOT 'disabled' AND EXISTS (SELECT 1 FROM egress_pool_members m JOIN" \
+    " nodes n ON n.id = m.node_id WHERE m.pool_id = r.egress_pool_id AND n.id ="              \
+    " v.owner_node_id AND " IS_WELL ") AS works FROM vpn_connections v JOIN"                  \
+    " organization_resources r ON r.id = v.id WHERE r.organization_id = ?1 ORDER BY r.name"   \
     " LIMIT " SHOWN_MAX
 
-#define GRANTS(target)                                                                         \
-    "SELECT CASE WHEN " IS_IN("u.id") " THEN u.login END AS name, g.subject_kind = 'team' AS"  \
-    " team, " target " AS resource_name, g.expires_at, g.hours, g.approval, g.record FROM"     \
-    " access_grants g LEFT JOIN organization_resources r ON r.id = g.resource_id LEFT JOIN"    \
-    " admin_users u ON g.subject_kind = 'user' AND u.id = g.subject_id WHERE"                  \
+#define GRANTS                                                                                       \
+    "SELECT CASE WHEN " IS_IN("u.id") " THEN u.login END AS name, g.subject_kind = 'team' AS"        \
+    " team, " FSM_GRANT_TARGET " AS resource_name, g.expires_at, g.hours, g.approval, g.record FROM" \
+    " access_grants g LEFT JOIN organization_resources r ON r.id = g.resource_id LEFT JOIN"          \
+    " admin_users u ON g.subject_kind = 'user' AND u.id = g.subject_id WHERE"                        \
     " coalesce(g.organization_id, r.organization_id) = ?1 ORDER BY resource_name, 1 LIMIT " SHOWN_MAX
 
 #define IF_MEMBER(login) \
@@ -83,25 +84,16 @@
 
 static const struct {
     const char *name, *sql;
-    const char *sql_29;       /* below level 30; NULL: the same */
-    const char *sql_31;       /* from level 31; NULL: the same */
     const char *platform_sql; /* further rows, for callers with a cluster-wide role */
 } parts[] = {
-    {.name = "resources",
-     .sql = RESOURCES("p.title", "coalesce(r.self_service, 0)",
-                      "r.self_service IS 1 AND p.targets IS NULL"),
-     .sql_29 = RESOURCES("NULL", "0", "0")},
-    {.name = "networks",
-     .sql = NETWORKS("r.target_ref AS network"),
-     .sql_31 = NETWORKS("nullif(r.target_ref, '" VPN_IPV6_ONLY "') AS network, v.network6")},
+    {.name = "resources", .sql = RESOURCES},
+    {.name = "networks", .sql = NETWORKS},
     {.name = "people",
      .sql = "SELECT u.login, u.status, max(b.role = 'organization_admin') AS administers FROM"
             " admin_role_bindings b JOIN admin_users u ON u.id = b.user_id WHERE "
             "b.organization_id = ?1"
             " GROUP BY u.id ORDER BY u.login LIMIT " SHOWN_MAX},
-    {.name = "grants",
-     .sql = GRANTS(FSM_GRANT_TARGET),
-     .sql_29 = GRANTS("coalesce(g.pattern, r.name)")},
+    {.name = "grants", .sql = GRANTS},
     {.name = "sessions",
      .sql = "SELECT s.id, CASE WHEN " IS_IN(
          "s.user_id") " THEN s.login END AS login, s.resource_name,"
@@ -111,8 +103,8 @@ static const struct {
                       "r.organization_id = ?1 AND s.closed_at"
                       " IS NULL ORDER BY s.opened_at DESC LIMIT " SHOWN_MAX},
     {.name = "entries",
-     .sql = ENTRIES("p.title"),
-     .sql_29 = ENTRIES("NULL"),
+     .sql = ENTRIES,
+
      .platform_sql = ROLE_ENTRIES},
     {.name = "events", .sql = EVENTS},
 };
@@ -130,8 +122,8 @@ static int put_rows(struct db *db, const char *sql, const char *id, struct mp_wr
     return rc;
 }
 
-static int query_panel(struct db *db, unsigned level, const struct query_args *args,
-                       struct mp_writer *w, struct errmsg *em)
+static int query_panel(struct db *db, const struct query_args *args, struct mp_writer *w,
+                       struct errmsg *em)
 {
     char id[QUERY_FOUND_MAX];
     struct mp_doc d;
@@ -151,11 +143,7 @@ static int query_panel(struct db *db, unsigned level, const struct query_args *a
         mp_doc_key(w, &d, parts[i].name);
         uint32_t count = 0;
         const size_t at = mp_list_begin(w);
-        rc = put_rows(db,
-                      level >= LEVEL_31 && parts[i].sql_31 != NULL  ? parts[i].sql_31
-                      : level < LEVEL_30 && parts[i].sql_29 != NULL ? parts[i].sql_29
-                                                                    : parts[i].sql,
-                      id, w, &count);
+        rc = put_rows(db, parts[i].sql, id, w, &count);
         if (rc == 0 && view == NULL && parts[i].platform_sql != NULL) {
             rc = put_rows(db, parts[i].platform_sql, id, w, &count);
         }
@@ -166,17 +154,4 @@ static int query_panel(struct db *db, unsigned level, const struct query_args *a
     return rc;
 }
 
-static int query_panel_29(struct db *db, const struct query_args *args, struct mp_writer *w,
-                          struct errmsg *em)
-{
-    return query_panel(db, LEVEL_29, args, w, em);
-}
-
-static int query_panel_30(struct db *db, const struct query_args *args, struct mp_writer *w,
-                          struct errmsg *em)
-{
-    return query_panel(db, LEVEL_30, args, w, em);
-}
-
-ROWS(panels, .query = {{.level = LEVEL_30, .run = query_panel_30},
-                       {.level = LEVEL_29, .run = query_panel_29}});
+ROWS(panels, .query = {{.run = query_panel}});

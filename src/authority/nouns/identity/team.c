@@ -486,9 +486,4 @@ ROWS(teams, .large_documents = true,
               .names = "SELECT name FROM teams"},
      .said = {.by_name = "SELECT id FROM teams WHERE name = ?1", .by_part = PART_OF("teams", "id")},
      .list = &team_list,
-     .query = {{.level = LEVEL_30,
-                .one = TEAM_NAMED(FSM_SQL_TEAM) " WHERE q.id = ?",
-                .all = FSM_SQL_TEAM},
-               {.level = LEVEL_29,
-                .one = TEAM_NAMED(FSM_SQL_TEAM_29) " WHERE q.id = ?",
-                .all = FSM_SQL_TEAM_29}});
+     .query = {{.one = TEAM_NAMED(FSM_SQL_TEAM) " WHERE q.id = ?", .all = FSM_SQL_TEAM}});

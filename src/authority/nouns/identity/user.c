@@ -606,32 +606,10 @@ bool user_is_disabled(struct db *db, const char *id, char ret_login[NAME_MAX_BYT
     return fsm_one_text(st, ret_login, NAME_MAX_BYTES + 1) == 1;
 }
 
-/* Below LEVEL_FACTORS each code is looked at. */
-static bool seek_code(struct db *db, struct blob code_id, int64_t now_ms,
-                      uint8_t ret_hash[PKI_HASH_BYTES])
-{
-    uint8_t id[PKI_HASH_BYTES];
-    bool found = false;
-    struct db_stmt *st = db_prepare(db,
-                                    "SELECT code_hash FROM admin_login_codes WHERE expires_at > ?");
-    db_bind_int(st, now_ms);
-    while (!found && db_step(st) == 1) {
-        if (hex_decode(db_col_text(st, "code_hash"), ret_hash, PKI_HASH_BYTES) == 0) {
-            person_code_id(ret_hash, id);
-            found = pki_equal(blob_of(id, sizeof id), code_id);
-        }
-    }
-    db_done(st);
-    return found;
-}
-
 bool user_code_find(struct fsm *f, struct blob code_id, int64_t now_ms,
                     uint8_t ret_hash[PKI_HASH_BYTES])
 {
     char id[HEX32], hash[HEX32];
-    if (fsm_level(f) < LEVEL_FACTORS) {
-        return seek_code(f->db, code_id, now_ms, ret_hash);
-    }
     struct db_stmt *st = fsm_select(
         f->db, "SELECT code_hash FROM admin_login_codes WHERE code_id = ? AND expires_at > ?",
         fsm_hex(code_id, id));

@@ -52,16 +52,9 @@ static int filter_users(struct query_filter *f, const struct query_args *args, s
 }
 
 static const struct query_list user_list = {
-    .since = LEVEL_29,
     .sorts = {{"name", "login"}, {"status", "status = 'active'"}, {"created", "created_at"}},
     .filter = filter_users};
 
-/* The targets of a user's own grants. */
-#define TARGETS_29                                                                            \
-    "SELECT CASE WHEN g.pattern IS NULL THEN r.name WHEN g.organization_id = '' THEN g.pattern" \
-    " ELSE g.organization_id || '/' || g.pattern END AS name FROM access_grants g LEFT JOIN"    \
-    " organization_resources r ON r.id = g.resource_id WHERE g.subject_kind = 'user' AND"       \
-    " g.subject_id = q.id ORDER BY 1"
 #define TARGETS_30                                                                            \
     "SELECT " FSM_GRANT_QUALIFIED_TARGET " AS name FROM access_grants g LEFT JOIN"             \
     " organization_resources r ON r.id = g.resource_id WHERE g.subject_kind = 'user' AND"      \
@@ -73,10 +66,9 @@ static const struct query_list user_list = {
     " name FROM team_members m CROSS JOIN access_grants g ON g.subject_kind = 'team' AND"      \
     " g.subject_id = m.team_id LEFT JOIN organization_resources r ON r.id = g.resource_id"     \
     " WHERE m.user_id = " user " LIMIT 100) ORDER BY 1))"
-#define USER_WITH_TEAMS USER_WITH_TARGETS(TARGETS_29)
-#define USER_WITH_TARGETS(targets)                                                            \
+#define USER_WITH_TARGETS                                                                          \
     "SELECT q.id, q.cluster_id, q.login, q.status, q.devices, (SELECT json_group_array(name) FROM" \
-    " (" targets ")) AS resources, (SELECT json_group_array(name) FROM (SELECT"                    \
+    " (" TARGETS_30 ")) AS resources, (SELECT json_group_array(name) FROM (SELECT"                 \
     " t.name FROM team_members m JOIN teams t ON t.id = m.team_id WHERE m.user_id = q.id ORDER BY" \
     " t.name)) AS team_names, q.roles, " MFA_FACTOR_OF("q.id") " AS factor,"                       \
     " q.created_by_user_id, q.created_at, q.updated_at FROM"                                       \
@@ -87,7 +79,7 @@ static const struct query_list user_list = {
     "SELECT w.*, " USER_LABELS ", " LINKED_ACCOUNTS("w.id") " AS linked_accounts, " \
     IS_REVIEWER("w.id") " AS reviewer, " \
     TEAM_RESOURCES("w.id") " AS team_resources FROM ("                                   \
-    USER_WITH_TARGETS(TARGETS_30) ") w"
+    USER_WITH_TARGETS ") w"
 #define USER_WITH_FORMER_ACCOUNTS \
     "SELECT a.*, " SQL_UNIX_ACCOUNT("name", "a.id") " AS unix_account, " SQL_UNIX_ACCOUNT("uid", "a.id") " AS unix_uid, " \
     FORMER_ACCOUNTS("a.id") " AS former_accounts, " SCIM_USER_STATUS("a") " FROM (" USER_WITH_ACCOUNTS ") a"
@@ -101,16 +93,7 @@ ROWS(users, .large_documents = true,
               .names = "SELECT login AS name FROM admin_users"},
      .said = {.by_name = "SELECT id FROM admin_users WHERE login = ?1",
               .by_part = PART_OF("admin_users", "id")},
-     .list = &user_list,
-     .query = {
-         {.level = LEVEL_SCIM_FORMER_LINKS, .all = WITH_LOGIN_STATE(USER_WITH_FORMER_ACCOUNTS)},
-         {.level = LEVEL_SCIM,
-          .all = WITH_LOGIN_STATE(
-              "SELECT a.*, " SCIM_USER_STATUS_31("a") " FROM (" USER_WITH_ACCOUNTS ") a")},
-         {.level = LEVEL_IDP_SETTINGS, .all = WITH_LOGIN_STATE(USER_WITH_ACCOUNTS)},
-         {.level = LEVEL_29, .all = USER_WITH_TEAMS},
-         {.level = LEVEL_RIGHTS, .all = FSM_SQL_USER_NOW},
-         {.level = LEVEL_ACCESS, .all = FSM_SQL_USER}});
+     .list = &user_list, .query = {{.all = WITH_LOGIN_STATE(USER_WITH_FORMER_ACCOUNTS)}});
 
 static int filter_devices(struct query_filter *f, const struct query_args *args, struct errmsg *em)
 {
@@ -132,8 +115,7 @@ static int filter_devices(struct query_filter *f, const struct query_args *args,
     return query_filter_object(f, "user_id = $", &rows_users, args->user, em);
 }
 
-const struct query_list device_list = {.since = LEVEL_29,
-                                       .sorts = {{"user", "login, name"},
+const struct query_list device_list = {.sorts = {{"user", "login, name"},
                                                  {"name", "name"},
                                                  {"status", "trust_state"},
                                                  {"expires", "expires_at"},

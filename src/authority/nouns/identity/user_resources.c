@@ -2,7 +2,6 @@
 
 #include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/access/grants/listing.h"
-#include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/summary.h"
 #include "authority/nouns/access/resource_list.h"
 #include "authority/state/fsm_impl.h"
@@ -110,9 +109,6 @@ static int put_status(const struct page *page, const char *id, struct mp_doc *d)
 static int put_observations(const struct page *page, const struct access_entry *e, struct mp_doc *d)
 {
     const char *id = e->facts.resource.id;
-    if (fsm_level(page->fsm) < LEVEL_RESOURCE_CHECKS) {
-        return 0;
-    }
     struct db_stmt *st = fsm_select(
         page->db,
         "SELECT (SELECT min(CASE coalesce(iif("
@@ -185,7 +181,6 @@ int user_resources_put(struct fsm *f, const struct user_resources_query *q, stru
                        struct mp_doc *d)
 {
     char name[RESOURCES_CURSOR_MAX + 1];
-    struct access_schema_view view;
     text_copy(name, sizeof name, q->cursor);
     char *id = name + strcspn(name, "/");
     if (*id == '/') {
@@ -200,16 +195,14 @@ int user_resources_put(struct fsm *f, const struct user_resources_query *q, stru
                                      .page_rows = PAGE_ROWS,
                                      .visit = put_resource,
                                      .data = &page};
-    access_schema_view_begin(&view, page.db, fsm_level(f));
     int rc = access_device_load_own(page.db, q->device_id, q->entry_node_id,
                                     &listing.question.device);
-    if (rc == 0 && fsm_level(f) >= LEVEL_PERSONAL_ACCOUNTS) {
+    if (rc == 0) {
         rc = unix_account_name(page.db, q->user_id, page.personal_name);
     }
     if (rc >= 0) {
         rc = access_each_resource(page.db, q->user_id, &listing);
     }
-    access_schema_view_end(&view, page.db);
     mp_list_end(w, page.at, page.count);
     if (rc == 1) {
         mp_doc_str(w, d, "resources_cursor", page.cursor);

@@ -64,9 +64,7 @@ void api_addresses_put(struct fsm *f, struct mp_writer *w, struct mp_doc *d)
     }
     db_done(st);
     mp_list_end(w, at, count);
-    /* An authority of 0.1.0 does not report its address. */
-    mp_doc_bool(w, d, "api_single_authority",
-                fsm_level(f) >= LEVEL_30 && authorities > 1 && serving == 1);
+    mp_doc_bool(w, d, "api_single_authority", authorities > 1 && serving == 1);
 }
 
 void api_addresses_for_token(struct db *db, const char *authorities, char ret[TOKEN_HTTPS_MAX + 1])

@@ -314,20 +314,4 @@ static int query_cluster(struct db *db, const struct query_args *args, struct mp
     return put_cluster(st, w, em);
 }
 
-static int query_cluster_29(struct db *db, const struct query_args *args, struct mp_writer *w,
-                            struct errmsg *em)
-{
-    (void)args;
-    return put_cluster(db_prepare(db, CLUSTER_WITH_POLICY("'optional'", "'any'")), w, em);
-}
-
-static int query_cluster_before(struct db *db, const struct query_args *args, struct mp_writer *w,
-                                struct errmsg *em)
-{
-    (void)args;
-    return put_cluster(db_prepare(db, FSM_SQL_CLUSTER " LIMIT 1"), w, em);
-}
-
-ROWS(cluster, .query = {{.level = LEVEL_30, .run = query_cluster},
-                        {.level = LEVEL_29, .run = query_cluster_29},
-                        {.run = query_cluster_before}});
+ROWS(cluster, .query = {{.run = query_cluster}});

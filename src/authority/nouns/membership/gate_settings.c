@@ -30,14 +30,12 @@ int gate_settings_get(struct db *db, unsigned level, struct gate_settings *ret)
     return 0;
 }
 
-struct gate_key gate_current_key(struct db *db, unsigned level)
+struct gate_key gate_current_key(struct db *db)
 {
     struct gate_key key = {.is_set = false};
-    if (level >= LEVEL_GATE) {
-        struct db_stmt *st = db_prepare(db, "SELECT gate_key FROM clusters");
-        key = db_step(st) == 1 ? gate_key_of(db_col_blob(st, "gate_key")) : key;
-        db_done(st);
-    }
+    struct db_stmt *st = db_prepare(db, "SELECT gate_key FROM clusters");
+    key = db_step(st) == 1 ? gate_key_of(db_col_blob(st, "gate_key")) : key;
+    db_done(st);
     return key;
 }
 
@@ -262,7 +260,7 @@ static int query_gate_key(struct db *db, const struct query_args *args, struct m
 {
     struct mp_doc d;
     char text[GATE_KEY_TEXT_MAX];
-    const struct gate_key key = gate_current_key(db, LEVEL_GATE);
+    const struct gate_key key = gate_current_key(db);
     (void)args, (void)em;
     gate_key_format(&key, text);
     mp_doc_begin(w, &d);
@@ -271,4 +269,4 @@ static int query_gate_key(struct db *db, const struct query_args *args, struct m
     return 0;
 }
 
-ROWS(gate_key, .query = {{.level = LEVEL_GATE, .run = query_gate_key}});
+ROWS(gate_key, .query = {{.run = query_gate_key}});

@@ -19,7 +19,7 @@ struct gate_settings {
 /* Below LEVEL_GATE, and after an error, nothing in `ret` is set. */
 int gate_settings_get(struct db *db, unsigned level, struct gate_settings *ret);
 /* Only the current key, for callers that run often. */
-struct gate_key gate_current_key(struct db *db, unsigned level);
+struct gate_key gate_current_key(struct db *db);
 /* Whether there is a key, and every node, client device and usable join token has it. */
 bool gate_key_is_everywhere(struct db *db, const struct gate_settings *s, int64_t now_ms);
 /* Whether the node is enrolled, and its record differs from `has_key`. */

@@ -315,5 +315,4 @@ ROWS(groups,
      .said = {.by_name = "SELECT id FROM node_groups WHERE name = ?1",
               .by_part = PART_OF("node_groups", "id")},
      .list = &query_named_list,
-     .query = {
-         {.level = LEVEL_MEMBERS, .one = GROUP_NAMED " WHERE q.id = ?", .all = FSM_SQL_GROUP}});
+     .query = {{.one = GROUP_NAMED " WHERE q.id = ?", .all = FSM_SQL_GROUP}});

@@ -113,7 +113,7 @@ static int query_heartbeats(struct db *db, const struct query_args *args, struct
     return query_put_page(&p, st, w, em);
 }
 
-ROWS(heartbeats, .query = {{.level = LEVEL_MEMBERS, .run = query_heartbeats}});
+ROWS(heartbeats, .query = {{.run = query_heartbeats}});
 
 bool heartbeat_is_recorded(struct db *db, const struct heartbeat *hb)
 {
@@ -160,9 +160,6 @@ bool service_states_are_recorded(struct db *db, const struct uuid *node_id, stru
 void last_report_read(struct fsm *f, const char *node_id, const char *key, struct last_report *ret)
 {
     *ret = (struct last_report){.at_ms = 0};
-    if (fsm_level(f) < LEVEL_31) {
-        return;
-    }
     struct db_stmt *st = fsm_select(
         fsm_db(f),
         "SELECT n.services_reported_at, json_extract(s.value, '$.state') AS state,"

@@ -305,12 +305,9 @@ bool member_is_watched(struct fsm *f, const struct uuid *node_id)
     char id[UUID_TEXT_MAX];
     uuid_format(node_id, id);
     struct db_stmt *st = db_prepare(
-        fsm_db(f), fsm_level(f) >= LEVEL_29
-                       ? "SELECT 1 FROM cluster_memberships m JOIN nodes n ON n.id = m.node_id"
-                         " WHERE m.node_id = ? AND m.membership_status = 'active'"
-                         " AND n.device_id IS NULL"
-                       : "SELECT 1 FROM cluster_memberships WHERE node_id = ? AND"
-                         " membership_status = 'active'");
+        fsm_db(f), "SELECT 1 FROM cluster_memberships m JOIN nodes n ON n.id = m.node_id"
+                   " WHERE m.node_id = ? AND m.membership_status = 'active'"
+                   " AND n.device_id IS NULL");
     db_bind_text(st, id);
     bool member = db_step(st) == 1;
     db_done(st);
@@ -334,7 +331,7 @@ struct db_stmt *members_active(struct db *db)
 
 struct db_stmt *members_watched(struct fsm *f)
 {
-    return db_prepare(f->db, fsm_level(f) >= LEVEL_29 ? ACTIVE " AND n.device_id IS NULL" : ACTIVE);
+    return db_prepare(f->db, ACTIVE " AND n.device_id IS NULL");
 }
 
 bool member_has_key(struct db *db, const struct uuid *node_id,

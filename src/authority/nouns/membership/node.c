@@ -456,7 +456,6 @@ int fsm_node_update(struct fsm_ctx *x, const struct node_update *b)
 #define INSIDE_GROUP(group)                                                                   \
     "(WITH RECURSIVE inside(id) AS (SELECT " group " UNION SELECT g.id FROM node_groups g JOIN" \
     " inside i ON g.parent_group_id = i.id) SELECT id FROM inside)"
-#define IN_GROUP " AND m.group_id IN " INSIDE_GROUP("?3")
 #define ANY_PROBLEM /* verbatim */ "'unwell'"
 #define WITH_ROLE(condition) \
     "x.id IN (SELECT node_id FROM node_role_assignments WHERE status = 'active' AND " condition ")"
@@ -542,7 +541,7 @@ static int query_node_counts(struct db *db, const struct query_args *args, struc
 {
     const struct query_page p = {.limit = PAGE_MAX, .cursor_column = "group_name"};
     struct query_filter filter;
-    query_filter_init(&filter, db, LEVEL_29);
+    query_filter_init(&filter, db);
     int rc = filter_nodes(&filter, args, em);
     if (rc == 0) {
         struct db_stmt *st =
@@ -556,33 +555,7 @@ static int query_node_counts(struct db *db, const struct query_args *args, struc
     return rc;
 }
 
-ROWS(node_counts, .query = {{.level = LEVEL_29, .run = query_node_counts}});
-
-static int query_nodes_before(struct db *db, const struct query_args *args, struct mp_writer *w,
-                              struct errmsg *em)
-{
-    if (args->id != NULL) {
-        return query_one(db, &rows_nodes.find, FSM_SQL_NODE_NOW " WHERE n.id = ?", args->id, w, em);
-    }
-    char group_id[QUERY_FOUND_MAX];
-    struct query_page p = {.cursor_column = "id"};
-    int rc = query_page_limit(args, &p.limit, em);
-    if (rc == 0 && args->group != NULL) {
-        rc = query_find(db, &rows_groups.find, args->group, group_id, em);
-    }
-    if (rc != 0) {
-        return rc;
-    }
-    struct db_stmt *st = query_begin_page(
-        db,
-        args->group != NULL ? FSM_SQL_NODE_NOW " WHERE n.id > ?1" IN_GROUP " ORDER BY n.id LIMIT ?2"
-                            : FSM_SQL_NODE_NOW " WHERE n.id > ?1 ORDER BY n.id LIMIT ?2",
-        args, p.limit);
-    if (args->group != NULL) {
-        db_bind_text(st, group_id);
-    }
-    return query_put_page(&p, st, w, em);
-}
+ROWS(node_counts, .query = {{.run = query_node_counts}});
 
 ROWS(nodes,
      .find = {.noun = "node",
@@ -603,10 +576,5 @@ ROWS(nodes,
           .hosts = true},
      .list = &node_list,
      .query = {/* The list has hosts only. Clients are in `rap device list`. */
-               {.level = LEVEL_PRESENCE,
-                .one = FSM_SQL_NODE_WITH_RELEASE(" n.approved_at,") " WHERE n.id = ?",
-                .all = FSM_SQL_NODE_WITH_RELEASE(" n.approved_at,") " WHERE n.device_id IS NULL"},
-               {.level = LEVEL_29,
-                .one = FSM_SQL_NODE_WITH_RELEASE("") " WHERE n.id = ?",
-                .all = FSM_SQL_NODE_WITH_RELEASE("") " WHERE n.device_id IS NULL"},
-               {.run = query_nodes_before}});
+               {.one = FSM_SQL_NODE_WITH_RELEASE " WHERE n.id = ?",
+                .all = FSM_SQL_NODE_WITH_RELEASE " WHERE n.device_id IS NULL"}});

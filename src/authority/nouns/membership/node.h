@@ -24,15 +24,14 @@
  * 'unknown', because nobody listens to such a node. */
 #define FSM_SQL_NODE_HEALTH_NOW_ \
     "CASE m.membership_status WHEN 'active' THEN n.health_status ELSE 'unknown' END AS health_status,"
-#define FSM_SQL_NODE_NOW FSM_SQL_NODE_(FSM_SQL_NODE_HEALTH_NOW_)
-/* From level 29: also the name of the release whose number the node has reported, and its transport. */
-#define FSM_SQL_NODE_WITH_RELEASE(more)                                                         \
+/* Also the name of the release whose number the node has reported, and its transport. */
+#define FSM_SQL_NODE_WITH_RELEASE                                                              \
     FSM_SQL_NODE_(FSM_SQL_NODE_HEALTH_NOW_ " (SELECT version FROM releases WHERE number > 0"   \
                   " AND number = CASE WHEN json_valid(n.facts) THEN"                           \
-                  " CAST(json_extract(n.facts, '$.build') AS INTEGER) END) AS \"release\","         \
-                  " CASE WHEN m.membership_status <> 'active' OR n.health_status IN ('stale',"  \
+                  " CAST(json_extract(n.facts, '$.build') AS INTEGER) END) AS \"release\","    \
+                  " CASE WHEN m.membership_status <> 'active' OR n.health_status IN ('stale'," \
                   " 'unknown') THEN NULL WHEN iif(json_valid(n.facts), json_extract(n.facts,"  \
-                  " '$.transport'), NULL) = 'https' THEN 'https' ELSE 'udp' END AS transport," more)
+                  " '$.transport'), NULL) = 'https' THEN 'https' ELSE 'udp' END AS transport, n.approved_at,")
 
 /* Notes that a node's own configuration changed, for example its roles or its name. From LEVEL_29 on the changed rows
  * decide who is told (told.c), and what a command notes by this function has no effect. */

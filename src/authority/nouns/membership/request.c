@@ -359,26 +359,14 @@ static int run_requests(const struct request_queries *sql, struct db *db,
     return query_put_page(&p, st, w, em);
 }
 
-static int query_requests(struct db *db, const struct query_args *args, struct mp_writer *w,
-                          struct errmsg *em)
-{
-    return run_requests(REQUEST_QUERIES(REQUEST_WITH_TOKEN("")), db, args, w, em);
-}
-
 #define SQL_OIDC_IDENTITY \
     "(SELECT oidc_identity FROM node_join_requests WHERE id = r.id) AS oidc_identity, "
-
-static int query_requests_31(struct db *db, const struct query_args *args, struct mp_writer *w,
-                             struct errmsg *em)
-{
-    return run_requests(REQUEST_QUERIES(REQUEST_WITH_TOKEN(SQL_OIDC_IDENTITY)), db, args, w, em);
-}
 
 #define SQL_REVOKED_NODE \
     "(SELECT revoked_node_name FROM node_join_requests WHERE id = r.id) AS revoked_node_name, "
 
-static int query_requests_32(struct db *db, const struct query_args *args, struct mp_writer *w,
-                             struct errmsg *em)
+static int query_requests(struct db *db, const struct query_args *args, struct mp_writer *w,
+                          struct errmsg *em)
 {
     return run_requests(REQUEST_QUERIES(REQUEST_WITH_TOKEN(SQL_OIDC_IDENTITY SQL_REVOKED_NODE)), db,
                         args, w, em);
@@ -399,6 +387,4 @@ ROWS(requests,
                   " LIMIT 2",
               .by_part = PART_OF("node_join_requests", "id"),
               .hosts = true},
-     .query = {{.level = LEVEL_REVOKED_SUBJECTS, .run = query_requests_32},
-               {.level = LEVEL_31, .run = query_requests_31},
-               {.run = query_requests}});
+     .query = {{.run = query_requests}});

@@ -112,9 +112,6 @@ struct db_stmt *requests_to_admit(struct fsm *f, int64_t now_ms, int64_t skip, i
 bool request_token_auto_approves(struct fsm *f, const uint8_t token_hash[PKI_HASH_BYTES])
 {
     char hex[2 * PKI_HASH_BYTES + 1];
-    if (fsm_level(f) < LEVEL_AUTO_APPROVE) {
-        return false;
-    }
     hex_encode(token_hash, PKI_HASH_BYTES, hex);
     struct db_stmt *st = db_prepare(
         f->db, "SELECT 1 FROM node_join_tokens t WHERE t.token_hash = ? AND " TOKEN_AUTO_APPROVES);

@@ -312,8 +312,7 @@ static int check_token_share(struct fsm_ctx *x, const struct token *t)
 bool requests_of_busiest_token(struct fsm *f, struct token_requests *ret)
 {
     const uint64_t all = f->vars.pending_requests;
-    if (fsm_level(f) < LEVEL_JOIN_SHARES ||
-        !share_is_nearly_used(JOIN_PENDING_MAX, share_size(JOIN_PENDING_MAX, 0), all)) {
+    if (!share_is_nearly_used(JOIN_PENDING_MAX, share_size(JOIN_PENDING_MAX, 0), all)) {
         return false;
     }
     struct db_stmt *st = db_prepare(

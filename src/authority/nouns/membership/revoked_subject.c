@@ -57,7 +57,7 @@ static int find_hold(struct db *db, const char *join_id, char ret_node[NAME_MAX_
 
 bool request_is_held(struct fsm *f, const char *join_id, char ret_node[NAME_MAX_BYTES + 1])
 {
-    return fsm_level(f) >= LEVEL_REVOKED_SUBJECTS && find_hold(fsm_db(f), join_id, ret_node) == 1;
+    return find_hold(fsm_db(f), join_id, ret_node) == 1;
 }
 
 #define RESTORE_SUBJECT(column) \

@@ -320,8 +320,7 @@ static int filter_roles(struct query_filter *f, const struct query_args *args, s
 static const struct query_list role_list = {
     .sorts = {{"node", "node_name, role"}, {"role", "role"}}, .filter = filter_roles};
 
-ROWS(roles, .list = &role_list,
-     .query = {{.level = LEVEL_30, .all = FSM_SQL_ROLE_30}, {.all = FSM_SQL_ROLE}});
+ROWS(roles, .list = &role_list, .query = {{.all = FSM_SQL_ROLE_30}});
 
 /* Lists every node role, including those that only select nodes for workloads. The caller adds the coverage. */
 static int query_role_kinds(struct db *db, const struct query_args *args, struct mp_writer *w,
@@ -350,7 +349,7 @@ static int query_role_kinds(struct db *db, const struct query_args *args, struct
     return 0;
 }
 
-ROWS(role_kinds, .query = {{.level = LEVEL_MEMBERS, .run = query_role_kinds}});
+ROWS(role_kinds, .query = {{.run = query_role_kinds}});
 
 bool node_has_role(struct db *db, const char *node_id, const char *role)
 {

@@ -285,8 +285,7 @@ ROWS(
          .names = "SELECT name FROM cluster_splits"},
     .said = {.by_name = "SELECT id FROM cluster_splits WHERE name = ?1 AND status = 'open' LIMIT 2",
              .by_part = PART_OF("cluster_splits", "id")},
-    .query = {{.level = LEVEL_SPLITS,
-               .one = FSM_SQL_SPLIT " WHERE s.id = ?",
+    .query = {{.one = FSM_SQL_SPLIT " WHERE s.id = ?",
                .page = FSM_SQL_SPLIT " WHERE s.id > ?1 ORDER BY s.id LIMIT ?2"}});
 
 struct db_stmt *split_members(struct db *db)

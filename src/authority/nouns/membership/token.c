@@ -9,7 +9,6 @@
 #define SQL_PUBLICATION                                              \
     " json_extract(t.scope, '$.publish_ssh') IS 1 AS publish_ssh, " \
     SQL_LABELS_LIST("json_extract(t.scope, '$.labels')") " AS labels,"
-#define SQL_TOKEN_30 FSM_SQL_TOKEN_WITH(SQL_PUBLICATION, SQL_TOKEN_LIMITS)
 #define SQL_TOKEN_31_WITH(more)                                                                 \
     FSM_SQL_TOKEN_WITH(SQL_PUBLICATION more                                                     \
                        " (SELECT name FROM idps WHERE id = t.idp_id) AS provider, t.claims,"    \
@@ -440,10 +439,7 @@ ROWS(tokens,
               .list = "rap token list",
               QUERY_IDS("node_join_tokens", "id")},
      .said = {.by_part = PART_OF("node_join_tokens", "id")}, .list = &token_list,
-     .query = {{.level = LEVEL_31, .all = SQL_TOKEN_31_WITH(SQL_CLIENT_OF)},
-               {.level = LEVEL_30, .all = SQL_TOKEN_30},
-               {.level = LEVEL_AUTO_APPROVE, .all = FSM_SQL_TOKEN},
-               {.all = FSM_SQL_TOKEN_BEFORE}});
+     .query = {{.all = SQL_TOKEN_31_WITH(SQL_CLIENT_OF)}});
 
 bool token_allows_role(const struct fsm_ctx *x, const char *scope_roles, struct blob role)
 {

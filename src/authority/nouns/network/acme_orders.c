@@ -175,7 +175,7 @@ static int judge_step(struct db *db, const struct acme_step *b, int64_t now_ms,
 bool acme_step_is_due(struct fsm *f, const struct acme_step *step, int64_t now_ms)
 {
     struct acme_name n;
-    return fsm_level(f) >= LEVEL_ACME && judge_step(fsm_db(f), step, now_ms, &n) == 1;
+    return judge_step(fsm_db(f), step, now_ms, &n) == 1;
 }
 
 /* The statement has the node as ?1, the label as ?2 and the time as ?3. */
@@ -450,4 +450,4 @@ static int query_https_certificates(struct db *db, const struct query_args *args
     return query_put_page(&page, st, w, em);
 }
 
-ROWS(https_certificates, .query = {{.level = LEVEL_ACME, .run = query_https_certificates}});
+ROWS(https_certificates, .query = {{.run = query_https_certificates}});

@@ -128,10 +128,6 @@ void acme_settings_put(struct fsm *f, struct mp_writer *w, struct mp_doc *d)
 {
     struct mp_doc acme;
     mp_doc_key(w, d, "acme");
-    if (fsm_level(f) < LEVEL_ACME) {
-        mp_put_nil(w);
-        return;
-    }
     struct db_stmt *st = db_prepare(
         fsm_db(f), "SELECT acme_name, acme_directory, acme_ca, acme_email, acme_accepted_by,"
                    " acme_accepted_at FROM clusters WHERE acme_name IS NOT NULL");

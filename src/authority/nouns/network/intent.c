@@ -683,6 +683,4 @@ ROWS(intents,
               .names = "SELECT name FROM cluster_route_intents"},
      .said = {.by_name = "SELECT id FROM cluster_route_intents WHERE name = ?1",
               .by_part = PART_OF("cluster_route_intents", "id")},
-     .list = &query_named_list,
-     .query = {{.level = LEVEL_RESOURCES, .all = FSM_SQL_INTENT},
-               {.level = LEVEL_INTENTS, .all = FSM_SQL_INTENT_BARE}});
+     .list = &query_named_list, .query = {{.all = FSM_SQL_INTENT}});

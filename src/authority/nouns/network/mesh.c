@@ -265,19 +265,8 @@ static int query_mesh(struct db *db, const struct query_args *args, struct mp_wr
     return mesh(db, FSM_SQL_MESH " LIMIT 1", w, em);
 }
 
-/* Below LEVEL_CUT_OFF. */
-static int query_mesh_before(struct db *db, const struct query_args *args, struct mp_writer *w,
-                             struct errmsg *em)
-{
-    (void)args;
-    return mesh(db, FSM_SQL_MESH_BEFORE " LIMIT 1", w, em);
-}
-
 void query_node_mesh(struct fsm *f, const char *node_id, struct mp_writer *w, struct mp_doc *d)
 {
-    if (fsm_level(f) < LEVEL_MESH) {
-        return;
-    }
     struct db_stmt *st = db_prepare(fsm_db(f), FSM_SQL_NODE_MESH " WHERE m.node_id = ?");
     db_bind_text(st, node_id);
     mp_doc_key(w, d, "mesh");
@@ -289,8 +278,7 @@ void query_node_mesh(struct fsm *f, const char *node_id, struct mp_writer *w, st
     db_done(st);
 }
 
-ROWS(mesh, .query = {{.level = LEVEL_CUT_OFF, .run = query_mesh},
-                     {.level = LEVEL_MESH, .run = query_mesh_before}});
+ROWS(mesh, .query = {{.run = query_mesh}});
 
 bool mesh_synthetic_is_on(struct db *db, const char *node_id)
 {

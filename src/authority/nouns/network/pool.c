@@ -225,10 +225,8 @@ static ROWS(pools_and_gateways, .find = {POOL_FINDER("egress_pools")},
                                                 " AND NOT EXISTS (" POOL_BY_NAME ")",
                      .by_part = PART_OF("egress_pools", "id"),
                      .by_part_32 = PART_OF(POOL_OR_GATEWAY_IDS, "id")},
-            .query = {{.level = LEVEL_GATEWAY_GROUPS,
-                       .all = "SELECT p.id FROM " POOL_OR_GATEWAY_IDS " p",
-                       .find = &pool_or_gateway},
-                      {.level = LEVEL_INTENTS, .all = FSM_SQL_POOL}});
+            .query = {
+                {.all = "SELECT p.id FROM " POOL_OR_GATEWAY_IDS " p", .find = &pool_or_gateway}});
 
 COMMAND(pool_member, IN_CLUSTER, WIDENS_WHEN(member_change_widens),
         .asked = {ASKED(pool_member, pool, add, AT(pool_id, pools_and_gateways),
@@ -330,8 +328,4 @@ static const struct query_finder pool_but_no_gateway = {
 ROWS(pools, .find = {POOL_FINDER("egress_pools")},
      .said = {.by_name = POOL_BY_NAME, .by_part = PART_OF("egress_pools", "id")},
      .list = &query_named_list,
-     .query = {{.level = LEVEL_GATEWAY_GROUPS,
-                .all = POOLS_NAMED(FSM_SQL_POOL_30),
-                .find = &pool_but_no_gateway},
-               {.level = LEVEL_30, .all = POOLS_NAMED(FSM_SQL_POOL_30)},
-               {.level = LEVEL_INTENTS, .all = POOLS_NAMED(FSM_SQL_POOL)}});
+     .query = {{.all = POOLS_NAMED(FSM_SQL_POOL_30), .find = &pool_but_no_gateway}});

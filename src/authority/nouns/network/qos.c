@@ -176,4 +176,4 @@ static int query_qos(struct db *db, const struct query_args *args, struct mp_wri
     return 0;
 }
 
-ROWS(qos, .query = {{.level = LEVEL_INTENTS, .run = query_qos}});
+ROWS(qos, .query = {{.run = query_qos}});

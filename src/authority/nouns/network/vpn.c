@@ -672,7 +672,4 @@ ROWS(vpns,
               .names = "SELECT r.name FROM vpn_connections v JOIN organization_resources r ON r.id"
                        " = v.id"},
      .said = {.by_name = VPN_BY_NAME, .by_part = PART_OF("vpn_connections", "id")},
-     .list = &vpn_list,
-     .query = {{.level = LEVEL_31, .all = FSM_SQL_VPN_31},
-               {.level = LEVEL_30, .all = FSM_SQL_VPN_30},
-               {.level = LEVEL_29, .all = FSM_SQL_VPN}});
+     .list = &vpn_list, .query = {{.all = FSM_SQL_VPN_31}});

@@ -60,8 +60,6 @@ int fsm_vpn_change_settings(struct fsm_ctx *x, const struct vpn_dns_set *b);
 
 /* vpn_ipv6.c. The subnet's IPv6 prefix, or "". At any level. */
 int fsm_vpn_network6(struct db *state, const char *vpn_id, char out[IP6_PREFIX_TEXT_MAX]);
-/* Whether the node has reported a version that cannot forward IPv6. */
-bool vpn_router_predates_ipv6(struct db *state, const char *node_id);
 /* Validates and stores the prefix. "" keeps the stored one, and "none" removes it. */
 int fsm_vpn_ipv6_update(struct fsm_ctx *x, const char *vpn_id, struct blob text);
 /* Warns if the subnet has both an IPv6 prefix and a restricting route policy. */

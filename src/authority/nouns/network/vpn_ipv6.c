@@ -4,7 +4,6 @@
 #include "authority/nouns/access/requests/access_request.h"
 #include "authority/state/command.h"
 #include "base/text.h"
-#include "package/package_name.h"
 #include "wire/messages/vpn_msg.h"
 
 int fsm_vpn_network6(struct db *state, const char *vpn_id, char out[IP6_PREFIX_TEXT_MAX])
@@ -19,15 +18,6 @@ int fsm_vpn_network6(struct db *state, const char *vpn_id, char out[IP6_PREFIX_T
             out, IP6_PREFIX_TEXT_MAX);
     }
     return rc < 0 ? rc : 0;
-}
-
-bool vpn_router_predates_ipv6(struct db *state, const char *node_id)
-{
-    char version[64] = "";
-    const int rc = fsm_one_text(
-        fsm_select(state, "SELECT coalesce(agent_version, '') FROM nodes WHERE id = ?", node_id),
-        version, sizeof version);
-    return rc == 1 && version[0] != '\0' && package_version_compare(version, "0.3") < 0;
 }
 
 /* --- creation --- */

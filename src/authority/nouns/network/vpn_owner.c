@@ -9,9 +9,6 @@
 int vpn_owner_find(struct fsm *f, const struct vpn_ask *ask, struct vpn_row *ret)
 {
     char vpn[UUID_TEXT_MAX], node[UUID_TEXT_MAX];
-    if (fsm_level(f) < LEVEL_29) {
-        return -ERR_UNSUPPORTED;
-    }
     struct db_stmt *st = db_prepare(f->db, OWNER);
     db_bind_text(st, fsm_id(&ask->vpn_id, vpn));
     db_bind_text(st, fsm_id(&ask->node_id, node));

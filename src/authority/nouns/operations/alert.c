@@ -268,8 +268,7 @@ ROWS(alerts,
               .reason = "alert_not_found",
               .list = "rap alert list",
               QUERY_IDS("cluster_alerts", "id")},
-     .said = {.by_part = PART_OF("cluster_alerts", "id")},
-     .query = {{.level = LEVEL_29, .run = query_alerts}});
+     .said = {.by_part = PART_OF("cluster_alerts", "id")}, .query = {{.run = query_alerts}});
 
 bool alert_is_open(struct db *db, const char *kind, const char *subject_id)
 {
@@ -321,22 +320,19 @@ struct db_stmt *alerts_open(struct db *db)
     " WHERE ((a.told = 0 AND a.ended_at IS NULL AND NOT EXISTS (SELECT 1 FROM alert_mutes m"              \
     " WHERE m.kind = a.kind AND m.subject_id = a.subject_id AND m.ends_at > ?1))"                         \
     " OR (a.told = 2 AND a.ended_at IS NOT NULL) OR (a.told IN (1, 3) AND a.told_at <= ?2))"              \
-    " AND iif(" IS_OBSOLETE ", ?3, " condition ")) WHERE place <= 16 ORDER BY id"
-#define TEAM_ALERTS_TO_TELL(teams)                                                                        \
-    ALERTS_TO_TELL("a.kind = 'access_request' AND EXISTS (SELECT 1 FROM access_requests q CROSS JOIN "    \
-                   teams " WHERE q.id = a.subject_id AND t.notify IS NOT NULL)")
+    " AND iif(" IS_OBSOLETE ", 1, " condition ")) WHERE place <= 16 ORDER BY id"
+#define TEAM_ALERTS_TO_TELL                                                                            \
+    ALERTS_TO_TELL("a.kind = 'access_request' AND EXISTS (SELECT 1 FROM access_requests q CROSS JOIN " \
+                   REVIEWER_TEAMS_31 " WHERE q.id = a.subject_id AND t.notify IS NOT NULL)")
 /* clang-format on */
 _Static_assert(ALERT_WITHDRAW == 5 && ALERTS_TO_TELL_MAX == 4 * 2 * 16,
                "the statement above says so");
 
-struct db_stmt *alerts_to_tell(struct db *db, unsigned level, int64_t now_ms, int64_t lost_ms,
-                               bool teams_only)
+struct db_stmt *alerts_to_tell(struct db *db, int64_t now_ms, int64_t lost_ms, bool teams_only)
 {
-    struct db_stmt *st = db_prepare(db, teams_only ? WITH_REVIEWER_TEAMS(level, TEAM_ALERTS_TO_TELL)
-                                                   : ALERTS_TO_TELL("1"));
+    struct db_stmt *st = db_prepare(db, teams_only ? TEAM_ALERTS_TO_TELL : ALERTS_TO_TELL("1"));
     db_bind_int(st, now_ms);
     db_bind_int(st, lost_ms);
-    db_bind_int(st, level >= LEVEL_31);
     return st;
 }
 

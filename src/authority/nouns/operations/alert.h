@@ -22,8 +22,7 @@ size_t alerts_open_with_subject(struct db *db, const char *kind);
  * but that of an ended access request is withdrawn instead. Each combination of `told` and "is an access request" has
  * 16 rows of its own, so that neither retries nor requests delay a new alert. teams_only (from level 30) leaves out
  * the alerts that go to the default channels. */
-struct db_stmt *alerts_to_tell(struct db *db, unsigned level, int64_t now_ms, int64_t lost_ms,
-                               bool teams_only);
+struct db_stmt *alerts_to_tell(struct db *db, int64_t now_ms, int64_t lost_ms, bool teams_only);
 /* The alerts whose last notification some channel still lacks, with the columns that its claim returned. From LEVEL_31. */
 struct db_stmt *alerts_partly_sent(struct db *db);
 /* The channels that lack the alert's last notification. From LEVEL_31. */

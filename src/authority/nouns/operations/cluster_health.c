@@ -45,9 +45,6 @@ void query_node_more(struct fsm *f, const char *node_id, struct mp_writer *w, st
     access_put_text(w, d, "personal_accounts", text_is_clean(limits, strlen(limits)) ? limits : "");
     db_done(st);
     query_node_mesh(f, node_id, w, d);
-    if (fsm_level(f) < LEVEL_MEMBERS) {
-        return;
-    }
     st = db_prepare(db, "SELECT m.disabled_at, m.disabled_reason, m.group_id, g.name AS group_name"
                         " FROM cluster_memberships m LEFT JOIN node_groups g ON g.id = m.group_id"
                         " WHERE m.node_id = ?");
@@ -118,11 +115,11 @@ static void put_counts(struct mp_writer *w, struct db_stmt *st)
 }
 
 /* All nodes less those that are not active, which are few: a join of all costs twice as much, and every open page asks. */
-#define HEALTH_(which_nodes)                                                                  \
-    "SELECT word, sum(n) AS n, word IN ('stale', 'unhealthy', 'degraded') AS failing FROM ("   \
-    "SELECT n.health_status AS word, count(*) AS n FROM nodes n" which_nodes " GROUP BY word"  \
-    " UNION ALL SELECT n.health_status, -1 FROM cluster_memberships m CROSS JOIN"              \
-    " (SELECT * FROM nodes n" which_nodes ") n ON n.id = m.node_id"                            \
+#define HEALTH_                                                                                          \
+    "SELECT word, sum(n) AS n, word IN ('stale', 'unhealthy', 'degraded') AS failing FROM ("             \
+    "SELECT n.health_status AS word, count(*) AS n FROM nodes n WHERE n.device_id IS NULL GROUP BY word" \
+    " UNION ALL SELECT n.health_status, -1 FROM cluster_memberships m CROSS JOIN"                        \
+    " (SELECT * FROM nodes n WHERE n.device_id IS NULL) n ON n.id = m.node_id"                           \
     " WHERE m.membership_status <> 'active') GROUP BY word HAVING sum(n) > 0 ORDER BY word"
 
 /* The active nodes by their health; people's computers have none. Returns how many are not well. */
@@ -130,8 +127,7 @@ static int64_t put_health(struct fsm *f, struct mp_writer *w)
 {
     struct mp_doc d;
     int64_t unwell = 0;
-    struct db_stmt *st = db_prepare(
-        fsm_db(f), fsm_level(f) >= LEVEL_29 ? HEALTH_(" WHERE n.device_id IS NULL") : HEALTH_(""));
+    struct db_stmt *st = db_prepare(fsm_db(f), HEALTH_);
     mp_doc_begin(w, &d);
     while (db_step(st) == 1) {
         mp_doc_int(w, &d, db_col_text(st, "word"), db_col_int(st, "n"));
@@ -158,12 +154,10 @@ void query_role_coverage(struct fsm *f, struct blob observed, const char *role,
                          struct role_coverage *ret)
 {
     const struct blob reports = mp_find(mp_find(observed, "roles"), role);
-    *ret = (struct role_coverage){.required = fsm_level(f) >= LEVEL_MEMBERS &&
-                                              role_is_required(fsm_db(f), role),
+    *ret = (struct role_coverage){.required = role_is_required(fsm_db(f), role),
                                   .running = mp_find_int(reports, "running"),
                                   .degraded = mp_find_int(reports, "degraded")};
-    ret->is_part = fsm_level(f) >= LEVEL_31 && !ret->required &&
-                   role_desktop_kind(blob_str(role)) != NULL;
+    ret->is_part = !ret->required && role_desktop_kind(blob_str(role)) != NULL;
     mp_find_str(reports, "detail", ret->detail, sizeof ret->detail);
     query_role_holders(fsm_db(f), role, &ret->assigned, &ret->eligible);
     const int64_t silent = ret->eligible - ret->running - ret->degraded -
@@ -385,15 +379,10 @@ void query_cluster_more(struct fsm *f, const struct query_live *live, struct mp_
     uint32_t gaps = put_coverage(roles, w);
     put_observed(live->observed, "workload_health", w, d);
     put_observed(live->observed, "config_copies", w, d);
-    mp_doc_str(w, d, "capabilities",
-               fsm_level(f) >= LEVEL_30 && capabilities_are_enforced(db) ? "verified" : "reported");
-    int64_t partitions = fsm_level(f) < LEVEL_RECOVERY
-                             ? 0
-                             : count(db, "SELECT count(*) AS n FROM cluster_partitions"
-                                         " WHERE resolved_at IS NULL");
-    int64_t alarms = fsm_level(f) < LEVEL_MODEL
-                         ? 0
-                         : count(db, "SELECT count(*) AS n FROM certificate_alarms");
+    mp_doc_str(w, d, "capabilities", capabilities_are_enforced(db) ? "verified" : "reported");
+    int64_t partitions = count(db, "SELECT count(*) AS n FROM cluster_partitions"
+                                   " WHERE resolved_at IS NULL");
+    int64_t alarms = count(db, "SELECT count(*) AS n FROM certificate_alarms");
     mp_doc_int(w, d, "role_gaps", gaps);
     mp_doc_int(w, d, "open_partitions", partitions);
     mp_doc_int(w, d, "certificate_alarms", alarms);

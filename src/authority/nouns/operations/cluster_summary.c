@@ -50,34 +50,32 @@ int fsm_cluster_viewed(struct fsm_ctx *x, const struct cluster_viewed *b)
 static const struct {
     const char *name;
     int64_t limit;
-    unsigned level;
     const char *count;
 } limits[] = {
-    {"authorities", AUTHORITIES_MAX, LEVEL_29,
+    {"authorities", AUTHORITIES_MAX,
      "SELECT count(*) FROM cluster_authorities WHERE status <> 'removed'"},
-    {"node_groups", GROUPS_MAX, LEVEL_29, "SELECT count(*) FROM node_groups"},
-    {"pending_join_requests", JOIN_PENDING_MAX, LEVEL_29,
+    {"node_groups", GROUPS_MAX, "SELECT count(*) FROM node_groups"},
+    {"pending_join_requests", JOIN_PENDING_MAX,
      "SELECT count(*) FROM node_join_requests WHERE status = 'pending'"},
-    {"pending_join_requests_per_token", JOIN_PENDING_MAX - JOIN_PENDING_MAX / 8, LEVEL_JOIN_SHARES,
+    {"pending_join_requests_per_token", JOIN_PENDING_MAX - JOIN_PENDING_MAX / 8,
      "SELECT coalesce(max(n), 0) FROM (SELECT count(*) AS n FROM node_join_requests WHERE"
      " status = 'pending' GROUP BY join_token_id)"},
-    {"users", USERS_MAX, LEVEL_29, "SELECT count(*) FROM admin_users"},
-    {"teams", TEAMS_MAX, LEVEL_TEAMS, "SELECT count(*) FROM teams"},
-    {"team_memberships", TEAM_MEMBERS_MAX, LEVEL_TEAMS, "SELECT count(*) FROM team_members"},
-    {"identity_providers", IDPS_MAX, LEVEL_SSO, "SELECT count(*) FROM idps WHERE client_id <> ''"},
-    {"platform_providers", IDP_PLATFORMS_MAX, LEVEL_JOB_LOGIN,
-     "SELECT count(*) FROM idps WHERE client_id = ''"},
-    {"resources", RESOURCES_MAX, LEVEL_29, "SELECT count(*) FROM organization_resources"},
-    {"resource_checks", RESOURCE_CHECKS_MAX, LEVEL_RESOURCE_CHECKS,
+    {"users", USERS_MAX, "SELECT count(*) FROM admin_users"},
+    {"teams", TEAMS_MAX, "SELECT count(*) FROM teams"},
+    {"team_memberships", TEAM_MEMBERS_MAX, "SELECT count(*) FROM team_members"},
+    {"identity_providers", IDPS_MAX, "SELECT count(*) FROM idps WHERE client_id <> ''"},
+    {"platform_providers", IDP_PLATFORMS_MAX, "SELECT count(*) FROM idps WHERE client_id = ''"},
+    {"resources", RESOURCES_MAX, "SELECT count(*) FROM organization_resources"},
+    {"resource_checks", RESOURCE_CHECKS_MAX,
      "SELECT count(*) FROM organization_resources WHERE check_interval_ms IS NOT NULL"},
-    {"grants", GRANTS_MAX, LEVEL_29, "SELECT count(*) FROM access_grants"},
-    {"subnets", VPNS_MAX, LEVEL_29, "SELECT count(*) FROM vpn_connections"},
-    {"pools", POOLS_MAX, LEVEL_29, "SELECT count(*) FROM egress_pools"},
-    {"intents", INTENTS_MAX, LEVEL_29, "SELECT count(*) FROM cluster_route_intents"},
-    {"workloads", WORKLOADS_MAX, LEVEL_WORKLOADS, "SELECT count(*) FROM workloads"},
-    {"releases", RELEASES_MAX, LEVEL_RELEASES, "SELECT count(*) FROM releases WHERE number > 0"},
-    {"peers", PEERINGS_MAX, LEVEL_PEERING, "SELECT count(name) FROM cluster_peers"},
-    {"devices_per_gateway", WIREGUARD_DEVICES_MAX, LEVEL_WIREGUARD,
+    {"grants", GRANTS_MAX, "SELECT count(*) FROM access_grants"},
+    {"subnets", VPNS_MAX, "SELECT count(*) FROM vpn_connections"},
+    {"pools", POOLS_MAX, "SELECT count(*) FROM egress_pools"},
+    {"intents", INTENTS_MAX, "SELECT count(*) FROM cluster_route_intents"},
+    {"workloads", WORKLOADS_MAX, "SELECT count(*) FROM workloads"},
+    {"releases", RELEASES_MAX, "SELECT count(*) FROM releases WHERE number > 0"},
+    {"peers", PEERINGS_MAX, "SELECT count(name) FROM cluster_peers"},
+    {"devices_per_gateway", WIREGUARD_DEVICES_MAX,
      "SELECT coalesce(max(n), 0) FROM (SELECT count(*) AS n FROM admin_devices WHERE"
      " gateway_node_id IS NOT NULL AND trust_state <> 'revoked' GROUP BY gateway_node_id)"},
 };
@@ -85,10 +83,8 @@ static const struct {
 void cluster_capacity(struct fsm *f, capacity_visit visit, void *data)
 {
     for (size_t i = 0; i < ARRAY_SIZE(limits); i++) {
-        if (fsm_level(f) >= limits[i].level) {
-            visit(data, limits[i].name, fsm_number(db_prepare(fsm_db(f), limits[i].count)),
-                  limits[i].limit);
-        }
+        visit(data, limits[i].name, fsm_number(db_prepare(fsm_db(f), limits[i].count)),
+              limits[i].limit);
     }
 }
 
@@ -215,10 +211,6 @@ static int put_workloads(struct fsm *f, struct blob instances, struct mp_writer 
 static int put_peers(struct fsm *f, int64_t now_ms, struct mp_writer *w, struct errmsg *em)
 {
     struct mp_writer page_writer;
-    if (fsm_level(f) < LEVEL_PEERING) {
-        mp_put_array(w, 0);
-        return 0;
-    }
     AUTO_BUF(page, RPC_FRAME_MAX);
     mp_writer_init(&page_writer, &page);
     const int rc = query_rows(f, &rows_peers,
@@ -232,9 +224,6 @@ int cluster_summary_put(struct fsm *f, struct blob instances, int64_t now_ms, st
                         struct mp_doc *d, struct errmsg *em)
 {
     struct db *db = fsm_db(f);
-    if (fsm_level(f) < LEVEL_29) {
-        return 0;
-    }
     put_rows(w, d, "nodes_by_region", db_prepare(db, ACTIVE_HOSTS_BY("s.region")));
     put_rows(w, d, "nodes_by_version", db_prepare(db, ACTIVE_HOSTS_BY("n.agent_version")));
     put_rows(w, d, "resources_by_protocol",
@@ -244,7 +233,7 @@ int cluster_summary_put(struct fsm *f, struct blob instances, int64_t now_ms, st
         w, d, "open_sessions",
         fsm_number(db_prepare(db, "SELECT count(*) FROM access_sessions WHERE closed_at IS NULL")));
     int64_t pending = 0;
-    struct db_stmt *st = access_requests_pending(db, fsm_level(f), now_ms);
+    struct db_stmt *st = access_requests_pending(db, now_ms);
     while (db_step(st) == 1) {
         pending++;
     }

@@ -474,8 +474,7 @@ ROWS(faults,
               QUERY_IDS("cluster_faults", "id")},
      .said = {.by_part = PART_OF("cluster_faults", "id")},
      .query = {
-         {.level = LEVEL_FAULTS,
-          .one = FSM_SQL_FAULT " WHERE f.id = ?",
+         {.one = FSM_SQL_FAULT " WHERE f.id = ?",
           .page = FSM_SQL_FAULT " WHERE f.id > ?1 ORDER BY f.id LIMIT ?2",
           .status = "on",
           .some = FSM_SQL_FAULT " WHERE f.id > ?1 AND f.ended_at IS NULL ORDER BY f.id LIMIT ?2"}});

@@ -264,9 +264,6 @@ static void read_feed_options(struct db_stmt *st, struct audit_feed *feed)
 size_t feeds_read(struct fsm *f, struct audit_feed ret[FEEDS_MAX])
 {
     size_t count = 0;
-    if (fsm_level(f) < LEVEL_AUDIT_FEEDS) {
-        return 0;
-    }
     struct db_stmt *st = db_prepare(
         fsm_db(f),
         "SELECT f.*, " BEHIND ", max(f.created_at, coalesce((SELECT created_at FROM"
@@ -286,9 +283,7 @@ size_t feeds_read(struct fsm *f, struct audit_feed ret[FEEDS_MAX])
                   blob_str(db_col_text(st, "credential_ref")));
         text_copy(feed->ca, sizeof feed->ca, blob_str(db_col_text(st, "ca")));
         text_copy(feed->error, sizeof feed->error, blob_str(db_col_text(st, "last_error")));
-        if (fsm_level(f) >= LEVEL_FEED_OPTIONS) {
-            read_feed_options(st, feed);
-        }
+        read_feed_options(st, feed);
         count += uuid_parse(db_col_text(st, "id"), &feed->id) == 0;
     }
     db_done(st);
@@ -304,6 +299,4 @@ ROWS(feeds,
               .names = "SELECT name FROM audit_feeds"},
      .said = {.by_name = "SELECT id FROM audit_feeds WHERE name = ?1",
               .by_part = PART_OF("audit_feeds", "id")},
-     .list = &query_named_list,
-     .query = {{.level = LEVEL_FEED_OPTIONS, .all = FSM_SQL_FEED},
-               {.level = LEVEL_AUDIT_FEEDS, .all = FSM_SQL_FEED_30}});
+     .list = &query_named_list, .query = {{.all = FSM_SQL_FEED}});

@@ -24,6 +24,5 @@
     " GROUP BY u.id"
 
 ROWS(leftovers,
-     .query = {{.level = LEVEL_30,
-                .page = "SELECT * FROM (" OLDER_ROLES " UNION ALL " OLDER_GRANTS
+     .query = {{.page = "SELECT * FROM (" OLDER_ROLES " UNION ALL " OLDER_GRANTS
                         " UNION ALL " EVADED_BANS ") WHERE id > ?1 ORDER BY id LIMIT ?2"}});

@@ -151,8 +151,7 @@ ROWS(partitions,
               .reason = "partition_not_found",
               .list = "rap partition list",
               QUERY_IDS("cluster_partitions", "id")},
-     .query = {{.level = LEVEL_RECOVERY,
-                .one = PARTITIONS_NAMED " WHERE q.id = ?",
+     .query = {{.one = PARTITIONS_NAMED " WHERE q.id = ?",
                 .page = PARTITIONS_NAMED " WHERE q.id > ?1 ORDER BY q.id LIMIT ?2"}});
 
 bool partition_members(struct db *db, char ret_members[JSON_LIST_MAX])

@@ -30,21 +30,19 @@ void security_warnings_put(struct fsm *f, unsigned voters, int64_t now_ms, struc
 {
     uint32_t count = 0;
     const size_t at = mp_list_begin(w);
-    if (fsm_level(f) >= LEVEL_ALERTS) {
-        struct db_stmt *st = db_prepare(fsm_db(f), warnings_sql);
-        db_bind_int(st, voters >= TOLERANT_VOTERS_MIN && owner_is_logged_in(f, now_ms));
-        struct gate_settings gate;
-        db_bind_int(st, gate_settings_get(fsm_db(f), fsm_level(f), &gate) == 0 && !gate.enforced &&
-                            gate_key_is_everywhere(fsm_db(f), &gate, now_ms));
-        for (; db_step(st) == 1; count++) {
-            struct mp_doc d;
-            mp_doc_begin(w, &d);
-            mp_doc_str(w, &d, "kind", db_col_text(st, "kind"));
-            mp_doc_str(w, &d, "detail", db_col_text(st, "detail"));
-            mp_doc_str(w, &d, "next", db_col_text(st, "next"));
-            mp_doc_end(w, &d);
-        }
-        db_done(st);
+    struct db_stmt *st = db_prepare(fsm_db(f), warnings_sql);
+    db_bind_int(st, voters >= TOLERANT_VOTERS_MIN && owner_is_logged_in(f, now_ms));
+    struct gate_settings gate;
+    db_bind_int(st, gate_settings_get(fsm_db(f), fsm_level(f), &gate) == 0 && !gate.enforced &&
+                        gate_key_is_everywhere(fsm_db(f), &gate, now_ms));
+    for (; db_step(st) == 1; count++) {
+        struct mp_doc d;
+        mp_doc_begin(w, &d);
+        mp_doc_str(w, &d, "kind", db_col_text(st, "kind"));
+        mp_doc_str(w, &d, "detail", db_col_text(st, "detail"));
+        mp_doc_str(w, &d, "next", db_col_text(st, "next"));
+        mp_doc_end(w, &d);
     }
+    db_done(st);
     mp_list_end(w, at, count);
 }

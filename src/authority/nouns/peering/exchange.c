@@ -157,20 +157,6 @@ static bool lacks_shard(const struct peer_poll *poll, const struct peer_list *li
            memcmp(poll->shard_hashes.data + at, list->shard_hashes.data + at, PKI_HASH_BYTES) != 0;
 }
 
-static int add_shards_30(struct db *db, const struct peering *p, const struct peer_poll *poll,
-                         const struct peer_list *list, struct steps *s)
-{
-    struct peering_export e;
-    const int rc = peering_export_build(db, p, &e);
-    for (size_t i = 0; rc == 0 && i < PEER_SHARDS; i++) {
-        if (lacks_shard(poll, list, i)) {
-            add_step(s, PEER_STEP_SHARD, i, buf_blob(&e.shards[i]));
-        }
-    }
-    peering_export_fini(&e);
-    return rc;
-}
-
 static int add_shards(struct fsm *f, const struct peering *p, const struct peer_poll *poll,
                       struct steps *s)
 {
@@ -178,9 +164,6 @@ static int add_shards(struct fsm *f, const struct peering *p, const struct peer_
     int rc = peer_list_parse(p->list, &list);
     if (rc != 0 || list.list.ended || blob_equal(poll->shard_hashes, list.list.shard_hashes)) {
         return rc;
-    }
-    if (fsm_level(f) < LEVEL_31) {
-        return add_shards_30(fsm_db(f), p, poll, &list.list, s);
     }
     AUTO_BUF(shard, PEER_SHARD_MAX);
     for (size_t i = 0; rc == 0 && i < PEER_SHARDS; i++) {

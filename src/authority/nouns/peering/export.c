@@ -280,12 +280,11 @@ int peering_verify_poll(struct db *db, int64_t now_ms, struct blob request,
     return rc != 0 ? rc : verify_caller(&rq, now_ms, ret, em);
 }
 
-bool peering_poll_is_news(const struct verified_poll *v, unsigned level, int64_t now_ms)
+bool peering_poll_is_news(const struct verified_poll *v, int64_t now_ms)
 {
     const struct peering *p = &v->peering;
-    const bool about_addresses = level >= LEVEL_PEER_ADDRESSES &&
-                                 (p->addresses_changed_at_ms != 0 ||
-                                  !blob_equal(v->poll.addresses, blob_str(p->announced_addresses)));
+    const bool about_addresses = p->addresses_changed_at_ms != 0 ||
+                                 !blob_equal(v->poll.addresses, blob_str(p->announced_addresses));
     return !peering_is_over(p->state) &&
            (v->claims || v->poll.leaving || about_addresses ||
             !blob_equal(v->trust_record, p->trust_record) ||

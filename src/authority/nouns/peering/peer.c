@@ -399,6 +399,4 @@ ROWS(peers,
               .names = "SELECT name FROM cluster_peers WHERE name IS NOT NULL"},
      .said = {.by_name = "SELECT id FROM cluster_peers WHERE name = ?1",
               .by_part = PART_OF(NAMED_PEERS, "id")},
-     .list = &query_named_list,
-     .query = {{.level = LEVEL_31, .all = PEER_ROWS_31},
-               {.level = LEVEL_PEERING, .all = PEER_ROWS}});
+     .list = &query_named_list, .query = {{.all = PEER_ROWS_31}});

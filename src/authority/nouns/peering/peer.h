@@ -95,7 +95,7 @@ struct verified_poll {
 int peering_verify_poll(struct db *db, int64_t now_ms, struct blob request,
                         struct verified_poll *ret, struct errmsg *em);
 /* Whether the poll must be committed as a peer_contact before it is answered. */
-bool peering_poll_is_news(const struct verified_poll *v, unsigned level, int64_t now_ms);
+bool peering_poll_is_news(const struct verified_poll *v, int64_t now_ms);
 /* Why the host seems unable to reach this cluster, and the remedy. "" if the host polls. */
 const char *peering_host_silence(const struct peering *p, int64_t now_ms);
 

@@ -2,7 +2,6 @@
 
 #include "authority/nouns/access/grants/candidates.h"
 #include "authority/nouns/access/grants/grant_roles.h"
-#include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/summary.h"
 #include "wire/personal_account.h"
 
@@ -20,7 +19,7 @@ static int compare_ids(const void *a, const void *b)
 int access_state_init(struct access_state *s, struct fsm_ctx *x)
 {
     *s = (struct access_state){.x = x};
-    int rc = policy_export(x->db, x->v->level, &s->objects);
+    int rc = policy_export(x->db, &s->objects);
     if (rc == 0) { /* The grants of approved access requests are outside the policy. */
         rc = db_run(
             db_prepare(x->db, "DELETE FROM access_grants WHERE parent_grant_id IS NOT NULL"));
@@ -68,12 +67,9 @@ static int evaluate_subject(const struct access_state *s, enum policy_kind kind,
                                                                    : SUBJECT_USER,
                                      .subject_id = who->id,
                                      .resource_id = resource_id};
-    struct access_schema_view view;
     q.assume_presence = true;
-    access_schema_view_begin(&view, s->x->db, s->x->v->level);
     int rc = kind == POLICY_NODE ? access_device_load(s->x->db, "", who->id, &q.device) : 0;
     rc = rc != 0 ? rc : access_evaluate(s->x->db, &pair, &q, ret);
-    access_schema_view_end(&view, s->x->db);
     return rc;
 }
 
@@ -90,15 +86,14 @@ static void put_accounts(const char *accounts, const char *own_account, struct b
     }
 }
 
-static void describe_grant(unsigned level, const struct policy_object *grant,
-                           const struct access_case *facts, const struct grant_part *part,
-                           struct buf *out)
+static void describe_grant(const struct policy_object *grant, const struct access_case *facts,
+                           const struct grant_part *part, struct buf *out)
 {
     static const char *const not_terms[] = {"user",    "team",       "node",     "group",
                                             "network", "labels",     "resource", "login",
                                             "db-role", "kube-group", "approval", "protocol"};
-    const size_t login_key = (size_t)policy_key_find(
-        POLICY_GRANT, grant_account_option(level, facts->resource.kind));
+    const size_t login_key = (size_t)policy_key_find(POLICY_GRANT,
+                                                     grant_account_option(facts->resource.kind));
     struct policy_object terms = *grant; /* borrows the values */
     for (size_t i = 0; i < ARRAY_SIZE(not_terms); i++) {
         terms.values[policy_key_find(POLICY_GRANT, not_terms[i])] = NULL;
@@ -137,7 +132,7 @@ int access_describe(const struct access_state *s, enum policy_kind subject_kind,
             const bool adds = grant_applies(part) || part->state == GRANT_REQUESTABLE ||
                               part->state == GRANT_SUPPLEMENT;
             buf_add_str(out, out->len == start ? "" : adds ? " and " : ", else ");
-            describe_grant(s->x->v->level, grant, &r.facts, part, out);
+            describe_grant(grant, &r.facts, part, out);
         }
     }
     access_result_fini(&r);

@@ -273,15 +273,14 @@ static int mark_superuser_roles(struct db *db, struct policy_objects *all)
     return 0;
 }
 
-int policy_export(struct db *db, unsigned level, struct policy_objects *ret)
+int policy_export(struct db *db, struct policy_objects *ret)
 {
-    *ret = (struct policy_objects){.has_desktop_role = level >= LEVEL_DESKTOP_ROLE,
-                                   .has_steps = level >= LEVEL_POLICY_STEPS};
+    *ret = (struct policy_objects){.has_desktop_role = true, .has_steps = true};
     int rc = policy_revision(db, &ret->revision);
     for (int kind = 0; rc == 0 && kind < POLICY_KIND_COUNT; kind++) {
         rc = read_objects(db_prepare(db, statements[kind]), (enum policy_kind)kind, ret);
     }
-    if (rc == 0 && level >= LEVEL_ROLE_OPTIONS) {
+    if (rc == 0) {
         rc = mark_superuser_roles(db, ret);
     }
     if (rc == 0) {
@@ -290,7 +289,7 @@ int policy_export(struct db *db, unsigned level, struct policy_objects *ret)
         rc = rc != 0 ? rc : read_owners(db, ret);
         policy_objects_sort(ret);
     }
-    if (rc != 0 || level < LEVEL_FORMER_POLICY_USERS) {
+    if (rc != 0) {
         return rc;
     }
     return read_former_users(db, ret);

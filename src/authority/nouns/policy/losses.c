@@ -11,8 +11,7 @@
 /* Both statements have the column `key` and are sorted by it. `before` also has `text`. */
 struct loss_kind {
     const char *before;
-    const char *after;    /* NULL: the same statement */
-    const char *after_31; /* NULL: as `after` */
+    const char *after; /* NULL: the same statement */
 };
 
 /* clang-format off */
@@ -29,8 +28,7 @@ struct loss_kind {
 
 static const struct loss_kind loss_kinds[] = {
     {.before = MEMBERSHIPS("", "NOT m.by_idp AND " IS_UNOWNED("t.id")),
-     .after = MEMBER_KEYS("team_members") " ORDER BY 1",
-     .after_31 = MEMBER_KEYS("team_members") " UNION " MEMBER_KEYS("policy_former_members") " ORDER BY 1"},
+     .after = MEMBER_KEYS("team_members") " UNION " MEMBER_KEYS("policy_former_members") " ORDER BY 1"},
     {.before = MEMBERSHIPS(" from the identity provider", "m.by_idp")},
     {.before = "SELECT id AS key, 'the ' || status || ' access request of ' || login || ' for ' || resource_name AS text"
                " FROM access_requests WHERE " SQL_REQUEST_IS_OPEN " ORDER BY 1"},
@@ -51,14 +49,6 @@ static const struct loss_kind loss_kinds[] = {
                " egress_pools UNION ALL SELECT id, name FROM teams) o ON o.id = m.subject_id ORDER BY 1"},
 };
 /* clang-format on */
-
-static const char *after_sql(const struct loss_kind *kind, unsigned level)
-{
-    if (level >= LEVEL_FORMER_POLICY_USERS && kind->after_31 != NULL) {
-        return kind->after_31;
-    }
-    return kind->after != NULL ? kind->after : kind->before;
-}
 
 /* Takes over both statements. *count also counts the losses beyond the limit. */
 static int put_missing_rows(struct db_stmt *before, struct db_stmt *after, struct mp_writer *w,
@@ -124,9 +114,10 @@ int policy_put_losses(const struct access_state *before, const struct access_sta
         return 0;
     }
     for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(loss_kinds); i++) {
+        const struct loss_kind *kind = &loss_kinds[i];
         rc = put_missing_rows(
-            db_prepare(before->x->db, loss_kinds[i].before),
-            db_prepare(after->x->db, after_sql(&loss_kinds[i], after->x->v->level)), w, &count);
+            db_prepare(before->x->db, kind->before),
+            db_prepare(after->x->db, kind->after != NULL ? kind->after : kind->before), w, &count);
     }
     if (rc == 0) {
         put_manual_changes(before, after, w, &count);

@@ -43,7 +43,7 @@ int policy_owner_of(struct db *db, const char *object_id, char ret[NAME_MAX_BYTE
 
 /* --- export.c --- */
 /* Reads all objects, sorted. The caller calls policy_objects_fini in every case. */
-int policy_export(struct db *db, unsigned level, struct policy_objects *ret);
+int policy_export(struct db *db, struct policy_objects *ret);
 /* The digest of one object's current settings. Replicas store it, so exporting an existing row differently needs a new level. */
 int policy_stored_digest(struct db *db, enum policy_kind kind, const char *id,
                          uint8_t ret[PKI_HASH_BYTES]);

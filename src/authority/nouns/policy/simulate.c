@@ -189,8 +189,7 @@ static int explain_refusal(struct simulation *s, int rc)
 /* Not every cascade has audit events. From LEVEL_31, the CLI divides a plan that is refused for its size. */
 static int check_row_count(struct simulation *s, int64_t rows)
 {
-    if (rows <= ROWS_MAX || s->plan.head.requests.count <= 1 ||
-        s->x.v->level < LEVEL_POLICY_STEPS) {
+    if (rows <= ROWS_MAX || s->plan.head.requests.count <= 1) {
         return 0;
     }
     const int rc = errmsg_set(&s->refusal, -ERR_TOO_LARGE,

@@ -176,7 +176,5 @@ void scan_authorities(struct redundancy_scan *s)
 {
     find_needed_voters(s);
     find_needed_signers(s);
-    if (fsm_level(s->fsm) >= LEVEL_AUTHORITY_DUTIES) {
-        find_uneven_duties(s);
-    }
+    find_uneven_duties(s);
 }

@@ -170,7 +170,7 @@ static void find_single_gateways(struct redundancy_scan *s)
 {
     char id[UUID_TEXT_MAX] = "", name[NAME_MAX_BYTES + 1] = "";
     struct providers members = {.working = 0};
-    struct db_stmt *st = wireguard_gateway_members(s->db, fsm_level(s->fsm));
+    struct db_stmt *st = wireguard_gateway_members(s->db);
     while (scan_step(s, st)) {
         if (strcmp(id, db_col_text(st, "gateway_id")) != 0) {
             note_gateway(s, id, name, &members);

@@ -19,9 +19,7 @@ int single_points_put(struct fsm *f, const struct single_point_observer *observe
 {
     struct redundancy_scan s = {.fsm = f, .db = fsm_db(f), .observer = observer};
     struct mp_doc d;
-    if (fsm_level(f) >= LEVEL_SINGLE_POINTS) {
-        load_authorities(&s);
-    }
+    load_authorities(&s);
     const bool evaluated = s.authorities_count >= SINGLE_POINTS_AUTHORITIES_MIN;
     if (evaluated) {
         scan_authorities(&s);

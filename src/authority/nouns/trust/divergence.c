@@ -332,14 +332,13 @@ static int query_divergence(struct db *db, const struct query_args *args, struct
 }
 
 ROWS(reports, .query = {/* One a node: the last one. */
-                        {.level = LEVEL_RECOVERY,
-                         .page = FSM_SQL_DIVERGENCE
+                        {.page = FSM_SQL_DIVERGENCE
                          " WHERE r.node_id > ?1 AND r.epoch = (SELECT max(epoch) FROM"
                          " divergence_reports WHERE node_id = r.node_id)"
                          " ORDER BY r.node_id LIMIT ?2",
                          .cursor = "node_id"}});
 
-ROWS(divergence, .query = {{.level = LEVEL_RECOVERY, .run = query_divergence}});
+ROWS(divergence, .query = {{.run = query_divergence}});
 
 struct db_stmt *divergence_report_row(struct db *db, const char *node_id, uint64_t epoch)
 {

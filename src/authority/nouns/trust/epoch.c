@@ -450,7 +450,7 @@ int fsm_authority_damaged(struct fsm_ctx *x, const struct authority_damaged *b)
 
 void epoch_statement(struct fsm *f, uint64_t epoch, struct buf *out)
 {
-    if (epoch == EPOCH_FIRST || fsm_level(f) < LEVEL_RECOVERY) {
+    if (epoch == EPOCH_FIRST) {
         return;
     }
     struct db_stmt *st = db_prepare(fsm_db(f),

@@ -429,10 +429,7 @@ static int write_alarm(struct fsm_ctx *x, const struct cert_alarm *b)
 struct db_stmt *fsm_leaves_ending(struct fsm *f, int64_t now_ms)
 {
     struct db_stmt *st = db_prepare(
-        f->db, f->vars.level >= LEVEL_29 ? ENDING_
-                   " AND i.node_id NOT IN (SELECT id FROM nodes WHERE device_id IS NOT"
-                   " NULL)"
-                                         : ENDING_);
+        f->db, ENDING_ " AND i.node_id NOT IN (SELECT id FROM nodes WHERE device_id IS NOT NULL)");
     db_bind_int(st, now_ms);
     return st;
 }
@@ -537,9 +534,6 @@ int fsm_cert_policy(struct fsm_ctx *x, const struct cert_policy *b)
 
 int64_t trust_leaf_life_ms(struct fsm *f)
 {
-    if (fsm_level(f) < LEVEL_MODEL) {
-        return 0;
-    }
     struct db_stmt *st = db_prepare(fsm_db(f), "SELECT leaf_life_ms FROM clusters LIMIT 1");
     int64_t ms = db_step(st) == 1 ? db_col_int(st, "leaf_life_ms") : 0;
     db_done(st);

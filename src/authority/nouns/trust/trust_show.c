@@ -225,4 +225,4 @@ static int query_trust(struct db *db, const struct query_args *args, struct mp_w
 
 /* --- what is told of them --- */
 
-ROWS(trust, .query = {{.level = LEVEL_MODEL, .run = query_trust}});
+ROWS(trust, .query = {{.run = query_trust}});

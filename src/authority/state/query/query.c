@@ -164,10 +164,6 @@ int query_rows(struct fsm *f, const struct rows *r, const struct query_args *arg
 int query_run(struct fsm *f, const char *kind, const struct query_args *args, struct mp_writer *out,
               struct errmsg *em)
 {
-    if (args->group != NULL && fsm_level(f) < LEVEL_MEMBERS) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(f), "a group",
-                          LEVEL_MEMBERS);
-    }
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         if (strcmp(all[i]->kind, kind) == 0) {
             return query_rows(f, all[i], args, out, em);

@@ -34,19 +34,19 @@ static int parse_position(const char *text, size_t len, struct query_cursor *ret
 
 int query_cursor_parse(const char *text, struct query_cursor *ret)
 {
-    const char *id = text;
     *ret = (struct query_cursor){.key_len = 0};
-    if (query_cursor_is_sorted(text)) {
-        const char *sort = text + strlen(CURSOR_PREFIX);
-        const char *position = strchr(sort, '~');
-        id = position == NULL ? NULL : strchr(position + 1, '~');
-        if (id == NULL || position == sort || (size_t)(position - sort) >= sizeof ret->sort ||
-            parse_position(position + 1, (size_t)(id - position - 1), ret) != 0) {
-            return -ERR_INVALID;
-        }
-        memcpy(ret->sort, sort, (size_t)(position - sort));
-        id++;
+    if (!query_cursor_is_sorted(text)) {
+        return -ERR_INVALID;
     }
+    const char *sort = text + strlen(CURSOR_PREFIX);
+    const char *position = strchr(sort, '~');
+    const char *id = position == NULL ? NULL : strchr(position + 1, '~');
+    if (id == NULL || position == sort || (size_t)(position - sort) >= sizeof ret->sort ||
+        parse_position(position + 1, (size_t)(id - position - 1), ret) != 0) {
+        return -ERR_INVALID;
+    }
+    memcpy(ret->sort, sort, (size_t)(position - sort));
+    id++;
     const size_t len = strlen(id);
     if (len == 0 || len >= sizeof ret->id || strchr(id, '~') != NULL) {
         return -ERR_INVALID;
@@ -58,17 +58,14 @@ int query_cursor_parse(const char *text, struct query_cursor *ret)
 void query_cursor_format(const struct query_cursor *c, char ret[QUERY_CURSOR_MAX])
 {
     AUTO_BUF(text, QUERY_CURSOR_MAX);
-    if (c->sort[0] != '\0') {
-        uint8_t position[POSITION_MAX];
-        for (size_t i = 0; i < sizeof c->began; i++) {
-            position[i] = (uint8_t)(c->began >> (56 - 8 * i));
-        }
-        memcpy(position + sizeof c->began, c->key, c->key_len);
-        buf_addf(&text, CURSOR_PREFIX "%s~", c->sort);
-        b64url_encode(blob_of(position, sizeof c->began + c->key_len), &text);
-        buf_add_str(&text, "~");
+    uint8_t position[POSITION_MAX];
+    for (size_t i = 0; i < sizeof c->began; i++) {
+        position[i] = (uint8_t)(c->began >> (56 - 8 * i));
     }
-    buf_add_str(&text, c->id);
+    memcpy(position + sizeof c->began, c->key, c->key_len);
+    buf_addf(&text, CURSOR_PREFIX "%s~", c->sort);
+    b64url_encode(blob_of(position, sizeof c->began + c->key_len), &text);
+    buf_addf(&text, "~%s", c->id);
     CHECK(text.err == 0);
     text_copy(ret, QUERY_CURSOR_MAX, buf_blob(&text));
 }

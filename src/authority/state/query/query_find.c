@@ -30,19 +30,12 @@ static bool is_part_of_id(const char *text)
     return n >= QUERY_PART_MIN && n < UUID_TEXT_MAX && strspn(text, "0123456789abcdef-") == n;
 }
 
-static const char *sql_by_name(struct db *db, const struct query_finder *f)
-{
-    int64_t level;
-    return f->by_name_30 != NULL && db_version(db, &level) == 0 && level >= LEVEL_30 ? f->by_name_30
-                                                                                     : f->by_name;
-}
-
 static int find_as_is(struct db *db, const struct query_finder *f, const char *text,
                       char ret[QUERY_FOUND_MAX])
 {
     struct uuid u;
     int rc = uuid_parse(text, &u) == 0 ? find_one(db, f->by_id, text, NULL, ret) : 0;
-    rc = rc != 0 ? rc : find_one(db, sql_by_name(db, f), text, NULL, ret);
+    rc = rc != 0 ? rc : find_one(db, f->by_name, text, NULL, ret);
     rc = rc != 0 ? rc : find_one(db, f->by_name2, text, NULL, ret);
     if (rc == 0 && is_part_of_id(text)) {
         char end[QUERY_FOUND_MAX];

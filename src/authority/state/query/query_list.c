@@ -7,11 +7,11 @@ const struct query_list query_named_list = {.sorts = {{"name", "name"}, {"create
 
 /* --- filters --- */
 
-void query_filter_init(struct query_filter *f, struct db *db, unsigned level)
+void query_filter_init(struct query_filter *f, struct db *db)
 {
     const struct db_view *view = db_set_view(db, NULL);
     (void)db_set_view(db, view);
-    *f = (struct query_filter){.db = db, .level = level, .tenant = view != NULL};
+    *f = (struct query_filter){.db = db, .tenant = view != NULL};
     buf_init(&f->where, SIZE_MAX);
     buf_init(&f->values, SIZE_MAX);
     buf_init(&f->shared, SIZE_MAX);
@@ -72,8 +72,8 @@ struct list_read {
     const struct query_list *list;
     const struct rows_query *query;
     const struct query_args *args;
-    const struct query_sort *sort; /* NULL: by id */
-    struct query_cursor cursor;    /* where the page begins, and then where it ends */
+    const struct query_sort *sort;
+    struct query_cursor cursor; /* where the page begins, and then where it ends */
     bool first_page;
     uint32_t limit;
 };
@@ -107,17 +107,11 @@ static int find_sort(struct list_read *l, const char *text, struct errmsg *em)
     return errmsg_set(em, -ERR_INVALID, "sort must be %s; a leading - reverses the order", keys);
 }
 
-/* Below level 31, the next page may be read from an authority that knows only the order by id. That order also continues a list
- * whose first page came from such an authority. */
 static int choose_order(struct list_read *l, struct errmsg *em)
 {
     const struct query_args *args = l->args;
     if (!l->first_page && query_cursor_parse(args->cursor, &l->cursor) != 0) {
         return query_bad_cursor(em);
-    }
-    if (args->sort == NULL &&
-        (l->first_page ? fsm_level(l->fsm) < LEVEL_31 : l->cursor.sort[0] == '\0')) {
-        return 0;
     }
     const char *text = args->sort != NULL ? args->sort : l->list->sorts[0].key;
     const int rc = find_sort(l, text, em);
@@ -132,32 +126,23 @@ static int choose_order(struct list_read *l, struct errmsg *em)
     return rc;
 }
 
-static bool asks_for_order_or_filter(const struct query_args *a)
-{
-    return a->sort != NULL || (a->cursor != NULL && query_cursor_is_sorted(a->cursor)) ||
-           a->status != NULL || a->protocol != NULL || a->label != NULL || a->node != NULL ||
-           a->team != NULL || a->role != NULL || a->user != NULL || a->resource != NULL;
-}
-
 static int get_order(struct list_read *l, const struct query_order **ret, struct errmsg *em)
 {
     struct query_filter filter;
     const struct query_sort *first = &l->list->sorts[0];
-    const bool own = l->sort != NULL && l->sort != first;
+    const bool own = l->sort != first;
     AUTO_BUF(select, SIZE_MAX);
-    query_filter_init(&filter, l->fsm->db, fsm_level(l->fsm));
+    query_filter_init(&filter, l->fsm->db);
     int rc = l->list->filter == NULL ? 0 : l->list->filter(&filter, l->args, em);
     if (rc == 0) {
         query_filter_search(&filter, l->query->all, l->list->own_search ? NULL : l->args->q);
         buf_addf(&select, "SELECT %s, %s, NULL AS own%s%s FROM (SELECT *, %s FROM (%s) x) x",
-                 id_column(l->query), l->sort == NULL ? "NULL" : first->columns, own ? ", " : "",
-                 own ? l->sort->columns : "", filter.columns == NULL ? "NULL" : filter.columns,
-                 l->query->all);
+                 id_column(l->query), first->columns, own ? ", " : "", own ? l->sort->columns : "",
+                 filter.columns == NULL ? "NULL" : filter.columns, l->query->all);
         const struct query_order_request request = {.select = buf_cstr(&select),
                                                     .filter = &filter,
-                                                    .by_id = l->sort == NULL,
                                                     .reversed = l->cursor.sort[0] == '-',
-                                                    .later_page = !l->first_page && l->sort != NULL,
+                                                    .later_page = !l->first_page,
                                                     .began = l->cursor.began,
                                                     .now_ms = l->args->now_ms};
         rc = query_order_get(l->fsm, &request, ret);
@@ -222,10 +207,6 @@ int query_list_page(struct fsm *f, const struct rows *r, const struct rows_query
                           .first_page = args->cursor == NULL || args->cursor[0] == '\0'};
     const struct query_order *order = NULL;
     struct buf sql;
-    if (fsm_level(f) < l.list->since && asks_for_order_or_filter(args)) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(f),
-                          "sorting or filtering this list", l.list->since);
-    }
     int rc = query_page_limit(args, &l.limit, em);
     rc = rc != 0 ? rc : choose_order(&l, em);
     rc = rc != 0 ? rc : get_order(&l, &order, em);

@@ -116,7 +116,6 @@ static void add_entry(struct buf *out, sqlite3_stmt *row, int own,
     key.len = 0;
     add_key_columns(&key, row, own + 1, end, reversed);
     add_key_columns(&key, row, 1, own, reversed && own + 1 == end);
-    key.len = request->by_id ? 0 : key.len;
     const uint8_t key_len = (uint8_t)key.len;
     buf_add(out, &key_len, 1);
     buf_add(out, key.bytes, key.len);

@@ -90,8 +90,7 @@ void host_accounts_compare(struct fsm *f, const struct heartbeat *hb,
 {
     struct account_status status = {.epoch = 0};
     *ret = (struct host_account_findings){.count = 0};
-    if (fsm_level(f) >= LEVEL_PERSONAL_ACCOUNTS &&
-        msg_decode(&account_status_desc, MSG_LENIENT, hb->account_status, &status) == 0) {
+    if (msg_decode(&account_status_desc, MSG_LENIENT, hb->account_status, &status) == 0) {
         compare_accounts(fsm_db(f), hb, &status, ret);
     }
     if (blob_equal(hb->personal_accounts, blob_str("helper_down"))) {

@@ -3,7 +3,6 @@
 #include "authority/nouns/access/explain/explain_impl.h"
 
 #include "authority/nouns/access/accounts/unix_account.h"
-#include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/grants/summary.h"
 #include "base/quantity.h"
@@ -20,11 +19,7 @@
 int explain_evaluate(const struct explanation *e, const struct access_pair *pair,
                      const struct access_question *q, struct access_result *ret)
 {
-    struct access_schema_view view;
-    access_schema_view_begin(&view, e->db, fsm_level(e->fsm));
-    const int rc = access_evaluate(e->db, pair, q, ret);
-    access_schema_view_end(&view, e->db);
-    return rc;
+    return access_evaluate(e->db, pair, q, ret);
 }
 
 static int find_pair(struct explanation *e, struct errmsg *em)
@@ -144,7 +139,7 @@ static int load_device(struct explanation *e, struct errmsg *em)
 /* A question about the user's personal name is one about +me. */
 static int load_personal_account(struct explanation *e)
 {
-    if (e->kind != SUBJECT_USER || fsm_level(e->fsm) < LEVEL_PERSONAL_ACCOUNTS) {
+    if (e->kind != SUBJECT_USER) {
         return 0;
     }
     const int rc = unix_account_name(e->db, e->subject_id, e->unix_account);
@@ -597,10 +592,6 @@ int access_explain(struct fsm *f, const struct explain_query *query, struct mp_w
                    struct errmsg *em)
 {
     struct explanation e = {.fsm = f, .db = fsm_db(f), .query = query, .kind = SUBJECT_USER};
-    if (fsm_level(f) < LEVEL_ACCESS_EXPLAIN) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(f), "rap access explain",
-                          LEVEL_ACCESS_EXPLAIN);
-    }
     int rc;
     if ((rc = read_arguments(&e, em)) != 0 || (rc = find_pair(&e, em)) != 0 ||
         (rc = load_device(&e, em)) != 0 || (rc = load_personal_account(&e)) != 0) {

@@ -3,7 +3,6 @@
 
 #include "authority/nouns/access/accounts/unix_account.h"
 #include "authority/nouns/access/grants/summary.h"
-#include "package/package_name.h"
 #include "wire/own_sshd.h"
 
 /* Tenants receive no `command`, so the sentence has it. $1 is the resource, $2 the user, $3 the account and $4 its group. */
@@ -16,7 +15,6 @@ static const struct { const char *reason, *text; } account_obstacles[] = {
     {"personal_not_granted", "$3 applies only to the personal account. An administrator can run `rap grant create --user $2 --resource $1 --login +me`."},
     {"personal_not_allowed", "$3 applies only to the personal account, which $2 cannot open now. `rap access explain $2 +me@$1` shows why."},
     {"account_reserved", "$1 opens $3 only as its user's personal account. An administrator can grant +me instead."},
-    {"node_outdated", "$1 is too old for personal accounts. A cluster administrator can upgrade it with `rap rollout start VERSION`."},
     {"accounts_off", "$1 does not allow personal accounts." BY_ROOT("--accounts on")},
     {"not_own_sshd", "Names such as +me do not work on $1, because its target is not its host's own sshd. If that sshd has moved, root on the host can run `sudo rap ssh-server on`."},
     {"helper_down", "rap-accounts is not running on $1. Root on that host can run `sudo systemctl start rap-accounts`."},
@@ -33,7 +31,7 @@ static const struct { const char *reason, *text; } account_obstacles[] = {
 };
 #define HOST_LIMIT(name) "iif(json_valid(n.facts), n.facts ->> 'personal_" name "', NULL) AS " name
 #define HOST_OF_ACCOUNT \
-    "SELECT n.agent_version, " HOST_LIMIT("accounts") ", " HOST_LIMIT("sudo") ", " HOST_LIMIT("groups") ", " HOST_LIMIT("uids") ", " HOST_LIMIT("sshd") "," \
+    "SELECT " HOST_LIMIT("accounts") ", " HOST_LIMIT("sudo") ", " HOST_LIMIT("groups") ", " HOST_LIMIT("uids") ", " HOST_LIMIT("sshd") "," \
     " (SELECT target_ref FROM organization_resources WHERE id = ?3) AS target, h.is_open, h.refusal, h.unix_groups" \
     " FROM nodes n LEFT JOIN host_accounts h ON h.node_id = n.id AND h.uid = ?2 WHERE n.id = ?1"
 /* clang-format on */
@@ -62,11 +60,7 @@ static bool column_is(struct db_stmt *st, const char *column, const char *value)
 /* Why the host cannot open the personal account, or "". Before the first lease, the next free UID counts. */
 static const char *find_account_problem(const struct explanation *e, struct db_stmt *host)
 {
-    const char *version = db_col_text(host, "agent_version");
     struct uid_range uids = {.first = e->unix_uid};
-    if (version[0] != '\0' && package_version_compare(version, "0.4") < 0) {
-        return "node_outdated";
-    }
     if (!column_is(host, "accounts", "on")) {
         return column_is(host, "accounts", "helper_down") ? "helper_down" : "accounts_off";
     }
@@ -167,7 +161,7 @@ int explain_check_accounts(struct obstacle_list *l)
 {
     const struct explanation *e = l->e;
     const struct access_case *c = &e->result.facts;
-    if (fsm_level(e->fsm) < LEVEL_PERSONAL_ACCOUNTS || c->resource.kind != RESOURCE_SSH) {
+    if (c->resource.kind != RESOURCE_SSH) {
         return 0;
     }
     if (!c->subject.is_local_user || !resource_has_personal_accounts(&c->resource)) {

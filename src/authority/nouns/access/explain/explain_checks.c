@@ -28,9 +28,6 @@ static const char *reason_against_probe(const struct explanation *e)
     if (e->question.now_ms != e->query->now_ms) {
         return "The connection is checked only for the current time.";
     }
-    if (fsm_level(e->fsm) < LEVEL_RESOURCE_PROBES) {
-        return "The connection is not checked until all authorities are upgraded.";
-    }
     /* The console's pages search for refused connections every few seconds. */
     const bool is_search = mp_find(e->query->args, "refused").len > 0;
     return e->query->probe == NULL || is_search || probe_option_is(e, "false")

@@ -37,8 +37,7 @@ static void add_account(struct command_list *l)
 {
     const struct explanation *e = l->e;
     if (e->account[0] != '\0') {
-        buf_addf(&l->text, " --%s",
-                 grant_account_option(fsm_level(e->fsm), e->result.facts.resource.kind));
+        buf_addf(&l->text, " --%s", grant_account_option(e->result.facts.resource.kind));
         explain_add_word(&l->text, e->account);
     }
 }

@@ -6,7 +6,6 @@
 #include "authority/nouns/access/grants/candidates.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/state/tenant_view.h"
-#include "wire/ip6_prefix.h"
 #include "wire/messages/probe_msg.h"
 #include "wire/personal_account.h"
 
@@ -82,9 +81,7 @@ void explain_put_checks(const struct explanation *e, const struct connection_che
 struct obstacle_list {
     const struct explanation *e;
     struct db_stmt *resource;
-    const struct grant_part *grant; /* that allows the access or could be requested; may be NULL */
-    const char *node;               /* that the next obstacles concern; NULL: none */
-    char network6[IP6_PREFIX_TEXT_MAX]; /* of a subnet; "": none */
+    const char *node; /* that the next obstacles concern; NULL: none */
     struct mp_writer *w;
     uint32_t count;
     enum probe_result worst; /* what the obstacles mean for a connection */

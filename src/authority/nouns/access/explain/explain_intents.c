@@ -80,24 +80,20 @@ static int judge_entry_node(const struct explanation *e, const char *entry_id,
     return rc;
 }
 
-#define ENTRY_NODES(gateway_node, join)                                                            \
-    "WITH entries AS (SELECT id FROM nodes WHERE id = ?1 UNION SELECT coalesce(" gateway_node      \
-    ", (SELECT id FROM nodes WHERE device_id = d.id AND enrollment_status ="                       \
-    " 'enrolled'), (SELECT max(entry_node_id) FROM service_channel_leases WHERE user_id = ?1"      \
-    " AND device_id = d.id), d.node_id) FROM admin_devices d" join " WHERE d.user_id = ?1 AND"     \
-    " d.trust_state <> 'revoked' AND coalesce(d.organization_id = ?2, 1))"                         \
-    " SELECT coalesce(n.id, '') AS node_id, n.name, m.membership_status FROM (SELECT 1)"           \
-    " LEFT JOIN entries LEFT JOIN nodes n ON n.id = entries.id"                                    \
+#define ENTRY_NODES                                                                                            \
+    "WITH entries AS (SELECT id FROM nodes WHERE id = ?1 UNION SELECT coalesce(p.node_id"                      \
+    ", (SELECT id FROM nodes WHERE device_id = d.id AND enrollment_status ="                                   \
+    " 'enrolled'), (SELECT max(entry_node_id) FROM service_channel_leases WHERE user_id = ?1"                  \
+    " AND device_id = d.id), d.node_id) FROM admin_devices d LEFT JOIN wireguard_members p ON" \
+    " p.gateway_id = d.gateway_node_id WHERE d.user_id = ?1 AND" \
+    " d.trust_state <> 'revoked' AND coalesce(d.organization_id = ?2, 1))"                                     \
+    " SELECT coalesce(n.id, '') AS node_id, n.name, m.membership_status FROM (SELECT 1)"                       \
+    " LEFT JOIN entries LEFT JOIN nodes n ON n.id = entries.id"                                                \
     " LEFT JOIN cluster_memberships m ON m.node_id = n.id ORDER BY n.name"
-#define JOIN_GATEWAY_MEMBERS " LEFT JOIN wireguard_members p ON p.gateway_id = d.gateway_node_id"
 
 struct db_stmt *explain_select_entry_nodes(const struct explanation *e)
 {
-    struct db_stmt *st = fsm_select(e->db,
-                                    fsm_level(e->fsm) < LEVEL_GATEWAY_GROUPS
-                                        ? ENTRY_NODES("d.gateway_node_id", "")
-                                        : ENTRY_NODES("p.node_id", JOIN_GATEWAY_MEMBERS),
-                                    e->subject_id);
+    struct db_stmt *st = fsm_select(e->db, ENTRY_NODES, e->subject_id);
     db_bind_text(st, e->result.facts.resource.organization);
     return st;
 }

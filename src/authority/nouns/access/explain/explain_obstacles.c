@@ -2,12 +2,10 @@
 #include "authority/nouns/access/explain/explain_impl.h"
 
 #include "authority/nouns/access/grants/summary.h"
-#include "authority/nouns/access/lease_terms.h"
 #include "authority/nouns/access/workspace.h"
 #include "authority/nouns/network/vpn.h"
 #include "base/net/place.h"
 #include "base/text.h"
-#include "package/package_name.h"
 #include "wire/protocol.h"
 #include "wire/target_ranges.h"
 #include "wire/vpn_routes.h"
@@ -79,48 +77,6 @@ static void put_node_obstacle(struct obstacle_list *l, const char *reason, struc
 }
 
 /* --- serving nodes --- */
-
-/* Before release 0.3.0 and level 31, a lease has one short list of accounts, which share their conditions. */
-static bool account_needs_grant_list(const struct obstacle_list *l)
-{
-    const struct access_decision *d = &l->e->result.decision;
-    return d->verdict == ACCESS_ALLOW && l->e->result.facts.resource.kind == RESOURCE_SSH &&
-           !lease_terms_list_account(d, l->e->account);
-}
-
-/* Returns what a node of this version lacks, or NULL. */
-static const char *find_missing_feature(const struct obstacle_list *l, const char *version)
-{
-    if (version[0] == '\0' || package_version_compare(version, "0.4") >= 0) {
-        return NULL;
-    }
-    const struct access_decision *d = &l->e->result.decision;
-    if (d->has_window || (d->decisive != NULL && d->decisive->state == GRANT_UNCONFIRMED)) {
-        return "must be upgraded to serve a grant that requires a confirmation";
-    }
-    if (package_version_compare(version, "0.3") >= 0) {
-        return NULL;
-    }
-    if (account_needs_grant_list(l)) {
-        return "must be upgraded to open this account of an additional grant";
-    }
-    if (lease_terms_need_roles(&l->e->result.facts.resource, &l->e->result.decision)) {
-        return "must be upgraded to apply groups or roles and to record requests";
-    }
-    if (l->network6[0] != '\0') {
-        return "must be upgraded to forward IPv6";
-    }
-    if (l->grant == NULL || package_version_compare(version, "0.2") >= 0) {
-        return NULL;
-    }
-    const struct access_resource *r = &l->e->result.facts.resource;
-    return r->kind == RESOURCE_SSH && l->grant->record == RECORD_MUST
-               ? "must be upgraded to record SSH sessions outside the browser"
-           : l->grant->grant->access_rules[0] != '\0' ? "must be upgraded to apply access rules"
-           : r->self_service ? "must be upgraded to serve self-service resources"
-           : db_col_int(l->resource, "identity") != 0 ? "must be upgraded to send identity headers"
-                                                      : NULL;
-}
 
 static void put_unavailable_node(struct obstacle_list *l, struct db_stmt *node)
 {
@@ -199,7 +155,7 @@ static int check_serving_nodes(struct obstacle_list *l)
     struct db_stmt *node = fsm_select(
         l->e->db,
         "SELECT n.id, n.name, count(*) OVER () AS nodes, n.address,"
-        " n.agent_version, m.membership_status, m.membership_status ="
+        " m.membership_status, m.membership_status ="
         " 'active' AND n.health_status <> 'stale' AS available FROM nodes n JOIN"
         " cluster_memberships m ON m.node_id = n.id WHERE n.id IN (SELECT ?1 UNION SELECT node_id"
         " FROM egress_pool_members WHERE pool_id = ?2) ORDER BY available DESC, "
@@ -212,16 +168,12 @@ static int check_serving_nodes(struct obstacle_list *l)
     if (rc == 0) {
         put_obstacle(l, "no_serving_node", NO_REMEDY, "No node serves the resource.");
     } else if (rc == 1) {
-        const char *missing = find_missing_feature(l, db_col_text(node, "agent_version"));
         l->node = db_col_text(node, "name");
         text_copy(l->checks.node_id, sizeof l->checks.node_id, blob_str(db_col_text(node, "id")));
         text_copy(l->checks.node, sizeof l->checks.node, blob_str(l->node));
         l->checks.has_other_nodes = db_col_int(node, "nodes") > 1;
         if (db_col_int(node, "available") == 0) {
             put_unavailable_node(l, node);
-        }
-        if (missing != NULL) {
-            put_node_obstacle(l, "node_outdated", NO_REMEDY, db_col_text(node, "name"), missing);
         }
         /* A tenant could otherwise find the address of a node by trying targets. */
         check_target(l, l->e->sees_cluster ? db_col_text(node, "address") : "");
@@ -493,11 +445,6 @@ static int check_layers(struct obstacle_list *l)
         (rc = check_intents(l)) != 0 || (rc = check_entry_nodes(l)) != 0) {
         return rc;
     }
-    if (fsm_level(l->e->fsm) < LEVEL_ADDITIVE_GRANTS && account_needs_grant_list(l)) {
-        put_obstacle(
-            l, "cluster_outdated", NO_REMEDY,
-            "All authorities must be upgraded to open this account of an additional grant.");
-    }
     check_destination(l);
     if ((rc = check_connection(l)) != 0 || (rc = check_last_login(l)) != 0) {
         return rc;
@@ -514,14 +461,12 @@ int explain_put_obstacles(const struct explanation *e, struct mp_writer *w, stru
                                               [PROBE_NOT_CHECKED] = "not_checked",
                                               [PROBE_WARNING] = "partial",
                                               [PROBE_FAILED] = "fails"};
-    const struct access_decision *d = &e->result.decision;
-    struct obstacle_list l = {
-        .e = e, .w = w, .grant = d->verdict == ACCESS_DENY ? NULL : d->decisive};
+    struct obstacle_list l = {.e = e, .w = w};
     mp_doc_key(w, doc, "obstacles");
     const size_t at = mp_list_begin(w);
     l.resource = fsm_select(
         e->db,
-        "SELECT r.node_id, r.egress_pool_id, r.target_ref, r.local_allowed, r.identity, r.protocol,"
+        "SELECT r.node_id, r.egress_pool_id, r.target_ref, r.local_allowed, r.protocol,"
         " r.check_interval_ms IS NOT NULL AS is_checked,"
         " (SELECT targets FROM egress_pools WHERE id = r.egress_pool_id) AS pool_targets,"
         " EXISTS (SELECT 1 FROM vpn_connection_route_policies"
@@ -529,8 +474,7 @@ int explain_put_obstacles(const struct explanation *e, struct mp_writer *w, stru
         " v.desired_state IS 'disabled' AS disabled FROM organization_resources r LEFT JOIN"
         " vpn_connections v ON v.id = r.id WHERE r.id = ?",
         e->resource_id);
-    int rc = fsm_vpn_network6(e->db, e->resource_id, l.network6);
-    rc = rc != 0 ? rc : db_step(l.resource);
+    int rc = db_step(l.resource);
     if (rc == 1) {
         rc = check_layers(&l);
     }

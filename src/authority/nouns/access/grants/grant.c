@@ -206,10 +206,6 @@ int grant_make_target(struct prepare *p, struct blob resource, struct uuid *ret_
         text_copy(text, sizeof text, resource);
         return query_resolve(p->fsm, &rows_resources, text, ret_id, p->em);
     }
-    if (fsm_level(p->fsm) < LEVEL_29) {
-        return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm),
-                          "a grant with a wildcard pattern", LEVEL_29);
-    }
     *ret_pattern = resource;
     return read_cluster_id(p, ret_id);
 }
@@ -287,10 +283,6 @@ int grant_make_reviewers(struct prepare *p, struct uuid *ret)
     const int rc = strcasecmp(word, REVIEWERS_ADMINS) != 0
                        ? 0
                        : means_admins(fsm_db(p->fsm), is_tenant);
-    if (rc == 1 && fsm_level(p->fsm) < LEVEL_31) {
-        return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm),
-                          "--reviewers " REVIEWERS_ADMINS, (unsigned)LEVEL_31);
-    }
     if (rc != 0 || word[0] == '\0') {
         return rc == 1 ? read_cluster_id(p, ret) : rc;
     }

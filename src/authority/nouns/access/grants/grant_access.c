@@ -1,7 +1,6 @@
 /* The access reviews: a user's resources (`rap user show`) and a resource's users (`rap grant who`). Each has one row for each grant,
  * with the grant's state on a confirmed and approved device that has no limits. */
 #include "authority/nouns/access/grants/listing.h"
-#include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/summary.h"
 #include "authority/state/rows.h"
 #include "base/quantity.h"
@@ -160,22 +159,17 @@ static int query_review(struct db *db, const struct rows *of, const struct query
 {
     char id[QUERY_FOUND_MAX], name[NAME_MAX_BYTES + 1] = "";
     struct review r = {.w = w, .of_user = of == &rows_users, .resource_name = name};
-    struct access_schema_view view;
-    int64_t level = 0;
     int rc = query_find(db, &of->find, args->id == NULL ? "" : args->id, id, em);
     rc = rc != 0 ? rc : query_page_limit(args, &r.limit, em);
     if (rc != 0) {
         return rc;
     }
-    rc = db_version(db, &level);
-    if (rc == 0 && !r.of_user) {
+    if (!r.of_user) {
         rc = fsm_one_text(
             fsm_select(db, "SELECT name FROM organization_resources WHERE id = ?", id), name,
             sizeof name);
     }
-    access_schema_view_begin(&view, db, (unsigned)level);
     rc = rc < 0 ? rc : put_review(db, &r, id, args);
-    access_schema_view_end(&view, db);
     return rc < 0 ? errmsg_set(em, rc, "query: %s", err_text(rc)) : 0;
 }
 
@@ -191,5 +185,5 @@ static int query_who(struct db *db, const struct query_args *args, struct mp_wri
     return query_review(db, &rows_resources, args, w, em);
 }
 
-ROWS(user_access, .query = {{.level = LEVEL_29, .run = query_access}});
-ROWS(who, .query = {{.level = LEVEL_29, .run = query_who}});
+ROWS(user_access, .query = {{.run = query_access}});
+ROWS(who, .query = {{.run = query_who}});

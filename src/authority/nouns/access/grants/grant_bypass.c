@@ -33,11 +33,6 @@
     " o.subject_id, coalesce((SELECT login FROM admin_users WHERE id = o.user_id), 'the team') AS login,"                    \
     " r.id AS resource_id, min(r.name) AS resource FROM own CROSS JOIN tried o CROSS JOIN " COVERAGE_PAIRS                   \
     " WHERE g.id = o.id AND r.id = o.target AND NOT " COVERAGE_EXCLUDES " GROUP BY o.id, r.protocol ORDER BY o.id"
-#define OLDER_NODES                                                                                                   \
-    "SELECT (SELECT coalesce(name, id) FROM access_grants WHERE id = ?1) AS grant_name, group_concat(name, ', ') AS"   \
-    " names FROM (SELECT DISTINCT n.name FROM " COVERAGE_PAIRS " LEFT JOIN egress_pool_members m ON m.pool_id ="       \
-    " r.egress_pool_id CROSS JOIN nodes n ON n.id IN (r.node_id, m.node_id) WHERE g.id = ?1 AND g.confirm_ms NOT NULL" \
-    " AND NOT " COVERAGE_EXCLUDES " AND n.agent_version GLOB '0.[123].*' ORDER BY n.name) HAVING count(*) > 0"
 /* clang-format on */
 
 #define WARNINGS_OF_GRANT_MAX 5
@@ -113,19 +108,7 @@ static int warn_of_grant(struct fsm_ctx *x, const char *id, bool in_either_role)
         }
     }
     db_done(st);
-    if (rc < 0) {
-        return rc;
-    }
-    st = fsm_select(x->db, OLDER_NODES, id);
-    const int found = db_step(st);
-    if (found == 1) {
-        fsm_warn(x,
-                 "these serving nodes cannot enforce the --confirm of grant %s, and refuse every "
-                 "lease that includes it until you upgrade them: %s",
-                 db_col_text(st, "grant_name"), db_col_text(st, "names"));
-    }
-    db_done(st);
-    return found < 0 ? found : 0;
+    return rc < 0 ? rc : 0;
 }
 
 /* The changes of a plan depend on each other, so only its result is checked. An organization administrator may not see the names. */
@@ -140,9 +123,6 @@ int grant_warn_of_bypass(struct fsm_ctx *x, const char *id)
 
 int grants_warn_of_bypass(struct fsm_ctx *x)
 {
-    if (x->v->level < LEVEL_PRESENCE) {
-        return 0;
-    }
     struct node_ids ids = {0};
     int rc = node_ids_read(
         db_prepare(x->db, "SELECT id " WITH_TERMS " ORDER BY created_at DESC, name LIMIT 200"),

@@ -74,24 +74,9 @@ int grant_put(struct fsm_ctx *x, const char *id)
     " access_grants g ON g.subject_kind = 'user' AND g.subject_id = u.id JOIN"                    \
     " organization_resources r ON r.id = g.resource_id WHERE u.login = " BEFORE_SLASH " AND"      \
     " r.name = " AFTER_SLASH " AND g.parent_grant_id IS NULL"
-/* The grants that SUBJECT/TARGET stands for, if there are several. The CLI resolves the other subjects and targets itself, and that
- * of version 0.2.0 takes the first match unless the cluster reports the ambiguity. */
-#define SUBJECTS_NAMED(kind, table, column) \
-    "SELECT '" kind "' AS kind, id FROM " table " WHERE " column " = " BEFORE_SLASH
-/* clang-format off */
-#define GRANTS_IF_SEVERAL                                                                             \
-    "SELECT id FROM (SELECT g.id, count(*) OVER () AS matches FROM ("                                  \
-    SUBJECTS_NAMED("user", "admin_users", "login") " UNION ALL "                                       \
-    SUBJECTS_NAMED("team", "teams", "name") " UNION ALL "                                              \
-    SUBJECTS_NAMED("node", "nodes", "name") " UNION ALL "                                              \
-    SUBJECTS_NAMED("group", "node_groups", "name") ") w CROSS JOIN access_grants g ON g.subject_kind =" \
-    " w.kind AND g.subject_id = w.id LEFT JOIN organization_resources r ON r.id = g.resource_id WHERE"  \
-    " g.parent_grant_id IS NULL AND " FSM_GRANT_TARGET " = " AFTER_SLASH ") WHERE matches > 1"
-/* clang-format on */
 
 static int filter_grants(struct query_filter *f, const struct query_args *args, struct errmsg *em)
 {
-    f->columns = f->level < LEVEL_30 ? "NULL AS name" : NULL;
     int rc = query_filter_object(f, "subject_id = $", &rows_users, args->user, em);
     rc = rc != 0 ? rc : query_filter_object(f, "subject_id = $", &rows_teams, args->team, em);
     return rc != 0 ? rc
@@ -99,7 +84,6 @@ static int filter_grants(struct query_filter *f, const struct query_args *args, 
 }
 
 static const struct query_list grant_list = {
-    .since = LEVEL_29,
     .sorts = {{"name", "name, subject_name, resource_name"},
               {"subject", "subject_name, resource_name"},
               {"resource", "resource_name, subject_name"},
@@ -107,26 +91,18 @@ static const struct query_list grant_list = {
               {"created", "created_at"}},
     .filter = filter_grants};
 
-ROWS(
-    grants,
-    .find = {.noun = "grant",
-             .reason = "grant_not_found",
-             .list = "rap grant list",
-             QUERY_IDS("access_grants", "id"),
-             .by_name_30 = GRANTS_BY_NAME " UNION ALL " GRANTS_IF_SEVERAL " LIMIT 2",
-             .by_name = "SELECT g.id FROM access_grants g JOIN admin_users u ON u.id = g.subject_id"
-                        " JOIN organization_resources r ON r.id = g.resource_id"
-                        " WHERE u.login = " BEFORE_SLASH " AND r.name = " AFTER_SLASH " LIMIT 2"},
-    .said = {.by_name =
-                 "SELECT g.id FROM access_grants g JOIN admin_users u ON u.id = g.subject_id JOIN"
-                 " organization_resources r ON r.id = g.resource_id WHERE"
-                 " u.login || '/' || r.name = ?1 LIMIT 2",
-             .by_name_30 = GRANT_BY_NAME,
-             .by_part = PART_OF("access_grants", "id")},
-    .list = &grant_list,
-    .query = {{.level = LEVEL_GRANT_PROTOCOLS, .all = FSM_SQL_GRANT_33},
-              {.level = LEVEL_ROLE_OPTIONS, .all = FSM_SQL_GRANT_32},
-              {.level = LEVEL_31, .all = FSM_SQL_GRANT_31},
-              {.level = LEVEL_30, .all = FSM_SQL_GRANT_30},
-              {.level = LEVEL_29, .all = FSM_SQL_GRANT_29},
-              {.level = LEVEL_ACCESS, .all = FSM_SQL_GRANT}});
+ROWS(grants,
+     .find = {.noun = "grant",
+              .reason = "grant_not_found",
+              .list = "rap grant list",
+              QUERY_IDS("access_grants", "id"),
+              .by_name = GRANT_BY_NAME},
+     .said = {.by_name =
+                  "SELECT g.id FROM access_grants g JOIN admin_users u ON u.id = g.subject_id JOIN"
+                  " organization_resources r ON r.id = g.resource_id WHERE"
+                  " u.login || '/' || r.name = ?1 LIMIT 2",
+              .by_name_30 = GRANT_BY_NAME,
+              .by_part = PART_OF("access_grants", "id")},
+     .list = &grant_list,
+     .query = {{.level = LEVEL_GRANT_PROTOCOLS, .all = FSM_SQL_GRANT_33},
+               {.all = FSM_SQL_GRANT_32}});

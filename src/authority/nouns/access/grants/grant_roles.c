@@ -96,9 +96,9 @@ void grant_roles_warn(struct fsm_ctx *x, const struct grant_create *b, bool sets
     }
 }
 
-const char *grant_account_option(unsigned level, enum resource_kind kind)
+const char *grant_account_option(enum resource_kind kind)
 {
-    if (level < LEVEL_ROLE_OPTIONS || !resource_has_roles(kind)) {
+    if (!resource_has_roles(kind)) {
         return "login";
     }
     return kind == RESOURCE_DATABASE ? "db-role" : "kube-group";

@@ -34,6 +34,6 @@ void grant_roles_warn(struct fsm_ctx *x, const struct grant_create *b, bool sets
                       bool was_only_for_ssh, unsigned terms_before, unsigned terms_after);
 
 /* The option and policy key for the accounts of such a resource: "login", "db-role" or "kube-group". */
-const char *grant_account_option(unsigned level, enum resource_kind kind);
+const char *grant_account_option(enum resource_kind kind);
 
 #endif

@@ -7,11 +7,10 @@ int grant_make_zone_rule(struct prepare *p, struct blob hours, struct blob *ret)
 {
     const struct blob zone = grant_hours_zone(hours);
     if (zone.len == 0) {
-        /* An authority of release 0.2.0 could not decode a longer text. From LEVEL_31 on, the handler explains a malformed one. */
+        /* The handler explains a malformed text, whatever its length. */
         int64_t until_ms;
         const bool too_long = hours.len > GRANT_HOURS_MAX_BYTES_30 &&
-                              (fsm_level(p->fsm) < LEVEL_TIME_ZONES ||
-                               grant_hours(hours, blob_str(""), p->now_ms, &until_ms) >= 0);
+                              grant_hours(hours, blob_str(""), p->now_ms, &until_ms) >= 0;
         return too_long ? prepare_too_long(p, "hours", GRANT_HOURS_MAX_BYTES_30) : 0;
     }
     char *rule = prepare_memory(p, ZONE_RULE_MAX_BYTES + 1);
@@ -20,10 +19,6 @@ int grant_make_zone_rule(struct prepare *p, struct blob hours, struct blob *ret)
         errmsg_set_reason(p->em,
                           rc == -ERR_INVALID ? "grant_schedule_invalid" : "time_zone_data_missing");
         return rc;
-    }
-    if (fsm_level(p->fsm) < LEVEL_TIME_ZONES) {
-        return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm),
-                          "a time zone in --hours", (unsigned)LEVEL_TIME_ZONES);
     }
     *ret = blob_str(rule);
     return 0;

@@ -83,10 +83,10 @@ int access_eligible_query(struct db *db, const struct access_viewer *viewer,
 /* The pending requests, at any level from LEVEL_ACCESS on: id, login, name (of the resource), account, duration, reason, and notify
  * (the first of the reviewers' destinations). Columns without a value are NULL. The destinations take turns, each with its oldest
  * request first. */
-struct db_stmt *access_requests_pending(struct db *db, unsigned level, int64_t now_ms);
+struct db_stmt *access_requests_pending(struct db *db, int64_t now_ms);
 /* From LEVEL_30 on. */
 bool access_request_is_pending(struct db *db, const char *id, int64_t now_ms);
 /* The column notify: the distinct destinations of the request's reviewers, with NULL for a team that has none. */
-struct db_stmt *access_request_destinations(struct db *db, unsigned level, const char *id);
+struct db_stmt *access_request_destinations(struct db *db, const char *id);
 
 #endif

@@ -2,7 +2,6 @@
 #include "authority/nouns/access/requests/access_request_impl.h"
 
 #include "authority/nouns/access/grants/candidates.h"
-#include "authority/nouns/access/grants/schema_view.h"
 #include "base/text.h"
 
 #include <stdlib.h>
@@ -108,10 +107,7 @@ int access_eligible_query(struct db *db, const struct access_viewer *viewer,
     mp_doc_begin(w, &d);
     mp_doc_key(w, &d, "items");
     page.at = mp_list_begin(w);
-    struct access_schema_view view;
-    access_schema_view_begin(&view, db, viewer->level);
     rc = put_eligible_rows(&page, viewer, filter->resource, args->now_ms);
-    access_schema_view_end(&view, db);
     mp_list_end(w, page.at, page.count);
     mp_doc_str(w, &d, "next_cursor", rc == 1 ? page.position : NULL);
     mp_doc_end(w, &d);

@@ -180,9 +180,7 @@ int access_requests_query(struct db *db, const struct access_viewer *viewer,
         char id[UUID_TEXT_MAX];
         enum access_relation relation;
         rc = access_request_find(db, viewer, args->id, id, &relation, em);
-        return rc != 0 ? rc
-                       : put_request(db, viewer, WITH_REVIEWER_TEAMS(viewer->level, ONE_REQUEST),
-                                     id, w);
+        return rc != 0 ? rc : put_request(db, viewer, ONE_REQUEST(REVIEWER_TEAMS_31), id, w);
     }
     rc = check_filter("status", args->status, "pending,approved,denied,cancelled,expired,revoked",
                       em);
@@ -193,7 +191,7 @@ int access_requests_query(struct db *db, const struct access_viewer *viewer,
         rc = query_page_limit(args, &page.limit, em);
     }
     if (rc == 0) {
-        rc = select_visible(db, viewer, WITH_REVIEWER_TEAMS(viewer->level, PAGE_OF_REQUESTS), &st);
+        rc = select_visible(db, viewer, PAGE_OF_REQUESTS(REVIEWER_TEAMS_31), &st);
     }
     if (rc != 0) {
         return rc;
@@ -206,17 +204,9 @@ int access_requests_query(struct db *db, const struct access_viewer *viewer,
     return query_put_page(&page, st, w, em);
 }
 
-struct db_stmt *access_requests_pending(struct db *db, unsigned level, int64_t now_ms)
+struct db_stmt *access_requests_pending(struct db *db, int64_t now_ms)
 {
-    /* clang-format off */
-    struct db_stmt *st = db_prepare(
-        db, level >= LEVEL_ACCESS_REQUESTS
-                ? WITH_REVIEWER_TEAMS(level, PENDING_REQUESTS)
-                : "SELECT l.id, coalesce(u.login, 'A node') AS login, r.name, NULL AS account, NULL AS duration,"
-                  " NULL AS reason, NULL AS notify FROM service_channel_leases l JOIN organization_resources r ON"
-                  " r.id = l.resource_id LEFT JOIN admin_users u ON u.id = l.user_id WHERE l.status = 'pending'"
-                  " AND l.expires_at > ? ORDER BY l.id");
-    /* clang-format on */
+    struct db_stmt *st = db_prepare(db, PENDING_REQUESTS(REVIEWER_TEAMS_31));
     db_bind_int(st, now_ms);
     return st;
 }
@@ -230,7 +220,7 @@ bool access_request_is_pending(struct db *db, const char *id, int64_t now_ms)
     return fsm_exists(st) == 1;
 }
 
-struct db_stmt *access_request_destinations(struct db *db, unsigned level, const char *id)
+struct db_stmt *access_request_destinations(struct db *db, const char *id)
 {
-    return fsm_select(db, WITH_REVIEWER_TEAMS(level, DESTINATIONS), id);
+    return fsm_select(db, DESTINATIONS(REVIEWER_TEAMS_31), id);
 }

@@ -85,10 +85,6 @@ static int judge_provider(struct prepare *p, const void *body)
 {
     const struct idp_create *b = body;
     const bool is_platform = platform_of(b->type) != NULL;
-    if (is_platform && fsm_level(p->fsm) < LEVEL_31) {
-        return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm),
-                          "a provider for CI jobs or hosts", LEVEL_31);
-    }
     if (b->issuer.len == 0) {
         return errmsg_set(p->em, -ERR_INVALID, "issuer is required");
     }
@@ -575,14 +571,8 @@ ROWS(idps,
      .said = {.by_name = "SELECT id FROM idps WHERE name = ?1", .by_part = PART_OF("idps", "id")},
      .list = &query_named_list,
      .query = {
-         {.level = LEVEL_SCIM_EXEMPTIONS,
-          .one = IDP_WITH_SCIM(SCIM_STATUS ", " SCIM_UNMATCHED ", " SCIM_OUTSIDE) " WHERE i.id = ?",
-          .all = IDP_WITH_SCIM(SCIM_STATUS)},
-         {.level = LEVEL_SCIM,
-          .one = IDP_WITH_SCIM(SCIM_STATUS_31 ", " SCIM_UNMATCHED) " WHERE i.id = ?",
-          .all = IDP_WITH_SCIM(SCIM_STATUS_31)},
-         {.level = LEVEL_30, .all = FSM_SQL_IDP},
-         {.level = LEVEL_29, .all = FSM_SQL_IDP_29}});
+         {.one = IDP_WITH_SCIM(SCIM_STATUS ", " SCIM_UNMATCHED ", " SCIM_OUTSIDE) " WHERE i.id = ?",
+          .all = IDP_WITH_SCIM(SCIM_STATUS)}});
 
 #define KEYS_SEEN                                                                                \
     "SELECT s.kid, s.value AS public_key, json_group_array(coalesce(n.name,"  \
@@ -605,4 +595,4 @@ static int query_keys(struct db *db, const struct query_args *args, struct mp_wr
     return query_put_page(&p, st, w, em);
 }
 
-ROWS(idp_keys, .query = {{.level = LEVEL_29, .run = query_keys}});
+ROWS(idp_keys, .query = {{.run = query_keys}});

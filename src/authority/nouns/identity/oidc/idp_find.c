@@ -3,16 +3,14 @@
 
 #include "authority/nouns/identity/oidc/settings.h"
 
-#define LISTED(type, login_url)                                                                     \
-    "SELECT * FROM (SELECT i.id, i.name, " type " AS type, i.client_id, (" login_url ") AS"         \
-    " sign_in_url FROM idps i WHERE NOT " IDP_IS_PLATFORM " ORDER BY i.name)"                        \
+#define LISTED                                                                                      \
+    "SELECT * FROM (SELECT i.id, i.name, " IDP_TYPE " AS type, i.client_id, (" IDP_LOGIN_URL ") AS" \
+    " sign_in_url FROM idps i WHERE NOT " IDP_IS_PLATFORM " ORDER BY i.name)"                       \
     " WHERE (sign_in_url IS NOT NULL) = ?"
 
 struct db_stmt *idps_listed(struct fsm *f, bool agreed)
 {
-    struct db_stmt *st = db_prepare(f->db, fsm_level(f) >= LEVEL_30
-                                               ? LISTED(IDP_TYPE, IDP_LOGIN_URL)
-                                               : LISTED("'generic'", IDP_AGREED("i.id", "''")));
+    struct db_stmt *st = db_prepare(f->db, LISTED);
     db_bind_int(st, agreed);
     return st;
 }
@@ -28,51 +26,36 @@ struct db_stmt *idp_named(struct fsm *f, const char *name)
 struct db_stmt *idp_with_id(struct fsm *f, const char *id)
 {
     return fsm_select(f->db,
-                      fsm_level(f) >= LEVEL_30
-                          ? "SELECT " ASKED_NOW ", " IDP_GROUPS_CLAIM
-                            " AS groups_claim FROM idps i WHERE i.id = ?"
-                          : "SELECT " ASKED_NOW
-                            ", 'groups' AS groups_claim FROM idps i WHERE i.id = ?",
+                      "SELECT " ASKED_NOW ", " IDP_GROUPS_CLAIM
+                      " AS groups_claim FROM idps i WHERE i.id = ?",
                       id);
 }
 
-#define OF_DEVICE(type, login_url)                                                                  \
-    "SELECT " ASKED_NOW ", " type " AS type, coalesce((" login_url "), '') AS sign_in_url"          \
+#define OF_DEVICE                                                                                  \
+    "SELECT " ASKED_NOW ", " IDP_TYPE " AS type, coalesce((" IDP_LOGIN_URL "), '') AS sign_in_url" \
     " FROM idps i JOIN admin_devices d ON d.idp_id = i.id WHERE d.public_key = ?"
 
 struct db_stmt *idp_of_device(struct fsm *f, const char *key)
 {
-    return fsm_select(f->db,
-                      fsm_level(f) >= LEVEL_30 ? OF_DEVICE(IDP_TYPE, IDP_LOGIN_URL)
-                                               : OF_DEVICE("'generic'", IDP_AGREED("i.id", "''")),
-                      key);
+    return fsm_select(f->db, OF_DEVICE, key);
 }
 
 #define LOOKS                                                                                    \
     "SELECT " ASKED_NOW ", NOT EXISTS (SELECT 1 FROM idp_sightings WHERE idp_id ="  \
-    " i.id AND node_id = ?1) OR (?2 AND " IDP_CONFIRMATION_IS_OBSOLETE("i.id") ") AS unseen,"    \
+    " i.id AND node_id = ?1) OR (" IDP_CONFIRMATION_IS_OBSOLETE("i.id") ") AS unseen,"    \
     " coalesce((SELECT max(seen_at) FROM idp_sightings WHERE"   \
     " idp_id = i.id AND node_id NOT IN (?1, '')), 0) AS others_at FROM idps i"
 
 struct db_stmt *idps_to_look_at(struct fsm *f, const char *self)
 {
-    struct db_stmt *st = fsm_select(f->db,
-                                    fsm_level(f) >= LEVEL_31 ? LOOKS
-                                        " WHERE NOT " IDP_HAS_FIXED_KEYS " ORDER BY i.id"
-                                                             : LOOKS " ORDER BY i.id",
-                                    self);
-    db_bind_int(st, fsm_level(f) >= LEVEL_31);
-    return st;
+    return fsm_select(f->db, LOOKS " WHERE NOT " IDP_HAS_FIXED_KEYS " ORDER BY i.id", self);
 }
 
 struct db_stmt *idps_of_issuer(struct fsm *f, const char *issuer)
 {
-    return fsm_select(f->db,
-                      fsm_level(f) >= LEVEL_31
-                          ? "SELECT id, NOT " IDP_HAS_FIXED_KEYS
-                            " AS fetched FROM idps i WHERE issuer = ?"
-                          : "SELECT id, 1 AS fetched FROM idps WHERE issuer = ?",
-                      issuer);
+    return fsm_select(
+        f->db, "SELECT id, NOT " IDP_HAS_FIXED_KEYS " AS fetched FROM idps i WHERE issuer = ?",
+        issuer);
 }
 
 bool idp_seen_is_known(struct fsm *f, const struct idp_seen *b)
@@ -85,9 +68,8 @@ bool idp_seen_is_known(struct fsm *f, const struct idp_seen *b)
     uuid_format(&b->idp_id, idp);
     uuid_format(&b->node_id, self);
     /* A change of the voters can complete the quorum without any new report. */
-    if (fsm_level(f) >= LEVEL_31 &&
-        fsm_exists(fsm_select(db, "SELECT 1 WHERE " IDP_CONFIRMATION_IS_OBSOLETE("?1"), idp)) ==
-            1) {
+    if (fsm_exists(fsm_select(db, "SELECT 1 WHERE " IDP_CONFIRMATION_IS_OBSOLETE("?1"), idp)) ==
+        1) {
         return false;
     }
     (void)snprintf(address, sizeof address, "%.*s", (int)b->address.len,

@@ -270,5 +270,4 @@ ROWS(robot_rules, .large_documents = true,
               .reason = "rule_not_found",
               .list = "rap user show NAME",
               QUERY_IDS(RULES, "id")},
-     .said = {.by_part = PART_OF(RULES, "id")},
-     .query = {{.level = LEVEL_JOB_LOGIN, .run = query_rules_of_user}});
+     .said = {.by_part = PART_OF(RULES, "id")}, .query = {{.run = query_rules_of_user}});

@@ -9,8 +9,7 @@
 /* SQL, from LEVEL_30 on, for the row i of idps. */
 #define IDP_TYPE "coalesce(i.type, 'generic')"
 #define IDP_GROUPS_CLAIM "coalesce(i.groups_claim, 'groups')"
-/* The login URL that the authorities agree on, with the configured scopes and parameters. The parameters come last, because
- * clients of version 0.1.0 replace everything from "scope=" on for step-up authentication. */
+/* The login URL that the authorities agree on, with the configured scopes and parameters. */
 /* clang-format off */
 #define IDP_LOGIN_URL                                                                                  \
     "SELECT CASE WHEN i.scopes IS NULL THEN value"                                                     \

@@ -95,8 +95,7 @@ struct db_stmt *scim_spared_owner(struct db *db)
 
 bool scim_has_due_deactivation(struct fsm *f)
 {
-    return fsm_level(f) >= LEVEL_SCIM_EXEMPTIONS &&
-           fsm_exists(db_prepare(fsm_db(f), FIRST_DUE_DEFERRAL)) == 1;
+    return fsm_exists(db_prepare(fsm_db(f), FIRST_DUE_DEFERRAL)) == 1;
 }
 
 struct deferral {

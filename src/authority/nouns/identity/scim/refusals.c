@@ -67,9 +67,6 @@ int fsm_scim_refusals_note(struct fsm_ctx *x, const struct scim_note *note)
 
 bool scim_find_refusal(struct fsm *f, const char *idp_id, struct scim_open_refusal *ret)
 {
-    if (fsm_level(f) < LEVEL_SCIM_REFUSALS) {
-        return false;
-    }
     struct db_stmt *st = fsm_select(
         fsm_db(f),
         "SELECT coalesce(r.refusal, s.refusal) AS cause, iif(r." SCIM_IS_USER ", 'user ' ||"

@@ -132,18 +132,16 @@ int fsm_scim_note(struct fsm_ctx *x, const struct scim_note *b)
 
 /* --- for alerts and metrics --- */
 
-#define DIRECTORIES(count_blocks)                                                                   \
-    "SELECT i.id, i.name, s.token_hash IS NOT NULL AS is_on, s.enabled_at, s.request_at / 1000 AS"  \
-    " request_seconds, (" count_blocks " AND blocked_at > ? AND had_user) AS recently_blocked,"     \
-    " s.spared_at, (SELECT u.login FROM admin_users u JOIN admin_role_bindings r ON r.user_id ="    \
-    " u.id WHERE u.id = s.spared_user_id AND u.status = 'active' AND r.role = 'owner') AS"          \
+#define DIRECTORIES                                                                                  \
+    "SELECT i.id, i.name, s.token_hash IS NOT NULL AS is_on, s.enabled_at, s.request_at / 1000 AS"   \
+    " request_seconds, (" SCIM_COUNT_BLOCKS " AND blocked_at > ? AND had_user) AS recently_blocked," \
+    " s.spared_at, (SELECT u.login FROM admin_users u JOIN admin_role_bindings r ON r.user_id ="     \
+    " u.id WHERE u.id = s.spared_user_id AND u.status = 'active' AND r.role = 'owner') AS"           \
     " spared_login FROM scim_directories s JOIN idps i ON i.id = s.idp_id ORDER BY i.name"
 
 struct db_stmt *scim_directories(struct fsm *f, int64_t now_ms)
 {
-    const char *sql = fsm_level(f) >= LEVEL_SCIM_EXEMPTIONS ? DIRECTORIES(SCIM_COUNT_BLOCKS)
-                                                            : DIRECTORIES(SCIM_COUNT_BLOCKS_31);
-    struct db_stmt *st = db_prepare(fsm_db(f), sql);
+    struct db_stmt *st = db_prepare(fsm_db(f), DIRECTORIES);
     db_bind_int(st, now_ms - SCIM_MASS_WINDOW_MS);
     return st;
 }

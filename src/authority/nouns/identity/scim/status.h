@@ -30,19 +30,17 @@
 #define SCIM_BLOCKS_AGAINST(user)                                                                                      \
     " FROM " ALL_ACCOUNTS_OF(user) " p CROSS JOIN scim_blocks b ON b.issuer = p.issuer AND b.external_id IN"           \
     " (p.subject, p.object_id) WHERE NOT b.reactivated AND NOT " SCIM_IS_OVERRIDDEN(" AND user_id = " user)
-#define SCIM_COUNT_BLOCKS_31 "SELECT count(*) FROM scim_blocks b WHERE issuer = i.issuer AND reactivated = 0"
-#define SCIM_COUNT_BLOCKS SCIM_COUNT_BLOCKS_31 " AND NOT " SCIM_IS_OVERRIDDEN("")
+#define SCIM_COUNT_BLOCKS                                                                                              \
+    "SELECT count(*) FROM scim_blocks b WHERE issuer = i.issuer AND reactivated = 0 AND NOT " SCIM_IS_OVERRIDDEN("")
 
 #define SCIM_JOIN " LEFT JOIN scim_directories s ON s.idp_id = i.id"
 #define SCIM_COLUMN(value, name) "CASE WHEN s.idp_id IS NOT NULL THEN (" value ") END AS " name
 #define SCIM_COUNT(type) "SELECT count(*) FROM scim_resources WHERE idp_id = i.id AND " type
-#define SCIM_STATUS_WITH(count_blocks)                                                                                 \
+#define SCIM_STATUS                                                                                                    \
     SCIM_COLUMN("iif(s.token_hash IS NULL, 'off', 'on')", "scim") ", s.request_at AS scim_request_at,"                 \
     " s.rejected_at AS scim_rejected_at, s.rejected_cause AS scim_rejected_cause, "                                    \
     SCIM_COLUMN(SCIM_COUNT(SCIM_IS_USER), "scim_users_count") ", " SCIM_COLUMN(SCIM_COUNT(SCIM_IS_GROUP), "scim_groups_count") \
-    ", " SCIM_COLUMN(count_blocks, "scim_blocked_count")
-#define SCIM_STATUS_31 SCIM_STATUS_WITH(SCIM_COUNT_BLOCKS_31)
-#define SCIM_STATUS SCIM_STATUS_WITH(SCIM_COUNT_BLOCKS)
+    ", " SCIM_COLUMN(SCIM_COUNT_BLOCKS, "scim_blocked_count")
 
 #define SCIM_LOGINS(condition)                                                                                         \
     "SELECT json_group_array(login) FROM (SELECT DISTINCT u.login" SCIM_UNMATCHED_ACCOUNTS condition " ORDER BY 1 LIMIT 100)"
@@ -70,19 +68,15 @@
                 "scim_outside_users")
 
 /* A user's scim_state. Only a current account can be `reactivated`, because a former one cannot log in. */
-#define SCIM_STATE_31(user)                                                                                            \
-    "(SELECT CASE min(b.reactivated) WHEN 0 THEN 'deactivated' WHEN 1 THEN 'reactivated' END" SCIM_BLOCKS_OF(user) ")"
 #define SCIM_STATE(user)                                                                                               \
     "coalesce((SELECT 'deactivated'" SCIM_BLOCKS_AGAINST(user) "), (SELECT 'reactivated'" SCIM_BLOCKS_OF(user)         \
     " AND b.reactivated))"
 
 /* `user` is a row with id and status. */
-#define SCIM_USER_STATUS_WITH(user, state)                                                                             \
+#define SCIM_USER_STATUS(user)                                                                                         \
     "CASE WHEN " user ".status = 'disabled' THEN (SELECT CASE disabled_by_scim WHEN 1 THEN 'scim' WHEN 2 THEN"         \
     " 'scim,administrator' ELSE 'administrator' END FROM admin_users WHERE id = " user ".id) END AS disabled_by,"      \
-    " CASE WHEN " user ".status = 'disabled' THEN " state " END AS scim_state"
-#define SCIM_USER_STATUS_31(user) SCIM_USER_STATUS_WITH(user, SCIM_STATE_31(user ".id"))
-#define SCIM_USER_STATUS(user) SCIM_USER_STATUS_WITH(user, SCIM_STATE(user ".id"))
+    " CASE WHEN " user ".status = 'disabled' THEN " SCIM_STATE(user ".id") " END AS scim_state"
 /* clang-format on */
 
 #endif

@@ -59,10 +59,10 @@ int wireguard_devices_put(struct db *db, unsigned level, const struct wireguard_
 int wireguard_gateways_put(struct db *db, unsigned level, const struct wireguard_owner *owner,
                            int64_t now_ms, struct mp_writer *w);
 /* Selects `id` and `name` of the gateways that have reached their limit of devices. */
-struct db_stmt *wireguard_full_gateways(struct db *db, unsigned level, int64_t limit);
+struct db_stmt *wireguard_full_gateways(struct db *db, int64_t limit);
 /* Selects gateway_id, gateway_name, node_id, node_name and member_count of the nodes that may serve a gateway, ordered by gateway.
  * member_count is the number of such nodes in the gateway. */
-struct db_stmt *wireguard_gateway_members(struct db *db, unsigned level);
+struct db_stmt *wireguard_gateway_members(struct db *db);
 
 /* These three need LEVEL_GATEWAY_GROUPS. */
 /* Selects node_id, name and problem of the nodes that do not serve a gateway that they share or wait to join. */

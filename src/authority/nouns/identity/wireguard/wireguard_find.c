@@ -104,13 +104,7 @@ int gateway_find_approved_lease(struct fsm_ctx *x, const struct lease_holder *ho
     " (SELECT DISTINCT r.id, r.name, coalesce(nullif(r.organization_id, '') || '/', '') || r.name" \
     " AS path FROM " COVERAGE_WIREGUARD_RESOURCES("?1", "?2") " AND r.protocol = 'network' AND"   \
     " r.target_ref = 'internet' AND ?3 IN ('', r.organization_id)) ORDER BY label)"
-#define GATEWAYS(more)                                                                            \
-    "SELECT n.id, n.name, w.endpoint, w.public_key, CASE n.health_status WHEN 'healthy' THEN"     \
-    " 'healthy' WHEN 'stale' THEN 'offline' ELSE 'degraded' END AS health" more " FROM"           \
-    " wireguard_gateways w JOIN nodes n ON n.id = w.node_id WHERE " SQL_IS_GATEWAY("n.id")        \
-    " ORDER BY n.name"
 #define EXIT_NODES ", (SELECT json_group_array(label) FROM " EXITS " WHERE w.supports_exits) AS exit_nodes"
-#define GATEWAYS_31 GATEWAYS(EXIT_NODES)
 /* Why the gateway service of node n does not run, according to its last report, or NULL if it runs. count() makes the
  * subquery return a row even if the node has not reported. */
 #define SERVICE_PROBLEM                                                                           \
@@ -161,13 +155,9 @@ int gateway_find_approved_lease(struct fsm_ctx *x, const struct lease_holder *ho
     "SELECT resource_id AS id FROM wireguard_addresses WHERE gateway_id = ?1 EXCEPT SELECT r.id FROM" \
     " (SELECT DISTINCT grant_id, organization FROM (" SQL_GRANTS_OF_DEVICES(COVERAGE_FOR_WIREGUARD) ")) e, " \
     COVERAGE_OPEN_PAIRS " WHERE g.id = e.grant_id AND e.organization IN ('', r.organization_id) ORDER BY 1"
-#define FULL_GATEWAYS(name)                                                                       \
-    "SELECT w.node_id AS id, " name " AS name FROM wireguard_gateways w WHERE (SELECT count(*) FROM" \
+#define FULL_GATEWAYS                                                                                                 \
+    "SELECT w.node_id AS id, " SQL_GATEWAY_NAME("w") " AS name FROM wireguard_gateways w WHERE (SELECT count(*) FROM" \
     " admin_devices WHERE gateway_node_id = w.node_id AND trust_state <> 'revoked') >= ? ORDER BY 1 LIMIT ?"
-#define MEMBERS_30                                                                                \
-    "SELECT n.id AS gateway_id, n.name AS gateway_name, n.id AS node_id, n.name AS node_name, 1 AS" \
-    " member_count FROM wireguard_gateways w JOIN nodes n ON n.id = w.node_id WHERE "             \
-    SQL_IS_GATEWAY("n.id") " ORDER BY 2, 1"
 #define MEMBERS_32                                                                                \
     "SELECT p.gateway_id, " SQL_GATEWAY_NAME("w") " AS gateway_name, n.id AS node_id, n.name AS"  \
     " node_name, count(*) OVER (PARTITION BY p.gateway_id) AS member_count FROM wireguard_members p" \
@@ -305,27 +295,21 @@ int wireguard_devices_put(struct db *db, unsigned level, const struct wireguard_
 int wireguard_gateways_put(struct db *db, unsigned level, const struct wireguard_owner *owner,
                            int64_t now_ms, struct mp_writer *w)
 {
-    struct db_stmt *st = level < LEVEL_WIREGUARD_EXITS
-                             ? db_prepare(db, GATEWAYS(""))
-                             : select_with_exits(
-                                   db, level < LEVEL_GATEWAY_GROUPS ? GATEWAYS_31 : GATEWAYS_32,
-                                   owner, now_ms);
+    struct db_stmt *st = select_with_exits(db, GATEWAYS_32, owner, now_ms);
     return put_list(db, level, st, false, now_ms, w);
 }
 
-struct db_stmt *wireguard_full_gateways(struct db *db, unsigned level, int64_t limit)
+struct db_stmt *wireguard_full_gateways(struct db *db, int64_t limit)
 {
-    struct db_stmt *st = db_prepare(db, level < LEVEL_GATEWAY_GROUPS
-                                            ? FULL_GATEWAYS(NODE_NAME)
-                                            : FULL_GATEWAYS(SQL_GATEWAY_NAME("w")));
+    struct db_stmt *st = db_prepare(db, FULL_GATEWAYS);
     db_bind_int(st, WIREGUARD_DEVICES_MAX);
     db_bind_int(st, limit);
     return st;
 }
 
-struct db_stmt *wireguard_gateway_members(struct db *db, unsigned level)
+struct db_stmt *wireguard_gateway_members(struct db *db)
 {
-    return db_prepare(db, level < LEVEL_GATEWAY_GROUPS ? MEMBERS_30 : MEMBERS_32);
+    return db_prepare(db, MEMBERS_32);
 }
 
 struct db_stmt *wireguard_member_problems(struct db *db)
