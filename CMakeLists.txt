@@ -131,7 +131,7 @@ rap_module(authority DEPS fabric package LIBS PkgConfig::RAFT PkgConfig::ZSTD Pk
                  ${CMAKE_BINARY_DIR}/migrations_raft.c
                  ${CMAKE_BINARY_DIR}/migrations_postgres.c ${CMAKE_BINARY_DIR}/refusals.checked)
 # Each replica computes the same of whatever number somebody sent: sums wrap.
-file(GLOB_RECURSE state_sources CONFIGURE_DEPENDS src/authority/state/*.c src/authority/nouns/*.c)
+file(GLOB_RECURSE state_sources CONFIGURE_DEPENDS src/authority/state/*.c src/authority/nouns/*.c src/authority/replay/*.c)
 set_source_files_properties(${state_sources} PROPERTIES COMPILE_OPTIONS -fwrapv)
 foreach(filters workload_filters sandbox_filters)
   add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/${filters}.c

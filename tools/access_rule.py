@@ -15,7 +15,7 @@ def in_nouns(*paths: str) -> tuple[str, ...]:
     return tuple(NOUNS + path for path in paths)
 
 
-FROZEN = in_nouns("access/level_30/")
+FROZEN = "src/authority/replay/level_30/"
 SEARCHERS = in_nouns("access/grants/coverage.h", "access/grants/candidates.c", "access/grants/listing.c",
                      "access/grants/grant_excess.c")
 

@@ -2,7 +2,7 @@
 
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/lease_terms.h"
-#include "authority/nouns/access/level_30/level_30.h"
+#include "authority/replay/level_30/level_30.h"
 #include "authority/nouns/access/requests/access_request.h"
 #include "authority/nouns/access/requests/request_rules.h"
 #include "authority/nouns/identity/delegation.h"

@@ -8,7 +8,7 @@
  * tests/unit/authority_fsm_told_test.c holds the list below against the columns that cut.c reads, and the tree that is
  * kept against one made anew. */
 #include "authority/nouns/peering/peer.h"
-#include "authority/nouns/access/level_30/level_30.h"
+#include "authority/replay/level_30/level_30.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/state/fsm_cut.h"
 #include "authority/nouns/node_config/told_row.h"

@@ -6,7 +6,7 @@
 #include "authority/nouns/membership/role.h"
 #include "authority/nouns/access/requests/request_rules.h"
 #include "authority/state/command.h"
-#include "authority/nouns/access/level_30/level_30.h"
+#include "authority/replay/level_30/level_30.h"
 #include "authority/nouns/deployment/workload_consent.h"
 #include "authority/nouns/network/intent.h"
 #include "authority/nouns/network/vpn.h"

@@ -1,7 +1,7 @@
 /* The issue, approval and continuation of a lease. */
-#include "authority/nouns/access/level_30/level_30.h"
+#include "authority/replay/level_30/level_30.h"
 
-#include "authority/nouns/access/level_30/level_30_impl.h"
+#include "authority/replay/level_30/level_30_impl.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/identity/wireguard/wireguard.h"

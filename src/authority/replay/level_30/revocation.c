@@ -1,7 +1,7 @@
 /* Ends or moves the leases that one change no longer allows. */
-#include "authority/nouns/access/level_30/level_30.h"
+#include "authority/replay/level_30/level_30.h"
 
-#include "authority/nouns/access/level_30/level_30_impl.h"
+#include "authority/replay/level_30/level_30_impl.h"
 #include "authority/nouns/access/lease.h"
 
 static int shorten_lease(struct fsm_ctx *x, const char *id, int64_t until_ms)

@@ -1,6 +1,6 @@
 /* Access requests at level 30: a request has one grant, and each change of a grant, user, team or resource reviews all requests. */
-#include "authority/nouns/access/level_30/level_30_impl.h"
-#include "authority/nouns/access/level_30/level_30.h"
+#include "authority/replay/level_30/level_30_impl.h"
+#include "authority/replay/level_30/level_30.h"
 #include "authority/nouns/access/requests/access_request_impl.h"
 #include "authority/state/fsm_person.h"
 #include "base/text.h"

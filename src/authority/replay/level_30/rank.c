@@ -1,5 +1,5 @@
 /* Finds the grant under which a lease is issued. */
-#include "authority/nouns/access/level_30/level_30_impl.h"
+#include "authority/replay/level_30/level_30_impl.h"
 #include "authority/nouns/identity/wireguard/wireguard.h"
 #include "wire/grant_hours.h"
 

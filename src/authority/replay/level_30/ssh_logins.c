@@ -1,5 +1,5 @@
 /* The SSH accounts of a lease. */
-#include "authority/nouns/access/level_30/level_30_impl.h"
+#include "authority/replay/level_30/level_30_impl.h"
 
 #define OF_LEASE_(column) "(SELECT " column " FROM service_channel_leases WHERE id = ?1)"
 #define BESIDE_LEASE                                                                              \

@@ -1,7 +1,7 @@
 /* The terms of a lease in a node's configuration. */
-#include "authority/nouns/access/level_30/level_30.h"
+#include "authority/replay/level_30/level_30.h"
 
-#include "authority/nouns/access/level_30/level_30_impl.h"
+#include "authority/replay/level_30/level_30_impl.h"
 #include "wire/access_rules.h"
 #include "wire/messages/workspace_batch.h"
 

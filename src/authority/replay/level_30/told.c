@@ -1,5 +1,5 @@
 /* Up to level 30, a configuration reads all grants of a lease's holder. These functions find the nodes that a changed row affects. */
-#include "authority/nouns/access/level_30/level_30.h"
+#include "authority/replay/level_30/level_30.h"
 
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/node_config/peers.h"
