@@ -12,6 +12,8 @@ import history
 
 PATTERNS = ("*.c", "*.h")
 LEVELS_HEADER = "src/wire/cmd.h"
+OLD_LEVELS_HEADER = "src/wire/old_levels.h"
+MEAN_NUMBERS = ("tests/", "src/authority/replay/", OLD_LEVELS_HEADER)  # Here, a level stands for a release and not for a reason.
 COMMENT_OR_LITERAL = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'', re.S)
 STARTS_WITH_RC = re.compile(r"r(?<!\wr)(?:c\s*=|eturn\b)(?=([\s\\!(]*)rc\b(?!\s*(?:->|\.|\[)))")
 STRUCTURE = re.compile(r"[][(){}?;]|\n#")
@@ -60,8 +62,7 @@ def find_violations(path: str, text: str) -> Iterator[Finding]:
         end = end_of_conditional(code, m.end(), m.group(1).count("("))
         if end is not None:
             yield Finding(m.start(), end, CONDITIONAL_ADVICE)
-    # A test that sets up the level of a release means the number.
-    for m in NUMBERED_LEVEL.finditer(code) if not path.startswith("tests/") else ():
+    for m in NUMBERED_LEVEL.finditer(code) if not path.startswith(MEAN_NUMBERS) else ():
         start = text.rfind("\n", 0, m.start()) + 1
         line = code[start:m.end() + len(text[m.end():].partition("\n")[0])]
         yield Finding(start + len(line) - len(line.lstrip()), start + len(line.rstrip()), LEVEL_ADVICE.format(m.group()))
@@ -86,7 +87,7 @@ def check(commit: str, paths: Container[str]) -> Iterator[str]:
     suspects = [(change, finding) for change in changes if change.path in paths
                 for finding in find_violations(change.path, change.text)
                 if touches(added.get(change.path, ()), change.text, finding)]
-    aliases = dict(ALIAS.findall(history.read_text(LEVELS_HEADER)))
+    aliases = dict(ALIAS.findall(history.read_text(LEVELS_HEADER) + history.read_text(OLD_LEVELS_HEADER)))
 
     @functools.cache
     def versions(change: history.Change) -> tuple[str, str]:

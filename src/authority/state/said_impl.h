@@ -1,5 +1,5 @@
-/* What a person signed, held against a command: fsm_said.c by the command's row (command.h), fsm_said_before.c as it was below
- * LEVEL_29. */
+/* What a person signed, held against a command: fsm_said.c by the command's row (command.h), and
+ * replay/state/fsm_said_before.c as it was below LEVEL_29. */
 #ifndef RAP_AUTHORITY_SAID_IMPL_H
 #define RAP_AUTHORITY_SAID_IMPL_H
 
@@ -27,7 +27,7 @@ bool said_hex_of(const struct said *s, const char *key, struct blob hash, bool *
 /* The member names that row; nil: there is no member. */
 bool said_names(struct said *s, const char *key, const struct naming *n, const struct uuid *row);
 
-/* --- fsm_said_before.c --- */
+/* --- replay/state/fsm_said_before.c --- */
 bool said_before(struct said *s, const void *body);
 /* Refused unless x->person had the right at that level. */
 int said_right_before(struct fsm_ctx *x, const void *body);

@@ -11,7 +11,7 @@
 bool step_up_applies_to_kind(unsigned level, uint64_t kind);
 /* Whether this command needs it. */
 int step_up_applies(struct db *db, unsigned level, uint64_t kind, const void *body, bool *ret);
-/* step_up_29.c */
+/* replay/state/step_up_29.c */
 const struct when *step_up_rule_29(uint64_t kind);
 
 /* --- mfa_policy.c: users. Below level 30 the policy is MFA_OPTIONAL. --- */

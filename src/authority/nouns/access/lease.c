@@ -125,17 +125,6 @@ int fsm_leases_end_from(struct fsm_ctx *x, const char *node_id, const char *reas
     return fsm_leases_end(x, st, reason);
 }
 
-int fsm_leases_forget_node(struct fsm_ctx *x, const char *node_id)
-{
-    if (x->v->level < LEVEL_ACCESS) {
-        return 0;
-    }
-    int rc = fsm_leases_end_from(x, node_id, "node_revoked");
-    rc = rc != 0 ? rc : fsm_grants_end_about(x, "node", node_id, "node_revoked");
-    rc = rc != 0 ? rc : fsm_sessions_forget_node(x, node_id, "node_revoked");
-    return rc != 0 ? rc : fsm_leases_peer(x, node_id);
-}
-
 /* A session ends with the lease it is open by. */
 static int make_lease_of_session(struct prepare *p, void *body)
 {

@@ -55,8 +55,6 @@ int fsm_leases_peer(struct fsm_ctx *x, const char *node_id);
 /* lease_room.c: refuses a new lease when the nodes at its ends cannot be told of one more. Leases that nobody uses end
  * first, to make room. */
 int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource);
-/* Call when the node has left the cluster: ends the leases that begin there, and those that the node served. */
-int fsm_leases_forget_node(struct fsm_ctx *x, const char *node_id);
 
 /* Activates a pending lease until until_ms at the latest. The caller has checked the approver. */
 int fsm_lease_activate(struct fsm_ctx *x, const char *id, int64_t until_ms, struct blob reason);

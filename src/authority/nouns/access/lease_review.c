@@ -273,8 +273,3 @@ bool leases_outlast_grants(struct db *db, int64_t now_ms)
 {
     return fsm_exists(select_outlasting(db, now_ms, 1)) == 1;
 }
-
-int leases_upgrade(struct fsm_ctx *x)
-{
-    return fsm_leases_lost(x, db_prepare(x->db, LEASES "ORDER BY l.id"), "grant_changed");
-}

@@ -49,7 +49,5 @@ int access_review_changes(struct fsm_ctx *x, struct told_mark since);
 /* Moves the leases that have outlasted their grant to the next one. */
 int leases_follow_grants(struct fsm_ctx *x);
 bool leases_outlast_grants(struct db *db, int64_t now_ms);
-/* At the raise to level 31, every lease gets its terms. */
-int leases_upgrade(struct fsm_ctx *x);
 
 #endif

@@ -563,13 +563,6 @@ int fsm_resource_delete(struct fsm_ctx *x, const struct resource_delete *b)
     return rc;
 }
 
-int fsm_resource_forget_node(struct fsm_ctx *x, const char *node_id)
-{
-    return fsm_resources_detach(
-        x, fsm_select(x->db, "SELECT id FROM organization_resources WHERE node_id = ? ORDER BY id",
-                      node_id));
-}
-
 int fsm_resources_detach(struct fsm_ctx *x, struct db_stmt *st)
 {
     struct node_ids resources = {0};

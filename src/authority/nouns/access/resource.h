@@ -12,8 +12,6 @@ int fsm_resource_add(struct fsm_ctx *x, const struct resource_create *b);
 int fsm_resource_remove(struct fsm_ctx *x, const char *id, const char *reason);
 /* Makes the resource the command's result. Needs level 30. */
 int fsm_resource_put(struct fsm_ctx *x, const char *id);
-/* A node serves no resource any more. */
-int fsm_resource_forget_node(struct fsm_ctx *x, const char *node_id);
 /* The same for the resources in the column id. Takes over the statement. */
 int fsm_resources_detach(struct fsm_ctx *x, struct db_stmt *st);
 int resources_count(struct db *db, int64_t *ret);

@@ -1,5 +1,5 @@
 /* The steps in which replicas apply the access rule. A released log must replay to the same state, so the rules of the levels up to 30
- * remain in level_30/. access_rule_set is the only place that chooses between them and the evaluator (grants/evaluate.h). */
+ * remain in replay/level_30/. access_rule_set is the only place that chooses between them and the evaluator (grants/evaluate.h). */
 #ifndef RAP_AUTHORITY_NOUN_RULE_SET_H
 #define RAP_AUTHORITY_NOUN_RULE_SET_H
 

@@ -397,14 +397,6 @@ int fsm_sessions_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
     return rc;
 }
 
-int fsm_sessions_forget_node(struct fsm_ctx *x, const char *node_id, const char *reason)
-{
-    struct db_stmt *st = db_prepare(x->db, "SELECT id FROM access_sessions WHERE egress_node_id = ?"
-                                           " AND closed_at IS NULL ORDER BY id");
-    db_bind_text(st, node_id);
-    return fsm_sessions_end(x, st, reason);
-}
-
 /* --- what is told of them --- */
 
 #define WITH_PROTOCOL(sessions)                                                                \

@@ -31,8 +31,6 @@
     " s.bytes_out, s.reason, s.recording" more " FROM access_sessions s LEFT JOIN nodes e ON" \
     " e.id = s.entry_node_id LEFT JOIN nodes g ON g.id = s.egress_node_id"
 
-/* Ends the open sessions at services behind this node, because the node may not report their end any more. */
-int fsm_sessions_forget_node(struct fsm_ctx *x, const char *node_id, const char *reason);
 /* Closes the open sessions in the column id. Takes over the statement. */
 int fsm_sessions_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason);
 /* Whether there is the lease that a report of a session names, or that session is open at the node that reports. */

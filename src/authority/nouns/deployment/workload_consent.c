@@ -441,16 +441,3 @@ int workload_consent_new_epoch(struct fsm_ctx *x)
     return db_run(db_prepare(
         x->db, "UPDATE workload_data SET consent_for = NULL WHERE consent_for IS NOT NULL"));
 }
-
-int workload_consent_upgrade(struct fsm_ctx *x)
-{
-    struct node_ids all = {0};
-    int rc = node_ids_read(db_prepare(x->db, "SELECT id FROM workloads ORDER BY id"), "id", &all);
-    x->telling = true;
-    for (size_t i = 0; rc == 0 && i < all.count; i++) {
-        rc = fsm_workload_config(x, all.id[i]);
-    }
-    x->telling = false;
-    node_ids_fini(&all);
-    return rc;
-}

@@ -22,7 +22,5 @@ int workload_consent_return(struct fsm_ctx *x, const char *id, const char *node_
                             struct blob from, struct blob to);
 /* A restored or recovered state may have consents for data that the nodes have written since. */
 int workload_consent_new_epoch(struct fsm_ctx *x);
-/* At the raise to level 31, tells the nodes that they need consent. */
-int workload_consent_upgrade(struct fsm_ctx *x);
 
 #endif

@@ -14,6 +14,7 @@
 #include "authority/nouns/membership/split.h"
 #include "authority/nouns/references.h"
 #include "authority/nouns/identity/related_credentials.h"
+#include "authority/replay/replay.h"
 
 #include <inttypes.h>
 
@@ -126,17 +127,7 @@ static int end_dependent_rows(struct fsm_ctx *x, const struct fsm_node *n)
     if (x->v->level >= LEVEL_30) {
         return fsm_references_end(x, OBJECT_NODE, OBJECT_REVOKED, n->id, "node_revoked");
     }
-    int rc = fsm_leases_forget_node(x, n->id);
-    if (rc == 0 && x->v->level >= LEVEL_INTENTS) {
-        rc = fsm_pool_forget_node(x, n->id);
-    }
-    if (rc == 0 && x->v->level >= LEVEL_RESOURCES) {
-        rc = fsm_resource_forget_node(x, n->id);
-    }
-    if (rc == 0 && x->v->level >= LEVEL_MESH_LOG) {
-        rc = fsm_mesh_forget_node(x, n->id);
-    }
-    return rc;
+    return replay_forget_node(x, n->id);
 }
 
 int fsm_node_shut_out(struct fsm_ctx *x, const struct fsm_node *n, struct blob reason)

@@ -34,7 +34,6 @@ int fsm_role_check_room(struct fsm_ctx *x, const struct fsm_node *n, int64_t mor
 /* --- role_desktop.c --- */
 /* Creates, changes or removes the node's desktop role after a change to the role of an adapter. Does nothing below level 31. */
 int fsm_desktop_role_sync(struct fsm_ctx *x, const char *node_id);
-int fsm_desktop_roles_upgrade(struct fsm_ctx *x);
 /* Assigns the roles of the adapters that the node can run, and writes the command's result. */
 int fsm_desktop_role_assign(struct fsm_ctx *x, const char *assignment_id, const struct fsm_node *n);
 /* The new assignment is disabled if an administrator has disabled the node's desktop role. */

@@ -63,20 +63,6 @@ int fsm_desktop_role_sync(struct fsm_ctx *x, const char *node_id)
     return db_run(st);
 }
 
-int fsm_desktop_roles_upgrade(struct fsm_ctx *x)
-{
-    struct node_ids nodes = {0};
-    int rc = node_ids_read(db_prepare(x->db,
-                                      "SELECT DISTINCT node_id FROM node_role_assignments"
-                                      " WHERE role IN (" DESKTOP_ADAPTERS_SQL ") ORDER BY node_id"),
-                           "node_id", &nodes);
-    for (size_t i = 0; rc == 0 && i < nodes.count; i++) {
-        rc = fsm_desktop_role_sync(x, nodes.id[i]);
-    }
-    node_ids_fini(&nodes);
-    return rc;
-}
-
 int fsm_desktop_removal_imply(struct fsm_ctx *x, const char *id)
 {
     return db_run(fsm_select(

@@ -141,23 +141,6 @@ int fsm_mesh_log(struct fsm_ctx *x, const struct mesh_log *b)
     return rc;
 }
 
-int fsm_mesh_forget_node(struct fsm_ctx *x, const char *node_id)
-{
-    /* By one index each: rows must change in one order whatever SQLite's version. */
-    static const char *const sql[] = {
-        "DELETE FROM mesh_links WHERE from_node_id = ?",
-        "DELETE FROM mesh_links INDEXED BY mesh_links_by_end WHERE to_node_id = ?",
-        "DELETE FROM mesh_routes INDEXED BY mesh_routes_by_from WHERE from_node_id = ?",
-        "DELETE FROM mesh_routes INDEXED BY mesh_routes_by_end WHERE to_node_id = ?"};
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(sql); i++) {
-        struct db_stmt *st = db_prepare(x->db, sql[i]);
-        db_bind_text(st, node_id);
-        rc = db_run(st);
-    }
-    return rc;
-}
-
 #define SQL_LINK                                                                     \
     "SELECT l.from_node_id, f.name AS from_node_name, l.to_node_id, t.name AS to_node_name,"   \
     " l.status, l.latency AS rtt_us, l.loss AS loss_permille, l.reported_at FROM mesh_links l" \

@@ -5,8 +5,6 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 
-/* Forgets what was observed of a node's links and routes. */
-int fsm_mesh_forget_node(struct fsm_ctx *x, const char *node_id);
 /* One page of links, or of routes, after the pair (from, to), with the columns of the API. about: only rows that have
  * this node at either end; "": all rows. */
 struct db_stmt *mesh_stored_page(struct db *db, bool routes, const char *from, const char *to,

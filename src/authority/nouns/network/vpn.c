@@ -10,6 +10,7 @@
 #include "authority/state/command.h"
 #include "authority/nouns/references.h"
 #include "authority/state/query_list.h"
+#include "authority/replay/replay.h"
 #include "wire/messages/vpn_msg.h"
 
 #define VPN_PROTOCOL "network"

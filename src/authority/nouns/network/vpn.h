@@ -41,9 +41,6 @@ int fsm_vpn_find_router(struct fsm_ctx *x, struct blob text, bool internet,
                         const char *organization, struct uuid *ret);
 /* Returns 1 if fsm_vpn_check_router would accept the node. Needs level 30. */
 int vpn_node_may_route(struct db *db, const char *node_id, bool internet, const char *organization);
-/* At the raise to level 30: a router whose role is restricted to an organization also gets that role without the restriction,
- * because the existing subnets belong to no organization. */
-int fsm_vpn_keep_routers(struct fsm_ctx *x);
 
 /* vpn_exit.c. Whether the network with this id or pool is a public subnet that shares a node with an exit. */
 int vpn_restricts_exit(struct db *state, const char *id, bool *ret);
@@ -73,8 +70,6 @@ int vpn_judge_families(struct prepare *p, const void *body);
 /* vpn_route.c. The route policies of a network; from LEVEL_29 on. */
 struct vpn_routes;
 int fsm_vpn_routes(struct db *state, const char *vpn_id, struct vpn_routes *ret);
-/* They go with their network. */
-int fsm_vpn_routes_end(struct fsm_ctx *x, const char *vpn_id);
 
 /* vpn_join.c. Writes a list of texts: what keeps the hosts of one network from another that they are granted. id: of a grant, a network,
  * or the pool of its nodes. From LEVEL_29 on. */

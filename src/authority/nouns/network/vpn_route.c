@@ -42,14 +42,6 @@ int fsm_vpn_routes(struct db *state, const char *vpn_id, struct vpn_routes *ret)
     return rc;
 }
 
-int fsm_vpn_routes_end(struct fsm_ctx *x, const char *vpn_id)
-{
-    struct db_stmt *st = db_prepare(
-        x->db, "DELETE FROM vpn_connection_route_policies WHERE vpn_connection_id = ?");
-    db_bind_text(st, vpn_id);
-    return db_run(st);
-}
-
 static int find_place(struct fsm_ctx *x, const struct uuid *vpn_id, struct blob cidr,
                       struct place *ret)
 {

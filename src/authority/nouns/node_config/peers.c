@@ -212,10 +212,3 @@ int fsm_ring_changed(struct fsm_ctx *x, const char *organization, const char *no
     node_ids_fini(&all);
     return rc;
 }
-
-int fsm_peers_begin(struct fsm_ctx *x)
-{
-    return fsm_nodes_config(
-        x, db_prepare(x->db, "SELECT DISTINCT node_id FROM node_role_assignments"
-                             " WHERE organization_id IS NOT NULL AND status = 'active'"));
-}

@@ -22,7 +22,5 @@ int fsm_peers_changed(struct fsm_ctx *x, const char *node_id);
 /* Every node that knows this node, or would know it, because both serve the organization ("": none) gets a new
  * configuration. */
 int fsm_ring_changed(struct fsm_ctx *x, const char *organization, const char *node_id);
-/* Call at the level that brings peers: every node that has peers gets a new configuration. */
-int fsm_peers_begin(struct fsm_ctx *x);
 
 #endif

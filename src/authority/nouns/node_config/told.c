@@ -90,12 +90,6 @@ static int who_obeys_about_it(struct fsm_ctx *x, const struct told_row *v)
     return fsm_intents_node(x, told_text(v, "id", id));
 }
 
-/* The client devices whose users belong to the organization of an entry node e. */
-#define CLIENTS_OF_ENTRY_NODES                                                                   \
-    "SELECT DISTINCT n.id AS node_id FROM node_role_assignments e JOIN admin_role_bindings b ON" \
-    " b.organization_id = e.organization_id JOIN admin_devices d ON d.user_id = b.user_id JOIN"  \
-    " nodes n ON n.device_id = d.id WHERE e.role = 'entry-node'"
-
 static int tell_clients_of_member(struct fsm_ctx *x, const struct told_row *v)
 {
     char user[CELL_MAX + 1], organization[CELL_MAX + 1];
@@ -582,29 +576,6 @@ int told_each_change(struct fsm *f, struct told_mark since, told_visit visit, vo
             rc = visit(data, &old, &row);
         }
     }
-    return rc;
-}
-
-int fsm_tell_tenant_isolation(struct fsm_ctx *x)
-{
-    int rc = fsm_exists(db_prepare(
-        x->db,
-        "SELECT 1 FROM node_role_assignments WHERE organization_id IS NOT NULL AND role IN"
-        " (" CUT_RELAY_ROLES
-        ", 'vpn-connector', 'vpn-exit') UNION ALL SELECT 1 FROM service_channel_leases l JOIN"
-        " admin_devices d ON d.id = l.device_id WHERE d.organization_id IS NOT NULL"));
-    if (rc != 1) {
-        return rc;
-    }
-    x->config_changed = true;
-    x->telling = true;
-    rc = fsm_nodes_config(
-        x, db_prepare(x->db,
-                      "SELECT node_id FROM node_role_assignments WHERE status = 'active' UNION"
-                      " SELECT node_id FROM cluster_authorities WHERE status <> 'removed' UNION"
-                      " SELECT node_id FROM organization_resources WHERE node_id IS NOT NULL UNION"
-                      " SELECT node_id FROM egress_pool_members UNION " CLIENTS_OF_ENTRY_NODES));
-    x->telling = false;
     return rc;
 }
 

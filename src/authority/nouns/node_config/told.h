@@ -9,6 +9,12 @@
  * To add one: a `const struct telling NAME_telling` in the noun's file, and its name here. */
 #define TELLINGS(T) T(workload) T(workspace) T(vpn) T(config) T(release) T(resource_check) T(wireguard) T(resource_probe) T(unix_account) T(acme)
 
+/* The client devices whose users belong to the organization of an entry node e. */
+#define CLIENTS_OF_ENTRY_NODES                                                                   \
+    "SELECT DISTINCT n.id AS node_id FROM node_role_assignments e JOIN admin_role_bindings b ON" \
+    " b.organization_id = e.organization_id JOIN admin_devices d ON d.user_id = b.user_id JOIN"  \
+    " nodes n ON n.device_id = d.id WHERE e.role = 'entry-node'"
+
 /* One version of a row that changed. */
 struct told_row;
 #define TOLD_TEXT_MAX (SELECTOR_REF_MAX + ORGANIZATION_MAX_BYTES)
@@ -57,8 +63,6 @@ int told_cut(struct db *state, unsigned level, const char *node_id, struct cut *
  * *config_changed when all of them are told. Nothing below LEVEL_29, where each command says so itself. */
 int fsm_tell(struct fsm *f, bool *config_changed);
 
-/* Level 30 moves organizations' relays into the nodes' own parts, and takes SSH accounts out of some leases. */
-int fsm_tell_tenant_isolation(struct fsm_ctx *x);
 /* Level 31 adds the list of release keys to the configuration of every host. */
 int fsm_tell_release_keys(struct fsm_ctx *x);
 /* Levels 31 and 32 add fields to the configuration of every WireGuard gateway. */

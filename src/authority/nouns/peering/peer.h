@@ -3,7 +3,7 @@
  *   peer.c          the row, removal, the observed state and the queries
  *   export.c        home: offers and the verification of polls
  *   export_users.c  home: the users and devices that are exported, within the limits
- *   export_list.c   home: the list that a quorum signs; export_list_30.c at level 30
+ *   export_list.c   home: the list that a quorum signs; replay/export_list_30.c at level 30
  *   import.c        host: terms and the verification of what home signed
  *   guest.c         host: the rows of guests, their devices and their teams
  *   exchange.c      the poll that a host sends, and the response of home */

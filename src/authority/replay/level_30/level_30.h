@@ -1,7 +1,7 @@
-/* The access rules of the released levels, up to 30. Replicas run them to replay a released log, and until an upgrade raises the level.
+/* The access rules of the released levels, up to 30. Replicas run them only to replay a released log.
  * They must compute exactly what the releases computed, so do not change them. */
-#ifndef RAP_AUTHORITY_NOUN_LEVEL_30_H
-#define RAP_AUTHORITY_NOUN_LEVEL_30_H
+#ifndef RAP_AUTHORITY_REPLAY_LEVEL_30_H
+#define RAP_AUTHORITY_REPLAY_LEVEL_30_H
 
 #include "authority/nouns/access/rule_set.h"
 

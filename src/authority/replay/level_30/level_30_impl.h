@@ -1,6 +1,6 @@
 /* What the files of this folder share. */
-#ifndef RAP_AUTHORITY_NOUN_LEVEL_30_IMPL_H
-#define RAP_AUTHORITY_NOUN_LEVEL_30_IMPL_H
+#ifndef RAP_AUTHORITY_REPLAY_LEVEL_30_IMPL_H
+#define RAP_AUTHORITY_REPLAY_LEVEL_30_IMPL_H
 
 #include "authority/nouns/access/grants/coverage.h"
 #include "authority/nouns/access/grants/grant.h"

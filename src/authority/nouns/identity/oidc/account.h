@@ -48,8 +48,5 @@ void fsm_accounts_warn_of_reset(struct fsm_ctx *x, const char *user_id);
 bool accounts_teams_overdue(struct db *db, int64_t now_ms);
 /* Ends such memberships. The next login by the provider restores them. */
 int fsm_accounts_expire_teams(struct fsm_ctx *x, int64_t before_ms);
-/* For the raise to LEVEL_30: records the issuer of every account, and removes the links that a reset should have ended
- * or that a service account made. */
-int fsm_accounts_upgrade(struct fsm_ctx *x);
 
 #endif

@@ -6,6 +6,7 @@
 #include "authority/nouns/identity/oidc/settings.h"
 #include "authority/nouns/identity/scim/scim.h"
 #include "authority/nouns/identity/team.h"
+#include "authority/replay/replay.h"
 #include "pki/id_token.h"
 #include "wire/said.h"
 
@@ -71,32 +72,6 @@ static int find_device(struct db *db, const struct person_proof *p, struct idp_r
                                      err_text(rc))
                     : errmsg_set_old(em, -ERR_NOT_LOGGED_IN, OLD_TEXT(idp_find_device_2),
                                      "this device has no recent SSO login; log in again");
-}
-
-/* The user name below LEVEL_30, which drops every character outside ASCII. */
-static void derive_login_29(const struct id_token *t, char ret[NAME_MAX_BYTES + 1])
-{
-    static const char *const claims[] = {"preferred_username", "email", "name"};
-    char text[256] = "";
-    size_t n = 0;
-    for (size_t i = 0; i < ARRAY_SIZE(claims) && text[0] == '\0'; i++) {
-        (void)id_token_text(t, claims[i], text, sizeof text);
-    }
-    text[strcspn(text, "@")] = '\0';
-    for (const char *c = text; *c != '\0' && n < NAME_MAX_BYTES - 4; c++) {
-        const char low = text_lower(*c);
-        const bool word = (low >= 'a' && low <= 'z') || (low >= '0' && low <= '9');
-        if (word || (n > 0 && strchr("._-+ ", low) != NULL)) {
-            ret[n++] = (char)(low == ' ' ? '.' : low);
-        }
-    }
-    while (n > 0 && strchr("._-+", ret[n - 1]) != NULL) {
-        n--;
-    }
-    ret[n] = '\0';
-    if (n == 0) {
-        (void)snprintf(ret, NAME_MAX_BYTES + 1, "person");
-    }
 }
 
 /* Finds the user of the account. A removed user is refused. */

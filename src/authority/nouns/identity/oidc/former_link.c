@@ -80,28 +80,3 @@ int fsm_former_link_lift_bans(struct fsm_ctx *x, const struct vouched *v)
     } while (rc == 0 && db_changes(x->db) > 0);
     return rc;
 }
-
-/* An event has no object id, so that comes from the account's ban or from its next user. */
-#define RESTORE_FORMER_LINKS                                                                           \
-    "INSERT INTO idp_former_links (user_id, issuer, subject, cluster_id, object_id) SELECT u.id,"      \
-    " e.issuer, e.subject, u.cluster_id, (SELECT max(object_id) FROM idp_people WHERE subject ="       \
-    " e.subject AND issuer = e.issuer) FROM (SELECT subject_id, json_extract(details, '$.issuer') AS"  \
-    " issuer, json_extract(details, '$.subject') AS subject FROM cluster_audit_events WHERE"           \
-    " event_type = 'idp_unlinked') e JOIN admin_users u ON u.id = e.subject_id WHERE e.issuer <> ''"   \
-    " AND e.subject <> '' ORDER BY 1, 2, 3 ON CONFLICT DO NOTHING"
-/* A ban has the name of its user. The insertion always conflicts, and unlike an UPDATE it has an order. */
-#define ASSIGN_BANS                                                                                    \
-    "INSERT INTO idp_people (idp_id, subject, user_id, cluster_id, former_user_id) SELECT p.idp_id,"   \
-    " p.subject, '', p.cluster_id, u.id FROM idp_former_links f JOIN admin_users u ON u.id ="          \
-    " f.user_id JOIN idp_people p ON p.subject = f.subject AND p.issuer = f.issuer WHERE p.user_id ="  \
-    " '' AND p.login = u.login ORDER BY 1, 2 ON CONFLICT DO UPDATE SET former_user_id ="               \
-    " excluded.former_user_id"
-
-int fsm_former_links_upgrade(struct fsm_ctx *x)
-{
-    const int rc = db_run(db_prepare(x->db, RESTORE_FORMER_LINKS));
-    if (rc != 0) {
-        return rc;
-    }
-    return db_run(db_prepare(x->db, ASSIGN_BANS));
-}

@@ -26,7 +26,5 @@ int fsm_former_link_record(struct fsm_ctx *x, const char *idp_id, const char *su
 int former_link_check_ban(struct db *db, const struct vouched *v, struct errmsg *em);
 /* Deletes the bans of an account that its former user links again. */
 int fsm_former_link_lift_bans(struct fsm_ctx *x, const struct vouched *v);
-/* For the raise of the level: restores the former links from the audit events that are not archived. */
-int fsm_former_links_upgrade(struct fsm_ctx *x);
 
 #endif

@@ -504,16 +504,6 @@ int fsm_idp_confirm(struct fsm_ctx *x, const struct idp_confirm *b)
     return rc != 0 ? rc : put(x, s.idp);
 }
 
-int fsm_idp_confirmations_upgrade(struct fsm_ctx *x)
-{
-    return fsm_each(
-        x,
-        db_prepare(x->db, "SELECT idp_id AS id FROM idp_sightings WHERE node_id = '' AND kid = ''"
-                          " ORDER BY idp_id"),
-        "DELETE FROM idp_sightings WHERE idp_id = ?1 AND node_id <> '' AND seen_at <= (SELECT"
-        " seen_at FROM idp_sightings WHERE idp_id = ?1 AND node_id = '' AND kid = '')");
-}
-
 /* --- removed users --- */
 
 int fsm_idps_forget_user(struct fsm_ctx *x, const char *user_id, const char *login)

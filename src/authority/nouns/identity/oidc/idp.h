@@ -24,8 +24,6 @@ void idp_seen_said(const char *cluster_id, const struct idp_seen *b, struct buf 
  * share one issuer URL, which resolves only inside each of them. */
 #define IDP_HAS_FIXED_KEYS \
     "(i.type IS 'kubernetes' AND EXISTS (SELECT 1 FROM idp_sightings WHERE idp_id = i.id AND node_id = ''))"
-/* Call at the raise to LEVEL_31. Discards the reports that are older than a manual confirmation. */
-int fsm_idp_confirmations_upgrade(struct fsm_ctx *x);
 
 /* Refuses a provider for CI jobs or hosts, where a command needs one that logs in users. */
 int fsm_idp_refuse_platform(struct fsm_ctx *x, const char *idp_id);

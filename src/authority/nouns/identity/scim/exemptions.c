@@ -135,14 +135,3 @@ int fsm_scim_apply_due_deactivation(struct fsm_ctx *x)
     x->actor_id = id;
     return rc;
 }
-
-int fsm_scim_exemptions_upgrade(struct fsm_ctx *x)
-{
-    return db_run(db_prepare(
-        x->db, INSERT_EXEMPTION
-        "SELECT b.issuer, b.external_id, f.user_id, b.cluster_id, NOT EXISTS (SELECT 1 FROM"
-        " cluster_audit_events WHERE event_type = 'user_enabled' AND subject_id = f.user_id AND"
-        " created_at >= b.blocked_at) FROM idp_former_links f CROSS JOIN scim_blocks b ON"
-        " b.issuer = f.issuer AND b.external_id IN (f.subject, f.object_id) WHERE NOT"
-        " b.reactivated ORDER BY 1, 2, 3 ON CONFLICT DO NOTHING"));
-}

@@ -80,9 +80,6 @@ int fsm_scim_expire(struct fsm_ctx *x, int64_t before_ms);
 /* A deferred deactivation is due when its user is not the last owner who can log in. These two work at any level. */
 bool scim_has_due_deactivation(struct fsm *f);
 int fsm_scim_apply_due_deactivation(struct fsm_ctx *x);
-/* For the raise to LEVEL_SCIM_EXEMPTIONS: makes the deactivations due that missed a user with a former link, unless the
- * user was enabled afterwards. */
-int fsm_scim_exemptions_upgrade(struct fsm_ctx *x);
 
 /* --- alerts and metrics --- */
 
