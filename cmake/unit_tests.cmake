@@ -14,11 +14,11 @@ function(rap_unit_program program main)
   if(NOT program MATCHES ${with_a_system_calls_name})
     target_precompile_headers(${program} REUSE_FROM unit_tests)
   endif()
-  if(program MATCHES "^authority_") # lib/ready_schema.c, lib/record_answers.c, lib/fresh_signature.c
+  if(program MATCHES "^authority_") # lib/ready_schema.c, lib/record_answers.c, lib/fresh_signature.c, lib/old_names.c
     target_link_options(${program} PRIVATE -Wl,--wrap=fsm_schema_new -Wl,--wrap=fsm_schema_raise
                         -Wl,--undefined=__wrap_fsm_schema_raise -Wl,--wrap=fsm_apply
                         -Wl,--undefined=__wrap_fsm_apply -Wl,--wrap=pki_sign -Wl,--wrap=pki_verify
-                        -Wl,--undefined=__wrap_pki_sign)
+                        -Wl,--undefined=__wrap_pki_sign -Wl,--wrap=query_resolve -Wl,--undefined=__wrap_query_resolve)
   endif()
 endfunction()
 

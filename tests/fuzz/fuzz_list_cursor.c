@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct query_cursor cursor;
     char *text = xasprintf("%.*s", (int)size, size == 0 ? "" : (const char *)data);
     if (query_cursor_parse(text, &cursor) == 0) {
-        CHECK(query_cursor_is_sorted(text) == (cursor.sort[0] != '\0'));
+        CHECK(cursor.sort[0] != '\0');
         query_cursor_format(&cursor, again);
         CHECK(strcmp(text, again) == 0);
     }

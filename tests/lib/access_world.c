@@ -568,7 +568,8 @@ static int apply_to(const struct access_world *world, struct fsm_world *w,
     if (strcmp(step->method, "lease") == 0) {
         return request_lease(world, w, &world->devices[step->device], step->id, false);
     }
-    if (strcmp(step->method, "expire") == 0 && leases_overdue(w->fsm, w->now_ms)) {
+    if (strcmp(step->method, "expire") == 0 &&
+        (fsm_level(w->fsm) < LEVEL_OLDEST_LIVE || leases_overdue(w->fsm, w->now_ms))) {
         struct cmd c = fsm_envelope(w, CMD_LEASE_EXPIRE);
         c.actor_kind = blob_str(ACTOR_SYSTEM);
         fsm_must(w, fsm_do_cmd(w, c, &(struct lease_expire){.before_ms = w->now_ms}));
@@ -598,6 +599,9 @@ int world_apply(struct access_world *world, const struct world_step *step)
     char digest[65], digest_of_replica[65];
     buf_clear(&world->plan);
     if (strcmp(step->method, "policy.apply") == 0) {
+        if (fsm_level(world->w->fsm) < LEVEL_OLDEST_LIVE) {
+            return -ERR_BUSY; /* A plan needs a live state. */
+        }
         preview_policy(world, step);
     }
     const int rc = apply_to(world, world->w, step);

@@ -41,11 +41,11 @@ static inline void make_resource(struct scene *s, const char *name, const char *
          protocol, more);
 }
 
-static inline struct scene *scene_new(unsigned level)
+static inline struct scene *scene_new(void)
 {
     struct scene *s = xcalloc(1, sizeof *s);
     fsm_world_init(&s->w);
-    fsm_world_raise_to(&s->w, level);
+    fsm_world_raise(&s->w);
     buf_init(&s->answer, 1u << 20);
     buf_init(&s->checks, 1024);
     s->host = fsm_make_node(&s->w, 2, "gate7");
@@ -64,19 +64,7 @@ static inline struct scene *scene_new(unsigned level)
 
 static inline int setup(void **state)
 {
-    *state = scene_new(fsm_levels());
-    return 0;
-}
-
-static inline int setup_30(void **state)
-{
-    *state = scene_new(LEVEL_30);
-    return 0;
-}
-
-static inline int setup_29(void **state)
-{
-    *state = scene_new(LEVEL_29);
+    *state = scene_new();
     return 0;
 }
 

@@ -22,7 +22,7 @@ static inline void fsm_world_run(struct fsm_world *w, int64_t ms)
         const int64_t next_ms = w->now_ms + 2 * FSM_HOUR;
         w->now_ms = next_ms < until_ms ? next_ms : until_ms;
         fsm_as_leader(w, CMD_JOIN_EXPIRE, &(struct join_expire){.before_ms = w->now_ms});
-        if (leases_overdue(w->fsm, w->now_ms)) {
+        if (fsm_level(w->fsm) < LEVEL_OLDEST_LIVE || leases_overdue(w->fsm, w->now_ms)) {
             fsm_as_leader(w, CMD_LEASE_EXPIRE, &(struct lease_expire){.before_ms = w->now_ms});
         }
     } while (w->now_ms < until_ms);

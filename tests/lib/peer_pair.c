@@ -313,7 +313,8 @@ int pair_poll_home(struct pair *p, struct site *host, size_t signers, struct ste
     assert_int_equal(peering_request_build(fsm_db(host->w.fsm), &row, &caller, &request), 0);
     const int rc = pair_as_system(&p->home.w, CMD_PEER_CONTACT,
                                   &(struct peer_contact){.request = buf_blob(&request)});
-    if (rc == 0) {
+    /* An older state replays the contact, but answers nobody. */
+    if (rc == 0 && fsm_level(p->home.w.fsm) >= LEVEL_OLDEST_LIVE) {
         assert_int_equal(msg_decode(&peer_request_desc, MSG_STRICT, buf_blob(&request), &rq), 0);
         assert_int_equal(msg_decode(&peer_poll_desc, MSG_STRICT, rq.poll, &poll), 0);
         respond(p, &poll, signers, ret);
@@ -425,11 +426,14 @@ int pair_setup_at(void **state, unsigned home_level, unsigned host_level)
     pair_offer(p, "site-b", "\"ops\"");
     fsm_must(&p->host.w, pair_accept_terms(p, &p->host, pair_terms_for(p, &p->host)));
     pair_synchronize(p, &p->host);
+    *state = p;
+    if (home_level < LEVEL_OLDEST_LIVE) {
+        return 0;
+    }
     fsm_make_resource(&p->host.w, 1, "db", fsm_make_node(&p->host.w, 2, "db1"));
     assert_int_equal(pair_ana_asks(p), -ERR_NO_GRANT);
     fsm_request_must(&p->host.w, "grant.create", "", "{\"team\":\"hq:ops\",\"resource\":\"db\"}");
     fsm_must(&p->host.w, pair_ana_asks(p));
-    *state = p;
     return 0;
 }
 

@@ -332,40 +332,6 @@ static void test_a_failing_check_shows_its_cause_only_to_the_cluster(void **stat
     EXPECT_COLUMN("obstacles", "detail", "The resource fails.");
 }
 
-static void grant_account_with_own_limit(struct scene *s)
-{
-    grant(s, "user", "ana", "web1", "");
-    grant(s, "team", "devs", "web1", "\"login\":\"ops\",\"max_session\":\"1h\"");
-}
-
-static void test_an_old_node_lacks_accounts_with_their_own_conditions(void **state)
-{
-    struct scene *s = *state;
-    grant_account_with_own_limit(s);
-    report(s, "healthy", "0.3.0~git1");
-    expect_obstacles(s, "web1", "ops", "");
-    report(s, "healthy", "0.2.0");
-    expect_obstacles(s, "web1", "ops", "node_outdated");
-    MUST("resource.set", "web1", "{\"record\":\"must\"}");
-    expect_obstacles(s, "web1", "ana", "");
-    report(s, "healthy", "0.1.0");
-    expect_obstacles(s, "web1", "ana", "node_outdated");
-}
-
-static void test_level_30_lacks_accounts_with_their_own_conditions(void **state)
-{
-    struct scene *s = *state;
-    grant_account_with_own_limit(s);
-    expect_obstacles(s, "web1", "ana", "");
-    expect_obstacles(s, "web1", "ops", "cluster_outdated");
-}
-
-static void test_level_29_asks_for_an_upgrade(void **state)
-{
-    struct scene *s = *state;
-    assert_int_equal(try_explain(s, ASK(.user = "ana", .resource = "web1")), -ERR_UNSUPPORTED);
-}
-
 static void test_a_resource_without_a_grant_looks_like_a_missing_one(void **state)
 {
     struct scene *s = *state;
@@ -508,10 +474,6 @@ int main(void)
         TEST(test_devices_that_get_less_are_listed),
         TEST(test_problems_of_the_serving_node_are_reported),
         TEST(test_a_failing_check_shows_its_cause_only_to_the_cluster),
-        TEST(test_an_old_node_lacks_accounts_with_their_own_conditions),
-        cmocka_unit_test_setup_teardown(test_level_30_lacks_accounts_with_their_own_conditions,
-                                        setup_30, teardown),
-        cmocka_unit_test_setup_teardown(test_level_29_asks_for_an_upgrade, setup_29, teardown),
         TEST(test_a_resource_without_a_grant_looks_like_a_missing_one),
         TEST(test_a_limited_device_learns_nothing_outside_its_organization),
         TEST(test_only_administrators_and_auditors_ask_about_others),

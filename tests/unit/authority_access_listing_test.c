@@ -45,19 +45,17 @@ static void change(struct scene *s, const char *sql)
     assert_int_equal(db_run(db_prepare(fsm_db(s->w->fsm), sql)), 0);
 }
 
-static void scene_init(struct scene *s, struct fsm_world *w, unsigned level)
+static void scene_init(struct scene *s, struct fsm_world *w)
 {
     *s = (struct scene){.w = w};
     buf_init(&s->text, 4096);
     (void)fsm_make_node(w, 31, "laptop");
     (void)fsm_make_node(w, 32, "host");
-    fsm_world_raise_to(w, level);
+    fsm_world_raise(w);
     admin_make(w, 1, "ana", "organization_admin", "acme", &s->ana);
     run(s, "resource.create", "", "{'name':'box','protocol':'ssh','node':'host'}");
-    if (level >= LEVEL_29) {
-        run(s, "team.create", "", "{'name':'dev'}");
-        run(s, "team.add", "dev", "{'user':'ana'}");
-    }
+    run(s, "team.create", "", "{'name':'dev'}");
+    run(s, "team.add", "dev", "{'user':'ana'}");
 }
 
 static void scene_fini(struct scene *s)
@@ -124,7 +122,7 @@ static void test_whoami_shows_what_applies_now_on_this_device(void **state)
 {
     static const char keys[] = "name verdict state approval hours ssh_logins requestable_accounts";
     struct scene s;
-    scene_init(&s, *state, fsm_levels());
+    scene_init(&s, *state);
     grant(&s, "{'user':'ana','resource':'box','login':'night'," CLOSED "}");
     assert_string_equal(whoami(&s, keys), "box deny outside_hours  tue 01:00-02:00 +00:00 night ;");
     grant(&s, "{'team':'dev','resource':'b*','login':'ops,root','approval':true}");
@@ -150,7 +148,7 @@ static void test_reviews_show_whether_each_grant_applies(void **state)
 {
     struct scene s;
     struct admin other;
-    scene_init(&s, *state, fsm_levels());
+    scene_init(&s, *state);
     admin_make(s.w, 2, "ana.0", "", "", &other); /* sorts between Ana's rows as a cursor */
     run(&s, "team.add", "dev", "{'user':'ana.0'}");
     grant(&s, "{'user':'ana','resource':'box','login':'ops','max_session':'4h'}");
@@ -170,12 +168,12 @@ static void test_reviews_show_whether_each_grant_applies(void **state)
     scene_fini(&s);
 }
 
-static void test_listings_work_for_a_tenant_before_the_level_is_raised(void **state)
+static void test_listings_work_for_a_tenant(void **state)
 {
     struct scene s;
     struct tenant_view view;
     char ana[UUID_TEXT_MAX];
-    scene_init(&s, *state, LEVEL_29);
+    scene_init(&s, *state);
     run(&s, "resource.create", "",
         "{'name':'api','protocol':'ssh','node':'host','organization_id':'acme'}");
     grant(&s, "{'team':'dev','resource':'box','login':'dev'}");
@@ -219,21 +217,11 @@ static const char *resolve(struct scene *s, const char *name)
     return found;
 }
 
-static void test_whoami_and_names_work_before_teams_exist(void **state)
-{
-    struct scene s;
-    scene_init(&s, *state, LEVEL_FACTORS);
-    grant(&s, "{'user':'ana','resource':'box'}");
-    assert_string_equal(whoami(&s, "name verdict"), "box allow;");
-    assert_string_equal(resolve(&s, "box"), "");
-    scene_fini(&s);
-}
-
 static void test_a_name_means_the_resource_that_the_user_can_use(void **state)
 {
     static const char *const names[] = {"wiki", "wiki.example.com"};
     struct scene s;
-    scene_init(&s, *state, fsm_levels());
+    scene_init(&s, *state);
 #define WIKI "{'name':'wiki','protocol':'http','node':'host','target_ref':'wiki.example.com:80'"
     run(&s, "resource.create", "", WIKI "}");
     run(&s, "resource.create", "", WIKI ",'organization_id':'acme'}");
@@ -259,8 +247,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         FSM_TEST(test_whoami_shows_what_applies_now_on_this_device),
         FSM_TEST(test_reviews_show_whether_each_grant_applies),
-        FSM_TEST(test_listings_work_for_a_tenant_before_the_level_is_raised),
-        FSM_TEST(test_whoami_and_names_work_before_teams_exist),
+        FSM_TEST(test_listings_work_for_a_tenant),
         FSM_TEST(test_a_name_means_the_resource_that_the_user_can_use),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,7 +3,6 @@
 #include "authority/state/fsm_impl.h"
 #include "lib/access_world.h"
 
-#include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/grants/scope.h"
 #include "lib/test_size.h"
 
@@ -266,10 +265,8 @@ static void check_decisions(struct access_world *world, size_t subject, size_t r
     const struct access_pair pair = {
         .kind = s->kind, .subject_id = s->id, .resource_id = r->terms.id};
     const bool has_accounts = r->terms.kind == RESOURCE_SSH || resource_has_roles(r->terms.kind);
-    struct access_schema_view view;
     struct drawn_case c;
     world_case(world->facts, subject, resource, world->w->now_ms, &c);
-    access_schema_view_begin(&view, fsm_db(world->w->fsm), fsm_level(world->w->fsm));
     for (size_t i = 0; i < (has_accounts && c.facts.count > 0 ? ARRAY_SIZE(accounts) : 1); i++) {
         struct access_result result;
         struct model_answer model;
@@ -281,7 +278,6 @@ static void check_decisions(struct access_world *world, size_t subject, size_t r
                      difference);
         access_result_fini(&result);
     }
-    access_schema_view_end(&view, fsm_db(world->w->fsm));
 }
 
 /* A temporary grant allows nothing that its parent does not, and ends when its resource moves to another node. */
@@ -333,19 +329,18 @@ struct run {
     size_t snapshot_after; /* the number of a step */
 };
 
-/* The frozen rules of level 30 differ from the model, so leases are checked from level 31.
+/* The steps at level 30 only make an old state for the raise, because nothing reads it before then.
  * The checks cover all leases, and a sample of the rest. At full size, they cover everything. */
 static void check_step(struct access_world *world, const struct world_step *step)
 {
+    if (fsm_level(world->w->fsm) < LEVEL_OLDEST_LIVE) {
+        return;
+    }
     struct prng rng;
-    const bool current_rules = fsm_level(world->w->fsm) >= LEVEL_31;
     const uint64_t one_in = test_full_size() ? 1 : 32;
     prng_seed(&rng, step->number);
-    if (current_rules) {
-        world_check_leases(world, step);
-    }
-    if (current_rules &&
-        (step->number % 4 == 0 || strcmp(step->method, "raise") == 0 || test_full_size())) {
+    world_check_leases(world, step);
+    if (step->number % 4 == 0 || strcmp(step->method, "raise") == 0 || test_full_size()) {
         world_check_signed_tree(world);
     }
     if (world->plan.len > 0) {
@@ -361,11 +356,11 @@ static void check_step(struct access_world *world, const struct world_step *step
                 fsm_level(world->w->fsm) >= LEVEL_GRANT_PROTOCOLS) {
                 check_raise(world, subject, resource);
             }
-            if (current_rules && subject < WORLD_USERS) {
+            if (subject < WORLD_USERS) {
                 check_temporary_grants(world, subject, resource);
             }
         }
-        for (size_t device = 0; current_rules && device < WORLD_DEVICES; device++) {
+        for (size_t device = 0; device < WORLD_DEVICES; device++) {
             if (prng_below(&rng, one_in) == 0) {
                 world_check_lease_issue(world, &world->devices[device], resource);
             }

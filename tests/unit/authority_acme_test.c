@@ -178,7 +178,6 @@ static void test_below_its_level_acme_is_refused(void **state)
     fsm_world_raise_to(w, LEVEL_ACME - 1);
     assert_int_equal(request_acme(w), -ERR_UNSUPPORTED);
     assert_int_equal(count_ingress_roles(w), 0);
-    assert_false(acme_step_is_due(w->fsm, &(struct acme_step){.node_id = acme_node_id(1)}, FSM_T0));
     fsm_world_raise(w);
     acme_report_ready(w, acme_authority_id(w));
     assert_int_equal(request_acme(w), 0);

@@ -469,8 +469,8 @@ static void test_a_relp_feed_waits_for_level_31(void **state)
     fsm_check_refused(w, "RELP", create_feed(w, 1, "relp+tls://siem.example", ""), -ERR_INVALID);
     assert_string_equal(fsm_doc_text(w, "reason"), "feed_url_invalid");
     fsm_must(w, create_feed(w, 1, "syslog+tls://siem.example", ""));
-    assert_int_equal(feeds_read(w->fsm, (struct audit_feed[FEEDS_MAX]){0}), 1);
     fsm_world_raise(w);
+    assert_int_equal(feeds_read(w->fsm, (struct audit_feed[FEEDS_MAX]){0}), 1);
     fsm_must(w, create_feed(w, 2, "relp+tls://siem.example", ""));
 }
 

@@ -344,24 +344,6 @@ static void test_an_edit_reports_each_missing_term(void **state)
     assert_false(has_text(warnings(s), "grants add up"));
 }
 
-static void test_older_serving_nodes_are_named(void **state)
-{
-    struct scene *s = *state;
-    struct db *db = fsm_db(s->w->fsm);
-    run(s, "pool.create", "", "{'name':'eu'}");
-    run(s, "pool.add", "eu", "{'node':'laptop'}");
-    run(s, "resource.create", "",
-        "{'name':'db2','protocol':'ssh','pool':'eu','target_ref':'db2:22'}");
-    assert_int_equal(db_exec(db, "UPDATE nodes SET agent_version = '0.3.0'", NULL), 0);
-    grant(s, "g", "'devices':'approved'");
-    assert_false(has_text(warnings(s), "upgrade"));
-    run(s, "grant.set", "g", "{'confirm':'1h','resource':'db*'}");
-    expect_text(warnings(s), "until you upgrade them: host, laptop");
-    assert_int_equal(db_exec(db, "UPDATE nodes SET agent_version = '0.4.0'", NULL), 0);
-    run(s, "grant.set", "g", "{'confirm':'2h'}");
-    assert_false(has_text(warnings(s), "upgrade"));
-}
-
 /* --- policy files --- */
 
 #define STRICT_GRANT \
@@ -466,7 +448,6 @@ int main(void)
         TEST(test_access_reviews_show_the_terms_and_assume_that_they_are_met),
         TEST(test_a_grant_that_defeats_a_term_is_reported_in_either_order),
         TEST(test_an_edit_reports_each_missing_term),
-        TEST(test_older_serving_nodes_are_named),
         TEST(test_a_policy_applies_exports_and_detects_drift),
         TEST(test_a_plan_warns_only_of_its_result),
         TEST(test_a_policy_test_asserts_that_every_grant_has_the_term),

@@ -166,7 +166,6 @@ static void test_a_key_that_was_confirmed_before_the_upgrade_ends_too(void **sta
     struct company c;
     begin_at(&c, *state, LEVEL_30);
     confirm_another_key(&c);
-    assert_false(fetches_soon(&c, 0));
     fsm_world_raise(c.w);
     expect_confirmation_to_end_with_a_quorum(&c);
     end(&c);

@@ -560,22 +560,6 @@ static void test_explain_names_the_grant_to_confirm_and_the_end_of_the_window(vo
     assert_int_equal(try_explain(s, &s->ana, "{'resource':'db','node':'laptop'}"), -ERR_INVALID);
 }
 
-static void test_explain_names_a_serving_node_that_cannot_enforce_a_window(void **state)
-{
-    struct scene *s = *state;
-    grant(s, "root", ROOT);
-    grant(s, "deploy", "'login':'deploy'");
-    assert_int_equal(db_exec(fsm_db(s->w->fsm), "UPDATE nodes SET agent_version = '0.3.0'", NULL),
-                     0);
-    explain_at(s, LAPTOP, "deploy");
-    assert_string_equal(said(s, "obstacles", "reason"), "");
-    explain_at(s, LAPTOP, "root");
-    assert_string_equal(said(s, "obstacles", "reason"), "node_outdated");
-    (void)confirm(s, "name = 'root'");
-    explain_at(s, LAPTOP, "deploy");
-    assert_string_equal(said(s, "obstacles", "reason"), "node_outdated");
-}
-
 static void list_resources(struct scene *s, const char *entry_node_id)
 {
     struct mp_writer w;
@@ -678,7 +662,6 @@ int main(void)
         TEST(test_a_wireguard_device_is_neither_confirmed_nor_approved),
         TEST(test_only_an_approved_entry_node_gets_a_lease),
         TEST(test_explain_names_the_grant_to_confirm_and_the_end_of_the_window),
-        TEST(test_explain_names_a_serving_node_that_cannot_enforce_a_window),
         TEST(test_the_list_of_resources_names_the_grants_to_confirm),
         TEST(test_a_web_identity_has_no_team_outside_its_window),
     };

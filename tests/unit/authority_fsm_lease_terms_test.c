@@ -93,19 +93,6 @@ static void test_an_approval_ends_with_the_schedule_in_its_time_zone(void **stat
     assert_int_equal(minutes_of_lease(s), 33);
 }
 
-static void test_a_time_zone_needs_level_31(void **state)
-{
-    struct scene *s = *state;
-    grant(s, "fixed", "'hours':'09:00-17:00 +01:00'");
-    assert_int_equal(
-        fsm_request(s->w, NULL, "grant.set", "fixed", "{\"hours\":\"09:00-17:00 Europe/Berlin\"}"),
-        -ERR_UNSUPPORTED);
-    assert_int_equal(
-        fsm_request(s->w, NULL, "grant.set", "fixed",
-                    "{\"hours\":\"mon, tue, wed, thu, fri, sat, sun 09:00-17:00 +01:00\"}"),
-        -ERR_TOO_LARGE);
-}
-
 static void test_each_account_keeps_its_own_conditions(void **state)
 {
     struct scene *s = *state;
@@ -373,7 +360,6 @@ int main(void)
         TEST(test_a_lease_follows_schedules_until_they_leave_a_gap),
         TEST(test_a_lease_carries_and_follows_the_rule_of_a_time_zone),
         TEST(test_an_approval_ends_with_the_schedule_in_its_time_zone),
-        cmocka_unit_test_setup_teardown(test_a_time_zone_needs_level_31, setup_30, teardown),
         TEST(test_each_account_keeps_its_own_conditions),
         TEST(test_an_older_node_gets_the_strictest_terms_of_successive_grants),
         TEST(test_an_older_node_gets_a_new_lease_for_an_approved_recorded_account),

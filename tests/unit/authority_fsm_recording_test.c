@@ -425,8 +425,8 @@ static void test_a_recording_counts_for_its_organization_after_its_resource_is_d
                                                  .protocol = blob_str("ssh"),
                                                  .node_id = s->host}));
     open_recorded_session(s, 1);
-    assert_int_equal(recorded_for_acme(s), 1);
     fsm_world_raise(w);
+    assert_int_equal(recorded_for_acme(s), 1);
     open_recorded_session(s, 2);
     fsm_must(w, send_report(s, by_browser));
     fsm_must(w, send_report(s, report_of(s, 4, SESSION_OPENED)));

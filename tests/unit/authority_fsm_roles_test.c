@@ -466,7 +466,7 @@ static void test_a_superuser_role_of_level_31_survives_edits_policies_and_an_exp
     struct scene *s = *state;
     publish_each_kind(s);
     assert_int_equal(try_grant(s, "*", "'db_role':'app'"), -ERR_UNSUPPORTED);
-    fsm_must(s->w, policy_apply_text(s->w, NULL, policy, POLICY_FORCE));
+    run(s, "grant.create", "", "{'name':'all','user':'ana','resource':'*','login':'root'}");
     fsm_world_raise(s->w);
     char *exported = policy_export_text(s->w, "prod");
     fsm_must(s->w, policy_apply_text(s->w, NULL, exported, POLICY_FORCE));
@@ -501,9 +501,6 @@ static void test_listed_grants_of_a_policy_differ_by_their_roles(void **state)
 static void test_level_30_refuses_what_its_nodes_cannot_enforce(void **state)
 {
     struct scene *s = *state;
-    assert_int_equal(
-        try_as(s, NULL, "resource.set", "db", "{'protocol':'mysql','credential_ref':'file:db'}"),
-        -ERR_UNSUPPORTED);
     refuse(s, "grant.create", "", "{'user':'ana','resource':'*','login':'team:dev'}",
            "Unix accounts");
     use_protocol(s, "postgres");

@@ -270,8 +270,6 @@ static void the_limits_of_the_host_appear_before_any_login(void **state)
     grant(s, "team", "devs", "web1", "\"login\":\"deploy\"");
     expect_obstacles(s, NULL, "accounts_off", "partial", "");
     EXPECT_CLEAR("deploy");
-    run_sql(s, "UPDATE nodes SET agent_version = '0.3.0'");
-    EXPECT_FAILS("+me", "node_outdated", "too old");
 }
 
 static void an_exhausted_range_stops_only_new_accounts(void **state)
@@ -335,14 +333,6 @@ static void sudo_and_groups_do_not_work_while_the_login_awaits_an_approval(void 
     EXPECT_CLEAR("+me");
 }
 
-static void an_older_level_has_no_reports(void **state)
-{
-    struct scene *s = *state;
-    assert_int_equal(BEAT(ANA(.open = true)), 0);
-    grant(s, "user", "ana", "web1", "\"login\":\"ana_rap\"");
-    EXPECT("allow", "granted", .user = "ana", .resource = "web1", .account = "ana_rap");
-}
-
 #define BEFORE_LOGIN(test) cmocka_unit_test_setup_teardown(test, setup_granted, teardown)
 #define AFTER_LOGIN(test) cmocka_unit_test_setup_teardown(test, setup_used, teardown)
 
@@ -363,7 +353,6 @@ int main(void)
         AFTER_LOGIN(each_refusal_is_explained_with_its_fix),
         BEFORE_LOGIN(names_that_cannot_work_are_explained),
         BEFORE_LOGIN(sudo_and_groups_do_not_work_while_the_login_awaits_an_approval),
-        cmocka_unit_test_setup_teardown(an_older_level_has_no_reports, setup_30, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -28,7 +28,7 @@ struct scene {
     char text[2048];
 };
 
-static int setup_at_first_level(void **state)
+static int setup(void **state)
 {
     struct scene *s = xcalloc(1, sizeof *s);
     assert_int_equal(fsm_signed_setup(&s->signed_state), 0);
@@ -36,13 +36,6 @@ static int setup_at_first_level(void **state)
     buf_init(&s->page, 4u << 20);
     prng_seed(&s->rng, 66);
     *state = s;
-    return 0;
-}
-
-static int setup(void **state)
-{
-    (void)setup_at_first_level(state);
-    struct scene *s = *state;
     fsm_world_raise(s->w);
     (void)fsm_make_node(s->w, 1, "host");
     return 0;
@@ -366,40 +359,6 @@ static void test_paging_returns_each_unchanged_row_once_in_every_order(void **st
     }
 }
 
-/* A statement that names a column of a later level would end the process. */
-static void test_every_key_and_filter_works_or_is_refused_at_every_level(void **state)
-{
-    struct scene *s = *state;
-    static const unsigned levels[] = {LEVEL_RESOURCES, LEVEL_ACCESS, LEVEL_FACTORS, LEVEL_29,
-                                      LEVEL_30};
-    for (size_t i = 0; i < ARRAY_SIZE(levels); i++) {
-        fsm_world_raise_to(s->w, levels[i]);
-        for (const struct list_case *l = lists; l < lists + ARRAY_SIZE(lists); l++) {
-            char keys[128], *rest = NULL;
-            assert_non_null(declared_keys(method_find(l->method), keys));
-            for (char *key = strtok_r(keys, ", ", &rest); key != NULL;
-                 key = strtok_r(NULL, ", ", &rest)) {
-                const int rc = read_page(
-                    s, l->kind, (struct query_args){.sort = strcmp(key, "or") == 0 ? NULL : key});
-                const bool too_early = levels[i] < LEVEL_29 || l->table == NULL;
-                assert_string_equal(
-                    rc == 0 || (rc == -ERR_UNSUPPORTED && too_early) ? "" : s->em.text, "");
-            }
-        }
-        const int expected = levels[i] < LEVEL_29 ? -ERR_UNSUPPORTED : 0;
-        assert_int_equal(
-            read_page(s, "resources", (struct query_args){.status = "online", .protocol = "ssh"}),
-            expected);
-        assert_int_equal(
-            read_page(s, "users", (struct query_args){.status = "active", .role = "owner"}),
-            expected);
-        assert_int_equal(read_page(s, "devices", (struct query_args){.status = "expired"}),
-                         expected);
-        assert_int_equal(read_page(s, "resources", (struct query_args){.label = "env"}),
-                         levels[i] < LEVEL_30 ? -ERR_UNSUPPORTED : 0);
-    }
-}
-
 /* --- cursors --- */
 
 static void add_teams(struct scene *s)
@@ -409,25 +368,6 @@ static void add_teams(struct scene *s)
         s->w->now_ms++;
         must(s, "team.create", "", "{'name':'%s'}", names[i]);
     }
-}
-
-static void test_a_walk_that_an_older_authority_may_serve_stays_in_id_order(void **state)
-{
-    struct scene *s = *state;
-    char cursor[QUERY_CURSOR_MAX];
-    fsm_world_raise_to(s->w, LEVEL_30);
-    add_teams(s);
-    assert_string_equal(LISTED("teams", "name", .sort = "name"), "t1 t2 t10 t30");
-    assert_string_equal(LISTED("teams", "name", .limit = 2), "t10 t2");
-    memcpy(cursor, s->cursor, sizeof cursor);
-    assert_string_equal(cursor, LISTED("teams", "id", .q = "t2")); /* the cursor of release 0.2.0 */
-    fsm_world_raise(s->w);
-    assert_string_equal(LISTED("teams", "name", .cursor = cursor), "t1 t30");
-    REFUSED("teams", -ERR_INVALID, "another sort order", .cursor = cursor, .sort = "name");
-    assert_string_equal(LISTED("teams", "name", .limit = 2), "t1 t2");
-    memcpy(cursor, s->cursor, sizeof cursor);
-    REFUSED("teams", -ERR_INVALID, "another sort order", .cursor = cursor, .sort = "-name");
-    REFUSED("teams", -ERR_INVALID, "cursor is invalid", .cursor = "by~name~!~x");
 }
 
 static void test_a_later_page_reuses_only_an_order_made_during_its_walk(void **state)
@@ -659,14 +599,25 @@ static void test_a_tenant_learns_no_more_about_nodes_than_from_the_panel(void **
 }
 
 #define SCENE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-#define LEVEL_TEST(name) cmocka_unit_test_setup_teardown(name, setup_at_first_level, teardown)
+
+static void test_a_cursor_continues_only_its_own_order(void **state)
+{
+    struct scene *s = *state;
+    char cursor[QUERY_CURSOR_MAX];
+    add_teams(s);
+    assert_string_equal(LISTED("teams", "name", .limit = 2), "t1 t2");
+    memcpy(cursor, s->cursor, sizeof cursor);
+    REFUSED("teams", -ERR_INVALID, "another sort order", .cursor = cursor, .sort = "-name");
+    REFUSED("teams", -ERR_INVALID, "cursor is invalid", .cursor = "by~name~!~x");
+    REFUSED("teams", -ERR_INVALID, "cursor is invalid", .cursor = strrchr(cursor, '~') + 1);
+}
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_cursor_continues_only_its_own_order, setup,
+                                        teardown),
         cmocka_unit_test(test_paging_returns_each_unchanged_row_once_in_every_order),
-        LEVEL_TEST(test_every_key_and_filter_works_or_is_refused_at_every_level),
-        LEVEL_TEST(test_a_walk_that_an_older_authority_may_serve_stays_in_id_order),
         SCENE_TEST(test_a_later_page_reuses_only_an_order_made_during_its_walk),
         SCENE_TEST(test_a_resource_is_online_only_while_a_serving_node_reports),
         SCENE_TEST(test_resources_are_filtered_and_sorted_by_observed_status),

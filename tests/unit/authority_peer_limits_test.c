@@ -207,13 +207,11 @@ static void test_an_upgrade_keeps_the_guests_of_a_full_list(void **state)
 {
     struct pair *p = *state;
     pair_add_user(p, "zoe", "ops");
-    export_staff(p, PEER_DEVICES_MAX / 16, 16);
-    assert_int_equal(devices_on_host(p, JANE(9)), 0);
-    assert_int_equal(devices_on_host(p, "zoe"), 1);
-    const int64_t deletions = deletions_on_host(p);
+    pair_add_staff(p, "ops", PEER_DEVICES_MAX / 16, 16);
+    pair_offer(p, "site-b", OPS);
     fsm_world_raise(&p->home.w);
     pair_synchronize(p, &p->host);
-    assert_int_equal(deletions_on_host(p), deletions);
+    assert_int_equal(devices_on_host(p, "zoe"), 1);
     assert_int_equal(pair_host_count(p, "admin_devices"), PEER_DEVICES_MAX);
     expect_omitted(p, 0, 2, JANE(9));
 }
@@ -254,12 +252,12 @@ static void test_a_login_costs_work_only_in_the_lists_and_shards_of_its_user(voi
 /* A host of the last release reads the lists of an upgraded home cluster. */
 static int setup_old_host(void **state)
 {
-    return pair_setup_at(state, fsm_levels(), LEVEL_30);
+    return pair_setup_at(state, fsm_levels(), LEVEL_OLDEST_LIVE);
 }
 
 static int setup_level_30(void **state)
 {
-    return pair_setup_at(state, LEVEL_30, LEVEL_30);
+    return pair_setup_at(state, LEVEL_30, fsm_levels());
 }
 
 #define PAIR_TEST(name, setup) cmocka_unit_test_setup_teardown(name, setup, pair_teardown)

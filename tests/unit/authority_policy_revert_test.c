@@ -351,7 +351,7 @@ static void test_a_revert_restores_everything_that_the_plan_has_not_named(void *
 /* --- users who return --- */
 
 /* bob is in the teams oncall and pager, which belong to no policy, and then leaves the files. */
-static void prune_bob(struct fsm_world *w, const char *expected_losses)
+static void prune_bob(struct fsm_world *w)
 {
     static const char *const teams[] = {"oncall", "pager"};
     struct buf losses;
@@ -362,8 +362,7 @@ static void prune_bob(struct fsm_world *w, const char *expected_losses)
         fsm_request_must(w, "team.add", teams[i], "{\"user\":\"bob\"}");
     }
     apply_and_list(w, HEAD, PRUNE, &losses);
-    assert_true(expected_losses[0] == '\0' ? losses.len == 0
-                                           : strstr(buf_cstr(&losses), expected_losses) != NULL);
+    assert_int_equal(losses.len, 0);
     assert_int_equal(fsm_count(w, "SELECT count(*) FROM team_members"), 0);
     buf_fini(&losses);
 }
@@ -377,7 +376,7 @@ static void expect_needs_adopt(struct fsm_world *w, const char *text)
 static void test_a_revert_respects_later_decisions_about_the_user(void **state)
 {
     struct fsm_world *w = *state;
-    prune_bob(w, "");
+    prune_bob(w);
     fsm_request_must(w, "team.add", "pager", "{\"user\":\"bob\"}");
     fsm_request_must(w, "team.remove", "pager", "{\"user\":\"bob\"}");
     fsm_request_must(w, "user.role_add", "bob", "{\"role\":\"cluster_admin\"}");
@@ -391,7 +390,7 @@ static void test_a_revert_respects_later_decisions_about_the_user(void **state)
 static void test_a_removal_from_a_team_after_the_prune_stays(void **state)
 {
     struct fsm_world *w = *state;
-    prune_bob(w, "");
+    prune_bob(w);
     fsm_request_must(w, "team.remove", "oncall", "{\"user\":\"bob\"}");
     assert_int_equal(fsm_request(w, NULL, "team.remove", "oncall", "{\"user\":\"bob\"}"),
                      -ERR_DECIDED);
@@ -404,7 +403,7 @@ static void test_a_removal_from_a_team_after_the_prune_stays(void **state)
 static void test_a_removal_from_a_team_by_another_policy_stays(void **state)
 {
     struct fsm_world *w = *state;
-    prune_bob(w, "");
+    prune_bob(w);
     apply(w, "version: 1\npolicy: other\nteams: {pager: {members: [bob]}}\n",
           (struct policy_options){.adopt = true});
     apply(w, "version: 1\npolicy: other\nteams: {pager: {}}\n", PRUNE);
@@ -444,7 +443,7 @@ static void test_only_the_same_user_returns_and_only_to_the_same_policy(void **s
 {
     static const char other[] = "version: 1\npolicy: other\nusers: {bob: {}}\n";
     struct fsm_world *w = *state;
-    prune_bob(w, "");
+    prune_bob(w);
     expect_needs_adopt(w, other);
     apply(w, other, (struct policy_options){.adopt = true});
     apply(w, "version: 1\npolicy: other\n", PRUNE);
@@ -458,23 +457,12 @@ static void test_only_the_same_user_returns_and_only_to_the_same_policy(void **s
 static void test_a_user_does_not_rejoin_a_team_that_a_policy_now_owns(void **state)
 {
     struct fsm_world *w = *state;
-    prune_bob(w, "");
+    prune_bob(w);
     apply(w, "version: 1\npolicy: other\nteams: {pager: {}}\n",
           (struct policy_options){.adopt = true});
     fsm_request_must(w, "team.delete", "oncall", "%s", "");
     apply(w, WITH_BOB, PRUNE);
     assert_int_equal(fsm_count(w, "SELECT count(*) FROM team_members"), 0);
-}
-
-static void test_below_level_31_the_plan_names_the_memberships(void **state)
-{
-    struct fsm_world w;
-    (void)state;
-    fsm_world_init(&w);
-    fsm_world_raise_to(&w, LEVEL_30);
-    prune_bob(&w, "the membership of user bob in team oncall\n");
-    fsm_request_must(&w, "team.delete", "pager", "%s", "");
-    fsm_world_fini(&w);
 }
 
 static void test_the_plan_names_what_an_adoption_or_an_older_role_loses(void **state)
@@ -511,7 +499,6 @@ int main(void)
         FSM_TEST_RAISED(test_the_plan_names_the_teams_of_a_user_who_was_created_again),
         FSM_TEST_RAISED(test_only_the_same_user_returns_and_only_to_the_same_policy),
         FSM_TEST_RAISED(test_a_user_does_not_rejoin_a_team_that_a_policy_now_owns),
-        cmocka_unit_test(test_below_level_31_the_plan_names_the_memberships),
         FSM_TEST_RAISED(test_the_plan_names_what_an_adoption_or_an_older_role_loses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
