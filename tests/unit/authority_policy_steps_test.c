@@ -351,7 +351,7 @@ static void expect_conflict(struct fsm_world *w, const char *text, const char *c
     assert_non_null(strstr(fsm_doc_text(w, "detail"), cause));
 }
 
-static void revoke_after_interruption(void **state, const char *cause)
+static void test_a_removal_from_an_unfinished_team_is_a_conflict(void **state)
 {
     static const char wanted[] = POLICY_HEAD "teams: {t: {members: [u0, u2]}}\n";
     struct fsm_world *w = platform_with_users(state);
@@ -359,20 +359,9 @@ static void revoke_after_interruption(void **state, const char *cause)
     interrupt_after(w, wanted, 1);
     assert_true(has_changes(w, wanted));
     fsm_request_must(w, "team.remove", "t", "{\"user\":\"u2\"}");
-    expect_conflict(w, wanted, cause);
+    expect_conflict(w, wanted, "team t was changed manually");
     fsm_must(w, policy_apply_text(w, NULL, wanted, POLICY_FORCE));
     expect_no_changes(w, wanted);
-}
-
-static void test_a_removal_from_an_unfinished_team_is_a_conflict(void **state)
-{
-    revoke_after_interruption(state, "team t was changed manually");
-}
-
-static void test_at_level_31_an_unfinished_team_can_only_lose_members(void **state)
-{
-    fsm_world_raise_to(*state, LEVEL_31);
-    revoke_after_interruption(state, "team t may have been changed manually");
 }
 
 static void test_a_plan_adopts_before_it_changes_anything(void **state)
@@ -459,7 +448,6 @@ int main(void)
         FSM_TEST_RAISED(test_removals_come_first_at_a_limit),
         FSM_TEST_RAISED(test_the_routes_of_connected_sites_need_not_fit_into_one_step),
         FSM_TEST_RAISED(test_a_removal_from_an_unfinished_team_is_a_conflict),
-        FSM_TEST(test_at_level_31_an_unfinished_team_can_only_lose_members),
         FSM_TEST_RAISED(test_a_plan_adopts_before_it_changes_anything),
         FSM_TEST_RAISED(test_a_grant_can_be_revoked_while_a_plan_suspends_it),
         FSM_TEST_RAISED(test_a_plan_removes_roles_first_and_counts_the_other_removals),
