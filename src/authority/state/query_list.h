@@ -64,7 +64,6 @@ struct query_cursor {
     size_t key_len;
     char id[QUERY_FOUND_MAX];
 };
-bool query_cursor_is_sorted(const char *text);
 /* -ERR_INVALID: query_cursor_format writes no such text. */
 int query_cursor_parse(const char *text, struct query_cursor *ret);
 void query_cursor_format(const struct query_cursor *c, char ret[QUERY_CURSOR_MAX]);

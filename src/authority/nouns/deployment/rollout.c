@@ -26,8 +26,7 @@
 /* The rollout of a channel or of a pinned node counts only once it has reached an authority. */
 bool rollout_holds_levels(struct fsm *f)
 {
-    return fsm_level(f) >= LEVEL_OLDEST_LIVE &&
-           fsm_exists(db_prepare(
+    return fsm_exists(db_prepare(
                fsm_db(f),
                "SELECT 1 FROM rollouts o WHERE status IN (" ROLLOUT_OPEN ") AND workload_id IS NULL"
                " AND (id IN (SELECT rollout_id FROM node_releases JOIN cluster_authorities USING"

@@ -12,11 +12,6 @@ _Static_assert(sizeof CURSOR_PREFIX - 1 + QUERY_SORT_MAX + (POSITION_MAX * 4 + 2
                    QUERY_CURSOR_MAX,
                "the longest cursor fits");
 
-bool query_cursor_is_sorted(const char *text)
-{
-    return strncmp(text, CURSOR_PREFIX, strlen(CURSOR_PREFIX)) == 0;
-}
-
 static int parse_position(const char *text, size_t len, struct query_cursor *ret)
 {
     AUTO_BUF(bytes, POSITION_MAX);
@@ -35,7 +30,7 @@ static int parse_position(const char *text, size_t len, struct query_cursor *ret
 int query_cursor_parse(const char *text, struct query_cursor *ret)
 {
     *ret = (struct query_cursor){.key_len = 0};
-    if (!query_cursor_is_sorted(text)) {
+    if (strncmp(text, CURSOR_PREFIX, strlen(CURSOR_PREFIX)) != 0) {
         return -ERR_INVALID;
     }
     const char *sort = text + strlen(CURSOR_PREFIX);
