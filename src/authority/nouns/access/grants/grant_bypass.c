@@ -108,7 +108,10 @@ static int warn_of_grant(struct fsm_ctx *x, const char *id, bool in_either_role)
         }
     }
     db_done(st);
-    return rc < 0 ? rc : 0;
+    if (rc < 0) {
+        return rc;
+    }
+    return 0;
 }
 
 /* The changes of a plan depend on each other, so only its result is checked. An organization administrator may not see the names. */

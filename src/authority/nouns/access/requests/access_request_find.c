@@ -179,8 +179,10 @@ int access_requests_query(struct db *db, const struct access_viewer *viewer,
     if (args->id != NULL) {
         char id[UUID_TEXT_MAX];
         enum access_relation relation;
-        rc = access_request_find(db, viewer, args->id, id, &relation, em);
-        return rc != 0 ? rc : put_request(db, viewer, ONE_REQUEST(REVIEWER_TEAMS_31), id, w);
+        if ((rc = access_request_find(db, viewer, args->id, id, &relation, em)) != 0) {
+            return rc;
+        }
+        return put_request(db, viewer, ONE_REQUEST(REVIEWER_TEAMS_31), id, w);
     }
     rc = check_filter("status", args->status, "pending,approved,denied,cancelled,expired,revoked",
                       em);
