@@ -149,13 +149,23 @@ static void test_an_edit_cannot_make_a_duplicate(void **state)
 
 static void test_a_reference_to_several_grants_is_ambiguous(void **state)
 {
+    static const char *const cases[][3] = {
+        {"'user':'ana'", DB1, "ana/db1"},
+        {DEV, DB1, "dev/db1"},
+        {"'node':'host'", "'resource':'db*'", "host/db*"},
+        {"'group':'eu'", "'labels':['env=prod']", "eu/env=prod"},
+    };
     struct scene *s = *state;
-    struct errmsg em = ERRMSG_INIT;
-    struct uuid id;
-    assert_string_equal(create(s, "'user':'ana'", DB1, ",'login':'deploy'"), "ok");
-    assert_int_equal(query_resolve(s->w->fsm, &rows_grants, "ana/db1", &id, &em), 0);
-    assert_string_equal(create(s, "'user':'ana'", DB1, ",'login':'root'"), "ok");
-    assert_int_equal(query_resolve(s->w->fsm, &rows_grants, "ana/db1", &id, &em), -ERR_AMBIGUOUS);
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct errmsg em = ERRMSG_INIT;
+        struct uuid id;
+        assert_string_equal(create(s, cases[i][0], cases[i][1], ",'login':'deploy'"), "ok");
+        assert_int_equal(query_resolve(s->w->fsm, &rows_grants, cases[i][2], &id, &em),
+                         i == 0 ? 0 : -ERR_NOT_FOUND);
+        assert_string_equal(create(s, cases[i][0], cases[i][1], ",'login':'root'"), "ok");
+        assert_int_equal(query_resolve(s->w->fsm, &rows_grants, cases[i][2], &id, &em),
+                         -ERR_AMBIGUOUS);
+    }
 }
 
 static void test_an_organization_administrator_grants_beside_an_account(void **state)

@@ -74,6 +74,20 @@ int grant_put(struct fsm_ctx *x, const char *id)
     " access_grants g ON g.subject_kind = 'user' AND g.subject_id = u.id JOIN"                    \
     " organization_resources r ON r.id = g.resource_id WHERE u.login = " BEFORE_SLASH " AND"      \
     " r.name = " AFTER_SLASH " AND g.parent_grant_id IS NULL"
+/* The grants that SUBJECT/TARGET stands for, if there are several. A user and a team can have the same name, and USER/RESOURCE must
+ * not choose between their grants. */
+#define SUBJECTS_NAMED(kind, table, column) \
+    "SELECT '" kind "' AS kind, id FROM " table " WHERE " column " = " BEFORE_SLASH
+/* clang-format off */
+#define GRANTS_IF_SEVERAL                                                                             \
+    "SELECT id FROM (SELECT g.id, count(*) OVER () AS matches FROM ("                                  \
+    SUBJECTS_NAMED("user", "admin_users", "login") " UNION ALL "                                       \
+    SUBJECTS_NAMED("team", "teams", "name") " UNION ALL "                                              \
+    SUBJECTS_NAMED("node", "nodes", "name") " UNION ALL "                                              \
+    SUBJECTS_NAMED("group", "node_groups", "name") ") w CROSS JOIN access_grants g ON g.subject_kind =" \
+    " w.kind AND g.subject_id = w.id LEFT JOIN organization_resources r ON r.id = g.resource_id WHERE"  \
+    " g.parent_grant_id IS NULL AND " FSM_GRANT_TARGET " = " AFTER_SLASH ") WHERE matches > 1"
+/* clang-format on */
 
 static int filter_grants(struct query_filter *f, const struct query_args *args, struct errmsg *em)
 {
@@ -96,7 +110,7 @@ ROWS(grants,
               .reason = "grant_not_found",
               .list = "rap grant list",
               QUERY_IDS("access_grants", "id"),
-              .by_name = GRANT_BY_NAME},
+              .by_name = GRANTS_BY_NAME " UNION ALL " GRANTS_IF_SEVERAL " LIMIT 2"},
      .said = {.by_name =
                   "SELECT g.id FROM access_grants g JOIN admin_users u ON u.id = g.subject_id JOIN"
                   " organization_resources r ON r.id = g.resource_id WHERE"
