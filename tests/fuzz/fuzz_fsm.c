@@ -22,6 +22,7 @@ static void make_base(void)
 {
     struct fsm_world w;
     fsm_world_init(&w);
+    fsm_world_raise(&w);
     (void)fsm_make_node(&w, 7, "n7");
     (void)fsm_make_authority(&w, 8, "a8");
     (void)fsm_make_token(&w, 1, 3);
@@ -171,7 +172,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fsm_position(f, &after);
     bool restored = data[0] % 4 >= 2; /* damage to values may be in place unnoticed */
     if (restored || memcmp(&before, &after, sizeof before) != 0) {
-        read_everything(f);
+        if (fsm_level(f) >= LEVEL_OLDEST_LIVE) {
+            read_everything(f);
+        }
         go_on(f);
         CHECK(fsm_restore(f, buf_blob(&base), NULL) == 0);
     }
