@@ -7,7 +7,7 @@ export type Check = (typeof CHECKS)[number];
 export const CHECK_OF_STEP: Record<ConnectionCheck["step"], Check> = { target: "Target", keyless_ssh: "Keyless SSH", account: "Account", secret: "Secret", login: "Login" };
 
 /** fixes.tsx has the button for each. */
-export type Fix = "enableUser" | "invite" | "changeGrants" | "approve" | "joinTeam" | "renewGrant" | "relabel" | "enableNode" | "showNode" | "showDevices" | "upgrade" |
+export type Fix = "enableUser" | "invite" | "changeGrants" | "approve" | "joinTeam" | "renewGrant" | "relabel" | "enableNode" | "showNode" | "showDevices" |
   "enableSubnet" | "allowLocal" | "editTarget" | "editResource";
 
 export interface Cause {
@@ -58,8 +58,6 @@ export const CAUSES: Record<string, Cause | null> = {
   node_revoked: { check: "Serving node", fixes: ["editResource"], advice: "The resource needs another serving node." },
   node_disabled: { check: "Serving node", fixes: ["enableNode"] },
   node_offline: { check: "Serving node", fixes: ["showNode"], onNode: ["sudo systemctl start rap", "sudo rap doctor"] },
-  node_outdated: { check: "Serving node", fixes: ["upgrade"] },
-  cluster_outdated: { check: "Serving node", fixes: ["upgrade"] },
   entry_node_disabled: { check: "Device", isHint: true, fixes: ["enableNode"] },
   intent_blocks: { check: "Serving node", advice: LIFT_INTENT },
   intent_blocks_device: { check: "Device", isHint: true, advice: LIFT_INTENT },

@@ -140,7 +140,6 @@ export const FIXES: Record<Fix, (props: Props) => ComponentChildren> = {
   enableNode: ({ finding: { node } }) => node != null && <Once read={reads.node(node)}>{(n) => <Named act={enableNode(n)} verb={`Enable ${n.name}`} />}</Once>,
   showNode: ({ finding: { node } }) => node != null && <PageLink to={href("nodes", node)} needs="node.list">Show {node}</PageLink>,
   showDevices: ({ e }) => <PageLink to={href("devices", "", { q: e.login })} needs="device.list">Show the devices of {e.login}</PageLink>,
-  upgrade: () => <PageLink to={href("releases")} needs="rollout.show">Show releases</PageLink>,
   enableSubnet: ({ e }) => <Once read={reads.network(e.resource_id ?? "")}>{(n) => <Named act={enableSubnet(n, e.resource)} verb={`Enable ${e.resource}`} />}</Once>,
   allowLocal: ({ e }) => <OfResource e={e}>{(r) => r.self_service !== true && r.local_allowed !== true && (r.target_ref ?? "") !== "" && <PermittedAct act={allowLocal(r)} />}</OfResource>,
   editTarget: ({ e }) => <OfResource e={e}>{(r) => <FormButton form={prefilled(editResource(r), "Edit the target")} />}</OfResource>,
