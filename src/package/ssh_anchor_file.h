@@ -14,6 +14,8 @@
 /* After the anchor's path: the file with the host's account_limits. It exists once root has turned personal accounts on. */
 #define ACCOUNT_LIMITS_SUFFIX ".accounts"
 #define SSH_ANCHOR_OPTION " ssh-server keys --anchor "
+#define SSH_ANCHOR_MISSING "this host has no SSH trust anchor"
+/* Without this line in rap.conf, a daemon of 0.4.0 gives the proof to every system account. */
 #define SSH_PROOF_READERS "# The node proves a login only to the accounts that run the key commands below."
 #define SSH_KEYS_USER "rap-ssh" /* the packages' account for the key command */
 

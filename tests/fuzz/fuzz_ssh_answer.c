@@ -158,9 +158,7 @@ static int check_login(const void *data, const struct sshd_login *login, struct 
     const struct attempt *a = data;
     (void)em;
     check_fields_are_plain(login);
-    if (!a->question.believes_daemon) {
-        check_signed_parts_allow(a, login);
-    }
+    check_signed_parts_allow(a, login);
     fuzz_observe("admitted %s, record %d", login->user, (int)login->record);
     return 0;
 }
@@ -171,7 +169,6 @@ static void verify_attempt(struct attempt *a)
     struct errmsg em = ERRMSG_INIT;
     const char *key = (a->flags & OTHER_KEY) != 0 ? SSH_SCENE_OTHER_KEY : SSH_SCENE_KEY;
     a->question = (struct sshd_question){
-        .believes_daemon = (a->flags & NO_ANCHOR) != 0,
         .anchor = buf_blob((a->flags & OLD_ANCHOR) != 0 ? &valid.old_anchor : &valid.anchor),
         .account = blob_str((a->flags & OTHER_ACCOUNT) != 0 ? "root" : SSH_SCENE_ACCOUNT),
         .key = blob_str((a->flags & RESTRICTED_KEY) != 0 ? "" : key),

@@ -177,13 +177,6 @@ static void test_a_personal_account_needs_limits_that_allow_it(void **state)
     assert_refused(verify(s), ERR_DENIED, "personal accounts are off");
 }
 
-static void test_a_personal_account_needs_an_anchor(void **state)
-{
-    (void)state;
-    question.believes_daemon = true;
-    assert_refused(verify(s), ERR_DENIED, "has no anchor");
-}
-
 static void test_a_restricted_key_opens_no_personal_account(void **state)
 {
     (void)state;
@@ -234,7 +227,6 @@ int main(void)
         IN_SCENE(test_a_plus_name_is_never_an_account),
         IN_SCENE(test_a_colliding_account_is_never_opened),
         IN_SCENE(test_a_personal_account_needs_limits_that_allow_it),
-        IN_SCENE(test_a_personal_account_needs_an_anchor),
         IN_SCENE(test_a_restricted_key_opens_no_personal_account),
         IN_SCENE(test_a_personal_account_has_the_conditions_of_me),
         IN_SCENE(test_the_daemon_cannot_give_a_lease_another_uid),

@@ -349,20 +349,16 @@ static void test_a_name_stays_one_word(void **state)
     s->lease.login = blob_str("al \"ice\"");
     assert_admitted(verify(s));
     assert_string_equal(admitted.user, "al_\"ice\"");
-    question.believes_daemon = true;
-    assert_admitted(verify(s));
-    assert_string_equal(admitted.user, "a_command=\"sh\"_b_____");
 }
 
-static void test_a_malformed_address_or_session_is_refused_with_and_without_an_anchor(void **state)
+static void test_a_malformed_address_or_session_is_refused(void **state)
 {
     (void)state;
     static const char *const fields[][2] = {
         {"*", NULL}, {"127.64.0.9\",pty", NULL}, {NULL, NULL}, {"127.64.0.9", "x; sh"}};
-    for (size_t i = 0; i < 2 * ARRAY_SIZE(fields); i++) {
-        question.believes_daemon = i % 2 == 1;
-        s->from = fields[i / 2][0];
-        s->session = fields[i / 2][1];
+    for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
+        s->from = fields[i][0];
+        s->session = fields[i][1];
         assert_refused(verify(s), ERR_MALFORMED, "answer is malformed");
     }
 }
@@ -389,17 +385,15 @@ static void test_each_connection_needs_its_own_request(void **state)
     assert_int_equal(verify_answer(buf_blob(&doc), buf_blob(&proof)), 2);
 }
 
-static void test_only_a_host_without_an_anchor_needs_no_proof(void **state)
+static void test_a_login_needs_a_proof_and_an_anchor(void **state)
 {
     (void)state;
     AUTO_BUF(proof, SSH_PROOF_MAX);
     assert_refused(verify_proof(&proof), ERR_MALFORMED, "no signed configuration");
     ssh_scene_put_proof(s, blob_of(NULL, 0), buf_blob(&s->log), &proof);
     assert_refused(verify_proof(&proof), ERR_MALFORMED, "no signed configuration");
-    question.believes_daemon = true;
     buf_clear(&anchor);
-    buf_clear(&proof);
-    assert_admitted(verify_proof(&proof));
+    assert_refused(verify(s), ERR_CORRUPT, "trust anchor");
 }
 
 /* --- the configuration and the anchor --- */
@@ -615,9 +609,9 @@ int main(void)
         IN_SCENE(test_the_daemon_can_add_recording),
         IN_SCENE(test_an_authority_records_its_own_terminals),
         IN_SCENE(test_a_name_stays_one_word),
-        IN_SCENE(test_a_malformed_address_or_session_is_refused_with_and_without_an_anchor),
+        IN_SCENE(test_a_malformed_address_or_session_is_refused),
         IN_SCENE(test_each_connection_needs_its_own_request),
-        IN_SCENE(test_only_a_host_without_an_anchor_needs_no_proof),
+        IN_SCENE(test_a_login_needs_a_proof_and_an_anchor),
         IN_SCENE(test_a_configuration_that_the_daemon_edited_is_refused),
         IN_SCENE(test_a_lease_that_one_authority_added_is_refused),
         IN_SCENE(test_a_configuration_older_than_the_anchor_is_refused),

@@ -306,15 +306,17 @@ static uint32_t list_ssh_connections(struct access *a, const struct access_reque
     return count;
 }
 
-/* Only root may ask without a key: about a restricted key, or without an account for the proof alone. */
+/* Only root may ask without a key: about a restricted key, or without an account for the proof alone. A key command of 0.4.0 that has
+ * no anchor wants no proof. It would admit every listed connection unchecked, so it gets none. */
 void ssh_server_answer(struct access *a, const struct access_request *rq, uid_t uid,
                        struct buf *out)
 {
     AUTO_BUF(doc, RPC_FRAME_MAX / 2);
     AUTO_BUF(proof, SSH_PROOF_MAX);
     const struct config *c = a->cfg.config(a->cfg.data);
-    const bool proves = rq->wants_proof && ssh_proof_is_for(a->cfg.member->data_dir, uid);
-    const bool listed = (rq->ssh_key.len > 0 || uid == 0) &&
+    const bool proves = rq->wants_proof && ssh_proof_is_for(a->cfg.member->data_dir, uid,
+                                                            access_request_ssh_login(rq));
+    const bool listed = rq->wants_proof && (rq->ssh_key.len > 0 || uid == 0) &&
                         list_ssh_connections(a, rq, proves, &doc) > 0;
     if (proves && (listed || uid == 0)) { /* The key command reports a missing proof. */
         (void)ssh_proof_build(a->cfg.member, c == NULL ? blob_of(NULL, 0) : buf_blob(&c->bytes),

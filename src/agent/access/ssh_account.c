@@ -23,7 +23,7 @@ enum ssh_keyless ssh_keyless_at(const struct access *a, const struct addr *peer)
     if (peer->ss.ss_family != AF_INET || !addr_is_loopback(peer)) {
         return SSH_KEYLESS_OTHER_SERVER;
     }
-    if (!ssh_server_asks(a)) {
+    if (!ssh_anchor_is_present(a->cfg.member->data_dir)) {
         return SSH_KEYLESS_OFF;
     }
     return ssh_server_lacks_port(a, addr_port(peer)) ? SSH_KEYLESS_OTHER_SERVER : SSH_KEYLESS_ON;

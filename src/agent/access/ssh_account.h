@@ -9,7 +9,7 @@
 
 enum ssh_keyless {
     SSH_KEYLESS_ON,
-    SSH_KEYLESS_OFF, /* `rap ssh-server on` has not been run on this host */
+    SSH_KEYLESS_OFF, /* `rap ssh-server on` has not been run on this host, or its trust anchor is missing */
     SSH_KEYLESS_OTHER_SERVER, /* the target is another machine, or another SSH server such as a container's */
 };
 /* `peer` is the address at which the target has accepted a connection. */

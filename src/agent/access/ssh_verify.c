@@ -147,8 +147,7 @@ static int admit_listed_connection(const struct sshd_question *q, const struct c
     int rc;
     if ((rc = read_listed_connection(connection, &login, em)) != 0 ||
         (rc = q->find_listener(q->data, &login, &listener, em)) != 0 ||
-        (!q->believes_daemon &&
-         (rc = verify_listed_connection(q, c, connection, &listener, &login, em)) != 0)) {
+        (rc = verify_listed_connection(q, c, connection, &listener, &login, em)) != 0) {
         return rc;
     }
     return q->admit(q->data, &login, em);
@@ -161,14 +160,14 @@ int ssh_verify_answer(const struct sshd_question *q, const struct access_answer 
     struct config *c = NULL;
     struct account_limits limits;
     int rc = 0, admitted = 0;
-    if (q->is_reserved && (q->believes_daemon || q->key.len == 0 ||
+    if (q->is_reserved && (q->key.len == 0 ||
                            msg_decode(&account_limits_desc, MSG_LENIENT, q->limits, &limits) != 0 ||
                            !limits.accounts)) {
-        return errmsg_set(em, -ERR_DENIED, "personal accounts are off, or the host has no anchor");
+        return errmsg_set(em, -ERR_DENIED, "personal accounts are off");
     }
     mp_reader_init(&r, answer->doc);
     const uint32_t count = mp_get_array(&r, UINT16_MAX);
-    if (count > 0 && !q->believes_daemon &&
+    if (count > 0 &&
         (rc = ssh_anchor_verify(q->anchor, answer->ssh_proof, q->now_ms, &c, NULL, em)) != 0) {
         return rc;
     }

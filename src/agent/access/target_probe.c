@@ -5,6 +5,7 @@
 #include "agent/access/secret_pin.h"
 #include "agent/access/ssh_account.h"
 #include "base/clock.h"
+#include "package/ssh_anchor_file.h"
 #include "base/text.h"
 #include "wire/credential.h"
 #include "wire/messages/ssh_login.h"
@@ -193,7 +194,8 @@ static void probe_keyless_ssh(struct target_probe *p, const struct addr *peer)
             look_up_next_account(p);
             return;
         case SSH_KEYLESS_OFF:
-            add_general_finding(p, PROBE_KEYLESS_OFF, "");
+            add_general_finding(p, PROBE_KEYLESS_OFF,
+                                ssh_server_asks(p->a) ? SSH_ANCHOR_MISSING : "");
             break;
         case SSH_KEYLESS_OTHER_SERVER:
             add_general_finding(p, PROBE_OTHER_SSH_SERVER, "");

@@ -50,15 +50,16 @@ int ssh_proof_build(struct member *m, struct blob signed_config, struct buf *out
 int ssh_proof_load(const char *data_dir, struct buf *out, struct errmsg *em);
 /* Finds the anchor of this node's key command. False: keyless SSH is off, or the command has no anchor. */
 bool ssh_anchor_in_use(const char *data_dir, char ret[PATH_MAX]);
-/* Whether sshd runs the key command as this user. Other local users may not read the configuration. */
-bool ssh_proof_is_for(const char *data_dir, uid_t uid);
+/* Whether that anchor exists and can be read. Otherwise the key command refuses every login. */
+bool ssh_anchor_is_present(const char *data_dir);
+/* Whether this user is root, or runs the key command for a login to `account`. Other local users may not read the configuration. */
+bool ssh_proof_is_for(const char *data_dir, uid_t uid, struct blob account);
 
 enum ssh_trust {
     SSH_TRUST_OFF,      /* Keyless SSH is off, or the node has no configuration. */
     SSH_TRUST_VERIFIED, /* The anchor is current. */
-    SSH_TRUST_REVERTIBLE, /* Likewise, but the daemon can roll back to a package that verifies nothing. */
-    SSH_TRUST_UNVERIFIED, /* The key command believes the daemon. */
-    SSH_TRUST_BROKEN,     /* The key command refuses every login. */
+    SSH_TRUST_MISSING,  /* The key command refuses every login, because it has no anchor. */
+    SSH_TRUST_BROKEN,   /* Likewise, because the anchor is unreadable or rejects the node. */
     SSH_TRUST_OUTDATED, /* Logins work, but the anchor still trusts former authorities or roots. */
 };
 /* The state of the anchor that sshd uses. `c` is the configuration in force, or NULL. While the anchor is current, this checks no

@@ -2,19 +2,13 @@
 #include "agent/update/ssh_anchor.h"
 
 #include "agent/trust_log.h"
-#include "agent/update/anchor.h"
-#include "agent/update/launcher.h"
 #include "base/file.h"
 #include "base/text.h"
-#include "package/selinux.h"
 
 #include <pwd.h>
-#include <unistd.h>
 
 #define SSHD_DROP_IN_MAX (1U << 20)
-#define FIRST_VERIFYING_VERSION "0.4"
 #define KEYS_USER_SETTING "AuthorizedKeysCommandUser"
-#define FIRST_ORDINARY_UID 1000
 
 static int put_claim(struct member *m, struct pki_cert *ret_leaf, struct buf *out,
                      struct errmsg *em)
@@ -95,6 +89,14 @@ bool ssh_anchor_in_use(const char *data_dir, char ret[PATH_MAX])
            ssh_anchor_find(data_dir, buf_cstr(&text), ret);
 }
 
+bool ssh_anchor_is_present(const char *data_dir)
+{
+    char path[PATH_MAX];
+    AUTO_BUF(anchor, SSH_ANCHOR_MAX);
+    return ssh_anchor_in_use(data_dir, path) && ssh_anchor_read(path, &anchor, NULL) == 0 &&
+           anchor.len > 0;
+}
+
 /* The name ends at the first white space or quote. */
 static bool user_has_id(const char *text, uid_t uid)
 {
@@ -105,19 +107,27 @@ static bool user_has_id(const char *text, uid_t uid)
            user.pw_uid == uid;
 }
 
-bool ssh_proof_is_for(const char *data_dir, uid_t uid)
+static bool user_has_name(uid_t uid, struct blob name)
+{
+    char strings[4096];
+    struct passwd user, *found = NULL;
+    return getpwuid_r(uid, &user, strings, sizeof strings, &found) == 0 && found != NULL &&
+           blob_equal(name, blob_str(user.pw_name));
+}
+
+bool ssh_proof_is_for(const char *data_dir, uid_t uid, struct blob account)
 {
     AUTO_BUF(text, SSHD_DROP_IN_MAX);
-    /* Only this version's `rap ssh-server on` checks which account sshd really uses. */
-    const bool is_exact = read_sshd_drop_in(data_dir, &text) &&
-                          strstr(buf_cstr(&text), SSH_PROOF_READERS) != NULL;
-    if (uid == 0 || (!is_exact && (uid < FIRST_ORDINARY_UID || user_has_id("nobody", uid)))) {
+    if (uid == 0) {
         return true;
+    }
+    if (!read_sshd_drop_in(data_dir, &text)) {
+        return false;
     }
     for (const char *at = buf_cstr(&text); (at = strcasestr(at, KEYS_USER_SETTING)) != NULL;) {
         at += strlen(KEYS_USER_SETTING);
         at += strspn(at, " \t=\"'");
-        if (strncmp(at, "%u", 2) == 0 || user_has_id(at, uid)) { /* %u: the account that logs in */
+        if (strncmp(at, "%u", 2) == 0 ? user_has_name(uid, account) : user_has_id(at, uid)) {
             return true;
         }
     }
@@ -134,8 +144,8 @@ enum ssh_trust ssh_trust_of(const char *path, struct member *m, const struct con
     AUTO_BUF(claim, SSH_ANCHOR_MAX);
     AUTO_BUF(proof, SSH_PROOF_MAX);
     const int rc = ssh_anchor_read(path, &anchor, NULL);
-    if (rc == -ERR_NOT_FOUND && strcmp(path, SSH_ANCHOR_OF_SERVICE) == 0) {
-        return SSH_TRUST_UNVERIFIED;
+    if (rc == -ERR_NOT_FOUND) {
+        return SSH_TRUST_MISSING;
     }
     if (rc != 0 || put_claim(m, &leaf, &claim, NULL) != 0) {
         return SSH_TRUST_BROKEN;
@@ -148,26 +158,6 @@ enum ssh_trust ssh_trust_of(const char *path, struct member *m, const struct con
     return works ? SSH_TRUST_OUTDATED : SSH_TRUST_BROKEN;
 }
 
-/* A current anchor protects nothing while sshd runs an old package's key command. The updater returns to that command whenever the
- * daemon asks, unless a release has set a floor. */
-static enum ssh_trust trust_of_key_command(void)
-{
-    char program[PATH_MAX];
-    struct anchor updater;
-    const struct build *package = launcher_package();
-    if (strverscmp(package->version, FIRST_VERIFYING_VERSION) >= 0) {
-        return SSH_TRUST_VERIFIED;
-    }
-    if (!handover_find("bin/rap", package, program) ||
-        strncmp(program, HANDOVER_DIR, strlen(HANDOVER_DIR)) != 0 || access(program, X_OK) != 0 ||
-        (selinux_is_enforcing() && !selinux_file_has_type(program, SELINUX_PROGRAM_TYPE))) {
-        return SSH_TRUST_UNVERIFIED;
-    }
-    return anchor_read(HANDOVER_DIR, &updater, NULL) == 0 && updater.floor > package->number
-               ? SSH_TRUST_VERIFIED
-               : SSH_TRUST_REVERTIBLE;
-}
-
 enum ssh_trust ssh_trust_observe(struct member *m, const struct config *c)
 {
     char path[PATH_MAX];
@@ -177,8 +167,7 @@ enum ssh_trust ssh_trust_observe(struct member *m, const struct config *c)
         return SSH_TRUST_OFF;
     }
     if (!ssh_anchor_find(m->data_dir, buf_cstr(&text), path)) {
-        return SSH_TRUST_UNVERIFIED;
+        return SSH_TRUST_MISSING;
     }
-    const enum ssh_trust trust = ssh_trust_of(path, m, c);
-    return trust == SSH_TRUST_VERIFIED ? trust_of_key_command() : trust;
+    return ssh_trust_of(path, m, c);
 }

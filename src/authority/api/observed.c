@@ -170,11 +170,16 @@ void observed_put_resource(struct pending_call *pc, struct blob row, struct mp_w
     const int rc = resource_put_status(pc->a->fsm, id, result, w, d);
     w->out->err = w->out->err != 0 ? w->out->err : rc;
     char failing[RESOURCE_PROBLEM_MAX + 1];
-    AUTO_BUF(problem, 2 * RESOURCE_PROBLEM_MAX);
+    AUTO_BUF(problem, 3 * RESOURCE_PROBLEM_MAX);
     mp_find_str(result, "problem", failing, sizeof failing);
     buf_add_str(&problem, failing);
     put_resource_health(result, checked, w, d);
     put_offline_members(pc, row, result, &problem, w, d);
+    char protocol[PROTOCOL_MAX_BYTES + 1];
+    mp_find_str(row, "protocol", protocol, sizeof protocol);
+    if (strcmp(protocol, "ssh") == 0) {
+        resource_add_keyless_problem(state_db(pc->a), id, &problem);
+    }
     mp_doc_str(w, d, "problem", problem.len == 0 ? NULL : buf_cstr(&problem));
 }
 

@@ -6,8 +6,7 @@ static const char *observe_keyless_ssh(struct node *n)
 {
     static const char *const names[] = {[SSH_TRUST_OFF] = "off",
                                         [SSH_TRUST_VERIFIED] = "verified",
-                                        [SSH_TRUST_REVERTIBLE] = "revertible",
-                                        [SSH_TRUST_UNVERIFIED] = "unverified",
+                                        [SSH_TRUST_MISSING] = "broken",
                                         [SSH_TRUST_BROKEN] = "broken",
                                         [SSH_TRUST_OUTDATED] = "outdated"};
     return names[ssh_trust_observe(n->member, agent_in_force(n->agent))];
@@ -57,7 +56,7 @@ static void measure_keyless_ssh(struct node *n, struct prom *p)
 {
     const enum ssh_trust trust = ssh_trust_observe(n->member, agent_in_force(n->agent));
     prom_gauge(p, "rap_ssh_anchor_needed", "1 if keyless SSH has no current trust anchor.",
-               trust == SSH_TRUST_UNVERIFIED || trust == SSH_TRUST_BROKEN ||
+               trust == SSH_TRUST_MISSING || trust == SSH_TRUST_BROKEN ||
                    trust == SSH_TRUST_OUTDATED);
     prom_gauge(p, "rap_access_personal_accounts", "Personal accounts in the helper's last status.",
                access_accounts(n->access)->status.accounts.count);

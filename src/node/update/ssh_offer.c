@@ -48,7 +48,7 @@ void ssh_offer_if_due(struct ssh_offer *offer, struct member *m, const struct co
                                                             : SSH_OFFER_LAST_MS;
     const enum ssh_trust trust = ssh_trust_of(SSH_ANCHOR_OF_SERVICE, m, c);
     /* Also while keyless SSH is off, because a daemon that is compromised later must not choose the first anchor. */
-    if (trust == SSH_TRUST_OUTDATED || trust == SSH_TRUST_UNVERIFIED) {
+    if (trust == SSH_TRUST_OUTDATED || trust == SSH_TRUST_MISSING) {
         send_ssh_offer(m, c);
     }
 }

@@ -20,7 +20,6 @@ struct sshd_listener {
 };
 
 struct sshd_question {
-    bool believes_daemon; /* The host has no anchor yet. */
     struct blob anchor, account;
     struct blob key;    /* empty: a restricted key, which the host has authorized for the account */
     bool is_reserved;   /* The account has PERSONAL_SUFFIX, and the host has a limits file. */

@@ -17,7 +17,7 @@ ANSWER(node, COL("NAME", "name", TEXT) COL("MEMBER", "membership_status", STATE)
        WIDE("LOAD", "load", DOC,
             "cpus, cpu_percent, memory_bytes, memory_used_bytes, connections, received_bytes_per_second and "
             "sent_bytes_per_second from the last heartbeat; an unknown value, or an unknown load, is null")
-       WIDE("KEYLESS SSH", "keyless_ssh", TEXT, "off, verified, revertible, unverified, outdated or broken, as last reported; null if not reported")
+       WIDE("KEYLESS SSH", "keyless_ssh", TEXT, "off, verified, outdated or broken, as last reported; from a node of 0.4.0 also revertible or unverified; null if not reported")
        WIDE("PERSONAL ACCOUNTS", "personal_accounts", TEXT, "on, off or helper_down, and then the host's limits; null if it has never opted in")
        WIDE("APPROVED", "approved_at", TIME, "When `rap device approve` approved the node; null if it is not approved")
        KEYS(TEXT, "fingerprint enrollment_status certificate_serial group_id")

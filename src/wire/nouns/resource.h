@@ -20,7 +20,7 @@ ANSWER(resource, COL("NAME", "name", TEXT) COL("PROTOCOL", "protocol", TEXT) COL
        COL("STATUS", "status|health", STATE,
            "offline if no serving node is up, failing if one cannot serve, healthy if the health check passes, "
            "otherwise online")
-       COL("PROBLEM", "problem", TEXT, "A summary of the failing and offline serving nodes; null if there are none")
+       COL("PROBLEM", "problem", TEXT, "A summary of the serving nodes that fail, are offline or refuse keyless logins; null if there are none")
        KEYS(DOCS, "failing_nodes", "The nodes that cannot serve the resource: node_id, node_name, reason and detail")
        KEYS(LIST, "offline_nodes", "The names of the pool's members that are offline")
        KEYS(TEXT, "health_detail", "The reason that the resource is not healthy")

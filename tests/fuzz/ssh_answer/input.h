@@ -24,7 +24,6 @@ enum question_flag {
     RESTRICTED_KEY = 4,
     AFTER_LEASE = 8,
     OLD_ANCHOR = 16, /* It has the first root and no authority set. */
-    NO_ANCHOR = 32,
 };
 
 struct valid_answer {

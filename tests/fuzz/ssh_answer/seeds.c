@@ -60,12 +60,10 @@ static void seed_connections(const struct valid_answer *v)
 {
     static const struct {
         const char *name, *from, *record;
-        uint8_t flags;
         const char *expected;
     } seeds[] = {
-        {"recorded", SSH_SCENE_RECORDED_FROM, "must", 0, "admitted alice|record 2"},
-        {"no-anchor", "127.64.0.9", "try", NO_ANCHOR, "admitted a_\"b\"_c, record 1"},
-        {"wildcard", "*", NULL, NO_ANCHOR, "answer is malformed"},
+        {"recorded", SSH_SCENE_RECORDED_FROM, "must", "admitted alice|record 2"},
+        {"wildcard", "*", NULL, "answer is malformed"},
     };
     struct ssh_scene s = *v->scene;
     s.login = "a\n\"b\" c";
@@ -75,7 +73,7 @@ static void seed_connections(const struct valid_answer *v)
         s.from = seeds[i].from;
         s.record = seeds[i].record;
         ssh_scene_put_doc(&s, buf_blob(&v->parts[PART_ASK]), &doc);
-        seed_part(seeds[i].name, PART_DOC, seeds[i].flags, buf_blob(&doc), seeds[i].expected);
+        seed_part(seeds[i].name, PART_DOC, 0, buf_blob(&doc), seeds[i].expected);
     }
 }
 

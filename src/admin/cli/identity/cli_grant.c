@@ -36,7 +36,7 @@ static void note_keyless_ssh(struct cli *c, const char *resource)
     }
     read_hint_field(c, "/v1/resources/", resource, "node_name", node);
     read_hint_field(c, "/v1/nodes/", node, "keyless_ssh", keyless_ssh);
-    if (strcmp(keyless_ssh, "off") == 0) {
+    if (strcmp(keyless_ssh, "off") == 0 || strcmp(keyless_ssh, "broken") == 0) {
         cli_note(
             c,
             "Keyless SSH is off on %s. To turn it on, run `sudo rap ssh-server on` on that host.",

@@ -51,14 +51,9 @@ static void check_host(struct cli *c, struct blob status,
         found(data, &unconfined_workload);
     }
     check_logins(status, found, data);
-    if (!has_token && sshd_check(c, &server) == 1) {
-        found(data, &server);
-    }
-    if (!has_token && sshd_anchor_check(c, status, &server) == 1) {
-        found(data, &server);
-    }
     int (*const checks[])(const struct cli *, struct cli_check *) = {
-        sshd_recording_check, host_accounts_check, restricted_accounts_check};
+        sshd_check, sshd_anchor_check, sshd_recording_check, host_accounts_check,
+        restricted_accounts_check};
     for (size_t i = 0; !has_token && i < ARRAY_SIZE(checks); i++) {
         if (checks[i](c, &server) == 1) {
             found(data, &server);

@@ -158,16 +158,13 @@ static int find_server(struct cli *c, bool on, struct server *ret)
     return CLI_OK;
 }
 
-/* The service's command must also work after a rollback to a release that does not know --anchor. */
 static void put_keys_command(const struct server *s, struct buf *out)
 {
-    if (s->is_service || !file_exists(s->anchor)) {
+    if (s->is_service) {
         buf_addf(out, "%s" SSHD_KEYS_COMMAND, s->program);
     } else {
-        buf_addf(out, "%s" SSH_ANCHOR_OPTION "%s", s->program, s->anchor);
-    }
-    if (!s->is_service) {
-        buf_addf(out, " --data-dir %s", s->data_dir);
+        buf_addf(out, "%s" SSH_ANCHOR_OPTION "%s --data-dir %s", s->program, s->anchor,
+                 s->data_dir);
     }
 }
 
@@ -278,15 +275,10 @@ static int update_anchor(struct cli *c, const struct server *s, const char *rap_
         is_other_node = is_other_node && strspn(at + strlen(s->data_dir), SSHD_PLAIN_PATH) > 0;
     }
     struct stat st = {.st_size = 0};
-    const bool exists = stat(s->anchor, &st) == 0;
+    (void)stat(s->anchor, &st); /* A missing anchor counts as empty. */
     const bool replace = cli_get(c, "new-anchor") != NULL || is_other_node || st.st_size == 0;
     const int rc = sshd_anchor_record(c, s->anchor, replace, &em);
     if (rc == 0) {
-        return CLI_OK;
-    }
-    if (!exists && !is_other_node && rap_conf[0] != '\0' &&
-        strstr(rap_conf, SSH_ANCHOR_OPTION) == NULL && !s->accounts.limits.accounts) {
-        cli_note(c, SSHD_UNVERIFIED ": %s", em.text);
         return CLI_OK;
     }
     /* An empty anchor admits no login. This lets root prepare the image of a host. */

@@ -35,7 +35,6 @@ bool sshd_account_logs_in(const struct passwd *p);
 int sshd_connect_to_node(const char *data_dir, uint32_t timeout_ms);
 
 /* --- sshd_anchor.c --- */
-#define SSHD_UNVERIFIED "this host has no SSH trust anchor, so a compromised daemon could open any account"
 /* As ssh_anchor_record, with the proof of a running or stopped node. -ERR_NOT_FOUND: the host has not joined yet.
  * -ERR_UNREACHABLE: the node gives no proof. */
 int sshd_anchor_record(const struct cli *c, const char *path, bool replace, struct errmsg *em);
@@ -44,7 +43,7 @@ bool sshd_find_anchor(const struct cli *c, char ret[PATH_MAX]);
 /* Replaces the anchor after root has created a new membership. */
 void sshd_anchor_renew(struct cli *c);
 /* A check of `rap doctor`, as sshd_check. */
-int sshd_anchor_check(const struct cli *c, struct blob status, struct cli_check *ret);
+int sshd_anchor_check(const struct cli *c, struct cli_check *ret);
 
 /* --- sshd_host.c: what differs between distributions --- */
 /* Points the mark (SSH_SERVER_MARK) at a path by which the node can read rap.conf. Call it after each change of that file. */

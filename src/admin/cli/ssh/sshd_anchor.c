@@ -20,9 +20,7 @@ static int ask_for_proof(const char *data_dir, struct buf *out, struct errmsg *e
         return errmsg_set(em, -ERR_UNREACHABLE, "the node does not answer");
     }
     if (a.ssh_proof.len == 0) {
-        return errmsg_set(
-            em, -ERR_UNREACHABLE,
-            "the node sends no proof, because it runs an earlier version: restart it");
+        return errmsg_set(em, -ERR_UNREACHABLE, "the node sends no proof");
     }
     buf_add(out, a.ssh_proof.data, a.ssh_proof.len);
     return 0;
@@ -117,7 +115,8 @@ static const char *diagnose_anchor(const struct cli *c, struct errmsg *em)
     AUTO_BUF(proof, SSH_PROOF_MAX);
     if (!sshd_find_anchor(c, path) ||
         (strcmp(path, SSH_ANCHOR_OF_SERVICE) == 0 && !file_exists(path))) {
-        (void)errmsg_set(em, -ERR_NOT_FOUND, SSHD_UNVERIFIED);
+        (void)errmsg_set(em, -ERR_NOT_FOUND,
+                         SSH_ANCHOR_MISSING ", so sshd refuses every keyless login");
         return "ssh_anchor_missing";
     }
     if (stat(path, &st) == 0 && (st.st_mode & S_IROTH) == 0) {
@@ -139,9 +138,8 @@ static const char *diagnose_anchor(const struct cli *c, struct errmsg *em)
     return NULL;
 }
 
-int sshd_anchor_check(const struct cli *c, struct blob status, struct cli_check *ret)
+int sshd_anchor_check(const struct cli *c, struct cli_check *ret)
 {
-    char reported[16];
     struct errmsg em = ERRMSG_INIT;
     AUTO_BUF(text, DROP_IN_BYTES);
     if (geteuid() != 0 || !read_own_drop_in(c, &text)) {
@@ -152,27 +150,11 @@ int sshd_anchor_check(const struct cli *c, struct blob status, struct cli_check 
                               .code = "ok",
                               .result = CLI_CHECK_PASS,
                               .text = "keyless logins are verified against the SSH trust anchor"};
-    mp_find_str(status, "keyless_ssh", reported, sizeof reported);
     if (code != NULL) {
         ret->code = code;
         ret->result = CLI_CHECK_WARN;
         (void)snprintf(ret->text, sizeof ret->text, "%s", em.text);
         (void)snprintf(ret->next, sizeof ret->next, "run `sudo rap ssh-server on`");
-    } else if (strcmp(reported, "revertible") == 0) {
-        *ret = (struct cli_check){
-            .check = "ssh_anchor",
-            .code = "ssh_anchor_revertible",
-            .result = CLI_CHECK_WARN,
-            .text = "keyless logins are verified, but a compromised daemon can roll this host back "
-                    "to its package, which does not verify them",
-            .next = "install the current package, or roll out a release with --floor"};
-    } else if (strcmp(reported, "unverified") == 0) {
-        *ret = (struct cli_check){
-            .check = "ssh_anchor",
-            .code = "ssh_anchor_unused",
-            .result = CLI_CHECK_WARN,
-            .text = "sshd runs the key command of an older package, which trusts the daemon",
-            .next = "install the current package"};
     }
     return 1;
 }

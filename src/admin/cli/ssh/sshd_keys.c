@@ -22,10 +22,8 @@
 #include "wire/messages/sshd_question.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <syslog.h>
 #include <unistd.h>
@@ -36,6 +34,7 @@
 
 #define OPTIONS_MAX (1U << 20)
 #define ASK_MS 3000 /* a user waits at a login */
+#define RUN_ON_AGAIN "; run `sudo rap ssh-server on`"
 
 struct key_question {
     struct cli *c;
@@ -191,25 +190,19 @@ static int put_key(const void *data, const struct sshd_login *login, struct errm
     return 0;
 }
 
-/* Whether an earlier release may have enabled keyless SSH. This user cannot enter the data directory of the packaged service. */
-static bool may_be_marked(const char *data_dir)
+static void log_refusal(const struct key_question *q, const char *cause, const char *advice)
 {
-    struct stat st;
-    char *mark = path_join(data_dir, SSH_SERVER_MARK);
-    const bool marked = lstat(mark, &st) == 0 || errno != ENOENT;
-    free(mark);
-    return marked;
+    openlog("rap", LOG_PERROR, LOG_AUTH);
+    syslog(LOG_WARNING, "refused a keyless login to %s: %s%s", q->account, cause, advice);
 }
 
-/* Returns false if the host has no anchor yet. Any other failure leaves `out` empty, which refuses every login. */
-static bool read_anchor_for_login(const struct key_question *q, struct buf *out)
+static int read_anchor_for_login(const struct key_question *q, struct buf *out, struct errmsg *em)
 {
-    const int rc = q->anchor == NULL ? -ERR_NOT_FOUND : ssh_anchor_read(q->anchor, out, NULL);
-    if (rc != 0) {
-        buf_clear(out);
+    const int rc = q->anchor == NULL ? -ERR_NOT_FOUND : ssh_anchor_read(q->anchor, out, em);
+    if (rc == -ERR_NOT_FOUND || (rc == 0 && out->len == 0)) {
+        return errmsg_set(em, -ERR_NOT_FOUND, SSH_ANCHOR_MISSING);
     }
-    return rc != -ERR_NOT_FOUND || cli_get(q->c, "anchor") != NULL ||
-           !may_be_marked(q->c->data_dir);
+    return rc;
 }
 
 int sshd_connect_to_node(const char *data_dir, uint32_t timeout_ms)
@@ -234,17 +227,20 @@ static bool ask_for_keys(const struct key_question *q, int node, struct blob dev
     AUTO_BUF(anchor, SSH_ANCHOR_MAX);
     AUTO_BUF(raw, ACCESS_ANSWER_MAX);
     /* The anchor is read first, so that the updater cannot move it past the answer. */
-    const bool anchored = read_anchor_for_login(q, &anchor);
+    if (read_anchor_for_login(q, &anchor, &em) != 0) {
+        close(node);
+        log_refusal(q, em.text, RUN_ON_AGAIN);
+        return false;
+    }
     struct access_request rq = {.verb = ACCESS_SSH_KEYS,
                                 .recorder = RECORDER_THERE,
                                 .ssh_key = device_key,
-                                .wants_proof = anchored};
+                                .wants_proof = true};
     access_request_set_ssh_login(&rq, blob_str(q->account));
     if (ask_node_on(node, &rq, ASK_MS, &raw, &a, NULL) != 0 || a.error != 0) {
         return false;
     }
-    const struct sshd_question asked = {.believes_daemon = !anchored,
-                                        .anchor = buf_blob(&anchor),
+    const struct sshd_question asked = {.anchor = buf_blob(&anchor),
                                         .account = blob_str(q->account),
                                         .key = device_key,
                                         .is_reserved = q->is_reserved,
@@ -257,8 +253,8 @@ static bool ask_for_keys(const struct key_question *q, int node, struct blob dev
                                         .data = q};
     const int admitted = q->c->ops->ssh_verify_answer(&asked, &a, &em);
     if (admitted < 0) {
-        openlog("rap", LOG_PERROR, LOG_AUTH);
-        syslog(LOG_WARNING, "refused a keyless login to %s: %s", q->account, em.text);
+        /* The node withholds the proof from an account that rap.conf does not name. */
+        log_refusal(q, em.text, a.ssh_proof.len == 0 ? RUN_ON_AGAIN : "");
     }
     return admitted > 0;
 }

@@ -1,5 +1,6 @@
 #include "authority/nouns/access/resource_list.h"
 
+#include "authority/nouns/access/grants/candidates.h"
 #include "base/labels.h"
 #include "base/text.h"
 
@@ -61,6 +62,21 @@ int resource_put_status(struct fsm *f, const char *id, struct blob check, struct
     }
     db_done(st);
     return rc < 0 ? rc : 0;
+}
+
+void resource_add_keyless_problem(struct db *db, const char *id, struct buf *problem)
+{
+    struct db_stmt *st = db_prepare(
+        db, "SELECT n.name, r.target_ref FROM main.organization_resources r JOIN main.nodes n ON"
+            " n.id IN (SELECT r.node_id UNION ALL SELECT node_id FROM main.egress_pool_members"
+            " WHERE pool_id = r.egress_pool_id) WHERE r.id = ? AND iif(json_valid(n.facts),"
+            " n.facts ->> 'keyless_ssh', NULL) = 'broken' ORDER BY n.name LIMIT 1");
+    db_bind_text(st, id);
+    if (db_step(st) == 1 && is_on_serving_node(blob_str(db_col_text(st, "target_ref")))) {
+        buf_addf(problem, "%s%s refuses keyless logins: run `sudo rap ssh-server on` on that host",
+                 problem->len > 0 ? "; " : "", db_col_text(st, "name"));
+    }
+    db_done(st);
 }
 
 static void add_status_column(struct query_filter *f, struct blob checks)

@@ -152,8 +152,7 @@ static enum resource_kind find_resource_kind(const char *protocol, bool has_role
                                                                           : RESOURCE_OTHER;
 }
 
-/* Only the sshd of a serving node itself asks that node about a login. */
-static bool is_on_serving_node(struct blob target)
+bool is_on_serving_node(struct blob target)
 {
     char host[RESOURCE_REF_MAX_BYTES + 1];
     protocol_target_host(target, host);

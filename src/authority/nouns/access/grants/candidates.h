@@ -46,5 +46,7 @@ int access_device_name_node(struct db *db, const struct access_device *device,
  * all, or NAME, ORGANIZATION/NAME or an id. */
 struct db_stmt *access_select_requestable(struct db *db, const char *user_id, const char *named,
                                           const char *first_id);
+/* Only the sshd of a serving node itself asks that node about a login. */
+bool is_on_serving_node(struct blob target);
 
 #endif
