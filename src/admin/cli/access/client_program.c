@@ -44,6 +44,14 @@ static char *fill_in(const char *arg, const char *port)
     return xstrdup(buf_cstr(&out));
 }
 
+static bool is_program(const char *path, const char *program)
+{
+    const char *name = os_path_name(path);
+    const size_t len = strlen(program);
+    return strncasecmp(name, program, len) == 0 &&
+           (name[len] == '\0' || strcasecmp(name + len, ".exe") == 0);
+}
+
 static bool is_mysql_client(const char *path)
 {
     static const char *const programs[] = {
@@ -51,11 +59,8 @@ static bool is_mysql_client(const char *path)
         "mysqlimport",   "mysqlpump",      "mysqlshow",     "mysqlslap",    "mariadb",
         "mariadb-admin", "mariadb-binlog", "mariadb-check", "mariadb-dump", "mariadb-import",
         "mariadb-show",  "mariadb-slap"};
-    const char *name = os_path_name(path);
     for (size_t i = 0; i < ARRAY_SIZE(programs); i++) {
-        const size_t len = strlen(programs[i]);
-        if (strncasecmp(name, programs[i], len) == 0 &&
-            (name[len] == '\0' || strcasecmp(name + len, ".exe") == 0)) {
+        if (is_program(path, programs[i])) {
             return true;
         }
     }
@@ -91,8 +96,9 @@ static bool is_mariadb_client(const char *path)
     return text_contains(buf_blob(&version), "MariaDB");
 }
 
-/* An option file may require the server's own certificate, and so do MariaDB's clients since 11.4 if they have a password. RAP
- * encrypts the connection, and the serving node verifies the server. Returns the number of options. */
+/* An option file may require the server's own certificate, and so do MariaDB's clients since 11.4 if they have a password. With a
+ * credential, RAP encrypts the connection and the serving node verifies the server. Without one, the client's TLS settings stay.
+ * Returns the number of options. */
 static size_t add_mysql_options(const char *program, const struct tunnel *tunnel, const char *port,
                                 char *ret[MYSQL_OPTION_COUNT])
 {
@@ -100,6 +106,9 @@ static size_t add_mysql_options(const char *program, const struct tunnel *tunnel
     ret[count++] = xstrdup("--protocol=tcp");
     ret[count++] = xstrdup("--host=" HOST);
     ret[count++] = xasprintf("--port=%s", port);
+    if (!tunnel_injects_credential(tunnel)) {
+        return count;
+    }
     if (tunnel_only_role(tunnel) != NULL) {
         ret[count++] = xasprintf("--user=%s", tunnel_only_role(tunnel));
     }
@@ -113,8 +122,7 @@ static size_t add_mysql_options(const char *program, const struct tunnel *tunnel
 }
 
 /* An option file overrides MYSQL_HOST and MYSQL_TCP_PORT, and some of these programs ignore MYSQL_HOST. They would then reach a local
- * server. The user's own options follow the added ones, and override them. Without a credential, the arguments stay as they are,
- * because scripts for earlier releases may rely on their option files. */
+ * server. The user's own options follow the added ones, and override them. */
 static char **build_arguments(char *const *argv, const struct tunnel *tunnel, const char *port)
 {
     size_t count = 0, added = 0;
@@ -122,8 +130,7 @@ static char **build_arguments(char *const *argv, const struct tunnel *tunnel, co
         count++;
     }
     char **all = xcalloc(count + MYSQL_OPTION_COUNT + 1, sizeof *all);
-    bool needs_options = family_of(tunnel) == FAMILY_MYSQL && tunnel_injects_credential(tunnel) &&
-                         is_mysql_client(argv[0]);
+    bool needs_options = is_mysql_client(argv[0]);
     for (size_t i = 0; i < count; i++) {
         all[added++] = fill_in(argv[i], port);
         if (needs_options && (i + 1 == count || !selects_option_files(argv[i + 1]))) {
@@ -134,20 +141,25 @@ static char **build_arguments(char *const *argv, const struct tunnel *tunnel, co
     return all;
 }
 
-/* Without a credential, MySQL's programs get the address only from the environment. */
-static void warn_of_option_files(struct cli *c, char *const *argv, const struct tunnel *tunnel)
+/* Without a credential, RAP cannot write a kubeconfig, and these programs would use the cluster of the user's current context. That
+ * context can lead to the tunnel only if the port is fixed. */
+static int check_kubernetes_address(const struct cli *c, char *const *argv,
+                                    const struct tunnel *tunnel, struct errmsg *em)
 {
-    if (!is_mysql_client(argv[0]) || tunnel_injects_credential(tunnel)) {
-        return;
+    const bool is_helm = is_program(argv[0], "helm");
+    if (family_of(tunnel) != FAMILY_KUBERNETES || tunnel_injects_credential(tunnel) ||
+        (!is_helm && !is_program(argv[0], "kubectl")) || cli_get(c, "port") != NULL) {
+        return 0;
     }
     for (char *const *arg = argv; *arg != NULL; arg++) {
         if (strstr(*arg, "{port}") != NULL) {
-            return;
+            return 0;
         }
     }
-    cli_note(
-        c,
-        "this program may connect to another server: add `-h {host} -P {port}` to its arguments");
+    return errmsg_set(em, -ERR_INVALID,
+                      "the resource has no credential, so the program would connect to the cluster "
+                      "of your kubeconfig: add `%s https://{host}:{port}` to its arguments",
+                      is_helm ? "--kube-apiserver" : "--server");
 }
 
 /* --- the environment --- */
@@ -290,7 +302,10 @@ int client_program_prepare(struct cli *c, char *const *argv, const struct tunnel
 {
     *ret = (struct client_program){.argv = build_arguments(argv, tunnel, port)};
     set_addresses(port);
-    warn_of_option_files(c, argv, tunnel);
+    const int rc = check_kubernetes_address(c, argv, tunnel, em);
+    if (rc != 0) {
+        return rc;
+    }
     return impersonates(tunnel) ? set_kubeconfig(ret, port, em) : prepare_libpq(c, tunnel, em);
 }
 
