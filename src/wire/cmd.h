@@ -34,6 +34,8 @@
 #define LEVEL_GRANT_PROTOCOLS LEVEL_33
 #define LEVEL_ACCOUNT_TARGETS LEVEL_33
 #define LEVEL_MISSED_ROTATIONS LEVEL_33
+#define LEVEL_GATE_BY_DEFAULT LEVEL_33
+#define LEVEL_TRANSFER_PROOFS LEVEL_33
 
 /*   X(NAME, number, lower-case name, high risk, level, who) : numbers are never reused.
  * The struct of the body is called name, its handler fsm_name. level: the state's schema level (migrations/state)

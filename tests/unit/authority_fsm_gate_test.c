@@ -45,6 +45,7 @@ static void expect_refusal(struct fsm_world *w, const char *json, const char *re
 }
 
 #define ON "{\"gate\":\"on\"}"
+#define OFF "{\"gate\":\"off\"}"
 #define ROTATE "{\"gate\":\"rotate\"}"
 
 static void test_enforcement_waits_for_nodes_and_for_tokens_that_are_still_needed(void **state)
@@ -119,6 +120,61 @@ static void test_a_leader_can_neither_replace_the_key_nor_enforce_by_itself(void
     assert_false(after.enforced);
 }
 
+#define GATE_EVENTS(gate) \
+    "SELECT count(*) FROM cluster_audit_events WHERE event_type = 'gate_changed' AND details ->> 'gate' = '" gate "'"
+
+static bool step_enforces(struct fsm_world *w)
+{
+    step(w, (struct gate_step){.enforce = false});
+    return settings_of(w).enforced;
+}
+
+static void test_the_gate_turns_on_once_the_key_is_everywhere(void **state)
+{
+    struct fsm_world *w = *state;
+    (void)fsm_make_node(w, 2, "web1");
+    const struct uuid token = fsm_make_token(w, 50, 1);
+    assert_false(step_enforces(w));
+    create_key(w);
+    confirm(w, 1);
+    confirm(w, 2);
+    assert_false(step_enforces(w));
+    fsm_must(w, fsm_do(w, CMD_TOKEN_REVOKE, &(struct token_revoke){.token_id = token}));
+    (void)fsm_make_node(w, 3, "web2");
+    assert_false(step_enforces(w));
+    confirm(w, 3);
+    assert_true(step_enforces(w));
+    assert_true(step_enforces(w));
+    assert_int_equal(fsm_count(w, GATE_EVENTS("on")), 1);
+    fsm_must(w, update(w, OFF));
+    assert_false(step_enforces(w));
+}
+
+static void test_a_gate_that_was_turned_off_before_it_was_on_stays_off(void **state)
+{
+    struct fsm_world *w = *state;
+    fsm_must(w, update(w, OFF));
+    fsm_must(w, update(w, OFF));
+    assert_int_equal(fsm_count(w, GATE_EVENTS("off")), 1);
+    create_key(w);
+    confirm(w, 1);
+    assert_false(step_enforces(w));
+}
+
+static void test_level_32_neither_turns_the_gate_on_nor_records_off(void **state)
+{
+    struct fsm_world *w = *state;
+    fsm_world_raise_to(w, LEVEL_32);
+    create_key(w);
+    confirm(w, 1);
+    assert_false(step_enforces(w));
+    fsm_must(w, update(w, OFF));
+    assert_int_equal(fsm_count(w, GATE_EVENTS("off")), 0);
+    fsm_world_raise_to(w, LEVEL_GATE_BY_DEFAULT);
+    assert_false(settings_of(w).enforced);
+    assert_true(step_enforces(w));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -126,6 +182,9 @@ int main(void)
         FSM_TEST_RAISED(test_a_refusal_counts_the_nodes_that_it_cannot_name),
         FSM_TEST_RAISED(test_a_rotation_ends_only_when_every_node_has_confirmed),
         FSM_TEST_RAISED(test_a_leader_can_neither_replace_the_key_nor_enforce_by_itself),
+        FSM_TEST_RAISED(test_the_gate_turns_on_once_the_key_is_everywhere),
+        FSM_TEST_RAISED(test_a_gate_that_was_turned_off_before_it_was_on_stays_off),
+        FSM_TEST(test_level_32_neither_turns_the_gate_on_nor_records_off),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

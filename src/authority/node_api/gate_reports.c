@@ -4,7 +4,7 @@
 #include "authority/nouns/membership/gate_settings.h"
 #include "base/rng.h"
 
-/* The leader's own heartbeat also paces the creation of the first key, and the end of a rotation. */
+/* The leader's own heartbeat also paces the creation of the first key, the end of a rotation, and turning the gate on. */
 static bool find_step(struct authority *a, const struct heartbeat *hb,
                       const struct gate_settings *s, uint8_t key[GATE_KEY_BYTES],
                       struct gate_step *ret)
@@ -23,7 +23,7 @@ static bool find_step(struct authority *a, const struct heartbeat *hb,
         ret->key_id = blob_str(has_key ? s->key_id : "");
         return true;
     }
-    return is_own && s->rotating && gate_key_is_everywhere(state_db(a), s, authority_now_ms(a));
+    return is_own && gate_step_is_due(state_db(a), s, authority_now_ms(a));
 }
 
 void gate_report_take(struct authority *a, const struct heartbeat *hb)

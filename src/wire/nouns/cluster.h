@@ -27,6 +27,7 @@ ANSWER(cluster, KEYS(TEXT, "id name slug status region root_id metadata") KEYS(T
        KEYS(TEXT, "gate", "on if nodes drop first UDP packets that lack a tag under the gate key, or off")
        KEYS(TEXT, "gate_key_id", "Identifies the current gate key, and does not disclose it")
        KEYS(FLAG, "gate_rotating", "Whether nodes still accept the previous gate key")
+       KEYS(FLAG, "gate_pending", "The gate is off, and turns on once gate_waiting is empty")
        KEYS(NUMBER, "gate_waiting_count", "The number of nodes, client devices and join tokens that may lack the current gate key")
        KEYS(LIST, "gate_waiting", "The first 100 of them")
        KEYS(TEXT, "health", "healthy, degraded, partitioned or no_quorum")
@@ -173,7 +174,8 @@ MSG_DECLARE(cluster_init, CLUSTER_INIT_FIELDS)
     X(T, 31, ID, ingress_role_id, 0, MSG_SINCE(LEVEL_ACME)) /* for a single authority */
 MSG_DECLARE(cluster_update, CLUSTER_UPDATE_FIELDS)
 
-/* One step that the leader takes for the UDP gate. Without a key and a node, it ends a rotation that is complete. */
+/* One step that the leader takes for the UDP gate. Without a key and a node, it ends a rotation that is complete, or turns
+ * on a gate that no administrator has set. */
 #define GATE_STEP_FIELDS(X, T)                                                      \
     X(T, 1, FIX, first_key, GATE_KEY_BYTES, 0) /* for a cluster that has none */    \
     X(T, 2, FLAG, enforce, 0, 0)               /* with it, in the first log entry */ \

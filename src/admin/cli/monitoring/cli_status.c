@@ -465,6 +465,8 @@ static void show_cluster(struct cli *c, struct blob doc)
     waiting = mp_find_int(doc, "gate_waiting_count");
     if (mp_find_bool(doc, "gate_rotating")) {
         row(c, "gate", "the key rotation waits for %lld nodes or tokens      --wide", waiting);
+    } else if (mp_find_bool(doc, "gate_pending") && waiting > 0) {
+        row(c, "gate", "off until %lld nodes or tokens have its key      --wide", waiting);
     }
     fprintf(c->out, "\n  next        %s      all values: --wide\n",
             well ? "list the nodes: rap node list" : "on the affected host: rap doctor");

@@ -21,6 +21,7 @@ int gate_settings_get(struct db *db, unsigned level, struct gate_settings *ret)
         ret->key_at_ms = db_col_int(st, "gate_key_at");
         ret->rotating = db_col_int(st, "gate_rotating") != 0;
         ret->enforced = db_col_int(st, "gate_enforced") != 0;
+        ret->turns_on = level >= LEVEL_GATE_BY_DEFAULT && db_col_is_null(st, "gate_enforced");
         gate_key_id(&ret->key, ret->key_id);
     }
     db_done(st);
@@ -66,6 +67,11 @@ static struct db_stmt *select_waiting(struct db *db, const char *sql, const stru
 bool gate_key_is_everywhere(struct db *db, const struct gate_settings *s, int64_t now_ms)
 {
     return s->key.is_set && fsm_exists(select_waiting(db, WAITING, s, now_ms)) == 0;
+}
+
+bool gate_step_is_due(struct db *db, const struct gate_settings *s, int64_t now_ms)
+{
+    return (s->rotating || s->turns_on) && gate_key_is_everywhere(db, s, now_ms);
 }
 
 bool gate_confirmation_differs(struct db *db, const struct gate_settings *s,
@@ -180,7 +186,7 @@ int fsm_gate_update(struct fsm_ctx *x, const struct cluster_update *b)
             "--gate must be on, off or rotate, and --force applies only to --gate on");
     }
     const int rc = gate_settings_get(x->db, x->v->level, &s);
-    if (rc != 0 || (off && !s.enforced) || (on && s.enforced && !s.rotating)) {
+    if (rc != 0 || (off && !s.enforced && !s.turns_on) || (on && s.enforced && !s.rotating)) {
         return rc;
     }
     if (off) {
@@ -209,9 +215,13 @@ static int take_step(struct fsm_ctx *x, const struct gate_step *b, const struct 
         db_bind_text(st, fsm_id(&b->node_id, id));
         return db_run(st);
     }
-    return s->rotating && gate_key_is_everywhere(x->db, s, x->now_ms)
-               ? change(x, "UPDATE clusters SET gate_rotating = 0", "rotated", s->key_id, 0)
-               : 0;
+    if (!gate_step_is_due(x->db, s, x->now_ms)) {
+        return 0;
+    }
+    if (s->rotating) {
+        return change(x, "UPDATE clusters SET gate_rotating = 0", "rotated", s->key_id, 0);
+    }
+    return enforce(x, s, false);
 }
 
 COMMAND_OF_NOBODY(gate_step);
@@ -240,6 +250,7 @@ void gate_settings_put(struct fsm *f, int64_t now_ms, struct mp_writer *w, struc
     (void)gate_settings_get(fsm_db(f), fsm_level(f), &s);
     mp_doc_str(w, d, "gate", s.enforced ? "on" : "off");
     mp_doc_str(w, d, "gate_key_id", s.key.is_set ? s.key_id : NULL);
+    mp_doc_bool(w, d, "gate_pending", s.turns_on);
     mp_doc_bool(w, d, "gate_rotating", s.rotating);
     mp_doc_key(w, d, "gate_waiting");
     const size_t at = mp_list_begin(w);

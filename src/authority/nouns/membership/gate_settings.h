@@ -2,7 +2,8 @@
  *
  *     no key --gate_step--> key --`rotate`--> two keys accepted --all confirm, or `on`--> one key accepted
  *
- * Enforcement is a separate switch. */
+ * Enforcement is a separate switch. In a cluster that is older than the gate, the switch is unset until an administrator sets it or
+ * the key is everywhere. */
 #ifndef RAP_AUTHORITY_NOUN_GATE_SETTINGS_H
 #define RAP_AUTHORITY_NOUN_GATE_SETTINGS_H
 
@@ -14,6 +15,7 @@ struct gate_settings {
     char key_id[GATE_KEY_ID_MAX + 1];
     int64_t key_at_ms;
     bool rotating, enforced;
+    bool turns_on; /* The switch is unset, so the gate turns on once the key is everywhere. */
 };
 
 /* Below LEVEL_GATE, and after an error, nothing in `ret` is set. */
@@ -22,6 +24,8 @@ int gate_settings_get(struct db *db, unsigned level, struct gate_settings *ret);
 struct gate_key gate_current_key(struct db *db);
 /* Whether there is a key, and every node, client device and usable join token has it. */
 bool gate_key_is_everywhere(struct db *db, const struct gate_settings *s, int64_t now_ms);
+/* Whether a gate_step without a key and a node would change something. */
+bool gate_step_is_due(struct db *db, const struct gate_settings *s, int64_t now_ms);
 /* Whether the node is enrolled, and its record differs from `has_key`. */
 bool gate_confirmation_differs(struct db *db, const struct gate_settings *s,
                                const struct uuid *node_id, bool has_key);

@@ -34,7 +34,7 @@ void security_warnings_put(struct fsm *f, unsigned voters, int64_t now_ms, struc
     db_bind_int(st, voters >= TOLERANT_VOTERS_MIN && owner_is_logged_in(f, now_ms));
     struct gate_settings gate;
     db_bind_int(st, gate_settings_get(fsm_db(f), fsm_level(f), &gate) == 0 && !gate.enforced &&
-                        gate_key_is_everywhere(fsm_db(f), &gate, now_ms));
+                        !gate.turns_on && gate_key_is_everywhere(fsm_db(f), &gate, now_ms));
     for (; db_step(st) == 1; count++) {
         struct mp_doc d;
         mp_doc_begin(w, &d);
