@@ -89,8 +89,8 @@ static const char said_rows_sql[] =
     {"idp.scim_disable", "corp", "", "", ""}, \
     {"idp.unblock", "corp", "{\"since\":\"2h\"}", "", ""}
 #define COMPUTER_CALLS \
-    {"computer.admit", "", "{\"secret_hash\":\"" HEX64 "\",\"node_id\":\"" FRESH_ID "9\"}", "", \
-     "token_id cert"}, \
+    {"computer.admit", "", "{\"secret_hash\":\"" HEX64 "\",\"node_id\":\"" FRESH_ID "9\"," \
+     "\"node_proof\":\"" HEX128 "\"}", "", "token_id cert"}, \
     {"computer.admit", "", "{\"secret_hash\":\"" HEX64 "\"}", "", "token_id cert"}
 #define DEVICE_APPROVAL_CALLS \
     {"device.approve", "web1", "{\"fingerprint\":\"" HEX64 "\",\"reason\":\"checked\"}", "", ""}, \

@@ -362,6 +362,47 @@ static void test_another_login_cannot_take_an_approved_node(void **state)
     pki_key_free(earlier.key);
 }
 
+/* Ana's newest login asks for the laptop, with a proof that `signer` has made for the device `of`. */
+static int admit_with_proof(struct scene *s, const struct pki_key *signer, const struct admin *of)
+{
+    uint8_t proof[PKI_SIG_BYTES];
+    char hex[2 * sizeof proof + 1], json[400];
+    struct computer_transfer transfer = {.node_id = fake(LAPTOP).id};
+    pki_key_public(of->key, transfer.device_key);
+    pki_sign(signer, COMPUTER_TRANSFER_DOMAIN, blob_of(&transfer, sizeof transfer), proof);
+    hex_encode(proof, sizeof proof, hex);
+    (void)snprintf(json, sizeof json,
+                   "{\"secret_hash\":\"%064d\",\"node_id\":\"%s\",\"node_proof\":\"%s\"}", 0,
+                   fake(LAPTOP).id_text, hex);
+    return as_admin(s->w, &s->ana, "/v1/computers", json, CMD_COMPUTER_ADMIT,
+                    &(struct computer_admit){.token_id = fsm_fake_id(3, 60),
+                                             .token_hash = blob_of((uint8_t[32]){0}, 32),
+                                             .expires_at_ms = s->w->now_ms + FSM_HOUR / 6,
+                                             .node_id = transfer.node_id,
+                                             .node_proof = blob_of(proof, sizeof proof)});
+}
+
+static void test_a_transfer_with_a_wrong_proof_is_refused(void **state)
+{
+    struct scene *s = *state;
+    const struct pki_key *node_key = s->bob.key; /* The fixture's nodes have no private keys. */
+    uint8_t public_key[PKI_KEY_BYTES];
+    char hex[HEX32], sql[200];
+    approve(s, LAPTOP);
+    pki_key_public(node_key, public_key);
+    (void)snprintf(sql, sizeof sql,
+                   "UPDATE node_identities SET public_key = x'%s' WHERE node_id = '%s'",
+                   fsm_hex(blob_of(public_key, sizeof public_key), hex), fake(LAPTOP).id_text);
+    assert_int_equal(db_exec(fsm_db(s->w->fsm), sql, NULL), 0);
+    log_in(s);
+    assert_int_equal(admit_with_proof(s, s->ana.key, &s->ana), -ERR_DENIED);
+    assert_string_equal(fsm_doc_text(s->w, "reason"), "client_node_proof_invalid");
+    assert_int_equal(admit_with_proof(s, node_key, &s->bob), -ERR_DENIED);
+    assert_false(owns_laptop(s, &s->ana));
+    fsm_must(s->w, admit_with_proof(s, node_key, &s->ana));
+    assert_true(owns_laptop(s, &s->ana));
+}
+
 /* The client discards this node and joins again. If the new login owned the node, a move to another machine would count as a copy of
  * the new key. */
 static void test_a_new_login_does_not_take_an_unapproved_node_after_the_expiry(void **state)
@@ -645,6 +686,7 @@ int main(void)
         TEST(test_other_expired_logins_do_not_displace_an_approved_node),
         TEST(test_a_copied_device_key_gets_no_approval),
         TEST(test_another_login_cannot_take_an_approved_node),
+        TEST(test_a_transfer_with_a_wrong_proof_is_refused),
         TEST(test_a_new_login_does_not_take_an_unapproved_node_after_the_expiry),
         TEST(test_an_approved_node_that_missed_a_rotation_gets_a_certificate),
         TEST_AT_32(test_an_approved_node_that_missed_a_rotation_gets_a_certificate),

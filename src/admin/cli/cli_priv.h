@@ -137,7 +137,9 @@ struct cli {
     char *(*reword)(void *data, const char *detail);
     void *reword_data;
     const char *expected_reason; /* the caller handles an API error with this reason; NULL: none */
-    const char *reason;          /* of the failure that cli_fail prints as JSON; NULL: none */
+    const char *
+        newer_field; /* the same for the refusal of this field, a JSON pointer, which 0.4.0 lacks */
+    const char *reason; /* of the failure that cli_fail prints as JSON; NULL: none */
 };
 
 /* cli_main on given streams. */
@@ -169,6 +171,8 @@ int cli_fail_here(struct cli *c, int rc, const char *next, const char *what,
                   const struct errmsg *em);
 /* An answer of the API that is not a success: doc is the problem (or empty). */
 int cli_problem(struct cli *c, int rc, struct blob doc);
+/* Whether the problem concerns the field with this JSON pointer. */
+bool cli_problem_is_at(struct blob doc, const char *pointer);
 void cli_note(struct cli *c, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Asks on the terminal: 0 to go on. With --yes or --dry-run no question; CLI_USAGE when there is
  * nobody to ask; CLI_FAILED when the answer is no. */

@@ -583,11 +583,24 @@ static int print_problem(struct cli *c, int rc, struct blob doc)
     return err_exit(rc);
 }
 
+bool cli_problem_is_at(struct blob doc, const char *pointer)
+{
+    char found[96];
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(doc, "errors"));
+    if (mp_get_array(&r, UINT32_MAX) == 0) {
+        return false;
+    }
+    mp_find_str(mp_skip(&r), "pointer", found, sizeof found);
+    return strcmp(found, pointer) == 0;
+}
+
 int cli_problem(struct cli *c, int rc, struct blob doc)
 {
     char detail[512];
     mp_find_str(doc, "reason", detail, sizeof detail);
-    if (c->expected_reason != NULL && strcmp(detail, c->expected_reason) == 0) {
+    if ((c->expected_reason != NULL && strcmp(detail, c->expected_reason) == 0) ||
+        (c->newer_field != NULL && cli_problem_is_at(doc, c->newer_field))) {
         return err_exit(rc);
     }
     int exit_code;

@@ -237,6 +237,12 @@ int op_computer_admit(struct prepare *p)
     if (rc == 0 && node[0] != '\0' && uuid_parse(node, &node_id) != 0) {
         rc = errmsg_set(p->em, -ERR_INVALID, "node_id is not a valid ID");
     }
+    uint8_t proof[PKI_SIG_BYTES];
+    const bool proves = mp_find(p->args, "node_proof").len > 0 &&
+                        fsm_level(p->a->fsm) >= LEVEL_TRANSFER_PROOFS;
+    if (rc == 0 && proves) {
+        rc = op_arg_hex(p, "node_proof", proof, sizeof proof);
+    }
     rc = rc != 0 ? rc : check_addresses(p);
     uint8_t key[PKI_KEY_BYTES];
     AUTO_BUF(cert, CMD_CERT_MAX);
@@ -244,11 +250,13 @@ int op_computer_admit(struct prepare *p)
         rc = issue_leaf(p->a, &node_id, key, &cert, p->em);
     }
     if (rc == 0) {
-        const struct computer_admit body = {.token_id = prepare_id(p),
-                                            .token_hash = blob_of(hash, sizeof hash),
-                                            .expires_at_ms = p->now_ms + COMPUTER_JOINS_MS,
-                                            .node_id = node_id,
-                                            .cert = buf_blob(&cert)};
+        const struct computer_admit body = {
+            .token_id = prepare_id(p),
+            .token_hash = blob_of(hash, sizeof hash),
+            .expires_at_ms = p->now_ms + COMPUTER_JOINS_MS,
+            .node_id = node_id,
+            .cert = buf_blob(&cert),
+            .node_proof = blob_of(proof, proves ? sizeof proof : 0)};
         op_put_body(p, CMD_COMPUTER_ADMIT, &body);
         put_token_facts(p, NULL, ""); /* A client uses the addresses of its login. */
     }

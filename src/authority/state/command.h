@@ -191,7 +191,7 @@ enum { CMD_KINDS(COMMAND_COUNT_) };
 #define AT_TEXT(f, ...) HOW_(AT_TEXT, f, __VA_ARGS__)
 #define NAMED(f, key_, kind, ...) HOW_(NAMED, f, .key = key_, .rows = &rows_##kind, __VA_ARGS__)
 #define TEXT(f, key_, ...) HOW_(TEXT, f, .key = key_, __VA_ARGS__)
-#define HEX(f, key_) HOW_(HEX, f, .key = key_)
+#define HEX(f, key_, ...) HOW_(HEX, f, .key = key_, __VA_ARGS__)
 #define LIST(f, key_, ...) HOW_(LIST, f, .key = key_, __VA_ARGS__)
 #define NUMBER(f, key_, ...) HOW_(NUMBER, f, .key = key_, __VA_ARGS__)
 #define TIME(f, key_, ...) HOW_(TIME, f, .key = key_, __VA_ARGS__)

@@ -13,12 +13,14 @@
 #include "json/json.h"
 #include "base/os/process.h"
 #include "base/text.h"
+#include "wire/nouns/computer.h"
 
 #include <errno.h>
 #include <unistd.h>
 
 #define LOG_NAME "node.log"
 #define CERTIFICATE_NAME "member/node.crt"
+#define NODE_KEY_NAME "member/node.key"
 #define FORMER_CERTIFICATE_NAME "member/former.crt" /* agent/trust.c reads and removes it */
 #define ROOT_CHANGED_NAME "root_changed"
 #define STATUS_MS 2000
@@ -242,6 +244,23 @@ static int forget_root_change(const char *data_dir, struct errmsg *em)
     const int rc = unlink(path) == 0 || errno == ENOENT ? 0 : file_errno("remove", path, em);
     free(path);
     return rc;
+}
+
+bool computer_prove_transfer(const char *data_dir, const struct uuid *node_id,
+                             const uint8_t device_key[PKI_KEY_BYTES], uint8_t ret[PKI_SIG_BYTES])
+{
+    struct computer_transfer transfer = {.node_id = *node_id};
+    struct pki_key *key;
+    char *path = path_join(data_dir, NODE_KEY_NAME);
+    const int rc = pki_key_load(path, NULL, &key, NULL);
+    free(path);
+    if (rc != 0) {
+        return false;
+    }
+    memcpy(transfer.device_key, device_key, sizeof transfer.device_key);
+    pki_sign(key, COMPUTER_TRANSFER_DOMAIN, blob_of(&transfer, sizeof transfer), ret);
+    pki_key_free(key);
+    return true;
 }
 
 int computer_store_certificate(const char *data_dir, struct blob root_der, struct blob answer,

@@ -28,6 +28,9 @@ void computer_renew(const char *data_dir);
 /* Ends the node, and removes all it had. 0 also when there was none. only_if: asked under the lock; may be NULL. */
 int computer_remove(const char *data_dir, bool (*only_if)(const char *data_dir, void *data),
                     void *data, struct errmsg *em);
+/* Signs with the node's key that the device with this key may take the node over. False: the key is unreadable. */
+bool computer_prove_transfer(const char *data_dir, const struct uuid *node_id,
+                             const uint8_t device_key[PKI_KEY_BYTES], uint8_t ret[PKI_SIG_BYTES]);
 /* Stops the node and stores the certificate in an answer of POST /v1/computers. Call it under the lock. -ERR_NOT_FOUND: the answer
  * has no valid certificate for the node's key under this root. */
 int computer_store_certificate(const char *data_dir, struct blob root_der, struct blob answer,

@@ -48,6 +48,40 @@ static struct blob root_of(const struct cli *c)
     return blob_of(c->remote->at.root, c->remote->at.root_len);
 }
 
+static int post_admission(struct cli *c, const char *member, struct blob secret_hash,
+                          struct blob node_proof, struct buf *answer)
+{
+    struct util_body body;
+    util_body_begin(&body);
+    mp_doc_hex(&body.w, &body.d, "secret_hash", secret_hash);
+    if (member[0] != '\0') {
+        mp_doc_str(&body.w, &body.d, "node_id", member);
+    }
+    if (node_proof.len > 0) {
+        mp_doc_hex(&body.w, &body.d, "node_proof", node_proof);
+    }
+    return context_post(c, "/v1/computers", &body, answer);
+}
+
+/* An authority of 0.4.0 refuses a request with the proof of the node's key, and accepts one without it. */
+static int ask_for_admission(struct cli *c, const char *dir, const char *member,
+                             struct blob secret_hash, struct buf *answer)
+{
+    static const char field[] = "/node_proof";
+    uint8_t proof[PKI_SIG_BYTES];
+    struct uuid node_id;
+    if (uuid_parse(member, &node_id) == 0 &&
+        computer_prove_transfer(dir, &node_id, c->remote->public_key, proof)) {
+        c->newer_field = field;
+        const int rc = post_admission(c, member, secret_hash, blob_of(proof, sizeof proof), answer);
+        c->newer_field = NULL;
+        if (rc == CLI_OK || !cli_problem_is_at(buf_blob(answer), field)) {
+            return rc;
+        }
+    }
+    return post_admission(c, member, secret_hash, blob_of(NULL, 0), answer);
+}
+
 /* A token that lets this computer in, once: the device that logged in asks for it. Empty: the node that it is already (member,
  * "": none) belongs to this device from now on, and its directory gets the current gate key. If the node lacks a
  * certificate, the caller holds the lock. */
@@ -55,17 +89,11 @@ static int get_token(struct cli *c, const char *dir, const char *member, struct 
 {
     char id[UUID_TEXT_MAX];
     uint8_t secret[32], hash[PKI_HASH_BYTES];
-    struct util_body body;
     struct buf answer;
     buf_init(&answer, CLIENT_DOC_MAX);
     rng_bytes(secret, sizeof secret);
     pki_sha256(blob_of(secret, sizeof secret), hash);
-    util_body_begin(&body);
-    mp_doc_hex(&body.w, &body.d, "secret_hash", blob_of(hash, sizeof hash));
-    if (member[0] != '\0') {
-        mp_doc_str(&body.w, &body.d, "node_id", member);
-    }
-    int rc = context_post(c, "/v1/computers", &body, &answer);
+    int rc = ask_for_admission(c, dir, member, blob_of(hash, sizeof hash), &answer);
     mp_find_str(buf_blob(&answer), "id", id, sizeof id);
     if (rc == CLI_OK && (member[0] == '\0' || strcmp(id, member) != 0)) {
         rc = cli_token_text(c, buf_blob(&answer), secret, out);

@@ -17,7 +17,7 @@
     " identity_status = 'active' AND root_id = (SELECT root_id FROM cluster_trust_roots WHERE" \
     " status = 'active')"
 
-/* The request does not prove the node's key. An approved node therefore passes only to a later login that has no node of its own. An
+/* A request need not prove the node's key. An approved node therefore passes only to a later login that has no node of its own. An
  * unapproved node whose certificate has expired or is under another root does not pass at all, because its client joins again. */
 static int may_transfer(struct fsm_ctx *x, const char *node_id)
 {
@@ -39,17 +39,46 @@ static int may_transfer(struct fsm_ctx *x, const char *node_id)
     return fsm_exists(st);
 }
 
+static int check_node_proof(struct fsm_ctx *x, const char *node_id, const struct computer_admit *b)
+{
+    struct computer_transfer transfer = {.node_id = b->node_id};
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT i.public_key AS node_key, d.public_key AS device_key FROM nodes n JOIN"
+        " node_identities i ON i.node_id = n.id AND i.fingerprint = n.fingerprint, admin_devices d"
+        " WHERE n.id = ? AND d.id = ?",
+        node_id);
+    db_bind_text(st, x->person.device_id);
+    const int rc = db_step(st);
+    const bool is_valid = rc == 1 && db_col_blob(st, "node_key").len == PKI_KEY_BYTES &&
+                          hex_decode(db_col_text(st, "device_key"), transfer.device_key,
+                                     sizeof transfer.device_key) == 0 &&
+                          pki_verify(db_col_blob(st, "node_key").data, COMPUTER_TRANSFER_DOMAIN,
+                                     blob_of(&transfer, sizeof transfer), b->node_proof) == 0;
+    db_done(st);
+    if (rc < 0) {
+        return rc;
+    }
+    if (!is_valid) {
+        return fsm_refuse(x, -ERR_DENIED, WHY_NEW(client_node_proof_invalid),
+                          "this computer does not have the key of its client node; run `rap "
+                          "logout`, then log in again");
+    }
+    return 0;
+}
+
 /* Transfers the client node to the device of a new login on the same computer. Returns 1 if it has done so. */
-static int keep(struct fsm_ctx *x, const struct uuid *node_id)
+static int keep(struct fsm_ctx *x, const struct computer_admit *b)
 {
     char id[UUID_TEXT_MAX];
     struct db_stmt *st = db_prepare(
         x->db, "SELECT 1 FROM nodes n JOIN admin_devices d ON d.id = n.device_id WHERE n.id = ?"
                " AND n.enrollment_status = 'enrolled' AND d.user_id = ?");
-    db_bind_text(st, fsm_id(node_id, id));
+    db_bind_text(st, fsm_id(&b->node_id, id));
     db_bind_text(st, x->person.id);
     int rc = fsm_exists(st);
-    if (rc != 1 || (rc = may_transfer(x, id)) != 1) {
+    if (rc != 1 || (rc = may_transfer(x, id)) != 1 ||
+        (b->node_proof.len > 0 && (rc = check_node_proof(x, id, b)) != 0)) {
         return rc;
     }
     st = db_prepare(x->db, "UPDATE nodes SET device_id = ? WHERE id = ?");
@@ -147,7 +176,8 @@ static bool said_by_computer(struct said *s, const void *body)
 COMMAND(computer_admit, FOR_THEMSELF, NEUTRAL,
         .asked = {ASKED(computer_admit, computer, admit, FRESH(token_id),
                         HEX(token_hash, "secret_hash"), ENDS(expires_at_ms, "", COMPUTER_JOINS_MS),
-                        BY(node_id, computer), MADE_BY(cert, .since = LEVEL_PRESENCE))});
+                        BY(node_id, computer), MADE_BY(cert, .since = LEVEL_PRESENCE),
+                        HEX(node_proof, "node_proof", .since = LEVEL_TRANSFER_PROOFS))});
 
 int fsm_computer_admit(struct fsm_ctx *x, const struct computer_admit *b)
 {
@@ -161,7 +191,7 @@ int fsm_computer_admit(struct fsm_ctx *x, const struct computer_admit *b)
         return fsm_refuse(x, -ERR_INVALID, WHY(client_join_expiry_invalid),
                           "the join request of a client must expire within an hour");
     }
-    int rc = keep(x, &b->node_id);
+    int rc = keep(x, b);
     if (rc < 0) {
         return rc;
     }
