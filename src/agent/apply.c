@@ -123,7 +123,7 @@ static int store(struct agent *a, struct errmsg *em)
 {
     const struct config *cfg = a->in_force;
     const uint64_t began_ms = agent_mono_ms();
-    const bool apart = cfg->witnessed && cfg->witness.statement.audit_seq != a->audit_seq;
+    const bool apart = cfg->witness.statement.audit_seq != a->audit_seq;
     int rc = trust_store(a, em);
     rc = rc != 0 || !apart ? rc : store_seen(a, em);
     if (rc == 0) {

@@ -14,8 +14,7 @@ struct config {
     /* What it showed of the authority: */
     struct witness_set set;    /* the newest that is believed now */
     struct blob set_statement; /* its statement, when it is newer than the one held before */
-    bool witnessed;            /* a majority signed it: */
-    struct witness witness;
+    struct witness witness;    /* what a quorum signed */
 };
 
 struct config_expect {
@@ -30,11 +29,10 @@ struct config_expect {
                            then checked at the time of issue, for it ends in time too. */
     bool copy; /* a neighbour kept it: nothing shows that the audit goes on from audit_seq */
     int64_t now_ms;
-    /* The authority set believed; NULL or unknown: none yet, and a configuration without a witness is
-     * accepted still. Whoever has one asks for a majority from then on. */
+    /* The authority set believed; NULL or unknown: none yet, and the configuration must bring one that the root has signed. */
     const struct witness_set *set;
     /* While none is known: the set that must be on the way to the one that signed, or an earlier one than the
-     * root's word that leads there. A configuration without a witness is refused then. NULL: nothing is asked. */
+     * root's word that leads there. NULL: nothing is asked. */
     const struct set_pin *pin;
     uint8_t fingerprint[PKI_HASH_BYTES]; /* of our own key */
     /* The audit when we last looked; 0 never. */
@@ -62,7 +60,7 @@ struct config_expect {
  *   -ERR_SCOPE          not for an ordinary "node", or with a part this node has no claim to:
  *                       "authority" is for nodes that the body lists as such, every other scope is
  *                       the name of a role that the body gives to the node
- *   -ERR_NOT_WITNESSED  a set is believed, and no majority of it signed, or too long ago
+ *   -ERR_NOT_WITNESSED  no quorum of the authority set signed it, or too long ago
  *   -ERR_BAD_SET        an authority set that does not follow from the one believed
  *   -ERR_BAD_PROOF      it says something else than what the majority signed
  *   -ERR_HISTORY        the audit does not continue the one seen before

@@ -145,8 +145,7 @@ static int check_history(const struct config_witness *w, const struct config_exp
 
 bool config_keeps_seen(const struct config_expect *before, const struct config *c)
 {
-    return !c->witnessed ||
-           (before->copy && before->audit_seq != 0 && c->body.epoch <= before->epoch);
+    return before->copy && before->audit_seq != 0 && c->body.epoch <= before->epoch;
 }
 
 int config_witness_check(const struct signed_config *msg, const struct config_expect *e,
@@ -157,11 +156,9 @@ int config_witness_check(const struct signed_config *msg, const struct config_ex
         c->set = *e->set;
     }
     if (msg->witness.len == 0) {
-        return !c->set.known && e->pin == NULL
-                   ? 0
-                   : errmsg_set(em, -ERR_NOT_WITNESSED,
-                                "no other authority has co-signed this configuration, and this "
-                                "node requires the signatures of a quorum");
+        return errmsg_set(em, -ERR_NOT_WITNESSED,
+                          "no other authority has co-signed this configuration, and this "
+                          "node requires the signatures of a quorum");
     }
     if (msg_decode(&config_witness_desc, MSG_LENIENT, msg->witness, &w) != 0) {
         return errmsg_set(em, -ERR_MALFORMED,
@@ -181,6 +178,5 @@ int config_witness_check(const struct signed_config *msg, const struct config_ex
     if (rc == 0) {
         rc = check_history(&w, e, c, em);
     }
-    c->witnessed = rc == 0;
     return rc;
 }

@@ -82,7 +82,7 @@ void peers_follow(struct agent *a, const struct config *cfg)
 {
     struct errmsg em = ERRMSG_INIT;
     forget_banned(a);
-    if (cfg->witnessed && leaf_proof_links(buf_blob(&cfg->bytes), &a->links, &a->links_raw) &&
+    if (leaf_proof_links(buf_blob(&cfg->bytes), &a->links, &a->links_raw) &&
         member_put(a->member, MEMBER_SET_LINKS, buf_blob(&a->links_raw), &em) != 0) {
         log_warn(
             LOG_AGENT, "cannot save the list of trusted authorities to disk",
@@ -139,19 +139,13 @@ static int admit_authority(struct agent *a, const struct pki_identity *who, stru
             "the peer claims to be an authority, but is refused: its key differs from that "
             "authority's key in the authority set (the list of trusted authorities)");
     }
-    if (m == NULL && a->set.known && listed && !same_ca) {
+    if (m == NULL && listed && !same_ca) {
         /* One that is still joining: any CA can write its id into an ordinary certificate. */
         return errmsg_set(em, -ERR_NOT_WITNESSED,
                           "the peer claims to be an authority, but is refused: the peer's "
                           "certificate was not issued by that authority's own CA");
     }
     return 0;
-}
-
-/* Proofs are asked for once every authority's program knows of them. */
-static bool peers_prove(const struct agent *a)
-{
-    return a->set.known && a->in_force != NULL && a->in_force->body.peers_prove;
 }
 
 /* Whoever holds a node's key is that node, which has not taken up its certificate as an authority yet. */
@@ -169,8 +163,7 @@ int agent_admit(struct agent *a, const struct pki_identity *who, struct errmsg *
     if (rc != 0 && is_becoming_authority(a, who)) {
         return rc; /* no forgery */
     }
-    if (rc == 0 && !who->authority && peers_prove(a) &&
-        (a->cfg.lists == NULL || !a->cfg.lists(a->cfg.data, who))) {
+    if (rc == 0 && !who->authority && (a->cfg.lists == NULL || !a->cfg.lists(a->cfg.data, who))) {
         const struct agent_proved *p = find_proved(a, &who->node_id);
         if (p == NULL) {
             return FABRIC_ADMIT_PROVE;

@@ -126,11 +126,6 @@ static void env_role_changed(void *data)
         a->leader_since_ms = authority_mono_ms();
         log_info(LOG_AUTHORITY, "leader", "term=%llu", (unsigned long long)s.term);
         health_became_leader(a);
-        if (!fsm_authority_set(a->fsm)->known) {
-            log_warn(LOG_AUTHORITY, "nodes trust the signature of a single authority", "%s",
-                     "why=\"this cluster predates authority sets\" next=\"run rap authority anchor "
-                     "with the root key\"");
-        }
     } else if (s.role != CORE_LEADER && a->leader_since_ms != 0) {
         a->leader_since_ms = 0;
         a->upkeep->change_busy = false;

@@ -458,7 +458,7 @@ int here_config_verify(struct node *n, struct admin_call *c, struct mp_writer *w
         mp_doc_int(w, &doc, "config_version", (int64_t)cfg->body.config_version);
         mp_doc_uuid(w, &doc, "signed_by", &cfg->signer.node_id);
         mp_doc_time(w, &doc, "expires_at", cfg->body.expires_at_ms);
-        mp_doc_bool(w, &doc, "witnessed", cfg->witnessed);
+        mp_doc_bool(w, &doc, "witnessed", true);
         mp_doc_int(w, &doc, "authority_set", (int64_t)cfg->set.seq);
         mp_doc_int(w, &doc, "authority_set_members", (int64_t)cfg->set.count);
         mp_doc_end(w, &doc);

@@ -250,7 +250,7 @@ MSG_DECLARE(op_request, OP_REQUEST_FIELDS)
     X(T, 73, LIST, disabled_keys, 20000, 0)    /* of bin 32: members that are disabled */ \
     X(T, 80, FLAG, overlay, 0, 0)              /* for nodes whose own row does not say */     \
     X(T, 81, FLAG, synthetic, 0, 0)            /* likewise */ \
-    X(T, 82, FLAG, peers_prove, 0, 0)          /* nodes ask each other for a leaf_proof */ \
+    X(T, 82, FLAG, peers_prove, 0, 0)          /* without it, a node of 0.4.0 asks for no leaf_proof */ \
     X(T, 83, LIST, qos, 8, 0)                  /* of bin: config_qos */   \
     X(T, 84, LIST, all_intents, INTENTS_MAX, 0) /* of bin: config_intent, for every node */   \
     X(T, 85, LIST, all_pools, POOLS_MAX, 0)    /* of bin: config_pool, that every node may use */   \

@@ -63,7 +63,7 @@ static void config(void)
     fake_config_init(&s, &c, members[0], &id, 10, FAKE_NOW_MS);
     buf_init(&plain, CONFIG_SIGNED_MAX);
     buf_init(&full, CONFIG_SIGNED_MAX);
-    fake_sign(&s, &plain);
+    fake_sign_alone(&s, &plain);
     w.show_link = false;
     w.history_from = 40;
     fake_witness_sign(&w, &s, &full);
@@ -74,24 +74,17 @@ static void config(void)
                               .epoch = 1,
                               .version = 5};
     memcpy(e.fingerprint, own, sizeof own);
-    for (int k = 0; k < 2; k++) {
-        const struct buf *bytes = k == 0 ? &plain : &full;
-        if (k == 1) {
-            e.set = &w.set;
-            e.audit_seq = 40;
-            history_root(&w.history, 40, e.history);
-        }
-        int64_t start = cpu_ns();
-        for (unsigned i = 0; i < TIMES; i++) {
-            struct config *cfg = NULL;
-            CHECK(config_verify(buf_blob(bytes), &e, &cfg, NULL) == 0 &&
-                  cfg->witnessed == (k == 1));
-            config_free(cfg);
-        }
-        say(k == 0 ? "a snapshot checked, one signature" : "a snapshot checked, two of three",
-            cpu_ns() - start, TIMES);
-    }
+    e.set = &w.set;
+    e.audit_seq = 40;
+    history_root(&w.history, 40, e.history);
     int64_t start = cpu_ns();
+    for (unsigned i = 0; i < TIMES; i++) {
+        struct config *cfg = NULL;
+        CHECK(config_verify(buf_blob(&full), &e, &cfg, NULL) == 0);
+        config_free(cfg);
+    }
+    say("a snapshot checked, two of three", cpu_ns() - start, TIMES);
+    start = cpu_ns();
     for (unsigned i = 0; i < TIMES; i++) {
         witness_sign(nodes[0].key, FAKE_NOW_MS, blob_of(own, sizeof own), sig);
     }

@@ -67,7 +67,7 @@ static int write_leaf_proof(struct blob config, struct buf *out)
     return leaf_proof_make(config, quorum.fingerprint, links, out);
 }
 
-static void check(struct blob bytes)
+static void check_after(struct blob bytes, uint64_t events_seen)
 {
     struct config *c = NULL;
     struct config_expect e = {.trust = cluster.trust,
@@ -75,7 +75,7 @@ static void check(struct blob bytes)
                               .node_id = node_id,
                               .now_ms = FAKE_NOW_MS,
                               .epoch = 1,
-                              .audit_seq = EVENTS_SEEN};
+                              .audit_seq = events_seen};
     struct errmsg em = ERRMSG_INIT;
     history_root(&quorum.history, EVENTS_SEEN, e.history);
     int rc = config_verify(bytes, &e, &c, &em);
@@ -86,11 +86,16 @@ static void check(struct blob bytes)
         CHECK(c->body.epoch <= INT64_MAX && c->body.config_version <= INT64_MAX);
         CHECK(c->body.expires_at_ms > FAKE_NOW_MS);
         AUTO_BUF(proof, SIZE_MAX);
-        CHECK(!c->witnessed || write_leaf_proof(bytes, &proof) == 0);
+        CHECK(write_leaf_proof(bytes, &proof) == 0);
         (void)config_has_role(c, "relay-node");
         (void)config_revokes(c, authorities[0].fingerprint);
     }
     config_free(c);
+}
+
+static void check(struct blob bytes)
+{
+    check_after(bytes, EVENTS_SEEN);
 }
 
 static void check_body(struct blob in)
@@ -108,7 +113,8 @@ static void check_body(struct blob in)
     in.data = body;
     fake_signature(&authorities[0], CONFIG_SIGN_DOMAIN, in, &signatures, &count);
     fake_signed(in, buf_blob(&signatures), count, &bytes);
-    check(buf_blob(&bytes));
+    fake_add_quorum(&cluster, quorum.fingerprint, &bytes);
+    check_after(buf_blob(&bytes), 0);
     free(body);
 }
 
@@ -193,9 +199,20 @@ static void seed_leaf_proof(const char *name, struct fake_witness signers, const
     fuzz_seed(name, buf_blob(&input), expected);
 }
 
+static void seed_body(void)
+{
+    struct fake_config config;
+    AUTO_BUF(input, CONFIG_MAX_BYTES);
+    fake_config_init(&config, &cluster, &authorities[0], &node_id, 10, FAKE_NOW_MS);
+    buf_add(&input, &(uint8_t){BODY}, 1);
+    fake_body(&config, &input);
+    fuzz_seed("body", buf_blob(&input), "accepted");
+}
+
 void fuzz_generate_seeds(void)
 {
     setup();
+    seed_body();
     struct fake_witness extreme_time = quorum, other_index = quorum, other_set = quorum,
                         other_root = quorum, no_node_path = quorum, other_history = quorum;
     extreme_time.signed_at_ms = INT64_MIN; /* once overflowed a subtraction */

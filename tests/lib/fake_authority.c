@@ -36,6 +36,7 @@ static void send_approved(struct fake_authority *a, struct fabric_stream *s,
                now + PKI_LEAF_LIFE_MS, &leaf);
     fake_config_init(&snap, a->cluster, forge_config ? &a->plain : &a->node, &st.node_id, 5, now);
     snap.address = a->address;
+    pki_fingerprint(public_key, snap.fingerprint);
     fake_sign(&snap, &bytes);
     st.leaf = buf_blob(&leaf);
     st.config = buf_blob(&bytes);

@@ -127,6 +127,7 @@ void fake_config_init(struct fake_config *s, const struct fake_cluster *c,
                       int64_t now_ms)
 {
     *s = (struct fake_config){
+        .cluster = c,
         .signer = signer,
         .address = "127.0.0.1:7400",
         .cluster_id = c->id,
@@ -175,7 +176,7 @@ void fake_body(const struct fake_config *s, struct buf *out)
         .membership_status = blob_str("active"),
         .accounts = s->accounts,
         .audit_seq = s->audit_seq,
-        .audit_head = blob_of(s->audit_head, s->audit_seq == 0 ? 0 : sizeof s->audit_head),
+        .audit_head = blob_of(s->audit_head, sizeof s->audit_head),
     };
     buf_init(&authorities, CONFIG_MAX_BYTES);
     buf_init(&roles, CONFIG_MAX_BYTES);
@@ -257,7 +258,7 @@ void fake_signed(struct blob body, struct blob signatures, uint32_t count, struc
     CHECK(out->err == 0);
 }
 
-void fake_sign(const struct fake_config *s, struct buf *out)
+void fake_sign_alone(const struct fake_config *s, struct buf *out)
 {
     struct buf body;
     struct buf sigs;
@@ -269,6 +270,12 @@ void fake_sign(const struct fake_config *s, struct buf *out)
     fake_signed(buf_blob(&body), buf_blob(&sigs), count, out);
     buf_fini(&body);
     buf_fini(&sigs);
+}
+
+void fake_sign(const struct fake_config *s, struct buf *out)
+{
+    fake_sign_alone(s, out);
+    fake_add_quorum(s->cluster, s->fingerprint, out);
 }
 
 void fake_sign_with_roots(const struct fake_config *s, const struct fake_cluster *c,

@@ -40,8 +40,10 @@ void fake_issue_ca(const struct fake_cluster *c, const struct uuid *node_id,
                    const uint8_t public_key[PKI_KEY_BYTES], int64_t now_ms, struct buf *ret_der);
 
 struct fake_config {
-    const struct fake_node *signer; /* listed as an authority unless `unlisted` */
-    const struct fake_node *second; /* also listed, when set */
+    const struct fake_cluster *cluster;
+    uint8_t fingerprint[PKI_HASH_BYTES]; /* of the node's key, which the quorum signs too */
+    const struct fake_node *signer;      /* listed as an authority unless `unlisted` */
+    const struct fake_node *second;      /* also listed, when set */
     const char *second_address;
     bool unlisted;
     const char *address;
@@ -54,9 +56,9 @@ struct fake_config {
     const uint8_t *revoked[4];
     const uint8_t *retired[4]; /* CAs */
     uint64_t audit_seq;
-    uint8_t audit_head[PKI_HASH_BYTES]; /* with audit_seq */
-    struct blob lease, second_lease;    /* encoded; views */
-    struct mp_list accounts;            /* a view */
+    uint8_t audit_head[PKI_HASH_BYTES];
+    struct blob lease, second_lease; /* encoded; views */
+    struct mp_list accounts;         /* a view */
 };
 /* Good defaults for this node. */
 void fake_config_init(struct fake_config *s, const struct fake_cluster *c,
@@ -67,7 +69,13 @@ void fake_body(const struct fake_config *s, struct buf *out);
 void fake_signature(const struct fake_node *signer, const char *domain, struct blob body,
                     struct buf *raw, uint32_t *count);
 void fake_signed(struct blob body, struct blob signatures, uint32_t count, struct buf *out);
-/* All of it. */
+/* Signs by the signer alone, which no node accepts. */
+void fake_sign_alone(const struct fake_config *s, struct buf *out);
+/* Adds the signature of a quorum to a signed message, unless its body cannot be decoded. The authority set has one member, which
+ * uses the root's key. */
+void fake_add_quorum(const struct fake_cluster *c, const uint8_t fingerprint[PKI_HASH_BYTES],
+                     struct buf *signed_config);
+/* All of it, into an empty buffer. */
 void fake_sign(const struct fake_config *s, struct buf *out);
 /* And a first record of roots beside it, which has the cluster's one. */
 void fake_sign_with_roots(const struct fake_config *s, const struct fake_cluster *c,

@@ -40,31 +40,40 @@ void fake_witness_fini(struct fake_witness *w)
     history_fini(&w->history);
 }
 
-static struct merkle *tree_of(const struct fake_witness *w, const struct fake_config *s)
+/* Returns NULL if the body has no parts. */
+static struct merkle *tree_of_body(struct blob body, const struct uuid *node_id, struct blob status,
+                                   const uint8_t fingerprint[PKI_HASH_BYTES])
 {
     uint8_t key[PKI_HASH_BYTES];
     uint8_t value[PKI_HASH_BYTES];
     uint8_t config[PKI_HASH_BYTES];
-    struct buf body;
-    struct merkle *t = NULL;
-    buf_init(&body, CONFIG_MAX_BYTES);
-    fake_body(s, &body);
-    CHECK(witness_part_hash(buf_blob(&body), WITNESS_CLUSTER_PART, value) == 0);
-    CHECK(witness_part_hash(buf_blob(&body), WITNESS_NODE_PART, config) == 0);
+    if (witness_part_hash(body, WITNESS_CLUSTER_PART, value) != 0 ||
+        witness_part_hash(body, WITNESS_NODE_PART, config) != 0) {
+        return NULL;
+    }
     witness_cluster_key(key);
-    t = merkle_put(t, key, value);
-    witness_node_key(&s->node_id, key);
-    witness_node_value(&(struct node_leaf){.node_id = s->node_id,
-                                           .fingerprint = blob_of(w->fingerprint, 32),
-                                           .membership_status = blob_str("active"),
+    struct merkle *t = merkle_put(NULL, key, value);
+    witness_node_key(node_id, key);
+    witness_node_value(&(struct node_leaf){.node_id = *node_id,
+                                           .fingerprint = blob_of(fingerprint, 32),
+                                           .membership_status = status,
                                            .config = blob_of(config, 32)},
                        value);
-    t = merkle_put(t, key, value);
+    return merkle_put(t, key, value);
+}
+
+static struct merkle *tree_of(const struct fake_witness *w, const struct fake_config *s)
+{
+    uint8_t key[PKI_HASH_BYTES];
+    AUTO_BUF(body, CONFIG_MAX_BYTES);
+    fake_body(s, &body);
+    struct merkle *t = tree_of_body(buf_blob(&body), &s->node_id, blob_str("active"),
+                                    w->fingerprint);
+    CHECK(t != NULL);
     for (uint8_t i = 0; i < 20; i++) { /* others */
         pki_sha256(blob_of(&i, 1), key);
         t = merkle_put(t, key, key);
     }
-    buf_fini(&body);
     return t;
 }
 
@@ -179,4 +188,42 @@ void fake_witness_sign(struct fake_witness *w, struct fake_config *s, struct buf
     buf_fini(&body);
     buf_fini(&sigs);
     buf_fini(&witness);
+}
+
+void fake_add_quorum(const struct fake_cluster *c, const uint8_t fingerprint[PKI_HASH_BYTES],
+                     struct buf *signed_config)
+{
+    struct signed_config msg;
+    struct config_body b;
+    AUTO_BUF(alone, SIZE_MAX);
+    AUTO_BUF(statement, AUTHORITY_SET_MAX);
+    AUTO_BUF(witness, CONFIG_WITNESS_MAX);
+    buf_add(&alone, signed_config->data, signed_config->len);
+    CHECK(msg_decode(&signed_config_desc, MSG_STRICT, buf_blob(&alone), &msg) == 0);
+    struct merkle *t = msg_decode(&config_body_desc, MSG_LENIENT, msg.body, &b) == 0
+                           ? tree_of_body(msg.body, &b.node_id, b.membership_status, fingerprint)
+                           : NULL;
+    if (t == NULL) {
+        return;
+    }
+    const struct fake_node root = {.id = c->id, .key = c->root_key};
+    struct witness_member member = {.node_id = root.id};
+    struct fake_witness w = {.cluster = c,
+                             .members = {&root},
+                             .set_seq = 1,
+                             .who = 1,
+                             .signed_at_ms = b.issued_at_ms,
+                             .show_link = true};
+    struct fake_config s = {.node_id = b.node_id, .epoch = b.epoch, .version = b.config_version};
+    pki_key_public(root.key, member.public_key);
+    witness_set_build(&w.set, &c->id, b.epoch, &member, 1, &statement);
+    buf_init(&w.link, SIGNED_SET_MAX);
+    witness_set_sign_root(root.key, buf_blob(&statement), &w.link);
+    history_init(&w.history);
+    put_witness(&w, &s, t, &witness);
+    msg.witness = buf_blob(&witness);
+    buf_clear(signed_config);
+    msg_encode(&signed_config_desc, &msg, signed_config);
+    merkle_unref(t);
+    fake_witness_fini(&w);
 }

@@ -262,7 +262,7 @@ void ssh_scene_put_config(struct ssh_scene *s, struct blob lease, struct buf *ou
     struct fake_config config = s->config;
     config.lease = lease;
     if (s->witness.who == 0) {
-        fake_sign(&config, out);
+        fake_sign_alone(&config, out);
     } else {
         fake_witness_sign(&s->witness, &config, out);
     }

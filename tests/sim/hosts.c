@@ -4,7 +4,9 @@
  *
  * A host's way to an authority fails and comes back like everything else; what is silent for DEAD_MS is
  * gone. Whoever was subscribed for WITHIN_US to an authority that kept up refuses each key that was revoked
- * before; when the faults are over, everybody does. The owner does not recover in these worlds. */
+ * before; when the faults are over, everybody does. The owner does not recover in these worlds.
+ *
+ * The exchange of signatures is not modelled. The authority set has one member, and each authority signs its own state with that key. */
 #include "sim.h"
 
 #include "agent/config.h"
@@ -91,6 +93,47 @@ bool hosts_keys(const struct world *w, int i, uint8_t ret_key[32], uint8_t ret_i
     pki_key_public(issuing_key_at(i), issuer);
     pki_fingerprint(issuer, ret_issuer);
     return true;
+}
+
+bool hosts_authority_set(const struct world *w, struct buf *out)
+{
+    if (w->hosts == NULL) {
+        return false;
+    }
+    struct witness_member member = {.node_id = w->nodes[0].id};
+    AUTO_BUF(statement, AUTHORITY_SET_MAX);
+    pki_key_public(key_at(0), member.public_key);
+    witness_set_build(&(struct witness_set){.known = false}, recovery_cluster(w), 1, &member, 1,
+                      &statement);
+    witness_set_sign_root(recovery_root(), buf_blob(&statement), out);
+    return true;
+}
+
+static void sign_state(const struct world *w, struct authority *a)
+{
+    struct witnessed *d = &a->serve->witness.done;
+    struct fsm_witness last;
+    uint8_t signature[PKI_SIG_BYTES];
+    if (!fsm_witness_last(a->fsm, &last) ||
+        (d->have && d->what.index == last.index &&
+         llabs(authority_now_ms(a) - d->signed_at_ms) < CONFIG_LIFE_MS / 4)) {
+        return;
+    }
+    merkle_unref(d->tree);
+    d->tree = merkle_ref(fsm_tree(a->fsm));
+    d->what = last;
+    d->signed_at_ms = authority_now_ms(a);
+    d->have = true;
+    d->count = 0;
+    buf_clear(&d->statement);
+    buf_clear(&d->signatures);
+    fsm_witness_statement(a->fsm, &last, &d->statement);
+    witness_sign(key_at(0), d->signed_at_ms, buf_blob(&d->statement), signature);
+    msg_list_add(&witness_signature_desc,
+                 &(struct witness_signature){.node_id = w->nodes[0].id,
+                                             .signed_at_ms = d->signed_at_ms,
+                                             .signature = blob_of(signature, sizeof signature)},
+                 &d->signatures, &d->count);
 }
 
 static void certify(struct world *w, int i, struct authority *a)
@@ -281,6 +324,7 @@ static void take(struct world *w, struct host *h, struct blob signed_config)
         .epoch = h->held == NULL ? 0 : h->held->body.epoch,
         .version = h->held == NULL ? 0 : h->held->body.config_version,
         .held = h->held,
+        .set = h->held == NULL ? NULL : &h->held->set,
         .now_ms = node_wall_ms(&w->nodes[0]),
     };
     pki_fingerprint(h->who.key, expect.fingerprint);
@@ -477,6 +521,7 @@ static void serve(struct world *w, int i)
         a->core_env.want_flush = at_the_next_turn;
         a->serve = &w->hosts->serving[i];
         a->serve->node_config_seen = 0;
+        a->serve->witness.done.have = false;
         a->serve->quorum_seen_ms = now_ms(w);
         LIST_INIT(&a->serve->subscribers);
         list_init(&a->serve->urgent);
@@ -484,6 +529,7 @@ static void serve(struct world *w, int i)
     }
     secrets_clock(n);
     state_look(a);
+    sign_state(w, a);
     push_tick(a);
 }
 
@@ -540,6 +586,8 @@ void hosts_new(struct world *w)
         a->cfg.node_id = w->nodes[i].id;
         a->cfg.node_key = key_at(i);
         certify(w, i, a);
+        buf_init(&w->hosts->serving[i].witness.done.statement, WITNESS_STATEMENT_MAX);
+        buf_init(&w->hosts->serving[i].witness.done.signatures, CONFIG_WITNESS_MAX);
     }
     (void)world_schedule(w, TURN_US, EV_HOSTS, -1);
 }
@@ -549,6 +597,9 @@ void hosts_free(struct world *w)
     for (int i = 0; w->hosts != NULL && i < w->n; i++) {
         buf_fini(&w->hosts->authority[i].leaf_der);
         buf_fini(&w->hosts->authority[i].leaf_issuer_der);
+        buf_fini(&w->hosts->serving[i].witness.done.statement);
+        buf_fini(&w->hosts->serving[i].witness.done.signatures);
+        merkle_unref(w->hosts->serving[i].witness.done.tree);
     }
     for (int i = 0; w->hosts != NULL && i < HOSTS; i++) {
         forget(&w->hosts->host[i]);

@@ -564,6 +564,12 @@ void cluster_init_encode(struct world *w, struct buf *out)
             .capabilities = words(&raw, "can_route_mesh", "can_run_file_cache"),
             .issuer_fingerprint = blob_of(issuer_fingerprint, sizeof issuer_fingerprint),
         });
+    AUTO_BUF(set, SIGNED_SET_MAX);
+    if (hosts_authority_set(w, &set)) {
+        add(&f, CMD_LEVEL_RAISE, ACTOR_SYSTEM, &(struct level_raise){.level = LEVEL_WITNESS});
+        add(&f, CMD_AUTHORITY_SET_NEXT, ACTOR_OWNER,
+            &(struct authority_set_next){.signed_set = buf_blob(&set)});
+    }
     add(&f, CMD_TOKEN_CREATE, ACTOR_ADMIN,
         &(struct token_create){.token_id = token,
                                .token_hash = blob_of(token_hash, 32),

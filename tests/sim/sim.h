@@ -446,6 +446,8 @@ void hosts_gone(struct node *n); /* an authority is going down */
 /* The real keys of authority i: its own, and the fingerprint of the one that it issues with. False: this
  * world has no use for them. */
 bool hosts_keys(const struct world *w, int i, uint8_t ret_key[32], uint8_t ret_issuer[32]);
+/* Appends the first authority set. False: this world has no hosts, and needs none. */
+bool hosts_authority_set(const struct world *w, struct buf *out);
 /* Somebody was told that this key is revoked. */
 void hosts_revoked(struct world *w, const uint8_t key[32]);
 void hosts_check_end(struct world *w);

@@ -42,6 +42,7 @@ struct fixture {
 static void config_for(struct fixture *f, struct fake_config *s, uint64_t version)
 {
     fake_config_init(s, &f->cluster, &f->a1.node, &f->node_id, version, f->now_ms);
+    memcpy(s->fingerprint, f->fingerprint, sizeof s->fingerprint);
     s->address = f->a1.address;
     s->second = &f->a2.node;
     s->second_address = f->a2.address;

@@ -318,6 +318,7 @@ static void test_leaf_of_a_retired_ca_is_renewed_elsewhere(void **state)
     start_fresh(f); /* under the CA of a1 */
     wait_heartbeats(f, 1);
     fake_config_init(&s, &f->cluster, &f->a2.node, &f->node_id, 6, f->now_ms);
+    memcpy(s.fingerprint, f->fingerprint, sizeof s.fingerprint);
     s.address = f->a2.address;
     s.retired[0] = f->a1.node.issuer_fingerprint;
     publish(f, &s);

@@ -302,6 +302,7 @@ static void test_invalid_signature_ignored_beside_valid_one(void **state)
     fake_signature(&f->authority, CONFIG_SIGN_DOMAIN, buf_blob(&body), &sigs, &count);
     buf_clear(&f->bytes);
     fake_signed(buf_blob(&body), buf_blob(&sigs), count, &f->bytes);
+    fake_add_quorum(&f->cluster, f->s.fingerprint, &f->bytes);
     assert_int_equal(verify_bytes(f), 0);
     buf_fini(&sigs);
     buf_fini(&body);

@@ -98,7 +98,7 @@ static void nothing(struct fixture *f)
 }
 static void without_witness(struct fixture *f)
 {
-    fake_sign(&f->s, &f->bytes);
+    fake_sign_alone(&f->s, &f->bytes);
 }
 static void one_signature(struct fixture *f)
 {
@@ -270,7 +270,7 @@ static void joins_with_a_token_from_before(struct fixture *f)
 static void joins_and_sees_no_set(struct fixture *f)
 {
     joins_with_a_token(f);
-    fake_sign(&f->s, &f->bytes);
+    fake_sign_alone(&f->s, &f->bytes);
 }
 
 static const struct {
@@ -340,7 +340,6 @@ static void test_copy_of_a_neighbour_needs_no_proof_and_takes_nothing_back(void 
     assert_int_equal(verify(f, NULL), -ERR_ROLLBACK);
     f->expect.copy = true;
     assert_int_equal(verify(f, &c), 0);
-    assert_true(c->witnessed);
     config_free(c);
     f->expect.audit_seq = 1000;
     assert_int_equal(verify(f, NULL), -ERR_HISTORY);
@@ -354,7 +353,7 @@ static void test_copy_of_a_later_epoch_begins_the_audit_anew(void **state)
 {
     const struct fixture *f = *state;
     struct config_expect before = f->expect;
-    struct config c = {.witnessed = true, .body.epoch = before.epoch};
+    struct config c = {.body.epoch = before.epoch};
     assert_false(config_keeps_seen(&before, &c)); /* an authority's */
     before.copy = true;
     assert_true(config_keeps_seen(&before, &c));
@@ -429,7 +428,6 @@ static void test_first_set_is_learnt_and_kept(void **state)
     f->expect.audit_seq = 0;
     f->w.history_from = 0;
     assert_int_equal(verify(f, &c), 0);
-    assert_true(c->witnessed);
     assert_int_equal(c->set.seq, 1);
     assert_int_equal(c->witness.statement.audit_seq, 100);
     /* What goes into node.db brings the same set back. */
@@ -442,17 +440,14 @@ static void test_first_set_is_learnt_and_kept(void **state)
     config_free(c);
 }
 
-/* A cluster from before there were authority sets; and one that has them may not go back. */
-static void test_without_a_set_one_authority_suffices_as_before(void **state)
+static void test_a_node_without_a_set_refuses_one_authority(void **state)
 {
     struct fixture *f = *state;
     struct config *c;
     struct witness_set none = {.known = false};
     f->expect.set = &none;
-    fake_sign(&f->s, &f->bytes);
-    assert_int_equal(verify(f, &c), 0);
-    assert_false(c->witnessed || c->set.known);
-    config_free(c);
+    fake_sign_alone(&f->s, &f->bytes);
+    assert_int_equal(verify(f, &c), -ERR_NOT_WITNESSED);
 }
 
 int main(void)
@@ -464,7 +459,7 @@ int main(void)
         T(test_copy_of_a_neighbour_needs_no_proof_and_takes_nothing_back),
         T(test_copy_of_a_later_epoch_begins_the_audit_anew),
         T(test_first_set_is_learnt_and_kept),
-        T(test_without_a_set_one_authority_suffices_as_before),
+        T(test_a_node_without_a_set_refuses_one_authority),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

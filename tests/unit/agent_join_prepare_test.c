@@ -305,6 +305,7 @@ static void approve(struct fixture *f, const struct member *m, struct approval *
     fake_issue(&f->cluster, &f->authority, &a->st.node_id, key, FAKE_NOW_MS - PKI_BACKDATE_MS,
                FAKE_NOW_MS + PKI_LEAF_LIFE_MS, &a->leaf);
     fake_config_init(&s, &f->cluster, &f->authority, &a->st.node_id, 5, FAKE_NOW_MS);
+    pki_fingerprint(key, s.fingerprint);
     fake_sign(&s, &a->config);
     a->st.leaf = buf_blob(&a->leaf);
     a->st.config = buf_blob(&a->config);

@@ -50,7 +50,6 @@ static void test_a_node_that_becomes_an_authority_is_no_forgery(void **state)
     put_joining(&before.node_id, &rows);
     struct config cfg = {.body.authorities = {.count = 1, .raw = buf_blob(&rows)}};
     a->in_force = &cfg;
-    a->set.known = true;
     a->cfg.data = &listed;
     a->cfg.lists = on_lists;
 
@@ -66,10 +65,23 @@ static void test_a_node_that_becomes_an_authority_is_no_forgery(void **state)
     fake_rmdir(dir);
 }
 
+static void test_a_peer_must_prove_its_key_whatever_the_configuration_says(void **state)
+{
+    (void)state;
+    struct agent *a = xcalloc(1, sizeof *a);
+    const struct pki_identity peer = {.node_id = uuid_new(), .issuer_id = uuid_new()};
+    struct config cfg = {.body.peers_prove = false};
+    assert_int_equal(agent_admit(a, &peer, &ERRMSG_INIT), FABRIC_ADMIT_PROVE);
+    a->in_force = &cfg;
+    assert_int_equal(agent_admit(a, &peer, &ERRMSG_INIT), FABRIC_ADMIT_PROVE);
+    free(a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_node_that_becomes_an_authority_is_no_forgery),
+        cmocka_unit_test(test_a_peer_must_prove_its_key_whatever_the_configuration_says),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -208,10 +208,7 @@ static void put_live(struct pending_call *pc, const char *kind, struct blob row,
         core_status(a->core, &s);
         raft_id rid = core_raft_id(&id);
         mp_doc_bool(w, &d, "leader", s.leader == rid);
-        const struct witness_set *set = fsm_authority_set(a->fsm);
-        if (set->known) {
-            mp_doc_bool(w, &d, "signs", witness_set_find(set, &id) != NULL);
-        }
+        mp_doc_bool(w, &d, "signs", witness_set_find(fsm_authority_set(a->fsm), &id) != NULL);
         for (size_t i = 0; i < s.members_count; i++) {
             if (s.members[i].id == rid) {
                 put_contact(&s, &s.members[i], w, &d);

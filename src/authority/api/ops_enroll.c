@@ -31,11 +31,8 @@ static struct mp_list arg_list(const struct prepare *p, const char *key)
 
 static struct set_pin pin_of(const struct witness_set *set)
 {
-    struct set_pin pin = {.epoch = 0};
-    if (set->known) {
-        pin = (struct set_pin){.epoch = set->epoch, .seq = set->seq};
-        memcpy(pin.hash, set->hash, sizeof pin.hash);
-    }
+    struct set_pin pin = {.epoch = set->epoch, .seq = set->seq};
+    memcpy(pin.hash, set->hash, sizeof pin.hash);
     return pin;
 }
 

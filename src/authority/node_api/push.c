@@ -60,20 +60,12 @@ static int encode(struct authority *a, const struct cut *c, struct blob trust, s
     return rc;
 }
 
-/* Where in the log it stands and how long it lives. Without an authority set that is this replica's
- * own position; with one, what the majority signed. */
-static void set_position(struct authority *a, const struct fsm_position *pos, struct config_body *b)
+/* The position in the log and the lifetime follow from what the quorum has signed. */
+static void set_position(struct authority *a, struct config_body *b)
 {
     const struct witnessed *d = &a->serve->witness.done;
     b->issued_at_ms = authority_now_ms(a);
     b->expires_at_ms = b->issued_at_ms + CONFIG_LIFE_MS;
-    b->epoch = pos->epoch;
-    if (!fsm_authority_set(a->fsm)->known) {
-        b->config_version = pos->index;
-        b->audit_seq = pos->audit_seq;
-        b->audit_head = blob_of(pos->audit_head, sizeof pos->audit_head);
-        return;
-    }
     b->epoch = d->what.epoch;
     b->config_version = d->what.index;
     b->audit_seq = d->what.audit_seq;
@@ -98,14 +90,14 @@ static void section_drop(struct node_section **section)
     }
 }
 
-/* Only small sections are cached, and only where `encode` compares each use with the tree that a quorum signed. */
-static bool section_may_stay(const struct authority *a, const struct node_section *section)
+/* Only small sections are cached. `encode` compares each use with the tree that a quorum signed. */
+static bool section_may_stay(const struct node_section *section)
 {
     size_t bytes = 0;
     for (size_t i = 0; i < CUT_BUF_COUNT; i++) {
         bytes += section->cut.buf[i].len;
     }
-    return bytes <= SECTION_CACHED_MAX_BYTES && fsm_authority_set(a->fsm)->known;
+    return bytes <= SECTION_CACHED_MAX_BYTES;
 }
 
 /* Builds *section unless it is current, and makes `c` refer to it. */
@@ -114,8 +106,7 @@ static int section_use(struct authority *a, const struct uuid *node_id, uint64_t
 {
     struct node_section *s = *section;
     int rc = 0;
-    if (s == NULL || s->level != fsm_level(a->fsm) || !fsm_authority_set(a->fsm)->known ||
-        s->cut.config_index != node_config) {
+    if (s == NULL || s->level != fsm_level(a->fsm) || s->cut.config_index != node_config) {
         section_drop(section);
         s = *section = xmalloc(sizeof *s);
         s->level = fsm_level(a->fsm);
@@ -213,13 +204,11 @@ static int build_config(struct authority *a, const struct uuid *node_id, uint64_
     } else if (!push_is_ready(a, node_config)) {
         rc = errmsg_set(em, -ERR_BUSY,
                         "a quorum of the authorities has not signed this configuration yet");
-    } else if (fsm_authority_set(a->fsm)->known) {
+    } else {
         rc = push_put_witness(a, node_id, held, &witness, em);
     }
     if (rc == 0) {
-        struct fsm_position pos;
-        fsm_position(a->fsm, &pos);
-        set_position(a, &pos, &c.body);
+        set_position(a, &c.body);
         epoch_statement(a->fsm, c.body.epoch, &recovery);
         c.body.recovery = buf_blob(&recovery);
         rc = encode(a, &c, buf_blob(&a->serve->cluster_section->trust), buf_blob(&witness), out);
@@ -231,7 +220,7 @@ static int build_config(struct authority *a, const struct uuid *node_id, uint64_
     buf_fini(&witness);
     cut_fini(&c);
     buf_fini(&recovery);
-    if (rc != 0 || !section_may_stay(a, *section)) {
+    if (rc != 0 || !section_may_stay(*section)) {
         section_drop(section);
     }
     if (a->closing) {
@@ -291,9 +280,6 @@ uint64_t push_version(const struct authority *a)
     if (!state_is_known(a)) {
         return 0;
     }
-    if (!set->known) {
-        return pos.index;
-    }
     return d->have && d->what.set_seq == set->seq && pos.config_index <= d->what.index
                ? d->what.index
                : 0;
@@ -307,10 +293,8 @@ static bool is_ahead(const struct subscriber *s, uint64_t version)
 
 struct told_at push_now(const struct authority *a)
 {
-    const bool witnessed = fsm_authority_set(a->fsm)->known;
     return (struct told_at){.mono_ms = authority_mono_ms(),
-                            .signed_ms = witnessed ? a->serve->witness.done.signed_at_ms
-                                                   : authority_now_ms(a)};
+                            .signed_ms = a->serve->witness.done.signed_at_ms};
 }
 
 static bool is_old(struct told_at told, struct told_at now)
@@ -355,13 +339,13 @@ static void push(struct authority *a, struct subscriber *s, uint64_t version,
                  struct push_batch *batch)
 {
     const struct fsm_witness *witnessed = &a->serve->witness.done.what;
-    struct push_job job = {.to = s, .version = version, .held = s->held, .told = push_now(a)};
+    struct push_job job = {.to = s,
+                           .version = version,
+                           .held = {.audit_seq = witnessed->audit_seq,
+                                    .set_epoch = witnessed->epoch,
+                                    .set_seq = witnessed->set_seq},
+                           .told = push_now(a)};
     struct errmsg em = ERRMSG_INIT;
-    if (fsm_authority_set(a->fsm)->known) {
-        job.held = (struct config_held){.audit_seq = witnessed->audit_seq,
-                                        .set_epoch = witnessed->epoch,
-                                        .set_seq = witnessed->set_seq};
-    }
     push_job_cancel(s);
     buf_init(&job.config, CONFIG_MAX_BYTES);
     int rc = build_config(a, &s->node_id, s->node_config, &s->section, &s->held, &job.config, &em);

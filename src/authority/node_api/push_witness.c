@@ -12,9 +12,8 @@ bool push_is_ready(struct authority *a, uint64_t node_config)
     const struct witnessed *d = &a->serve->witness.done;
     struct fsm_position pos;
     fsm_position(a->fsm, &pos);
-    return state_is_known(a) &&
-           (!set->known || (d->have && d->what.set_seq == set->seq &&
-                            pos.config_index <= d->what.index && node_config <= d->what.index));
+    return state_is_known(a) && d->have && d->what.set_seq == set->seq &&
+           pos.config_index <= d->what.index && node_config <= d->what.index;
 }
 
 static bool is_item(const struct merkle *t, const uint8_t key[PKI_HASH_BYTES],

@@ -380,7 +380,7 @@ int cut_cluster(struct db *state, unsigned level, struct cut *c)
         return rc;
     }
     c->body.faults = faults.allowed;
-    c->body.peers_prove = level >= LEVEL_SIGNED;
+    c->body.peers_prove = level >= LEVEL_SIGNED; /* for nodes of 0.4.0 */
     c->body.cluster_name = blob_str(c->cluster_name);
     return finish(c, cut_gate(state, level, c));
 }

@@ -51,12 +51,12 @@ static void find_needed_signers(struct redundancy_scan *s)
 {
     const struct witness_set *set = fsm_authority_set(s->fsm);
     struct providers signers = {.working = 0};
-    for (size_t i = 0; set->known && i < s->authorities_count; i++) {
+    for (size_t i = 0; i < s->authorities_count; i++) {
         if (witness_set_find(set, &s->authorities[i]->uuid) != NULL) {
             providers_add(&signers, s->authorities[i], NULL);
         }
     }
-    if (!set->known || signers.working != witness_majority(set)) {
+    if (signers.working != witness_majority(set)) {
         return;
     }
     for (size_t i = 0; i < s->authorities_count; i++) {
