@@ -104,13 +104,23 @@ static void check_body(struct blob in)
     uint8_t *body = memcpy(xmalloc(in.len + 1), in.data, in.len);
     uint32_t count = 0;
     AUTO_BUF(signatures, CONFIG_MAX_BYTES);
-    AUTO_BUF(bytes, 2 * CONFIG_MAX_BYTES);
+    AUTO_BUF(bytes, SIZE_MAX);
     memset(placeholder, 0xaa, sizeof placeholder);
     uint8_t *at = memmem(body, in.len, placeholder, sizeof placeholder);
     if (at != NULL) {
         memcpy(at, authorities[0].issuer_fingerprint, PKI_HASH_BYTES);
     }
     in.data = body;
+    struct config_body decoded;
+    AUTO_BUF(audited, 2 * CONFIG_MAX_BYTES);
+    /* A quorum cannot sign a body without a position in the audit log, and the stored corpus has none. */
+    if (msg_decode(&config_body_desc, MSG_LENIENT, in, &decoded) == 0 && decoded.audit_seq == 0) {
+        static const uint8_t head[PKI_HASH_BYTES];
+        decoded.audit_seq = 1;
+        decoded.audit_head = blob_of(head, sizeof head);
+        msg_encode(&config_body_desc, &decoded, &audited);
+        in = buf_blob(&audited);
+    }
     fake_signature(&authorities[0], CONFIG_SIGN_DOMAIN, in, &signatures, &count);
     fake_signed(in, buf_blob(&signatures), count, &bytes);
     fake_add_quorum(&cluster, quorum.fingerprint, &bytes);

@@ -175,7 +175,7 @@ void fake_body(const struct fake_config *s, struct buf *out)
         .node_name = blob_str("n1"),
         .membership_status = blob_str("active"),
         .accounts = s->accounts,
-        .audit_seq = s->audit_seq,
+        .audit_seq = s->audit_seq == 0 ? 1 : s->audit_seq,
         .audit_head = blob_of(s->audit_head, sizeof s->audit_head),
     };
     buf_init(&authorities, CONFIG_MAX_BYTES);

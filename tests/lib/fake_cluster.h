@@ -72,7 +72,7 @@ void fake_signed(struct blob body, struct blob signatures, uint32_t count, struc
 /* Signs by the signer alone, which no node accepts. */
 void fake_sign_alone(const struct fake_config *s, struct buf *out);
 /* Adds the signature of a quorum to a signed message, unless its body cannot be decoded. The authority set has one member, which
- * uses the root's key. */
+ * uses the root's key. The body must specify one audit event with a hash of zeros, as fake_body does by default. */
 void fake_add_quorum(const struct fake_cluster *c, const uint8_t fingerprint[PKI_HASH_BYTES],
                      struct buf *signed_config);
 /* All of it, into an empty buffer. */

@@ -214,12 +214,14 @@ void fake_add_quorum(const struct fake_cluster *c, const uint8_t fingerprint[PKI
                              .who = 1,
                              .signed_at_ms = b.issued_at_ms,
                              .show_link = true};
-    struct fake_config s = {.node_id = b.node_id, .epoch = b.epoch, .version = b.config_version};
+    struct fake_config s = {
+        .node_id = b.node_id, .epoch = b.epoch, .version = b.config_version, .audit_seq = 1};
     pki_key_public(root.key, member.public_key);
     witness_set_build(&w.set, &c->id, b.epoch, &member, 1, &statement);
     buf_init(&w.link, SIGNED_SET_MAX);
     witness_set_sign_root(root.key, buf_blob(&statement), &w.link);
     history_init(&w.history);
+    history_add(&w.history, s.audit_head);
     put_witness(&w, &s, t, &witness);
     msg.witness = buf_blob(&witness);
     buf_clear(signed_config);
