@@ -847,7 +847,8 @@ components:
       SSH"}, gate: {type: [string, 'null'], description: "on if nodes drop first UDP packets that lack a tag under the
       gate key, or off"}, gate_key_id: {type: [string, 'null'], description: "Identifies the current gate key, and
       does not disclose it"}, gate_rotating: {type: [boolean, 'null'], description: "Whether nodes still accept the
-      previous gate key"}, gate_waiting_count: {type: [integer, 'null'], description: "The number of nodes, client
+      previous gate key"}, gate_pending: {type: [boolean, 'null'], description: "The gate is off, and turns on once
+      gate_waiting is empty"}, gate_waiting_count: {type: [integer, 'null'], description: "The number of nodes, client
       devices and join tokens that may lack the current gate key"},
       gate_waiting: {type: [array, 'null'], items: {type: string}, description: "The first 100 of them"},
       health: {type: [string, 'null'], description: "healthy, degraded, partitioned or no_quorum"},
@@ -1015,10 +1016,11 @@ components:
       node runs; null if its program is not a known release"}, load: {type: [object, 'null'], description: "cpus,
       cpu_percent, memory_bytes, memory_used_bytes, connections, received_bytes_per_second and sent_bytes_per_second
       from the last heartbeat; an unknown value, or an unknown load, is null"}, keyless_ssh: {type: [string, 'null'],
-      description: "off, verified, revertible, unverified, outdated or broken, as last reported; null if not reported"},
-      personal_accounts: {type: [string, 'null'], description: "on, off or helper_down, and then the host's limits;
-      null if it has never opted in"}, approved_at: {type: [string, 'null'], format: date-time, description: "When
-      `rap device approve` approved the node; null if it is not approved"}, fingerprint: {type: [string, 'null']},
+      description: "off, verified, outdated or broken, as last reported; from a node of 0.4.0 also revertible or
+      unverified; null if not reported"}, personal_accounts: {type: [string, 'null'], description: "on, off or
+      helper_down, and then the host's limits; null if it has never opted in"},
+      approved_at: {type: [string, 'null'], format: date-time, description: "When `rap device approve` approved the
+      node; null if it is not approved"}, fingerprint: {type: [string, 'null']},
       enrollment_status: {type: [string, 'null']}, certificate_serial: {type: [string, 'null']},
       group_id: {type: [string, 'null']}, capabilities: {type: [array, 'null'], items: {type: string}},
       unverified_capabilities: {type: [array, 'null'], items: {type: string}},
@@ -1238,15 +1240,16 @@ components:
       which is deleted with its node"}, health: {type: string, description: "degraded if some serving nodes fail,
       unhealthy if none works, healthy if the health check passes, otherwise unknown"}, status: {type: string,
       description: "offline if no serving node is up, failing if one cannot serve, healthy if the health check passes,
-      otherwise online"}, problem: {type: [string, 'null'], description: "A summary of the failing and offline serving
-      nodes; null if there are none"}, failing_nodes: {type: [array, 'null'], items: {type: object}, description: "The
-      nodes that cannot serve the resource: node_id, node_name, reason and detail"},
-      offline_nodes: {type: [array, 'null'], items: {type: string}, description: "The names of the pool's members that
-      are offline"}, health_detail: {type: [string, 'null'], description: "The reason that the resource is not healthy"},
-      health_note: {type: [string, 'null'], description: "What a passing health check could not check, or warns about"},
-      check_interval_ms: {type: [integer, 'null'], description: "The interval of the health check; null if the
-      resource has no check"}, organization_id: {type: [string, 'null'], description: "null if the resource belongs to
-      no organization"}, created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
+      otherwise online"}, problem: {type: [string, 'null'], description: "A summary of the serving nodes that fail,
+      are offline or refuse keyless logins; null if there are none"},
+      failing_nodes: {type: [array, 'null'], items: {type: object}, description: "The nodes that cannot serve the
+      resource: node_id, node_name, reason and detail"}, offline_nodes: {type: [array, 'null'], items: {type: string},
+      description: "The names of the pool's members that are offline"}, health_detail: {type: [string, 'null'],
+      description: "The reason that the resource is not healthy"}, health_note: {type: [string, 'null'], description:
+      "What a passing health check could not check, or warns about"}, check_interval_ms: {type: [integer, 'null'],
+      description: "The interval of the health check; null if the resource has no check"},
+      organization_id: {type: [string, 'null'], description: "null if the resource belongs to no organization"},
+      created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
       cluster_id: {type: [string, 'null']}, egress_pool_id: {type: [string, 'null']},
       credential_ref: {type: [string, 'null']}, credential_ignored: {type: [boolean, 'null'], description: "A release
       that could not use the credential has stored it; remove it and set it again"},
@@ -3502,7 +3505,8 @@ paths:
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [secret_hash],
       properties: {secret_hash: {type: string, description: "The SHA-256 hash of the secret of the client's join
       token, in hex"}, node_id: {type: string, description: "The client's existing node, which is kept if it belongs
-      to the same user"}}}}}}, responses: {'201': {$ref: '#/components/responses/computer'},
+      to the same user"}, node_proof: {type: string, description: "That node's signature over its id and the device's
+      public key, in hex"}}}}}}, responses: {'201': {$ref: '#/components/responses/computer'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/factors:
     get: {operationId: factor.list, tags: [factor], x-right: self, summary: "List your passkeys, password and recovery
