@@ -10,6 +10,7 @@ from clocks import Clock
 from computers import Computer
 from lib import CONFLICT, DENIED, OK, USAGE, expect, free_port, items, need_root, wait_until
 from services import Echo, Sshd, offer, talk
+from upgrading import old_cluster, upgrade, wait_for_the_level
 from web_apps import Site
 
 DAY = 24 * 3600
@@ -81,6 +82,36 @@ def test_an_approved_device_opens_a_shell_until_it_is_unapproved(env):
     copy = unprivileged_computer(env, "copy", (os.path.join(laptop.home, ".config"), ".config"))
     refused = copy.rap("connect", "web1", "--stdio")
     expect(refused.rc == DENIED and "approved device" in refused.err, "a copied device key is refused", refused)
+
+
+def test_a_new_login_proves_the_key_of_its_node_and_works_with_0_4_0(env):
+    c, port = old_cluster(env, "81deef378", authorities=1, nodes=0), free_port()
+    a1, url = c.a1, f"https://127.0.0.1:{port}"
+    a1.stop()
+    a1.run_args = ["--api", f"127.0.0.1:{port}"]
+    a1.start().ok("user", "create", "ana")
+    laptop = Computer(env)
+    log_in(a1, laptop, url)
+    node, = client_nodes(a1)
+    a1.ok("device", "approve", node, "--fingerprint", fingerprint_of(laptop))
+
+    def log_in_again():
+        return laptop.rap("login", url, "--code", a1.ok("user", "code", "ana")["code"])
+
+    def expect_kept(what):
+        r = log_in_again()
+        expect(r.rc == OK and "unknown field" not in r.err and client_nodes(a1) == {node: True}, what, r)
+    expect_kept("an authority of 0.4.0 accepts this client")
+    upgrade(a1)
+    wait_for_the_level(a1)
+    expect_kept("this authority accepts the proof")
+    laptop.program = env.release("81deef378")
+    expect_kept("a client of 0.4.0 needs no proof")
+    laptop.program = env.rap
+    key, = glob.glob(f"{laptop.home}/.local/share/rap/*/member/node.key")
+    shutil.copy(f"{a1.dir}/member/node.key", key)
+    r = log_in_again()
+    expect("the key of its client node" in r.err and not any(client_nodes(a1).values()), "a proof by another key takes no approval over", r)
 
 
 def test_an_approval_outlasts_the_login_and_the_certificate_of_its_node(env):

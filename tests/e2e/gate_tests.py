@@ -9,11 +9,11 @@ import socket
 from computers import Computer
 from doctor_checks import doctor, fails
 from join_tokens import token_parts, token_text
-from lib import CONFLICT, OK, UnixConnection, expect, free_port, items, wait_until
+from lib import CONFLICT, OK, UnixConnection, expect, free_port, items, run_rap, wait_until
 from services import Echo
-from upgrading import old_cluster, upgrade, using_release, wait_for_the_level
+from upgrading import old_cluster, upgrade, wait_for_the_level
 
-LAST_RELEASE_WITHOUT_GATE = "76be9ee4"
+RELEASE_WITHOUT_GATE = "9e0db4a"
 GATE_ITEM = b",gate-needs-rap-0.4="
 
 
@@ -111,32 +111,34 @@ def test_gate_is_named_by_an_unattended_join_with_an_outdated_token(env):
     host.expect_running()
 
 
-def test_gate_is_enforced_after_an_upgrade_once_nothing_old_remains(env):
-    c, port = old_cluster(env, LAST_RELEASE_WITHOUT_GATE, authorities=1, nodes=1), free_port()
-    c.a1.run_args = ["--api", f"127.0.0.1:{port}", "--agent-heartbeat", "200ms"]
+def test_gate_turns_on_after_an_upgrade_once_the_key_is_everywhere(env):
+    c = old_cluster(env, RELEASE_WITHOUT_GATE, authorities=1, nodes=1)
+    c.a1.run_args = ["--agent-heartbeat", "200ms"]
     _, old_token = c.token()
+    token = f"join token {old_token['id'][-8:]}"
+    c.n1.stop()
     upgrade(c.a1)
     wait_for_the_level(c.a1)
-    offer_echo(c, c.n1)
-    with using_release(env, LAST_RELEASE_WITHOUT_GATE):
-        laptop = Computer(env, program=env.rap).log_in(c.a1, port, "ana", "echo")
-    expect(laptop.ok("connect", "echo", "--stdio", stdin="hi").out == "hi", "the old client joins while the gate is off")
-    wait_until(lambda: len(names := waiting(c.a1)) == 3 and "node a1" not in names, "the authority to confirm the key")
+    wait_until(lambda: waiting(c.a1) == ["node n1", token], "the authority to confirm the key")
     refusal = c.a1.refused(CONFLICT, "gate_would_lock_out", "cluster", "update", "--gate", "on").err
-    expect(all(name in refusal for name in ("node n1", "client device ana-", f"join token {old_token['id'][-8:]}")), "all are named", refusal)
-    expect(not suggests_gate(c.a1), "rap doctor does not suggest the gate yet")
+    expect(f"node n1, {token}" in refusal, "the refusal names both", refusal)
+    expect("off until 2 nodes or tokens" in (r := run_rap(env.rap, "cluster", "show", "--data-dir", c.a1.dir)).out, "the summary says so", r)
 
-    upgrade(c.n1)
-    laptop.program = env.rap
-    laptop.ok("connect", "echo", "--stdio", stdin="hi")
+    c.n1.rap = env.rap
+    c.n1.start()
+    wait_until(lambda: waiting(c.a1) == [token], "the node to get the key without a new join")
+    expect(c.a1.get("/v1/cluster")["gate"] == "off", "the gate waits for the token")
     c.a1.ok("token", "revoke", old_token["id"], "--yes")
-    wait_until(lambda: not waiting(c.a1), "every node to confirm the key")
-    expect(suggests_gate(c.a1), "rap doctor suggests the gate")
-    c.a1.ok("cluster", "update", "--gate", "on")
     wait_for_gate(c, "on")
     expect_reconnects(c.n1, c.a1)
-    wait_until(lambda: laptop.rap("connect", "echo", "--stdio", stdin="hi").out == "hi", "the client to reconnect")
+    c.n1.wait_healthy(c.a1)
     expect(counters(c.a1)["gate_refused"] == 0 and not suggests_gate(c.a1), "no member was refused")
+    event, = items(c.a1.cli("audit", "list", "--event-type", "gate_changed"))
+    expect((event["actor_kind"], event["details"]["gate"]) == ("system", "on"), "the change is audited", event)
+
+    c.a1.ok("cluster", "update", "--gate", "off")
+    wait_for_gate(c, "off")
+    expect(not c.a1.get("/v1/cluster")["gate_pending"] and suggests_gate(c.a1), "it stays off, and rap doctor warns")
 
 
 def test_gate_key_rotation_and_a_restore_keep_all_nodes_connected(env):
@@ -185,7 +187,8 @@ def test_gate_locks_out_what_missed_a_forced_rotation_until_it_gets_the_key(env)
     c.n1.stop()
     for _ in range(2):  # After one rotation, the authority's second tag would still reach the node.
         c.a1.ok("cluster", "update", "--gate", "rotate")
-        c.a1.refused(CONFLICT, "node n1", "cluster", "update", "--gate", "on")
+        refusal = c.a1.refused(CONFLICT, "node n1", "cluster", "update", "--gate", "on").err
+        expect("client device ana-" in refusal, "the gate also waits for a laptop that is offline", refusal)
         c.a1.ok("cluster", "update", "--gate", "on", "--force")
     wait_for_gate(c, "on")
 

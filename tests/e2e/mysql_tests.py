@@ -59,10 +59,9 @@ def check_logins(lab):
 
     offer(lab.admin, "bare", lab.c.n2, lab.server.target, "mysql")
     lab.grant("bare", "none")
-    (echo := pathlib.Path(lab.user.home, "mysql")).write_text('#!/bin/sh\necho "$@"\n')
-    echo.chmod(0o755)
-    r = lab.user.rap("connect", "bare", "--", str(echo), "shop")
-    expect(r.out == "shop\n" and "another server" in r.err, "without a credential, the arguments stay as they are", r)
+    pathlib.Path(lab.user.home, "other.cnf").write_text("[client]\nhost=127.0.0.2\nport=1\nuser=stranger\npassword=wrong\n")
+    r = lab.user.rap("connect", "bare", "--", program("mysql"), "--defaults-file=other.cnf", "-e", "DO 1")
+    expect("Access denied for user 'stranger'" in r.err, "without a credential, an option file sets the user but not the server", r)
 
     def is_sleeping():
         return lab.server.sql("SELECT count(*) FROM information_schema.processlist WHERE info = 'SELECT sleep(600)'") == "1"

@@ -2,11 +2,12 @@
 
 import os
 import shutil
+import signal
 import subprocess
 
 from lib import OK, expect, has_quorum, need_root, wait_until
 from services import Person, talk
-from ssh_host import AnchoredHost, ssh
+from ssh_host import AnchoredHost, key_of, ssh
 
 
 def start_host(env, admin, node):
@@ -240,44 +241,30 @@ def test_keyless_ssh_works_on_both_sides_of_a_split(env):
         host.expect_doctor("ok")
 
 
-def test_keyless_ssh_of_76be9ee4_works_in_each_step_of_an_upgrade(env):
+def test_a_host_without_an_ssh_anchor_refuses_keyless_logins_until_it_is_turned_on(env):
     need_root()
-    old, c = env.release("76be9ee4"), env.new_cluster()
-    a1, n1 = c.add("a1"), c.add("n1")
-    a1.rap = n1.rap = old
-    a1.ok("init", "--cluster", "demo", "--listen", a1.address, "--name", "a1")
-    ana = Person(env, "ana", a1.start()).log_in(a1)
-    n1.ok(*n1.join_args(c.token("--auto-approve")[0]))
-    n1.start().wait_healthy(a1)
-    host = AnchoredHost(env, n1)
-    host.install(old)
+    c = env.cluster(authorities=1, nodes=0, run_args=("--agent-heartbeat", "200ms"))
+    a1, fix = c.a1, "sudo rap ssh-server on"
+    ana, host = Person(env, "ana", a1).log_in(a1), AnchoredHost(env, a1)
     host.turn("on")
-    host.publish(a1, "n1")
+    host.publish(a1, "a1")
+    host.anchor.unlink()
+    host.drop_in.write_text(host.drop_in.read_text().replace(f" --anchor {host.anchor}", ""))  # as 0.3.0 has written it
+    starts = host.log().count("Server listening")
+    host.process.send_signal(signal.SIGHUP)
+    wait_until(lambda: host.log().count("Server listening") > starts, "sshd to read its configuration again")
 
-    def restart(node, program):
-        node.stop()
-        node.rap = program
-        node.start()
-
-    def expect_both_clients(when):
-        expect_login(ana, host, when)
-        r = ana.run(old, "ssh", "dev@n1", "-o", "BatchMode=yes", "id -un")
-        expect(r.out == "dev\n", f"a login of the old client {when}", r)
-    expect_login(ana, host, "before the upgrade")
-    host.install(env.rap)
-    expect_login(ana, host, "with the new key command and the old daemon")
-    expect("restart" in (done := host.turn("on")).stderr, "`on` asks for a restart of the old daemon", done)
-    expect_login(ana, host, "after `on` with the old daemon")
-    host.install(old)
-    host.turn("on")
-    restart(n1, env.rap)
-    expect_login(ana, host, "with the old key command and the new daemon")
-    host.install(env.rap)
-    expect_login(ana, host, "with both new")
+    r = ssh(ana, "dev@a1")
+    expect(r.rc == 255 and "Permission denied" in r.err and fix in r.err, "the login is refused, and rap ssh names the command", r)
+    done = host.rap("ssh-server", "keys", "dev", *subprocess.check_output(["ssh-keygen", "-yf", key_of(ana)], text=True).split()[:2])
+    expect(f"no SSH trust anchor; run `{fix}`" in done.stderr, "so does the key command's line in the system log", done)
     host.expect_doctor("ssh_anchor_missing")
+    expect(fix in str(checks := a1.ok("access", "explain", "ana", "a1")["checks"]), "so does the explanation", checks)
+    wait_until(lambda: fix in (a1.ok("resource", "show", "a1")["problem"] or ""), "the resource to name the command")
+
+    host.install(env.release("81deef378"))
+    expect((r := ssh(ana, "dev@a1")).rc == 255, "the key command of 0.4.0 admits no login either", r)
+    host.install(env.rap)
     host.turn("on")
-    host.expect_doctor("ok")
-    expect_both_clients("with an anchor and an old authority")
-    restart(a1, env.rap)
-    expect_verified_login(a1, ana, [host], "after the upgrade")
-    expect_both_clients("after the upgrade")
+    expect_verified_login(a1, ana, [host], "with an anchor")
+    wait_until(lambda: a1.ok("resource", "show", "a1")["problem"] is None, "the resource to have no problem")

@@ -139,7 +139,7 @@ class MockNode(socketserver.UnixStreamServer):
     """Stops the host's daemon, and answers in its place."""
 
     def __init__(self, host):
-        self.host, self.login, self.source, self.answered = host, None, None, False
+        self.host, self.login, self.source, self.was_reached = host, None, None, False
         host.node.stop()
         with contextlib.suppress(FileNotFoundError):
             os.remove(path := f"{host.node.dir}/use.sock")
@@ -149,15 +149,17 @@ class MockNode(socketserver.UnixStreamServer):
         host.env.at_end += [self.shutdown, self.server_close]
 
     def finish_request(self, request, client_address):
+        self.was_reached = True
+        if not request.recv(1, socket.MSG_PEEK):  # Without an anchor, the key command asks nothing.
+            return
         receive_message(request)
         listed = self.login.listed | {"from": self.source, "port": local_ports(self.source)[0]}
-        self.answered = True
         send_message(request, {DOC: pack([listed])} | ({SSH_PROOF: self.login.proof} if self.login.proof else {}))
 
     def prepare(self, login):
         """Returns an unused source address, because the key command refuses a shared one."""
         addresses = iter(lambda: f"{login.network}.{random.randrange(128, 255)}.{random.randrange(1, 255)}", None)
-        self.login, self.source, self.answered = login, next(a for a in addresses if not local_ports(a)), False
+        self.login, self.source, self.was_reached = login, next(a for a in addresses if not local_ports(a)), False
         return self.source
 
     def run_key_command(self, login):
@@ -168,7 +170,7 @@ class MockNode(socketserver.UnixStreamServer):
 
     def run_ssh(self, login):
         done = self.host.plain_ssh(login.account, login.key, self.prepare(login))
-        expect(self.answered, "sshd's key command asks the mock", done, self.host.log()[-1000:])
+        expect(self.was_reached, "sshd's key command connects to the mock", done, self.host.log()[-1000:])
         return done
 
     def expect_admitted(self, what, login):

@@ -17,7 +17,11 @@ NOT_SIGNED = "device has not signed this key"
 
 def expect_proof_is_private(host, login):
     keys_user = pwd.getpwnam(host.drop_in.read_text().partition("AuthorizedKeysCommandUser ")[2].split()[0])
-    for uid, trusted in ((keys_user.pw_uid, True), (4001, False)):
+    drop_in = host.drop_in.read_text()
+    before_0_4 = "".join(line for line in drop_in.splitlines(keepends=True) if "proves a login" not in line)
+    as_login = drop_in.replace(f"User {keys_user.pw_name}", "User %u")
+    for text, uid, trusted in ((before_0_4, 1, False), (as_login, 1, False), (drop_in, keys_user.pw_uid, True), (drop_in, 4001, False)):
+        host.drop_in.write_text(text)
         answer = ask_node(host.node, login.key, uid)
         expect((SSH_PROOF in answer) == trusted and {"request" in listed for listed in unpack(answer[DOC])} == {trusted},
                "only the key command's user gets the proof and the signed requests", uid, answer)
@@ -134,5 +138,5 @@ def test_a_compromised_daemon_opens_no_ssh_account(env):
     mock.expect_admitted("the first authority set with its own anchor", under_first_set)
 
     host.drop_in.write_text(host.drop_in.read_text().replace(f" --anchor {host.anchor}", ""))
-    printed = mock.run_key_command(two_lines)
-    expect(printed.out.count("\n") == 1, "a line feed adds no line on a host without an anchor either", printed)
+    printed = mock.run_key_command(real)
+    expect(printed.out == "" and "sudo rap ssh-server on" in printed.err, "a key command without an anchor prints no key", printed)

@@ -140,8 +140,11 @@ def test_the_cluster_shows_a_host_without_an_ssh_trust_anchor(env):
     expect_state("verified")
     os.remove(anchor := f"{host.dir}/sshd_config.rap-anchor")
     expect_state("broken", "bad")
+    n1.stop()
+    n1.rap = env.release("81deef378")
     drop_in = pathlib.Path(n1.dir, "ssh-server")
-    drop_in.write_text(drop_in.read_text().replace(f" --anchor {anchor}", ""))  # as an earlier release wrote it
+    drop_in.write_text(drop_in.read_text().replace(f" --anchor {anchor}", ""))  # as 0.3.0 has written it
+    n1.start()  # Only a node of 0.4.0 reports the next state.
     expect_state("unverified", "warn")
     expect("keyless ssh  unverified" in (r := run_rap(env.rap, "node", "show", "n1", "--data-dir", a1.dir)).out, "the CLI shows it", r)
     site.browse("keyless_ssh", link=f"{site.url}/#code={a1.ok('user', 'create', 'eve', '--role', 'auditor')['code']}")

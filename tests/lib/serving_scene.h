@@ -296,6 +296,7 @@ static inline const char *log_in(struct world *w, const struct connection *c, co
     static char mode[16];
     char from[INET_ADDRSTRLEN], listed[INET_ADDRSTRLEN];
     struct access_request rq = {.ssh_key = blob_of(ssh_key, sizeof ssh_key),
+                                .wants_proof = true,
                                 .recorder = RECORDER_THERE};
     struct buf doc;
     struct mp_reader r;

@@ -79,7 +79,8 @@ static void begin_recorded_shell(void)
 {
     seed_open(SERVED_SSH);
     SEED_MESSAGE(LOCAL_OPEN, access_request, .verb = ACCESS_SSH_KEYS, .ssh_key = SEED_SSH_KEY,
-                 .ssh_login = blob_str(SSH_ACCOUNT), .recorder = RECORDER_THERE);
+                 .ssh_login = blob_str(SSH_ACCOUNT), .recorder = RECORDER_THERE,
+                 .wants_proof = true);
     SEED_MESSAGE(LOCAL_OPEN, access_request, .verb = ACCESS_RECORD);
 }
 
