@@ -374,12 +374,7 @@ static int admit_with_proof(struct scene *s, const struct pki_key *signer, const
     (void)snprintf(json, sizeof json,
                    "{\"secret_hash\":\"%064d\",\"node_id\":\"%s\",\"node_proof\":\"%s\"}", 0,
                    fake(LAPTOP).id_text, hex);
-    return as_admin(s->w, &s->ana, "/v1/computers", json, CMD_COMPUTER_ADMIT,
-                    &(struct computer_admit){.token_id = fsm_fake_id(3, 60),
-                                             .token_hash = blob_of((uint8_t[32]){0}, 32),
-                                             .expires_at_ms = s->w->now_ms + FSM_HOUR / 6,
-                                             .node_id = transfer.node_id,
-                                             .node_proof = blob_of(proof, sizeof proof)});
+    return fsm_request(s->w, &s->ana, "computer.admit", "", json);
 }
 
 static void test_a_transfer_with_a_wrong_proof_is_refused(void **state)

@@ -22,8 +22,6 @@ CHANGE(computer, admit, COMPUTER_ADMIT, SELF, "POST", "/v1/computers", 201,
 #include "wire/limits.h"
 #include "wire/msg.h"
 
-#include <assert.h>
-
 /* The computer of the device that signs may join, once: by a token of which only the hash is here. */
 #define COMPUTER_ADMIT_FIELDS(X, T)                \
     X(T, 1, ID, token_id, 0, MSG_REQUIRED)         \
@@ -40,6 +38,6 @@ struct computer_transfer {
     struct uuid node_id;
     uint8_t device_key[32];
 };
-static_assert(sizeof(struct computer_transfer) == 48, "the signed bytes have no padding");
+_Static_assert(sizeof(struct computer_transfer) == 48, "the signed bytes have no padding");
 
 #endif
