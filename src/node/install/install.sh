@@ -317,15 +317,7 @@
     # --- Joining ---
 
     join_cluster() {
-        if [ "$in_this_cluster" = yes ]; then
-            if [ -n "$ssh" ] || ! is_older "$(version_of "$rap")" 0.3.0; then
-                set -- "$@" --if-needed
-            elif [ "$again" = no ] || as_root "$rap" status --check </dev/null >/dev/null 2>&1; then
-                # Before version 0.3.0, `rap join` has no --if-needed.
-                as_root systemctl --quiet enable --now rap.service
-                return
-            fi
-        fi
+        [ "$in_this_cluster" = no ] || set -- "$@" --if-needed
         status=0
         as_root_with_tokens "$rap" join --token-file - "$@" || status=$?
         if [ "$status" != 0 ]; then
