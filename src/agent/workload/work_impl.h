@@ -52,8 +52,9 @@ bool work_last_told(struct item *it, struct parent_told *ret);
  * archive of the release, or -1. */
 int work_offer_release(struct item *it, struct buf *offer, int *secrets);
 
-/* A supervisor of release 0.2.0 may outlive the upgrade of its node, and replaces or deletes data without consent. It is
- * stopped before the workload changes, and its successor receives the change. */
+/* A supervisor may outlive the upgrade of its node. One that does not report checks_consent skips or refuses newer fields, and replaces
+ * or deletes data without consent. It is stopped before the workload changes, and its successor receives the change. The supervisors of
+ * 0.3.0 and 0.4.0 take the same orders, and their reports cannot be told apart. */
 bool work_must_replace_supervisor(struct item *it);
 /* Adds the workload's data and its copies to the sample, as views that are valid until the next call. */
 void work_report_data(struct item *it, struct workload_sample *sample);

@@ -41,10 +41,8 @@ int work_offer_release(struct item *it, struct buf *offer, int *secrets)
 bool work_must_replace_supervisor(struct item *it)
 {
     struct parent_told t;
-    struct workload_sample s;
     struct config_workload w;
-    if (!it->adopted || !work_last_told(it, &t) || t.checks_consent ||
-        msg_decode(&workload_sample_desc, MSG_LENIENT, t.sample, &s) != 0 || s.release.len == 0) {
+    if (!it->adopted || !work_last_told(it, &t) || t.checks_consent) {
         return false;
     }
     return msg_decode(&config_workload_desc, MSG_LENIENT, buf_blob(&it->order), &w) != 0 ||
