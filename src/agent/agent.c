@@ -415,7 +415,8 @@ static void log_health(struct agent *a)
         if (s.degraded) {
             log_warn(
                 LOG_AGENT, "degraded", "why=\"%s\"",
-                refusing(a) != 0
+                agent_cluster_is_outdated(a) ? CLUSTER_OUTDATED_TEXT
+                : refusing(a) != 0
                     ? "this node rejects the configuration that the authority sends: run rap doctor"
                 : uplink_is_cut_off(&a->uplink, agent_mono_ms())
                     ? "no authority is reachable"
@@ -586,6 +587,10 @@ void agent_status(const struct agent *a, struct agent_status *ret)
     ret->clock_ahead_ms = a->clock_ahead_ms;
     ret->clock_within_ms = a->clock_within_ms;
     ret->contact_rc = refused != 0 ? refused : ret->connected ? 0 : a->contact_rc;
+    if (ret->connected && agent_cluster_is_outdated(a)) {
+        ret->degraded = true;
+        ret->contact_rc = -ERR_UNSUPPORTED;
+    }
     ret->disabled = a->disabled;
     ret->behind = a->behind;
     ret->twin = a->twin;

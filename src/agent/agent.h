@@ -117,6 +117,9 @@ void agent_report_soon(struct agent *a);
 /* The id of the configuration's gate key once that key is on disk, or "". */
 const char *agent_gate_key_id(const struct agent *a);
 
+/* Whether the authorities that answer this node run a version before 0.4.0, or are below its level. */
+bool agent_cluster_is_outdated(const struct agent *a);
+
 struct agent_status {
     bool connected;          /* a config subscription to some authority is live, or we are one */
     struct uuid authority;   /* which */

@@ -93,7 +93,8 @@ struct agent {
     bool disabled;   /* our membership, as the configuration in force says */
     bool seen_apart; /* audit_seq is older than in_force, and in node.db by itself */
     bool was_degraded;
-    int contact_rc; /* why the uplink's last try ended; 0 while it is up */
+    bool ack_lacks_level; /* the last answer to a heartbeat was from an authority up to 0.4.0 */
+    int contact_rc;       /* why the uplink's last try ended; 0 while it is up */
 
     struct uplink uplink;
     struct fabric_stream *stream;

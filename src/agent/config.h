@@ -79,6 +79,13 @@ bool config_retires(const struct config *c, const uint8_t issuer_fingerprint[PKI
 
 /* Our own membership is disabled: we do nothing until it is enabled again. */
 bool config_is_disabled(const struct config *c);
+/* Whether the cluster was below level 32, which gives every cluster a gate key. For a few seconds after the raise, it has none yet. */
+static inline bool config_is_of_old_level(const struct config *cfg)
+{
+    return cfg->body.gate_key.len == 0;
+}
+#define CLUSTER_OUTDATED_TEXT \
+    "the cluster is too old for this version of RAP: upgrade all of its authorities to 0.4.0 or later"
 bool config_lists_authority(const struct config *c, const struct uuid *node_id);
 /* Adds to `trust` which keys this node refuses: revoked, retired, disabled ones. own: the node's. */
 void config_ban(const struct config *c, const struct uuid *own_id,

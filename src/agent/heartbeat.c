@@ -57,6 +57,12 @@ static void note_twin(struct agent *a, struct blob address)
     }
 }
 
+bool agent_cluster_is_outdated(const struct agent *a)
+{
+    return !a->uplink.local && a->ack_lacks_level && a->in_force != NULL &&
+           config_is_of_old_level(a->in_force);
+}
+
 static void on_answer(struct agent *a, int rc, struct blob body)
 {
     struct heartbeat_ack ack = {.interval_ms = 0};
@@ -66,6 +72,7 @@ static void on_answer(struct agent *a, int rc, struct blob body)
     if (rc == 0) {
         compare_clocks(a, ack.received_at_ms);
         note_twin(a, ack.twin_address);
+        a->ack_lacks_level = ack.level == 0;
         if (a->cfg.drop_faults != NULL) {
             a->cfg.drop_faults(a->cfg.data, &ack.obsolete_faults);
         }

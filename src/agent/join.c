@@ -231,6 +231,8 @@ static void on_approved(struct attempt *t, const struct enroll_status *st)
         end(j, errmsg_set(j->em, rc,
                           "the join request was approved, but the membership cannot be stored: %s",
                           why.text));
+    } else if (rc == -ERR_UNSUPPORTED) {
+        end(j, errmsg_set(j->em, rc, "cannot join: %s", why.text));
     } else if (rc != 0) {
         rc = join_is_stranger(rc) ? rc : -ERR_MALFORMED;
         attempt_failed(

@@ -91,6 +91,10 @@ int join_accept(struct member *m, const struct join_token *token, const struct e
     if (rc != 0) {
         goto out;
     }
+    if (st->level == 0 && config_is_of_old_level(cfg)) {
+        rc = errmsg_set(em, -ERR_UNSUPPORTED, CLUSTER_OUTDATED_TEXT);
+        goto out;
+    }
     /* What was signed goes before what was only said. */
     struct blob name = cfg->body.cluster_name.len > 0 ? cfg->body.cluster_name : st->cluster_name;
     (void)snprintf(cluster_name, sizeof cluster_name, "%.*s", (int)name.len,

@@ -155,6 +155,14 @@ static void answered(struct fabric_call *call, int rc, struct blob body)
     if (rc == 0 && goes_on && missed_the_carrier(q) && ask_one(q) == 0) {
         return;
     }
+    AUTO_BUF(refusal, RPC_FRAME_MAX);
+    if (goes_on && agent_cluster_is_outdated(q->n->agent) && may_repeat(q)) {
+        msg_encode(&access_answer_desc,
+                   &(struct access_answer){.error = ERR_UNSUPPORTED,
+                                           .detail = blob_str(CLUSTER_OUTDATED_TEXT)},
+                   &refusal);
+        body = buf_blob(&refusal);
+    }
     q->cb(q->data, rc, body);
     buf_wipe(&q->request);
     uv_close((uv_handle_t *)&q->timer, free_question);

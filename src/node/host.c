@@ -12,6 +12,7 @@
 #include "node/web_identity.h"
 
 #define HOST_PARTS(P)                                                                        \
+    P(trial_conditions) /* fails a trial in an outdated cluster, or on an outdated package */ \
     P(rights)    /* reconfigures all parts when the node loses or regains its rights */      \
     P(synthetic) /* answers test traffic */                                                  \
     P(cut_off)   /* services end when no authority is heard for too long */                  \

@@ -104,6 +104,13 @@ bool build_is_portable(void)
     return strcmp(SYSTEM, "linux") == 0;
 }
 
+bool build_is_outdated(struct blob version)
+{
+    const uint8_t *v = version.data;
+    return version.len >= 4 && v[0] == '0' && v[1] == '.' && v[2] >= '1' && v[2] <= '3' &&
+           v[3] == '.';
+}
+
 bool build_find(struct blob bytes, struct build *ret)
 {
     const uint8_t *at = bytes.data;

@@ -35,6 +35,12 @@ const char *build_version(void);
 const char *build_commit(void);
 /* Whether this program is of the bundle, which brings its libraries and runs on any distribution. */
 bool build_is_portable(void);
+/* The oldest release whose nodes, clients, clusters and packages work with this program. */
+#define BUILD_OLDEST_SUPPORTED "0.4.0"
+/* Whether this is the version of an earlier release. Those before 0.1.0 also call themselves 0.1.0. */
+bool build_is_outdated(struct blob version);
+/* The same in SQL. */
+#define SQL_VERSION_IS_OUTDATED(column) "coalesce(" column ", '') GLOB '0.[123].*'"
 /* Finds the build's line in bytes of a program, which may begin anywhere in the file. False: there is no such line. */
 bool build_find(struct blob bytes, struct build *ret);
 /* Whether these are the bytes of the client-only program, which src/programs/client.c marks with a line. */

@@ -69,7 +69,8 @@ enum enroll_state { ENROLL_PENDING = 1, ENROLL_APPROVED = 2, ENROLL_REFUSED = 3 
     X(T, 10, STR, cluster_name, NAME_MAX_BYTES, 0)                                          \
     X(T, 11, I64, expires_at_ms, 0, 0)            /* PENDING: abandoned after this */       \
     X(T, 12, U64, retry_after_ms, 0, 0)           /* REFUSED, rate_limited: not before; of older authorities */ \
-    X(T, 13, U64, auto_approve, 0, 0)             /* PENDING: 1 if the token approves the request */
+    X(T, 13, U64, auto_approve, 0, 0)             /* PENDING: 1 if the token approves the request */ \
+    X(T, 14, U64, level, 0, 0)                    /* APPROVED: of the cluster; absent up to 0.4.0 */
 MSG_DECLARE(enroll_status, ENROLL_STATUS_FIELDS)
 
 /* What an authority tells anybody, for `rap doctor`: the time. */
@@ -122,7 +123,7 @@ MSG_DECLARE(clock_answer, CLOCK_ANSWER_FIELDS)
     X(T, 60, LIST, shares, SHARE_SAMPLES_MAX, 0) /* of bin: share_sample */ \
     X(T, 70, STR, recording_top_login, NAME_MAX_BYTES + 8, 0) /* the user whose recordings take the most space */ \
     X(T, 71, U64, recordings_held, 0, 0) /* kept only because the log's time had a long gap */ \
-    X(T, 72, STR, gate_key_id, GATE_KEY_ID_MAX, 0) /* of the key that it has stored, or "none"; absent before 0.4.0 */ \
+    X(T, 72, STR, gate_key_id, GATE_KEY_ID_MAX, 0) /* of the key that it has stored, or "none" */ \
     X(T, 73, LIST, recording_shares, RECORDING_SHARES_MAX, 0) /* of bin: recording_share */ \
     X(T, 80, LIST, faults, RESOURCE_FAULTS_MAX, 0) /* of bin: check_sample; the resources that the node cannot serve */
 MSG_DECLARE(heartbeat, HEARTBEAT_FIELDS)
@@ -155,7 +156,8 @@ MSG_DECLARE(route_sample, ROUTE_SAMPLE_FIELDS)
     X(T, 2, I64, received_at_ms, 0, 0)         \
     X(T, 3, STR, twin_address, 64, 0) /* another process with this node's identity calls from there */ \
     X(T, 4, FLAG, lost, 0, 0) /* the node holds what was decided after all that the authorities have */ \
-    X(T, 8, LIST, obsolete_faults, OBSOLETE_FAULTS_MAX, 0) /* of bin: check_sample; their resources have changed or moved */
+    X(T, 8, LIST, obsolete_faults, OBSOLETE_FAULTS_MAX, 0) /* of bin: check_sample; their resources have changed or moved */ \
+    X(T, 9, U64, level, 0, 0) /* of the cluster; absent up to 0.4.0 */
 MSG_DECLARE(heartbeat_ack, HEARTBEAT_ACK_FIELDS)
 
 #define RENEW_REQUEST_FIELDS(X, T)                    \

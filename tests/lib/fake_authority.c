@@ -29,6 +29,7 @@ static void send_approved(struct fake_authority *a, struct fabric_stream *s,
         .issuer = buf_blob(&a->node.issuer_der),
         .root = buf_blob(&a->cluster->root_der),
         .cluster_name = blob_str("prod"),
+        .level = FAKE_LEVEL,
     };
     buf_init(&leaf, CERT_DER_MAX);
     buf_init(&bytes, CONFIG_MAX_BYTES);
@@ -191,7 +192,8 @@ static void on_heartbeat(void *data, struct fabric_request *rq, struct blob body
         return;
     }
     const struct heartbeat_ack ack = {.interval_ms = a->heartbeat_interval_ms,
-                                      .received_at_ms = clock_wall_ms()};
+                                      .received_at_ms = clock_wall_ms(),
+                                      .level = FAKE_LEVEL};
     struct buf b;
     buf_init(&b, 256);
     msg_encode(&heartbeat_ack_desc, &ack, &b);

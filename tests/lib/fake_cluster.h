@@ -6,6 +6,7 @@
 #include "pki/pki.h"
 #include "wire/node_msg.h"
 
+#define FAKE_LEVEL 33 /* that a fake authority reports; its configurations have no gate key */
 #define FAKE_NOW_MS 1790000000000LL /* for tests with a clock of their own */
 
 struct fake_cluster {

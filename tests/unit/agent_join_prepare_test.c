@@ -299,7 +299,8 @@ static void approve(struct fixture *f, const struct member *m, struct approval *
                                   .node_id = uuid_new(),
                                   .issuer = buf_blob(&f->authority.issuer_der),
                                   .root = buf_blob(&f->cluster.root_der),
-                                  .cluster_name = blob_str("prod")}};
+                                  .cluster_name = blob_str("prod"),
+                                  .level = FAKE_LEVEL}};
     buf_init(&a->leaf, CERT_DER_MAX);
     buf_init(&a->config, CONFIG_MAX_BYTES);
     fake_issue(&f->cluster, &f->authority, &a->st.node_id, key, FAKE_NOW_MS - PKI_BACKDATE_MS,

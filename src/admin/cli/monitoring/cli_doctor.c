@@ -298,6 +298,10 @@ static void check_contact(struct doctor_run *r, struct blob doc)
             "was restored from a disk snapshot or copy; this node rejects its changes",
             "stop rap on the authority, run `rap authority recover --owner-dir DIR` on that host, "
             "and start rap; then repeat the lost changes");
+    } else if (strcmp(error, err_slug(-ERR_UNSUPPORTED)) == 0 && mp_find_bool(doc, "connected")) {
+        add_result(r, "contact", CLI_CHECK_FAIL, "cluster_outdated",
+                   "the cluster is too old for this version of RAP",
+                   "upgrade all of its authorities to " BUILD_OLDEST_SUPPORTED " or later");
     } else if (!mp_find_bool(doc, "connected")) {
         bool quorum = strcmp(error, err_slug(-ERR_NO_QUORUM)) == 0;
         (void)snprintf(text, sizeof text, "the daemon cannot reach any authority%s%s",

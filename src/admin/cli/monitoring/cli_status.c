@@ -69,8 +69,9 @@ static void read_host(struct blob doc, struct host *h)
 
 static void say_head(struct cli *c, const struct host *h, bool ready)
 {
-    char since[64] = "";
+    char since[64] = "", error[32];
     age(h->doc, "last_contact_at", since, sizeof since);
+    mp_find_str(h->doc, "contact_error", error, sizeof error);
     if (h->member[0] != '\0' && strcmp(h->member, "active") != 0) {
         fprintf(c->out, "%s is %s in cluster %s\n\n", h->name, h->member, h->cluster);
     } else if (h->upgrade[0] != '\0') {
@@ -84,6 +85,11 @@ static void say_head(struct cli *c, const struct host *h, bool ready)
         fprintf(c->out, "%s is degraded: no authority of cluster %s is reachable%s%s\n\n", h->name,
                 h->cluster, strcmp(since, "-") == 0 ? "" : "; last contact ",
                 strcmp(since, "-") == 0 ? "" : since);
+    } else if (strcmp(error, err_slug(-ERR_UNSUPPORTED)) == 0) {
+        fprintf(
+            c->out,
+            "%s is degraded: cluster %s is too old; upgrade its authorities to 0.4.0 or later\n\n",
+            h->name, h->cluster);
     } else if (!ready || is_set(h->doc, "degraded")) {
         fprintf(c->out, "%s is degraded: a member of cluster %s, %s\n\n", h->name, h->cluster,
                 ready ? "with a problem that `rap doctor` can identify" : "but not ready");
