@@ -284,6 +284,7 @@ static void maintain(struct authority *a, uint64_t now)
     push_tick(a);
     copying_tick(a);
     enroll_tick(a);
+    access_serve_tick(a);
     refused_tick(a);
     health_tick(a);
     clock_tick(a);
@@ -627,6 +628,7 @@ static void close_now(void *arg)
     copying_close(a);
     witness_close(a);
     enroll_close(a);
+    access_serve_close(a);
     a->closing = true;
     authority_mirror_stop(a);
     mirror_attempt_stop(a);

@@ -26,11 +26,15 @@ struct fabric;
 struct fabric_stream;
 struct fabric_request;
 
+/* What the peer has reported about its version on this session. The fabric only stores it. */
+enum fabric_version { FABRIC_VERSION_UNKNOWN, FABRIC_VERSION_SUPPORTED, FABRIC_VERSION_OUTDATED };
+
 /* Who is at the other end of a stream or request. */
 struct fabric_peer {
     bool authenticated;           /* false: an enrolling host, which showed no certificate */
     struct pki_identity identity; /* when authenticated */
     struct addr address;          /* through relays: no address that could be dialled */
+    enum fabric_version version;
 };
 
 /* Application close codes, seen by the peer as the reason of a close (RFC 9000 section 19.19). */
@@ -191,6 +195,8 @@ void fabric_serve(struct fabric *f, const struct fabric_service *svc);
 void fabric_withdraw(struct fabric *f, const void *data);
 
 const struct fabric_peer *fabric_request_peer(const struct fabric_request *rq);
+/* Sets the peer's `version` for this request, and for the streams and later requests of its session. */
+void fabric_mark_version(struct fabric_request *rq, enum fabric_version version);
 /* Milliseconds the caller is still going to wait; 0 when its deadline has passed. */
 uint32_t fabric_request_left_ms(const struct fabric_request *rq);
 /* rc 0 with a body, or an error with a body (its details) or none. Frees rq; a caller that has gone

@@ -172,6 +172,14 @@ const struct fabric_peer *fabric_request_peer(const struct fabric_request *rq)
     return &rq->peer;
 }
 
+void fabric_mark_version(struct fabric_request *rq, enum fabric_version version)
+{
+    rq->peer.version = version;
+    if (rq->s != NULL && rq->s->ss != NULL) {
+        rq->s->ss->who.version = version;
+    }
+}
+
 uint32_t fabric_request_left_ms(const struct fabric_request *rq)
 {
     if (rq->s == NULL) {

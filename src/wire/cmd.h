@@ -33,6 +33,7 @@
 /* Code tests a level by the name of its reason, so that a search finds all parts of one rule. */
 #define LEVEL_GRANT_PROTOCOLS LEVEL_33
 #define LEVEL_ACCOUNT_TARGETS LEVEL_33
+#define LEVEL_REFUSES_OUTDATED_NODES LEVEL_33
 #define LEVEL_MISSED_ROTATIONS LEVEL_33
 #define LEVEL_GATE_BY_DEFAULT LEVEL_33
 #define LEVEL_TRANSFER_PROOFS LEVEL_33

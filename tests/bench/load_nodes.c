@@ -257,6 +257,9 @@ static void tick(struct nodes *all, uint64_t now)
         struct node *n = &all->node[i];
         if (n->config == NULL && now >= n->retry_ms) {
             subscribe(n);
+            if (!n->asking) {
+                beat(n); /* An authority sends a configuration only after a heartbeat. */
+            }
             all->due_ms[i] = now;
         }
         if (now >= n->beat_ms && !n->asking && n->got_ms != 0) {

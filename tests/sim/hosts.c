@@ -254,7 +254,9 @@ static void drop(struct host *h)
 
 static struct fabric_peer peer_of(const struct host *h)
 {
-    struct fabric_peer peer = {.authenticated = true, .identity = {.node_id = h->who.id}};
+    struct fabric_peer peer = {.authenticated = true,
+                               .identity = {.node_id = h->who.id},
+                               .version = FABRIC_VERSION_SUPPORTED};
     pki_fingerprint(h->who.key, peer.identity.fingerprint);
     return peer;
 }

@@ -185,7 +185,7 @@ static void report_key(struct scene *s, const struct uuid *node, const char *key
     fsm_must(s->w, fsm_do(s->w, CMD_NODE_HEALTH,
                           &(struct node_health){.node_id = *node,
                                                 .health = blob_str("healthy"),
-                                                .agent_version = blob_str("0.2.0"),
+                                                .agent_version = blob_str("0.4.0"),
                                                 .facts = blob_str(facts)}));
     free(facts);
 }

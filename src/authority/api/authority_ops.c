@@ -6,12 +6,14 @@
 
 #include "authority/state/rows.h"
 #include "authority/nouns/membership/cluster.h"
+#include "authority/nouns/membership/node.h"
 #include "authority/nouns/membership/split_gaps.h"
 #include "authority/node_api/serve.h"
 #include "authority/api/calls.h"
 #include "base/log.h"
 #include "base/net/interface.h"
 #include "base/text.h"
+#include "package/build.h"
 
 #include <netdb.h>
 
@@ -578,6 +580,12 @@ static int check_candidate(struct pending_call *pc, bool present, struct errmsg 
     node_doc(a, &pc->node_id, "membership_status", membership, sizeof membership);
     if (strcmp(membership, "revoked") == 0) {
         return errmsg_set(em, -ERR_REVOKED, IS_REVOKED);
+    }
+    if (node_is_outdated(state_db(a), &pc->node_id)) {
+        return errmsg_set(
+            em, -ERR_UNSUPPORTED,
+            "the node's version is too old: upgrade its host to RAP " BUILD_OLDEST_SUPPORTED
+            " or later");
     }
     int rc = refuse_leaving(a, &pc->node_id, em);
     if (rc == 0 && present) {

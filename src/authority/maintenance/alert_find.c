@@ -7,6 +7,7 @@
 #include "authority/nouns/operations/alert.h"
 #include "authority/nouns/membership/cluster.h"
 #include "authority/nouns/operations/fault.h"
+#include "authority/nouns/membership/membership.h"
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/membership/request.h"
 #include "authority/nouns/deployment/rollout.h"
@@ -546,6 +547,7 @@ void alert_find(struct authority *a, struct findings *ret)
     alert_find_acme(a->fsm, authority_now_ms(a), ret);
     find_mirror(a, ret);
     alert_find_enforcement(a->fsm, ret);
+    alert_find_outdated(a->fsm, ret);
     alert_find_observed(a, ret);
     alert_find_devices(a->fsm, authority_now_ms(a), ret);
     alert_find_peers(a, ret);
@@ -608,6 +610,10 @@ bool alert_lasts(struct authority *a, const char *kind, const char *subject_id)
         if (strcmp(troubles[i].kind, kind) == 0) {
             return heartbeat_lasts(a, subject_id, &troubles[i]);
         }
+    }
+    struct uuid node_id;
+    if (strcmp(kind, ALERT_NODE_OUTDATED) == 0 && uuid_parse(subject_id, &node_id) == 0) {
+        return member_is_watched(a->fsm, &node_id) && node_is_outdated(state_db(a), &node_id);
     }
     return alert_recording_share_lasts(a, kind) || alert_share_lasts(a, kind, subject_id) ||
            alert_grant_lasts(a, kind) || alert_observed_lasts(a, kind, subject_id);

@@ -46,6 +46,9 @@ void alert_find_feeds(struct fsm *fsm, int64_t now_ms, struct findings *f);
 void alert_find_grants(struct authority *a, struct findings *f);
 bool alert_grant_lasts(struct authority *a, const char *kind);
 void alert_grants_forget(struct authority *a);
+/* alert_outdated.c */
+#define ALERT_NODE_OUTDATED "node_outdated"
+void alert_find_outdated(struct fsm *fsm, struct findings *f);
 /* alert_recording_shares.c. An open alert of these kinds lasts until every node has reported to this leader. */
 void alert_find_recording_shares(struct authority *a, struct findings *f);
 bool alert_recording_share_lasts(struct authority *a, const char *kind);

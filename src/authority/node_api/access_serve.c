@@ -4,6 +4,7 @@
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/identity/logout.h"
 #include "authority/node_api/observation.h"
+#include "authority/node_api/outdated.h"
 #include "authority/node_api/serve.h"
 #include "wire/messages/access_msg.h"
 
@@ -205,22 +206,115 @@ static void stamp_client_address(struct authority *a, const struct uuid *node_id
     }
 }
 
-static void on_access(void *data, struct fabric_request *fr, struct blob body)
+static void serve_ask(struct authority *a, struct fabric_request *fr, struct blob body,
+                      enum fabric_version version)
 {
-    struct authority *a = data;
-    int rc = a->closing        ? -ERR_CLOSED
-             : a->fence.fenced ? -ERR_FENCED
-                               : authority_admits(a, fabric_request_peer(fr));
-    if (rc != 0) {
-        fabric_answer(fr, rc, blob_of(NULL, 0));
+    if (version == FABRIC_VERSION_OUTDATED) {
+        AUTO_BUF(answer, RPC_FRAME_MAX);
+        put_answer(&answer, -ERR_UNSUPPORTED, blob_of(NULL, 0), OUTDATED_TEXT, "");
+        fabric_answer(fr, 0, buf_blob(&answer));
         return;
     }
     const struct uuid *node_id = &fabric_request_peer(fr)->identity.node_id;
-    struct buf stamped;
-    buf_init(&stamped, body.len + 256);
+    AUTO_BUF(stamped, body.len + 256);
     stamp_client_address(a, node_id, body, &stamped);
     authority_access(a, node_id, stamped.len > 0 ? buf_blob(&stamped) : body, answered, fr);
-    buf_fini(&stamped);
+}
+
+/* A client that has just started may ask before its first heartbeat arrives, or ask another authority. Its request waits for that
+ * heartbeat, because the state does not yet know its version, or has the one from before its upgrade. */
+#define HELD_ASK_MS 2000
+
+struct held_ask {
+    struct fabric_request *fr;
+    struct buf body;
+    uint64_t until_ms; /* monotonic */
+    LIST_ENTRY(held_ask) link;
+};
+
+static void hold_ask(struct authority *a, struct fabric_request *fr, struct blob body)
+{
+    struct held_ask *h = xcalloc(1, sizeof *h);
+    h->fr = fr;
+    h->until_ms = authority_mono_ms() + HELD_ASK_MS;
+    buf_init(&h->body, RPC_FRAME_MAX);
+    buf_add(&h->body, body.data, body.len);
+    LIST_INSERT_HEAD(&a->serve->held_asks, h, link);
+}
+
+static int admit_ask(struct authority *a, const struct fabric_request *fr)
+{
+    return a->closing        ? -ERR_CLOSED
+           : a->fence.fenced ? -ERR_FENCED
+                             : authority_admits(a, fabric_request_peer(fr));
+}
+
+/* With an `error`, the request is refused. */
+static void release_ask(struct authority *a, struct held_ask *h, int error,
+                        enum fabric_version version)
+{
+    LIST_REMOVE(h, link);
+    if (error != 0) {
+        fabric_answer(h->fr, error, blob_of(NULL, 0));
+    } else {
+        serve_ask(a, h->fr, buf_blob(&h->body), version);
+    }
+    buf_wipe(&h->body); /* It may have a login code. */
+    free(h);
+}
+
+void access_version_known(struct authority *a, const struct uuid *node_id,
+                          enum fabric_version version)
+{
+    for (struct held_ask *h = LIST_FIRST(&a->serve->held_asks), *next; h != NULL; h = next) {
+        next = LIST_NEXT(h, link);
+        if (uuid_equal(&fabric_request_peer(h->fr)->identity.node_id, node_id)) {
+            release_ask(a, h, admit_ask(a, h->fr), version);
+        }
+    }
+}
+
+void access_serve_tick(struct authority *a)
+{
+    for (struct held_ask *h = LIST_FIRST(&a->serve->held_asks), *next; h != NULL; h = next) {
+        next = LIST_NEXT(h, link);
+        const enum fabric_version version = outdated_judge(a, fabric_request_peer(h->fr));
+        if (version == FABRIC_VERSION_SUPPORTED || authority_mono_ms() >= h->until_ms) {
+            release_ask(a, h, admit_ask(a, h->fr), version);
+        }
+    }
+}
+
+void access_serve_close(struct authority *a)
+{
+    while (!LIST_EMPTY(&a->serve->held_asks)) {
+        release_ask(a, LIST_FIRST(&a->serve->held_asks), -ERR_CLOSED, FABRIC_VERSION_UNKNOWN);
+    }
+}
+
+/* An outdated node may still report the sessions of its last leases, and its user may log out. */
+static bool needs_supported_version(struct blob body)
+{
+    struct access_request rq;
+    return msg_decode(&access_request_desc, MSG_LENIENT, body, &rq) == 0 &&
+           rq.verb != ACCESS_REPORT && rq.verb != ACCESS_WIREGUARD && rq.verb != ACCESS_LOGOUT;
+}
+
+static void on_access(void *data, struct fabric_request *fr, struct blob body)
+{
+    struct authority *a = data;
+    const struct fabric_peer *peer = fabric_request_peer(fr);
+    const int rc = admit_ask(a, fr);
+    if (rc != 0) {
+        fabric_answer(fr, rc, blob_of(NULL, 0));
+    } else if (outdated_judge(a, peer) == FABRIC_VERSION_SUPPORTED ||
+               !needs_supported_version(body)) {
+        serve_ask(a, fr, body, FABRIC_VERSION_SUPPORTED);
+    } else if (peer->version == FABRIC_VERSION_OUTDATED) {
+        serve_ask(a, fr, body, FABRIC_VERSION_OUTDATED);
+    } else {
+        hold_ask(a, fr, body);
+    }
 }
 
 void access_serve(struct authority *a)

@@ -8,6 +8,7 @@
 #include "authority/nouns/operations/config.h"
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/membership/role.h"
+#include "authority/node_api/outdated.h"
 #include "authority/node_api/serve.h"
 #include "pki/sealed.h"
 #include "wire/messages/copy_msg.h"
@@ -55,13 +56,14 @@ static int send_copy(struct copying *c, const char *id, const uint8_t public_key
     struct config_copy msg = {.epoch = c->then.epoch,
                               .config_version = c->then.config_version,
                               .issued_at_ms = authority_now_ms(c->a)};
+    if (uuid_parse(id, &msg.node_id) != 0 || node_is_outdated(state_db(c->a), &msg.node_id)) {
+        return 0;
+    }
     struct errmsg em = ERRMSG_INIT;
     struct buf plain, sealed;
     buf_init(&plain, CONFIG_MAX_BYTES);
     buf_init(&sealed, CONFIG_SEALED_MAX);
-    int rc = uuid_parse(id, &msg.node_id) == 0
-                 ? authority_sign_config(c->a, &msg.node_id, &nothing, &plain, &em)
-                 : -ERR_CORRUPT;
+    int rc = authority_sign_config(c->a, &msg.node_id, &nothing, &plain, &em);
     rc = rc != 0 ? rc : sealed_make(public_key, buf_blob(&plain), &sealed);
     if (rc == 0 && sealed.err == 0) {
         msg.sealed = buf_blob(&sealed);
@@ -203,8 +205,7 @@ static void on_stream(void *data, struct fabric_stream *stream)
 {
     struct authority *a = data;
     const struct fabric_peer *peer = fabric_stream_peer(stream);
-    int rc = a->closing || a->fence.fenced || peer == NULL ? -ERR_CLOSED
-                                                           : authority_admits(a, peer);
+    int rc = a->closing || a->fence.fenced || peer == NULL ? -ERR_CLOSED : outdated_admits(a, peer);
     if (rc != 0) {
         fabric_stream_reset(stream, rc);
         return;

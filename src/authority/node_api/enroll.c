@@ -5,6 +5,7 @@
 #include "authority/nouns/membership/request.h"
 #include "authority/nouns/membership/token.h"
 #include "authority/authority_impl.h"
+#include "authority/node_api/outdated.h"
 #include "authority/node_api/serve.h"
 #include "authority/nouns/membership/revoked_subject.h"
 
@@ -125,6 +126,7 @@ static void approved(struct enrolling *e, const char *node_text)
         msg.root = buf_blob(&a->root_der);
         msg.config = buf_blob(&config);
         msg.cluster_name = blob_str(cluster_name);
+        msg.level = fsm_level(a->fsm);
         finish(e, &msg);
     }
     buf_fini(&leaf);
@@ -354,7 +356,9 @@ static void on_frame(struct fabric_stream *s, void *data, struct blob frame)
     e->has_token = token_exists(e->a->fsm, e->token_hash);
     (void)snprintf(e->node_name, sizeof e->node_name, "%.*s", (int)rq.node_name.len,
                    (const char *)rq.node_name.data);
-    if (!text_is_name((const char *)rq.node_name.data, rq.node_name.len)) {
+    if (build_is_outdated(rq.agent_version)) {
+        turn_away(e, -ERR_UNSUPPORTED, OUTDATED_TEXT);
+    } else if (!text_is_name((const char *)rq.node_name.data, rq.node_name.len)) {
         turn_away(
             e, -ERR_BAD_NAME,
             "a node name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end");

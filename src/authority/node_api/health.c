@@ -2,8 +2,10 @@
  * about itself, becomes a command. */
 #include "authority/nouns/membership/heartbeat.h"
 #include "authority/nouns/membership/membership.h"
+#include "authority/nouns/membership/node.h"
 #include "authority/authority_impl.h"
 #include "authority/node_api/observation.h"
+#include "authority/node_api/outdated.h"
 #include "authority/node_api/serve.h"
 #include "authority/node_api/service_list.h"
 
@@ -199,11 +201,17 @@ void health_seen(struct authority *a, const struct heartbeat *hb)
 {
     gate_report_take(a, hb);
     struct live_node *n = find_live(a, &hb->node_id);
-    if (n == NULL && member_is_watched(a->fsm, &hb->node_id)) {
+    const bool is_refused = build_is_outdated(hb->agent_version);
+    if (n == NULL && !is_refused && member_is_watched(a->fsm, &hb->node_id)) {
         n = add(a, &hb->node_id);
     }
-    if (n == NULL) {
-        return; /* what an authority passes on grows this table for members only */
+    if (n == NULL ||
+        is_refused) { /* What an authority passes on grows this table for members only. */
+        if (n != NULL) {
+            drop(a, n);
+        }
+        outdated_record(a, hb);
+        return;
     }
     n->seen_ms = authority_now_ms(a);
     n->seen_mono_ms = authority_mono_ms();
@@ -370,7 +378,7 @@ static void see_members(struct authority *a)
     core_status(a->core, &s);
     for (size_t i = 0; i < s.members_count; i++) {
         const struct uuid *id = raft_net_node(a, s.members[i].id);
-        if (id == NULL || !s.members[i].in_contact) {
+        if (id == NULL || !s.members[i].in_contact || node_is_outdated(state_db(a), id)) {
             continue;
         }
         health_seen(a, &(struct heartbeat){.node_id = *id, .health = blob_str("healthy")});
@@ -596,7 +604,8 @@ static void on_heartbeat(void *data, struct fabric_request *rq, struct blob body
                                        : msg_decode(&heartbeat_desc, MSG_LENIENT, body, &hb);
     bool other = rc == 0 && !uuid_is_nil(&hb.node_id) &&
                  !uuid_equal(&hb.node_id, &peer->identity.node_id);
-    bool forwarded = other && peer->identity.authority;
+    bool forwarded = other && peer->identity.authority &&
+                     !pki_trust_is_suspended(a->cfg.trust, peer->identity.fingerprint);
     if (other && !forwarded) {
         rc = -ERR_WRONG_NODE; /* only an authority may say whose heartbeat it passes on */
     } else if (rc == 0 && !forwarded) {
@@ -610,7 +619,10 @@ static void on_heartbeat(void *data, struct fabric_request *rq, struct blob body
         hb.address = peer_told_address(hb.address);
     }
     if (rc == 0 && !forwarded) {
-        rc = authority_admits_heartbeat(a, peer);
+        outdated_mark_session(a, rq, &hb); /* A disabled node receives configurations too. */
+        rc = pki_trust_is_suspended(a->cfg.trust, peer->identity.fingerprint)
+                 ? -ERR_SUSPENDED
+                 : authority_admits_heartbeat(a, peer);
     }
     if (rc == 0 && s.role == CORE_LEADER) {
         health_seen(a, &hb);
@@ -656,7 +668,7 @@ static void on_renew(void *data, struct fabric_request *rq, struct blob body)
     if (rc == 0 && !uuid_is_nil(&renew.node_id) && !uuid_equal(&renew.node_id, own)) {
         rc = -ERR_WRONG_NODE;
     } else if (rc == 0) {
-        rc = authority_admits(a, fabric_request_peer(rq));
+        rc = outdated_admits(a, fabric_request_peer(rq));
     }
     if (rc != 0) {
         refuse(a, rq, "renew", rc);
@@ -675,10 +687,11 @@ static void on_renew(void *data, struct fabric_request *rq, struct blob body)
 
 void health_serve(struct authority *a)
 {
-    fabric_serve(a->cfg.fabric, &(struct fabric_service){.name = "heartbeat",
-                                                         .flags = FABRIC_SVC_ROUTINE,
-                                                         .data = a,
-                                                         .request = on_heartbeat});
+    fabric_serve(a->cfg.fabric,
+                 &(struct fabric_service){.name = "heartbeat",
+                                          .flags = FABRIC_SVC_SUSPENDED | FABRIC_SVC_ROUTINE,
+                                          .data = a,
+                                          .request = on_heartbeat});
     fabric_serve(a->cfg.fabric,
                  &(struct fabric_service){.name = "renew", .data = a, .request = on_renew});
 }

@@ -4,6 +4,7 @@
 #include "authority/node_api/serve.h"
 
 #include "base/log.h"
+#include "package/build.h"
 
 /* A node's configuration contains only committed state. Every leader has that state, unless the authorities were restored
  * from snapshots of their machines. Reads add entries to the Raft log, which soon hides the loss there, but they add
@@ -36,6 +37,10 @@ static bool has_lost(const struct authority *a, const struct core_status *s,
 void heartbeat_answer(struct authority *a, struct fabric_request *rq, const struct core_status *s,
                       const struct heartbeat *hb)
 {
+    if (build_is_outdated(hb->agent_version)) {
+        fabric_answer(rq, -ERR_UNSUPPORTED, blob_of(NULL, 0));
+        return;
+    }
     const struct live_node *n;
     AUTO_BUF(obsolete, RPC_FRAME_MAX);
     AUTO_BUF(body, RPC_FRAME_MAX);
@@ -43,6 +48,7 @@ void heartbeat_answer(struct authority *a, struct fabric_request *rq, const stru
     struct heartbeat_ack ack = {.interval_ms = health_interval_ms(a),
                                 .received_at_ms = authority_now_ms(a),
                                 .lost = has_lost(a, s, hb),
+                                .level = fsm_level(a->fsm),
                                 .obsolete_faults = resource_faults_obsolete(n, &obsolete)};
     if (n != NULL && n->twin != NULL) {
         ack.twin_address = blob_str(n->twin->source);

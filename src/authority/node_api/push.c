@@ -305,7 +305,7 @@ static bool is_old(struct told_at told, struct told_at now)
 static bool is_due(const struct subscriber *s, uint64_t config_index, uint64_t version,
                    struct told_at now)
 {
-    if (is_ahead(s, version)) {
+    if (!s->is_supported || is_ahead(s, version)) {
         return false;
     }
     bool changed = config_index > s->held_version || s->node_config > s->held_version;
@@ -518,6 +518,29 @@ static uint64_t held_of(struct authority *a, const struct config_subscribe *msg)
     return msg->epoch == pos.epoch ? msg->config_version : msg->epoch > pos.epoch ? UINT64_MAX : 0;
 }
 
+static void serve_next(struct subscriber *s)
+{
+    s->fresh = s->a->serve->push_fresh = true;
+    unlist(s);
+    LIST_INSERT_HEAD(&s->a->serve->subscribers, s, link);
+    s->a->applied_dirty = true;
+    s->a->core_env.want_flush(s->a);
+}
+
+void push_version_supported(struct authority *a, const struct uuid *node_id)
+{
+    struct subscriber *s;
+    HASH_FIND(hh, a->serve->subscriber_by_id, node_id, sizeof *node_id, s);
+    for (const struct subscriber *first = s; s != NULL;) {
+        if (!s->is_supported) {
+            s->is_supported = true;
+            serve_next(s);
+        }
+        s = container_of(s->same_node.next, struct subscriber, same_node);
+        s = s == first ? NULL : s;
+    }
+}
+
 static void sub_frame(struct fabric_stream *stream, void *data, struct blob frame)
 {
     struct subscriber *s = data;
@@ -536,11 +559,7 @@ static void sub_frame(struct fabric_stream *stream, void *data, struct blob fram
         .audit_seq = msg.audit_seq, .set_epoch = msg.set_epoch, .set_seq = msg.set_seq};
     s->told = push_now(s->a);
     s->node_config = node_config_index(s->a->fsm, &s->node_id);
-    s->fresh = s->a->serve->push_fresh = true;
-    unlist(s);
-    LIST_INSERT_HEAD(&s->a->serve->subscribers, s, link);
-    s->a->applied_dirty = true;
-    s->a->core_env.want_flush(s->a);
+    serve_next(s);
 }
 
 static void sub_closed(struct fabric_stream *stream, void *data, int rc)
@@ -586,6 +605,7 @@ static void on_config_stream(void *data, struct fabric_stream *stream)
     s->a = a;
     s->stream = stream;
     s->node_id = peer->identity.node_id;
+    s->is_supported = peer->version == FABRIC_VERSION_SUPPORTED;
     s->held_version = UINT64_MAX; /* until it says what it holds */
     s->fresh = true;              /* or it would hide those behind it */
     list_init(&s->urgent);

@@ -32,14 +32,18 @@ struct subscriber {
     struct node_section *section; /* its own part, cached by push.c; may be NULL */
     struct push_job *job;         /* its configuration is being signed; may be NULL */
     struct told_at told;
-    bool fresh;   /* it asked since the last look; these come first */
-    bool indexed; /* in subscriber_by_id, which holds one subscription per node */
+    bool is_supported; /* a heartbeat has reported a supported version; nothing is sent before */
+    bool fresh;        /* it asked since the last look; these come first */
+    bool indexed;      /* in subscriber_by_id, which holds one subscription per node */
     LIST_ENTRY(subscriber) link;
     struct link same_node; /* a ring of the node's subscriptions */
     struct link urgent;    /* in serving->urgent */
     UT_hash_handle hh;
 };
 LIST_HEAD(subscriber_list, subscriber);
+
+struct held_ask; /* access_serve.c */
+LIST_HEAD(held_ask_list, held_ask);
 
 struct copying; /* copies.c */
 LIST_HEAD(copying_list, copying);
@@ -163,6 +167,7 @@ struct serving {
     uint64_t moved_ms;       /* monotonic: when a voter got another address; 0: not known to */
     uint64_t refused_ms;     /* monotonic: when another authority last refused our key; 0 never */
     struct enrolling_list enrolling;
+    struct held_ask_list held_asks;
     struct witnessing witness;
     /* Who is heard (health.c, call_nodes.c) */
     struct live_node *live;
@@ -217,6 +222,8 @@ void push_serve(struct authority *a);
 void push_note(struct authority *a);
 void push_changed(struct authority *a);
 void push_tick(struct authority *a);
+/* The node's subscriptions may receive configurations from now on. */
+void push_version_supported(struct authority *a, const struct uuid *node_id);
 void push_close(struct authority *a);
 /* The version a configuration made now would have; 0 when none can be made. */
 uint64_t push_version(const struct authority *a);
@@ -253,6 +260,11 @@ uint64_t forgery_count(const struct authority *a);
 
 /* access_serve.c: logins, leases and reports of sessions */
 void access_serve(struct authority *a);
+/* Continues the requests that have waited for the version of this node. */
+void access_version_known(struct authority *a, const struct uuid *node_id,
+                          enum fabric_version version);
+void access_serve_tick(struct authority *a);
+void access_serve_close(struct authority *a);
 
 /* clock_serve.c */
 void clock_serve(struct authority *a);

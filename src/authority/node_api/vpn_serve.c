@@ -3,6 +3,7 @@
 #include "authority/authority_impl.h"
 #include "authority/consensus/raft_io_failover.h"
 #include "authority/nouns/network/vpn_owner.h"
+#include "authority/node_api/outdated.h"
 #include "authority/node_api/serve.h"
 #include "vpn/tenure.h"
 #include "base/text.h"
@@ -273,7 +274,7 @@ static void on_ask(void *data, struct fabric_request *rq, struct blob body)
     bool passed = rc == 0 && !uuid_is_nil(&ask.node_id) && peer->identity.authority;
     if (rc == 0 && !passed) {
         ask.node_id = peer->identity.node_id;
-        rc = authority_admits(a, peer);
+        rc = outdated_admits(a, peer);
     }
     if (rc != 0) {
         fabric_answer(rq, rc, blob_of(NULL, 0));

@@ -23,7 +23,7 @@ ANSWER(cluster, KEYS(TEXT, "id name slug status region root_id metadata") KEYS(T
        KEYS(TEXT, "ingress_url", "The URL of the web console at an open web ingress; absent if there is none")
        KEYS(LIST, "ingress", "One entry per web ingress node: \"NODE: open\", or what the node lacks to serve browsers")
        KEYS(DOC, "acme", "name, directory, email, private_ca, and accepted_by and accepted_at of the CA's terms; null while ACME is off")
-       KEYS(DOCS, "security_warnings", "kind, detail and next of each unsafe setting of the authorities, and of each alert about keyless SSH")
+       KEYS(DOCS, "security_warnings", "kind, detail and next of each unsafe setting of the authorities, and of each alert about keyless SSH or an outdated node")
        KEYS(TEXT, "gate", "on if nodes drop first UDP packets that lack a tag under the gate key, or off")
        KEYS(TEXT, "gate_key_id", "Identifies the current gate key, and does not disclose it")
        KEYS(FLAG, "gate_rotating", "Whether nodes still accept the previous gate key")

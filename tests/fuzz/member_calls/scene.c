@@ -132,6 +132,7 @@ static void enroll(struct fabric_peer *peer, const char *name, const char *addre
     mock_stream_send(&stream, buf_blob(&frame));
     offline_wait(1);
     CHECK(peer->authenticated);
+    peer->version = FABRIC_VERSION_SUPPORTED;
 }
 
 static struct uuid id_of(struct blob doc)

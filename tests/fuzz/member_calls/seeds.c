@@ -87,7 +87,7 @@ static struct blob device_key(void)
 static void add_heartbeat(struct heartbeat *hb)
 {
     hb->health = blob_str("healthy");
-    hb->agent_version = blob_str(hb->personal_accounts.len > 0 ? "0.4.0" : "0.3.0");
+    hb->agent_version = blob_str(hb->personal_accounts.len > 0 ? "0.5.0" : "0.4.0");
     hb->sent_at_ms = scene->now_ms;
     add(HEARTBEAT, SERVER, encode(&heartbeat_desc, hb));
 }
@@ -516,7 +516,7 @@ static void seed_extreme_times(void)
     finish("extreme-time-of-copies", "copies ok");
 
     add(HEARTBEAT, SERVER,
-        MESSAGE(heartbeat, .health = blob_str("healthy"), .agent_version = blob_str("0.3.0"),
+        MESSAGE(heartbeat, .health = blob_str("healthy"), .agent_version = blob_str("0.4.0"),
                 .sent_at_ms = INT64_MIN));
     act(WAIT, 20);
     finish("extreme-time-of-heartbeat", "heartbeat ok");

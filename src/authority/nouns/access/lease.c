@@ -635,6 +635,7 @@ int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
         (rc = find_resource(x, b, &ask, &a)) != 0 || (rc = find_lease(x, &a, &held)) != 0 ||
         (rc = access_rule_set(x->v->level)->offer(x, &held, &offer)) != 0 ||
         (rc = refuse_offer(x, &a, ask.resource, &offer)) != 0 ||
+        (rc = fsm_lease_check_versions(x, a.holder.resource, a.resource_name)) != 0 ||
         (rc = lease_find_address(x, b, address)) != 0) {
         return rc;
     }

@@ -52,6 +52,8 @@ int fsm_leases_resource(struct fsm_ctx *x, const char *resource_id);
 int fsm_leases_pool(struct fsm_ctx *x, const char *pool_id);
 /* Entry nodes whose leases lead to this node: they are told its address. */
 int fsm_leases_peer(struct fsm_ctx *x, const char *node_id);
+/* Refuses a lease if every node that serves the resource is outdated, so that none of them would receive it. */
+int fsm_lease_check_versions(struct fsm_ctx *x, const char *resource_id, const char *resource_name);
 /* lease_room.c: refuses a new lease when the nodes at its ends cannot be told of one more. Leases that nobody uses end
  * first, to make room. */
 int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource);

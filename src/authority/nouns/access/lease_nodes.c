@@ -1,6 +1,7 @@
 /* Which nodes share leases with a resource, a pool or another node, and so need a new configuration when it changes. */
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/node_config/peers.h"
+#include "package/build.h"
 
 int fsm_leases_resource(struct fsm_ctx *x, const char *resource_id)
 {
@@ -50,6 +51,26 @@ int fsm_leases_peer(struct fsm_ctx *x, const char *node_id)
         " WHERE m.node_id = ?1");
     db_bind_text(st, node_id);
     return fsm_nodes_config(x, st);
+}
+
+int fsm_lease_check_versions(struct fsm_ctx *x, const char *resource_id, const char *resource_name)
+{
+    if (x->v->level < LEVEL_REFUSES_OUTDATED_NODES) {
+        return 0;
+    }
+    const int rc = fsm_exists(fsm_select(
+        x->db,
+        "SELECT 1 FROM organization_resources r LEFT JOIN egress_pool_members m ON m.pool_id ="
+        " r.egress_pool_id JOIN nodes n ON n.id = coalesce(r.node_id, m.node_id) WHERE r.id = ?"
+        " GROUP BY r.id HAVING min(" SQL_VERSION_IS_OUTDATED("n.agent_version") ")",
+        resource_id));
+    if (rc != 1) {
+        return rc;
+    }
+    return fsm_refuse(x, -ERR_UNSUPPORTED, WHY_NEW(node_outdated),
+                      "%s is served only by nodes that run RAP before 0.4.0; ask an administrator "
+                      "to upgrade them to 0.4.0 or later",
+                      resource_name);
 }
 
 struct db_stmt *fsm_leases_peers(struct db *state, const char *node_id)

@@ -67,4 +67,15 @@ struct db_stmt *nodes_unwell(struct db *db, const char *health);
 int64_t nodes_unwell_count(struct db *db, const char *health);
 bool node_is_unwell(struct db *db, const char *health, const char *node_id);
 
+/* What the state knows about the program of a node or a client. */
+struct node_version {
+    char text[33]; /* as last reported; "": unknown, as for most clients */
+    bool is_outdated, is_offline;
+};
+void node_version_get(struct db *db, const struct uuid *node_id, struct node_version *ret);
+bool node_is_outdated(struct db *db, const struct uuid *node_id);
+/* The active hosts whose last reported version is outdated: id, name, agent_version. They are not among the unwell ones. */
+struct db_stmt *hosts_outdated(struct db *db);
+size_t hosts_outdated_count(struct db *db);
+
 #endif

@@ -1,6 +1,9 @@
 /* Nodes as the rest of the authority looks them up. Nothing here changes the state. */
 #include "authority/nouns/membership/node.h"
 
+#include "base/text.h"
+#include "package/build.h"
+
 uint64_t node_config_index(struct fsm *f, const struct uuid *node_id)
 {
     char id[UUID_TEXT_MAX];
@@ -39,7 +42,8 @@ struct db_stmt *nodes_by_health(struct db *db)
 #define UNWELL_NODES                                                                              \
     " FROM nodes n CROSS JOIN cluster_memberships m ON m.node_id = n.id WHERE"                     \
     " m.membership_status = 'active' AND n.device_id IS NULL AND n.health_status = ?1 AND n.id"    \
-    " NOT IN (SELECT node_id FROM cluster_authorities WHERE status <> 'removed')"
+    " NOT IN (SELECT node_id FROM cluster_authorities WHERE status <> 'removed')"                 \
+    " AND NOT " SQL_VERSION_IS_OUTDATED("n.agent_version")
 
 struct db_stmt *nodes_unwell(struct db *db, const char *health)
 {
@@ -62,4 +66,40 @@ bool node_is_unwell(struct db *db, const char *health, const char *node_id)
     struct db_stmt *st = fsm_select(db, "SELECT 1" UNWELL_NODES " AND n.id = ?2", health);
     db_bind_text(st, node_id);
     return fsm_exists(st) == 1;
+}
+
+void node_version_get(struct db *db, const struct uuid *node_id, struct node_version *ret)
+{
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = fsm_select(
+        db, "SELECT coalesce(agent_version, '') AS version, health_status FROM nodes WHERE id = ?",
+        fsm_id(node_id, id));
+    *ret = (struct node_version){.text = ""};
+    if (db_step(st) == 1) {
+        text_copy(ret->text, sizeof ret->text, blob_str(db_col_text(st, "version")));
+        ret->is_outdated = build_is_outdated(blob_str(ret->text));
+        ret->is_offline = strcmp(db_col_text(st, "health_status"), "stale") == 0;
+    }
+    db_done(st);
+}
+
+bool node_is_outdated(struct db *db, const struct uuid *node_id)
+{
+    struct node_version version;
+    node_version_get(db, node_id, &version);
+    return version.is_outdated;
+}
+
+#define OUTDATED_HOSTS                                                          \
+    " FROM nodes n CROSS JOIN cluster_memberships m ON m.node_id = n.id WHERE"  \
+    " m.membership_status = 'active' AND n.device_id IS NULL AND " SQL_VERSION_IS_OUTDATED("n.agent_version")
+
+struct db_stmt *hosts_outdated(struct db *db)
+{
+    return db_prepare(db, "SELECT n.id, n.name, n.agent_version" OUTDATED_HOSTS " ORDER BY n.id");
+}
+
+size_t hosts_outdated_count(struct db *db)
+{
+    return (size_t)fsm_number(db_prepare(db, "SELECT count(*)" OUTDATED_HOSTS));
 }

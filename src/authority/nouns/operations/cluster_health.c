@@ -245,7 +245,8 @@ static void add_unwell_nodes(struct db *db, struct reasons *r, int64_t unwell)
         db,
         "SELECT n.name, n.health_status, coalesce(m.last_seen_at, 0) AS seen FROM nodes n"
         " CROSS JOIN cluster_memberships m ON m.node_id = n.id WHERE m.membership_status = 'active'"
-        " AND n.health_status IN ('stale', 'unhealthy', 'degraded') ORDER BY n.name LIMIT ?");
+        " AND n.health_status IN ('stale', 'unhealthy', 'degraded') AND n.device_id IS NULL"
+        " ORDER BY n.name LIMIT ?");
     int64_t named = 0;
     db_bind_int(st, REASONS_MAX);
     for (; db_step(st) == 1; named++) {

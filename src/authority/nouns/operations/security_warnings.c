@@ -23,7 +23,7 @@ static const char warnings_sql[] =
     " UNION ALL SELECT 'gate_off', 'nodes answer UDP handshakes from any host, although every node,"
     " client device and join token has the gate key', 'rap cluster update --gate on' WHERE ?2"
     " UNION ALL SELECT kind, title || '. ' || detail, next FROM cluster_alerts"
-    " WHERE kind = 'keyless_ssh' AND ended_at IS NULL"
+    " WHERE kind IN ('keyless_ssh', 'node_outdated') AND ended_at IS NULL"
     " ORDER BY kind DESC, detail";
 
 void security_warnings_put(struct fsm *f, unsigned voters, int64_t now_ms, struct mp_writer *w)

@@ -7,6 +7,7 @@ WRAPPED(fabric_answer);
 WRAPPED(fabric_call_start);
 WRAPPED(fabric_enroll_wait_ms);
 WRAPPED(fabric_local_addr);
+WRAPPED(fabric_mark_version);
 WRAPPED(fabric_on_peer_exit);
 WRAPPED(fabric_peer_connected);
 WRAPPED(fabric_peer_ip);
@@ -74,6 +75,13 @@ void mock_call(const struct fabric_peer *from, const char *service, struct blob 
 const struct fabric_peer *__wrap_fabric_request_peer(const struct fabric_request *rq)
 {
     return ((const struct mock_request *)rq)->peer;
+}
+
+/* The mock has no sessions: a caller's peer keeps the version that the target gave it. */
+void __wrap_fabric_mark_version(struct fabric_request *rq, enum fabric_version version)
+{
+    (void)rq;
+    (void)version;
 }
 
 uint32_t __wrap_fabric_request_left_ms(const struct fabric_request *rq)
