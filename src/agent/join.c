@@ -232,7 +232,7 @@ static void on_approved(struct attempt *t, const struct enroll_status *st)
                           "the join request was approved, but the membership cannot be stored: %s",
                           why.text));
     } else if (rc == -ERR_UNSUPPORTED) {
-        end(j, errmsg_set(j->em, rc, "cannot join: %s", why.text));
+        end(j, errmsg_set(j->em, rc, "%s", why.text));
     } else if (rc != 0) {
         rc = join_is_stranger(rc) ? rc : -ERR_MALFORMED;
         attempt_failed(

@@ -134,6 +134,8 @@ static void test_an_older_node_gets_a_new_lease_for_an_approved_recorded_account
         0);
     request_and_approve(s, "{'resource':'db','reason':'incident','login':'root'}");
     assert_string_equal(grant_of_lease(s), "no lease");
+    assert_int_equal(db_exec(fsm_db(s->w->fsm), "UPDATE nodes SET agent_version = '0.4.0'", NULL),
+                     0);
     open_session(s);
     assert_int_equal(served(s).ssh_record, RECORD_MUST);
     assert_true(blob_equal(served(s).ssh_logins, blob_str("dev,root")));
