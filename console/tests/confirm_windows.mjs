@@ -18,13 +18,13 @@ await run(async (given, browser) => {
   await page.getByRole("row", { name: /ops confirmation every 15m/ }).waitFor();
   await look("confirm-why");
 
-  const refused = await start(given.old, "ssh dev@web1 whoami").result;
+  const refused = await start(given.script, "ssh dev@web1 whoami").result;
   await go(page, "My devices");
-  const card = page.getByRole("region", { name: `Confirmations on ${given.old.node}`, exact: true });
+  const card = page.getByRole("region", { name: `Confirmations on ${given.script.node}`, exact: true });
   await card.getByRole("button", { name: /^Confirm web1 as dev/ }).click();
   await card.getByText("New connections can start for another").waitFor();
   await look("confirm-devices");
-  const admitted = await start(given.old, "ssh dev@web1 whoami").result;
+  const admitted = await start(given.script, "ssh dev@web1 whoami").result;
 
   await signOut(page, "ana");
   const waiting = await startWithLink(given, given.laptop, "ssh dev@web1 whoami");

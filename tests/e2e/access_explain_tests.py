@@ -5,8 +5,7 @@ import shlex
 import shutil
 
 from access_tests import offer
-from lib import DENIED, OK, expect, release_program, run_rap, wait_until
-from peering_tests import start_cluster
+from lib import DENIED, OK, expect, run_rap, wait_until
 from services import Echo, Person, make_key
 from ssh_server_tests import Host
 
@@ -83,15 +82,3 @@ def test_explain_and_the_client_name_the_intent_that_blocks_a_connection(env):
 
     a1.ok("intent", "create", "no-relay", "--policy", "deny", "--from", "node:n1", "--via", "node:a1")
     block("no-direct", "ana", "intent_limits_paths", "the routing intent no-direct restricts", "--from", "node:n1", "--via", "direct")
-
-
-def test_a_client_offers_an_access_request_with_an_authority_of_87c776b1(env):
-    a1 = start_cluster(env, "old", rap=release_program("87c776b1")).a1
-    offer(a1, "db1", a1, "localhost:22", "ssh")
-    bob = Person(env, "bob", a1).log_in(a1)
-    a1.ok("grant", "create", "--user", "bob", "--resource", "db1", "--login", "dev,ops", "--reviewers", "admins")
-    bob.rap("ssh", "--reason", "disk full", "--timeout", "3s", "ops@db1", "true")
-    pending = a1.ok("access", "list", "--status", "pending")["items"]
-    expect([r["account"] for r in pending] == ["ops"], "the request names the account", pending)
-    unsupported = bob.rap("access", "explain", "db1")
-    expect(unsupported.rc != OK and "upgrade the authorities" in unsupported.err, "explain asks for an upgrade", unsupported)

@@ -45,9 +45,9 @@ def child_of(pid):
 
 
 class AccountHost:
-    """Restarts `node` as the user rap of a new host. `daemon` is another program for it, such as that of a release."""
+    """Restarts `node` as the user rap of a new host."""
 
-    def __init__(self, env, node, more="", daemon=None):
+    def __init__(self, env, node, more=""):
         need_root()
         self.env, self.node, self.port, self.helper = env, node, free_port(), None
         self.dir = pathlib.Path(env.folder, f"host-{node.name}")
@@ -57,7 +57,7 @@ class AccountHost:
             f"Include /etc/ssh/sshd_config.d/*.conf\nPort {self.port}\nListenAddress 127.0.0.1\nUsePAM yes\n"
             f"HostKey {make_key(f'{self.dir}/host_key')}\nKexAlgorithms curve25519-sha256\nKbdInteractiveAuthentication no\n"
             f"Subsystem sftp /usr/lib/openssh/sftp-server\n{more}")
-        script = PROGRAMS + (f"cp {daemon} /mnt/daemon\n" if daemon else "ln /mnt/rap /mnt/daemon\n") + replace_system_programs(env) + SYSTEM
+        script = PROGRAMS + "ln /mnt/rap /mnt/daemon\n" + replace_system_programs(env) + SYSTEM
         self.process = spawn(env, ["unshare", "--mount", "bash", "-c", script, "host", self.dir, env.rap], env=clean_env() | {"PATH": PATH})
         wait_until(lambda: "Server listening" in self.log(), "sshd to listen")
         self.init = child_of(child_of(self.process.pid))

@@ -141,16 +141,6 @@ def test_a_personal_shell_closes_with_me_and_not_with_sudo(env):
     expect((shared.run("id -un") or "").endswith("deploy"), "the other shell stays open")
 
 
-def test_a_client_of_76be9ee4_logs_in_to_its_personal_account(env):
-    s = Scene(env)
-    ana, old = s.user("ana", "+sudo,+me"), env.release("76be9ee4")
-    s.host.turn("on")
-    refused = ana.run(old, "ssh", "web1", "-o", "BatchMode=yes", "true")
-    expect(refused.rc == 255 and "ana_rap@web1: Permission denied" in refused.err, "a new cause is an ordinary refusal", refused)
-    s.host.opt_in()
-    s.expect_account(ana.run(old, "ssh", "web1", "-o", "BatchMode=yes", "id -un"), "ana_rap")
-
-
 def test_rap_ssh_asks_for_the_confirmation_of_me_while_a_group_needs_none(env):
     s, port = Scene(env), free_port()
     s.admin.stop()

@@ -2,7 +2,6 @@
 
 import pathlib
 import re
-import subprocess
 import urllib.parse
 
 from account_host import AccountHost, Shell
@@ -10,7 +9,6 @@ from lib import OK, expect, free_port, items, wait_until
 from oidc_profiles import PROFILES, ProfileProvider, SigningKey
 from services import Person, make_key
 from ssh_host import ssh
-from udp_gate import turn_gate_off
 
 FIRST_UID = 70000
 
@@ -115,25 +113,3 @@ def test_sso_names_of_any_form_get_distinct_personal_accounts(env):
     expect(sorted(p.name for p in host.path("/home").iterdir()) == sorted({account for account, _, _ in seen}), "one home each", seen)
     after = host.path("/etc/passwd").read_text()
     expect(after.startswith(before) and after.count("\n") == before.count("\n") + len(names), "one new line each", after)
-
-
-def test_a_node_of_76be9ee4_opens_no_personal_account(env):
-    c = turn_gate_off(env.cluster(authorities=1, nodes=1))
-    old = c.add("old")
-    old.rap = env.release("76be9ee4")
-    old.ok(*old.join_args(c.token("--auto-approve")[0]))
-    host = AccountHost(env, old.start(), daemon=old.rap)
-    host.ok("useradd", "-m", "-p", "*", "deploy")
-    host.ok("useradd", "-m", "-p", "*", "-u", FIRST_UID, "ana_rap")
-    subprocess.run(["cp", "--remove-destination", old.rap, host.path("/mnt/rap")], check=True)
-    host.turn("on")
-    host.publish(c.a1, "web1")
-    ana = Person(env, "ana", c.n1).log_in(c.a1)
-    c.a1.ok("grant", "create", "--user", "ana", "--resource", "web1", "--login", "+me,+sudo,deploy")
-    expect(output_of(ssh(ana, "deploy@web1")) == "deploy", "the grant's other account works")
-    for whom in ("+me@web1", "ana_rap@web1", "+sudo@web1"):
-        expect(ssh(ana, whom).rc == 255, f"{whom} stays closed")
-    told = c.a1.cli("access", "explain", "ana", "+me@web1").json
-    cause = "web1 is too old for personal accounts. A cluster administrator can upgrade it with `rap rollout start VERSION`."
-    expect((told["connection"], [(o["reason"], o["detail"]) for o in told["obstacles"]]) == ("fails", [("node_outdated", cause)]),
-           "explain names the cause", told)

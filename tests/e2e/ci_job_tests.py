@@ -18,7 +18,6 @@ from mfa_tests import PROMPT
 from platform_issuer import COMMIT, GITLAB_CLAIMS, PlatformIssuer
 from rights_tests import ROOT
 from services import Sshd, spawn, talk
-from upgrading import make_leader, old_cluster, upgrade
 
 PULL_REQUEST = {"event_name": "pull_request", "ref": "refs/pull/7/merge"}
 MERGE_REQUEST = {"pipeline_source": "merge_request_event", "ref_path": "refs/heads/topic"}
@@ -201,15 +200,3 @@ def test_the_ssh_session_of_a_job_ends_with_its_rule_or_its_lifetime(env):
     wait_until(lambda: {e["details"]["device"] for e in events(a1, "access_opened")} == {"acme/infra run 1", "acme/infra run 2"},
                "the audit log to name the run of each session")
     expect([rule["id"] for rule in a1.ok("user", "show", "ci")["rules"]] == [brief["id"]], "one rule is left")
-
-
-def test_a_cluster_below_level_31_refuses_rules_and_jobs(env):
-    c, api = old_cluster(env, "c5a8116a", authorities=2, nodes=0), f"127.0.0.1:{free_port()}"
-    c.a2.run_args = ["--api", api]
-    upgrade(c.a2)
-    for leader, cause in ((c.a1, "upgrade every authority"), (c.a2, "requires level 31")):
-        make_leader(c, leader)
-        refused = c.a2.cli("user", "create", "ci", "--robot", "--provider", "gh", "--claim", "repository_id=123")
-        expect(refused.rc != OK and cause in refused.err, f"a rule, while {leader.name} leads", refused)
-    address = f"https://{api}/#rule={uuid.uuid4()}.{c.a2.ok('cluster', 'show')['root_id']}"
-    Runner(env).refused("requires level 31", {"RAP_KEY": address, "RAP_ID_TOKEN": PlatformIssuer(env).token("rap")}, rc=refused.rc)

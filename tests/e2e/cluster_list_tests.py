@@ -11,7 +11,6 @@ from api_tests import Laptop
 from console_tests import Site
 from lib import OK, USAGE, expect, free_port, run_rap, wait_until
 from peering_tests import accept, make_offer, start_cluster, start_home
-from upgrading import old_cluster, upgrade
 from workload_tests import apply
 
 DEGRADED = 8
@@ -152,21 +151,6 @@ def test_cluster_list_shows_the_worst_cluster_first_and_is_audited_once(env):
     expect((local["context"], local["state"]) == ("local", "no_quorum"), "--data-dir selects the local cluster", local)
     logged = [line for line in site_b.a1.final_log().splitlines() if "cluster summary viewed" in line and "user:ops" in line]
     expect(len(logged) == 1, "without a quorum, the view is logged once", logged)
-
-
-def test_cluster_list_has_a_row_for_a_cluster_of_c5a8116a(env):
-    old = old_cluster(env, "c5a8116a", 1, 1)
-    laptop = Laptop(env).log_in(old.a1, serve_api(old, "old"), "ops", "--role", "auditor")
-    wait_until(lambda: table(laptop)["old"]["NODES"] == "2/2", "both nodes to be healthy")
-    row = table(laptop)["old"]
-    expect([row[k] for k in ("STATE", "QUORUM", "CPU", "CAPACITY")] == ["healthy", "yes", "unknown", "unknown"], "the row", row)
-    expect(table(laptop, "--roles")["authority"]["old"] == "?/1", "the release does not report what runs")
-
-    upgrade(old.a1)
-    wait_until(lambda: old.a1.ok("node", "show", "n1")["last_heartbeat_at"] and old.a1.ok("node", "show", "a1")["load"],
-               "heartbeats of both nodes")
-    expect(old.a1.ok("node", "show", "n1")["load"] is None, "the load of an old node is unknown")
-    expect(listed(laptop)["old"]["summary"]["load"]["nodes_reporting"] == 1, "the old node does not count as idle")
 
 
 def test_cluster_list_includes_the_peers_in_which_the_user_is_an_auditor(env):

@@ -5,13 +5,11 @@ import socket
 import time
 
 from computers import Computer
-from lib import DENIED, OK, expect, free_port, items, wait_until
+from lib import DENIED, expect, free_port, items, wait_until
 from platform_issuer import PlatformIssuer
 from presence import Laptop, connects, echoes, refusal_of
 from services import Echo, offer
-from ssh_host import Host
-from udp_gate import turn_gate_off
-from upgrading import make_leader, using_release
+from upgrading import make_leader
 
 
 def test_a_window_holds_across_pool_failover_and_elections(env):
@@ -89,26 +87,3 @@ def test_a_ci_job_can_neither_confirm_nor_be_approved(env):
     for command, text in (("connect confirmed --stdio", "which this login cannot give"), ("access confirm confirmed", "cannot"),
                           ("connect approved --stdio", "requires an approved device")):
         expect((done := job(command)).rc == DENIED and text in done.err, f"rap {command} is refused", done)
-
-
-def test_an_older_serving_node_serves_only_the_standing_account(env):
-    api = free_port()
-    c = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{api}"))
-    turn_gate_off(c)
-    with using_release(env, "76be9ee4"):
-        host = Host(env, c.enroll("n1"))
-        host.turn("on")
-    offer(c.a1, "web", c.n1, f"localhost:{host.port}", "ssh")
-    laptop = Laptop(env).log_in(c.a1, api, "ana").enrol()
-    c.a1.ok("grant", "create", "--user", "ana", "--resource", "web", "--login", "dev")
-    grant = c.a1.ok("grant", "create", "--user", "ana", "--resource", "web", "--login", "ops", "--confirm", "1h")["id"]
-
-    def log_in(account):
-        return laptop.rap("ssh", f"{account}@web", "-o", "BatchMode=yes", "id -un")
-    expect((done := log_in("dev")).out == "dev\n", "the standing account works", done)
-    expect((done := log_in("ops")).rc != OK and done.out == "", "the unconfirmed account stays closed", done)
-    laptop.confirm("ops@web")
-    for account in ("ops", "dev"):
-        wait_until(lambda a=account: "upgrade the node" in log_in(a).err, f"the node to refuse {account}")
-    c.a1.ok("grant", "delete", grant, "--yes")
-    wait_until(lambda: log_in("dev").out == "dev\n", "the standing account to work again")

@@ -10,15 +10,11 @@ import subprocess
 import time
 
 from clocks import Clock
-from lib import DENIED, OK, expect, free_port, items, wait_until
+from lib import DENIED, expect, free_port, items, wait_until
 from pg import ADMIN, Postgres, binary
 from presence import Laptop, connects, echoes, refusal_of
-from services import Echo, Person, Web, keep_secret, offer, spawn, talk
+from services import Echo, Web, keep_secret, offer, spawn, talk
 from ssh_host import Host, key_of, ssh
-from udp_gate import turn_gate_off
-from upgrading import using_release
-
-LAST_RELEASE_WITHOUT_WINDOWS = "76be9ee4"
 
 
 class WindowLab:
@@ -209,28 +205,3 @@ def test_nodes_enforce_a_window_of_one_minute_without_an_authority(env):
     ana.confirm("echo", "pooled")
     expect(all(seen := [connects(address) for address in (port, named, pooled)]), "all open sessions work after a new confirmation", seen)
     shell.communicate(timeout=30)
-
-
-def test_a_node_of_76be9ee4_serves_no_window_and_passes_on_its_refusal(env):
-    lab = WindowLab(env, nodes=0)
-    turn_gate_off(lab.c)
-    with using_release(env, LAST_RELEASE_WITHOUT_WINDOWS):
-        old = lab.c.enroll("old")
-    offer(lab.admin, "echo", old, (echo := Echo(env)).target)
-    lab.grant("echo")
-    lab.ana.confirm("echo")
-    done = lab.ana.rap("connect", "echo", "--stdio", stdin="hello")
-    expect(done.rc == DENIED and old.id in done.err and "upgrade the node" in done.err, "the refusal names the node", done)
-    expect(echo.total == 0, "the target gets no connection")
-
-    offer(lab.admin, "web1", lab.admin, echo.target, "ssh")
-    with using_release(env, LAST_RELEASE_WITHOUT_WINDOWS):
-        bob = Person(env, "bob", old).log_in(lab.admin, "web1")
-        lab.admin.ok("grant", "create", "--user", "bob", "--resource", "web1", "--login", "root", "--confirm", "1m", "--name", "root")
-        done = ssh(bob, "root@web1")
-    expect("run `rap access confirm root@web1`" in done.err, "an older client and entry node show the command", done)
-
-    old.stop()
-    old.rap = env.rap
-    old.start()
-    wait_until(lambda: (r := lab.ana.rap("connect", "echo", "--stdio", stdin="hello")).rc == OK and r.out == "hello", "the upgraded node to serve")

@@ -10,7 +10,6 @@ from lib import OK, NotRun, expect, items, wait_until
 from logins import totp
 from presence import PASSWORD, Laptop
 from ssh_host import Host
-from udp_gate import turn_gate_off
 from vnc_server import VncServer
 from web_apps import Recorder, Site, Visitor
 
@@ -59,12 +58,11 @@ def test_a_passkey_confirms_a_link_a_terminal_and_a_web_application(env):
     expect([e["details"]["factor"] for e in events] == ["passkey"] * 3, "the audit log has each confirmation", events)
 
 
-def test_the_console_confirms_for_an_older_client_and_prompts_again_after_the_window(env):
+def test_the_console_confirms_for_a_client_without_a_terminal_and_prompts_again_after_the_window(env):
     if shutil.which("Xvnc") is None:
         raise NotRun("`./dev deps desktop` installs Xvnc")
     site = publish_host_and_application(env)
-    turn_gate_off(site.cluster)
-    old = log_in(site, Computer(env, "old", program=env.release("76be9ee4")))
+    script = log_in(site, Computer(env, "script"))
     laptop = log_in(site, Computer(env))
     offer(site, "locked", "http", Recorder(env).target)
     grant(site, "locked", "locked", "--devices", "approved")
@@ -72,9 +70,9 @@ def test_the_console_confirms_for_an_older_client_and_prompts_again_after_the_wi
         offer(site, "desk1", "vnc", screen.target)
         grant(site, "desk", "desk1", "--confirm", "15m")
         site.a1.ok("workspace", "open", "n1", "vnc", "--reason", "a test")
-        seen = browse(site, "confirm_windows", old=old, laptop=laptop, locked=f"https://{site.host('locked')}", rap=env.rap, dir=site.a1.dir)
-    expect(seen["refused"]["status"] == 255 and "confirm in the web console" in seen["refused"]["output"],
-           "the older client is refused with the next step", seen["refused"])
+        seen = browse(site, "confirm_windows", script=script, laptop=laptop, locked=f"https://{site.host('locked')}", rap=env.rap, dir=site.a1.dir)
+    expect(seen["refused"]["status"] == 255 and "rap access confirm" in seen["refused"]["output"],
+           "the client is refused with the next step", seen["refused"])
     expect(seen["admitted"]["status"] == OK and seen["admitted"]["output"].split()[-1] == "dev", "and then connects", seen["admitted"])
 
 

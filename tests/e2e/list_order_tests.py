@@ -3,7 +3,6 @@
 from access_tests import offer
 from lib import USAGE, expect, free_port, items, run_rap, wait_until
 from services import Person
-from upgrading import make_leader, old_cluster, upgrade, wait_for_the_level
 
 
 def names(node, noun, *args):
@@ -42,28 +41,3 @@ def test_lists_are_sorted_filtered_and_counted(env):
     expect(admin.ok("resource", "list", "--status", "failing,offline", "--limit", "1")["total"] == 2, "the problems are counted")
     table = run_rap(admin.rap, "resource", "list", "--limit", "3", "--data-dir", admin.dir).out
     expect("online" in table and "unknown" not in table and "Showing 3 of 4." in table, "the table shows the status", table)
-
-
-def test_a_list_is_paged_across_authorities_of_two_releases(env):
-    c = old_cluster(env, "87c776b1", authorities=2, nodes=0)
-    old, new = c.a1, c.a2
-    created = ["t10", "t2", "t1", "t3"]
-    for name in created:
-        old.ok("team", "create", name)
-    upgrade(new)
-    make_leader(c, old)
-    for begins, continues in ((old, new), (new, old)):
-        first = begins.ok("team", "list", "--limit", "2")
-        seen = [t["name"] for t in first["items"]] + names(continues, "team", "--cursor", first["next_cursor"])
-        expect(seen == created, f"a list from {begins.name} continues on {continues.name}", seen)
-    cursor = new.ok("team", "list", "--sort", "name", "--limit", "2")["next_cursor"]
-    expect(old.api("GET", f"/v1/teams?sort=name&cursor={cursor}")[0] == 400, "the old authority refuses a sorted list")
-    refused = new.cli("workload", "list", "--search", "shop")
-    expect(refused.rc != 0 and "requires level 31" in refused.err, "the old leader would ignore the search", refused)
-    expect(names(new, "workload") == [], "a plain list is forwarded")
-
-    cursor = old.ok("team", "list", "--limit", "2")["next_cursor"]
-    upgrade(old)
-    wait_for_the_level(new)
-    wait_until(lambda: names(new, "team") == ["t1", "t2", "t3", "t10"], "the order by name")
-    expect(names(new, "team", "--cursor", cursor) == created[2:], "a list from before the upgrade continues in its order")

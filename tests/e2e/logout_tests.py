@@ -15,7 +15,6 @@ from ingress_tests import APPS, Ingress, Wiki
 from lib import OK, expect, free_port, items, wait_until
 from services import Echo, Person, spawn, talk
 
-RELEASE = "c5a8116a"  # the last release in which only administrators revoke devices
 REVOKED = "The cluster revoked this device"
 UNCONFIRMED = "the cluster did not confirm the logout"
 NEEDS_CODE = "needs a new invite code"
@@ -157,25 +156,6 @@ def test_logout_without_a_quorum_deletes_the_key_and_warns(env):
     log_out(users[1])
     for session in sessions:
         expect(session.wait(20) != OK and b"you are logged out" in session.stderr.read(), "the client to stop waiting for its node")
-
-
-def test_logout_from_a_cluster_of_the_previous_release(env):
-    """An administrator's device is revoked. Any other user gets a warning with the command for an administrator."""
-    port, current, env.rap = free_port(), env.rap, env.release(RELEASE)
-    try:
-        c = env.new_cluster().bootstrap(1, 0)
-        c.a1.stop()
-        c.a1.start(args=("--api", f"127.0.0.1:{port}"))
-    finally:
-        env.rap = current
-    wait_until(lambda: c.a1.status()["level"] == 29, "the release to reach its schema level")
-    ana, ops = (Computer(env, name).log_in(c.a1, port, name) for name in ("ana", "ops"))
-    c.a1.ok("user", "role", "add", "ops", "cluster_admin")
-    expect(REVOKED in ops.ok("logout").err and device_states(c.a1, "ops") == ["revoked"], "a revoked device")
-    warning = ana.ok("logout").err
-    expect(UNCONFIRMED in warning and "not upgraded" in warning and key_files(ana.home) == [], "a warning", warning)
-    c.a1.ok("device", "revoke", warning.split("`rap device revoke ")[1].split("`")[0], "--yes")
-    expect(device_states(c.a1, "ana") == ["revoked"], "the advised command to work")
 
 
 def test_logout_of_a_service_account_job_keeps_the_key_valid(env):

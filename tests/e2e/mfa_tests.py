@@ -2,14 +2,13 @@
 
 import json
 import os
-import subprocess
 import time
 import uuid
 
 from browser import Browser, Key, Passkey, Password
 from factor_cli_tests import PASSWORD, Typist
 from idp_tests import Terminal, company, way_in
-from lib import DENIED, OK, Cluster, clean_env, expect, free_port, items, says, wait_until
+from lib import DENIED, OK, Cluster, expect, free_port, items, says, wait_until
 from logins import totp
 from services import Person
 
@@ -108,9 +107,6 @@ def test_a_password_needs_a_totp_code_to_change_the_factors_of_a_user_who_confir
 
     refused = ana.rap("mfa", "codes", *password)
     expect(refused.rc == DENIED and "--totp" in refused.err, "a trusted device with the password alone", refused)
-    old = subprocess.run([env.release("76be9ee4"), "mfa", "codes", *password], capture_output=True, text=True, check=False,
-                         timeout=60, env=clean_env() | {"HOME": ana.home})
-    expect(old.returncode == DENIED and "upgrade rap" in old.stderr, "a client of 0.3.0 learns the next step", old)
     code = totp(secret)
     rc, output = ana.sign_in(provider, "eve", ["login", "--provider", "corp", "--join", *password, "--totp", code])
     expect(rc == OK, "the password and a code link an SSO account", output)

@@ -11,7 +11,6 @@ from middlebox import PUBLIC_NAME, Middlebox, read_head, response, unverified_tl
 from namespace_sockets import call_in
 from netns import NetCluster
 from services import spawn
-from upgrading import old_cluster
 from web_apps import Site
 
 URL, TUNNEL = f"https://{PUBLIC_NAME}", b"/v1/carrier/api"
@@ -110,36 +109,6 @@ def test_the_api_tunnel_passes_an_ingress_node(env):
     box = Middlebox(env, ("127.0.0.1", site.port))
     box.mode = box.reset_cluster_name
     User(env, site.a1, "ana", HTTPS_PROXY=box.url).works(box.source, site.url)
-
-
-def test_an_impostor_is_refused_with_and_without_the_api_tunnel(env):
-    a1, box = authority_behind_middlebox(env)
-    ana, bob = User(env, a1, "ana", HTTPS_PROXY=box.url).works(box.source), User(env, a1, "bob", HTTPS_PROXY=box.url)
-    box.mode = box.inspect
-    for done in (ana.rap("team", "list"), bob.login()):
-        fails(done, CONFLICT, "may be intercepted", "foreign certificate")
-    expect(TUNNEL not in b"".join(box.plaintext), "an untrusted proxy gets no tunnel")
-
-    # The proxy is trusted and shows the real certificates, but leads the tunnel to another cluster.
-    other, port, real = env.new_cluster("other").add("a1"), free_port(), box.upstream
-    other.ok("init", "--cluster", "other", "--listen", other.address, "--name", "a1")
-    other.start(args=("--api", f"127.0.0.1:{port}"))
-    box.answer = lambda head: setattr(box, "upstream", ("127.0.0.1", port) if TUNNEL in head else real)
-    ana.variables["SSL_CERT_FILE"] = bob.variables["SSL_CERT_FILE"] = box.ca
-    for done in (ana.rap("team", "list"), bob.login()):
-        fails(done, CONFLICT, "may be intercepted")
-    expect(TUNNEL in b"".join(box.plaintext), "the tunnel was tried")
-
-
-def test_an_authority_without_the_api_tunnel_is_named_as_the_cause(env):
-    port = free_port()
-    c = old_cluster(env, "76be9ee4", 1, 0)
-    c.a1.stop()
-    c.a1.start(args=("--api", f"127.0.0.1:{port}"))
-    box = Middlebox(env, ("127.0.0.1", port))
-    ana = User(env, c.a1, "ana", HTTPS_PROXY=box.url, SSL_CERT_FILE=box.ca)
-    for box.mode, rc in ((box.inspect, CONFLICT), (box.reset_cluster_name, UNAVAILABLE)):
-        fails(ana.login(), rc, "too old", "upgrade the authorities")
 
 
 def upgrade(s, target):

@@ -4,8 +4,8 @@ import time
 
 from lib import expect, wait_until
 from namespace_sockets import UDP, connect, on_readable
-from udp_gate import turn_gate_off
 from nat_lab import UDP_PORT, WITHOUT_IPV6, NatLab, NatPair, NatSite
+from upgrading import upgrade_at_once
 
 # The first retry comes after 35 s, so a direct path within this time was found by the first round.
 FIRST_ROUND_S = 20
@@ -175,24 +175,13 @@ def test_nat_traversal_with_the_authority_behind_the_nodes_router(env):
     expect_first_round(NatPair(lab, "keep", lab.office).connect())
 
 
-def expect_relayed_without_probes(lab, programs):
-    """programs: the node's and the client's `rap` for each pair. None is the current one."""
-    def carry(row):
-        pair = NatPair(lab, "keep", "keep", node_rap=row[0], client_rap=row[1]).connect()
-        pair.wait_path("relayed")
-        watch_relayed_without_probes(pair)
-    lab.in_parallel(programs, carry)
-
-
-def test_nat_traversal_leaves_old_nodes_and_clients_relayed(env):
+def test_nat_traversal_uses_ipv6_on_a_client_that_c5a8116a_enrolled(env):
+    """That release stored an IPv4 listen address."""
     old = env.release("c5a8116a")
-    lab = turn_gate_off(NatLab(env))
-    expect_relayed_without_probes(lab, [(old, None), (None, old), (old, old)])
-    upgraded = NatPair(lab, "random", "random", ipv6=True, client_rap=old)  # The old release stored an IPv4 listen address.
+    lab = NatLab(env, old)
+    upgraded = NatPair(lab, "random", "random", ipv6=True, node_rap=old, client_rap=old)
+    upgraded.client.end()
+    upgraded.node.run_args = ["--listen", "[::]:7400"]  # A host keeps its stored address.
+    upgrade_at_once(lab)
     upgraded.client.program = env.rap
     upgraded.connect().wait_path("direct", FIRST_ROUND_S)
-
-
-def test_nat_traversal_stays_relayed_with_an_old_authority(env):
-    old = env.release("c5a8116a")
-    expect_relayed_without_probes(NatLab(env, old), [(old, None), (None, old), (None, None)])

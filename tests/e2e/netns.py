@@ -159,13 +159,12 @@ class NetCluster(Cluster):
         super().__init__(env, os.path.join(env.folder, "c"))
         env.clusters.append(self)
         self.net, self.run_args = Net(env), list(run_args)
-        self.programs = {}  # by name, for the nodes of another version
 
     def add(self, name, port=None):
         node = Node(self.env, self.folder, name, port or 7400)
         space = self.net.host(name)
         node.prefix = ["ip", "netns", "exec", space]
         node.address = f"{self.net.addresses[name]}:{node.port}"
-        node.rap, node.run_args = self.programs.get(name, node.rap), self.run_args
+        node.run_args = self.run_args
         self.nodes[name] = node
         return node

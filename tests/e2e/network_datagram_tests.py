@@ -6,17 +6,13 @@ import select
 import signal
 import socket
 import struct
-import subprocess
 import time
 
 from carrier_tests import HTTPS, OfficeNetwork
 from lib import OK, expect, items, wait_until
 from namespace_sockets import UDP, connect, socket_in
-from netns import ip
 from network_rule_tests import create_office
 from network_tests import FAR, Site
-from udp_gate import turn_gate_off
-from upgrading import upgrade, using_release
 
 PORT = 7100
 SIZES = (0, 1, 1200, 1472, 1473, 9000, 65507)
@@ -145,33 +141,3 @@ def test_datagrams_take_relayed_paths_and_the_https_fallback(env):
     wait_until(lambda: flow.echoes(b"?") and "using HTTPS fallback" in c.says(), "the client to fall back to HTTPS")
     flow.expect_all_sizes()
     flow.expect_nothing_stale(c.a1.process.pid, "the HTTPS listener")
-
-
-def test_udp_and_icmp_work_in_every_mix_with_release_0_1_0(env):
-    """The client, its node and the gateway are each old or new."""
-    c = Site(env)
-    c.init()
-    c.enroll("n5")
-    turn_gate_off(c)
-    with using_release(env, "c5a8116a"):
-        c.enroll("n1")
-        c.enroll("n6")
-    c.office()
-    space = c.net.space_of("n1")
-    for node_is_new in (False, True):
-        if node_is_new:
-            upgrade(c.n1)
-        for client in (using_release(env, "c5a8116a"), contextlib.nullcontext()):
-            with client:
-                tunnel = c.connect()
-            flow = Flow(c)
-            flow.expect_all_sizes()
-            other = "n6" if c.vpn()["owner_name"] == "n5" else "n5"
-            c.a1.ok("subnet", "move", "office", other)
-            c.wait_led_by(other)
-            flow.expect_all_sizes()
-            ping = subprocess.run([*c.n1.prefix, "ping", "-c", "1", "-w", "10", FAR], capture_output=True, check=False)
-            expect(ping.returncode == 0 and tunnel.poll() is None, "ping works", ping)
-            tunnel.terminate()
-            tunnel.wait(10)
-            wait_until(lambda: "10.20.0.0/16" not in ip("-n", space, "route", "show", "table", "all"), "the route to be removed")

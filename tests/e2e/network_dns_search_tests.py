@@ -6,10 +6,9 @@ import signal
 import subprocess
 
 from doctor_tests import doctor
-from lib import OK, clean_env, expect, items, wait_until
+from lib import OK, expect, items, wait_until
 from netns import ip
 from network_dns_tests import LAB, LOCAL, OFFICE, Server, expect_answer, lookup, notes_of, publish, set_resolvers, start_site
-from udp_gate import turn_gate_off
 from network_tests import FAR
 
 BUS = """<busconfig><type>system</type><listen>unix:path=/run/dbus/system_bus_socket</listen><auth>EXTERNAL</auth>
@@ -161,38 +160,3 @@ def check_short_names(c, root):
     wait_until(lambda: "\nsearch new.example\n" in run("cat", "/etc/resolv.conf"), "a live change to replace the search domains")
     p.kill()
     wait_until(lambda: "new.example" not in run("cat", "/etc/resolv.conf"), "the search domain to go with the tunnel")
-
-
-def test_programs_of_87c776b1_keep_the_domains_that_they_understand(env):
-    old = env.release("87c776b1")
-    c = start_office(env, "--domain", "internal", "--domain", "corp.example", "--search", "lab.example")
-
-    def check(what):
-        wait_until(lambda: lookup(c, "wiki.corp.example") == OFFICE, f"{what} to keep the ordinary domain")
-        expect_answer(c, "ci.lab.example", OFFICE, f"{what} resolves full names in the search domain")
-        expect_answer(c, "db.internal", LOCAL, f"{what} ignores the top-level domain")
-    p = subprocess.Popen([*c.n1.prefix, old, "connect", "office", "--data-dir", c.n1.dir], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                         env=clean_env() | c.n1.environment, preexec_fn=env.child_setup)
-    env.helpers.append(p)
-    check("an old client")
-    disconnect(c, p)
-
-    current = c.n1.environment
-    use_helper(c, "old", old)
-    p = c.connect()
-    notes = notes_of(p)
-    check("an old rap-net")
-    expect("names in internal go to this host's DNS servers: rap-net is too old" in notes(), "rap connect names the cause", notes())
-    expect("too old" in (failed := doctor(c.n1)[0])["dns_not_diverted"]["text"], "rap doctor names the cause", failed)
-    disconnect(c, p)
-
-    turn_gate_off(c)
-    entry = c.add("n2")
-    entry.rap, entry.prefix, entry.address, entry.environment = old, c.n1.prefix, f"{c.net.addresses['n1']}:7401", current
-    joining = entry.join_start(c.token("--uses", "1")[0])
-    c.approve(c.pending("n2"))
-    expect(joining.wait(60) == OK, "the old node joined")
-    c.a1.ok("grant", "create", "--node", "n2", "--resource", "office")
-    c.n1 = entry.start()
-    c.connect()
-    check("an old entry node")

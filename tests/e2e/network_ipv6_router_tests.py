@@ -1,6 +1,5 @@
 """Routers that lose IPv6 or never had it: the IPv4 part continues, a standby takes over, and the cause is reported."""
 
-import os
 import subprocess
 
 from doctor_tests import doctor
@@ -9,7 +8,6 @@ from netns import ip
 from network_tests import Site, reaches
 
 FAR6, BEYOND6, LAB6 = "fd00:1::9", "fd00:1::77", "fd00:2::9"
-RELEASE_0_2_0 = "87c776b1"
 
 
 def plug_in_ipv6(c, name):
@@ -74,26 +72,3 @@ def test_router_that_loses_ipv6_keeps_ipv4_and_says_why(env):
     wait_listed(c, "office", "running", "n5", "")
     wait_until(lambda: pings(c, FAR6), "IPv6 to return to the open tunnel")
     expect("network_no_ipv6" not in doctor(c.n5)[0], "the doctor passes again")
-
-
-class SiteWithOldHelper(Site):
-    def tunnels(self, prefix, name):
-        if name != "n5":
-            return super().tunnels(prefix, name)
-        path = os.path.join(self.env.folder, f"{name}.net")
-        program = os.path.join(os.path.dirname(self.env.release(RELEASE_0_2_0)), "rap-net")
-        self.env.helpers.append(subprocess.Popen([*prefix, program, "--listen", path], preexec_fn=self.env.child_setup))
-        return path
-
-
-def test_router_with_rap_net_of_release_0_2_0_keeps_ipv4_and_says_why(env):
-    env.release(RELEASE_0_2_0)
-    c = SiteWithOldHelper(env)
-    start_site(c, "n5")
-    too_old = "this version of rap-net does not support IPv6"
-    wait_listed(c, "office", "running", "n5", f"IPv4 only: {too_old}")
-    wait_listed(c, "lab", "blocked", "n5", too_old)
-    c.connect()
-    wait_until(lambda: reaches(c), "the IPv4 part to work")
-    failed, _ = doctor(c.n5)
-    expect(too_old in failed.get("network_no_ipv6", {}).get("text", ""), "the doctor names the cause", failed)

@@ -19,7 +19,6 @@ from net_helper_argument_tests import UNKNOWN, host_with_list
 from net_helper_ipv6_tests import icmp_packet
 from netns import ip
 from network_tests import FAR, Site, internet, reaches
-from upgrading import using_release
 
 IPV6_FREEBIND = 78
 UNDERLAY, OFFICE6, LAB6 = "2001:db8:77::/48", "fd00:1::/64", "fd00:2::/64"
@@ -27,7 +26,6 @@ FAR6, LAB_HOST, EXIT6 = "fd00:1::9", "fd00:2::9", "2001:db8:5::5"
 TUNNEL6 = "fd72:6170:7670:6e00::c612:9"  # of 198.18.0.9
 ECHO, OTHER_ECHO = 7100, 7101
 DESTINATION_OPTIONS = (socket.IPPROTO_IPV6, socket.IPV6_DSTOPTS, bytes([0, 0, 1, 4, 0, 0, 0, 0]))  # only padding
-RELEASE_0_2 = "87c776b1"
 
 
 def device_to(space, address, *source):
@@ -319,33 +317,6 @@ def test_client_reaches_dual_stack_and_ipv6_only_subnets(env):
     lab.expect_note("IPv6 is disabled on this host")
     expect(lab.process.wait(30) != 0 and lab.read(lab.process.stdout) == "", "an IPv6-only subnet is not reported as connected")
     wait_until(lambda: ipv6_state(space) == before, "n1 to be as before")
-
-
-def test_older_clients_keep_the_ipv4_part_of_a_subnet(env):
-    env.release(RELEASE_0_2)
-    c = site6(env, "vpn-connector")
-    space = c.net.space_of("n1")
-    c.publish("office", "10.20.0.0/16", OFFICE6)
-    c.publish("lab", LAB6)
-    with using_release(env, RELEASE_0_2):
-        old_helper = c.tunnels(c.n1.prefix, "old")
-        wait_until(lambda: os.path.exists(old_helper), "the old rap-net to listen")
-
-    def expect_only_ipv4(note=None, **how):
-        office = Connection(c, "office", **how)
-        expect((out := office.output()) == "10.20.0.0/16\n", "only the IPv4 prefix is reported", out)
-        wait_until(lambda: reaches(c), "IPv4 to work")
-        expect(device_to(space, FAR6) == "eth0", "IPv6 is not routed")
-        if note is not None:
-            office.expect_note(note)
-        office.close()
-    expect_only_ipv4("office is not reachable over IPv6: rap-net is too old", helper=old_helper)
-    Connection(c, "lab", helper=old_helper).expect_note("rap-net is too old for an IPv6-only subnet")
-    with using_release(env, RELEASE_0_2):
-        expect_only_ipv4()
-        expect_only_ipv4(helper=old_helper)
-        lab = Connection(c, "lab", helper=old_helper)
-        expect(lab.process.wait(30) != 0 and lab.read(lab.process.stdout) == "", "an old client refuses an IPv6-only subnet")
 
 
 class Uplink6(Uplink):

@@ -8,14 +8,12 @@ import subprocess
 import sys
 
 from clocks import Clock
-from lib import OK, clean_env, expect, items, run_rap, wait_until
+from lib import OK, expect, items, run_rap, wait_until
 from netns import ip
 from network_tests import FAR, Site, reaches
 from presence import Laptop
 from recovery_tests import backup, owner_copy
 from services import Person, offer
-from udp_gate import turn_gate_off
-from upgrading import upgrade, using_release
 
 OTHER = "10.20.7.9"
 SERVED, CLOSED = 7000, 7002  # ports of the host in the subnet
@@ -106,36 +104,6 @@ def test_gateway_enforces_the_access_rules_of_a_users_grants(env):
     c.a1.start()
     restored = wait_until(lambda: (r := c.a1.cli("grant", "list")).rc == OK and items(r), "the restored authority to answer")
     expect([g["access_rules"] for g in restored] == [rules], "a backup keeps the rules", restored)
-
-
-def test_gateway_of_release_0_1_0_serves_no_lease_with_access_rules(env):
-    c = Site(env)
-    c.init()
-    c.enroll("n1")
-    turn_gate_off(c)
-    with using_release(env, "c5a8116a"):
-        c.enroll("n5")
-    create_office(c, "n5")
-    whole = c.a1.ok("grant", "create", "--node", "n1", "--resource", "office")
-    tunnel = c.connect()
-    wait_until(lambda: reaches(c), "the old gateway to serve a grant without rules")
-
-    c.a1.ok("group", "create", "builders")
-    c.a1.ok("node", "set", "n1", "--group", "builders")
-    c.a1.ok("grant", "create", "--group", "builders", "--resource", "office", "--to", f"udp:{FAR}:{SERVED}")
-    c.a1.ok("grant", "delete", whole["id"], "--yes")
-    wait_until(lambda: not reaches(c), "the old gateway to stop forwarding", 10)
-    tunnel.kill()
-    tunnel.wait()
-    again = subprocess.run([*c.n1.prefix, env.rap, "connect", "office", "--data-dir", c.n1.dir], capture_output=True, text=True,
-                           check=False, timeout=60, env=clean_env() | c.n1.environment)
-    expect(again.returncode != OK and "upgrade the router" in again.stderr, "the user learns the cause", again)
-
-    upgrade(c.n5)
-    c.wait_led_by("n5")
-    c.connect()
-    wait_until(lambda: reaches(c), "the upgraded gateway to serve the lease")
-    expect(probe(c, "tcp", FAR) == "ECONNREFUSED", "the upgraded gateway enforces the rule")
 
 
 def test_traffic_to_a_subnet_stops_with_the_confirmation_window(env):

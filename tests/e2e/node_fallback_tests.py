@@ -13,9 +13,7 @@ from doctor_tests import doctor
 from enduring import Shell
 from lib import OK, clean_env, expect, items, run_rap, wait_until
 from netns import ip
-from network_ipv6_router_tests import RELEASE_0_2_0
 from network_tests import Site, reaches
-from udp_gate import turn_gate_off
 from services import Person, Sshd, spawn
 
 PROXY_PORT, PASSWORD = 3128, "s3cret-of-the-proxy"
@@ -296,14 +294,3 @@ def test_a_join_token_has_the_port_to_which_a_follower_moved(env):
     follower.run_args = ["--api", "0.0.0.0:9443"]
     follower.start()
     wait_until(lambda: token_has(9443), "a token with the new port")
-
-
-def test_a_host_of_0_2_0_joins_with_a_token_that_has_https_addresses(env):
-    c = Walled(env, 8443)
-    turn_gate_off(c)
-    c.n5.rap = env.release(RELEASE_0_2_0)
-    token, answer = c.token("--auto-approve")
-    expect(answer["https_addresses"] == f"{c.net.addresses['a1']}:8443", "the token has the address", answer)
-    c.firewall(f"ip saddr {c.host} numgen inc mod 1000000 < 3 drop")  # The host also tries the entry that it cannot read.
-    done = c.on_n5("join", "--token-file", token, "--name", "n5")
-    expect(done.rc == OK, "n5 joins", done)

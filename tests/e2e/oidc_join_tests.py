@@ -3,10 +3,8 @@
 import os
 
 from lib import DENIED, LIMIT, OK, TIMED_OUT, expect, run_rap, wait_until
-from udp_gate import turn_gate_off
 from platform_issuer import PlatformIssuer
 
-RELEASE_0_2_0 = "87c776b1"
 SUBJECT = "107517467455664443765"  # a service account of a cloud
 
 
@@ -59,13 +57,6 @@ def test_host_joins_with_an_oidc_token_from_a_command(env):
     r = join(c.add("vm7"), token_file, "--timeout", "300ms", RAP_ID_TOKEN_COMMAND="tail -f /dev/null")
     expect(r.rc == TIMED_OUT and "OIDC token" in r.err, "a command that hangs does not outlast --timeout", r)
     expect_refused(c, "db1", token_file, "only for a node named vm*", RAP_ID_TOKEN_COMMAND=command)
-    turn_gate_off(c)
-    old = c.add("vm4")
-    old.rap = env.release(RELEASE_0_2_0)
-    r = join(old, token_file)
-    expect(r.rc == DENIED and "sent no OIDC token" in r.err, "a host of an earlier release is refused", r)
-    wait_until(lambda: [e for e in c.a1.ok("audit", "list", "--event-type", "join_denied")["items"]
-                        if "sent no OIDC token" in str(e) and token["id"] in str(e)], "the refusal in the audit log")
 
     # The authority fetches a new signing key while the host waits.
     issuer.kid = "key-2"

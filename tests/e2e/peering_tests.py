@@ -17,18 +17,18 @@ from access_tests import offer
 from clock_tests import Clock
 from computer_tests import Computer
 from console_tests import Site
-from lib import DENIED, OK, expect, free_port, need_root, release_program, wait_until
+from lib import DENIED, OK, expect, free_port, need_root, wait_until
 from model_tests import level_reached, rotate, rotate_confirmed
 from recovery_tests import restore
 from services import Echo, Sshd, Web, talk
 from ssh_host import AnchoredHost, ssh
+from upgrading import upgrade_at_once, using_release
 
 
-def start_cluster(env, name, clock=None, rap=None):
+def start_cluster(env, name, clock=None):
     c, port = env.new_cluster(name), free_port()
     c.metrics = f"127.0.0.1:{free_port()}"
     a1 = c.add("a1")
-    a1.rap = rap or env.rap
     a1.ok("init", "--cluster", name, "--listen", a1.address, "--name", "a1")
     a1.run_args = ["--api", f"127.0.0.1:{port}", "--metrics", c.metrics]
     a1.environment = clock.environment if clock else {}
@@ -302,12 +302,15 @@ def test_peers_follow_replaced_authorities_or_report_that_they_cannot(env):
 
 def test_a_host_of_87c776b1_learns_the_addresses_of_its_home_cluster_with_its_upgrade(env):
     """The host has stored the current list before the upgrade, so no change at home prompts another."""
-    hq, site = start_home(env), start_cluster(env, "site-b", rap=release_program("87c776b1"))
+    with using_release(env, "76be9ee4"):
+        hq = start_home(env)
+    with using_release(env, "87c776b1"):
+        site = start_cluster(env, "site-b")
     expect(accept(site, make_offer(hq, hq.url)).rc == OK, "the offer is accepted")
     wait_until(lambda: state(site.a1, "hq") == "active", "the first list")
     site.a1.stop()
-    site.a1.rap = env.rap
-    site.a1.start()
+    upgrade_at_once(hq)
+    upgrade_at_once(site)
     wait_until(lambda: site.a1.get("/v1/peers/hq").get("announced_addresses") == f"127.0.0.1:{hq.api_port}", "the addresses", 60)
 
 

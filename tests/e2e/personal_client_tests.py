@@ -3,11 +3,11 @@
 import pathlib
 
 from account_host import AccountHost
-from lib import expect, release_program, wait_until
+from lib import expect, wait_until
 from services import Person
 
 
-def test_plain_ssh_and_a_released_client_open_the_personal_account_at_the_first_login(env):
+def test_plain_ssh_and_rap_ssh_open_the_personal_account_at_the_first_login(env):
     c = env.cluster(authorities=1, nodes=1)
     AccountHost(env, c.n1).opt_in("--sudo", "on", "--groups", "adm").publish(c.a1, "web1")
     wait_until(lambda: c.a1.ok("node", "show", "n1").get("keyless_ssh") not in (None, "off"), "the node's report")
@@ -20,5 +20,5 @@ def test_plain_ssh_and_a_released_client_open_the_personal_account_at_the_first_
     config = pathlib.Path(ana.home, "ssh_config")
     config.write_text(ana.ok(env.rap, "ssh-config"), encoding="utf-8")
     seen = [ana.ok("ssh", "-F", config, "-o", "BatchMode=yes", "web1", "id -Gn"),
-            ben.ok(release_program("76be9ee4"), "ssh", "web1", "-o", "BatchMode=yes", "id -Gn")]
+            ben.ok(env.rap, "ssh", "web1", "-o", "BatchMode=yes", "id -Gn")]
     expect(seen == ["ana_rap adm\n", "ben_rap adm\n"], "the personal accounts with their group", seen)

@@ -24,7 +24,6 @@ from mysql_servers import program
 from netns import NetCluster, ip
 from pg import Postgres, binary
 from services import Person, keep_secret, make_certificate
-from udp_gate import turn_gate_off
 
 SERVER = types.SimpleNamespace(name="server")
 SERVER_ADDRESS = NODE_ADDRESS
@@ -49,13 +48,11 @@ class PoolLab:
     """The pool `p` has the members `near` and `far`, and the user works on a third host. The test's thread moves to the host of
     the servers, where SERVER_ADDRESS leads to the listeners on loopback. A KubernetesLab is that host already."""
 
-    def __init__(self, env, kubernetes=None, programs=None):
+    def __init__(self, env, kubernetes=None):
         self.env, self.c, self.count = env, NetCluster(env), 0
-        self.net, self.c.programs = self.c.net, programs or {}
+        self.net = self.c.net
         self.create_server_host(kubernetes)
         self.admin = self.c.bootstrap(authorities=1, nodes=1).a1
-        if programs:
-            turn_gate_off(self.c)
         self.near, self.far = self.c.enroll("n2"), self.c.enroll("n3")
         self.user = Person(env, "ana", self.c.n1).log_in(self.admin)
         self.far.stop()

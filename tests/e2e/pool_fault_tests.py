@@ -6,7 +6,7 @@ from kubernetes_lab import KubernetesLab
 from lib import OK, expect, wait_until
 from mysql_servers import MariaDB, MySQL
 from pool_fault_lab import Kubernetes, MockApiServer, MysqlService, PoolLab, PostgresService, RejectingVnc, Tcp, WebApplication
-from services import Person, keep_secret
+from services import keep_secret
 
 CONNECTIONS = 20
 OF_NODE = ("killed", "frozen", "target_refuses", "target_drops")
@@ -146,23 +146,3 @@ def test_each_fault_of_a_pool_member_is_survived_by_mysql(env):
             expect(errors == 0, f"{fault}: no attempt counts towards max_connect_errors", errors)
         for fault in OF_NODE if kind is MySQL else ():
             check_fault(lab, service, fault)
-
-
-def test_a_pool_serves_with_nodes_and_clients_of_76be9ee4(env):
-    old = env.release("76be9ee4")
-    lab = PoolLab(env, programs={"n2": old})
-    lab.near.stop()
-    lab.near.start(args=("--secrets-dir", lab.secrets(lab.near)))
-    tcp, postgres = Tcp(lab), PostgresService(lab).variant(grant=(), secret=b"app:Pa55 write", ca=None)
-    for service, fault in ((tcp, "target_refuses"), (tcp, "target_drops"), (postgres, "target_refuses"), (tcp, "frozen")):
-        check_fault(lab, service, fault, connections=3)
-
-    name, far = lab.publish(tcp), lab.address(lab.far)
-    with lab.target_refuses(name):
-        r = lab.user.run(old, "connect", name, "--stdio")
-        expect(r.out == far, "an old client gets a stream that was tentative", r)
-
-    lab.admin.ok("pool", "remove", "p", lab.near.name, "--yes")
-    lab.admin.ok("pool", "add", "p", lab.admin.name, "--yes")
-    r = Person(env, "bob", lab.near).log_in(lab.admin, name).rap("connect", name, "--stdio")
-    expect(r.out in (far, lab.address(lab.admin)), "an old entry node uses a new member", r)

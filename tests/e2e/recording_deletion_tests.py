@@ -10,7 +10,7 @@ from computers import Computer
 from lib import DENIED, OK, USAGE, expect, free_port, items, reason_of, wait_until
 from services import Person, talk
 from ssh_host import AnchoredHost
-from upgrading import old_cluster, upgrade, wait_for_the_level
+from upgrading import old_cluster, upgrade_at_once
 
 
 def files_with(secret, *nodes):
@@ -144,16 +144,14 @@ def test_a_deleted_recording_leaves_its_hash_and_no_copy_on_any_node(env):
     delete_while_the_storing_authority_is_stopped(lab)
 
 
-def test_recordings_of_76be9ee4_are_deleted_while_their_serving_node_still_runs_it(env):
+def test_recordings_of_76be9ee4_are_deleted_after_the_upgrade(env):
     c = old_cluster(env, "76be9ee4", 3, 1)
     lab = DeletionLab(env, c)
     secret, session, storing = lab.record_secret()
     c.a1.run_args += ["--api", f"127.0.0.1:{free_port()}"]
-    upgrade(c.a1)
-    r = c.a1.cli("session", "delete-recording", session["id"], "--yes")
-    expect(r.rc != OK and "upgrade" in r.err and files_with(secret, storing), "every authority must be upgraded first", r)
-    upgrade(c.a2)
-    upgrade(c.a3)
-    wait_for_the_level(c.a1)
+    c.n1.prefix = lab.host.inside
+    upgrade_at_once(c)
+    lab.host.install(env.rap)
+    lab.host.turn("on")
     delete_a_finished_recording(lab, secret, session, storing)
     delete_while_the_storing_authority_is_stopped(lab)

@@ -3,74 +3,14 @@
 import uuid
 
 from browser import Browser
-from lib import CONFLICT, NOT_FOUND, OK, USAGE, expect, free_port, items, reason_of, run_rap, wait_until
+from lib import NOT_FOUND, OK, expect, free_port, items, reason_of, run_rap
 
-RELEASE = "c5a8116a"  # the last release that stores texts; its schema level is 29
-FROZEN = "node a1 is an authority: use `rap authority remove a1`, which revokes it"
 REVOKE_A1 = ("node", "revoke", "a1", "--reason", "retired", "--yes")
-
-# Commands that are committed and then refused: exit code, reason, arguments.
-REFUSED = [
-    (CONFLICT, "node_is_authority", REVOKE_A1),
-    (CONFLICT, "team_name_taken", ("team", "create", "developers")),
-    (USAGE, "user_name_invalid", ("user", "create", "a b")),
-    (USAGE, "network_settings_invalid", ("subnet", "create", "lab", "--network", "10.20.0.1/16", "--node", "a1")),
-]
-
-
-def make_leader(c, node):
-    if c.wait_leader() is not node:
-        node.ok("authority", "transfer", node.name, "--yes")
-        wait_until(lambda: c.leader() is node, f"{node.name} to become the leader")
 
 
 def last_refused_revocation(node):
     events = items(node.cli("audit", "list", "--event-type", "command_refused", "--limit", "500"))
     return max((e for e in events if e["details"]["command"] == "node_revoke"), key=lambda e: e["seq"])["details"]
-
-
-def refuse_under_each_leader(c, upgraded, level):
-    for leader in c.authorities():
-        make_leader(c, leader)
-        for rc, reason, args in REFUSED:
-            r = leader.cli(*args)
-            expect(r.rc == rc and reason_of(r) == (reason if leader in upgraded else None),
-                   f"{leader.name} to refuse with {reason}, which only an upgraded leader reports", r)
-        c.settle()
-        c.one_digest()
-        expect(leader.status()["level"] == level, f"schema level {level}", leader.status())
-        details = last_refused_revocation(leader)
-        expect(details["detail"] == (FROZEN if level == 29 else "node_is_authority"), "the audited detail", details)
-        expect(details.get("target") == (None if level == 29 else "node:a1"), "the refused command's object", details)
-    for node in c.authorities():
-        node.expect_running()
-        expect(node.ok("audit", "verify")["ok"] is True, f"the audit log of {node.name} to verify")
-
-
-def test_refusals_keep_digests_equal_during_a_rolling_upgrade(env):
-    """An upgraded leader answers with the current text and the reason while the cluster still stores the frozen text."""
-    current, env.rap = env.rap, env.release(RELEASE)
-    try:
-        c = env.new_cluster().bootstrap(3, 0)
-    finally:
-        env.rap = current
-    wait_until(lambda: c.a1.status()["level"] == 29, "the release to reach its schema level")
-    c.stop_all()
-    for node in c.authorities():
-        node.run_args = ["--election", "2s"]  # An unplanned leader could be of the other version.
-    c.start_all()
-    c.a1.ok("team", "create", "developers")
-    upgraded, level = [], 29
-    refuse_under_each_leader(c, upgraded, level)
-    for node in c.authorities():
-        node.stop()
-        node.rap = current
-        node.start()
-        upgraded.append(node)
-        if len(upgraded) == 3:
-            level = node.status()["level_known"]
-            wait_until(lambda: all(n.status()["level"] == level for n in upgraded), "the schema level to rise")
-        refuse_under_each_leader(c, upgraded, level)
 
 
 def serve_api(env):

@@ -11,11 +11,9 @@ from computer_tests import Computer
 from console_tests import Site
 from lib import DENIED, OK, expect, free_port, need_root, reason_of, wait_until
 from netns import NetCluster, ip
-from udp_gate import turn_gate_off
 from services import spawn, talk
 
 PORT = 8443
-RELEASE = "c5a8116a"
 INSIDE, ALSO_INSIDE, OUTSIDE, INSIDE_6 = "10.1.4.7", "10.1.9.7", "10.2.0.7", "fd00:1::7"
 # Each connection first learns the address at which it arrived.
 SERVICE = """
@@ -137,27 +135,6 @@ def test_a_tenant_publishes_within_the_targets_of_a_delegated_pool(env):
     crm.wait(CUT_S)
     expect("no longer delegated" in office.refusal("crm"), "the delegation has ended")
     boss.ok("resource", "delete", "crm", "--yes")
-
-
-def test_a_node_of_c5a8116a_serves_no_self_service_resource(env):
-    program = env.release(RELEASE)
-    office = Office(env)
-    c = turn_gate_off(office.c)
-    old = c.add("old")
-    old.rap = program
-    joining = old.join_start(c.token("--uses", "1")[0])
-    c.approve(c.pending("old"))
-    expect(joining.wait(60) == OK, "the old node joins")
-    old.start()
-    office.ok("pool", "add", "office", "old")
-    office.ok("pool", "remove", "office", "n1")
-    office.ok("resource", "create", "managed", "--org", "acme", "--pool", "office", "--protocol", "tcp", "--target", f"{INSIDE}:7000")
-    office.boss.ok("grant", "create", "--user", "ana", "--resource", "managed")
-    office.publish("crm", INSIDE)
-    office.connect("managed", INSIDE)
-    expect("upgrade the node" in office.refusal("crm"), "the old node refuses, and the user learns why")
-    office.ok("pool", "add", "office", "n1")
-    wait_until(lambda: office.ana.rap("connect", "crm", "--stdio").out == f"{INSIDE}\n", "the current node to serve the resource")
 
 
 def test_the_clients_of_an_organization_prefer_its_entry_node(env):

@@ -10,7 +10,6 @@ from lib import OK, expect, free_port, run_rap, wait_until
 from pg import ADMIN, Postgres, postgres
 from services import make_certificate
 
-LAST_RELEASE_WITHOUT_THE_LIST = "76be9ee4"
 ROUTE = "/v1/cluster/single-points"
 
 
@@ -156,20 +155,3 @@ def test_single_points_follow_the_ingress_the_fallback_and_health_checks(env):
     wait_listed(a1, ("pool", "n1", "db"))
     write_secret(os.path.join(c.n2.dir, "secrets/db"), f"{ADMIN}:secret")
     wait_listed(a1)
-
-
-def test_doctor_omits_the_single_points_while_an_older_authority_leads(env):
-    c = env.new_cluster()
-    new, env.rap = env.rap, env.release(LAST_RELEASE_WITHOUT_THE_LIST)
-    c.bootstrap(3, 0)
-    env.rap = new
-    c.a1.ok("node", "role", "add", "a1", "relay-node")
-    upgraded, old = c.others(c.settle())
-    upgraded.rap = old.rap = new
-    restart(upgraded)
-    expect(c.settle() is not upgraded, "an older authority still leads")
-    for node in (old, upgraded):
-        failed, checks = doctor(node)
-        expect(not failed and redundancy_checks(checks) == [], f"the doctor on {node.name} claims nothing", checks)
-    c.wait_leader().ok("authority", "transfer", upgraded.name, "--yes")
-    wait_listed(upgraded, ("relay", "a1"))

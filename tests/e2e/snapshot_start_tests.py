@@ -54,7 +54,7 @@ def test_added_authority_restarts_without_migrations_and_also_from_its_log_alone
 
 def test_upgraded_authority_without_a_snapshot_runs_the_migrations_once(env):
     a1 = env.new_cluster().add("a1")
-    a1.rap = env.release("76be9ee4")  # the last release that writes no snapshot when it starts
+    a1.rap = env.release("9e0db4a")  # Releases up to 0.3.0 write no snapshot when they start.
     a1.ok("init", "--cluster", "demo", "--listen", a1.address, "--name", "a1")
     a1.start().stop()
     a1.rap = env.rap

@@ -19,7 +19,6 @@ from audit_query_tests import metrics_text
 from lib import LIMIT, OK, expect, items, wait_until
 from services import Person, make_key, spawn
 from ssh_server_tests import Host
-from upgrading import old_cluster, upgrade, wait_for_the_level
 
 # The node runs outside the mount namespace of sshd, so the tests use accounts that both know.
 ACCOUNT, FORCED_ACCOUNT, MENU_ACCOUNT, SFTP_ACCOUNT = "daemon", "bin", "sys", "lp"
@@ -439,30 +438,3 @@ def test_an_ssh_recording_waits_for_its_authority_and_for_storage(env):
     expect(session["recording_node_id"] == stored_at and not any(os.path.exists(f"{a.dir}/recordings") for a in (admin, third)),
            "only the first authority has the recording", session)
     wait_until(lambda: client.ssh("db1", SECRET).out == "42secret\n", "new sessions to be allowed again")
-
-
-def test_a_serving_node_of_c5a8116a_refuses_ssh_that_must_be_recorded(env):
-    c = old_cluster(env, "c5a8116a", authorities=1, nodes=2)
-    a1, host = c.a1, recording_host(env, c.n2)
-    for program in (env.release("c5a8116a"), env.rap):  # This version does not turn keyless SSH on for an old daemon.
-        host.install(program)
-        host.turn("on")
-    upgrade(a1)
-    wait_for_the_level(a1)
-    offer(a1, "db1", c.n2, f"localhost:{host.port}", "ssh")
-    users = [Person(env, name, node).log_in(a1) for name, node in (("ana", c.n1), ("ben", a1))]
-    for user in users:
-        a1.ok("grant", "create", "--user", user.name, "--resource", "db1", "--login", ACCOUNT)
-
-    def attempts():
-        return [user.rap("ssh", f"{ACCOUNT}@db1", "-o", "BatchMode=yes", SECRET) for user in users]
-
-    expect([r.out for r in attempts()] == ["42secret\n"] * 2, "without recording, the old node serves both")
-    a1.ok("resource", "set", "db1", "--record", "must")
-    wait_until(lambda: all(r.rc == 255 for r in attempts()), "the requirement to reach the nodes")
-    from_old_node, from_authority = attempts()
-    expect(from_old_node.out == "" and from_authority.out == "" and "upgrade the node" in from_authority.err, "both are refused", from_authority)
-    upgrade(c.n2)
-    wait_until(lambda: all(r.out == "42secret\n" for r in attempts()), "the upgraded node to serve an old entry node, and an authority")
-    wait_until(lambda: {s["login"] for s in items(a1.cli("session", "list", "--all")) if s["recording_status"] == "complete"} == {"ana", "ben"},
-               "both recordings")

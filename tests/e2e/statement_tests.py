@@ -5,16 +5,13 @@ import concurrent.futures
 import json
 import os
 import pathlib
-import pty
-import subprocess
-import termios
 
 from access_request_tests import create_teams, pending, read_until
 from access_tests import offer
 from lib import DEGRADED, DENIED, OK, expect, free_port, items, wait_until
 from pg import Postgres, binary
 from secret_tests import keep_secret
-from services import Person, spawn
+from services import Person
 
 
 def psql(role):
@@ -39,7 +36,7 @@ def finished_sessions(admin, count):
                                             if s["recording_sha256"] and s["closed_at"]]) == count and found, "the recordings")
 
 
-def check_following(env, admin, auditor, user):
+def check_following(admin, auditor, user):
     client = user.start(*psql("readonly"), bufsize=0)
     client.stdin.write(b"SELECT 'first';\n")
     session, = wait_until(lambda: [s for s in items(admin.cli("session", "list")) if s["recording_node_id"]], "the upload")
@@ -50,15 +47,6 @@ def check_following(env, admin, auditor, user):
     admin.ok("session", "end", session["id"])
     expect("unknown" in read_until(watch.stdout, "pg_sleep") and watch.wait(30) == OK, "the command ends with the session")
     client.kill()
-
-    screen, terminal = pty.openpty()
-    termios.tcsetwinsize(terminal, (24, 80))
-    old = spawn(env, [env.release("87c776b1"), "session", "watch", session["id"], "--data-dir", admin.dir],
-                stdout=terminal, stderr=subprocess.PIPE)
-    said = old.communicate(timeout=30)[1]
-    expect(old.returncode == OK and b"has no output" in said, "the player of 0.2.0 skips the events", said)
-    os.close(terminal)
-    os.close(screen)
 
 
 def test_two_commands_show_who_deleted_rows_and_who_approved(env):
@@ -120,7 +108,7 @@ def test_two_commands_show_who_deleted_rows_and_who_approved(env):
     expect(r.rc == OK and r.out == "" and "was deleted by" in r.err and "with a deleted recording: 1" in r.err,
            "a search names a deleted recording, and does not fail", r)
 
-    check_following(env, a1, auditor, bob)
+    check_following(a1, auditor, bob)
 
     survivor = c.a2 if storing is c.a1 else c.a1
     storing.stop()

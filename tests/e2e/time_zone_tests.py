@@ -15,10 +15,7 @@ from lib import OK, expect, items, reason_of, run_rap, wait_until
 from policy_tests import write
 from services import Echo, Person, talk
 from ssh_server_tests import Host, ssh
-from udp_gate import turn_gate_off
-from upgrading import using_release
 
-RELEASE_0_2_0 = "87c776b1"
 SCHEDULE = "09:00-17:00, europe/new town"
 
 
@@ -80,27 +77,6 @@ def test_a_schedule_follows_daylight_saving_time_on_a_node_in_another_zone(env):
         expect([talk(s) for s in sessions] == [b"hello\n"] * 2, "both are still open at 16:58", at)
         set_wall_clock(day, 17, 0)
         expect(all(s.wait(20) != OK for s in sessions), "both close at 17:00", at)
-
-
-def test_a_node_of_release_0_2_0_closes_a_session_when_a_schedule_with_a_zone_ends(env):
-    """Only the node's clock reaches the end of the schedule."""
-    c = turn_gate_off(env.cluster(authorities=1, nodes=0))
-    with using_release(env, RELEASE_0_2_0):
-        n1 = c.enroll("n1")
-    clock = SkewedClock(env, n1)
-    n1.stop()
-    n1.start()
-    offer(c.a1, "db1", n1, Echo(env).target)
-    ana = Person(env, "ana", c.a1).log_in(c.a1)
-    now = datetime.datetime.now(zoneinfo.ZoneInfo("Asia/Kathmandu"))
-    closes = now + datetime.timedelta(minutes=30)
-    c.a1.ok("grant", "create", "--user", "ana", "--resource", "db1", "--hours", f"{now:%H:%M}-{closes:%H:%M} Asia/Kathmandu")
-    session = ana.start("connect", "db1", "--stdio")
-    expect(talk(session) == b"hello\n", "the session opens")
-    clock.ahead(25 * 60)
-    expect(talk(session) == b"hello\n", "the session stays open within the schedule")
-    clock.ahead(30 * 60)
-    expect(session.wait(20) != OK, "the node closes the session")
 
 
 def test_an_outdated_time_zone_rule_is_reported_and_refreshed_without_policy_drift(env):

@@ -1,4 +1,4 @@
-"""Going back to a release after an upgrade, as docs/operate/upgrade.md describes it."""
+"""Going back to the latest release after an upgrade, as docs/operate/upgrade.md describes it."""
 
 import contextlib
 import os
@@ -12,11 +12,6 @@ from upgrading_features import deploy
 
 # The schema level of each release.
 LEVELS = {"9e0db4a": 19, "abb2254": 25, "c5a8116a": 29, "87c776b1": 30, "76be9ee4": 31, "81deef378": 32}
-
-
-def targets(long):
-    """The releases that a host can go back to. The oldest release had no package."""
-    return [commit for commit in releases(of_soak=long) if commit != releases()[0]]
 
 
 def test_rollback_without_the_old_data_is_refused_with_the_reason(env):
@@ -53,57 +48,53 @@ def put_back(node, commit):
 
 
 def test_rollback_of_a_node(env):
-    for commit in targets(env.long):
-        c = old_cluster(env, commit, authorities=1, nodes=1)
-        for node in (c.a1, c.n1):
-            upgrade(node)
-        wait_for_the_level(c.a1)
-        c.a1.ok("node", "role", "add", "n1", "relay-node", "--yes")
-        wait_until(lambda c=c: c.n1.roles() == ["relay-node"], "n1 to receive its role")
-        put_back(c.n1, commit)
-        c.n1.start()
-        wait_until(lambda c=c: c.n1.is_ready() and c.n1.roles() == ["relay-node"], f"n1 to have its role with {commit}")
-        c.stop_all()
+    commit = releases()[-1]
+    c = old_cluster(env, commit, authorities=1, nodes=1)
+    for node in (c.a1, c.n1):
+        upgrade(node)
+    wait_for_the_level(c.a1)
+    c.a1.ok("node", "role", "add", "n1", "relay-node", "--yes")
+    wait_until(lambda: c.n1.roles() == ["relay-node"], "n1 to receive its role")
+    put_back(c.n1, commit)
+    c.n1.start()
+    wait_until(lambda: c.n1.is_ready() and c.n1.roles() == ["relay-node"], f"n1 to have its role with {commit}")
 
 
 def test_rollback_of_the_only_authority_before_the_new_version_served(env):
-    for commit in targets(env.long):
-        c = old_cluster(env, commit, authorities=1, nodes=0)
-        _, token = c.token()
-        FailingDisk(env, c.a1, restart=False).fail("write ENOSPC state.before")
-        upgrade(c.a1)
-        put_back(c.a1, commit)
-        c.a1.start()
-        expect(token["id"] in [t["id"] for t in items(c.a1.cli("token", "list"))], f"{commit} has its state")
-        c.a1.ok("token", "create")
-        c.stop_all()
+    commit = releases()[-1]
+    c = old_cluster(env, commit, authorities=1, nodes=0)
+    _, token = c.token()
+    FailingDisk(env, c.a1, restart=False).fail("write ENOSPC state.before")
+    upgrade(c.a1)
+    put_back(c.a1, commit)
+    c.a1.start()
+    expect(token["id"] in [t["id"] for t in items(c.a1.cli("token", "list"))], f"{commit} has its state")
+    c.a1.ok("token", "create")
 
 
 def test_rollback_of_a_cluster(env):
     """The release restores the backup that the leader made before it raised the schema level."""
-    for commit in targets(env.long):
-        c = old_cluster(env, commit, authorities=1, nodes=1)
-        expect(wait_for_the_level(c.a1) == LEVELS[commit], f"the schema level of {commit}")
-        c.a1.ok("node", "role", "add", "n1", "relay-node", "--yes")
-        for node in (c.a1, c.n1):
-            upgrade(node)
-        if wait_for_the_level(c.a1) == LEVELS[commit]:
-            expect(commit == releases()[-1], "only the latest release can have the current level", commit)
-            return  # No level was added since that release, so the leader made no backup.
-        c.a1.ok("node", "role", "add", "n1", "update-cache", "--yes")
-        wait_until(lambda c=c: len(c.n1.roles()) == 2, "n1 to receive the role that the rollback loses")
-        put_back(c.n1, commit)
-        owner, aside = c.owner_dir(), c.a1.dir + ".new"
-        c.a1.stop()
-        os.rename(c.a1.dir, aside)
-        c.a1.rap = env.release(commit)
-        c.a1.ok("authority", "restore", os.path.join(aside, "member", "state.before"), "--listen", c.a1.address,
-                "--owner-dir", owner.replace(c.a1.dir, aside), "--as", "a1", "--yes")
-        c.a1.start()
-        c.n1.start()
-        wait_until(lambda c=c: c.n1.is_ready() and c.n1.roles() == ["relay-node"], f"n1 to have its roles of {commit}")
-        c.a1.ok("token", "create")
-        c.stop_all()
+    commit = releases()[-1]
+    c = old_cluster(env, commit, authorities=1, nodes=1)
+    expect(wait_for_the_level(c.a1) == LEVELS[commit], f"the schema level of {commit}")
+    c.a1.ok("node", "role", "add", "n1", "relay-node", "--yes")
+    for node in (c.a1, c.n1):
+        upgrade(node)
+    if wait_for_the_level(c.a1) == LEVELS[commit]:
+        return  # No level was added since that release, so the leader made no backup.
+    c.a1.ok("node", "role", "add", "n1", "update-cache", "--yes")
+    wait_until(lambda: len(c.n1.roles()) == 2, "n1 to receive the role that the rollback loses")
+    put_back(c.n1, commit)
+    owner, aside = c.owner_dir(), c.a1.dir + ".new"
+    c.a1.stop()
+    os.rename(c.a1.dir, aside)
+    c.a1.rap = env.release(commit)
+    c.a1.ok("authority", "restore", os.path.join(aside, "member", "state.before"), "--listen", c.a1.address,
+            "--owner-dir", owner.replace(c.a1.dir, aside), "--as", "a1", "--yes")
+    c.a1.start()
+    c.n1.start()
+    wait_until(lambda: c.n1.is_ready() and c.n1.roles() == ["relay-node"], f"n1 to have its roles of {commit}")
+    c.a1.ok("token", "create")
 
 
 def roll_back_and_upgrade_again(env, commit):
@@ -128,14 +119,6 @@ def roll_back_and_upgrade_again(env, commit):
     wait_for_the_level(c.a1)
     d.expect_unchanged(c.a1)
     d.expect_working(c.a1)
-
-
-def test_rollback_to_87c776b1_and_a_second_upgrade_keep_every_object_working(env):
-    roll_back_and_upgrade_again(env, "87c776b1")
-
-
-def test_rollback_to_76be9ee4_and_a_second_upgrade_keep_every_object_working(env):
-    roll_back_and_upgrade_again(env, "76be9ee4")
 
 
 def test_rollback_to_81deef378_and_a_second_upgrade_keep_every_object_working(env):

@@ -1,4 +1,4 @@
-"""Rolling upgrades from the releases in OLD_VERSION: clusters of two versions, and clients of a release."""
+"""Rolling upgrades from the latest release, and what the objects of earlier releases mean after an upgrade."""
 
 import collections
 import os
@@ -7,7 +7,7 @@ import re
 from access_tests import offer
 from computer_tests import Computer
 from kubernetes_lab import KubernetesLab
-from lib import FAILED, OK, expect, free_port, items, run_rap, wait_until
+from lib import OK, expect, free_port, items, releases, run_rap, wait_until
 from network_takeover_tests import comes
 from network_tests import FAR, SHARED, Site, reaches
 from pg import Postgres
@@ -15,10 +15,8 @@ from policy_tests import write
 from rights_tests import MORE, NOT_THERE, SAID, all_methods
 from secret_tests import keep_secret, restart_with
 from services import Echo, Person, talk
-from split_tests import NewCluster, begin
 from stolen_tests import let_idle
-from udp_gate import turn_gate_off
-from upgrading import (Deployment, expect_replicas_agree, has, is_older, make_leader, old_cluster, upgrade, using_release,
+from upgrading import (Deployment, expect_replicas_agree, make_leader, old_cluster, upgrade, upgrade_at_once, using_release,
                        wait_for_the_level)
 from upgrading_features import PartialDeployment, Recordings, deploy
 from upgrading_proxies import KubernetesExec, MariaDatabase, PostgresDatabase
@@ -77,14 +75,9 @@ def rolling_upgrade(d, nodes, upgrade_node=None, check=lambda: None):
         expect(node.ok("audit", "verify")["ok"] is True, f"the audit chain verifies on {node.name}")
 
 
-def test_rolling_upgrade_from_abb2254(env):
-    c = old_cluster(env, "abb2254", authorities=3, nodes=2)
-    rolling_upgrade(Deployment(env, "abb2254", c, c.n2), (c.n2, c.n1))
-
-
-def test_rolling_upgrade_from_c5a8116a(env):
+def test_rolling_upgrade_from_81deef378_keeps_a_connection_into_a_subnet(env):
     """Each host is a network namespace. A TCP connection into a subnet stays open while both gateways are upgraded."""
-    with using_release(env, "c5a8116a"):
+    with using_release(env, "81deef378"):
         c = Site(env).bootstrap(authorities=3, nodes=1)
         for name in ("n5", "n6"):
             c.enroll(name)
@@ -104,28 +97,18 @@ def test_rolling_upgrade_from_c5a8116a(env):
         node.rap = env.rap
         node.start()
 
-    rolling_upgrade(Deployment(env, "c5a8116a", c, c.n5), (c.n5, c.n6, c.n1), upgrade_with_helper, lambda: comes(flow))
+    d = Deployment(env, "81deef378", c, c.n5)
+    del d.objects["node"]  # The release is built without desktop workers, so the upgrade adds capabilities.
+    rolling_upgrade(d, (c.n5, c.n6, c.n1), upgrade_with_helper, lambda: comes(flow))
     tunnel.terminate()
     tunnel.wait()
     c.connect()
     wait_until(lambda: reaches(c), "the new client to reach the subnet")
 
 
-def test_rolling_upgrade_from_87c776b1_keeps_open_sessions_and_loses_nothing(env):
-    """Three authorities with every kind of object. A user, a guest and a requester have open sessions, and a shell is
-    being recorded."""
-    c = old_cluster(env, "87c776b1", authorities=3, nodes=2)
-    rolling_upgrade(deploy(env, "87c776b1", c), (c.n2, c.n1))
-
-
-def test_rolling_upgrade_from_76be9ee4_keeps_open_sessions_and_loses_nothing(env):
-    """As above. A user also writes to PostgreSQL throughout, in a recorded session."""
-    c = old_cluster(env, "76be9ee4", authorities=3, nodes=2)
-    rolling_upgrade(deploy(env, "76be9ee4", c), (c.n2, c.n1))
-
-
 def test_rolling_upgrade_from_81deef378_keeps_open_sessions_and_every_users_access(env):
-    """As above, with a shell that has sudo, a confirmed session, and sessions under label and wildcard grants. AccessMatrix
+    """Three authorities with every kind of object. A user, a guest and a requester have open sessions, among them a recorded shell,
+    a shell with sudo, a recorded PostgreSQL session, a confirmed session, and sessions under label and wildcard grants. AccessMatrix
     compares every user's access to every resource on the first authority after its upgrade (with --long, on each), and again
     at the new level."""
     c = old_cluster(env, "81deef378", authorities=3, nodes=2)
@@ -145,10 +128,6 @@ def upgrade_during_recorded_sessions(env, commit):
     rolling_upgrade(d, (d.c.n2, d.c.n1))
 
 
-def test_rolling_upgrade_from_76be9ee4_loses_no_data_of_ssh_database_and_kubernetes_sessions(env):
-    upgrade_during_recorded_sessions(env, "76be9ee4")
-
-
 def test_rolling_upgrade_from_81deef378_loses_no_data_of_ssh_database_and_kubernetes_sessions(env):
     upgrade_during_recorded_sessions(env, "81deef378")
 
@@ -156,8 +135,6 @@ def test_rolling_upgrade_from_81deef378_loses_no_data_of_ssh_database_and_kubern
 def use_old_client(env, commit):
     """The release's program administers a new cluster, joins it as a node and reaches a resource."""
     c, echo, api, old = env.cluster(authorities=1, nodes=1), Echo(env), f"127.0.0.1:{free_port()}", env.release(commit)
-    if is_older(commit, "81deef378"):
-        turn_gate_off(c)
     c.a1.stop()
     c.a1.start(args=("--api", api))
     wait_for_the_level(c.a1)
@@ -171,8 +148,6 @@ def use_old_client(env, commit):
     for command in (("status",), ("cluster", "show"), ("node", "list"), ("node", "show", "n2"), ("audit", "verify")):
         r = run_rap(old, *command, "--data-dir", c.a1.dir)
         expect(r.rc == OK and r.out, f"the release prints `rap {' '.join(command)}`", r)
-    if not has(commit, "user"):
-        return
     for name, node in (("ana", c.n1), ("bob", n2)):
         with using_release(env, commit):
             r = Person(env, name, node).log_in(c.a1, "echo").rap("connect", "echo", "--stdio", stdin="hello\n")
@@ -184,33 +159,12 @@ def use_old_client(env, commit):
     laptop.ok("login", f"https://{api}", "--code", code)
     laptop.environ["RAP_COMPUTER_IDLE"] = "10m"
     for group, laptop.program in (("berlin", old), ("paris", env.rap)):
-        if laptop.program != old and commit != "abb2254":
+        if laptop.program != old:
             status = laptop.ok("status", "--data-dir", f"{laptop.home}/.local/share/rap/demo", "-o", "json").json
             expect(os.path.samefile(f"/proc/{status['pid']}/exe", old), "the old background node answers the new client", status)
         laptop.ok("group", "create", group)
         expect(group in [g["name"] for g in items(laptop.rap("group", "list", "-o", "json"))], "a signed change")
-        if laptop.program != old or commit != "abb2254":  # That release has no client node.
-            expect(laptop.ok("connect", "echo", "--stdio", stdin="hello\n").out == "hello\n", "a session from a laptop")
-
-
-def test_upgraded_cluster_serves_a_client_of_9e0db4a(env):
-    use_old_client(env, "9e0db4a")
-
-
-def test_upgraded_cluster_serves_a_client_of_abb2254(env):
-    use_old_client(env, "abb2254")
-
-
-def test_upgraded_cluster_serves_a_client_of_c5a8116a(env):
-    use_old_client(env, "c5a8116a")
-
-
-def test_upgraded_cluster_serves_a_client_of_87c776b1(env):
-    use_old_client(env, "87c776b1")
-
-
-def test_upgraded_cluster_serves_a_client_of_76be9ee4(env):
-    use_old_client(env, "76be9ee4")
+        expect(laptop.ok("connect", "echo", "--stdio", stdin="hello\n").out == "hello\n", "a session from a laptop")
 
 
 def test_upgraded_cluster_serves_a_client_of_81deef378(env):
@@ -239,7 +193,7 @@ def ask_for_everything(node, methods, about):
 
 def upgrade_after_refusals(env, commit):
     """The reason for a refusal is part of the state. The new version must therefore compute the same reason for old
-    entries, which it replays when it starts, and for new entries while two versions run."""
+    entries, which it replays when it starts, and for new entries while it runs beside the latest release."""
     c = old_cluster(env, commit, authorities=3, nodes=2)
     # The requests revoke these nodes. A revoked node of release 0.1.0 keeps dialling, which uses up the enrolment
     # budget of the loopback address.
@@ -249,7 +203,10 @@ def upgrade_after_refusals(env, commit):
     refused = ask_for_everything(c.a1, methods, "n1")
     expect(sum(refused.values()) > 50 and len(refused) > 1, "refusals of many kinds", refused)
     expect_replicas_agree(c)
-    for node in c.authorities():
+    if commit != releases()[-1]:
+        del c.nodes["n1"], c.nodes["n2"]
+        upgrade_at_once(c)
+    for node in [a for a in c.authorities() if a.rap != env.rap]:
         upgrade(node)
         expect_replicas_agree(c)
         ask_for_everything(node, methods, "n2")
@@ -301,8 +258,8 @@ def test_upgrade_replaces_a_leader_that_does_not_raise_the_level(env):
 
 
 def test_upgrade_survives_a_killed_leader_of_either_version(env):
-    """The survivors are two authorities of the release, one of each version, and two upgraded ones, which elect early."""
-    c = old_cluster(env, "c5a8116a", authorities=3, nodes=0)
+    """The survivors are two authorities of the release, one of each version, and two upgraded ones."""
+    c = old_cluster(env, "81deef378", authorities=3, nodes=0)
 
     def kill_leader(node):
         make_leader(c, node)
@@ -327,9 +284,7 @@ def test_upgrade_keeps_the_authority_set(env):
         return [(e["details"]["members"], e["actor_kind"]) for e in
                 items(c.a1.cli("audit", "list", "--event-type", "authority_set_changed"))]
     before = changes()
-    for n in c.nodes.values():
-        upgrade(n)
-    wait_for_the_level(c.a1)
+    upgrade_at_once(c)
     expect(believes(c.n1, 3), "n1 still trusts three authorities")
     r = c.a1.cli("authority", "anchor", "--owner-dir", c.n1.dir, "--yes")
     expect(r.rc != 0, "not without the owner's key", r)
@@ -344,47 +299,6 @@ def test_upgrade_keeps_the_authority_set(env):
     wait_until(lambda: believes(c.n1, 2), "n1 to follow")
     c.enroll("n2")
     wait_until(lambda: believes(c.n2, 2), "a host that joins to trust them too")
-
-
-def test_upgrade_holds_new_features_back_until_the_last_authority(env):
-    """While one authority runs the release, the cluster refuses a newer command or option and says why, whichever
-    authority leads. After the last upgrade, the same command works."""
-    c = old_cluster(env, "abb2254", authorities=3, nodes=2)
-    for n in (c.a1, c.a2, c.n1, c.n2):
-        upgrade(n)
-    for leader, why in ((c.a1, r"level 25, but team.create requires level \d+; upgrade every authority"),
-                        (c.a3, "the leader runs an older version that does not support team.create; upgrade every authority")):
-        make_leader(c, leader)
-        for asked in (c.a1, c.a2):
-            r = asked.refused(FAILED, "unsupported", "team", "create", "dev")
-            expect(re.search(why, r.err), "the refusal names what the cluster waits for", r)
-            asked.refused(FAILED, "unsupported", "team", "list")
-            r = asked.refused(FAILED, "unsupported", "workload", "stop", "worker")
-            expect("every authority" in r.err, "other methods are refused likewise", r)
-    r = c.a1.cli("subnet", "create", "lab", "--network", "10.30.0.0/16", "--node", "a1", "--address", "10.30.0.4",
-                 "--nat", "off")
-    expect(r.rc == FAILED and "does not support vpn.create; upgrade every authority" in r.err, "a subnet waits for the upgrade", r)
-    upgrade(c.a3)
-    wait_for_the_level(c.a1)
-    c.a1.ok("team", "create", "dev")
-    expect(begin(c, NewCluster(env, "n1"))["status"] == "open", "an upgraded cluster can be split")
-    c.settle()
-    c.one_digest()
-
-
-def test_upgrade_sends_no_newer_option_to_an_older_leader(env):
-    """An older leader reads only the fields that it knows, so it would report success and ignore the option."""
-    c = old_cluster(env, "c5a8116a", authorities=3, nodes=0)
-    upgrade(c.a1)
-    make_leader(c, c.a3)
-    r = c.a1.cli("cluster", "update", "--factors", "required")
-    expect(r.rc == FAILED and re.search(r"factors requires level \d+", r.out + r.err), "a newer option waits for the level", r)
-    r = run_rap(env.rap, "token", "create", "--provider", "k1", "--claim", "sub=k1", "--data-dir", c.a3.dir)
-    expect(r.rc == FAILED and "requires level 31" in r.err, "the CLI explains that the release has no public join tokens", r)
-    for leader in (c.a3, c.a1):
-        make_leader(c, leader)
-        status, answer, _ = c.a1.api("POST", "/v1/tokens", {"provider": "k1", "claims": ["sub=k1"]})
-        expect(status == 501 and "requires level 31" in answer["detail"], "a public join token waits for the level", answer)
 
 
 def test_an_invalid_target_of_an_old_release_ends_a_connection_and_no_node(env):
@@ -408,7 +322,6 @@ def test_an_invalid_target_of_an_old_release_ends_a_connection_and_no_node(env):
 
 
 def test_upgrade_turns_no_ssh_account_into_a_database_role(env):
-    """The serving node keeps running the release until a grant names a role."""
     c, secrets = old_cluster(env, "87c776b1", authorities=1, nodes=1), os.path.join(env.folder, "secrets")
     pg = Postgres(env, tcp=True).start()
     pg.psql("CREATE ROLE reader LOGIN; CREATE ROLE dba LOGIN", db="postgres")
@@ -423,29 +336,22 @@ def test_upgrade_turns_no_ssh_account_into_a_database_role(env):
         return ana.rap("connect", "db1", "--", "psql", "-XAtw", "-U", "dba", "-d", "postgres", "-c", "SELECT current_user")
 
     expect((r := query()).out == "reader\n", "the release logs in with the secret's role", r)
-    upgrade(c.a1)
-    wait_for_the_level(c.a1)
+    upgrade_at_once(c)
     policy = os.path.join(env.folder, "policy.yaml")
     write(policy, run_rap(env.rap, "export", "--policy", "prod", "--data-dir", c.a1.dir).out)
     c.a1.ok("apply", policy, "--adopt", "--yes")
     expect((grant := c.a1.ok("grant", "show", "all"))["ssh_only"] == "login,record", "the grant keeps its meaning", grant)
     shown = run_rap(env.rap, "grant", "list", "all", "--data-dir", c.a1.dir)
     expect(re.search(r"ssh.only +login,record", shown.out), "the text shows it too", shown)
-    wait_until(lambda: query().out == "reader\n", "the older node to serve the same role")
-    explained = c.a1.ok("access", "explain", "ana", "db1")
-    expect(explained["connection"] == "not_checked" and "must be upgraded" in explained["checks"][0]["detail"], "an older node checks nothing", explained)
+    wait_until(lambda: query().out == "reader\n", "the node to serve the same role")
 
-    c.a1.ok("grant", "set", "all", "--login", "dba")
-    wait_until(lambda: (r := query()).out == "" and "upgrade the node" in r.err, "the older node to refuse the lease")
-    obstacles = c.a1.ok("access", "explain", "ana", "dba@db1")["obstacles"]
-    expect([o["reason"] for o in obstacles] == ["node_outdated"], "explain names the cause", obstacles)
     keep_secret(secrets, "db", b"reader:one\ndba:two\n")
-    upgrade(c.n1)
-    wait_until(lambda: query().out == "dba\n", "the upgraded node to log in with the grant's role")
+    c.a1.ok("grant", "set", "all", "--login", "dba")
+    wait_until(lambda: query().out == "dba\n", "the node to log in with the grant's role")
     expect(re.search(r"ACCOUNTS.*\n.* dba\b", (r := ana.rap("ls")).out), "rap ls shows the role", r)
 
 
-def test_upgrade_keeps_a_superuser_role_and_a_node_of_76be9ee4_enforces_db_role(env):
+def test_upgrade_keeps_a_superuser_role_of_76be9ee4(env):
     c, secrets = old_cluster(env, "76be9ee4", authorities=1, nodes=1), os.path.join(env.folder, "secrets")
     pg = Postgres(env, tcp=True).start()
     pg.psql("CREATE ROLE reader LOGIN; CREATE ROLE app LOGIN; CREATE ROLE root LOGIN", db="postgres")
@@ -461,14 +367,12 @@ def test_upgrade_keeps_a_superuser_role_and_a_node_of_76be9ee4_enforces_db_role(
     def query(role):
         return ana.rap("connect", "db1", "--", "psql", "-XAtw", "-U", role, "-d", "postgres", "-c", "SELECT current_user")
 
-    upgrade(c.a1)
-    wait_for_the_level(c.a1)
+    upgrade_at_once(c)
     expect((grant := c.a1.ok("grant", "show", "ana/*"))["superuser_role"] is True, "the grant is marked", grant)
     wait_until(lambda: query("root").out == "root\n", "the stored grant to open its role")
     c.a1.ok("grant", "set", "ana/*", "--db-role", "app")
-    wait_until(lambda: query("app").out == "app\n", "the older node to open the new role")
-    expect((r := query("root")).out == "", "the older node refuses the Unix account", r)
-    expect(c.a1.ok("node", "show", "n1")["keyless_ssh"] is None, "the older node has no state of keyless SSH")
+    wait_until(lambda: query("app").out == "app\n", "the node to open the new role")
+    expect((r := query("root")).out == "", "the node refuses the Unix account", r)
 
 
 def test_upgrade_keeps_ignoring_a_credential_that_9e0db4a_ignored(env):

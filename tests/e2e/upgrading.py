@@ -75,6 +75,15 @@ def upgrade(node):
     node.start()
 
 
+def upgrade_at_once(c):
+    """The upgrade from a release before 0.4.0."""
+    c.stop_all()
+    for node in c.nodes.values():
+        node.rap = c.env.rap
+    c.start_all()
+    wait_for_the_level(c.a1)
+
+
 def wait_for_the_level(node, limit=LIMIT):
     """Waits until the cluster is at the highest schema level that the node supports, and returns that level."""
     def raised():

@@ -5,14 +5,11 @@ import json
 import os
 import socket
 
-from access_tests import offer
 from browser import Browser
 from console_tests import NAME, tool
 from lib import expect, free_port, items, reason_of, wait_until
 from names_tests import Installed
 from services import Person
-from udp_gate import turn_gate_off
-from upgrading import using_release
 from web_apps import Recorder, Site, Visitor, start_server, write
 
 UPGRADE = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n"
@@ -184,18 +181,3 @@ def test_a_web_application_gets_a_verifiable_identity_on_every_path(env):
     expect(a1.ok("resource", "jwks", "app") == keys and verify(site, resource, app.last), "the key survives a restart")
     a1.ok("node", "revoke", "n1", "--reason", "test", "--yes")
     expect(a1.ok("resource", "jwks", "app") == {"keys": []}, "a revoked node's key leaves the set")
-
-
-def test_a_node_of_c5a8116a_serves_no_resource_with_identity_headers(env):
-    """That node would pass a user's forged headers on."""
-    c, app = turn_gate_off(env.cluster(1, 0)), Recorder(env)
-    with using_release(env, "c5a8116a"):
-        old = c.enroll("old")
-    offer(c.a1, "app", old, app.target, "http")
-    ben = Person(env, "ben", c.a1).log_in(c.a1, "app")
-    request = "GET / HTTP/1.1\r\nX-Rap-User: admin\r\n\r\n"
-    expect(ben.rap("connect", "app", "--stdio", stdin=request).out.endswith("ok"), "the old node serves the plain resource")
-    c.a1.ok("resource", "set", "app", "--identity", "on")
-    wait_until(lambda: "upgrade the node" in ben.rap("connect", "app", "--stdio", stdin=request).err, "the old node to refuse")
-    expect(c.a1.ok("resource", "jwks", "app") == {"keys": []}, "the old node has no key")
-    expect("has reported a key" in c.a1.cli("resource", "jwks", "app", "--pem").err, "--pem prints no empty file")

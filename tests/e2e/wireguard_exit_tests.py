@@ -8,19 +8,17 @@ import signal
 import subprocess
 import time
 
-from lib import OK, expect, items, run_rap, wait_until
+from lib import expect, items, run_rap, wait_until
 from namespace_sockets import TCP, UDP, ask, connect, listen, on_readable, serve_udp
 from netns import ip
 from network_dns_tests import LAB, LOCAL, OFFICE, PUBLIC, Server
 from network_tests import FAR, Site
-from udp_gate import turn_gate_off
 from wireguard_gateway_tests import API_PORT, DB, DNS, SERVFAIL, Cluster, Device, dns_query, expect_reset, serve_echo
 
 WEB, WEB6, HTTP, OTHER = "203.0.113.9", "2001:db8:9::9", 80, 81
 ROUTED_WEB = "203.0.113.10"  # every device adds it to its allowed IPs
 ENDPOINT = "10.20.1.5"  # in the subnet office
 RESOLVERS = {"devices": ("10.78.0.1", LOCAL), "n5": ("10.78.0.5", PUBLIC), "n1": ("10.78.0.2", LAB)}
-RELEASE_0_2 = "87c776b1"
 
 
 class ExitCluster(Site):
@@ -251,21 +249,3 @@ def test_wireguard_device_uses_its_exit_node_or_nothing(env):
         f.write("127.0.1.1 gw.example\n")
     os.kill(Cluster.gateway_pid(c), signal.SIGKILL)  # the next process resolves the name at once
     wait_until(lambda: c.doctor_reports("wireguard_endpoint_unresolved"), "rap doctor to report the name")
-
-
-def test_gateway_of_an_earlier_release_serves_no_device_with_an_exit_node(env):
-    old = env.release(RELEASE_0_2)
-    c = ExitCluster(env)
-    ana = Phone(c, "ana", "db1", "out", exit_node="out").wait_active()
-    cy = Phone(c, "cy", "db1", "out").wait_active()
-    turn_gate_off(c)
-    c.n1.stop()
-    c.n1.rap = old
-    c.n1.start()
-    cy.wait_active()  # The release registers another delegated key first.
-    wait_until(lambda: cy.tries("db1.rap", DB) == "open", "the earlier release to serve other devices")
-    expect(ana.rcode("www.example.com") is None and ana.browse(timeout=0.5) == "timeout", "the device with an exit node has no peer")
-    c.expect_no_leak()
-    wait_until(lambda: ana.listed()["state"] == "suspended", "the device to be listed as suspended")
-    added = cy.laptop.rap("device", "wireguard", "add", "pad", "--exit", "out", "--file", os.path.join(env.folder, "pad.conf"), "--password-file", c.password)
-    expect(added.rc != OK and "needs an upgrade" in added.err, "a new device with an exit node is refused", added)

@@ -12,6 +12,7 @@ import time
 from lib import CONFLICT, DEGRADED, OK, expect, items, reason_of, run_rap, wait_until
 from recovery_tests import backup, owner_copy
 from releasing import Signers
+from upgrading import upgrade_at_once
 from workload_release_tests import SHOP, release, wait_update
 from workload_tests import QUICK, alive, apply, cluster, end_all, manifest, on, parents
 
@@ -236,22 +237,18 @@ def test_workload_data_survives_the_upgrade_from_87c776b1(env):
     env.at_end.append(lambda: end_all(env))
     shop = Shop(env, ("1", "2"), env.new_cluster().bootstrap(authorities=1, nodes=1))
     env.rap = new
-    a1, n1 = shop.c.a1, shop.c.n1
-
-    def upgrade(node):
-        node.stop()
-        node.rap, node.run_args = new, list(QUICK)
-        node.start()
+    a1 = shop.c.a1
     shop.run("1")
     file = shop.back_up("backup")
     for version in "212":
         shop.run(version)
     expect(shop.records("*/backups/replaced/records"), "the old supervisor has replaced data")
-    upgrade(n1)
-    shop.run("1")  # The old authority cannot send consent.
+    for node in shop.c.nodes.values():
+        node.run_args = list(QUICK)
+    upgrade_at_once(shop.c)
+    shop.run("1")
     shop.run("2")
     running = on(a1, "shop")
-    upgrade(a1)
     newer, older = shop.copies(2)
     expect((newer["release"], older["release"]) == ("shop@2", None), "both copies are listed", newer, older)
     r = a1.cli("workload", "apply", shop.file("2"), "--restore-data", older["name"])

@@ -4,8 +4,7 @@ import os
 import time
 
 from lib import DEGRADED, NOT_FOUND, OK, expect, run_rap, wait_until
-from upgrading import old_cluster
-from workload_tests import cluster, end_all, manifest, on, wait_state
+from workload_tests import cluster, manifest, on, wait_state
 
 TIMED_OUT = 7
 TWO = "name: one\nnodes: [a1]\nrun: [/bin/sleep, '600']\n---\nname: two\nnodes: [%s]\nrun: [/bin/sleep, '600']\n"
@@ -112,9 +111,3 @@ def test_workload_rolling_restart_halts_at_the_first_instance_that_is_not_ready(
         pass
     expect(len(restart("halted")) == 1, "the other instances keep running")
     expect("after its restart" in c.a1.get("/v1/rollouts/web")["detail"], "the reason names the restart")
-
-
-def test_workload_apply_checks_all_manifests_first_on_c5a8116a(env):
-    c = old_cluster(env, "c5a8116a", authorities=1, nodes=0)
-    env.at_end.append(lambda: end_all(env))
-    check_nothing_is_applied_or_started(env, c.a1)

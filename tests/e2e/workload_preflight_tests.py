@@ -5,6 +5,7 @@ import signal
 
 from lib import CONFLICT, DEGRADED, OK, USAGE, expect, reason_of, run_rap, wait_until
 from releasing import Signers
+from upgrading import old_cluster, upgrade_at_once, using_release
 from workload_release_tests import archive, release, wait_log, wait_update
 from workload_tests import QUICK, alive, apply, cluster, end_all, manifest, on, own_folder
 
@@ -157,37 +158,25 @@ def test_workload_preflight_guards_the_running_version_and_the_signed_migration_
     expect_untouched(wait_update(c.a1, "failed", "1"))
 
 
-def test_workload_preflight_and_migration_are_not_skipped_by_87c776b1(env):
-    new, env.rap = env.rap, env.release("87c776b1")
+def replace_supervisor(env, commit):
+    """The supervisor outlives the upgrade. It knows no signed commands."""
     env.at_end.append(lambda: end_all(env))
-    c = env.new_cluster().bootstrap(authorities=1, nodes=1)
-    env.rap = new
-    signers = Signers(env, c, count=1, need=1)
-
-    def upgrade(node):
-        node.stop()
-        node.rap, node.run_args = new, list(QUICK)
-        node.start()
-
-    def wait_refusal(text):
-        now = wait_until(lambda: text in ((i := on(c.a1, "shop")).get("detail") or "") and i, text, 60)
-        expect(now["state"] == "degraded" and now["pid"] == first["pid"], "the previous program keeps running", now)
-
-    path, file = archive(env, "1"), os.path.join(env.folder, "1.release")
-    r = run_rap(new, "release", "sign", file, path, "--component", "shop", "--version", "1", "--key", signers.keys[0], *SIGNED)
-    expect(r.rc == OK, "it is signed", r)
-    r = c.a1.cli("release", "add", file, path)
-    expect(reason_of(r) == "component_release_invalid", "an old authority refuses the release", r)
-    apply(env, c.a1, "name: shop\nrun: sleep 600\nnodes: [n1]\n")
+    c = old_cluster(env, commit, authorities=1, nodes=1)
+    with using_release(env, commit):
+        apply(env, c.a1, "name: shop\nrun: sleep 600\nnodes: [n1]\n")
     first = wait_until(lambda: (i := on(c.a1, "shop"))["state"] == "running" and i, "the program to run")
-
-    upgrade(c.a1)
-    wait_until(lambda: c.a1.cli("release", "add", file, path).rc == OK, "the new level to accept the release", 60)
+    for node in c.nodes.values():
+        node.run_args = list(QUICK)
+    upgrade_at_once(c)
+    wait_until(lambda: on(c.a1, "shop")["pid"] == first["pid"], "the upgrade to leave the program running")
+    Signers(env, c, count=1, need=1).release(archive(env, "1"), "1", "--component", "shop", *SIGNED)
     apply(env, c.a1, SHOP % "1")
-    wait_refusal("does not support signed commands; upgrade the node")
-    upgrade(c.n1)
-    wait_refusal("the supervisor is too old for signed commands")
-    c.a1.ok("workload", "stop", "shop")
-    wait_until(lambda: on(c.a1, "shop")["state"] == "stopped", "the old supervisor to exit")
-    c.a1.ok("workload", "start", "shop")
     wait_log(c.a1, "shop@1 has [1]")
+
+
+def test_a_supervisor_of_c5a8116a_is_replaced_before_its_workload_changes(env):
+    replace_supervisor(env, "c5a8116a")
+
+
+def test_a_supervisor_of_87c776b1_is_replaced_before_its_workload_changes(env):
+    replace_supervisor(env, "87c776b1")

@@ -9,8 +9,7 @@ import tarfile
 from lib import CONFLICT, DEGRADED, NOT_FOUND, OK, expect, need_root, reason_of, run_rap, wait_until
 from recovery_tests import backup, owner_copy
 from releasing import Signers
-from udp_gate import turn_gate_off
-from workload_tests import QUICK, alive, apply, cluster, manifest, on, parents
+from workload_tests import alive, apply, cluster, manifest, on, parents
 
 # The program logs its release and its data. The migration appends its version to the data.
 RUN = '#!/bin/sh\necho "$RAP_RELEASE has $(cat "$RAP_DATA_DIR/schema")"\n%s\n'
@@ -224,24 +223,3 @@ def test_workload_release_of_another_user_rolls_back_with_its_secrets(env):
     log = c.a1.get("/v1/workloads/shop/logs")["text"]
     for line in ("shop@1 has [0][1]", "nobody with new secret", "'file': Permission denied", "owner root"):
         expect(line in log, "the release ran as its user, in a read-only directory", line, log)
-
-
-def test_workload_release_is_reported_by_a_node_of_c5a8116a(env):
-    """As a cache, the old node stores the archive. It runs the archive neither as a workload nor as its own program."""
-    old = env.release("c5a8116a")
-    c = turn_gate_off(cluster(env, nodes=1))
-    node = c.add("old")
-    node.rap, node.run_args = old, list(QUICK)
-    token, _ = c.token("--uses", "1")
-    joining = node.join_start(token)
-    c.approve(c.pending("old"))
-    expect(joining.wait(60) == OK, "the old node joins")
-    node.start().wait_healthy(c.a1)
-    c.a1.ok("node", "role", "add", "old", "update-cache")
-    release(Signers(env, c, count=1, need=1), "1")
-    wait_until(lambda: stored(node), "the old cache to fetch the archive")
-    apply(env, c.a1, SHOP % ("1", "[n1, old]"))
-    wait_update(c.a1, "running", "1")
-    refused = wait_until(lambda: (i := on(c.a1, "shop", "old"))["state"] == "degraded" and i, "the old node to refuse")
-    expect("cannot read its manifest" in refused["detail"] and refused["pid"] == 0, "it refuses the manifest", refused)
-    expect(node.status()["release_state"] == "idle", "it installs nothing", node.status())

@@ -3,11 +3,9 @@
 import os
 import subprocess
 import tempfile
-import types
 
-from lib import OK, NotRun, clean_env, expect, need_root, run_rap, wait_until
-from upgrading import make_leader, old_cluster, upgrade
-from workload_tests import QUICK, Spawner, alive, apply, cluster, end_all, manifest, on, own_folder, wait_state
+from lib import OK, clean_env, expect, need_root, run_rap, wait_until
+from workload_tests import QUICK, alive, apply, cluster, end_all, on, own_folder, wait_state
 
 
 def write_secret(store, name, content):
@@ -230,27 +228,3 @@ def test_workload_that_runs_once_waits_until_its_start_can_be_recorded(env):
     subprocess.run(["mount", "-o", "remount,size=1m", folder], check=True)
     wait_state(c.a1, "once", "finished", "a1")
     expect(read_bytes(count) == b"run\n", "the program runs once there is room")
-
-
-def test_workload_with_new_fields_is_refused_by_an_old_supervisor(env):
-    """The node was updated by a release, and the package still has the supervisor of 0.1.0."""
-    old = os.path.join(os.path.dirname(env.release("c5a8116a")), "rap-workload")
-    if not os.path.exists(old):
-        raise NotRun("rap-workload of release 0.1.0 is not built")
-    spawner = Spawner(types.SimpleNamespace(folder=env.folder, rap=old, child_setup=env.child_setup, helpers=env.helpers))
-    c = env.cluster(authorities=1, nodes=0, run_args=(*QUICK, "--secrets-dir", secret_store(env, {"workloads/app/key": b"x"})))
-    c.a1.stop()
-    c.a1.environment = {"RAP_WORKLOAD_SPAWNER": spawner.path}
-    c.a1.start()
-    apply(env, c.a1, "name: app\nrun: sleep 600\nsecrets: [key]\nnodes: a1\n")
-    seen = wait_detail(c.a1, "app", '"secrets"')
-    expect(seen["state"] == "degraded" and not seen["pid"], "the program does not run without its secret", seen)
-    spawner.close(env)
-
-
-def test_workload_mounts_are_refused_while_an_old_authority_would_not_require_approval(env):
-    c = old_cluster(env, "c5a8116a", authorities=3, nodes=0)
-    upgrade(c.a1)
-    make_leader(c, c.a1)
-    refused = c.a1.cli("workload", "apply", manifest(env, "name: box\nimage: x\nmounts: [/etc:/host]\nnodes: a1\n"))
-    expect(refused.rc != OK and "mounts require an approval" in refused.err, "the leader refuses the manifest", refused)

@@ -9,7 +9,6 @@ from access_tests import offer
 from lib import CONFLICT, DENIED, OK, USAGE, expect, items, run_rap, wait_until
 from secret_tests import need_programs
 from services import Echo, Person
-from udp_gate import turn_gate_off
 from workspace_tests import GATES, HANDSHAKE, open_desk, rdp_worker, rubbish
 
 # Of each wrong batch: what is said of it. None of them is delivered.
@@ -270,11 +269,11 @@ def test_programs_find_each_field_of_a_session_where_it_is_promised(env):
 
 
 def test_one_role_serves_desktops_under_each_of_its_names(env):
-    """n1 runs release 0.2.0, and has only the VNC worker. a1 has both workers."""
+    """n1 has only the VNC worker. a1 has both workers."""
     need_programs(rdp_worker(env))
-    c = turn_gate_off(env.cluster(authorities=1, nodes=0, run_args=("--agent-heartbeat", "1s")))
+    c = env.cluster(authorities=1, nodes=0, run_args=("--agent-heartbeat", "1s"))
     a1, own = c.a1, env.rap
-    env.rap = shutil.copy(env.release("87c776b1"), env.folder)
+    env.rap = shutil.copy(own, env.folder)
     os.chmod(shutil.copy(os.path.join(os.path.dirname(own), "vnc-worker"), env.folder), 0o755)
     c.enroll("n1", token_file=c.token("--role", "desktop")[0]).wait_healthy(a1)
     env.rap = own

@@ -2,8 +2,8 @@
 
 import os
 
-from lib import OK, expect, run_rap
-from upgrading import old_cluster, upgrade, wait_for_the_level
+from lib import expect, run_rap
+from upgrading import old_cluster, upgrade_at_once
 from workload_tests import apply, end_all, manifest, wait_state
 
 
@@ -22,31 +22,22 @@ def test_yaml_nesting_is_refused_within_a_second_and_256_mib(env):
             expect(r.rc > 0 and cause in r.err, "the file is refused", command, size, r)
 
 
-def test_respelled_manifest_of_c5a8116a_does_not_rerun_a_job(env):
-    c = old_cluster(env, "c5a8116a", authorities=1, nodes=1)
+def respell_manifest(env, commit):
+    c = old_cluster(env, commit, authorities=1, nodes=1)
     env.at_end.append(lambda: end_all(env))
-    old_rap = c.a1.rap
     apply(env, c.a1, "name: job\nnodes: n1\nrun: [/bin/echo, ran]\nrestart: never\nstop: 90s\nenv: {B: 2, A: 1}\n")
     wait_state(c.a1, "job", "finished")
     stored = c.a1.get("/v1/workloads/job")["manifest"]
-
-    def apply_unchanged(rap, text):
-        r = run_rap(rap, "workload", "apply", manifest(env, text), "-o", "json", "--data-dir", c.a1.dir)
-        expect(r.rc == OK and r.json["manifest"] == stored, "the stored manifest is kept", stored, r)
-        return r
-
-    # The new CLI keeps the spelling below level 30, and sends only values that 0.1.0 can parse.
-    apply_unchanged(env.rap, "env: {A: 1, B: 2}\nname: job\nnodes: [n1]\nrestart: never\nrun: /bin/echo 'ran'\nstop: 1m30s\n")
-    other = manifest(env, 'name: other\nnodes: n1\nrun: [/bin/echo, "${PORT}"]\nrestart: never\nstop: 1m30s\nlimits: {memory: 1.5g}\n')
-    r = run_rap(env.rap, "workload", "apply", other, "--no-wait", "--data-dir", c.a1.dir)
-    expect(r.rc == OK and "manifest.yaml:3: ${PORT} is not expanded" in r.err, "new spellings are converted", r)
-    wait_state(c.a1, "other", "finished")
-    r = run_rap(env.rap, "token", "create", "--ttl", "1h30m", "--data-dir", c.a1.dir)
-    expect(r.rc == OK, "a compound duration in an option is converted", r)
-
-    # From level 30 on the authority keeps the spelling, also for the old CLI.
-    upgrade(c.a1)
-    wait_for_the_level(c.a1)
-    apply_unchanged(old_rap, "env: {A: 1, B: 2}\nname: job\nnodes: n1\nrestart: never\nrun: /bin/echo ran\nstop: 90000ms\n")
+    upgrade_at_once(c)
+    respelled = manifest(env, "env: {A: 1, B: 2}\nname: job\nnodes: [n1]\nrestart: never\nrun: /bin/echo 'ran'\nstop: 1m30s\n")
+    expect((r := c.a1.ok("workload", "apply", respelled))["manifest"] == stored, "the stored manifest is kept", stored, r)
     wait_state(c.a1, "job", "finished")
     expect(c.a1.ok("workload", "logs", "job")["text"] == "ran\n", "the job ran once")
+
+
+def test_respelled_manifest_of_c5a8116a_does_not_rerun_a_job(env):
+    respell_manifest(env, "c5a8116a")
+
+
+def test_respelled_manifest_of_81deef378_does_not_rerun_a_job(env):
+    respell_manifest(env, "81deef378")

@@ -4,7 +4,7 @@ import os
 
 from hosts import expect, in_parallel, init, join, newest_deb, token, wait_until
 from lib import NotRun, release_program
-from update_tests import PROGRAMS, finish_rollout, register_key, roll_out
+from update_tests import PROGRAMS
 
 ANCHOR = f"{PROGRAMS}/ssh-anchor"
 
@@ -49,18 +49,17 @@ def expect_verified(a1, host):
 
 def test_an_upgrade_by_package_anchors_keyless_ssh(t):
     """0.3.0 has pinned the root CA for its updater, and 0.1.0 has not."""
-    debs = t.deb, release_deb(t, "76be9ee4"), release_deb(t, "c5a8116a")
+    debs = release_deb(t, "76be9ee4"), release_deb(t, "76be9ee4"), release_deb(t, "c5a8116a")
     a1, pinned, unpinned = hosts = t.boot("a1", "n1", "n2")
     in_parallel(3, list(zip(hosts, debs)), lambda pair: pair[0].install(pair[1]))
     init(a1)
-    a1.rap("cluster", "update", "--gate", "off")  # Releases before 0.4.0 do not tag their packets.
     for host in (unpinned, pinned):
         join(host, token(a1, "--auto-approve"))
         start_sshd(host)
         grant_ssh(a1, host)
+    for host in hosts:
         host.install(t.deb)
-        wait_until(host.healthy, "the upgraded node")
-        expect_login(a1, host)
+        wait_until(host.healthy, "the upgraded host")
     expect_verified(a1, pinned)
 
     wait_until(lambda: "SSH trust anchor" in unpinned.run("journalctl", "-u", "rap-update@*").out, "the updater to refuse")
@@ -82,33 +81,6 @@ def test_an_upgrade_by_package_anchors_keyless_ssh(t):
     wait_until(lambda: "refused a keyless login" in pinned.run("journalctl", "-t", "rap").out, "the system log to give the cause")
     pinned.rap("ssh-server", "on", "--new-anchor")
     expect_verified(a1, pinned)
-
-
-def test_an_upgrade_by_release_anchors_keyless_ssh_and_can_be_undone(t):
-    debs = t.deb, release_deb(t, "76be9ee4")
-    a1, n1 = hosts = t.boot("a1", "n1")
-    in_parallel(2, list(zip(hosts, debs)), lambda pair: pair[0].install(pair[1]))
-    init(a1)
-    a1.rap("cluster", "update", "--gate", "off")  # Releases before 0.4.0 do not tag their packets.
-    join(n1, token(a1, "--auto-approve"))
-    start_sshd(n1)
-    grant_ssh(a1, n1)
-    register_key(a1)
-    roll_out(a1, "0.4", t.deb)
-    expect_login(a1, n1)
-    wait_until(lambda: anchor_check(n1)["code"] == "ssh_anchor_revertible", "n1 to verify, and to warn of its package", 60)
-    expect_login(a1, n1)
-    n1.run("cp", f"{PROGRAMS}/current/bin/rap", "/root/rap")
-    n1.run("chmod", "a-x", f"{PROGRAMS}/current/bin/rap")
-    expect(n1.rap("status").json["keyless_ssh"] == "unverified", "the node notices that sshd runs the package's key command")
-    expect("ssh_anchor_unused" in (done := n1.run("/root/rap", "doctor", "-o", "json", check=False)).out, "so does the doctor", done)
-    n1.run("chmod", "a+x", f"{PROGRAMS}/current/bin/rap")
-    n1.rap("ssh-server", "on")
-    finish_rollout(a1, "back")
-    wait_until(lambda: n1.run("rap", "--version").out.startswith("rap 0.3."), "the programs to follow the rollback")
-    expect_login(a1, n1)
-    n1.install(t.deb)
-    expect_verified(a1, n1)
 
 
 def test_an_image_turns_keyless_ssh_on_before_the_join(t):

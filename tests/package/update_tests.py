@@ -7,7 +7,6 @@ import subprocess
 import tarfile
 
 from hosts import expect, init, join, newest_deb, token, wait_until
-from lib import NotRun, release_program
 
 PROGRAMS = "/var/lib/rap.programs"
 BUILD_LINE = re.compile(rb"(rap-build: number=)(\d{14})( version=)\d")
@@ -232,16 +231,14 @@ def test_a_release_updates_the_programs_of_the_portable_package(t):
     forward_and_back(t, a1, lambda major: [later_bundle(t, bundle, major)])
 
 
-def test_a_release_updates_a_host_of_87c776b1_once_root_has_anchored_it(t):
-    if t.root is not None:
-        raise NotRun("the release is packaged for this machine's own system, not for --root")
-    a1, n1 = t.boot("a1", "n1")
-    a1.install(t.deb)
-    n1.install(newest_deb(os.path.dirname(release_program("87c776b1"))))
+def test_a_release_updates_a_host_once_root_has_anchored_it(t):
+    a1, n1 = hosts = t.boot("a1", "n1")
+    for host in hosts:
+        host.install(t.deb)
     init(a1)
-    a1.rap("cluster", "update", "--gate", "off")  # That release does not tag its packets.
     text = token(a1, "--auto-approve")
     join(n1, text)
+    n1.run("rm", f"{PROGRAMS}/anchor")  # as on a host that joined before 0.3.0
     register_key(a1)
     roll_out(a1, "1.0", later_deb(t, t.deb, 1))
 
@@ -249,9 +246,6 @@ def test_a_release_updates_a_host_of_87c776b1_once_root_has_anchored_it(t):
         wait_until(lambda: cause in status(n1).get("programs_error", ""), f"n1 to report: {cause}", 60)
         wait_until(lambda: any(cause in (n["detail"] or "") for n in a1.rap("rollout", "show").json["nodes"]),
                    "the rollout to show it")
-    reports("the package is too old")
-    expect(status(n1)["version"].startswith("1."), "the old launcher runs the new release file", status(n1))
-    n1.install(t.deb)
     reports("no trust anchor")
     expect("no trust anchor" in n1.run("rap", "doctor", check=False).out, "the doctor gives the cause")
     wait_until(lambda: "programs_behind" in a1.rap("alert", "list").out, "an alert", 120)
