@@ -215,3 +215,23 @@ def test_a_rollout_onto_a_package_of_76be9ee4_rolls_back_with_the_cause(env):
 def test_a_rollout_onto_a_cluster_of_76be9ee4_rolls_back_with_the_cause(env):
     c = old_cluster(env, "76be9ee4", authorities=1, nodes=1)
     expect_rollback(c, Signers(env, c, count=1, need=1), "the cluster is below schema level 32")
+
+
+def test_an_authority_of_9e0db4a_that_returns_is_named_until_its_upgrade(env):
+    c = old_cluster(env, "9e0db4a", authorities=3, nodes=0)
+    c.stop_all()
+    for node in (c.a1, c.a2):
+        node.rap = env.rap
+        node.start(wait=False)
+    c.a1.wait_ready()
+    c.a3.start(wait=False)
+    expect(c.a3.process.wait(LIMIT) != OK, "the old authority stops at data that it cannot read", c.a3.log()[-500:])
+    c.a3.process = None
+    alert = wait_until(lambda: open_alerts(c.a1).get("node_outdated"), "the alert")
+    expect(alert["subject_name"] == "a3", "only the old authority is named", alert)
+    c.a1.ok("group", "create", "berlin")
+    c.a3.rap = env.rap
+    c.a3.start()
+    wait_until(lambda: "node_outdated" not in open_alerts(c.a1), "the alert to be resolved")
+    c.settle()
+    c.one_digest()
