@@ -844,12 +844,12 @@ components:
       acme: {type: [object, 'null'], description: "name, directory, email, private_ca, and accepted_by and accepted_at
       of the CA's terms; null while ACME is off"}, security_warnings: {type: [array, 'null'], items: {type: object},
       description: "kind, detail and next of each unsafe setting of the authorities, and of each alert about keyless
-      SSH"}, gate: {type: [string, 'null'], description: "on if nodes drop first UDP packets that lack a tag under the
-      gate key, or off"}, gate_key_id: {type: [string, 'null'], description: "Identifies the current gate key, and
-      does not disclose it"}, gate_rotating: {type: [boolean, 'null'], description: "Whether nodes still accept the
-      previous gate key"}, gate_pending: {type: [boolean, 'null'], description: "The gate is off, and turns on once
-      gate_waiting is empty"}, gate_waiting_count: {type: [integer, 'null'], description: "The number of nodes, client
-      devices and join tokens that may lack the current gate key"},
+      SSH or an outdated node"}, gate: {type: [string, 'null'], description: "on if nodes drop first UDP packets that
+      lack a tag under the gate key, or off"}, gate_key_id: {type: [string, 'null'], description: "Identifies the
+      current gate key, and does not disclose it"}, gate_rotating: {type: [boolean, 'null'], description: "Whether
+      nodes still accept the previous gate key"}, gate_pending: {type: [boolean, 'null'], description: "The gate is
+      off, and turns on once gate_waiting is empty"}, gate_waiting_count: {type: [integer, 'null'], description: "The
+      number of nodes, client devices and join tokens that may lack the current gate key"},
       gate_waiting: {type: [array, 'null'], items: {type: string}, description: "The first 100 of them"},
       health: {type: [string, 'null'], description: "healthy, degraded, partitioned or no_quorum"},
       reasons: {type: [array, 'null'], items: {type: string}, description: "The reasons that the cluster is not

@@ -197,7 +197,7 @@ def test_a_rollout_onto_an_outdated_package_rolls_back_with_the_cause(env):
     signers = Signers(env, c, count=1, need=1)
     program, number = patched(env, "first", 1)
     signers.release(program, "first")
-    c.a1.ok("rollout", "pin", "a1")
+    c.a1.ok("release", "pin", "installed", "a1")
     c.a1.ok("rollout", "start", "first", "--canary", "n1", "--watch", "1s")
     wait_until(lambda: c.a1.get("/v1/rollouts/latest")["status"] == "done", "the first rollout", 90)
     run_instead(c.n1, pretend_0_3_0(env))
