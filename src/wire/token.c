@@ -9,7 +9,7 @@
 
 #define FIXED_BYTES (16 + 32 + 32)
 #define HTTPS_ITEM ",https://"
-/* Earlier versions print this item as an address when no authority answers them. */
+/* Existing tokens have this name, and `rap join` of 0.4.0 looks for it. */
 #define GATE_ITEM ",gate-needs-rap-0.4="
 #define RAW_MAX (FIXED_BYTES + TOKEN_TAIL_MAX)
 
