@@ -131,6 +131,7 @@ static void compare(struct core *c, raft_id from, const struct raft_digest *d)
     }
 }
 
+/* Only a planted bug calls this: a follower that stops on its leader's word alone. */
 static void check_agreed(struct core *c, raft_id from, const struct raft_digest *d)
 {
     uint8_t ours[32];

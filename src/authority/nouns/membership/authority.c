@@ -477,17 +477,6 @@ void authority_issuer_of(struct fsm *f, const struct uuid *node_id, struct buf *
     db_done(st);
 }
 
-bool authority_waits_since(struct fsm *f, int64_t since_ms, struct uuid *ret)
-{
-    char id[UUID_TEXT_MAX];
-    struct db_stmt *st = db_prepare(f->db,
-                                    "SELECT node_id FROM cluster_authorities"
-                                    " WHERE status IN ('joining', 'standby') AND waiting_since <= ?"
-                                    " ORDER BY node_id LIMIT 1");
-    db_bind_int(st, since_ms);
-    return fsm_one_text(st, id, sizeof id) == 1 && uuid_parse(id, ret) == 0;
-}
-
 struct db_stmt *authorities_present(struct db *db)
 {
     return db_prepare(db, "SELECT a.node_id, n.name, a.address, a.status"

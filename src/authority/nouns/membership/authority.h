@@ -40,8 +40,6 @@ struct db_stmt *authority_rows(struct fsm *f);
 bool authority_next(struct db_stmt *st, struct authority_row *ret);
 /* Appends the certificate of the node's issuing CA; nothing unless the node is a present authority. */
 void authority_issuer_of(struct fsm *f, const struct uuid *node_id, struct buf *out);
-/* Finds an authority that has been on its way to a vote since since_ms, or longer. From LEVEL_VOTES on. */
-bool authority_waits_since(struct fsm *f, int64_t since_ms, struct uuid *ret);
 /* The present authorities, in the order of ids: node_id, name, address, status. */
 struct db_stmt *authorities_present(struct db *db);
 /* The present authority with this name or id: node_id, name. */
