@@ -110,7 +110,7 @@ def test_an_office_behind_one_address(env):
         kept.append(each)
     for name, source, wanted in (("ana", "127.0.0.1", "192.0.2.9"), ("ben", "127.0.0.3", "127.0.0.3")):
         made = c.a1.cli("user", "create", name, "--role", "cluster_admin")
-        browser = Browser(env.folder, port, source)
+        browser = Browser(port, source)
         expect(browser.log_in(made.json["code"])[0] == 200, f"{name} is in")
         status, said = browser.ask("POST", "/v1/users", {"name": f"{name}2", "code_hash": Browser.code_hash(name).hex()}, **{"X-Forwarded-For": "198.51.100.1, 192.0.2.9"})
         expect(status < 300 and wanted in addresses(c.a1, name), f"{name}'s address", said, addresses(c.a1, name))

@@ -72,7 +72,7 @@ def check_bad_input(ops, passkey):
 
 def check_tenant(env, c, port):
     c.a1.ok("organization", "set", "acme", "--name", "Acme")
-    boss = Browser(env.folder, port)
+    boss = Browser(port)
     ok(boss.log_in(c.a1.ok("user", "create", "boss", "--role", "organization_admin", "--organization", "acme")["code"]), "login")
     member = invite("member", role="organization_user", organization_id="acme")
     for team in ("dev", "missing"):

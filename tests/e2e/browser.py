@@ -98,7 +98,7 @@ def gcm_seal(key, nonce, text):
 
 
 class Password:
-    def __init__(self, _folder, cluster_id, login, text):
+    def __init__(self, cluster_id, login, text):
         salt = hashlib.sha256(b"rap-password\0" + uuid.UUID(cluster_id).bytes + login.encode()).digest()
         made = hashlib.scrypt(text.encode(), salt=salt, n=2**15, r=8, p=3, dklen=64, maxmem=1 << 26)
         self.key, self.wrap, self.secret = Key(made[:32]), made[32:], secrets.token_bytes(20)
@@ -118,7 +118,7 @@ class Password:
 
 
 class RecoveryCode:
-    def __init__(self, _folder):
+    def __init__(self):
         code = "".join(secrets.choice("0123456789ABCDEFGHJKMNPQRSTVWXYZ") for _ in range(16))
         self.key = Key(hashlib.sha256(b"rap-recovery\0" + code.encode()).digest())
 
@@ -127,7 +127,7 @@ class RecoveryCode:
 
 
 class Browser:
-    def __init__(self, _folder, port, source="127.0.0.1", cluster_id=None):
+    def __init__(self, port, source="127.0.0.1", cluster_id=None):
         self.key, self.port, self.source = Key(), port, source
         self.cluster_id = cluster_id or "00000000-0000-0000-0000-000000000000"
         if cluster_id is None:

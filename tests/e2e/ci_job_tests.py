@@ -131,7 +131,7 @@ def check_refusals(a1, runner, github, gitlab):
     runner.refused("token expired", bound | github.issuer.github_job(age_s=400), rc=CONFLICT)
     runner.refused("an OIDC token is required", bound, rc=NOT_FOUND)
     port, rule = re.search(r":(\d+)/#rule=(.*)\.", bound["RAP_KEY"]).groups()
-    status, problem = Browser(runner.env.folder, int(port)).ask("POST", "/v1/login/job", {"rule": rule, "token": "none"})[:2]
+    status, problem = Browser(int(port)).ask("POST", "/v1/login/job", {"rule": rule, "token": "none"})[:2]
     expect((status, problem["reason"]) == (403, "oidc_token_required"), "the address alone admits nobody", problem)
     issued = len(github.issuer.issued)
     runner.refused("does not have the root certificate", {"RAP_KEY": bound["RAP_KEY"][:-64] + "0" * 64} | github.issuer.github_job(),

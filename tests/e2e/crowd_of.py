@@ -71,7 +71,7 @@ def user(until, path):
 # --- a person ---
 
 def person(until, port, cluster, code):
-    b = Browser(None, int(port), cluster_id=cluster)
+    b = Browser(int(port), cluster_id=cluster)
     status, said = b.log_in(code)
     assert status < 300, said
     def targets():
@@ -105,7 +105,7 @@ def address(until, port, udp_port):
         return "turned away"
 
     def ask():
-        b = Browser(None, port, source=source, cluster_id="00000000-0000-0000-0000-000000000000")
+        b = Browser(port, source=source, cluster_id="00000000-0000-0000-0000-000000000000")
         return b.log_in(secrets.token_hex(8))[0]
 
     def packets():

@@ -65,7 +65,7 @@ class Crowd:
         offer(c.a1, "db1", c.n4, self.echo.target)
         self.ops = Person(env, "ops", c.n1).log_in(c.a1, "db1")
         self.use_port, _ = self.ops.connect("db1")
-        self.admin = Browser(None, self.port, cluster_id=self.cluster_id)
+        self.admin = Browser(self.port, cluster_id=self.cluster_id)
         code = c.a1.ok("user", "create", "boss", "--role", "platform_admin")["code"]
         expect(self.admin.log_in(code)[0] == 200, "the administrator is there")
         c.a1.ok("node", "role", "add", "n3", "relay-node", "--yes")

@@ -18,7 +18,7 @@ def refused(answer, code, what):
 
 def person(env, c, port, login, role):
     """Somebody with a role, in a browser that a one-time code bound to them."""
-    b = Browser(env.folder, port)
+    b = Browser(port)
     code = c.a1.ok("user", "create", login, "--role", role)["code"]
 
     def answer():
@@ -73,8 +73,8 @@ def test_people_sign_in_on_a_new_device_with_their_factors(env):
     leader = c.wait_leader()
     port = next(p for n, p in ports.items() if n != leader.name)
     ana = person(env, c, port, "ana", "auditor")
-    passkey, password = Passkey(env.folder), Password(env.folder, ana.cluster_id, "ana", "correct horse battery")
-    codes = [RecoveryCode(env.folder) for _ in range(10)]
+    passkey, password = Passkey(env.folder), Password(ana.cluster_id, "ana", "correct horse battery")
+    codes = [RecoveryCode() for _ in range(10)]
     ok(ana.ask("POST", "/v1/factors", passkey.factor()), "a passkey")
     ok(ana.ask("POST", "/v1/factors", password.factor(), passkey), "a password with an app")
     ok(ana.ask("POST", "/v1/factors/codes", {"public_keys": [k.key.public.hex() for k in codes]}, passkey), "codes")
@@ -82,7 +82,7 @@ def test_people_sign_in_on_a_new_device_with_their_factors(env):
     expect(len(told) == 12 and not any("public_key" in f or "sealed" in f for f in told), "nothing to guess at", told)
 
     def new():
-        return Browser(env.folder, port)
+        return Browser(port)
     phone = new()
     device = ok(phone.sign_in(passkey, name="Firefox on ana-laptop"), "a passkey alone says who it is")
     expect((device["login"], device["name"]) == ("ana", "Firefox on ana-laptop") and device["expires_at"], "whose", device)
@@ -111,7 +111,7 @@ def test_who_has_signed_in_is_known_where_they_did(env):
     passkey, ana = Passkey(env.folder), person(env, c, port, "ana", "auditor")
     ok(ana.ask("POST", "/v1/factors", passkey.factor()), "a passkey")
     for _ in range(5):
-        phone, target = Browser(env.folder, port), "/v1/login/factor"
+        phone, target = Browser(port), "/v1/login/factor"
         first, then = phone.send_all(("POST", target, b"{}", phone.sign("POST", target, b"{}", passkey)),
                                      ("GET", "/v1/factors", b"", phone.sign("GET", "/v1/factors")))
         ok(first, "she signs in")
@@ -123,7 +123,7 @@ def test_what_everybody_may_ask_for_does_not_fill_the_log(env):
     port = free_port()
     c = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}"))
     ana, bob = (person(env, c, port, n, "auditor") for n in ("ana", "bob"))
-    codes = {"public_keys": [RecoveryCode(env.folder).key.public.hex() for _ in range(10)]}
+    codes = {"public_keys": [RecoveryCode().key.public.hex() for _ in range(10)]}
     answers = [ana.ask("POST", "/v1/factors/codes", codes) for _ in range(50)]
     made = sum(status == 200 for status, _ in answers)
     expect(20 <= made <= 40, "as often as somebody may need it", answers[-1])
@@ -131,7 +131,7 @@ def test_what_everybody_may_ask_for_does_not_fill_the_log(env):
         if answer[0] != 200:
             refused(answer, "rate_limited", "then she waits")
     ok(bob.ask("POST", "/v1/factors/codes", {"public_keys": [
-        RecoveryCode(env.folder).key.public.hex() for _ in range(10)]}), "and nobody else does")
+        RecoveryCode().key.public.hex() for _ in range(10)]}), "and nobody else does")
     expect(len(items(c.a1.cli("audit", "list", "--event-type", "recovery_codes_made", "--limit", 100))) == made + 1, "events")
 
 
@@ -141,7 +141,7 @@ def test_browsers_that_forget_their_keys_lock_nobody_out(env):
     c = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}"))
     passkey, laptop = Passkey(env.folder), person(env, c, port, "ana", "auditor")
     ok(laptop.ask("POST", "/v1/factors", passkey.factor()), "a passkey")
-    browsers = [Browser(env.folder, port) for _ in range(65)]
+    browsers = [Browser(port) for _ in range(65)]
     bound = ok(browsers[0].log_in(c.a1.ok("user", "code", "ana")["code"], **{"for": "30d"}), "by a code")
     expect(bound["expires_at"] is not None, "a browser's time is over one day", bound)
     for b in browsers[1:]:
@@ -157,10 +157,10 @@ def test_guesses_are_slowed_for_who_makes_them(env):
     port = free_port()
     c = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}"))
     ana, bo = person(env, c, port, "ana", "auditor"), person(env, c, port, "bo", "auditor")
-    right = {p: Password(env.folder, ana.cluster_id, p, "correct horse battery") for p in ("ana", "bo")}
+    right = {p: Password(ana.cluster_id, p, "correct horse battery") for p in ("ana", "bo")}
     ok(ana.ask("POST", "/v1/factors", right["ana"].factor()), "a password")
     ok(bo.ask("POST", "/v1/factors", right["bo"].factor()), "a password")
-    thief, wrong = Browser(env.folder, port), right["bo"]
+    thief, wrong = Browser(port), right["bo"]
     before = len(audit(c))
     # The first wait lasts 1 s, so all requests are signed in advance.
     *guesses, sixth, correct = thief.send_all(*(thief.ready("POST", "/v1/login/factor", {"login": "ana"}, p, **{"Rap-Totp": p.code()})
@@ -170,8 +170,8 @@ def test_guesses_are_slowed_for_who_makes_them(env):
     refused(sixth, "rate_limited", "the next has to wait")
     refused(correct, "rate_limited", "a right one, too")
     expect(len(audit(c)) == before, "guesses are not in the log")
-    ok(Browser(env.folder, port).sign_in(right["bo"], "bo", right["bo"].code()), "somebody else from there")
-    ok(Browser(env.folder, port, "127.0.0.2").sign_in(right["ana"], "ana", right["ana"].code()), "from elsewhere")
+    ok(Browser(port).sign_in(right["bo"], "bo", right["bo"].code()), "somebody else from there")
+    ok(Browser(port, "127.0.0.2").sign_in(right["ana"], "ana", right["ana"].code()), "from elsewhere")
 
 
 def test_a_sign_in_of_ones_own_helps_to_guess_at_nobody_else(env):
@@ -179,18 +179,18 @@ def test_a_sign_in_of_ones_own_helps_to_guess_at_nobody_else(env):
     port, target = free_port(), "/v1/login/factor"
     c = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}"))
     ana, bo = person(env, c, port, "ana", "auditor"), person(env, c, port, "bo", "auditor")
-    hers, his = Password(env.folder, ana.cluster_id, "ana", "correct horse battery"), Passkey(env.folder)
+    hers, his = Password(ana.cluster_id, "ana", "correct horse battery"), Passkey(env.folder)
     ok(ana.ask("POST", "/v1/factors", hers.factor()), "a password")
-    ok(Browser(env.folder, port).sign_in(hers, "ana", hers.code()), "she signs in")
+    ok(Browser(port).sign_in(hers, "ana", hers.code()), "she signs in")
     ok(bo.ask("POST", "/v1/factors", his.factor()), "a passkey")
-    thief, said = Browser(env.folder, port, "127.0.0.2"), b'{"login":"ana"}'
+    thief, said = Browser(port, "127.0.0.2"), b'{"login":"ana"}'
     own = thief.sign("POST", target, b"{}", his)
     ok(thief.send("POST", target, b"{}", own), "he signs in")
 
     def guess(touch):
         return "POST", target, said, thief.sign("POST", target, said, touch, own["Idempotency-Key"])
     # The first wait lasts 1 s, so all requests are signed in advance.
-    first, *codes, last = thief.send_all(guess(hers), *(guess(RecoveryCode(env.folder)) for _ in range(4)), guess(hers))
+    first, *codes, last = thief.send_all(guess(hers), *(guess(RecoveryCode()) for _ in range(4)), guess(hers))
     refused(first, "touch_wrong", "her password without a code")
     for answer in codes:
         refused(answer, "touch_wrong", "a code that is none")
@@ -198,13 +198,13 @@ def test_a_sign_in_of_ones_own_helps_to_guess_at_nobody_else(env):
     other = Passkey(env.folder)
     for _ in range(5):
         refused(thief.sign_in(other), "touch_wrong", "an unknown passkey")
-    ok(Browser(env.folder, port, "127.0.0.2").sign_in(his), "nobody else waits for that one")
+    ok(Browser(port, "127.0.0.2").sign_in(his), "nobody else waits for that one")
     c.a1.ok("user", "disable", "bo")
     for browser in (bo, thief):
         refused(browser.ask("GET", "/v1/factors"), "membership_disabled", "he is out wherever he was in")
     before = len(audit(c))
     for _ in range(5):
-        refused(Browser(env.folder, port).sign_in(his), "membership_disabled", "he is out")
+        refused(Browser(port).sign_in(his), "membership_disabled", "he is out")
     expect(len(audit(c)) <= before + 1, "and cannot fill the log", audit(c)[before:])
 
 

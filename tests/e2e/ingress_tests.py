@@ -87,7 +87,7 @@ def test_people_come_in_at_a_node_and_an_authority_dies(env):
     wait_until(lambda: site.state()[0].startswith("n1: "), "the node to say how it is")
     os.rename(f"{site.cert}.away", site.cert)
     wait_until(lambda: site.state() == ["n1: open"], "the door")
-    person = Browser(env.folder, site.port)
+    person = Browser(site.port)
     code = c.a1.ok("user", "create", "ana", "--role", "cluster_admin")["code"]
     expect(person.log_in(code)[0] == 200, "signed in")
     wait_until(lambda: site.state() == ["n1: open"], "the ingress to be reported as open")  # A new leader needs a heartbeat.

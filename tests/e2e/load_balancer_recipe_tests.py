@@ -41,7 +41,7 @@ def wait_status(port, path, status):
 
 
 def expect_users_are_served(env, admin, port):
-    browser = Browser(env.folder, port, USER_ADDRESS)
+    browser = Browser(port, USER_ADDRESS)
     expect(browser.log_in(admin.ok("user", "create", "ana", "--role", "cluster_admin")["code"])[0] == 200, "a browser signs in")
     status, answer = browser.ask("POST", "/v1/teams", {"name": "staff"})
     expect(status < 300, "the user creates a team", answer)

@@ -80,7 +80,7 @@ def test_a_login_waits_through_an_election_and_fails_cleanly(env):
         node.start(args=("--api", f"127.0.0.1:{port}"))
         c.settle()
     address = f"127.0.0.1:{ports[near]}"
-    browser = Approver(env.folder, ports[far], source="127.0.0.2")
+    browser = Approver(ports[far], source="127.0.0.2")
     invites = {name: leader.ok("user", "create", name)["code"] for name in ("ana", "ben")}
     c.settle()
     expect(browser.log_in(invites["ana"])[0] == 200, "the browser signs in")
@@ -123,7 +123,7 @@ def test_a_login_waits_through_an_election_and_fails_cleanly(env):
         expect(laptop.rap("login", *args).rc == USAGE, "the command does not wait", args)
     expect(laptop.ok("ls", "-o", "json").json["device_id"] == device, "failed logins leave the earlier login")
 
-    stranger, root = Approver(env.folder, ports[near]), near.ok("cluster", "show")["root_id"]
+    stranger, root = Approver(ports[near]), near.ok("cluster", "show")["root_id"]
     poll = {"id": "00" * 32, "tag": "00" * 32, "root": root, "name": "pc", "system": "Linux"}
     before = c.settle().status()["index"]
     answers = stranger.send_all(*(stranger.ready("POST", "/v1/login/poll", poll | {"id": f"{n:064x}"}) for n in range(40)))
@@ -141,7 +141,7 @@ def test_a_login_waits_through_an_election_and_fails_cleanly(env):
 def test_an_expired_login_is_approved_again_and_the_command_continues(env):
     port, laptop = free_port(), Computer(env)
     a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
-    browser = Approver(env.folder, port)
+    browser = Approver(port)
     expect(browser.log_in(a1.ok("user", "create", "ana")["code"])[0] == 200, "the browser signs in")
     laptop.ok("login", f"https://127.0.0.1:{port}", "--code", a1.ok("user", "code", "ana")["code"], "--for", "8s")
     wait_until(lambda: "(expired)" in laptop.ok("context", "list").out, "the login to expire")
@@ -157,7 +157,7 @@ def test_an_expired_login_is_approved_again_and_the_command_continues(env):
 def test_a_restored_backup_revokes_an_approved_login_with_its_approver(env):
     port, laptop, file = free_port(), Computer(env), os.path.join(env.folder, "backup")
     c = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}"))
-    a1, browser = c.a1, Approver(env.folder, port)
+    a1, browser = c.a1, Approver(port)
     expect(browser.log_in(a1.ok("user", "create", "ana")["code"])[0] == 200, "the browser signs in")
     approver, = items(a1.cli("device", "list"))
     login = Login(laptop, f"127.0.0.1:{port}")

@@ -115,7 +115,7 @@ def test_logout_on_a_terminal_asks_a_user_who_needs_a_new_code(env):
 
 def test_a_user_without_a_role_revokes_no_other_device(env):
     c, port, _ = serve_echo(env)
-    first, second = Browser(env.folder, port), Browser(env.folder, port)
+    first, second = Browser(port), Browser(port)
     first.log_in(c.a1.ok("user", "create", "ana")["code"])
     second.log_in(c.a1.ok("user", "code", "ana")["code"])
     path = f"/v1/devices/{second.ask('GET', '/v1/person')[1]['device_id']}/revoke"
@@ -127,7 +127,7 @@ def test_a_user_without_a_role_revokes_no_other_device(env):
 
 def test_a_disabled_user_logs_out_and_learns_only_the_device_id(env):
     c, port, _ = serve_echo(env)
-    ana, browser = Computer(env).log_in(c.a1, port, "ana", "echo"), Browser(env.folder, port)
+    ana, browser = Computer(env).log_in(c.a1, port, "ana", "echo"), Browser(port)
     browser.log_in(c.a1.ok("user", "code", "ana")["code"])
     c.a1.ok("user", "role", "add", "ana", "auditor")
     c.a1.ok("user", "disable", "ana", "--yes")

@@ -119,9 +119,9 @@ def test_a_password_needs_a_totp_code_to_change_the_factors_of_a_user_who_confir
 def test_a_totp_code_confirms_one_request_and_its_guesses_are_throttled(env):
     port = free_port()
     a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
-    ana = Browser(env.folder, port)
+    ana = Browser(port)
     ana.log_in(a1.ok("user", "create", "ana")["code"])
-    password = Password(env.folder, ana.cluster_id, "ana", PASSWORD)
+    password = Password(ana.cluster_id, "ana", PASSWORD)
     expect(ana.ask("POST", "/v1/factors", password.factor())[0] == 201, "the password is set")
     grant_with_confirm(a1, "ana")
     first, second = (json.dumps(Passkey(env.folder).factor()).encode() for _ in range(2))
@@ -148,12 +148,12 @@ def test_a_totp_code_confirms_one_request_and_its_guesses_are_throttled(env):
     expect(5 <= guess < 11, "guesses are throttled after the fifth", guess)
 
     for login, throttled in (("ben", True), ("cy", False)):  # A login tests a code too.
-        device, secret = Browser(env.folder, port), Password(env.folder, ana.cluster_id, login, PASSWORD)
+        device, secret = Browser(port), Password(ana.cluster_id, login, PASSWORD)
         device.log_in(a1.ok("user", "create", login)["code"])
         expect(device.ask("POST", "/v1/factors", secret.factor())[0] == 201, "the password is set")
         if throttled:
             a1.ok("team", "add", "sre", login)
-        new = Browser(env.folder, port)
+        new = Browser(port)
         # The first delay lasts 1 s, so all requests are signed in advance.
         requests = [new.ready("POST", "/v1/login/factor", {"login": login}, secret, **{"Rap-Totp": secret.code(at)})
                     for at in [time.time() - 3600] * 5 + [None]]
@@ -167,12 +167,12 @@ def test_a_totp_code_confirms_one_request_and_its_guesses_are_throttled(env):
 
 def check_a_flood_of_logins_evicts_no_count(env, a1, port):
     """An authority counts the failed logins of 4,096 names, and evicts the lowest count for a new name."""
-    dee, stranger = Browser(env.folder, port), Browser(env.folder, port)
+    dee, stranger = Browser(port), Browser(port)
     dee.log_in(a1.ok("user", "create", "dee")["code"])
-    password = Password(env.folder, dee.cluster_id, "dee", PASSWORD)
+    password = Password(dee.cluster_id, "dee", PASSWORD)
     expect(dee.ask("POST", "/v1/factors", password.factor())[0] == 201, "the password is set")
     a1.ok("team", "add", "sre", "dee")
-    wrong = Password(env.folder, dee.cluster_id, "dee", "wrong")
+    wrong = Password(dee.cluster_id, "dee", "wrong")
     stranger.key = wrong.key = Key()
     for block in range(64):
         logins = [stranger.ready("POST", "/v1/login/factor", {"login": f"u{block}-{i}"}, wrong) for i in range(64)]

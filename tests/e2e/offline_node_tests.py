@@ -25,7 +25,7 @@ def test_connections_to_an_offline_node_fail_within_seconds(env):
     os.symlink("/bin/true", f"{laptop.system}/bin/vncviewer")
     proxy = laptop.start("proxy", "--port", free_port()).stdout.readline().decode().split("/")[2]
     expect(talk(laptop.start("connect", "echo", "--stdio")) == b"hello\n", "the client has a session with the node")
-    browser = Tenant(env, port, c.a1.ok("user", "create", "ben", "--grant", "web1")["code"])
+    browser = Tenant(port, c.a1.ok("user", "create", "ben", "--grant", "web1")["code"])
     c.n1.freeze()
 
     def service_name():

@@ -198,7 +198,7 @@ def test_provider_problems_are_named_and_settings_fix_them(env):
     site.browse("provider_warning", warning="because corp sent no groups: dev")
 
     provider.secret, provider.token_requests = "a newer secret", 0
-    stranger = Browser(env.folder, site.port)
+    stranger = Browser(site.port)
     statuses = [stranger.ask("POST", "/v1/login/provider", {"idp": "corp", "code": "x", "verifier": "x", "redirect": "x"})[0] for _ in range(12)]
     expect(429 in statuses and provider.token_requests < 2 * len(statuses), "every kind of refusal to be throttled", statuses)
 

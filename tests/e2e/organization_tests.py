@@ -48,7 +48,7 @@ def test_people_of_an_organization_are_told_no_identifier_that_is_not_theirs(env
         thing[place]: f"{noun} of {place}" for noun, thing in things.of.items() for place in ("other", "none") if place in thing}
     shown = {}
     for role in ("organization_admin", "organization_user"):
-        person = Browser(env.folder, port)
+        person = Browser(port)
         code = a1.ok("user", "create", role.replace("_", "-"), "--role", role, "--organization", "acme")["code"]
         expect(person.log_in(code)[0] == 200, f"a person who is {role}")
         told = everything(person, things)
@@ -80,7 +80,7 @@ def test_a_code_of_one_organization_shows_nothing_of_another_that_the_person_is_
         a1.ok("resource", "create", f"db-{organization}", "--node", "a1", "--protocol", "tcp", "--target", "127.0.0.1:5432", "--org", organization)
     boss = Laptop(env).log_in(a1, f"127.0.0.1:{port}", "boss", "--role", "organization_admin", "--organization", "acme")
     a1.ok("user", "create", "ana", "--role", "organization_admin", "--organization", "acme")
-    by_boss, by_platform = Browser(env.folder, port), Browser(env.folder, port)
+    by_boss, by_platform = Browser(port), Browser(port)
     expect(by_boss.log_in(boss.ok("user", "code", "ana")["code"])[0] == 200, "who administers acme can be ana there")
     a1.ok("user", "role", "add", "ana", "organization_admin", "--organization", "rival")
     expect(by_platform.log_in(a1.ok("user", "code", "ana")["code"])[0] == 200, "ana herself")

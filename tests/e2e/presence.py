@@ -84,7 +84,7 @@ class Phone(Browser):
     """A browser with a passkey, which sends the same request as the web console's confirmation page."""
 
     def __init__(self, env, port, invite):
-        super().__init__(env.folder, port)
+        super().__init__(port)
         self.passkey = Passkey(env.folder)
         expect(self.log_in(invite)[0] == 200, "the browser signs in")
         added = wait_until(lambda: (answer := self.ask("POST", "/v1/factors", self.passkey.factor()))[0] != 401 and answer, "the login")

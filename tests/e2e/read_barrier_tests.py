@@ -73,7 +73,7 @@ def test_a_lagging_follower_applies_role_changes_before_it_authorizes_a_user(env
 
     def log_in(name, *roles):
         code = follower.ok("user", "create", name, *roles)["code"]
-        browser = Browser(env.folder, port)
+        browser = Browser(port)
         status, body = browser.log_in(code)
         expect(status == 200, f"{name} logs in", body)
         return browser

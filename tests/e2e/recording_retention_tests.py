@@ -28,7 +28,7 @@ def record_terminal(env, node):
     port = free_port()
     node.stop()
     node.start(args=("--api", f"127.0.0.1:{port}"))
-    ana = Tenant(env, port, wait_until(lambda: node.ok("user", "create", "ana")["code"], "a login code"))
+    ana = Tenant(port, wait_until(lambda: node.ok("user", "create", "ana")["code"], "a login code"))
     with socket.create_server(("127.0.0.1", 0)) as target:
         offer(node, "web1", node, f"127.0.0.1:{target.getsockname()[1]}", "ssh")
         node.ok("grant", "create", "--user", "ana", "--resource", "web1", "--record", "must")
@@ -58,7 +58,7 @@ def alert(node, kind):
 def test_a_browser_terminal_records_only_within_its_user_s_share(env):
     port = free_port()
     a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
-    ana, ben = (Tenant(env, port, a1.ok("user", "create", name)["code"]) for name in ("ana", "ben"))
+    ana, ben = (Tenant(port, a1.ok("user", "create", name)["code"]) for name in ("ana", "ben"))
 
     @contextlib.contextmanager
     def terminal(user, resource):

@@ -84,7 +84,7 @@ def test_a_user_who_fills_their_share_of_the_recording_storage_blocks_no_other_u
     expect(len(warnings) == 1 and warnings[0].startswith("User ana has nearly reached their share of the recording storage (10."),
            "rap doctor warns", warnings)
 
-    tenant = Browser(env.folder, port)
+    tenant = Browser(port)
     code = admin.ok("user", "create", "gina", "--role", "organization_admin", "--organization", "globex")["code"]
     expect(tenant.log_in(code)[0] == 200, "the administrator of globex logs in")
     for path in ("/v1/alerts", f"/v1/alerts/{alert['id']}", "/v1/status"):

@@ -95,7 +95,7 @@ def test_a_desktop_that_was_recorded_is_seen_again_by_the_same_page(env):
 def test_who_may_not_watch_does_not_and_nobody_watches_unseen(env):
     site = Site(env)
     a1 = site.cluster.a1
-    ana, eve = Browser(env.folder, site.port), Browser(env.folder, site.port)
+    ana, eve = Browser(site.port), Browser(site.port)
     expect(ana.log_in(a1.ok("user", "create", "ana", "--role", "recording_viewer")["code"])[0] == 200, "ana signs in")
     expect(eve.log_in(a1.ok("user", "create", "eve", "--role", "cluster_admin")["code"])[0] == 200, "eve signs in")
     status, answer = eve.ask("POST", "/v1/users/eve/roles", {"role": "recording_viewer"})
@@ -112,7 +112,7 @@ def test_people_read_what_the_leader_knows_at_any_authority(env):
         node.start()
     c.a1.ok("user", "create", "ana", "--role", "auditor")
     for port in doors:
-        ana = Browser(env.folder, port)
+        ana = Browser(port)
         code = c.a1.ok("user", "code", "ana")["code"]
         wait_until(lambda: ana.log_in(code)[0] == 200, "the authority that follows has heard of the code")
         status, answer = ana.ask("GET", "/v1/workloads")
@@ -186,7 +186,7 @@ def test_what_is_not_recorded_ends_when_the_only_grant_left_wants_it(env):
 def test_two_terminals_with_one_signed_request_are_two_recorded_sessions(env):
     port = free_port()
     a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
-    ana = Tenant(env, port, a1.ok("user", "create", "ana")["code"])
+    ana = Tenant(port, a1.ok("user", "create", "ana")["code"])
     asks = " ".join(signed_ask(ana, a1.id, "web1") for _ in range(2))
     # The target never answers, so the first terminal stays open.
     with socket.create_server(("127.0.0.1", 0)) as silent:

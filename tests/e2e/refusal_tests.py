@@ -19,7 +19,7 @@ def serve_api(env):
 
 
 def log_in(env, c, port, *user):
-    browser = Browser(env.folder, port)
+    browser = Browser(port)
     status, answer = browser.log_in(c.a1.ok("user", "create", *user)["code"])
     expect(status == 200, "a login", answer)
     return browser

@@ -164,8 +164,8 @@ class Things:
 class Asked(Browser):
     """Somebody with one role."""
 
-    def __init__(self, env, port, admin, role):
-        super().__init__(env.folder, port)
+    def __init__(self, port, admin, role):
+        super().__init__(port)
         there = ["--organization", PLACES["own"]] if role in IN_ORGANIZATION else []
         told = self.log_in(admin.ok("user", "create", role.replace("_", "-"), "--role", role, *there)["code"])
         expect(told[0] == 200, f"a person who is {role}", told)
@@ -244,7 +244,7 @@ def test_every_role_may_what_the_tables_say_in_its_organization_in_another_and_i
     port = free_port()
     c = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}"))
     things, methods, table = Things(env, c.a1), all_methods(), rights()
-    people = [Asked(env, port, c.a1, role) for role in (*IN_CLUSTER, *IN_ORGANIZATION)]
+    people = [Asked(port, c.a1, role) for role in (*IN_CLUSTER, *IN_ORGANIZATION)]
     may = dict(zip((p.role for p in people), in_parallel(3, people, lambda p: p.all_they_may(methods, things))))
     boss = people[len(IN_CLUSTER)]
     apart = [m.name for m in methods if m.name.endswith(".show") and m.noun in things.of and not boss.cannot_tell(m, things)]

@@ -256,7 +256,7 @@ class Directory:
 
     def log_in_at_console(self, login, port, browser=None):
         """Sends the requests of the web console. Returns its device. A browser that is signed in links the account to its user."""
-        browser, verifier, redirect = browser or Browser(self.env.folder, port), "v" * 43, f"https://127.0.0.1:{port}/"
+        browser, verifier, redirect = browser or Browser(port), "v" * 43, f"https://127.0.0.1:{port}/"
         nonce = hashlib.sha256(f"rap-oidc-device\n{browser.cluster_id}\n{browser.key.public.hex()}\n".encode()).digest()
         self.provider.users = EveryUser(login)
         _, location = self.provider.authorize({"redirect_uri": redirect, "scope": "openid profile", "state": "s", "nonce": b64(nonce),

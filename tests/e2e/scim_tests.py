@@ -110,7 +110,7 @@ def check_limits(env, site, port, entra, okta):
         (entra, "Users"), (entra, "Groups/1"), (okta, "Users/1"), (okta, "Groups/1")) for _ in range(IN_PROGRESS_MAX)]
     wait_until(lambda: scim.send("GET", "Users").status == 429, "stalled requests to reach the limit")
     expect_others_served("stalled requests")
-    expect(Browser(env.folder, port).cluster_id == site.cluster.a1.status()["cluster_id"], "the API to be served")
+    expect(Browser(port).cluster_id == site.cluster.a1.status()["cluster_id"], "the API to be served")
     for client in stalled:
         client.connection.close()
     scim.ok(200, "GET", "Users")

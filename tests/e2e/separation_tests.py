@@ -37,7 +37,7 @@ def authority_with_https(env):
 
 
 def logged_in(env, a1, port, login, *options):
-    user = Browser(env.folder, port)
+    user = Browser(port)
     expect(user.log_in(a1.ok("user", "create", login, *options)["code"])[0] == 200, f"{login} logs in")
     return user
 
@@ -139,7 +139,7 @@ def test_the_daemon_does_for_a_compromised_https_process_only_what_a_user_has_si
     a1, port = authority_with_https(env)
     a1.ok("resource", "create", "echo", "--node", "a1", "--target", Echo(env).target, "--protocol", "tcp")
     a1.ok("grant", "create", "--node", "a1", "--resource", "echo")
-    ana, stranger = logged_in(env, a1, port, "ana", "--role", "cluster_admin"), Browser(env.folder, port)
+    ana, stranger = logged_in(env, a1, port, "ana", "--role", "cluster_admin"), Browser(port)
     challenges = Path(a1.dir, "acme/.well-known/acme-challenge")
     challenges.mkdir(parents=True)
     (challenges / "token").write_text("proof", encoding="ascii")

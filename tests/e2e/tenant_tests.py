@@ -31,8 +31,8 @@ NAMED_IN_BODY = {"grant.create": SUBJECTS | {"resource": "resources"}, "resource
 class Tenant(Browser):
     """A user of OWN who remembers every answer."""
 
-    def __init__(self, env, port, code):
-        super().__init__(env.folder, port)
+    def __init__(self, port, code):
+        super().__init__(port)
         expect(self.log_in(code)[0] == 200, "the tenant logs in")
         self.connection, self.used, self.transcript = self.connect(), time.monotonic(), []
 
@@ -152,7 +152,7 @@ class World:
                         if owner != OWN and value != RIVAL}
 
     def tenant(self, env, role):
-        return Tenant(env, self.port, self.admin.ok("user", "create", role.replace("_", "-"), "--role", role, "--organization", OWN)["code"])
+        return Tenant(self.port, self.admin.ok("user", "create", role.replace("_", "-"), "--role", role, "--organization", OWN)["code"])
 
     def foreign(self, noun):
         """Every way to refer to a foreign object: id, end of the id, name, and almost the name."""
@@ -285,7 +285,7 @@ def test_no_console_page_discloses_anything_outside_the_organization(env):
 def test_a_taken_user_name_discloses_nothing_about_its_user(env):
     port = free_port()
     admin = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
-    boss = Tenant(env, port, admin.ok("user", "create", "boss", "--role", "organization_admin", "--organization", OWN)["code"])
+    boss = Tenant(port, admin.ok("user", "create", "boss", "--role", "organization_admin", "--organization", OWN)["code"])
     rival = ("--role", "organization_user", "--organization", RIVAL)
     holders = {"zq1": rival, "zq2": rival, "zq3": ("--role", "owner"), "zq4": ("--robot",),
                "zq5": ("--role", "organization_user", "--organization", OWN)}
@@ -350,7 +350,7 @@ def test_browser_terminals_pin_host_keys_under_the_resolved_resource(env):
     offer(a1, "web1", a1, Sshd(env, name="platform").target, "ssh")
     offer(a1, "web1", a1, Sshd(env, name=OWN).target, "ssh", "--org", OWN)
     for login, grant in (("ana", f"{OWN}/web1"), ("ops", "/web1")):
-        browser = Tenant(env, port, a1.ok("user", "create", login, "--grant", grant)["code"])
+        browser = Tenant(port, a1.ok("user", "create", login, "--grant", grant)["code"])
         status, sock = ask_for_shell(browser, f"https://127.0.0.1:{port}")
         expect(status == 101, "a WebSocket opens", status)
         with sock:

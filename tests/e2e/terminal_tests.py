@@ -84,7 +84,7 @@ def ask_for_shell(browser, origin, signed=True, early=b""):
 def test_a_person_has_8_terminals_though_they_ask_for_more_at_once(env):
     port = free_port()
     a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
-    ana = Browser(env.folder, port)
+    ana = Browser(port)
     expect(ana.log_in(a1.ok("user", "create", "ana")["code"])[0] == 200, "ana signs in")
     # Signing is slow, and the server closes idle connections.
     requests = [request_for_shell(ana, f"https://127.0.0.1:{port}") for _ in range(30)]
@@ -101,7 +101,7 @@ def test_one_organization_cannot_take_all_terminals(env):
     origin = f"https://127.0.0.1:{port}"
 
     def log_in(login, organization, role="organization_user"):
-        browser = Browser(env.folder, port)
+        browser = Browser(port)
         code = a1.ok("user", "create", login, "--role", role, "--organization", organization)["code"]
         expect(browser.log_in(code)[0] == 200, f"{login} logs in")
         return browser
@@ -128,7 +128,7 @@ def test_one_organization_cannot_take_all_terminals(env):
 def test_who_speaks_before_the_answer_gets_no_shell_and_the_authority_goes_on(env):
     port = free_port()
     a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
-    ana = Browser(env.folder, port)
+    ana = Browser(port)
     expect(ana.log_in(a1.ok("user", "create", "ana")["code"])[0] == 200, "ana signs in")
     status, sock = ask_for_shell(ana, f"https://127.0.0.1:{port}", early=b"\x81\x80abcd")
     sock.settimeout(5)  # by the library, which lets go at once, not by a deadline: that would end every shell
@@ -139,7 +139,7 @@ def test_who_speaks_before_the_answer_gets_no_shell_and_the_authority_goes_on(en
 def test_a_shell_is_for_who_signed_on_the_authoritys_own_page(env):
     port = free_port()
     a1 = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
-    ana = Browser(env.folder, port)
+    ana = Browser(port)
     own = f"https://127.0.0.1:{port}"
     expect(ask_for_shell(ana, own)[0] == 403, "nobody's device")
     expect(ana.log_in(a1.ok("user", "create", "ana")["code"])[0] == 200, "ana signs in")
@@ -162,7 +162,7 @@ def test_what_no_browser_signed_opens_nothing_though_the_authority_itself_may(en
     echo = Echo(env)
     offer(a1, "web1", a1, echo.target, "ssh")
     a1.ok("grant", "create", "--node", a1.name, "--resource", "web1")
-    ana = Browser(env.folder, port)
+    ana = Browser(port)
     expect(ana.log_in(a1.ok("user", "create", "ana")["code"])[0] == 200, "ana signs in")
     status, sock = ask_for_shell(ana, f"https://127.0.0.1:{port}")
     expect(status == 101, "a WebSocket", status)
@@ -260,7 +260,7 @@ def authority_with_web1(env):
     a1.run_args = ["--api", f"127.0.0.1:{port}"]
     a1.start()
     offer(a1, "web1", c.n1, Sshd(env, password=PASSWORD).target, "ssh")
-    ana = Browser(env.folder, port)
+    ana = Browser(port)
     expect(ana.log_in(a1.ok("user", "create", "ana", "--grant", "web1", "--login", getpass.getuser())["code"])[0] == 200,
            "ana signs in")
     return a1, ana

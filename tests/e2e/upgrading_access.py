@@ -110,7 +110,7 @@ class ApprovedLogin(Feature):
 
     def __init__(self, d):
         super().__init__(d)
-        a1, self.browser = self.c.a1, Approver(self.env.folder, d.api_port)
+        a1, self.browser = self.c.a1, Approver(d.api_port)
         code = a1.ok("user", "create", "lena", "--grant", "orders")["code"]
         wait_until(lambda: self.browser.log_in(code)[0] == 200, "the browser to sign in")
         self.laptop, copy = self.approve_login("lena"), Computer(self.env, "lena-copy")

@@ -485,7 +485,7 @@ class FormerAccounts(Feature):
         self.paths = {login: self.entra.provision(scim, login) for login in ("uma", "vera", "wanda")}
         for login in ("vera", "wanda"):
             self.entra.log_in_at_console(login, d.api_port)
-        browser, code = Browser(self.env.folder, d.api_port), a1.ok("user", "create", "uma")["code"]
+        browser, code = Browser(d.api_port), a1.ok("user", "create", "uma")["code"]
         wait_until(lambda: browser.log_in(code)[0] == 200, "the browser to sign in")
         self.entra.log_in_at_console("uma", d.api_port, browser)
         for command in ("disable", "unlink", "enable"):

@@ -58,7 +58,7 @@ class Visitor(Browser):
     """Opens applications as the web console does, and keeps their cookies."""
 
     def __init__(self, site, code):
-        super().__init__(site.env.folder, site.port)
+        super().__init__(site.port)
         self.site, self.cookies, self.opened = site, {}, None
         expect(self.log_in(code)[0] == 200, "the visitor logs in")
 

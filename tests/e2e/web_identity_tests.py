@@ -25,7 +25,7 @@ print(json.dumps(jwt.decode(token, key, algorithms=["ES256"], audience=audience,
 
 def fetch_keys(site, resource_id):
     """As an application does: without a login."""
-    return Browser(site.env.folder, site.port, cluster_id="unused").send("GET", f"/v1/jwks/{resource_id}")
+    return Browser(site.port, cluster_id="unused").send("GET", f"/v1/jwks/{resource_id}")
 
 
 def verify(site, resource, headers):

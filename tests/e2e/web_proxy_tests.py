@@ -102,7 +102,7 @@ def check_sso_callbacks(site, ana, app):
                 post("/saml/acs", cross_site, method="GET").status]
     expect(statuses == [403, 403, 403, 401, 403, 401] and len(app.requests) == before, "nothing else crosses sites", statuses)
     expect([post("/saml/acs?x", c).text for c in (lax, cross_site)] == ["okx"] * 2, "a form reaches the callback")
-    console = Browser(site.env.folder, site.port).send("POST", "/v1/users", b"{}", {"Cookie": f"{lax}={ana.cookies['app'][lax]}"})
+    console = Browser(site.port).send("POST", "/v1/users", b"{}", {"Cookie": f"{lax}={ana.cookies['app'][lax]}"})
     expect(console[0] == 403, "the console accepts no cookie", console)
     expect(reason_of(site.a1.cli("resource", "set", "app", "--sso-callback", "https://a/b")) == "sso_callback_invalid", "a URL is refused")
 
