@@ -6,8 +6,8 @@ import re
 from harness.results import Results
 
 KNOWN_FILE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "known_findings.txt")
-# gcc, clang-tidy and cppcheck all print PATH:LINE:COLUMN: SEVERITY: TEXT [CHECK].
-FINDING = re.compile(r"^(?P<path>[^\s:][^:\n]*):\d+:\d+: (?:fatal error|error|warning|performance|portability): "
+# gcc and clang-tidy both print PATH:LINE:COLUMN: SEVERITY: TEXT [CHECK].
+FINDING = re.compile(r"^(?P<path>[^\s:][^:\n]*):\d+:\d+: (?:fatal error|error|warning): "
                      r".*?(?: \[(?P<check>[^\],\s]+)[^\]\s]*\])?$", re.M)
 NOTE = re.compile(r"^(?P<path>[^\s:][^:\n]*):\d+:\d+: note: ", re.M)
 

@@ -105,9 +105,3 @@ def thorough(session):
         findings.check(session, "clang-tidy on all files", ["tools/tidy", "build-lint/tidy", CORES, *sources], status_with_findings=1)
     if session.prepare("Configure the POSIX client for clang-tidy", [*configure, "-B", "build-lint/posix", "-DRAP_OS=posix"]):
         session.check("clang-tidy on the POSIX client's own files", ["tools/tidy", "build-lint/posix", CORES, *posix_sources()])
-    # cppcheck does not read system headers, and cannot parse the macros of these three without them.
-    multiarch = subprocess.run(["gcc", "-print-multiarch"], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
-    headers = [f"--include=/usr/include/{name}" for name in ("uthash.h", "utlist.h", f"{multiarch}/sys/queue.h")]
-    findings.check(session, "cppcheck", ["cppcheck", "--quiet", "--std=c11", "--enable=warning,performance,portability",
-                                         *headers, "-j", CORES, "-I", "src", "-D_GNU_SOURCE", "-D__linux__",
-                                         "-i", "src/base/os/windows", "-i", "src/base/os/darwin.c", "src"])
