@@ -11,14 +11,14 @@ PARSER_FLOOR = 60
 
 
 def merge(names):
-    subprocess.run(["llvm-profdata", "merge", "-sparse", "-o", MERGED, *(PROFILES / name for name in names)], check=True)
+    subprocess.run(["llvm-profdata-22", "merge", "-sparse", "-o", MERGED, *(PROFILES / name for name in names)], check=True)
 
 
 def llvm_cov(*arguments):
     """A profile identifies a static function by its name and the base name of its C file. llvm-cov therefore warns of
     "mismatched data" if one `node.c` calls an inline function of a header and another `node.c` does not. That affects
     only the header's lines, which are in no class. The option -dump lists these functions."""
-    command = ["llvm-cov", arguments[0], BUILD / "rap", f"-instr-profile={MERGED}", f"-compilation-dir={BUILD}", *arguments[1:]]
+    command = ["llvm-cov-22", arguments[0], BUILD / "rap", f"-instr-profile={MERGED}", f"-compilation-dir={BUILD}", *arguments[1:]]
     return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
