@@ -1,9 +1,19 @@
 cmake_minimum_required(VERSION 4.4)
 project(rap VERSION 0.5.0 LANGUAGES C ASM)
 
-# Debian's cross compilers for arm64 and Windows are older, so they are exempt.
-if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
-  message(FATAL_ERROR "RAP needs GCC 16, but ${CMAKE_C_COMPILER} is ${CMAKE_C_COMPILER_VERSION}. "
+# GCC 15 and Clang 19 are the first with all of C23 that RAP uses. Only a cross build may use GCC 15 (packaging/cross/compiler).
+if(NOT CMAKE_C_COMPILER_ID STREQUAL "GNU")
+  set(compiler Clang)
+  set(minimum 19)
+elseif(CMAKE_CROSSCOMPILING)
+  set(compiler GCC)
+  set(minimum 15)
+else()
+  set(compiler GCC)
+  set(minimum 16)
+endif()
+if(CMAKE_C_COMPILER_VERSION VERSION_LESS minimum)
+  message(FATAL_ERROR "This build needs ${compiler} ${minimum}, but ${CMAKE_C_COMPILER} is ${CMAKE_C_COMPILER_VERSION}. "
                       "Run ./dev clean, and build with ./dev, which selects the compiler.")
 endif()
 

@@ -1,7 +1,7 @@
 """Finds the third-party components of the programs, for the licence notices and the bill of materials.
 
-The facts come from the Debian and npm packages that the build used. tests/e2e/notices_tests.py fails when the build bundles
-a component that is missing here."""
+The facts come from the Debian, conda-forge and npm packages that the build used. tests/e2e/notices_tests.py fails when the
+build bundles a component that is missing here."""
 
 import base64
 import json
@@ -21,7 +21,7 @@ HOST = Path("/")
 CROSS = SOURCE / "packaging/cross"
 CROSS_HEADER_ONLY = {"libbsd", "msgpack-c", "uthash"}
 NOT_IN_CLIENTS = {"cmocka", "raft"}
-MINGW_RUNTIME = ["crt2.o", "libwinpthread.a", "libgcc.a", "libssp.a"]
+MINGW_RUNTIME = [f"mingw-w64-ucrt-x86_64-{part}-git" for part in ("crt", "headers", "winpthreads")]
 PACKAGES_WITH_CONSOLE = {"rap", "rap-client"}
 
 
@@ -160,20 +160,36 @@ def built_libraries(folder: Path, sources: dict[str, str]) -> list[Component]:
     return components
 
 
-def cross_runtime(target: str) -> list[Component]:
+def conda_component(compiler: Path, name: str, usage: str, notice: str = "") -> Component:
+    """Returns a package that was installed with a compiler of packaging/cross/compiler."""
+    for record in compiler.parents[1].glob(f"conda-meta/{name}-[0-9]*.json"):
+        package = json.loads(read(record))
+        purl = f"pkg:conda/{name}@{package['version']}?build={package['build']}&channel=conda-forge&subdir={package['subdir']}"
+        return Component(name, package["version"], usage, "conda-forge package", notice, "conda-forge", purl, package["license"],
+                         sha256=package["sha256"])
+    raise MissingNotice(f"{compiler} does not come with the package {name}")
+
+
+def cross_runtime(target: str, compiler: Path) -> list[Component]:
     """Returns the compiler's and the C library's code in a Windows or macOS program."""
     if target.startswith("macos-"):
         version = extract(CROSS / "zig", r"\bVERSION=(\S+)")
         return [Component("Zig compiler-rt", version, "linked statically", "", read(CROSS / "zig.copyright"), "Zig contributors")]
-    files = [subprocess.check_output(["x86_64-w64-mingw32-gcc-posix", f"-print-file-name={name}"], text=True) for name in MINGW_RUNTIME]
-    return list(dict.fromkeys(debian_components([Path(file.strip()) for file in files], "linked statically")))
+    gcc = (f"The GCC runtime library is under the GNU General Public License, /usr/share/common-licenses/GPL-3, with this exception.\n\n"
+           f"{read(compiler.parents[1] / 'share/licenses/gcc/RUNTIME.LIBRARY.EXCEPTION')}")
+    # conda-forge's packages lack the notices of the code that MinGW-w64 takes from other projects, such as gdtoa.
+    first, *others = MINGW_RUNTIME
+    return [conda_component(compiler, "libgcc-devel_win-64", "linked statically", gcc),
+            conda_component(compiler, first, "linked statically", read(Path("/usr/share/doc/mingw-w64-common/copyright"))),
+            *(conda_component(compiler, name, "linked statically", f"The notice of {first} covers this package.") for name in others)]
 
 
 def compiled_into(package: str, build: Path) -> list[Component]:
     """Returns the components whose code is in the programs of a package."""
     cache, root = cmake_cache(build), root_of(build)
     if "RAP_TARGET" in cache:
-        return [*built_libraries(Path(cache["RAP_LIBRARIES"]), cross_pins()), *cross_runtime(cache["RAP_TARGET"]), unicode_data()]
+        runtime = cross_runtime(cache["RAP_TARGET"], Path(cache["RAP_COMPILER"]))
+        return [*built_libraries(Path(cache["RAP_LIBRARIES"]), cross_pins()), *runtime, unicode_data()]
     folder = Path(cache["RAP_LIBRARIES"])
     components = [c for c in built_libraries(folder, read_pins(folder)) if c.name in STATIC_LIBRARIES[package]]
     header_only = [Path(cache["MSGPACK_INCLUDE_DIR"], "msgpack/pack.h"), root / "usr/include/uthash.h"]

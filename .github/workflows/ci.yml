@@ -30,7 +30,7 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
           sysctl -w vm.mmap_rnd_bits=28 fs.inotify.max_user_instances=1024
           sysctl -e -w kernel.apparmor_restrict_unprivileged_userns=0
-      - uses: mamba-org/setup-micromamba@v2 # ./dev gets GCC, CMake and Node.js with it.
+      - uses: mamba-org/setup-micromamba@v2 # ./dev gets the compilers, CMake and Node.js with it.
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none

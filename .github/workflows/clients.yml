@@ -29,7 +29,7 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends ca-certificates git xz-utils zstd
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2 # ./dev gets GCC, CMake and Node.js with it.
+      - uses: mamba-org/setup-micromamba@v2 # ./dev gets the compilers, CMake and Node.js with it.
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -37,13 +37,9 @@ jobs:
         with:
           fetch-depth: 0 # The version depends on the tags.
           persist-credentials: false
-      - if: matrix.system == 'macos'
-        uses: mlugg/setup-zig@v2
-        with:
-          version: 0.15.2
       - uses: actions/cache@v4
         with:
-          path: ~/.cache/rap/cross
+          path: ~/.cache/rap/cross/${{ matrix.system }}-*
           key: libraries-${{ matrix.system }}-${{ hashFiles('packaging/cross/**') }}
       - run: ./dev package --${{ matrix.system }}
       - uses: actions/upload-artifact@v5

@@ -27,7 +27,7 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
           sysctl -w vm.mmap_rnd_bits=28 fs.inotify.max_user_instances=1024
           sysctl -e -w kernel.apparmor_restrict_unprivileged_userns=0
-      - uses: mamba-org/setup-micromamba@v2 # ./dev gets GCC, CMake and Node.js with it.
+      - uses: mamba-org/setup-micromamba@v2 # ./dev gets the compilers, CMake and Node.js with it.
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -35,10 +35,6 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - if: matrix.part == 'release' || matrix.part == 'clients' # These parts build the macOS client.
-        uses: mlugg/setup-zig@v2
-        with:
-          version: 0.15.2
       - if: matrix.part == 'fuzz' # A cache entry cannot change, so each run restores the newest one and saves another.
         uses: actions/cache/restore@v4
         with:

@@ -21,7 +21,7 @@ from ssh_server_tests import Host, ssh
 from upgrading import expect_replicas_agree, make_leader
 from workload_tests import apply
 
-ARM64_GLIBC = "/usr/aarch64-linux-gnu"  # comes with the cross compiler
+ARM64_GLIBC = "/usr/aarch64-linux-gnu"  # from libc6-arm64-cross
 # The kernel starts arm64 programs through qemu in this user namespace only. The rule matches the ELF header's machine.
 WITH_BINFMT = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-euc", r"""
 mount -t binfmt_misc none /proc/sys/fs/binfmt_misc
@@ -36,7 +36,7 @@ TEXT = "Zürich 東京 e\u0301 ÿ 🔑"
 def unpack(env, arch, name):
     """Returns the top folder of the bundle."""
     if os.uname().machine != "x86_64" or not shutil.which("qemu-aarch64") or not os.path.isdir(ARM64_GLIBC):
-        raise NotRun("this test needs an amd64 host with qemu-user and the arm64 cross compiler")
+        raise NotRun("this test needs an amd64 host with qemu-user and libc6-arm64-cross (`./dev deps cross`)")
     folder = Path(env.folder, name)
     folder.mkdir()
     subprocess.run(["tar", "-C", folder, "-xzf", env.portable_artifact(f"linux-{arch}.tar.gz")], check=True)

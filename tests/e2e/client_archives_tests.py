@@ -1,6 +1,6 @@
 """The programs and archives of the Windows and macOS clients, and the symbols of the POSIX build.
 
-The tests read the files with LLVM's and MinGW's tools, and share no list with packaging/."""
+The tests read the files with LLVM's and GNU's tools, and share no list with packaging/."""
 
 import hashlib
 import os
@@ -10,11 +10,13 @@ import tarfile
 import zipfile
 from pathlib import Path
 
+from client_systems import mingw_tool
 from lib import expect
 from notices_tests import SOURCE, output
 
-WINDOWS_DLLS = {"advapi32", "bcrypt", "crypt32", "dbghelp", "iphlpapi", "kernel32", "msvcrt", "ncrypt", "ntdll", "ole32", "psapi",
+WINDOWS_DLLS = {"advapi32", "bcrypt", "crypt32", "dbghelp", "iphlpapi", "kernel32", "ncrypt", "ntdll", "ole32", "psapi",
                 "secur32", "shell32", "user32", "userenv", "winhttp", "winmm", "ws2_32"}
+UCRT = re.compile(r"api-ms-win-crt-[a-z]+-l1-1-0")  # the C runtime, which is a part of Windows 10
 # Each linked library and included header, with texts from the notices that it requires.
 NOTICES = {
     "libcrypto.a": ["The OpenSSL Project Authors"], "libcurl.a": ["Daniel Stenberg"], "libjansson.a": ["Petri Lehtinen"],
@@ -90,6 +92,7 @@ def unpack(env, archive, target, name):
     expect(re.search(rb"rap-build: number=\d+ version=\S+ system=" + target.encode() + b" ", content), "the build line has the system")
     expect(b"rap-kind: client\n" in content, "the program is marked as a client")
     expect(os.fsencode(SOURCE / "src") not in content, "the program does not contain the path of the checkout")
+    expect(b"/rap/cross/" not in content, "the program does not contain the path of the cache")
     return tops[0] / name
 
 
@@ -97,8 +100,8 @@ def test_the_archive_has_a_hardened_program_and_its_licences_on_windows(env):
     env.client_program("build-windows-amd64/rap.exe")
     [archive] = pack(env, "windows-amd64")
     program = unpack(env, archive, "windows-amd64", "rap.exe")
-    headers, content = output("x86_64-w64-mingw32-objdump", "-p", program), program.read_bytes()
-    imported = {name.lower() for name in re.findall(r"DLL Name: (\S+)\.dll", headers, re.IGNORECASE)}
+    headers, content = output(mingw_tool("objdump"), "-p", program), program.read_bytes()
+    imported = {name.lower() for name in re.findall(r"DLL Name: (\S+)\.dll", headers, re.IGNORECASE) if not UCRT.fullmatch(name)}
     expect("kernel32" in imported and imported <= WINDOWS_DLLS, "rap.exe imports only DLLs of Windows", imported - WINDOWS_DLLS)
     for flag in ("DYNAMIC_BASE", "HIGH_ENTROPY_VA", "NX_COMPAT", "PE File Base Relocations"):
         expect(flag in headers, f"rap.exe has {flag}")

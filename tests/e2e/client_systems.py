@@ -10,6 +10,7 @@ Wine is missing. A test for both systems is a function of the user's class, and 
 import fcntl
 import glob
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -21,7 +22,6 @@ from model_tests import level_reached
 from services import Echo, spawn
 
 NAME = "Jürgen Müller"  # of the home directory
-MINGW = "x86_64-w64-mingw32-gcc"
 # Wine must not offer to download .NET or a browser engine, or write desktop menus.
 WINE = {"WINEDEBUG": "-all", "WINEDLLOVERRIDES": "mscoree,mshtml,winemenubuilder.exe=", "DISPLAY": "", "WAYLAND_DISPLAY": ""}
 
@@ -95,6 +95,12 @@ def wine_template(env):
     return template
 
 
+def mingw_tool(name):
+    """The path of a program of the toolchain that has built rap.exe."""
+    with open(f"{CHECKOUT}/build-windows-amd64/CMakeCache.txt", encoding="utf-8") as f:
+        return re.search(r"(?m)^RAP_COMPILER:\w+=(.*)gcc$", f.read())[1] + name
+
+
 class WindowsUser(Computer):
     """Has the attributes of PosixUser. The home directory is the user's profile, C:\\users\\NAME.
 
@@ -143,10 +149,8 @@ class WindowsUser(Computer):
     def compile(self, source, name=None):
         """Compiles windows/SOURCE.c into bin, and returns the program's path."""
         program = f"{self.bin}/{name or source}.exe"
-        if shutil.which(MINGW) is None:
-            raise NotRun(f"{MINGW} is not installed")
-        subprocess.run([MINGW, "-municode", "-Wall", "-Wextra", "-Werror", f"{CHECKOUT}/tests/e2e/windows/{source}.c", "-o", program,
-                        "-lws2_32"], check=True)
+        subprocess.run([mingw_tool("gcc"), "-municode", "-Wall", "-Wextra", "-Werror", f"{CHECKOUT}/tests/e2e/windows/{source}.c",
+                        "-o", program, "-lws2_32"], check=True)
         return program
 
     def pretend_program(self, name):

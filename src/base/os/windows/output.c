@@ -29,7 +29,7 @@ void windows_prepare_output(void)
     if (stdout_is_console) {
         (void)setvbuf(stdout, NULL, _IONBF, 0);
     }
-    /* Otherwise msvcrt.dll holds back the messages until the exit if they go to a pipe, as in Git Bash. */
+    /* Otherwise the C runtime may hold back the messages until the exit if they go to a pipe, as in Git Bash. */
     (void)setvbuf(stderr, NULL, _IONBF, 0);
 }
 
