@@ -14,18 +14,16 @@ if(NOT CMAKE_SCRIPT_MODE_FILE)
   add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/console_files.c
     COMMAND ${CMAKE_COMMAND} -DESBUILD=${esbuild} -DCONSOLE=${console} -DOUT=${CMAKE_BINARY_DIR}/console
             -DTABLE=${CMAKE_BINARY_DIR}/console_files.c -P ${CMAKE_CURRENT_LIST_FILE}
-    DEPENDS ${sources} ${console}/package-lock.json ${CMAKE_CURRENT_LIST_FILE} VERBATIM)
+    DEPENDS ${sources} ${console}/package-lock.json ${CMAKE_CURRENT_LIST_FILE} cmake/embed.cmake VERBATIM)
   return()
 endif()
 
+include(${CMAKE_CURRENT_LIST_DIR}/embed.cmake)
+
 # Appends a row to the table. What is loaded once and kept is compressed; the page itself is short.
 function(add_file path name type)
-  file(READ ${path} hex HEX)
-  string(REGEX REPLACE "([0-9a-f][0-9a-f])" "0x\\1," bytes "${hex}")
-  string(LENGTH "${hex}" digits)
-  math(EXPR size "${digits} / 2")
-  string(APPEND data "static const uint8_t file_${count}[] = {${bytes}};\n")
-  string(APPEND rows "    {\"${name}\", \"${type}\", file_${count}, ${size}},\n")
+  rap_embed(data "static const uint8_t file_${count}" ${path})
+  string(APPEND rows "    {\"${name}\", \"${type}\", file_${count}, sizeof file_${count} - 1},\n")
   math(EXPR count "${count} + 1")
   set(data "${data}" PARENT_SCOPE)
   set(rows "${rows}" PARENT_SCOPE)

@@ -1,28 +1,30 @@
+# Appends the C array `declaration` to the variable `code`. The array has the bytes of the file, and then a NUL.
+# ccache does not notice when an embedded file changes, so the code contains the file's checksum.
+function(rap_embed code declaration file)
+  file(SHA256 ${file} sum)
+  set(${code} "${${code}}/* ${sum} */\n${declaration}[] = {\n#embed \"${file}\" suffix(,)\n    0};\n" PARENT_SCOPE)
+endfunction()
+
 # Writes migrations_<dir>.c: `const struct db_migration migrations_<dir>[]`, NULL-terminated.
 function(rap_embed_migrations dir)
   file(GLOB files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/migrations/${dir}/*.sql)
-  list(SORT files)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${files})
   set(texts "")
   set(rows "")
-  set(n 0)
   foreach(file ${files})
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
-    file(READ ${file} hex HEX)
-    string(REGEX REPLACE "([0-9a-f][0-9a-f])" "0x\\1," bytes "${hex}")
-    get_filename_component(name ${file} NAME_WE)
-    string(APPEND texts "static const char sql_${n}[] = {${bytes} 0};\n")
-    string(APPEND rows "    {\"${name}\", sql_${n}},\n")
-    math(EXPR n "${n} + 1")
+    cmake_path(GET file STEM name)
+    string(MAKE_C_IDENTIFIER sql_${name} array)
+    rap_embed(texts "static const unsigned char ${array}" ${file})
+    string(APPEND rows "    {\"${name}\", (const char *)${array}},\n")
   endforeach()
-  set(content "#include \"base/db.h\"\n\n${texts}\nextern const struct db_migration migrations_${dir}[];\nconst struct db_migration migrations_${dir}[] = {\n${rows}    {0, 0},\n};\n")
-  file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/migrations_${dir}.c CONTENT "${content}")
+  file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/migrations_${dir}.c CONTENT "#include \"base/db.h\"\n\n${texts}
+const struct db_migration migrations_${dir}[] = {\n${rows}    {},\n};\n")
 endfunction()
 
-# Writes <name>.c: `const char <name>[]`, the text of a file with a NUL at its end.
+# Writes <name>.c: `const char <name>[]`, the text of a file.
 function(rap_embed_text name file)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${file})
-  file(READ ${CMAKE_SOURCE_DIR}/${file} hex HEX)
-  string(REGEX REPLACE "([0-9a-f][0-9a-f])" "0x\\1," bytes "${hex}")
-  file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/${name}.c
-       CONTENT "extern const char ${name}[];\nconst char ${name}[] = {${bytes} 0};\n")
+  set(text "")
+  rap_embed(text "const char ${name}" ${CMAKE_SOURCE_DIR}/${file})
+  file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/${name}.c CONTENT "${text}")
 endfunction()
