@@ -71,11 +71,13 @@ def build_client(session, target, *options, cmake_options=()):
 
 
 def other_clients(session):
-    """The full tier has no time to build the libraries of another system, so it uses them only if they are in the cache."""
+    """The full tier has no time to build the libraries of another system. If the cache lacks them, it only compiles."""
     # The soak builds this client with -O2. It does not link with -O0, which keeps unreachable calls of Linux-only code.
-    build_client(session, "posix", cmake_options=["-DCMAKE_C_FLAGS_RELEASE=-Og -pipe -DNDEBUG"])
-    for target in ("windows-amd64", *MACOS_TARGETS):
-        build_client(session, target, "--cached")
+    has_posix = build_client(session, "posix", cmake_options=["-DCMAKE_C_FLAGS_RELEASE=-Og -pipe -DNDEBUG"])
+    built = [target for target in ("windows-amd64", *MACOS_TARGETS) if build_client(session, target, "--cached")]
+    for target in ("windows-amd64", "macos-arm64"):
+        if has_posix and target not in built:
+            session.check(f"Sources of the client for {target}", ["packaging/cross/check", target])
 
 
 def preparations(session):
