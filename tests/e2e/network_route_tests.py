@@ -125,7 +125,7 @@ def test_network_is_disabled_and_enabled_and_both_kinds_of_admin_fence_its_node(
     # A second time, as somebody does who has not seen that the next node took over.
     for role, cause, out, stays in (("recovery_admin", "fenced", "n5", "n6"), ("cluster_admin", "moved", "n6", "n5")):
         c.a1.cli("subnet", "move", "office", out)
-        admin = Person(env, role.replace("_", "-"), c.a1).log_in(c.a1)
+        admin = Person(env, role.replace("_", "-"), c.a1).as_nobody().log_in(c.a1)  # root would be the local administrator
         c.a1.ok("user", "role", "add", admin.name, role)
         if stays == "n5":
             c.a1.ok("pool", "add", "office", "n5")

@@ -446,8 +446,8 @@ static void warn_of_refused_move(struct cli *c, const char *subnet, int rc, stru
 }
 
 /* The authority's fence skips a standby that was just added. Automatic failover also skips it, unless the excluded
- * router had contacted it. A refused move does not fail the command. */
-static int activate_standby(struct cli *c, const char *subnet, struct joined *ret)
+ * router had contacted it. A refused move fails the command only if `required` is set. */
+static int activate_standby(struct cli *c, const char *subnet, bool required, struct joined *ret)
 {
     const uint64_t start_ms = clock_mono_ms();
     struct buf doc;
@@ -470,10 +470,28 @@ static int activate_standby(struct cli *c, const char *subnet, struct joined *re
         rc = look_up(c, subnet, ret);
     }
     if (rc == CLI_OK && moved != 0 && needs_move(ret)) {
-        warn_of_refused_move(c, subnet, moved, buf_blob(&doc));
+        if (required) {
+            rc = cli_problem(c, moved, buf_blob(&doc));
+        } else {
+            warn_of_refused_move(c, subnet, moved, buf_blob(&doc));
+        }
     }
     buf_fini(&doc);
     return rc;
+}
+
+/* The fence route requires a recovery_admin. A cluster_admin gets the same result by removing the router from the pool and
+ * moving the subnet. */
+static bool has_role_to_fence(struct cli *c, const char *subnet)
+{
+    struct buf trial, doc;
+    util_path(&trial, "/v1/vpn-connections/", subnet, "/fence?dry_run=true");
+    buf_init(&doc, CLIENT_DOC_MAX);
+    int rc = client_once(c, "POST", buf_cstr(&trial), blob_of(NULL, 0), NULL,
+                         (uint32_t)c->timeout_ms, &doc);
+    buf_fini(&doc);
+    buf_fini(&trial);
+    return rc != -ERR_DENIED;
 }
 
 int cli_run_vpn_fence(struct cli *c)
@@ -484,7 +502,9 @@ int cli_run_vpn_fence(struct cli *c)
     if (rc != CLI_OK) {
         return rc;
     }
-    rc = say_node(c, "/v1/vpn-connections/", v.name, "/fence", node);
+    const bool one_step = has_role_to_fence(c, v.name);
+    rc = one_step ? say_node(c, "/v1/vpn-connections/", v.name, "/fence", node)
+                  : say_node(c, "/v1/egress-pools/", v.name, "/members/remove", node);
     if (rc != CLI_OK) {
         return rc;
     }
@@ -500,7 +520,7 @@ int cli_run_vpn_fence(struct cli *c)
                  "it is switched off.",
                  node);
     }
-    rc = activate_standby(c, v.name, &now);
+    rc = activate_standby(c, v.name, !one_step, &now);
     if (rc == CLI_OK) {
         cli_note(c, "active router: %s",
                  now.owner_is_in && strcmp(now.state, "disabled") != 0 ? now.owner : "none");
