@@ -73,11 +73,17 @@ int ssh_proof_load(const char *data_dir, struct buf *out, struct errmsg *em)
 
 /* --- what rap.conf says --- */
 
+/* Hardening guides make sshd's files readable only by root. The settings of a packaged node then apply. */
 static bool read_sshd_drop_in(const char *data_dir, struct buf *out)
 {
     char *mark = path_join(data_dir, SSH_SERVER_MARK);
     const int rc = file_read(mark, out, NULL);
     free(mark);
+    if (rc != 0 && ssh_server_mark_is_set(data_dir)) {
+        buf_clear(out);
+        buf_addf(out, KEYS_USER_SETTING " " SSH_KEYS_USER "\n");
+        return true;
+    }
     return rc == 0;
 }
 
