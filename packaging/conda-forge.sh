@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+#!/usr/bin/env bash
 # Installs programs from conda-forge, for packaging/toolchain and the cross compilers.
 
 # conda_install PREFIX PACKAGE...
