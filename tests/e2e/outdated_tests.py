@@ -52,6 +52,7 @@ def refuse_old_node(env, commit, version):
     upgrade(c.a1)
     wait_for_the_level(c.a1)
     wait_until_refused(c, c.n1, version)
+    expect(f"n1 is refused, because it runs RAP {version}" in str(shown := c.a1.cli("cluster", "show").json), "the cause", shown)
     held = c.n1.status()["config_version"]
     c.a1.ok("node", "role", "add", "n1", "relay-node", "--yes")
     publish_echo(env, c.a1, c.n1)

@@ -532,10 +532,12 @@ static void check_version(struct doctor_run *r, struct blob doc)
                mp_find_bool(doc, "quorum")) { /* or nobody could raise it */
         (void)snprintf(text, sizeof text,
                        "the cluster's schema is at level %lld, but this version supports level "
-                       "%lld: an authority runs an older version, or lacks disk space for a backup",
+                       "%lld: a rollout is open, or an authority runs an older version or lacks "
+                       "disk space for a backup",
                        (long long)level, (long long)known);
         add_result(r, "version", CLI_CHECK_WARN, "version_skew", text,
-                   "upgrade the other authorities, or run `rap doctor` on each");
+                   "finish or cancel any rollout that `rap rollout list` shows, upgrade the other "
+                   "authorities, and run `rap doctor` on each");
     } else if (!behind) {
         add_result(r, "version", CLI_CHECK_PASS, "ok",
                    "the daemon and this command have the same version", "");

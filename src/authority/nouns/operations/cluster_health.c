@@ -7,6 +7,7 @@
 #include "authority/nouns/operations/cluster_health.h"
 #include "authority/nouns/network/mesh.h"
 #include "base/clock.h"
+#include "package/build.h"
 
 static void put_words(struct mp_writer *w, struct db_stmt *st)
 {
@@ -243,7 +244,8 @@ static void add_unwell_nodes(struct db *db, struct reasons *r, int64_t unwell)
 {
     struct db_stmt *st = db_prepare(
         db,
-        "SELECT n.name, n.health_status, coalesce(m.last_seen_at, 0) AS seen FROM nodes n"
+        "SELECT n.name, n.health_status, n.agent_version, coalesce(m.last_seen_at, 0) AS seen FROM "
+        "nodes n"
         " CROSS JOIN cluster_memberships m ON m.node_id = n.id WHERE m.membership_status = 'active'"
         " AND n.health_status IN ('stale', 'unhealthy', 'degraded') AND n.device_id IS NULL"
         " ORDER BY n.name LIMIT ?");
@@ -251,9 +253,16 @@ static void add_unwell_nodes(struct db *db, struct reasons *r, int64_t unwell)
     db_bind_int(st, REASONS_MAX);
     for (; db_step(st) == 1; named++) {
         const char *health = db_col_text(st, "health_status");
+        const char *version = db_col_text(st, "agent_version");
         char seen[32];
         clock_format(db_col_int(st, "seen"), seen);
-        if (strcmp(health, "stale") != 0) {
+        if (build_is_outdated(blob_str(version))) {
+            add_reason(
+                r,
+                "node %s is refused, because it runs RAP %s: upgrade it to " BUILD_OLDEST_SUPPORTED
+                " or later",
+                db_col_text(st, "name"), version);
+        } else if (strcmp(health, "stale") != 0) {
             add_reason(r, "node %s is %s: run `rap doctor` on its host to find the cause",
                        db_col_text(st, "name"), health);
         } else if (db_col_int(st, "seen") == 0) {
