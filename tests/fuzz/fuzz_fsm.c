@@ -22,11 +22,11 @@ static void make_base(void)
 {
     struct fsm_world w;
     fsm_world_init(&w);
-    fsm_world_raise(&w);
     (void)fsm_make_node(&w, 7, "n7");
     (void)fsm_make_authority(&w, 8, "a8");
     (void)fsm_make_token(&w, 1, 3);
     (void)fsm_make_request(&w, 50, "waiting", 1);
+    fsm_world_raise(&w);
     buf_init(&base, IMAGE_MAX_BYTES);
     CHECK(fsm_image(w.fsm, &base) == 0);
     fsm_world_fini(&w);

@@ -405,7 +405,7 @@ static void test_forged_approvals_refused_and_join_stays_pending(void **state)
     fake_config_init(&s, &f->cluster, &f->authority, &somebody, 5, FAKE_NOW_MS);
     fake_sign(&s, &forged);
     a.st.config = buf_blob(&forged);
-    assert_int_equal(accept(f, m, &a), -ERR_WRONG_NODE);
+    assert_int_equal(accept(f, m, &a), -ERR_BAD_PROOF);
 
     assert_true(member_is_pending(m));
     char *path = member_path(m, "node.crt");

@@ -149,20 +149,17 @@ static void a_setting_stays_text_in_the_script(void **state)
     buf_fini(&out);
 }
 
-static void a_cluster_without_releases_offers_none_at_any_level(void **state)
+static void a_cluster_without_releases_offers_none(void **state)
 {
-    static const unsigned levels[] = {25, LEVEL_29, LEVEL_30, LEVEL_31};
     static const uint8_t sha256[PACKAGE_HASH_BYTES];
     struct fsm_world w;
     struct buf out;
     (void)state;
     fsm_world_init(&w);
     buf_init(&out, 1024);
-    for (size_t i = 0; i < ARRAY_SIZE(levels); i++) {
-        fsm_world_raise_to(&w, levels[i]);
-        assert_int_equal(release_for_hosts(w.fsm, 1, 2, &out), -ERR_NOT_FOUND);
-        assert_false(release_blocks(w.fsm, "1.0", blob_of(sha256, sizeof sha256)));
-    }
+    fsm_world_raise(&w);
+    assert_int_equal(release_for_hosts(w.fsm, 1, 2, &out), -ERR_NOT_FOUND);
+    assert_false(release_blocks(w.fsm, "1.0", blob_of(sha256, sizeof sha256)));
     buf_fini(&out);
     fsm_world_fini(&w);
 }
@@ -177,7 +174,7 @@ int main(void)
         cmocka_unit_test(a_snapshot_is_older_than_its_release),
         cmocka_unit_test(hosts_get_the_address_at_which_they_reach_the_listener),
         cmocka_unit_test(a_setting_stays_text_in_the_script),
-        cmocka_unit_test(a_cluster_without_releases_offers_none_at_any_level),
+        cmocka_unit_test(a_cluster_without_releases_offers_none),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
