@@ -14,6 +14,7 @@ static int authenticate(struct authority *a, struct blob args, struct scim_call 
                         struct scim_directory *ret, struct errmsg *em)
 {
     *ret = (struct scim_directory){.idp_id = ""};
+    *ret_call = (struct scim_call){};
     if (authority_is_upgrading(a)) {
         return state_check_known(a, em);
     }
