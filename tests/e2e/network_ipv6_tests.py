@@ -271,7 +271,7 @@ def test_client_reaches_dual_stack_and_ipv6_only_subnets(env):
     expect(reaches(c), "IPv4 works beside IPv6")
 
     def warns(*command):
-        return "route policies apply only to IPv4" in str(c.a1.ok("vpn", *command, "--yes").get("warnings"))
+        return "route policies apply only to IPv4" in str(c.a1.ok("subnet", *command, "--yes").get("warnings"))
     expect(warns("route", "office", "10.20.7.0/24", "--action", "refuse"), "a policy on a dual-stack subnet gives a warning")
     expect(not warns("set", "office", "--network6", "none"), "an IPv4 subnet gives no warning")
     wait_until(lambda: device_to(space, FAR6) == "eth0", "the removed prefix to leave the tunnel")

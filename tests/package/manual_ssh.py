@@ -33,8 +33,8 @@ class Console(Approver):
             "code_key": key.public.hex(), "code_signature": key.sign(b"rap-access-code", bind).hex()})
 
 
-def approve_in_a_browser(folder, invite, code):
-    browser = Console(folder, 7443)
+def approve_in_a_browser(invite, code):
+    browser = Console(7443)
     signed_in = browser.open_invite(invite)
     expect(signed_in[0] == 200, "the invite signs the browser in", signed_in)
     browser.approve(code, user="dan")
@@ -45,7 +45,7 @@ def client(reader, task):
     task.run(before="rap login")
     login = task.start()
     code = login.wait_for(r"Enter this code there: +(\S+)\n")[1]
-    call_in(reader.hosts["laptop"].space, approve_in_a_browser, reader.t.folder, reader.values["CODE"], code)
+    call_in(reader.hosts["laptop"].space, approve_in_a_browser, reader.values["CODE"], code)
     expect("Logged in as dan" in login.finish(), "the approval logs dan in", login.text)
     expect("dan on laptop" in task.run(), "the resources are those of dan")
     status = reader.run(actor_of("dan", True), "rap status")
