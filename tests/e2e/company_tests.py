@@ -117,12 +117,12 @@ def test_services_are_what_their_file_says_however_often_it_is_applied(env):
     for name in ("acme/wiki", "/wiki"):
         c.a1.ok("resource", "delete", name)
     for text, why in ((web + "db2: {protocl: postgres}\n", "services.yaml:2: unknown resource field \"protocl\": did you mean protocol?"),
-                      (web + web, "services.yaml:2: web1 is already set on line 1"), ("web1: ssh\n", "expected a resource definition"),
+                      (web + web, "services.yaml:2: web1 is already set on line 1"), (web + "db2: ssh\n", "expected a resource definition"),
                       (web + db + "---\n" + web, "services.yaml:7: web1 is already defined on line 1"),
                       ("web1: {protocol: ssh, node: ~}\n", "services.yaml:1: node has no value"),
                       ("web1:\n  protocol:\n  node: n1\n", "services.yaml:2: protocol has no value"),
-                      ("", "the file defines no resources"), (web + "db2: {node: n1", "services.yaml:")):
+                      ("", "`version: 1` is missing"), (web + "db2: {node: n1", "services.yaml:")):
         rc, out, err = apply(text)
-        expect(rc == USAGE and why in err and "nothing was applied" in err, "what is wrong is said with its line", text, rc, err)
+        expect(rc == USAGE and why in err and set(there()) == {"web1", "db1"}, "what is wrong is said with its line", text, rc, err)
     rc, out, err = apply("new1: {protocol: ssh, node: n1}\nnew2: {protocol: ssh, node: n9}\nnew3: {protocol: ssh, node: n1}\n")
     expect(rc != OK and "n9" in err and "services.yaml:2) was refused" in err and set(there()) == {"web1", "db1"}, "nothing was applied", rc, err)

@@ -8,7 +8,8 @@ import signal
 import subprocess
 import sys
 
-from lib import CONFLICT, OK, expect, items, run_rap, wait_until
+from computers import Computer
+from lib import CONFLICT, OK, expect, free_port, items, run_rap, wait_until
 from netns import ip
 from network_tests import FAR, SHARED, Site, always, asked_by, internet, partner, reaches, reaches_from, second_site, site
 from recovery_tests import backup, owner_copy
@@ -125,13 +126,26 @@ def test_network_is_disabled_and_enabled_and_both_kinds_of_admin_fence_its_node(
     # A second time, as somebody does who has not seen that the next node took over.
     for role, cause, out, stays in (("recovery_admin", "fenced", "n5", "n6"), ("cluster_admin", "moved", "n6", "n5")):
         c.a1.cli("subnet", "move", "office", out)
-        admin = Person(env, role.replace("_", "-"), c.a1).as_nobody().log_in(c.a1)  # root would be the local administrator
+        admin = Person(env, role.replace("_", "-"), c.a1).log_in(c.a1)
         c.a1.ok("user", "role", "add", admin.name, role)
         if stays == "n5":
             c.a1.ok("pool", "add", "office", "n5")
         first, second = (admin.rap("subnet", "fence", "office", out) for _ in range(2))
         expect(first.rc == OK and second.rc == CONFLICT and c.vpn()["node_names"] == [stays], "that node alone is out", role, first, second, c.vpn())
         expect(c.wait_led_by(stays)["cause"] in (cause, "taken_over"), "why the other one leads there", c.vpn())
+
+
+def test_a_cluster_admin_fences_a_router_over_https(env):
+    """On the node's socket, root is the local administrator, whose role is not checked."""
+    c = env.cluster(authorities=1, nodes=1)
+    c.a1.stop()
+    c.a1.start(args=("--api", f"127.0.0.1:{free_port()}"))
+    c.a1.ok("node", "role", "add", "n1", "vpn-connector", "--yes")
+    c.a1.ok("subnet", "create", "office", "--network", "10.20.0.0/16", "--node", "n1")
+    admin = Computer(env)
+    admin.ok("login", c.a1.api_url(), "--code", c.a1.ok("user", "create", "adm", "--role", "cluster_admin")["code"])
+    admin.ok("subnet", "fence", "office", "n1")
+    expect((shown := c.a1.ok("subnet", "show", "office"))["node_names"] == [], "the router is excluded", shown)
 
 
 def test_node_takes_over_after_the_cluster_went_back_to_a_backup(env):
