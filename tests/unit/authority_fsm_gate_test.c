@@ -168,11 +168,26 @@ static void test_level_32_neither_turns_the_gate_on_nor_records_off(void **state
     create_key(w);
     confirm(w, 1);
     assert_false(step_enforces(w));
-    fsm_must(w, update(w, OFF));
+    assert_int_equal(update(w, OFF), -ERR_UNSUPPORTED);
+    /* A leader of 0.4.0 commits it. */
+    fsm_must(w, fsm_do(w, CMD_CLUSTER_UPDATE, &(struct cluster_update){.gate = blob_str("off")}));
     assert_int_equal(fsm_count(w, GATE_EVENTS("off")), 0);
     fsm_world_raise_to(w, LEVEL_GATE_BY_DEFAULT);
     assert_false(settings_of(w).enforced);
     assert_true(step_enforces(w));
+}
+
+static void test_a_gate_that_was_on_and_off_at_level_32_stays_off(void **state)
+{
+    struct fsm_world *w = *state;
+    fsm_world_raise_to(w, LEVEL_32);
+    create_key(w);
+    confirm(w, 1);
+    fsm_must(w, update(w, ON));
+    fsm_must(w, update(w, OFF));
+    fsm_must(w, update(w, OFF));
+    fsm_world_raise_to(w, LEVEL_GATE_BY_DEFAULT);
+    assert_false(step_enforces(w));
 }
 
 int main(void)
@@ -185,6 +200,7 @@ int main(void)
         FSM_TEST_RAISED(test_the_gate_turns_on_once_the_key_is_everywhere),
         FSM_TEST_RAISED(test_a_gate_that_was_turned_off_before_it_was_on_stays_off),
         FSM_TEST(test_level_32_neither_turns_the_gate_on_nor_records_off),
+        FSM_TEST(test_a_gate_that_was_on_and_off_at_level_32_stays_off),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,7 +13,6 @@
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/membership/role.h"
 #include "authority/nouns/network/acme.h"
-#include "base/rng.h"
 
 int fsm_node_name(struct db *db, const char *node_id, char out[NAME_MAX_BYTES + 1])
 {
@@ -168,17 +167,6 @@ static int update_widens(struct db *db, const void *body, bool *ret)
     return 0;
 }
 
-static int make_gate_key(struct prepare *p, void *body)
-{
-    struct cluster_update *b = body;
-    if (blob_equal(b->gate, blob_str("rotate"))) {
-        uint8_t *key = prepare_memory(p, GATE_KEY_BYTES);
-        rng_bytes(key, GATE_KEY_BYTES);
-        b->gate_key = blob_of(key, GATE_KEY_BYTES);
-    }
-    return 0;
-}
-
 COMMAND(cluster_update, IN_CLUSTER, WIDENS_WHEN(update_widens),
         .asked = {ASKED(cluster_update, cluster, update, TEXT(name, "name"), TEXT(region, "region"),
                         TEXT(metadata, "metadata"), SWITCH(test_telemetry, "test_telemetry"),
@@ -191,7 +179,7 @@ COMMAND(cluster_update, IN_CLUSTER, WIDENS_WHEN(update_widens),
                         NUMBER(recording_storage_mib, "recording_storage_mib", .since = LEVEL_30),
                         TEXT(gate, "gate", .since = LEVEL_GATE),
                         FLAG(force, "force", .since = LEVEL_GATE),
-                        MADE_BY(gate_key, .make = make_gate_key, .since = LEVEL_GATE),
+                        MADE_BY(gate_key, .make = gate_prepare_update, .since = LEVEL_GATE),
                         TEXT(unix_uids, "unix_uids", .since = LEVEL_PERSONAL_ACCOUNTS),
                         TEXT(acme, "acme", .since = LEVEL_ACME),
                         TEXT(acme_directory, "acme_directory", .since = LEVEL_ACME),

@@ -1,6 +1,7 @@
 #include "authority/nouns/membership/gate_settings.h"
 
 #include "authority/state/command.h"
+#include "base/rng.h"
 
 #define LISTED_MAX 100
 #define FIRST_ENTRY 2 /* the index of what `rap init` writes */
@@ -169,6 +170,36 @@ static int rotate(struct fsm_ctx *x, const struct gate_settings *s, struct blob 
         return rc;
     }
     return change(x, "UPDATE clusters SET gate_rotating = 1", "rotate", id, 0);
+}
+
+/* An earlier level cannot record "off" for a gate that has never been on, so the next one would turn it on. */
+static int check_off_is_recorded(const struct prepare *p)
+{
+    const unsigned level = fsm_level(p->fsm);
+    if (level >= LEVEL_GATE_BY_DEFAULT) {
+        return 0;
+    }
+    struct gate_settings after_raise;
+    const int rc = gate_settings_get(fsm_db(p->fsm), LEVEL_GATE_BY_DEFAULT, &after_raise);
+    if (rc != 0 || !after_raise.turns_on) {
+        return rc;
+    }
+    return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level, "keeping the gate off",
+                      LEVEL_GATE_BY_DEFAULT);
+}
+
+int gate_prepare_update(struct prepare *p, void *update)
+{
+    struct cluster_update *b = update;
+    if (blob_equal(b->gate, blob_str("off"))) {
+        return check_off_is_recorded(p);
+    }
+    if (blob_equal(b->gate, blob_str("rotate"))) {
+        uint8_t *key = prepare_memory(p, GATE_KEY_BYTES);
+        rng_bytes(key, GATE_KEY_BYTES);
+        b->gate_key = blob_of(key, GATE_KEY_BYTES);
+    }
+    return 0;
 }
 
 int fsm_gate_update(struct fsm_ctx *x, const struct cluster_update *b)

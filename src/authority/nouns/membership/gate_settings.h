@@ -33,6 +33,9 @@ bool gate_confirmation_differs(struct db *db, const struct gate_settings *s,
 void gate_settings_put(struct fsm *f, int64_t now_ms, struct mp_writer *w, struct mp_doc *d);
 /* After a restore, nodes may have a later key than the backup says, so each must confirm again. */
 int fsm_gate_restored(struct fsm_ctx *x);
+struct prepare;
+/* Checks the field gate of a `struct cluster_update` on the leader, and creates the key of a rotation. */
+int gate_prepare_update(struct prepare *p, void *update);
 /* Applies the fields gate, force and gate_key. */
 int fsm_gate_update(struct fsm_ctx *x, const struct cluster_update *b);
 
