@@ -11,7 +11,7 @@
 
 #define FRESH_MS 10000 /* it rises at once, if it does: what was decided in between is not in the backup */
 #define RETRY_MS 30000
-#define RETRY_UPGRADING_MS 2000 /* the cluster serves nobody meanwhile */
+#define RETRY_UPGRADING_MS 2000 /* An upgrading cluster is unavailable until the backup is written. */
 
 struct writing {
     uv_work_t req;

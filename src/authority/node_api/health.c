@@ -205,8 +205,8 @@ void health_seen(struct authority *a, const struct heartbeat *hb)
     if (n == NULL && !is_refused && member_is_watched(a->fsm, &hb->node_id)) {
         n = add(a, &hb->node_id);
     }
-    if (n == NULL ||
-        is_refused) { /* What an authority passes on grows this table for members only. */
+    /* A forwarded heartbeat adds only members to this table. */
+    if (n == NULL || is_refused) {
         if (n != NULL) {
             drop(a, n);
         }

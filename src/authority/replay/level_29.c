@@ -23,10 +23,13 @@ static int fsm_leases_forget_node(struct fsm_ctx *x, const char *node_id)
     if (x->v->level < LEVEL_ACCESS) {
         return 0;
     }
-    int rc = fsm_leases_end_from(x, node_id, "node_revoked");
-    rc = rc != 0 ? rc : fsm_grants_end_about(x, "node", node_id, "node_revoked");
-    rc = rc != 0 ? rc : fsm_sessions_forget_node(x, node_id, "node_revoked");
-    return rc != 0 ? rc : fsm_leases_peer(x, node_id);
+    int rc;
+    if ((rc = fsm_leases_end_from(x, node_id, "node_revoked")) != 0 ||
+        (rc = fsm_grants_end_about(x, "node", node_id, "node_revoked")) != 0 ||
+        (rc = fsm_sessions_forget_node(x, node_id, "node_revoked")) != 0) {
+        return rc;
+    }
+    return fsm_leases_peer(x, node_id);
 }
 
 static int fsm_resource_forget_node(struct fsm_ctx *x, const char *node_id)

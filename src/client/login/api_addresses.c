@@ -100,8 +100,8 @@ void api_addresses_learn(struct api_addresses *addresses, const struct context *
     char first[HOSTPORT_MAX + 1];
     text_copy(first, sizeof first, blob_of(context->address, strcspn(context->address, ",")));
     addresses->learned_ms = clock_wall_ms();
-    if (mp_find(person, "api_addresses").len >
-        0) { /* An authority that is starting reports none. */
+    /* An authority that is starting reports none. */
+    if (mp_find(person, "api_addresses").len > 0) {
         read_list(person, !is_usable(first, false), addresses);
     }
 }

@@ -35,8 +35,8 @@ static int trial_conditions_open(struct node *n, struct errmsg *em)
     struct slots slots;
     char *dir = launcher_dir(n->member->data_dir);
     slots_read(dir, &slots);
-    const bool is_on_trial =
-        slots.trial.is; /* A daemon that has passed its trial can restart in the same process. */
+    /* A daemon that has passed its trial can restart in the same process. */
+    const bool is_on_trial = slots.trial.is;
     if (is_on_trial) {
         slots_fail(&slots, em->text);
         (void)slots_write(dir, &slots, nullptr); /* Otherwise the launcher counts a crash. */

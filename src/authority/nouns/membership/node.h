@@ -74,7 +74,7 @@ struct node_version {
 };
 void node_version_get(struct db *db, const struct uuid *node_id, struct node_version *ret);
 bool node_is_outdated(struct db *db, const struct uuid *node_id);
-/* The active hosts whose last reported version is outdated: id, name, agent_version. They are not among the unwell ones. */
+/* The active hosts whose last reported version is outdated: id, name, agent_version. nodes_unwell omits them. */
 struct db_stmt *hosts_outdated(struct db *db);
 size_t hosts_outdated_count(struct db *db);
 
