@@ -102,7 +102,7 @@ static const char *or_empty(const char *text)
 /* Returns the nth option of a command: its own, those of its flags, then the common ones. NULL follows the last. */
 static const struct cli_opt *option(const struct cli_cmd *cmd, size_t nth)
 {
-    for (size_t i = 0; i < CLI_OPTS_MAX && cmd->opts[i].name != NULL; i++) {
+    for (size_t i = 0; cmd->opts[i].name != NULL; i++) {
         if (cli_option_is_offered(cmd, &cmd->opts[i], 0) && nth-- == 0) {
             return &cmd->opts[i];
         }

@@ -501,7 +501,7 @@ static void test_completions_know_every_command_and_option(void **state)
             const char *word = cmd->verb == NULL ? cmd->noun : cmd->verb;
             contains(o.out, cmd->noun);
             contains(o.out, word + (strchr(word, ' ') == NULL ? 0 : strcspn(word, " ")));
-            for (size_t k = 0; k < CLI_OPTS_MAX && cmd->opts[k].name != NULL; k++) {
+            for (size_t k = 0; cmd->opts[k].name != NULL; k++) {
                 contains(o.out,
                          cli_option_is_offered(cmd, &cmd->opts[k], 0) ? cmd->opts[k].name : "");
             }
@@ -583,7 +583,7 @@ static void test_table_is_consistent(void **state)
     for (const struct cli_cmd *a = cli_commands(); a->noun != NULL; a++) {
         assert_true((a->run == NULL) == ((a->flags & CLI_HOST) != 0));
         assert_ptr_equal(cli_find(a->noun, a->verb), a);
-        for (size_t i = 0; i < CLI_OPTS_MAX && a->opts[i].name != NULL; i++) {
+        for (size_t i = 0; a->opts[i].name != NULL; i++) {
             for (const struct cli_opt *c = cli_common; c->name != NULL; c++) {
                 assert_string_not_equal(a->opts[i].name, c->name);
             }

@@ -135,7 +135,7 @@ static void test_the_installed_file_is_right_when_it_is_uncommented(void **state
     if (parse(text) != 0) {
         fail_msg("%s", em.text);
     }
-    while (options < CLI_OPTS_MAX && cmd->opts[options].name != NULL) {
+    while (cmd->opts[options].name != NULL) {
         options++;
     }
     assert_int_equal(yaml.count, options - 4); /* all but config, check, token-file and name */

@@ -86,7 +86,7 @@ const struct cli_cmd *cli_find(const char *noun, const char *verb)
 static const struct cli_opt *opt_at(const struct cli_cmd *cmd, size_t i)
 {
     size_t own = 0;
-    while (cmd != NULL && own < CLI_OPTS_MAX && cmd->opts[own].name != NULL) {
+    while (cmd != NULL && cmd->opts[own].name != NULL) {
         if (own == i) {
             return &cmd->opts[own];
         }
@@ -329,7 +329,7 @@ static int check_given(struct cli *c, size_t operand_count)
                                   : "too many arguments: expected %s",
                          c->cmd->operands);
     }
-    for (size_t i = 0; i < CLI_OPTS_MAX && c->cmd->opts[i].name != NULL; i++) {
+    for (size_t i = 0; c->cmd->opts[i].name != NULL; i++) {
         if (c->cmd->opts[i].required && cli_get(c, c->cmd->opts[i].name) == NULL) {
             return cli_usage(c, cli_suggest_without_role(c->cmd), "missing option: --%s %s",
                              c->cmd->opts[i].name, c->cmd->opts[i].value);

@@ -64,13 +64,13 @@ static bool is_placeholder(const char *word)
 
 /* --- the command table --- */
 
-const char *cli_keep_text(char *text)
+void *cli_keep(void *memory)
 {
-    static char **texts;
+    static void **kept;
     static size_t count;
-    texts = (char **)xrealloc((void *)texts, (count + 1) * sizeof *texts);
-    texts[count++] = text;
-    return text;
+    kept = (void **)xrealloc((void *)kept, (count + 1) * sizeof *kept);
+    kept[count++] = memory;
+    return memory;
 }
 
 static void add_operands(struct cli_cmd *cmd, const struct form_line *typed)
@@ -82,9 +82,9 @@ static void add_operands(struct cli_cmd *cmd, const struct form_line *typed)
         end += strspn(text + end, " ");
         end += strcspn(text + end, " ");
         if (is_new) {
-            cmd->operands = cli_keep_text(xasprintf("%s%s[%s]", text, end == 0 ? "" : " ", word));
+            cmd->operands = cli_keep(xasprintf("%s%s[%s]", text, end == 0 ? "" : " ", word));
         } else if (!is_placeholder(word)) {
-            cmd->operands = cli_keep_text(xasprintf("%.*s|%s%s", (int)end, text, word, text + end));
+            cmd->operands = cli_keep(xasprintf("%.*s|%s%s", (int)end, text, word, text + end));
             end += strlen("|") + strlen(word);
         }
     }
@@ -103,10 +103,12 @@ static const struct cli_form_option *form_option_of(const struct form_line *type
 static void add_option(struct cli_cmd *cmd, const struct form_line *typed)
 {
     const struct cli_form_option *added = form_option_of(typed);
-    struct cli_opt *opt = cmd->opts;
+    const size_t count = cli_opts_count(cmd->opts);
+    struct cli_opt *opt = cli_opts_new(count + 1);
+    memcpy(opt, cmd->opts, count * sizeof *opt);
+    cmd->opts = opt;
     while (opt->name != NULL && strcmp(opt->name, typed->option) != 0) {
         opt++;
-        CHECK(opt < cmd->opts + CLI_OPTS_MAX);
     }
     if (opt->name == NULL) {
         CHECK(added != NULL);
@@ -115,9 +117,8 @@ static void add_option(struct cli_cmd *cmd, const struct form_line *typed)
         return; /* The command's own option already lists its values. */
     }
     if (typed->value != NULL) {
-        opt->value = cli_keep_text(opt->value == NULL
-                                       ? xstrdup(typed->value)
-                                       : xasprintf("%s|%s", opt->value, typed->value));
+        opt->value = cli_keep(opt->value == NULL ? xstrdup(typed->value)
+                                                 : xasprintf("%s|%s", opt->value, typed->value));
     }
 }
 
@@ -211,7 +212,7 @@ static const char *typed_for(const struct cli *c, const struct form_line *typed,
             return c->operands[i];
         }
     }
-    return is_placeholder(word) ? cli_get(c, typed->option) : cli_keep_text(xstrdup(word));
+    return is_placeholder(word) ? cli_get(c, typed->option) : cli_keep(xstrdup(word));
 }
 
 static int select_form(struct cli *c, const struct cli_form *s, const struct form_line *typed)
@@ -302,8 +303,7 @@ static size_t count_requests(const struct cli *c, bool *ret_has_own)
 {
     size_t forms = 0;
     *ret_has_own = false;
-    for (const struct cli_opt *o = c->cmd->opts; o < c->cmd->opts + CLI_OPTS_MAX && o->name != NULL;
-         o++) {
+    for (const struct cli_opt *o = c->cmd->opts; o->name != NULL; o++) {
         if (cli_get(c, o->name) != NULL) {
             const bool is_form = is_form_setting(c->cmd, o);
             forms += is_form;

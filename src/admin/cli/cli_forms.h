@@ -25,7 +25,7 @@ const struct cli_cmd *cli_command_of_line(const char *line);
 /* For the target of a form, returns the command that the user has typed. Any other command is returned unchanged. */
 const struct cli_cmd *cli_typed_command(const struct cli_cmd *cmd);
 
-/* Takes ownership of an allocated text for the life of the program, even if the command table later replaces it. */
-const char *cli_keep_text(char *text);
+/* Takes ownership of allocated memory for the life of the program, even if the command table later replaces it. */
+void *cli_keep(void *memory);
 
 #endif

@@ -17,7 +17,7 @@ static void print_roles(FILE *out)
 
 static const struct cli_opt *any_opt(const struct cli_cmd *cmd, size_t i)
 {
-    for (size_t k = 0; k < CLI_OPTS_MAX && cmd->opts[k].name != NULL; k++) {
+    for (size_t k = 0; cmd->opts[k].name != NULL; k++) {
         if (i-- == 0) {
             return &cmd->opts[k];
         }
@@ -368,10 +368,11 @@ static struct cli_cmd *available_commands(const struct cli_ops *ops)
             continue;
         }
         *next = *cmd;
-        memset(next->opts, 0, sizeof next->opts);
-        for (size_t i = 0, kept = 0; i < CLI_OPTS_MAX && cmd->opts[i].name != NULL; i++) {
+        struct cli_opt *offered = cli_opts_new(cli_opts_count(cmd->opts));
+        next->opts = offered;
+        for (size_t i = 0, kept = 0; cmd->opts[i].name != NULL; i++) {
             if (cli_option_is_offered(cmd, &cmd->opts[i], cli_missing_features(ops))) {
-                next->opts[kept++] = cmd->opts[i];
+                offered[kept++] = cmd->opts[i];
             }
         }
         next++;
@@ -389,7 +390,7 @@ static void generate_config(FILE *out)
           "# `sudo systemctl reload rap` applies log-format, log-level, overlay and synthetic.\n"
           "# The other keys need a restart.\n",
           out);
-    for (size_t i = 0; i < CLI_OPTS_MAX && cmd->opts[i].name != NULL; i++) {
+    for (size_t i = 0; cmd->opts[i].name != NULL; i++) {
         const struct cli_opt *o = &cmd->opts[i];
         if (!cli_yaml_takes(o)) {
             continue;

@@ -38,10 +38,15 @@ bool cli_method_has_option(const struct method *m, const char *name)
     return found;
 }
 
-size_t cli_method_opts(const struct method *m, struct cli_opt ret[CLI_OPTS_MAX])
+const struct cli_opt *cli_method_opts(const struct method *m, const struct cli_opt *more)
 {
-    size_t n = 0;
-    for (size_t i = 0; i < METHOD_FIELDS_MAX && m->fields[i].name != NULL; i++) {
+    size_t field_count = 0, n = 0;
+    while (field_count < METHOD_FIELDS_MAX && m->fields[field_count].name != NULL) {
+        field_count++;
+    }
+    const size_t more_count = cli_opts_count(more);
+    struct cli_opt *ret = cli_opts_new(field_count + more_count);
+    for (size_t i = 0; i < field_count; i++) {
         const struct method_field *f = &m->fields[i];
         /* `rap access list` shows the pending leases, which are all that this filter selects. */
         const bool is_left_out = m == METHOD(lease, list) && strcmp(f->name, "status") == 0;
@@ -50,7 +55,8 @@ size_t cli_method_opts(const struct method *m, struct cli_opt ret[CLI_OPTS_MAX])
                                         f->type == METHOD_STRS};
         }
     }
-    return n;
+    memcpy(ret + n, more, more_count * sizeof *more);
+    return ret;
 }
 
 /* Takes the words of a method's name. The caller frees the result, which is empty if the method has no command. */
@@ -65,8 +71,7 @@ static char *command_words(const char *words)
     return xstrdup(words);
 }
 
-/* Returns the name of a method's command, such as "subnet list" for vpn.list. */
-static const char *command_name_of(const struct method *m)
+const char *cli_method_command_name(const struct method *m)
 {
     static char **names;
     if (names == NULL) {
@@ -88,12 +93,12 @@ static const char *command_name_of(const struct method *m)
 
 bool cli_method_has_command(const struct method *m)
 {
-    return !m->bare && command_name_of(m)[0] != '\0';
+    return !m->bare && cli_method_command_name(m)[0] != '\0';
 }
 
 void cli_from_method(const struct method *m, struct cli_cmd *ret)
 {
-    char *words = xstrdup(command_name_of(m));
+    char *words = xstrdup(cli_method_command_name(m));
     char *verb = words + strcspn(words, " ");
     struct buf operands;
     unsigned flags = m->kind == METHOD_READ     ? CLI_READS
@@ -101,8 +106,7 @@ void cli_from_method(const struct method *m, struct cli_cmd *ret)
                                                 : 0;
     flags |= m->many ? CLI_TABLE : 0;
     flags |= method_action_needs_step_up(m) ? CLI_CONFIRMS : 0;
-    *ret = (struct cli_cmd){.run = cli_run_method};
-    (void)cli_method_opts(m, ret->opts);
+    *ret = (struct cli_cmd){.run = cli_run_method, .opts = cli_method_opts(m, cli_no_options)};
     buf_init(&operands, 256);
     for (size_t i = 0; i < METHOD_FIELDS_MAX && m->fields[i].name != NULL; i++) {
         const struct method_field *f = &m->fields[i];
@@ -117,7 +121,7 @@ void cli_from_method(const struct method *m, struct cli_cmd *ret)
     *verb = '\0';
     ret->noun = words;
     ret->verb = verb + 1;
-    ret->operands = cli_keep_text(xstrdup(buf_cstr(&operands)));
+    ret->operands = cli_keep(xstrdup(buf_cstr(&operands)));
     ret->summary = m->summary;
     ret->details = m->details;
     ret->flags = flags;
@@ -126,7 +130,7 @@ void cli_from_method(const struct method *m, struct cli_cmd *ret)
 
 bool cli_is_of_method(const struct cli_cmd *cmd, const struct method *m)
 {
-    const char *rest = cli_after_name(cmd, command_name_of(m));
+    const char *rest = cli_after_name(cmd, cli_method_command_name(m));
     return rest != NULL && (cmd->verb == NULL || rest[0] == '\0');
 }
 

@@ -61,7 +61,6 @@ enum cli_flags {
     CLI_INTERNAL = 32768, /* listed only by `rap help internals` (commands/forms.c) */
 };
 
-#define CLI_OPTS_MAX 48
 #define CLI_OPERANDS_MAX 3
 #define CLI_MORE_MAX 256
 struct cli_cmd {
@@ -71,18 +70,24 @@ struct cli_cmd {
     const char *summary;
     const char *details; /* for help and man; NULL ok */
     unsigned flags;
-    int (*run)(struct cli *c); /* NULL with CLI_HOST, and if this system lacks the command */
-    struct cli_opt opts[CLI_OPTS_MAX]; /* up to the first without a name */
+    int (*run)(struct cli *c);  /* NULL with CLI_HOST, and if this system lacks the command */
+    const struct cli_opt *opts; /* ends with a NULL name */
 };
 /* All there are, the verbs of a noun together; ends with a NULL noun. */
 const struct cli_cmd *cli_commands(void);
-/* The command that follows from a method (cli_method.c). */
+extern const struct cli_opt cli_no_options[];
+size_t cli_opts_count(const struct cli_opt *opts);
+/* Returns an empty list with room for `count` options. It lasts as long as the command table. */
+struct cli_opt *cli_opts_new(size_t count);
+/* The name of a method's command, such as "subnet list" for vpn.list (cli_method.c). */
+const char *cli_method_command_name(const struct method *m);
+/* The command that follows from a method. */
 bool cli_method_has_command(const struct method *m);
 void cli_from_method(const struct method *m, struct cli_cmd *ret);
 /* The name of a field's option, without the leading dashes. The caller frees it. */
 char *cli_option_name(const struct method_field *f);
-/* The options among its fields: how many. */
-size_t cli_method_opts(const struct method *m, struct cli_opt ret[CLI_OPTS_MAX]);
+/* The options among its fields, followed by `more`. */
+const struct cli_opt *cli_method_opts(const struct method *m, const struct cli_opt *more);
 /* Whether a command is for this method: a noun that is a whole command stands for all its methods. */
 bool cli_is_of_method(const struct cli_cmd *cmd, const struct method *m);
 /* The first method of a command. */

@@ -10,6 +10,22 @@
 static const struct cli_cmd *const lists[] = {cli_cluster_commands, cli_access_commands,
                                               cli_deployment_commands};
 
+const struct cli_opt cli_no_options[] = {{}};
+
+size_t cli_opts_count(const struct cli_opt *opts)
+{
+    size_t count = 0;
+    while (opts[count].name != nullptr) {
+        count++;
+    }
+    return count;
+}
+
+struct cli_opt *cli_opts_new(size_t count)
+{
+    return cli_keep(xcalloc(count + 1, sizeof(struct cli_opt)));
+}
+
 static bool same_noun(const char *a, const char *b)
 {
     return a[0] == b[0] && strcmp(a, b) == 0;
@@ -17,10 +33,11 @@ static bool same_noun(const char *a, const char *b)
 
 static bool is_own(const struct method *m)
 {
+    const char *name = cli_method_command_name(m);
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
         EACH_ROW(row, lists[i])
         {
-            if (cli_is_of_method(row, m)) {
+            if (row->noun[0] == name[0] && cli_is_of_method(row, m)) {
                 return true;
             }
         }
@@ -66,9 +83,7 @@ static struct cli_cmd completed(const struct cli_cmd *cmd)
         whole.details = cmd->details != NULL ? cmd->details : m->details;
     }
     if ((cmd->flags & CLI_FIELDS) != 0) {
-        size_t n = cli_method_opts(cli_method_of(cmd), whole.opts);
-        CHECK(n == 0 || cmd->opts[CLI_OPTS_MAX - n].name == NULL); /* No option is dropped. */
-        memcpy(whole.opts + n, cmd->opts, (CLI_OPTS_MAX - n) * sizeof *cmd->opts);
+        whole.opts = cli_method_opts(cli_method_of(cmd), cmd->opts);
     }
     return whole;
 }

@@ -55,7 +55,7 @@ const char *cli_yaml_example(const struct cli_opt *o)
 static int find_option(struct reading *r, const char *key, size_t line, const struct cli_opt **ret)
 {
     const char *best = NULL;
-    for (size_t i = 0; i < CLI_OPTS_MAX && r->cmd->opts[i].name != NULL; i++) {
+    for (size_t i = 0; r->cmd->opts[i].name != NULL; i++) {
         const struct cli_opt *o = &r->cmd->opts[i];
         if (strcmp(o->name, key) == 0 && cli_yaml_takes(o)) {
             *ret = o;

@@ -8,6 +8,9 @@
 
 #include "admin/cli/cli_priv.h"
 
+#define OPTIONS(...) (const struct cli_opt[]){__VA_ARGS__, {}}
+#define NO_OPTIONS cli_no_options
+
 #define OWNER_DIR \
     {"owner-dir", "DIR", "Directory with root.key and root.crt (default: DATA-DIR/owner/CLUSTER-ID)", false, false}
 #define PASSPHRASE \

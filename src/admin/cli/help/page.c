@@ -101,7 +101,7 @@ static void put_usage(const struct help_format *format, FILE *out, const struct 
 {
     AUTO_BUF(usage, LINE_MAX_BYTES);
     buf_addf(&usage, "rap %s%s%s", name, cmd->operands[0] == '\0' ? "" : " ", cmd->operands);
-    for (size_t i = 0; i < CLI_OPTS_MAX && cmd->opts[i].name != NULL; i++) {
+    for (size_t i = 0; cmd->opts[i].name != NULL; i++) {
         if (cmd->opts[i].required) {
             buf_addf(&usage, " --%s %s", cmd->opts[i].name, cmd->opts[i].value);
         }
@@ -152,7 +152,7 @@ static void put_forms(const struct help_format *format, FILE *out, const struct 
 static void put_options(const struct help_format *format, FILE *out, const struct cli_cmd *cmd)
 {
     size_t shown = 0;
-    for (size_t i = 0; i < CLI_OPTS_MAX && cmd->opts[i].name != NULL; i++) {
+    for (size_t i = 0; cmd->opts[i].name != NULL; i++) {
         if (cli_option_is_offered(cmd, &cmd->opts[i], format->missing)) {
             if (shown++ == 0) {
                 format->label(out, "Options");

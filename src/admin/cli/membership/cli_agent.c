@@ -327,7 +327,7 @@ static void name_later(const struct cli *before, const struct cli *now, struct c
 {
     static const char *const at_once[] = {"log-level", "log-format", "overlay", "synthetic"};
     size_t len = 0;
-    for (size_t i = 0; i < CLI_OPTS_MAX && now->cmd->opts[i].name != NULL; i++) {
+    for (size_t i = 0; now->cmd->opts[i].name != NULL; i++) {
         const char *name = now->cmd->opts[i].name;
         bool later = !says_the_same(before, now, name);
         for (size_t k = 0; k < ARRAY_SIZE(at_once); k++) {

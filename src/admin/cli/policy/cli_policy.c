@@ -429,7 +429,7 @@ static int apply_policy(struct cli *c, const char *path, const struct buf *text)
 
 static int apply_resource_list(struct cli *c, const char *path, struct blob text)
 {
-    for (size_t i = 0; i < CLI_OPTS_MAX && c->cmd->opts[i].name != NULL; i++) {
+    for (size_t i = 0; c->cmd->opts[i].name != NULL; i++) {
         const char *name = c->cmd->opts[i].name;
         if (cli_get(c, name) != NULL) {
             return cli_usage(c, SEE_HELP,
