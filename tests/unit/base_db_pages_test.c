@@ -198,6 +198,28 @@ static void test_detached_image_keeps_its_pages_and_allows_another_image(void **
     db_close(db);
 }
 
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/asan_interface.h>
+
+/* db_blocks.c keeps freed blocks, which must not hide a late use of a column's value. */
+static void test_address_sanitizer_knows_that_a_value_is_gone(void **state)
+{
+    (void)state;
+    struct db *db = must_open();
+    const char *first = nullptr;
+    for (int i = 0; i < 20; i++) {
+        struct db_stmt *st = db_prepare(db, "SELECT hex(randomblob(50)) AS text");
+        assert_int_equal(db_step(st), 1);
+        const char *text = db_col_text(st, "text");
+        assert_false(__asan_address_is_poisoned(text));
+        assert_true(first == nullptr || __asan_address_is_poisoned(first));
+        first = first == nullptr ? text : first;
+        db_done(st);
+    }
+    db_close(db);
+}
+#endif
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +229,9 @@ int main(void)
         cmocka_unit_test(test_image_outlives_its_database),
         cmocka_unit_test(test_one_image_at_a_time_and_of_the_right_database),
         cmocka_unit_test(test_detached_image_keeps_its_pages_and_allows_another_image),
+#ifdef __SANITIZE_ADDRESS__
+        cmocka_unit_test(test_address_sanitizer_knows_that_a_value_is_gone),
+#endif
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
