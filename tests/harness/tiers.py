@@ -30,10 +30,10 @@ def default(session):
         return
     session.start(smoke)
     # The smoke tests mostly wait, so the compiler runs beside them and yields to them.
-    built = session.build("Build of the unit tests", "release", "build", ["test_programs"], nice=10)
+    built = session.build("Build of the unit tests", "release", "build", ["unit_programs"], nice=10)
     session.join()
-    if built:
-        ctest.run(session, "Unit tests", "build", ctest.all_but(PLANTED_BUG_SEARCHES + AT_FULL_SIZE))
+    if built:  # The full tier replays the fuzz corpora, under the sanitizers that show their faults.
+        ctest.run(session, "Unit tests", "build", [*ctest.all_but(PLANTED_BUG_SEARCHES + AT_FULL_SIZE), "-LE", "^fuzz$"])
 
 
 def smoke(session):
