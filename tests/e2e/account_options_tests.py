@@ -110,7 +110,7 @@ def test_account_limits_need_an_sshd_that_applies_them(env):
         host.path(path).unlink()
     host.path(f"{node.dir}/use.sock").unlink()
     expect_refusal(host, CONFLICT, "trust anchor", "--accounts", "on")
-    expect("no SSH trust anchor" in host.turn("on").err, "keyless SSH alone needs none")
+    expect_refusal(host, CONFLICT, "trust anchor")
 
 
 def test_a_personal_account_accepts_no_key_or_password(env):
