@@ -22,12 +22,12 @@ def tool(*args, **kw):
     return done.stdout
 
 
-def in_browser(test, given, prefix):
+def in_browser(env, test, given, prefix):
     """The supervisor waits for the browser's own processes, so that the test's CPU time includes theirs. Its report
     of processes that it had to kill follows the script's JSON, and is cut off."""
     script = os.path.join(HERE, f"../../console/tests/{test}.mjs")
-    return tool(*prefix, sys.executable, "-B", os.path.join(HERE, "../harness/supervisor.py"), "timeout", "400", "node", script,
-                json.dumps(given)).partition("\nKilled process")[0]
+    return tool(*prefix, sys.executable, "-B", os.path.join(HERE, "../harness/supervisor.py"), "timeout", "400",
+                "env", f"NODE_COMPILE_CACHE={env.shared}/node-cache-{os.geteuid()}", "node", script, json.dumps(given)).partition("\nKilled process")[0]
 
 
 def trust_root(home, certificate):
@@ -49,7 +49,7 @@ def browse(env, test, given, prefix=()):
     given = {"oneProcess": one_process} | given | {"folder": env.folder, "chromium": chromium, "pictures": pictures, "long": env.long}
     if env.long or pictures:
         given["axe"] = "all"
-    seen = parse_json(in_browser(test, given, prefix))
+    seen = parse_json(in_browser(env, test, given, prefix))
     expect(seen["found"] == [], "everybody can use it, light and dark", seen["found"])
     expect(seen["errors"] == [], "the browser has nothing to complain about", seen["errors"])
     return seen

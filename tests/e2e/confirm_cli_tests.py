@@ -39,7 +39,7 @@ class Site:
         return self.admin.ok("grant", "create", "--user", "ana", "--resource", resource, *more, *(("--confirm", confirm) if confirm else ()))["id"]
 
     def publish_ssh(self, *names):
-        host = Host(self.env, self.node, first="KexAlgorithms curve25519-sha256\nMaxStartups 100\nSubsystem sftp internal-sftp\n")
+        host = Host(self.env, self.node, first="MaxStartups 100\nSubsystem sftp internal-sftp\n")
         host.turn("on")
         for name in names:
             self.admin.ok("resource", "create", name, "--node", "n1", "--protocol", "ssh", "--allow-local", "on", "--target", f"localhost:{host.port}")

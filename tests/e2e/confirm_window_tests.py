@@ -36,7 +36,7 @@ class WindowLab:
         self.admin.ok("grant", "create", "--user", "ana", "--resource", resource, "--confirm", "1m", *more)
 
     def publish_web1(self):
-        host = Host(self.env, self.c.n1, first="KexAlgorithms curve25519-sha256\n")
+        host = Host(self.env, self.c.n1)
         host.turn("on")
         offer(self.admin, "web1", self.c.n1, f"localhost:{host.port}", "ssh")
         self.admin.ok("grant", "create", "--user", "ana", "--resource", "web1", "--login", "ops")

@@ -172,7 +172,7 @@ def test_a_user_finds_and_reaches_resources(env):
     c = env.cluster(authorities=1, nodes=1)
     c.a1.stop()
     c.a1.start(args=("--api", f"127.0.0.1:{(port := free_port())}"))
-    host, plain = Host(env, c.n1, first="KexAlgorithms curve25519-sha256\n"), Sshd(env)
+    host, plain = Host(env, c.n1), Sshd(env)
     host.turn("on")
     ana = Computer(env).log_in(c.a1, port, "ana")
     ana.environ["RAP_COMPUTER_IDLE"] = "1m"

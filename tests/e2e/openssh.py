@@ -24,6 +24,11 @@ def use_newest(env):
     env.at_end.append(lambda: os.environ.update(PATH=path))
 
 
+def key_exchanges(env):
+    """The value of sshd's KexAlgorithms. OpenSSH's first choice takes most of the CPU time of a login."""
+    return "+curve25519-sha256" if env.long or env.openssh else "curve25519-sha256"
+
+
 def sshd_command(env):
     if not env.openssh:
         return ["/usr/sbin/sshd"]

@@ -13,7 +13,7 @@ import threading
 import time
 
 from lib import OK, clean_env, expect, free_port, parse_json, wait_until, Result
-from openssh import sshd_command
+from openssh import key_exchanges, sshd_command
 
 
 def spawn(test, command, **kw):
@@ -74,6 +74,7 @@ class Sshd:
             *prefix, *with_password(env, password), *sshd_command(env), "-D", "-f", "/dev/null", "-h", make_key(f"{self.dir}/host"), "-p",
             self.port, "-E", self.log, "-o", f"ListenAddress={address}", "-o", "PidFile=none", "-o",
             f"AuthorizedKeysFile={self.key}.pub", "-o", "StrictModes=no", "-o", f"UsePAM={'yes' if pam else 'no'}",
+            "-o", f"KexAlgorithms={key_exchanges(env)}",
             "-o", "Subsystem=sftp internal-sftp", "-o", f"PermitRootLogin={'yes' if password else 'prohibit-password'}",
             *(["-o", "ForceCommand=env 'PS1=here> ' bash --norc --noprofile -i"] if password else []),
             # Without SHLVL bash reads a .bashrc that is not ours.

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 from lib import OK, expect, free_port, need_root, parse_json, wait_until
-from openssh import replace_system_programs
+from openssh import key_exchanges, replace_system_programs
 from services import make_key, spawn
 
 # Root's own files, as on a host with the package: sshd runs nothing that others could change.
@@ -42,7 +42,7 @@ class Host:
         self.write("sshd_config", f"{first}Include {self.dir}/sshd_config.d/*.conf\nPort {self.port}\n"
                    f"ListenAddress 127.0.0.1\nHostKey {make_key(self.dir + '/host_key')}\nPidFile {self.dir}/pid\n"
                    "UsePAM no\nStrictModes no\nPasswordAuthentication no\nKbdInteractiveAuthentication no\n"
-                   f"AuthorizedKeysFile .ssh/authorized_keys\n{more}")
+                   f"KexAlgorithms {key_exchanges(env)}\nAuthorizedKeysFile .ssh/authorized_keys\n{more}")
         self.use_node(node)
         script = PREPARE + replace_system_programs(env) + START
         self.process = spawn(env, ["unshare", "--mount", "bash", "-c", script, "host", self.dir, env.rap, *options])
@@ -116,10 +116,10 @@ class Host:
 
 
 class AnchoredHost(Host):
-    """A host for tests of the SSH trust anchor. They log in often, so its key exchange is a cheap one."""
+    """A host for tests of the SSH trust anchor."""
 
     def __init__(self, env, node):
-        super().__init__(env, node, first="KexAlgorithms curve25519-sha256\n", name=f"host-{node.name}")
+        super().__init__(env, node, name=f"host-{node.name}")
         self.config, self.drop_in, self.anchor = (pathlib.Path(self.dir, "sshd_config" + end) for end in ("", ".d/rap.conf", ".rap-anchor"))
         self.inside = ["nsenter", "-t", str(self.process.pid), "-m"]
 
