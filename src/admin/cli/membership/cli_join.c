@@ -14,6 +14,7 @@
 #include "wire/token.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define DEFAULT_LISTEN "[::]:7400"
 #define UNATTENDED_PAUSE_MS 2000
