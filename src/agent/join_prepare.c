@@ -358,6 +358,8 @@ int join_request(const struct join_options *o, struct member *m, const struct jo
     }
     if (rc == 0) {
         rq.token_secret = blob_of(token->secret, sizeof token->secret);
+        /* The request may have been stored before an upgrade, by a version that is now refused. */
+        rq.agent_version = blob_str(build_version());
         msg_encode(&enroll_request_desc, &rq, out);
         rc = out->err;
     }

@@ -49,6 +49,10 @@ def wait_until_refused(c, node, version):
 
 def refuse_old_node(env, commit, version):
     c = old_cluster(env, commit, authorities=1, nodes=1)
+    with using_release(env, commit):
+        waiting = c.add("waiting")
+    join = waiting.join_args(c.token()[0])
+    waiting.ok(*join, "--no-wait")
     upgrade(c.a1)
     wait_for_the_level(c.a1)
     wait_until_refused(c, c.n1, version)
@@ -66,6 +70,9 @@ def refuse_old_node(env, commit, version):
         late = c.add("late")
     r = late.cli(*late.join_args(c.token("--auto-approve")[0]))
     expect(r.rc != OK and UPGRADE in r.out + r.err, "the old program prints why it cannot join", r)
+    c.approve(c.pending("waiting"))
+    waiting.rap = env.rap
+    expect((r := waiting.cli(*join)).rc == OK, "a join that began before the upgrade completes after it", r)
 
     alert = wait_until(lambda: open_alerts(c.a1).get("node_outdated"), "the alert")
     expect(f"n1 runs RAP {version}" in alert["title"] and "0.4.0 or later" in alert["detail"], "the alert has the node and the fix", alert)
