@@ -99,6 +99,8 @@ def test_rolling_upgrade_from_81deef378_keeps_a_connection_into_a_subnet(env):
 
     d = Deployment(env, "81deef378", c, c.n5)
     del d.objects["node"]  # The release is built without desktop workers, so the upgrade adds capabilities.
+    for noun in ("peer", "feed", "access", "release", "sso"):  # Only a FeatureDeployment has such objects.
+        del d.objects[noun]
     rolling_upgrade(d, (c.n5, c.n6, c.n1), upgrade_with_helper, lambda: comes(flow))
     tunnel.terminate()
     tunnel.wait()

@@ -284,6 +284,8 @@ class Recordings(Feature):
         self.expect_plays(self.c.a1, self.first, "42secret")
 
     def expect_changes(self, via):
+        if self.d.commit in ("87c776b1", "76be9ee4"):  # These releases wrote no SSH trust anchor.
+            self.host.turn("on")
         if self.shell is not None:
             process, session = self.shell
             process.stdin.close()
