@@ -25,8 +25,10 @@ def use_newest(env):
 
 
 def key_exchanges(env):
-    """The value of sshd's KexAlgorithms. OpenSSH's first choice takes most of the CPU time of a login."""
-    return "+curve25519-sha256" if env.long or env.openssh else "curve25519-sha256"
+    """The value of sshd's KexAlgorithms. OpenSSH's first choice takes most of the CPU time of a login, so the short forms
+    of tests avoid it. Benchmarks measure OpenSSH with its defaults."""
+    is_short_test = env.in_worker and not env.long and not env.openssh
+    return "curve25519-sha256" if is_short_test else "+curve25519-sha256"
 
 
 def sshd_command(env):
